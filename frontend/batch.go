@@ -77,7 +77,7 @@ func (b *batch) tally(v *view) quorum.Count {
 func (b *batch) decide(v *view, count *quorum.Count, requests []*request) []quorum.Ballot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.setDecision(b.votes.Decide(v.incarnations, count), requests)
+	return b.setDecisionLocked(b.votes.Decide(v.incarnations, count), requests)
 }
 
 // decideEach ends a split vote command by command. It returns the newest variant for which anything
@@ -92,11 +92,11 @@ func (b *batch) decideEach(v *view, variants []variant) (decided variant, ballot
 			break
 		}
 	}
-	return decided, b.setDecision(made, decided.requests)
+	return decided, b.setDecisionLocked(made, decided.requests)
 }
 
-// setDecision ends the vote on the commands of some requests. Callers hold mu.
-func (b *batch) setDecision(made quorum.Decision, requests []*request) []quorum.Ballot {
+// setDecisionLocked ends the vote on the commands of some requests.
+func (b *batch) setDecisionLocked(made quorum.Decision, requests []*request) []quorum.Ballot {
 	d := &decision{Decision: made, commands: max(len(requests), 1)}
 	if b.watch != nil {
 		for _, r := range requests {

@@ -95,15 +95,11 @@ func NewCore(config Config) (*Core, error) {
 	}
 	common := &common{
 		config: config, logger: config.Logger, metrics: newCoreMetrics(config.Metrics), workers: newWorkers(),
-		members: newMembers(config.Nodes, config.Dial, config.Logger), watch: &watch{watchers: map[chan *batch]bool{}},
+		watch: &watch{watchers: map[chan *batch]bool{}},
 	}
 	c := &Core{common: common, judge: newJudge(common)}
-	c.members.lapsed, c.members.named = c.judge.right, c.metrics.begin
+	c.members = newMembers(&config, c.metrics, c.judge)
 	c.proposer = newProposer(common, c.judge)
-	c.judge.order = func(ctx context.Context, probe dems.Command) error {
-		_, err := c.proposer.submit(ctx, probe, true)
-		return err
-	}
 	c.reader = newReader(common, c.proposer)
 	if config.Revoked != nil {
 		config.Revoked(nil)

@@ -27,8 +27,7 @@ const (
 type judge struct {
 	*common
 	reporter *reporter
-	slots    chan struct{}                                         // for compareLimit
-	order    func(ctx context.Context, command dems.Command) error // has a probe ordered through the log
+	slots    chan struct{} // for compareLimit
 
 	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
 
@@ -154,8 +153,9 @@ func (j *judge) wrongVote(b *batch, ballot *quorum.Ballot, expected, answered st
 
 // wrongRead counts a wrong answer to a read. Nodes keep no records of reads, so the read is ordered
 // through the log as a probe. The nodes vote on the result and keep a record of the votes.
-func (j *judge) wrongRead(id cluster.NodeID, incarnation uint64, query *cluster.Query, expected, answered []byte) {
-	j.wrong(id, incarnation, quorum.Evidence{
+func (j *judge) wrongRead(p *proposer, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte) {
+	id := voter.Node
+	j.wrong(id, voter.Number, quorum.Evidence{
 		Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered),
 	})
 	if query.Kind != cluster.OperationQuery {
@@ -175,7 +175,7 @@ func (j *judge) wrongRead(id cluster.NodeID, incarnation uint64, query *cluster.
 		}()
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		if err := j.order(ctx, command); err != nil {
+		if _, err := p.submit(ctx, command, true); err != nil {
 			j.logger.Debug("a probe could not be ordered", "node", id, "error", err)
 		}
 	})

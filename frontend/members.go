@@ -36,9 +36,9 @@ const (
 type members struct {
 	dial      func(address string) cluster.Replica
 	logger    *slog.Logger
-	lapsed    func(id cluster.NodeID, incarnation uint64) // a conviction has lapsed; must not call members
-	named     func(id cluster.NodeID)                     // a configuration has this member; must not call members
-	pollers   *workers                                    // one goroutine per node
+	metrics   *coreMetrics
+	judge     *judge
+	pollers   *workers // one goroutine per node
 	current   atomic.Pointer[view]
 	burstEnds atomic.Pointer[time.Time] // see pollBurst; nil: no burst
 
@@ -46,13 +46,13 @@ type members struct {
 	convicted map[cluster.NodeID]bool // as a majority last reported it
 }
 
-func newMembers(addresses []string, dial func(string) cluster.Replica, logger *slog.Logger) *members {
+func newMembers(config *Config, metrics *coreMetrics, judge *judge) *members {
 	m := &members{
-		dial: dial, logger: logger, lapsed: func(cluster.NodeID, uint64) {}, named: func(cluster.NodeID) {},
+		dial: config.Dial, logger: config.Logger, metrics: metrics, judge: judge,
 		pollers: newWorkers(), convicted: map[cluster.NodeID]bool{},
 	}
 	first := &view{replaced: make(chan struct{})}
-	for _, address := range addresses {
+	for _, address := range config.Nodes {
 		first.nodes = append(first.nodes, m.newNode(address))
 	}
 	m.current.Store(first)
@@ -161,7 +161,7 @@ func (m *members) update(n *node, status cluster.NodeStatus, err error) {
 			peer.Status = status
 		}
 	})
-	m.reconsider()
+	m.reconsiderLocked()
 }
 
 // fail records that a node did not do a leader's work.
@@ -169,23 +169,23 @@ func (m *members) fail(n *node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n.learn(func(peer *quorum.Peer) { peer.Failed, peer.Proven = time.Now(), false })
-	m.reconsider()
+	m.reconsiderLocked()
 }
 
-// reconsider derives a new view from what the nodes have reported. Callers hold mu.
-func (m *members) reconsider() {
+// reconsiderLocked derives a new view from what the nodes have reported.
+func (m *members) reconsiderLocked() {
 	current := m.view()
 	next := new(*current)
 	next.replaced = make(chan struct{})
 	if newer, found := next.configuration.Newer(next.peers()); found {
 		next.configuration, next.incarnations = newer, quorum.VotersOf(newer.Members)
-		next.voters = m.voters(next)
+		next.voters = m.votersLocked(next)
 		m.logger.Info("configuration", "index", newer.Index, "voters", len(next.voters))
 	}
 	peers := next.peers()
 	leader, term := next.configuration.Leader(peers, time.Now())
 	next.leader, next.term, next.short = next.find(leader), term, next.configuration.Short(peers)
-	m.noteLapses(next, peers)
+	m.noteLapsesLocked(next, peers)
 	if next.leader == current.leader && next.term == current.term && next.short == current.short &&
 		next.configuration.Index == current.configuration.Index &&
 		len(next.configuration.Members) == len(current.configuration.Members) {
@@ -199,22 +199,22 @@ func (m *members) reconsider() {
 	close(current.replaced)
 }
 
-// noteLapses calls lapsed for every voter whose conviction has lapsed. Callers hold mu.
-func (m *members) noteLapses(v *view, peers []quorum.Peer) {
+// noteLapsesLocked clears the strikes of every voter whose conviction has lapsed.
+func (m *members) noteLapsesLocked(v *view, peers []quorum.Peer) {
 	for _, n := range v.voters {
 		condition := v.configuration.Condition(peers, n.name())
 		if m.convicted[n.name()] && condition == cluster.Correct {
-			m.lapsed(n.name(), n.peer().Status.Incarnation)
+			m.judge.right(n.name(), n.peer().Status.Incarnation)
 		}
 		m.convicted[n.name()] = condition == cluster.Convicted
 	}
 }
 
-// voters returns the voters that the configuration of a new view names. It adds members that are
-// not known yet to the view and starts to poll them. Callers hold mu.
-func (m *members) voters(next *view) (voters []*node) {
+// votersLocked returns the voters that the configuration of a new view names. It adds members that
+// are not known yet to the view and starts to poll them.
+func (m *members) votersLocked(next *view) (voters []*node) {
 	for _, member := range next.configuration.Members {
-		m.named(member.ID)
+		m.metrics.begin(member.ID)
 		n := next.find(member.ID)
 		if n == nil {
 			isMember := func(n *node) bool { return n.name() == "" && n.address == member.Address }

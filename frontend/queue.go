@@ -99,7 +99,7 @@ func (q *queue) take(limit int) []*request {
 		return nil
 	}
 	if len(q.requests) > limit {
-		q.takeTurns()
+		q.takeTurnsLocked()
 	}
 	limit = min(limit, len(q.requests))
 	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.probe }); at >= 0 {
@@ -110,8 +110,8 @@ func (q *queue) take(limit int) []*request {
 	return taken
 }
 
-// takeTurns puts everybody's first request before everybody's second, and so on. Callers hold mu.
-func (q *queue) takeTurns() {
+// takeTurnsLocked puts everybody's first request before everybody's second, and so on.
+func (q *queue) takeTurnsLocked() {
 	asked := map[dems.UserID]int{}
 	var turns [][]*request
 	for _, r := range q.requests {

@@ -87,8 +87,9 @@ func (r *reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 		case <-q.answered:
 			if right, reply, ok := q.tally(view); ok {
 				raise(&r.proposer.acknowledged, reply.Sequence)
-				for _, got := range q.decide(&right) {
-					r.judge(q, &got)
+				answers, kept := q.decide(&right)
+				for _, got := range answers {
+					r.judge(&q.query, kept, &got)
 				}
 				return right.Result, reply, nil
 			}
@@ -135,15 +136,15 @@ func (r *reader) awaitVoters(ctx context.Context) (*view, error) {
 
 // judge compares a node's answer to a decided read with the majority's. An answer of another
 // version proves nothing.
-func (r *reader) judge(q *reading, got *quorum.ReadAnswer) {
+func (r *reader) judge(query *cluster.Query, right *cluster.Answer, got *quorum.ReadAnswer) {
 	name, incarnation, answered := got.Voter.Node, got.Voter.Number, shortened(got.Result)
 	switch {
-	case q.right == nil || got.Version != q.right.Version:
+	case got.Version != right.Version:
 	case !r.members.view().incarnations.Counts(name, incarnation):
-	case bytes.Equal(answered, q.right.Result):
+	case bytes.Equal(answered, right.Result):
 		r.proposer.judge.right(name, incarnation)
 	default:
-		r.proposer.judge.wrongRead(name, incarnation, &q.query, q.right.Result, answered)
+		r.proposer.judge.wrongRead(r.proposer, got.Voter, query, right.Result, answered)
 	}
 }
 
@@ -202,8 +203,8 @@ func (r *reader) receive(n *node, reply *cluster.QueryReply, readings []*reading
 	voter := cluster.Incarnation{Node: reply.Node, Number: reply.Incarnation}
 	for i, q := range readings {
 		got := quorum.ReadAnswer{Answer: reply.Answers[i], Voter: voter, Applied: reply.Applied}
-		if !q.add(got) {
-			r.judge(q, &got)
+		if right := q.add(got); right != nil {
+			r.judge(&q.query, right, &got)
 		}
 	}
 	return true

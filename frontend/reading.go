@@ -47,34 +47,35 @@ func (q *reading) isWorthAsking(late bool) bool {
 	return !q.decided || late && q.right != nil
 }
 
-// add adds a node's answer. It reports false if the read is decided.
-func (q *reading) add(got quorum.ReadAnswer) bool {
+// add adds a node's answer. If the read is decided, it returns the majority's answer instead, by
+// which to judge this one.
+func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.decided {
-		return false
+		return q.right
 	}
 	q.answers.Add(got)
 	if len(q.answers) >= q.enough {
 		q.answered.Set()
 	}
-	return true
+	return nil
 }
 
 // decide ends the read with the majority's answer, or with nil if there is none. It returns all
-// answers that have come.
-func (q *reading) decide(right *cluster.Answer) quorum.ReadTally {
+// answers that have come, and the answer by which to judge them.
+func (q *reading) decide(right *cluster.Answer) (quorum.ReadTally, *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.decided {
-		return nil
+		return nil, nil
 	}
 	answers := q.answers
 	q.decided, q.answers = true, nil
 	if right != nil { // a copy, because the result may be part of a large message
 		q.right = &cluster.Answer{Version: right.Version, Result: bytes.Clone(shortened(right.Result))}
 	}
-	return answers
+	return answers, q.right
 }
 
 // shortened returns a result, or its digest if the result is longer than keptBytes.

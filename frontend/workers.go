@@ -7,12 +7,12 @@ import (
 
 // workers runs goroutines that outlive the request that starts them. All of them end together.
 type workers struct {
-	ctx context.Context // of every goroutine
-	end context.CancelFunc
+	ctx   context.Context // of every goroutine
+	end   context.CancelFunc
+	group sync.WaitGroup
 
 	mu      sync.Mutex
 	running bool // between open and stop
-	group   sync.WaitGroup
 }
 
 func newWorkers() *workers {

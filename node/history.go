@@ -6,8 +6,8 @@ import (
 	"dems/cluster"
 )
 
-// historyStates is of how many log indexes a node remembers the states: seconds of full load, hours
-// of little. It bounds how late a peer may ask. Each takes 24 bytes.
+// historyStates is how many state digests a node keeps: seconds at full load, hours at little. It
+// bounds how late a peer may ask. Each takes 24 bytes.
 const historyStates = 65536
 
 // history remembers the digests of the states that this node has been in.
@@ -24,14 +24,16 @@ type stateDigest struct {
 
 func newHistory(size int) *history { return &history{states: make([]stateDigest, size)} }
 
-func (h *history) slot(index uint64) *stateDigest { return &h.states[index%uint64(len(h.states))] }
+func (h *history) slotLocked(index uint64) *stateDigest {
+	return &h.states[index%uint64(len(h.states))]
+}
 
 // add notes the state after an entry. A second state with the same index replaces the first: memory
 // had changed by itself.
 func (h *history) add(index uint64, digest cluster.Digest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	*h.slot(index) = stateDigest{index, digest}
+	*h.slotLocked(index) = stateDigest{index, digest}
 }
 
 // restored notes the state of a snapshot that was installed. It forgets all states before.
@@ -39,7 +41,7 @@ func (h *history) restored(index uint64, digest cluster.Digest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clear(h.states)
-	*h.slot(index) = stateDigest{index, digest}
+	*h.slotLocked(index) = stateDigest{index, digest}
 }
 
 // at returns the digest of the state after the entry with an index, and whether the node remembers
@@ -47,7 +49,7 @@ func (h *history) restored(index uint64, digest cluster.Digest) {
 func (h *history) at(index uint64) (cluster.Digest, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if held := h.slot(index); index > 0 && held.index == index {
+	if held := h.slotLocked(index); index > 0 && held.index == index {
 		return held.digest, true
 	}
 	return cluster.Digest{}, false

@@ -56,7 +56,9 @@ func (p *pictures) shown(index, others uint64) *fsm.Picture {
 
 // picture returns the events as they were a moment ago. See shown for others.
 func (s *stateMachine) picture(others uint64) (shown *fsm.Picture) {
-	s.view(func(machine *fsm.Machine) { shown = s.pictures.shown(machine.Index(), others) })
+	s.mu.RLock()
+	shown = s.pictures.shown(s.machine.Index(), others)
+	s.mu.RUnlock()
 	if shown != nil {
 		return shown
 	}

@@ -46,7 +46,7 @@ type stateMachine struct {
 	// applied is the last entry whose votes can be read and whose records the city logs have.
 	applied appliedIndex
 
-	mu       sync.RWMutex // held for writing while an entry is applied
+	mu       sync.RWMutex
 	machine  *fsm.Machine
 	pictures pictures
 }

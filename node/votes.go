@@ -25,12 +25,13 @@ type ballot struct {
 
 // recentVotes holds the recent ballots.
 type recentVotes struct {
+	readers chan struct{} // one token for each
+
 	mu      sync.Mutex
 	ballots []ballot
 	first   uint64        // number of the first of them, counted from the start of the node
 	bytes   int           // of their results
 	changed chan struct{} // closed when there are new ones
-	readers chan struct{} // one token for each
 }
 
 func newRecentVotes() *recentVotes {

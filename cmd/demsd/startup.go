@@ -76,19 +76,18 @@ func (s *startup) nodeFailed(f failure) error {
 	}
 	s.fails[f.process] = f
 	if !s.ready && len(s.fails) > s.dev.nodes-s.majority() {
-		return s.noMajority("no majority of the nodes starts")
+		return s.noMajorityLocked("no majority of the nodes starts")
 	}
 	if s.ready {
-		return s.advise(f)
+		return s.adviseLocked(f)
 	}
 	return nil
 }
 
 func (s *startup) majority() int { return quorum.Majority(s.dev.nodes) }
 
-// noMajority returns the error that there is no cluster, with the reasons and what to do. Callers
-// hold mu.
-func (s *startup) noMajority(what string) error {
+// noMajorityLocked returns the error that there is no cluster, with the reasons and what to do.
+func (s *startup) noMajorityLocked(what string) error {
 	text := &strings.Builder{}
 	text.WriteString(what)
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
@@ -123,7 +122,7 @@ func (s *startup) announce(ctx context.Context) error {
 		case majority.IsZero() && time.Since(began) > readyTimeout:
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			return s.noMajority(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
+			return s.noMajorityLocked(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
 		case !majority.IsZero():
 			if ready, err := s.begin(states, time.Since(majority) > lateTimeout); ready || err != nil {
 				return err
@@ -175,7 +174,7 @@ func (s *startup) begin(states map[string]cluster.NodeState, late bool) (ready b
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.fails)) {
-		if err := s.advise(s.fails[name]); err != nil {
+		if err := s.adviseLocked(s.fails[name]); err != nil {
 			return false, err
 		}
 	}
@@ -196,9 +195,9 @@ func (s *startup) begin(states map[string]cluster.NodeState, late bool) (ready b
 	return true, err
 }
 
-// advise says on standard error why a node does not start and how to mend it. It does not repeat
-// the last advice. Callers hold mu.
-func (s *startup) advise(f failure) error {
+// adviseLocked says on standard error why a node does not start and how to mend it. It does not
+// repeat the last advice.
+func (s *startup) adviseLocked(f failure) error {
 	remedy := s.remedy(f)
 	if s.advised[f.process] == remedy {
 		return nil

@@ -240,11 +240,18 @@ func (t *team) retire(u until) {
 	}
 }
 
+func (t *Traffic) endedGroups() []*group {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.ended)
+}
+
 // Settle asks again for what is unknown, and reads the last state. It may be called again.
 func (t *Traffic) Settle(ctx context.Context) error {
 	var unread atomic.Int64
-	each(t.workers, len(t.ended), func(w *worker, i int) {
-		if !w.finish(until{ctx, ctx}, t.ended[i]) {
+	ended := t.endedGroups()
+	each(t.workers, len(ended), func(w *worker, i int) {
+		if !w.finish(until{ctx, ctx}, ended[i]) {
 			unread.Add(1)
 		}
 	})
@@ -262,8 +269,9 @@ func (t *Traffic) Settle(ctx context.Context) error {
 
 // Clear removes all events with their bookings. It may be called without Settle, and again.
 func (t *Traffic) Clear(ctx context.Context) error {
-	problems := make([]error, len(t.ended))
-	each(t.workers, len(t.ended), func(w *worker, i int) { problems[i] = w.clear(ctx, t.ended[i]) })
+	ended := t.endedGroups()
+	problems := make([]error, len(ended))
+	each(t.workers, len(ended), func(w *worker, i int) { problems[i] = w.clear(ctx, ended[i]) })
 	problems = slices.DeleteFunc(problems, func(err error) bool { return err == nil })
 	if len(problems) > 0 {
 		return fmt.Errorf("traffic: the events of %d groups could not be removed: %w", len(problems), problems[0])

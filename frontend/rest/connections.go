@@ -39,7 +39,7 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	known := c.open[conn]
 	switch {
 	case state == http.StateNew:
-		c.add(conn)
+		c.addLocked(conn)
 	case known == nil: // was refused
 	case state == http.StateIdle:
 		known.idle = c.idle.PushBack(conn)
@@ -49,13 +49,13 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 			known.idle = nil
 		}
 		if state != http.StateActive {
-			c.remove(conn, known)
+			c.removeLocked(conn, known)
 		}
 	}
 }
 
-// add adds a new connection, which is idle until its first request. Callers hold mu.
-func (c *connections) add(conn net.Conn) {
+// addLocked adds a new connection, which is idle until its first request.
+func (c *connections) addLocked(conn net.Conn) {
 	address := c.addressOf(conn)
 	if address.IsValid() && c.addresses[address] >= c.ofAddress {
 		closeNow(conn)
@@ -68,7 +68,7 @@ func (c *connections) add(conn net.Conn) {
 			return
 		}
 		other := c.idle.Remove(longest).(net.Conn)
-		c.remove(other, c.open[other])
+		c.removeLocked(other, c.open[other])
 		closeNow(other)
 	}
 	c.open[conn] = &connection{address, c.idle.PushBack(conn)}
@@ -77,8 +77,8 @@ func (c *connections) add(conn net.Conn) {
 	}
 }
 
-// remove forgets a connection. Callers hold mu.
-func (c *connections) remove(conn net.Conn, known *connection) {
+// removeLocked forgets a connection.
+func (c *connections) removeLocked(conn net.Conn, known *connection) {
 	delete(c.open, conn)
 	if !known.address.IsValid() {
 		return

@@ -48,28 +48,28 @@ func (l *Line) Add(delay time.Duration, size int, deliver func()) bool {
 	l.queue = slices.Insert(l.queue, at, delayed{due, size, deliver})
 	l.bytes += size
 	if at == 0 {
-		l.schedule(delay)
+		l.scheduleLocked(delay)
 	}
 	return true
 }
 
-// schedule delivers what is due after a delay. The caller holds mu.
-func (l *Line) schedule(delay time.Duration) {
+// scheduleLocked delivers what is due after a delay.
+func (l *Line) scheduleLocked(delay time.Duration) {
 	if l.timer != nil {
 		l.timer.Stop()
 	}
 	l.timer = time.AfterFunc(delay, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.deliver(time.Now())
+		l.deliverLocked(time.Now())
 		if len(l.queue) > 0 {
-			l.schedule(time.Until(l.queue[0].due))
+			l.scheduleLocked(time.Until(l.queue[0].due))
 		}
 	})
 }
 
-// deliver delivers what is due until a time. The caller holds mu.
-func (l *Line) deliver(until time.Time) {
+// deliverLocked delivers what is due until a time.
+func (l *Line) deliverLocked(until time.Time) {
 	count := 0
 	for count < len(l.queue) && !l.queue[count].due.After(until) {
 		l.queue[count].deliver()
@@ -85,6 +85,6 @@ func (l *Line) Close() {
 	defer l.mu.Unlock()
 	l.closed = true
 	if last := len(l.queue) - 1; last >= 0 {
-		l.deliver(l.queue[last].due)
+		l.deliverLocked(l.queue[last].due)
 	}
 }

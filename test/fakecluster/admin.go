@@ -15,15 +15,15 @@ import (
 // down is the node that does not answer. Once it is removed it does not come back.
 const down cluster.NodeID = "n3"
 
-// configure applies a configuration. The caller holds the mutex or has the cluster to itself.
-func (c *Cluster) configure(members []cluster.Member) error {
+// configureLocked applies a configuration.
+func (c *Cluster) configureLocked(members []cluster.Member) error {
 	now := start.Add(time.Duration(c.incidents) * time.Second)
 	_, err := c.machine.ApplyConfiguration(c.machine.Index()+1, now, members)
 	return err
 }
 
-// now returns the time of the next incident. The caller holds the mutex.
-func (c *Cluster) now() time.Time {
+// nowLocked returns the time of the next incident.
+func (c *Cluster) nowLocked() time.Time {
 	c.incidents++
 	return start.Add(time.Duration(c.incidents-1) * time.Second)
 }
@@ -32,28 +32,29 @@ func (c *Cluster) now() time.Time {
 func (c *Cluster) Report(incident cluster.Incident) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	incident.Time = c.now()
+	incident.Time = c.nowLocked()
 	for _, member := range c.machine.Members() {
 		if member.ID == incident.Node {
 			incident.Incarnation = member.Incarnation // 0 if the report names no node
 		}
 	}
-	_, err := c.apply(cluster.Entry{Kind: cluster.IncidentEntry, Incident: incident})
+	_, err := c.applyLocked(cluster.Entry{Kind: cluster.IncidentEntry, Incident: incident})
 	return err
 }
 
 func (c *Cluster) Incidents(_ context.Context, from uint64) ([]cluster.Incident, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.machine.Incidents(from), err
+	return c.machine.Incidents(from), c.failureLocked()
 }
 
 // Replace implements frontend.Cluster. Every later Status advances the replacement by one step.
 func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.failureLocked()
 	if err == nil {
-		err = c.replace(id, "fe1", "An operator asked for it.", false)
+		err = c.replaceLocked(id, "fe1", "An operator asked for it.", false)
 	}
 	if _, coded := errors.AsType[*dems.Error](err); err != nil && !coded {
 		err = &dems.Error{Code: dems.Unavailable, Detail: fmt.Sprintf("Node %s cannot be replaced now: %v.", id, err)}
@@ -63,17 +64,18 @@ func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
 
 // Revocations implements frontend.Cluster.
 func (c *Cluster) Revocations(context.Context) ([]cluster.Revocation, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.machine.Revocations(), err
+	return c.machine.Revocations(), c.failureLocked()
 }
 
 // Revoke implements frontend.Cluster.
 func (c *Cluster) Revoke(_ context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
-	err = c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
+	err = c.failureLocked()
 	if err == nil {
-		_, err = c.apply(cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
+		_, err = c.applyLocked(cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
 	}
 	return c.machine.Index(), err
 }
@@ -82,23 +84,23 @@ func (c *Cluster) Revoke(_ context.Context, revocation cluster.Revocation) (sequ
 func (c *Cluster) Convict(id cluster.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.replace(id, "n1", "Its state differs.", true)
+	return c.replaceLocked(id, "n1", "Its state differs.", true)
 }
 
-// replace proposes a replacement. The caller holds the mutex.
-func (c *Cluster) replace(id cluster.NodeID, by, cause string, automatic bool) error {
-	member, err := c.memberStatus(id)
+// replaceLocked proposes a replacement.
+func (c *Cluster) replaceLocked(id cluster.NodeID, by, cause string, automatic bool) error {
+	member, err := c.memberStatusLocked(id)
 	if err != nil {
 		return err
 	}
-	_, err = c.apply(cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
-		Node: id, Incarnation: member.Incarnation, By: by, Cause: cause, Automatic: automatic, Time: c.now(),
+	_, err = c.applyLocked(cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
+		Node: id, Incarnation: member.Incarnation, By: by, Cause: cause, Automatic: automatic, Time: c.nowLocked(),
 	}})
 	return err
 }
 
-// memberStatus returns the status of a node. The caller holds the mutex.
-func (c *Cluster) memberStatus(id cluster.NodeID) (cluster.MemberStatus, error) {
+// memberStatusLocked returns the status of a node.
+func (c *Cluster) memberStatusLocked(id cluster.NodeID) (cluster.MemberStatus, error) {
 	for _, member := range c.machine.MemberStatuses() {
 		if member.Node == id {
 			return member, nil
@@ -127,8 +129,8 @@ func (c *Cluster) Status(context.Context) cluster.Status {
 		status.Nodes = append(status.Nodes, view)
 	}
 	for _, member := range c.machine.MemberStatuses() {
-		if next := c.step(member, members); next != nil {
-			if err := c.configure(next); err != nil {
+		if next := c.stepLocked(member, members); next != nil {
+			if err := c.configureLocked(next); err != nil {
 				panic(err) // the state machine refuses no step of a replacement
 			}
 			break
@@ -137,9 +139,8 @@ func (c *Cluster) Status(context.Context) cluster.Status {
 	return status
 }
 
-// step returns the configuration for the next step of a replacement, or nil. The caller holds the
-// mutex.
-func (c *Cluster) step(s cluster.MemberStatus, members []cluster.Member) []cluster.Member {
+// stepLocked returns the configuration for the next step of a replacement, or nil.
+func (c *Cluster) stepLocked(s cluster.MemberStatus, members []cluster.Member) []cluster.Member {
 	others := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.ID == s.Node })
 	back := cluster.Member{ID: s.Node, Incarnation: s.Incarnation, Suffrage: cluster.Nonvoter}
 	switch {
@@ -158,10 +159,11 @@ func (c *Cluster) step(s cluster.MemberStatus, members []cluster.Member) []clust
 }
 
 func (c *Cluster) Inject(_ context.Context, id cluster.NodeID, fault cluster.Fault) error {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.failureLocked()
 	if err == nil {
-		_, err = c.memberStatus(id)
+		_, err = c.memberStatusLocked(id)
 	}
 	switch {
 	case err != nil:
@@ -174,8 +176,9 @@ func (c *Cluster) Inject(_ context.Context, id cluster.NodeID, fault cluster.Fau
 }
 
 func (c *Cluster) EndFaults(context.Context) error {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.failureLocked()
 	if err == nil {
 		clear(c.faults)
 	}

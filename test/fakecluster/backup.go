@@ -12,7 +12,8 @@ import (
 // Backup implements frontend.Cluster. The backup has the state and the city logs of the cluster,
 // and no votes.
 func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
-	err := c.begin()
+	c.mu.Lock()
+	err := c.failureLocked()
 	snapshot := c.machine.Snapshot()
 	logs := make(map[string][]byte)
 	for city, records := range c.records {

@@ -51,7 +51,7 @@ func NewCluster() (*Cluster, error) {
 		{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter},
 		{ID: down, Incarnation: 2, Suffrage: cluster.Voter},
 	}
-	if err := c.configure(members); err != nil {
+	if err := c.configureLocked(members); err != nil {
 		return nil, err
 	}
 	for number, member := range members {
@@ -59,7 +59,8 @@ func NewCluster() (*Cluster, error) {
 			ID: string(member.ID), Address: fmt.Sprintf("127.0.0.1:%d", 7001+number), Version: "v1", Time: start,
 			Incarnation: member.Incarnation, Cities: dems.DefaultCities().String(),
 		}
-		if _, err := c.apply(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: registration}); err != nil {
+		_, err := c.applyLocked(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: registration})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -68,15 +69,17 @@ func NewCluster() (*Cluster, error) {
 
 // register adds a front end to the registry.
 func (c *Cluster) register(id, address string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	opened := uint64(1 + len(c.machine.Registry().FrontEnds))
-	_, err := c.apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
+	_, err := c.applyLocked(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
 		ID: id, Address: address, Version: "v1", Time: start, Session: opened,
 	}})
 	return err
 }
 
-// apply applies an entry. The caller holds the mutex or has the cluster to itself.
-func (c *Cluster) apply(entry cluster.Entry) (fsm.Applied, error) {
+// applyLocked applies an entry.
+func (c *Cluster) applyLocked(entry cluster.Entry) (fsm.Applied, error) {
 	applied, err := c.machine.Apply(c.machine.Index()+1, cluster.AppendEntry(nil, &entry))
 	if err == nil && applied.Refused != "" {
 		err = errors.New(applied.Refused)
@@ -111,9 +114,8 @@ func (c *Cluster) NextApplied() <-chan struct{} {
 	return next
 }
 
-// begin locks the cluster for an operation and returns the error of the operation.
-func (c *Cluster) begin() error {
-	c.mu.Lock()
+// failureLocked returns the error that Fail has set for the next operation.
+func (c *Cluster) failureLocked() error {
 	if len(c.failing) == 0 {
 		return nil
 	}
@@ -138,13 +140,13 @@ func (c *Cluster) Check() error {
 func (c *Cluster) Cities(context.Context) (dems.Cities, bool) { return dems.DefaultCities(), true }
 
 func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
+	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
 	c.applied++
-	applied, err := c.apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
+	applied, err := c.applyLocked(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
 		Session: session, Number: uint64(c.applied), Commands: []dems.Command{command},
 	}})
 	for _, next := range c.waiting {
@@ -158,9 +160,9 @@ func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, e
 }
 
 func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
+	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
@@ -179,9 +181,9 @@ func reply(encoded []byte) (frontend.Reply, error) {
 
 // Browse implements frontend.Cluster.
 func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
+	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Picture().Browse(&browse)
@@ -193,9 +195,9 @@ func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply,
 }
 
 func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.machine.Registry(), err
+	return c.machine.Registry(), c.failureLocked()
 }
 
 // Transfer implements frontend.Cluster. It transfers leadership to n2 if to is empty.
@@ -205,7 +207,7 @@ func (c *Cluster) Transfer(_ context.Context, to cluster.NodeID) error {
 	if to == "" {
 		to = "n2"
 	}
-	_, err := c.memberStatus(to)
+	_, err := c.memberStatusLocked(to)
 	if err == nil {
 		c.leader = to
 	}
@@ -216,8 +218,9 @@ func (c *Cluster) Transfer(_ context.Context, to cluster.NodeID) error {
 const pageRecords = 2
 
 func (c *Cluster) CityLog(_ context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
-	err := c.begin()
+	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.failureLocked()
 	all := c.records[city]
 	page := cluster.CityLogPage{First: first, Total: uint64(len(all))}
 	for number := first; number < min(first+pageRecords, page.Total); number++ {

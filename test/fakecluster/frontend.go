@@ -65,8 +65,6 @@ func Start(cluster *Cluster, id string) (*FrontEnd, error) {
 	f := &FrontEnd{handler: rest.NewHandler(cluster, rest.Config{EnableFaults: true})}
 	f.server = httptest.NewServer(f)
 	f.URL = f.server.URL
-	cluster.mu.Lock()
-	defer cluster.mu.Unlock()
 	return f, cluster.register(id, f.URL)
 }
 

@@ -334,15 +334,19 @@ func TestFunctionLength(t *testing.T) {
 	}
 }
 
+// receiverType returns the name of the type that a method belongs to.
+func receiverType(method *ast.FuncDecl) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(method.Recv.List[0].Type), "*"), "[")
+	return name
+}
+
 // TestTypeSize accepts a larger type if its comment has a sentence why, with the word because.
 func TestTypeSize(t *testing.T) {
 	methods, found := map[string]int{}, 0 // by directory and name of the type
 	for _, f := range load(t) {
 		for _, declaration := range f.syntax.Decls {
 			if function, ok := declaration.(*ast.FuncDecl); ok && function.Recv != nil && !f.test {
-				receiver := strings.TrimPrefix(types.ExprString(function.Recv.List[0].Type), "*")
-				name, _, _ := strings.Cut(receiver, "[")
-				methods[f.directory+"."+name]++
+				methods[f.directory+"."+receiverType(function)]++
 			}
 		}
 	}

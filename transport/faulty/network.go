@@ -33,8 +33,9 @@ const (
 type Network struct {
 	socket net.PacketConn
 	late   *delay.Line
-	mu     sync.Mutex                   // held while faults are replaced
 	faults atomic.Pointer[[]timedFault] // at most one of each kind; never changed in place; nil: none
+
+	mu sync.Mutex // held while faults is replaced
 }
 
 // timedFault is a fault with the time in which it is in force.
