@@ -155,8 +155,8 @@ func checkQueries(queries []cluster.Query) error {
 	return nil
 }
 
-// record writes reads into the city logs. Each record has the index at which its answer holds, so a
-// reader can compare it with the ordered records around it.
+// record writes reads into the cities' logs of reads. Each record has the index at which its answer
+// holds.
 func (r *replica) record(ctx context.Context, queries []cluster.Query, reply *cluster.QueryReply) error {
 	var reads []citylog.Read
 	for i := range queries {
@@ -203,10 +203,10 @@ func (s *server) Results(_ context.Context, session, number uint64) (cluster.Bat
 		Node: s.state.node.Node, Incarnation: s.state.node.Number, Session: session, Batch: number,
 	}}
 	var found bool
-	s.state.view(func(machine *fsm.Machine) {
+	err := s.state.viewForAnswer(func(machine *fsm.Machine) {
 		reply.Vote.Index, reply.Results, reply.Vote.Results, found = machine.Batch(session, number)
 	})
-	if err := s.gone(); err != nil { // while it was being looked up
+	if err != nil {
 		return cluster.BatchReply{}, err
 	}
 	if !found {
@@ -227,9 +227,6 @@ func (s *server) StateAt(_ context.Context, index uint64) (cluster.Digest, error
 }
 
 func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
-	if err := s.gone(); err != nil {
-		return cluster.NodeStatus{}, err
-	}
 	member := s.raft()
 	if err := member.Stalled(); err != nil {
 		return cluster.NodeStatus{}, cluster.NewReplicaError(cluster.NotReady, err)
@@ -239,11 +236,14 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 		Version: s.config.Version, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: member.Leader(),
 		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: *s.short.Load(), Time: s.config.Now(),
 	}
-	s.state.view(func(machine *fsm.Machine) {
+	err := s.state.viewForAnswer(func(machine *fsm.Machine) {
 		status.Applied, status.Digest = machine.Index(), machine.Digest()
 		status.MemberStatuses = machine.MemberStatuses()
 		status.Revocations = machine.NewestRevocation()
 	})
+	if err != nil {
+		return cluster.NodeStatus{}, err
+	}
 	known := s.state.configuration()
 	status.Configuration = known.Index
 	for _, m := range known.Members {

@@ -74,6 +74,13 @@ func (s *stateMachine) view(look func(*fsm.Machine)) {
 	look(s.machine)
 }
 
+// viewForAnswer is view for what leaves the node. After an error the state may be undefined, and
+// nothing that look has read may be used.
+func (s *stateMachine) viewForAnswer(look func(*fsm.Machine)) error {
+	s.view(look)
+	return s.gone()
+}
+
 // roster returns the members and their statuses, as this node has applied them.
 func (s *stateMachine) roster() quorum.Roster {
 	var r quorum.Roster
@@ -115,7 +122,7 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 		responses[i] = &response{ballot: b, term: entry.Term, refused: applied.Refused}
 		ballots = append(ballots, b)
 		records = append(records, applied.Records...)
-		s.tell(entry, &applied)
+		s.notify(entry, &applied)
 	}
 	if len(ballots) > 0 && !s.hasFailed() {
 		s.recent.publish(ballots)
@@ -125,8 +132,8 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 	return responses
 }
 
-// tell tells the replica manager of what concerns the cluster's members.
-func (s *stateMachine) tell(entry *raft.Log, applied *fsm.Applied) {
+// notify counts incidents, applies revocations and wakes the replica manager.
+func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	for i := range applied.Incidents {
 		s.metrics.incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
 	}
@@ -139,7 +146,7 @@ func (s *stateMachine) tell(entry *raft.Log, applied *fsm.Applied) {
 }
 
 // applyOne applies an entry. After an error the state is undefined, so the node has failed before
-// the lock is released. Readers check whether the node has failed after they have read.
+// the lock is released.
 func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 	start := time.Now()
 	s.mu.Lock()
@@ -232,8 +239,8 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	}
 	s.mu.Lock()
 	s.machine, s.pictures = machine, pictures{}
-	s.mu.Unlock()
 	s.configurations.applied.set(received.ConfigurationIndex, received.Configuration)
+	s.mu.Unlock()
 	s.history.restored(machine.Index(), machine.Digest())
 	s.logs.Restored(machine)
 	s.revoke()

@@ -183,6 +183,9 @@ func TestUndefinedStateIsNeverReadable(t *testing.T) {
 	if readable || !f.hasFailed() {
 		t.Errorf("readable %v, failed %v", readable, f.hasFailed())
 	}
+	if err := f.viewForAnswer(func(*fsm.Machine) {}); !errors.Is(err, cluster.ErrFailed) {
+		t.Errorf("the state may be used for an answer: %v", err)
+	}
 }
 
 // TestSnapshotWaitsForRecords tries to take a snapshot between the entries of one ApplyBatch. It
