@@ -82,7 +82,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	r.short.Store(new(string))
 	measured := newMetrics()
 	settings := config.storageConfig()
-	settings.RaftLogger, settings.Fail = election.NewLogger(config.Logger), r.fail
+	settings.Fail = r.fail
 	settings.Observe = func(took time.Duration) { measured.store.Observe(took.Seconds()) }
 	var err error
 	if r.folder, err = storage.Open(ctx, settings); err != nil {

@@ -20,7 +20,6 @@ import (
 	"dems/node/storage"
 	"dems/test/testcluster"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -315,7 +314,7 @@ func TestRestoredNodesWaitForEachOther(t *testing.T) {
 	c := restored(t, data, testcluster.Config{})
 	config := c.NodeConfig("n2")
 	folder, err := storage.Open(t.Context(), storage.Config{
-		Dir: config.DataDir, ID: "n2", Cities: config.Cities, Logger: slog.New(slog.DiscardHandler), RaftLogger: hclog.NewNullLogger(),
+		Dir: config.DataDir, ID: "n2", Cities: config.Cities, Logger: slog.New(slog.DiscardHandler),
 		Fail: func(err error) { t.Error(err) },
 	})
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/node/citylog"
-	"dems/node/election"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -30,7 +29,7 @@ func newFixture(t *testing.T) *fixture {
 	dir := t.TempDir()
 	quiet := slog.New(slog.DiscardHandler)
 	folder, err := storage.Open(t.Context(), storage.Config{
-		Dir: dir, ID: "n1", Cities: dems.DefaultCities(), Logger: quiet, RaftLogger: election.NewLogger(quiet), Fail: phase.fail,
+		Dir: dir, ID: "n1", Cities: dems.DefaultCities(), Logger: quiet, Fail: phase.fail,
 	})
 	if err != nil {
 		t.Fatal(err)

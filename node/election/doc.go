@@ -1,8 +1,12 @@
 // Package election runs hashicorp/raft for a node. All code that relies on how the library works
-// inside is here, except for what it writes to the disk (libraries.go of package storage):
+// inside is here:
 //
 //   - settings.go: what Raft is configured with and why
 //   - errors.go: which of its errors mean that an entry is certainly not in the log
+//   - member.go: the order in which it stops, and a leader that it still names
+//   - servers.go, disk.go: what it writes to the disk, for package storage
+//   - check.go: messages at which it panics
+//   - logger.go: the texts of its log
 //   - transport.go: a pipeline that blocks forever, and lost votes
 //   - watchdog.go: failed writes, and a leader whose disk hangs
 //   - announcer.go: followers learn late what is committed
@@ -11,7 +15,7 @@
 // TestLibraryVersions in test/structure fails when the module changes. Check each of these places
 // then.
 //
-// The package never decides which node is wrong or replaced, and writes nothing to the disk itself.
+// The package never decides which node is wrong or replaced.
 //
 // Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
 // for the failure detector, one that acts on suspicions, one that watches the disk, and one for

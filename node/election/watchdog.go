@@ -62,8 +62,8 @@ type watchedLog struct {
 	watchdog *watchdog
 }
 
-// endIf ends the calling goroutine if there is an error.
-func endIf(err error) error {
+// exitGoroutineOn ends the calling goroutine if there is an error.
+func exitGoroutineOn(err error) error {
 	if err != nil {
 		runtime.Goexit()
 	}
@@ -75,25 +75,25 @@ func (l watchedLog) GetLog(index uint64, entry *raft.Log) error {
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
-	return endIf(err)
+	return exitGoroutineOn(err)
 }
 
 func (l watchedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 func (l watchedLog) StoreLogs(entries []*raft.Log) error {
-	return endIf(l.watchdog.write(func() error { return l.Log.StoreLogs(entries) }))
+	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.StoreLogs(entries) }))
 }
 
 func (l watchedLog) DeleteRange(first, last uint64) error {
-	return endIf(l.Log.DeleteRange(first, last))
+	return exitGoroutineOn(l.Log.DeleteRange(first, last))
 }
 
 func (l watchedLog) Set(key, value []byte) error {
-	return endIf(l.watchdog.write(func() error { return l.Log.Set(key, value) }))
+	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.Set(key, value) }))
 }
 
 func (l watchedLog) SetUint64(key []byte, value uint64) error {
-	return endIf(l.watchdog.write(func() error { return l.Log.SetUint64(key, value) }))
+	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.SetUint64(key, value) }))
 }
 
 // watchDisk asks the peers to take over, again and again, while this node leads and its disk hangs.

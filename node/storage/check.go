@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -83,7 +84,7 @@ func openError(path string, err error) error {
 }
 
 func (e *Extent) readStable(store *raftboltdb.BoltStore) error {
-	for _, key := range []string{keyTerm, keyVoteTerm, keyVote} {
+	for _, key := range stableKeys {
 		sealed, err := store.Get([]byte(key))
 		if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 			continue
@@ -95,7 +96,7 @@ func (e *Extent) readStable(store *raftboltdb.BoltStore) error {
 		if err != nil {
 			return err
 		}
-		if key == keyTerm {
+		if key == election.KeyTerm {
 			e.Term = binary.BigEndian.Uint64(value)
 		} else {
 			e.voted = true
@@ -107,7 +108,7 @@ func (e *Extent) readStable(store *raftboltdb.BoltStore) error {
 func readLog(ctx context.Context, store *raftboltdb.BoltStore, path string, newest *raft.SnapshotMeta) (Extent, error) {
 	var extent Extent
 	var err error
-	after := uint64(0)
+	log, after := checked{store}, uint64(0)
 	if extent.First, err = store.FirstIndex(); err != nil {
 		return Extent{}, corrupt(path, err)
 	}
@@ -122,7 +123,7 @@ func readLog(ctx context.Context, store *raftboltdb.BoltStore, path string, newe
 	}
 	if newest != nil {
 		after = newest.Index
-		if extent.stale, err = contradicts(store, newest); err != nil {
+		if extent.stale, err = election.Contradicts(log, newest); err != nil {
 			return Extent{}, corruptAt(path, after, err)
 		}
 		if extent.stale {
@@ -134,10 +135,7 @@ func readLog(ctx context.Context, store *raftboltdb.BoltStore, path string, newe
 			return Extent{}, err
 		}
 		var entry raft.Log
-		if err := store.GetLog(index, &entry); err != nil {
-			return Extent{}, corruptAt(path, index, err)
-		}
-		if err := open(&entry, index); err != nil {
+		if err := log.GetLog(index, &entry); err != nil {
 			return Extent{}, corruptAt(path, index, err)
 		}
 		switch entry.Type {

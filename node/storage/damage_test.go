@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"dems/node/election"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -87,8 +88,8 @@ func TestFailedWritesAreReported(t *testing.T) {
 		"StoreLog":    func(l *Log) error { return l.StoreLog(command(9)) },
 		"StoreLogs":   func(l *Log) error { return l.StoreLogs([]*raft.Log{command(9)}) },
 		"DeleteRange": func(l *Log) error { return l.DeleteRange(1, 2) },
-		"Set":         func(l *Log) error { return l.Set([]byte(keyVote), []byte("n2")) },
-		"SetUint64":   func(l *Log) error { return l.SetUint64([]byte(keyTerm), 9) },
+		"Set":         func(l *Log) error { return l.Set([]byte(election.KeyVote), []byte("n2")) },
+		"SetUint64":   func(l *Log) error { return l.SetUint64([]byte(election.KeyTerm), 9) },
 		"GetLog":      func(l *Log) error { return l.GetLog(1, &raft.Log{}) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -117,13 +118,13 @@ func TestEntryDamagedLater(t *testing.T) {
 	if err := folder.Log.bolt.StoreLog(bad); err != nil { // past the checksum
 		t.Fatal(err)
 	}
-	if err := folder.Log.bolt.Set([]byte(keyVote), []byte("n1 without a checksum")); err != nil {
+	if err := folder.Log.bolt.Set([]byte(election.KeyVote), []byte("n1 without a checksum")); err != nil {
 		t.Fatal(err)
 	}
 	if err := folder.Log.GetLog(2, &raft.Log{}); err == nil {
 		t.Error("a damaged entry was read")
 	}
-	if _, err := folder.Log.Get([]byte(keyVote)); err == nil {
+	if _, err := folder.Log.Get([]byte(election.KeyVote)); err == nil {
 		t.Error("a damaged vote was read")
 	}
 	if len(reported.all) != 2 || !strings.Contains(reported.all[0].Error(), "corrupt at index 2") ||

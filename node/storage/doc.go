@@ -6,11 +6,11 @@
 // node runs, every failed write is reported, and the node must stop.
 //
 // Empty turns the folder of a removed node into the folder of its next incarnation. It requires the
-// proof that a majority of the cluster knows of the removal. Nothing else deletes data.
+// proof that a majority of the cluster knows of the removal. Nothing else deletes committed data.
 //
 // BeginRestore fills a folder from a backup. The first node that opens the folder owns it, and
 // begins a log that follows on the restored state, as every node of the new cluster does.
 //
-// The package never interprets commands beyond decoding them, never repairs anything, and starts no
-// goroutine.
+// The package never interprets commands beyond decoding them, and starts no goroutine. It undoes
+// what a crash has left half done, but never repairs damage.
 package storage

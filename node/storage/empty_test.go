@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/node/election"
 	"dems/quorum"
 	"dems/test/removed"
 )
@@ -68,7 +69,7 @@ func content(t *testing.T, dir string) map[string]string {
 func expectNew(t *testing.T, dir string, incarnation uint64) {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
-	_, err := folder.Log.GetUint64([]byte(keyTerm))
+	_, err := folder.Log.GetUint64([]byte(election.KeyTerm))
 	if !folder.Fresh() || folder.Marker.Incarnation != incarnation || err == nil {
 		t.Errorf("%+v, term: %v", folder, err)
 	}
@@ -380,15 +381,15 @@ func TestCrashOfALaterIncarnationBeforeItsFirstEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder := mustOpen(t, config(dir))
-	if err := errors.Join(folder.Log.SetUint64([]byte(keyTerm), 9), folder.Log.SetUint64([]byte(keyVoteTerm), 9),
-		folder.Log.Set([]byte(keyVote), []byte("n3"))); err != nil {
+	if err := errors.Join(folder.Log.SetUint64([]byte(election.KeyTerm), 9), folder.Log.SetUint64([]byte(election.KeyVoteTerm), 9),
+		folder.Log.Set([]byte(election.KeyVote), []byte("n3"))); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
 	for range 2 {
 		folder = mustOpen(t, config(dir))
-		term, err := folder.Log.GetUint64([]byte(keyTerm))
-		vote, voteErr := folder.Log.Get([]byte(keyVote))
+		term, err := folder.Log.GetUint64([]byte(election.KeyTerm))
+		vote, voteErr := folder.Log.Get([]byte(election.KeyVote))
 		if !folder.Fresh() || term != 9 || string(vote) != "n3" || err != nil || voteErr != nil {
 			t.Errorf("%+v, term %d, vote %q, %v, %v", folder, term, vote, err, voteErr)
 		}

@@ -15,8 +15,8 @@ import (
 	"dems/cluster"
 	"dems/internal/durable"
 	"dems/internal/wait"
+	"dems/node/election"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
@@ -32,8 +32,6 @@ type Config struct {
 	ID     cluster.NodeID
 	Cities dems.Cities
 	Logger *slog.Logger
-	// RaftLogger is for hashicorp/raft's snapshot store.
-	RaftLogger hclog.Logger
 	// Fail is called with the error when a write has failed or damage was found. The node must then
 	// stop.
 	Fail func(error)
@@ -122,7 +120,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err error) {
 	marker := f.Marker
 	if !marked && f.isSeed() { // the log that is to come follows on a snapshot of this term
-		err = f.Log.SetUint64([]byte(keyTerm), restoredTerm)
+		err = f.Log.SetUint64([]byte(election.KeyTerm), restoredTerm)
 	}
 	if !marked && err == nil {
 		err = errors.Join(durable.SyncFolder(config.Dir), writeMarker(config.Dir, marker))
@@ -131,9 +129,7 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 		err = restored.adopt(config.Dir, &marker)
 	}
 	if err == nil && marker.Incarnation == 1 && f.Fresh() && !f.isSeed() && f.Extent.Term > 0 {
-		// A crash between the two writes that make a cluster: undo the first, so that both can be
-		// made.
-		err = f.Log.SetUint64([]byte(keyTerm), 0)
+		err = election.UndoBootstrap(f.Log)
 	}
 	if err == nil && f.Extent.stale {
 		config.Logger.Warn("the end of the Raft log was never committed and contradicts the newest snapshot; "+
@@ -231,11 +227,11 @@ func (f *Folder) check(ctx context.Context, config *Config, marked bool) error {
 }
 
 func (f *Folder) checkSnapshots(config *Config) error {
-	all, err := findSnapshots(config.Dir)
+	all, err := election.FindSnapshots(config.Dir)
 	if err != nil {
 		return err
 	}
-	if f.Snapshots, err = openSnapshots(config.Dir, config.RaftLogger, config.Fail); err != nil {
+	if f.Snapshots, err = openSnapshots(config.Dir, config.Logger, config.Fail); err != nil {
 		return err
 	}
 	f.Newest, err = f.Snapshots.newest(all, config.Logger)

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"dems/node/election"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -37,8 +38,13 @@ func checksum(entry *raft.Log) []byte {
 	return binary.LittleEndian.AppendUint32(nil, sum)
 }
 
-// open checks an entry that was read for an index, and takes the checksum off.
-func open(entry *raft.Log, index uint64) error {
+// checked is a log whose GetLog verifies and removes the checksum of an entry.
+type checked struct{ raft.LogStore }
+
+func (c checked) GetLog(index uint64, entry *raft.Log) error {
+	if err := c.LogStore.GetLog(index, entry); err != nil {
+		return err
+	}
 	if entry.Index != index {
 		return fmt.Errorf("it holds entry %d", entry.Index)
 	}
@@ -68,23 +74,17 @@ func (l *Log) FirstIndex() (uint64, error) { return l.bolt.FirstIndex() }
 func (l *Log) LastIndex() (uint64, error) { return l.bolt.LastIndex() }
 
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
-	err := l.bolt.GetLog(index, entry)
-	if errors.Is(err, raft.ErrLogNotFound) {
-		return err
-	}
-	if err == nil {
-		err = open(entry, index)
-	}
-	if err != nil {
+	err := checked{l.bolt}.GetLog(index, entry)
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		return l.report(corruptAt(l.path, index, err))
 	}
-	return nil
+	return err
 }
 
 // Contradicts reports whether the log contradicts a snapshot from the leader. If so, the node must
 // stop without acknowledging the snapshot. The next Open removes the log.
 func (l *Log) Contradicts(snapshot *raft.SnapshotMeta) (bool, error) {
-	return contradicts(l.bolt, snapshot)
+	return election.Contradicts(checked{l.bolt}, snapshot)
 }
 
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
@@ -148,7 +148,7 @@ func openValue(key, sealed []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%s has a wrong checksum", key)
 	}
 	value := sealed[:len(sealed)-4]
-	if string(key) != keyVote && len(value) != 8 {
+	if string(key) != election.KeyVote && len(value) != 8 {
 		return nil, fmt.Errorf("%s has %d bytes", key, len(value))
 	}
 	return value, nil

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/node/election"
 	"dems/quorum"
 	"dems/test/removed"
 
@@ -61,7 +62,7 @@ func threeVoters() raft.Configuration {
 func expectRestored(t *testing.T, dir string) *Folder {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
-	term, err := folder.Log.GetUint64([]byte(keyTerm))
+	term, err := folder.Log.GetUint64([]byte(election.KeyTerm))
 	if err != nil || term != restoredTerm || !folder.Fresh() || folder.Marker.Backup != testBackup || folder.Marker.ID != "n1" ||
 		folder.Newest == nil || folder.Newest.Index != testBackup.Index || folder.Newest.Term != restoredTerm {
 		t.Errorf("term %d, %v, %+v, newest %+v", term, err, folder.Marker, folder.Newest)
@@ -364,7 +365,7 @@ func replaceIn(t *testing.T, dir, text, old, new string) {
 func TestRestoredLogThatIsLost(t *testing.T) {
 	dir := restoredFolder(t)
 	folder := expectRestored(t, dir)
-	if err := folder.Log.SetUint64([]byte(keyTerm), 2); err != nil {
+	if err := folder.Log.SetUint64([]byte(election.KeyTerm), 2); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
@@ -375,7 +376,7 @@ func TestRestoredLogThatIsLost(t *testing.T) {
 func TestCompactedRestoredLog(t *testing.T) {
 	dir := restoredFolder(t)
 	folder := expectRestored(t, dir)
-	if err := errors.Join(folder.StartFromBackup(threeVoters()), folder.Log.SetUint64([]byte(keyTerm), 2)); err != nil {
+	if err := errors.Join(folder.StartFromBackup(threeVoters()), folder.Log.SetUint64([]byte(election.KeyTerm), 2)); err != nil {
 		t.Fatal(err)
 	}
 	snapshotAt(t, folder, 900)

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 
 	"dems/internal/durable"
+	"dems/node/election"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
 const (
-	snapshotFolder  = "snapshots"
+	snapshotFolder  = election.SnapshotFolder
 	retainSnapshots = 2 // the older one costs disk space only and may help an expert
 )
 
@@ -26,8 +26,8 @@ type Snapshots struct {
 	fail  func(error)
 }
 
-func openSnapshots(dir string, logger hclog.Logger, fail func(error)) (*Snapshots, error) {
-	store, err := raft.NewFileSnapshotStoreWithLogger(dir, retainSnapshots, logger)
+func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
+	store, err := raft.NewFileSnapshotStoreWithLogger(dir, retainSnapshots, election.NewLogger(logger))
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
@@ -87,17 +87,17 @@ func (s *snapshotSink) report(err error) error {
 
 // newest checks all snapshots against their checksums and returns the newest, nil if there is none.
 // Raft would use an older one instead, although the entries after it may be gone.
-func (s *Snapshots) newest(all []found, logger *slog.Logger) (*raft.SnapshotMeta, error) {
+func (s *Snapshots) newest(all []election.SnapshotName, logger *slog.Logger) (*raft.SnapshotMeta, error) {
 	var newest *raft.SnapshotMeta
 	for i, snapshot := range all {
-		meta, reader, err := s.store.Open(snapshot.id)
+		meta, reader, err := s.store.Open(snapshot.ID)
 		if err == nil {
 			err = reader.Close()
 		}
-		if err == nil && (meta.Index != snapshot.index || meta.Term != snapshot.term || meta.ID != snapshot.id) {
+		if err == nil && (meta.Index != snapshot.Index || meta.Term != snapshot.Term || meta.ID != snapshot.ID) {
 			err = errors.New("its meta.json is another snapshot's")
 		}
-		path := filepath.Join(s.dir, snapshotFolder, snapshot.id)
+		path := filepath.Join(s.dir, snapshotFolder, snapshot.ID)
 		switch {
 		case err != nil && i == 0:
 			return nil, fmt.Errorf("snapshot %s is damaged: %w: %w", path, err, ErrReplace)
@@ -113,4 +113,35 @@ func (s *Snapshots) newest(all []found, logger *slog.Logger) (*raft.SnapshotMeta
 		return nil, fmt.Errorf("snapshot %s cannot be listed: %w", newest.ID, ErrReplace)
 	}
 	return newest, nil
+}
+
+// configure gives a snapshot a configuration. Nodes that are sent the snapshot ask these members
+// whether it is right.
+func (s *Snapshots) configure(id string, configuration raft.Configuration) error {
+	dir := filepath.Join(s.dir, snapshotFolder, id)
+	data, err := os.ReadFile(filepath.Join(dir, election.SnapshotMetaFile))
+	if err == nil {
+		data, err = election.WithConfiguration(data, configuration)
+	}
+	if err != nil {
+		return err
+	}
+	return replaceFile(dir, election.SnapshotMetaFile, data)
+}
+
+// snapshotReader reads a snapshot, and says which one it is.
+type snapshotReader struct {
+	io.ReadCloser
+	meta *raft.SnapshotMeta
+}
+
+// Received returns which snapshot a state machine is given to restore. Raft wraps the reader that
+// Snapshots.Open has returned.
+func Received(reader io.ReadCloser) (*raft.SnapshotMeta, error) {
+	if outer, ok := reader.(raft.ReadCloserWrapper); ok {
+		if opened, ok := outer.WrappedReadCloser().(*snapshotReader); ok {
+			return opened.meta, nil
+		}
+	}
+	return nil, errors.New("the snapshot does not say which it is")
 }

@@ -15,8 +15,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/node/election"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 )
@@ -44,7 +44,7 @@ func (f *failures) fail(err error) {
 func config(dir string) Config {
 	return Config{
 		Dir: dir, ID: "n1", Cities: dems.DefaultCities(), Logger: slog.New(slog.DiscardHandler),
-		RaftLogger: hclog.NewNullLogger(), Fail: func(error) {},
+		Fail: func(error) {},
 	}
 }
 
@@ -88,9 +88,9 @@ func fill(t *testing.T, folder *Folder, first, last uint64) {
 	}
 	if err := errors.Join(
 		folder.Log.StoreLogs(entries),
-		folder.Log.SetUint64([]byte(keyTerm), 2),
-		folder.Log.SetUint64([]byte(keyVoteTerm), 2),
-		folder.Log.Set([]byte(keyVote), []byte("n1")),
+		folder.Log.SetUint64([]byte(election.KeyTerm), 2),
+		folder.Log.SetUint64([]byte(election.KeyVoteTerm), 2),
+		folder.Log.Set([]byte(election.KeyVote), []byte("n1")),
 	); err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestFolderIsReopened(t *testing.T) {
 	if err := folder.Log.GetLog(6, &entry); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Fatal(err)
 	}
-	if vote, err := folder.Log.Get([]byte(keyVote)); err != nil || string(vote) != "n1" {
+	if vote, err := folder.Log.Get([]byte(election.KeyVote)); err != nil || string(vote) != "n1" {
 		t.Fatalf("%q %v", vote, err)
 	}
 	if _, err := folder.Log.Get([]byte("absent")); err == nil || err.Error() != "not found" { // Raft compares the text
@@ -289,12 +289,12 @@ func TestCrashWhileTheFolderIsMade(t *testing.T) {
 	t.Run("a term without the first entry", func(t *testing.T) {
 		dir := t.TempDir()
 		folder := mustOpen(t, config(dir))
-		if err := folder.Log.SetUint64([]byte(keyTerm), 1); err != nil {
+		if err := folder.Log.SetUint64([]byte(election.KeyTerm), 1); err != nil {
 			t.Fatal(err)
 		}
 		mustClose(t, folder)
 		folder = mustOpen(t, config(dir))
-		term, err := folder.Log.GetUint64([]byte(keyTerm))
+		term, err := folder.Log.GetUint64([]byte(election.KeyTerm))
 		if !folder.Fresh() || term != 0 || err != nil {
 			t.Fatalf("%+v, term %d, %v", folder, term, err)
 		}
@@ -330,7 +330,7 @@ func TestIncompleteFolders(t *testing.T) {
 		}, "its log is lost"},
 		"the term of the snapshot": {func(t *testing.T, dir string) {
 			folder := mustOpen(t, config(dir))
-			if err := folder.Log.SetUint64([]byte(keyTerm), 1); err != nil {
+			if err := folder.Log.SetUint64([]byte(election.KeyTerm), 1); err != nil {
 				t.Fatal(err)
 			}
 			mustClose(t, folder)
@@ -370,7 +370,7 @@ func TestLogThatContradictsTheSnapshot(t *testing.T) {
 	if contradicts, err := folder.Log.Contradicts(&raft.SnapshotMeta{Index: 30, Term: 3}); contradicts || err != nil {
 		t.Fatalf("beyond the log: %v %v", contradicts, err)
 	}
-	if err := folder.Log.SetUint64([]byte(keyTerm), 3); err != nil {
+	if err := folder.Log.SetUint64([]byte(election.KeyTerm), 3); err != nil {
 		t.Fatal(err)
 	}
 	snapshotOf(t, folder, 10, 3)
@@ -410,11 +410,11 @@ func compact(t *testing.T, dir string, first, last uint64) {
 // damageSnapshot removes a file of the newest snapshot or flips a bit in it.
 func damageSnapshot(t *testing.T, dir, name string, whole bool) {
 	t.Helper()
-	all, err := findSnapshots(dir)
+	all, err := election.FindSnapshots(dir)
 	if err != nil || len(all) == 0 {
 		t.Fatal(err)
 	}
-	path := filepath.Join(dir, snapshotFolder, all[0].id, name)
+	path := filepath.Join(dir, snapshotFolder, all[0].ID, name)
 	if whole {
 		remove(t, path)
 		return

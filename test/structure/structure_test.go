@@ -68,7 +68,7 @@ var imports = map[string][]string{
 }
 
 // libraries are modules on whose inside the code relies. The comments in node/election/doc.go and
-// node/storage/libraries.go say where.
+// node/storage/bolt.go say where.
 var libraries = []struct {
 	module, checked string   // the version that the code was checked with
 	users           []string // the directories whose code may import it

@@ -1,0 +1,98 @@
+package election
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/raft"
+)
+
+// The keys that Raft writes to its stable store.
+const (
+	KeyTerm     = "CurrentTerm"
+	KeyVoteTerm = "LastVoteTerm"
+	KeyVote     = "LastVoteCand"
+)
+
+// The names that Raft's snapshot store uses.
+const (
+	SnapshotFolder   = "snapshots" // in the data folder
+	SnapshotMetaFile = "meta.json" // in the folder of each snapshot
+)
+
+// SnapshotName is a snapshot folder, as its name describes it: term-index-milliseconds.
+type SnapshotName struct {
+	ID          string
+	Term, Index uint64
+}
+
+// FindSnapshots returns the complete snapshots of a data folder by their names, newest first. It
+// deletes unfinished ones.
+func FindSnapshots(dir string) ([]SnapshotName, error) {
+	folder := filepath.Join(dir, SnapshotFolder)
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("data folder %s: %w", dir, err)
+	}
+	var all []SnapshotName
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		if strings.HasSuffix(entry.Name(), ".tmp") {
+			if err := os.RemoveAll(filepath.Join(folder, entry.Name())); err != nil {
+				return nil, fmt.Errorf("data folder %s: %w", dir, err)
+			}
+			continue
+		}
+		snapshot := SnapshotName{ID: entry.Name()}
+		_, err := fmt.Sscanf(snapshot.ID, "%d-%d-", &snapshot.Term, &snapshot.Index)
+		if err != nil {
+			return nil, fmt.Errorf("%s is no snapshot: move it away", filepath.Join(folder, snapshot.ID))
+		}
+		all = append(all, snapshot)
+	}
+	slices.SortFunc(all, func(a, b SnapshotName) int {
+		return -cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ID, b.ID))
+	})
+	return all, nil
+}
+
+// WithConfiguration adds a configuration to the content of a SnapshotMetaFile. Its index is 1,
+// before that of any entry, as in a snapshot of raft.RecoverCluster.
+func WithConfiguration(data []byte, configuration raft.Configuration) ([]byte, error) {
+	var meta struct {
+		raft.SnapshotMeta
+		CRC []byte
+	}
+	if err := json.Unmarshal(data, &meta); err != nil {
+		return nil, err
+	}
+	meta.Configuration, meta.ConfigurationIndex = configuration, 1
+	return json.Marshal(&meta)
+}
+
+// Contradicts reports whether a log has an entry of another term at the index of a snapshot.
+//
+// The snapshot's entries are committed, so the log's entry and all after it never were: the node
+// got them from a leader that was replaced, and was then sent the snapshot. hashicorp/raft keeps
+// them. It would then refuse what follows the snapshot and, worse, judge candidates by the old term
+// and elect one that lacks entries of the snapshot.
+func Contradicts(log raft.LogStore, snapshot *raft.SnapshotMeta) (bool, error) {
+	var entry raft.Log
+	err := log.GetLog(snapshot.Index, &entry)
+	if errors.Is(err, raft.ErrLogNotFound) {
+		return false, nil
+	}
+	return err == nil && entry.Term != snapshot.Term, err
+}
