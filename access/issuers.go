@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +15,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
-	strict "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 const (
@@ -90,7 +90,7 @@ func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, err
 	}
 	var entries []entry
 	// A misspelt or repeated "may" would let an issuer name everybody.
-	if err := strict.Unmarshal(data, &entries, strict.RejectUnknownMembers(true)); err != nil {
+	if err := json.Unmarshal(data, &entries, json.RejectUnknownMembers(true)); err != nil {
 		return known, fmt.Errorf("%s: %w", path, err)
 	}
 	issuers := map[string]*issuer{}
@@ -191,7 +191,7 @@ func checkAddress(address string) error {
 // parseKeys returns the keys of a JSON Web Key Set that check signatures.
 func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 	var set struct {
-		Keys []json.RawMessage `json:"keys"`
+		Keys []jsontext.Value `json:"keys"`
 	}
 	if err := json.Unmarshal(data, &set); err != nil {
 		return nil, err

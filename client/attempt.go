@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )
@@ -118,7 +120,8 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*res
 func (c *Client) question(ctx context.Context, endpoint string, r *request) (*http.Request, error) {
 	var body bytes.Buffer
 	if r.body != nil {
-		if err := json.NewEncoder(&body).Encode(r.body); err != nil {
+		err := json.MarshalWrite(&body, r.body, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+		if err != nil {
 			return nil, err
 		}
 	}

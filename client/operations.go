@@ -3,11 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+
+	"github.com/go-json-experiment/json"
 
 	"dems"
 )

@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 
+	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
 	"dems"
@@ -73,7 +73,7 @@ func (p *program) formatRecord(record []byte) string {
 	if p.output == "json" {
 		return string(record)
 	}
-	if err := json.Unmarshal(record, &r); err != nil || r.Op == "" {
+	if err := json.Unmarshal(record, &r, json.MatchCaseInsensitiveNames(true)); err != nil || r.Op == "" {
 		return printable(string(record))
 	}
 	who := r.By

@@ -2,7 +2,8 @@ package citylog
 
 import (
 	"bytes"
-	"encoding/json"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )
@@ -27,9 +28,9 @@ func valid(line []byte) bool {
 		return false
 	}
 	for _, c := range line[:end] {
-		if c < ' ' || c > '~' { // json.Valid lets broken UTF-8 pass; records are plain ASCII
+		if c < ' ' || c > '~' { // records are plain ASCII
 			return false
 		}
 	}
-	return bytes.Contains(line, operationMark) && json.Valid(line[:end])
+	return bytes.Contains(line, operationMark) && jsontext.Value(line[:end]).IsValid()
 }

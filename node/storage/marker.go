@@ -1,12 +1,14 @@
 package storage
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/cluster"
 	"dems/internal/durable"
@@ -64,7 +66,7 @@ func writeMarker(dir string, marker Marker) error {
 
 // encodeJSON returns the content of a small file of a data folder.
 func encodeJSON(value any) []byte {
-	data, _ := json.MarshalIndent(value, "", "  ") // none of them can fail
+	data, _ := json.Marshal(value, jsontext.WithIndent("  ")) // none of them can fail
 	return append(data, '\n')
 }
 

@@ -2,10 +2,11 @@ package storage
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/go-json-experiment/json"
 
 	"dems/quorum"
 )

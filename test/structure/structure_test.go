@@ -216,6 +216,18 @@ func TestLibraryUsers(t *testing.T) {
 	}
 }
 
+// TestOneJSONParser keeps the programs from parsing with encoding/json, which accepts repeated
+// fields and invalid UTF-8.
+func TestOneJSONParser(t *testing.T) {
+	parses := regexp.MustCompile(`\bjson\.(Unmarshal|NewDecoder|Valid)\(`)
+	for _, f := range load(t) {
+		if !f.test && !inside(f.directory, "test") && slices.Contains(f.imported(t), "encoding/json") &&
+			slices.ContainsFunc(f.lines, parses.MatchString) {
+			t.Errorf("%s parses with encoding/json; use github.com/go-json-experiment/json", f.path)
+		}
+	}
+}
+
 // TestLibraryVersions fails when a library is upgraded. Check every place that relies on its
 // inside, and then change the version above.
 func TestLibraryVersions(t *testing.T) {
