@@ -26,7 +26,7 @@ func (s *server) Backup(ctx context.Context, minIndex uint64, send func(cluster.
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	defer release()
-	if err := s.waitApplied(ctx, minIndex); err != nil {
+	if err := s.waitApplied(ctx, max(minIndex, 1)); err != nil { // the ID of a backup needs an index
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

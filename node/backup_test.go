@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/backup"
@@ -204,4 +205,23 @@ func file(t *testing.T, data []byte) *os.File {
 	}
 	t.Cleanup(func() { opened.Close() })
 	return opened
+}
+
+// TestNoBackupBeforeTheFirstEntry asks a node of a new cluster that has no leader yet.
+func TestNoBackupBeforeTheFirstEntry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) { config.HeartbeatTimeout = time.Hour }})
+		for _, id := range c.IDs() {
+			c.StartNode(id)
+		}
+		c.Eventually("n1 answers", func(ctx context.Context) error {
+			_, err := c.Node("n1").Query(ctx, cluster.QueryBatch{})
+			return err
+		})
+		err := c.Replica("n1").Backup(t.Context(), 0, func(cluster.BackupPart) error { return nil })
+		if kind(t, err) != cluster.NotReady {
+			t.Error(err)
+		}
+	})
 }
