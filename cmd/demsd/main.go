@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -25,10 +26,17 @@ import (
 // version replaces the program's version if the linker sets it.
 var version = ""
 
+// ballastBytes is memory that the garbage collector counts as live. It is never written, so it
+// costs only the garbage that it allows. Without it, a busy front end has so small a heap that it
+// collects thirty times a second. A higher GOGC would let large heaps grow, too.
+const ballastBytes = 16 << 20
+
 func main() {
+	ballast := make([]byte, ballastBytes)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
+	runtime.KeepAlive(ballast)
 	os.Exit(status)
 }
 
