@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -20,6 +21,9 @@ import (
 // startWithLongTimeouts starts a cluster whose nodes wait minutes for a leader's heartbeats. So
 // only this function and suspicions cause elections, one in each term. It returns the suspicion of
 // the leader.
+//
+// Call it in virtual time if possible. In real time, a busy machine makes a healthy leader miss a
+// probe.
 func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (*testcluster.Cluster, cluster.Suspicion) {
 	t.Helper()
 	c := testcluster.New(t, testcluster.Config{Nodes: nodes, Change: func(config *node.Config) {
@@ -28,8 +32,7 @@ func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (
 			change(config)
 		}
 	}})
-	// A leader has four times its slowest recent answer to answer, at most 300 ms, and no
-	// heartbeats speak for it here. Slow answers leave a busy machine time.
+	// Messages take time, so that the clock advances while a test sends them without a pause.
 	c.Network.SetAll(faultnet.Link{Delay: 40 * time.Millisecond})
 	t.Cleanup(func() { // if they were stopped in order, handing over could take minutes
 		for _, id := range c.IDs() {
@@ -119,140 +122,150 @@ func silence(c *testcluster.Cluster, id cluster.NodeID) {
 // must then campaign itself.
 func TestPreferredCandidateCannotCampaign(t *testing.T) {
 	t.Parallel()
-	const soon = 50 * time.Millisecond
-	c, s := startWithLongTimeouts(t, 3, func(config *node.Config) {
-		if config.ID == "n2" { // Raft wants no lease longer than the timeout below
-			config.LeaderLease = soon
+	synctest.Test(t, func(t *testing.T) {
+		const soon = 50 * time.Millisecond
+		c, s := startWithLongTimeouts(t, 3, func(config *node.Config) {
+			if config.ID == "n2" { // Raft wants no lease longer than the timeout below
+				config.LeaderLease = soon
+			}
+		})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		c.WaitEqual()
+		survivors := others(c, s.Leader) // in the order of their IDs, with equal logs
+		silence(c, s.Leader)
+		first := c.Node(survivors[0]).Raft()
+		short := first.ReloadableConfig()
+		short.HeartbeatTimeout, short.ElectionTimeout = soon, soon
+		if err := first.ReloadConfig(short); err != nil {
+			t.Fatal(err)
 		}
-	})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
-	c.WaitEqual()
-	survivors := others(c, s.Leader) // in the order of their IDs, with equal logs
-	silence(c, s.Leader)
-	first := c.Node(survivors[0]).Raft()
-	short := first.ReloadableConfig()
-	short.HeartbeatTimeout, short.ElectionTimeout = soon, soon
-	if err := first.ReloadConfig(short); err != nil {
-		t.Fatal(err)
-	}
-	waitCandidate(c, survivors[0])
-	c.Eventually("another leader", func(ctx context.Context) error { // either of them
-		suspect(ctx, c, s, survivors...) // as front ends do, again and again
-		if status := c.Status(survivors[1]); status.Term == s.Term || status.Leader == "" {
-			return fmt.Errorf("%s follows %q in term %d", survivors[1], status.Leader, status.Term)
-		}
-		return nil
+		waitCandidate(c, survivors[0])
+		c.Eventually("another leader", func(ctx context.Context) error { // either of them
+			suspect(ctx, c, s, survivors...) // as front ends do, again and again
+			if status := c.Status(survivors[1]); status.Term == s.Term || status.Leader == "" {
+				return fmt.Errorf("%s follows %q in term %d", survivors[1], status.Leader, status.Term)
+			}
+			return nil
+		})
 	})
 }
 
 // TestHangingLeaderIsReplaced cuts the leader off. When it is back, it follows the new leader.
 func TestHangingLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
-	survivors := others(c, s.Leader)
-	silence(c, s.Leader)
-	began := time.Now()
-	opinions := suspect(t.Context(), c, s, survivors...)
-	asked := time.Since(began)
-	leader, term := waitReplaced(t, c, s, survivors...)
-	t.Logf("opinions after %v, a new leader after %v", asked, time.Since(began))
-	if term != s.Term+1 || len(opinions) != 2 {
-		t.Errorf("term %d after %d; opinions %+v", term, s.Term, opinions)
-	}
-	for id, opinion := range opinions {
-		if opinion.Agrees && (opinion.LastIndex == 0 || opinion.LastTerm != s.Term) {
-			t.Errorf("the opinion of %s is %+v", id, opinion)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		survivors := others(c, s.Leader)
+		silence(c, s.Leader)
+		began := time.Now()
+		opinions := suspect(t.Context(), c, s, survivors...)
+		asked := time.Since(began)
+		leader, term := waitReplaced(t, c, s, survivors...)
+		t.Logf("opinions after %v, a new leader after %v", asked, time.Since(began))
+		if term != s.Term+1 || len(opinions) != 2 {
+			t.Errorf("term %d after %d; opinions %+v", term, s.Term, opinions)
 		}
-	}
-	reply, err := c.Replica(leader).Propose(t.Context(), batch(2, book("MTL", 1)))
-	if err != nil || outcome(t, reply).Outcome != dems.Booked {
-		t.Errorf("%+v %v", reply, err)
-	}
-	c.Network.Heal()
-	waitReplaced(t, c, s, c.IDs()...)
-	c.Eventually("suspicion and recovery are recorded", func(context.Context) error {
-		var kinds []cluster.IncidentKind
-		for _, incident := range incidents(c, s.Leader, leader) {
-			if incident.By == string(leader) {
-				kinds = append(kinds, incident.Kind)
+		for id, opinion := range opinions {
+			if opinion.Agrees && (opinion.LastIndex == 0 || opinion.LastTerm != s.Term) {
+				t.Errorf("the opinion of %s is %+v", id, opinion)
 			}
 		}
-		if !slices.Equal(kinds, []cluster.IncidentKind{cluster.SuspicionIncident, cluster.RecoveryIncident}) {
-			return fmt.Errorf("%s has recorded about %s: %v", leader, s.Leader, kinds)
+		reply, err := c.Replica(leader).Propose(t.Context(), batch(2, book("MTL", 1)))
+		if err != nil || outcome(t, reply).Outcome != dems.Booked {
+			t.Errorf("%+v %v", reply, err)
 		}
-		return nil
+		c.Network.Heal()
+		waitReplaced(t, c, s, c.IDs()...)
+		c.Eventually("suspicion and recovery are recorded", func(context.Context) error {
+			var kinds []cluster.IncidentKind
+			for _, incident := range incidents(c, s.Leader, leader) {
+				if incident.By == string(leader) {
+					kinds = append(kinds, incident.Kind)
+				}
+			}
+			if !slices.Equal(kinds, []cluster.IncidentKind{cluster.SuspicionIncident, cluster.RecoveryIncident}) {
+				return fmt.Errorf("%s has recorded about %s: %v", leader, s.Leader, kinds)
+			}
+			return nil
+		})
+		c.WaitEqual()
+		if now := c.Status(leader); now.Leader != leader || now.Term != term {
+			t.Errorf("%+v, want leader %s of term %d", now, leader, term)
+		}
 	})
-	c.WaitEqual()
-	if now := c.Status(leader); now.Leader != leader || now.Term != term {
-		t.Errorf("%+v, want leader %s of term %d", now, leader, term)
-	}
 }
 
 // TestSuspectedLeaderRecovers has a leader that was cut off lead again. Its recovery is recorded
 // even if it is the leader that records incidents.
 func TestSuspectedLeaderRecovers(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	survivors := others(c, s.Leader)
-	silence(c, s.Leader)
-	suspect(t.Context(), c, s, survivors...)
-	waitReplaced(t, c, s, survivors...)
-	waitIncident(c, s.Leader, survivors[0], cluster.SuspicionIncident)
-	c.Network.Heal()
-	c.Eventually("it leads again", func(ctx context.Context) error {
-		leader := c.WaitLeader()
-		if leader == s.Leader {
-			return nil
-		}
-		return fmt.Errorf("%s leads: %v", leader, c.Replica(leader).Transfer(ctx, s.Leader))
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		survivors := others(c, s.Leader)
+		silence(c, s.Leader)
+		suspect(t.Context(), c, s, survivors...)
+		waitReplaced(t, c, s, survivors...)
+		waitIncident(c, s.Leader, survivors[0], cluster.SuspicionIncident)
+		c.Network.Heal()
+		c.Eventually("it leads again", func(ctx context.Context) error {
+			leader := c.WaitLeader()
+			if leader == s.Leader {
+				return nil
+			}
+			return fmt.Errorf("%s leads: %v", leader, c.Replica(leader).Transfer(ctx, s.Leader))
+		})
+		waitIncident(c, s.Leader, survivors[0], cluster.RecoveryIncident)
 	})
-	waitIncident(c, s.Leader, survivors[0], cluster.RecoveryIncident)
 }
 
 // TestLeaderCutOffFromItsPeers cuts only the links between the leader and its followers. Front ends
 // still reach it, but it cannot commit anything.
 func TestLeaderCutOffFromItsPeers(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	survivors := others(c, s.Leader)
-	isolate(c, s.Leader)
-	suspect(t.Context(), c, s, c.IDs()...)
-	if _, term := waitReplaced(t, c, s, survivors...); term != s.Term+1 {
-		t.Errorf("term %d after %d", term, s.Term)
-	}
-	c.Network.Heal()
-	waitReplaced(t, c, s, c.IDs()...)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		survivors := others(c, s.Leader)
+		isolate(c, s.Leader)
+		suspect(t.Context(), c, s, c.IDs()...)
+		if _, term := waitReplaced(t, c, s, survivors...); term != s.Term+1 {
+			t.Errorf("term %d after %d", term, s.Term)
+		}
+		c.Network.Heal()
+		waitReplaced(t, c, s, c.IDs()...)
+	})
 }
 
 // TestLeaderCutOffFromOnePeer cuts the leader off from one follower. That follower agrees with
 // suspicions, but it is no majority, so the leader stays.
 func TestLeaderCutOffFromOnePeer(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	survivors := others(c, s.Leader)
-	c.Network.SetLink(c.Address(s.Leader), c.Address(survivors[0]), cutLink)
-	c.Network.SetLink(c.Address(survivors[0]), c.Address(s.Leader), cutLink)
-	c.Eventually("the probe from before the silence has ended", func(ctx context.Context) error {
-		if opinion, err := c.Replica(survivors[0]).Suspect(ctx, s); err != nil || !opinion.Agrees {
-			return fmt.Errorf("%+v %v", opinion, err)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		survivors := others(c, s.Leader)
+		c.Network.SetLink(c.Address(s.Leader), c.Address(survivors[0]), cutLink)
+		c.Network.SetLink(c.Address(survivors[0]), c.Address(s.Leader), cutLink)
+		c.Eventually("the probe from before the silence has ended", func(ctx context.Context) error {
+			if opinion, err := c.Replica(survivors[0]).Suspect(ctx, s); err != nil || !opinion.Agrees {
+				return fmt.Errorf("%+v %v", opinion, err)
+			}
+			return nil
+		})
+		for range 3 {
+			opinions := suspect(t.Context(), c, s, survivors...)
+			if !opinions[survivors[0]].Agrees || opinions[survivors[1]].Agrees {
+				t.Fatalf("%s cannot reach the leader, %s can: %+v", survivors[0], survivors[1], opinions)
+			}
 		}
-		return nil
+		c.Propose(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
+			ID: "fe1", Address: "http://fe1", Version: "test", Time: time.UnixMilli(1), Session: session,
+		}}))
+		if now := c.Status(s.Leader); now.Leader != s.Leader || now.Term != s.Term {
+			t.Errorf("%+v, want leader %s of term %d still", now, s.Leader, s.Term)
+		}
 	})
-	for range 3 {
-		opinions := suspect(t.Context(), c, s, survivors...)
-		if !opinions[survivors[0]].Agrees || opinions[survivors[1]].Agrees {
-			t.Fatalf("%s cannot reach the leader, %s can: %+v", survivors[0], survivors[1], opinions)
-		}
-	}
-	c.Propose(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
-		ID: "fe1", Address: "http://fe1", Version: "test", Time: time.UnixMilli(1), Session: session,
-	}}))
-	if now := c.Status(s.Leader); now.Leader != s.Leader || now.Term != s.Term {
-		t.Errorf("%+v, want leader %s of term %d still", now, s.Leader, s.Term)
-	}
 }
 
 // TestNodeWithNewestLogCampaigns gives one survivor an entry that the other one lacks, and sends
@@ -260,67 +273,73 @@ func TestLeaderCutOffFromOnePeer(t *testing.T) {
 // campaign.
 func TestNodeWithNewestLogCampaigns(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	c.OpenSession(session)
-	c.WaitEqual()
-	behind, ahead := others(c, s.Leader)[0], others(c, s.Leader)[1]
-	c.Network.SetLink(c.Address(s.Leader), c.Address(behind), cutLink)
-	c.Network.SetLink(c.Address(behind), c.Address(s.Leader), cutLink)
-	reply := c.Propose(batch(1, addEvent("MTL", 10)))
-	c.WaitApplied(ahead, reply.Vote.Index)
-	if c.Status(behind).Applied >= reply.Vote.Index {
-		t.Fatalf("%s has the entry", behind)
-	}
-	silence(c, s.Leader)
-	suspect(t.Context(), c, s, behind)
-	if leader, term := waitReplaced(t, c, s, behind, ahead); leader != ahead || term != s.Term+1 {
-		t.Errorf("%s leads in term %d, want %s in %d", leader, term, ahead, s.Term+1)
-	}
-	c.Network.Heal()
-	waitReplaced(t, c, s, c.IDs()...)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		c.OpenSession(session)
+		c.WaitEqual()
+		behind, ahead := others(c, s.Leader)[0], others(c, s.Leader)[1]
+		c.Network.SetLink(c.Address(s.Leader), c.Address(behind), cutLink)
+		c.Network.SetLink(c.Address(behind), c.Address(s.Leader), cutLink)
+		reply := c.Propose(batch(1, addEvent("MTL", 10)))
+		c.WaitApplied(ahead, reply.Vote.Index)
+		if c.Status(behind).Applied >= reply.Vote.Index {
+			t.Fatalf("%s has the entry", behind)
+		}
+		silence(c, s.Leader)
+		suspect(t.Context(), c, s, behind)
+		if leader, term := waitReplaced(t, c, s, behind, ahead); leader != ahead || term != s.Term+1 {
+			t.Errorf("%s leads in term %d, want %s in %d", leader, term, ahead, s.Term+1)
+		}
+		c.Network.Heal()
+		waitReplaced(t, c, s, c.IDs()...)
+	})
 }
 
 // TestRestartedLeaderIsReplaced suspects a leader that was killed and started again at once. It
 // answers that it does not lead.
 func TestRestartedLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	c.KillNode(s.Leader)
-	c.StartNode(s.Leader)
-	began := time.Now()
-	c.Eventually("another leader", func(ctx context.Context) error { // as a front end does until then
-		suspect(ctx, c, s, c.IDs()...)
-		if now := c.Status(others(c, s.Leader)[0]); now.Term == s.Term || now.Leader == "" {
-			return fmt.Errorf("%+v", now)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		c.KillNode(s.Leader)
+		c.StartNode(s.Leader)
+		began := time.Now()
+		c.Eventually("another leader", func(ctx context.Context) error { // as a front end does until then
+			suspect(ctx, c, s, c.IDs()...)
+			if now := c.Status(others(c, s.Leader)[0]); now.Term == s.Term || now.Leader == "" {
+				return fmt.Errorf("%+v", now)
+			}
+			return nil
+		})
+		t.Logf("a new leader %v after the restart", time.Since(began))
+		if _, term := waitReplaced(t, c, s, c.IDs()...); term != s.Term+1 {
+			t.Errorf("term %d after %d", term, s.Term)
 		}
-		return nil
 	})
-	t.Logf("a new leader %v after the restart", time.Since(began))
-	if _, term := waitReplaced(t, c, s, c.IDs()...); term != s.Term+1 {
-		t.Errorf("term %d after %d", term, s.Term)
-	}
 }
 
 // TestFiveNodesWithOneMoreDead loses the leader and another node.
 func TestFiveNodesWithOneMoreDead(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 5, nil)
-	down := others(c, s.Leader)[0]
-	survivors := others(c, s.Leader)[1:]
-	var rest []string
-	for _, id := range survivors {
-		rest = append(rest, c.Address(id))
-	}
-	c.Network.Partition(append(rest, "fe1:7000"), []string{c.Address(s.Leader)}, []string{c.Address(down)})
-	began := time.Now()
-	suspect(t.Context(), c, s, survivors...)
-	leader, term := waitReplaced(t, c, s, survivors...)
-	t.Logf("a new leader after %v", time.Since(began))
-	if term != s.Term+1 || leader != survivors[0] {
-		t.Errorf("%s leads in term %d, want %s in %d", leader, term, survivors[0], s.Term+1)
-	}
-	c.Network.Heal()
-	waitReplaced(t, c, s, c.IDs()...)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 5, nil)
+		down := others(c, s.Leader)[0]
+		survivors := others(c, s.Leader)[1:]
+		var rest []string
+		for _, id := range survivors {
+			rest = append(rest, c.Address(id))
+		}
+		c.Network.Partition(append(rest, "fe1:7000"), []string{c.Address(s.Leader)}, []string{c.Address(down)})
+		began := time.Now()
+		suspect(t.Context(), c, s, survivors...)
+		leader, term := waitReplaced(t, c, s, survivors...)
+		t.Logf("a new leader after %v", time.Since(began))
+		if term != s.Term+1 || leader != survivors[0] {
+			t.Errorf("%s leads in term %d, want %s in %d", leader, term, survivors[0], s.Term+1)
+		}
+		c.Network.Heal()
+		waitReplaced(t, c, s, c.IDs()...)
+	})
 }
 
 // TestManyFrontEndsOneElection has many front ends suspect a dead leader at the same time, and go
@@ -329,70 +348,76 @@ func TestFiveNodesWithOneMoreDead(t *testing.T) {
 // decides, which here is long enough to cause no other election.
 func TestManyFrontEndsOneElection(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 5, func(config *node.Config) {
-		config.HeartbeatTimeout, config.LeaderLease = 3*time.Second, 3*time.Second
-	})
-	survivors := others(c, s.Leader)
-	silence(c, s.Leader)
-	var group sync.WaitGroup
-	for range 20 {
-		group.Go(func() {
-			for range 10 {
-				suspect(t.Context(), c, s, survivors...)
-			}
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 5, func(config *node.Config) {
+			config.HeartbeatTimeout, config.LeaderLease = 3*time.Second, 3*time.Second
 		})
-	}
-	leader, term := waitReplaced(t, c, s, survivors...)
-	group.Wait()
-	if now := c.Status(leader); term > s.Term+3 || now.Term != term || now.Leader != leader {
-		t.Errorf("%s leads in term %d; %s was elected in term %d after %d", now.Leader, now.Term, leader, term, s.Term)
-	}
-	t.Logf("elected in term %d after %d", term, s.Term)
-	c.Network.Heal()
-	waitReplaced(t, c, s, c.IDs()...)
+		survivors := others(c, s.Leader)
+		silence(c, s.Leader)
+		var group sync.WaitGroup
+		for range 20 {
+			group.Go(func() {
+				for range 10 {
+					suspect(t.Context(), c, s, survivors...)
+				}
+			})
+		}
+		leader, term := waitReplaced(t, c, s, survivors...)
+		group.Wait()
+		if now := c.Status(leader); term > s.Term+3 || now.Term != term || now.Leader != leader {
+			t.Errorf("%s leads in term %d; %s was elected in term %d after %d", now.Leader, now.Term, leader, term, s.Term)
+		}
+		t.Logf("elected in term %d after %d", term, s.Term)
+		c.Network.Heal()
+		waitReplaced(t, c, s, c.IDs()...)
+	})
 }
 
 // TestFalseSuspicions suspects a healthy leader, other nodes and other terms while batches are
 // proposed. The leader stays.
 func TestFalseSuspicions(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, nil)
-	c.OpenSession(session)
-	ctx, cancel := context.WithCancel(t.Context())
-	var group sync.WaitGroup
-	for number := range 4 {
-		group.Go(func() {
-			for ctx.Err() == nil {
-				for _, wrong := range []cluster.Suspicion{
-					s, {Leader: s.Leader, Term: s.Term + uint64(number)}, {Leader: c.IDs()[number%3], Term: s.Term}, {Leader: "n9", Term: 1 << 63},
-				} {
-					suspect(ctx, c, wrong, c.IDs()...)
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, nil)
+		c.OpenSession(session)
+		ctx, cancel := context.WithCancel(t.Context())
+		var group sync.WaitGroup
+		for number := range 4 {
+			group.Go(func() {
+				for ctx.Err() == nil {
+					for _, wrong := range []cluster.Suspicion{
+						s, {Leader: s.Leader, Term: s.Term + uint64(number)}, {Leader: c.IDs()[number%3], Term: s.Term}, {Leader: "n9", Term: 1 << 63},
+					} {
+						suspect(ctx, c, wrong, c.IDs()...)
+					}
+				}
+			})
+		}
+		for number := 1; number <= 50; number++ {
+			c.Propose(batch(number, addEvent("MTL", uint32(number))))
+		}
+		cancel()
+		group.Wait()
+		for _, id := range c.IDs() {
+			if now := c.Status(id); now.Leader != s.Leader || now.Term != s.Term {
+				t.Errorf("%s follows %s in term %d, want %s in %d", id, now.Leader, now.Term, s.Leader, s.Term)
+			}
+		}
+		for _, wrong := range []cluster.Suspicion{{Leader: s.Leader, Term: s.Term + 1}, {Leader: s.Leader, Term: s.Term - 1}, {Leader: "n9", Term: s.Term}} {
+			for id, opinion := range suspect(t.Context(), c, wrong, others(c, s.Leader)...) {
+				if opinion.Agrees {
+					t.Errorf("%s agrees with %+v", id, wrong)
 				}
 			}
-		})
-	}
-	for number := 1; number <= 50; number++ {
-		c.Propose(batch(number, addEvent("MTL", uint32(number))))
-	}
-	cancel()
-	group.Wait()
-	for _, id := range c.IDs() {
-		if now := c.Status(id); now.Leader != s.Leader || now.Term != s.Term {
-			t.Errorf("%s follows %s in term %d, want %s in %d", id, now.Leader, now.Term, s.Leader, s.Term)
 		}
-	}
-	for _, wrong := range []cluster.Suspicion{{Leader: s.Leader, Term: s.Term + 1}, {Leader: s.Leader, Term: s.Term - 1}, {Leader: "n9", Term: s.Term}} {
-		for id, opinion := range suspect(t.Context(), c, wrong, others(c, s.Leader)...) {
-			if opinion.Agrees {
-				t.Errorf("%s agrees with %+v", id, wrong)
-			}
-		}
-	}
+	})
 }
 
 // TestLeaderWithHangingDiskIsReplaced has a write of the leader hang. No front end suspects the
 // leader, and Raft would go on sending heartbeats, so it has to stop leading by itself. The entry
 // that it was writing must not be lost or applied twice.
+//
+// It runs in real time: the write waits for a mutex, which stops the virtual clock.
 func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 	t.Parallel()
 	c, s := startWithLongTimeouts(t, 3, func(config *node.Config) { config.StallTimeout = 500 * time.Millisecond })
