@@ -40,6 +40,7 @@ type members struct {
 	judge     *judge
 	pollers   *workers // one goroutine per node
 	current   atomic.Pointer[view]
+	polled    wait.Signal               // a poll has ended
 	burstEnds atomic.Pointer[time.Time] // see pollBurst; nil: no burst
 
 	mu        sync.Mutex              // held while current is replaced
@@ -49,7 +50,7 @@ type members struct {
 func newMembers(config *Config, metrics *coreMetrics, judge *judge) *members {
 	m := &members{
 		dial: config.Dial, logger: config.Logger, metrics: metrics, judge: judge,
-		pollers: newWorkers(), convicted: map[cluster.NodeID]bool{},
+		pollers: newWorkers(), polled: wait.NewSignal(), convicted: map[cluster.NodeID]bool{},
 	}
 	first := &view{replaced: make(chan struct{})}
 	for _, address := range config.Nodes {
@@ -93,6 +94,7 @@ func (m *members) startPolling(n *node) {
 				return
 			}
 			m.update(n, status, err)
+			m.polled.Set()
 			if !wait.For(ctx, pollPause) {
 				return
 			}

@@ -11,9 +11,6 @@ import (
 	"dems/internal/wait"
 )
 
-// revocationInterval is how often the statuses of the nodes are compared for news on revocations.
-const revocationInterval = 100 * time.Millisecond
-
 // Revocations implements Cluster.
 func (c *Core) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
 	revocations, _, err := readAgain(ctx, c, cluster.Query{Kind: cluster.RevocationsQuery}, cluster.DecodeRevocations)
@@ -67,7 +64,7 @@ func (c *Core) confirmRevoked(ctx context.Context, wanted cluster.Revocation) er
 // reached, what is known stays.
 func (c *Core) watchRevocations(ctx context.Context) {
 	var known []uint64 // the index of the newest revocation, by node
-	for ; ctx.Err() == nil; wait.For(ctx, revocationInterval) {
+	for ; ctx.Err() == nil; c.members.polled.Wait(ctx, pollInterval) {
 		var newest []uint64
 		for _, n := range c.members.view().nodes {
 			newest = append(newest, n.peer().Status.Revocations)

@@ -3,11 +3,15 @@ package node
 import (
 	"context"
 	"sync"
+
+	"dems/internal/wait"
 )
 
 // appliedIndex is the index of the last applied entry. It counts only entries that the state
 // machine sees: no barriers, and no empty entries of new leaders. The zero value is ready to use.
 type appliedIndex struct {
+	advanced wait.Signal // for the failure detector; may be nil
+
 	mu      sync.Mutex
 	index   uint64
 	changed chan struct{} // closed when the index grows; nil while nobody waits
@@ -18,6 +22,7 @@ func (a *appliedIndex) advance(index uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.index = max(a.index, index)
+	a.advanced.Set()
 	if a.changed != nil {
 		close(a.changed)
 		a.changed = nil

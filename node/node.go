@@ -13,6 +13,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/wait"
 	"dems/node/citylog"
 	"dems/node/election"
 	"dems/node/repair"
@@ -113,6 +114,7 @@ func (r *replica) openState(measured *metrics) error {
 		node:   cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation},
 		recent: newRecentVotes(), history: newHistory(historyStates), machine: fsm.New(r.config.Cities),
 		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
+		applied: appliedIndex{advanced: wait.NewSignal()},
 	}
 	r.state.faults = newFaults(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
 	if meta := r.folder.Newest; meta != nil {

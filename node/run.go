@@ -113,7 +113,7 @@ func (n *Node) startRaft() error {
 	}
 	member, err := election.Start(election.Config{
 		Settings: n.config.Settings, Node: n.state.node, Peers: peers, MaxCalls: n.config.MaxProposals,
-		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.get,
+		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.advanced,
 		IsConvicted: func(id cluster.NodeID) bool {
 			roster := n.state.roster()
 			return roster.IsConvicted(id)

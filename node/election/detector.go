@@ -144,22 +144,17 @@ func timeoutAfter(slowest time.Duration) time.Duration {
 // run probes the leader until the node is to stop.
 func (d *failureDetector) run() {
 	work := d.config.Work
-	ticker := time.NewTicker(probeInterval)
-	defer ticker.Stop()
 	var probed time.Time
-	applied := uint64(0) // at the last probe
 	for wait.For(work, probePause-time.Since(probed)) {
-		for due := false; !due; {
-			select {
-			case <-work.Done():
-				return
-			case <-ticker.C:
-				due = d.config.Applied() != applied || time.Since(probed) >= idleProbeInterval
-			case <-d.wanted:
-				due = true
-			}
+		select {
+		case <-work.Done():
+			return
+		case <-d.wanted:
+		case <-d.config.Applied:
+			d.wanted.Wait(work, probeInterval-probePause)
+		case <-time.After(idleProbeInterval - probePause):
 		}
-		applied, probed = d.config.Applied(), time.Now()
+		probed = time.Now()
 		d.probe()
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
@@ -48,7 +49,7 @@ type Config struct {
 	Logger   *slog.Logger
 	Work     context.Context // ends when the node is to stop
 
-	Applied     func() uint64                                 // returns the last index that this node has applied
+	Applied     wait.Signal                                   // is set whenever this node has applied entries
 	IsConvicted func(cluster.NodeID) bool                     // reports whether a node would have to hand over at once
 	Leads       func(term uint64)                             // is called when this node has become the leader
 	Replaces    func(silent cluster.Incarnation, term uint64) // the same, in place of one that did not answer

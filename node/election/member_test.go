@@ -84,7 +84,7 @@ func alone(t *testing.T) (config Config, log *disk, stop func()) {
 	work, stop := context.WithCancel(t.Context())
 	return Config{
 		Settings: DefaultSettings(), Node: cluster.Incarnation{Node: "n1", Number: 1}, MaxCalls: 2,
-		Logger: slog.New(slog.DiscardHandler), Work: work, Applied: func() uint64 { return 0 },
+		Logger: slog.New(slog.DiscardHandler), Work: work,
 		IsConvicted: func(cluster.NodeID) bool { return false }, Leads: func(uint64) {},
 	}, log, stop
 }

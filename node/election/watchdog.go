@@ -42,10 +42,16 @@ func (w *watchdog) write(do func() error) error {
 }
 
 // stalled reports whether the disk hangs: a write has taken longer than the limit.
-func (w *watchdog) stalled() bool {
+func (w *watchdog) stalled() bool { return w.remaining() <= 0 }
+
+// remaining returns the least time that has to pass until the disk counts as hanging.
+func (w *watchdog) remaining() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.writing > 0 && time.Since(w.since) >= w.limit
+	if w.writing == 0 {
+		return w.limit
+	}
+	return w.limit - time.Since(w.since)
 }
 
 // watchedLog is the Raft log as Raft uses it. It must be used by Raft's goroutines only.
@@ -100,7 +106,7 @@ func (l watchedLog) SetUint64(key []byte, value uint64) error {
 // Each peer probes this node, which answers that it does not lead.
 func (e *election) watchDisk() {
 	stalled := false
-	for wait.For(e.config.Work, e.config.StallTimeout/10) {
+	for wait.For(e.config.Work, max(e.watchdog.remaining(), e.config.StallTimeout/10)) {
 		if e.raft.State() != raft.Leader || !e.watchdog.stalled() {
 			stalled = false
 			continue

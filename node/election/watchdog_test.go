@@ -32,6 +32,9 @@ func TestWatchdog(t *testing.T) {
 		write(2 * time.Second) // waits for the other one
 		time.Sleep(999 * time.Millisecond)
 		check(false)
+		if remaining := w.remaining(); remaining != time.Millisecond {
+			t.Errorf("the disk has %v left, want 1ms", remaining)
+		}
 		time.Sleep(2 * time.Millisecond)
 		check(true)
 		time.Sleep(500 * time.Millisecond) // the first one ends: there is progress
