@@ -111,13 +111,11 @@ func startInstant(b *testing.B) *Core {
 		b.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- core.Run(ctx) }()
+	var running sync.WaitGroup
+	running.Go(func() { core.Run(ctx) })
 	b.Cleanup(func() {
 		cancel()
-		if err := <-ended; err != nil {
-			b.Error(err)
-		}
+		running.Wait()
 	})
 	for listening := 0; listening < 3; time.Sleep(time.Millisecond) {
 		votes.mu.Lock()

@@ -109,7 +109,7 @@ func NewCore(config Config) (*Core, error) {
 
 // Run serves until ctx ends. Then it answers all requests and returns when every goroutine of the
 // core has ended.
-func (c *Core) Run(ctx context.Context) error {
+func (c *Core) Run(ctx context.Context) {
 	c.workers.open()
 	c.members.start()
 	c.workers.start(c.proposer.run)
@@ -120,7 +120,6 @@ func (c *Core) Run(ctx context.Context) error {
 	<-ctx.Done()
 	c.workers.stop()
 	c.members.stop() // last, because it closes the connections that the workers use
-	return nil
 }
 
 // Cities implements Cluster. Cities never change, so the registry is read only once.

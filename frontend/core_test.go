@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,17 +121,15 @@ func TestRequestsBeforeRun(t *testing.T) {
 			t.Error("cities are known before Run")
 		}
 		ctx, cancel := context.WithCancel(context.Background())
-		ended := make(chan error, 1)
-		go func() { ended <- core.Run(ctx) }()
+		var running sync.WaitGroup
+		running.Go(func() { core.Run(ctx) })
 		for range 2 {
 			if err := <-results; err != nil {
 				t.Error(err)
 			}
 		}
 		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+		running.Wait()
 	})
 }
 

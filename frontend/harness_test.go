@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,8 +64,8 @@ func (h *harness) start(id string, options ...func(*Config)) *Core {
 		h.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- core.Run(ctx) }()
+	var running sync.WaitGroup
+	running.Go(func() { core.Run(ctx) })
 	stopped := false
 	h.stops = append(h.stops, func() {
 		if stopped {
@@ -73,9 +74,7 @@ func (h *harness) start(id string, options ...func(*Config)) *Core {
 		stopped = true
 		cancel()
 		started := time.Now()
-		if err := <-done; err != nil {
-			h.t.Errorf("Run returned %v", err)
-		}
+		running.Wait()
 		if took := time.Since(started); took > 0 {
 			h.t.Errorf("Run took %v to end", took)
 		}

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"dems"
 	"dems/cluster"
@@ -23,9 +23,9 @@ import (
 type frontEndFlags struct {
 	id, listen, url, pkiDir, pidDir, issuers, tlsCert, tlsKey string
 
-	nodes               []string
-	plainHTTP, believes bool
-	serving             rest.Config
+	nodes                       []string
+	plainHTTP, noAuthentication bool
+	serving                     rest.Config
 }
 
 func newFrontEndCommand() *cobra.Command {
@@ -59,7 +59,7 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 		"web pages that may use this front end besides its own, as in https://desk.example.org")
 	set.StringVar(&flags.url, "url", "",
 		"the URL that clients reach this front end by (default: http:// or https:// and the listening address)")
-	set.BoolVar(&flags.believes, "no-authentication", false,
+	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
 		"believe everybody to be who they say, and to be an operator; on loopback addresses only")
 	set.StringVar(&flags.pidDir, "pid-dir", "",
 		"a folder to write the process ID to, as a file named pid (default: none)")
@@ -94,9 +94,9 @@ func (f *frontEndFlags) check() error {
 		return err
 	case (f.tlsCert == "") != (f.tlsKey == ""):
 		return errors.New("--tls-cert and --tls-key go together")
-	case f.believes && f.issuers != "":
+	case f.noAuthentication && f.issuers != "":
 		return errors.New("--issuers and --no-authentication contradict each other")
-	case !near && f.believes:
+	case !near && f.noAuthentication:
 		return fmt.Errorf("--listen %s can be reached from other machines: with --no-authentication anybody there "+
 			"could act as anybody; listen on 127.0.0.1", f.listen)
 	case !near && f.tlsCert == "" && !f.plainHTTP:
@@ -142,7 +142,6 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, endpoint.Close()) }()
-	flags.serving.SharedAddress = flags.plainHTTP // that of a proxy
 	if flags.pidDir != "" {
 		removePID, err := writePID(flags.pidDir)
 		if err != nil {
@@ -157,7 +156,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	var core *frontend.Core
 	background := []func(context.Context){certificates.run}
-	if !flags.believes {
+	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
 		verifier, err := flags.newVerifier(cities, logger)
 		if err != nil {
@@ -173,17 +172,26 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if core, err = frontend.NewCore(config); err != nil {
 		return usageError{err}
 	}
-	server := rest.NewServer(rest.NewHandler(certified{core, credentials}, flags.serving), flags.serving)
+	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
+	defer startAll(append(background, core.Run))()
+	return flags.serveClients(ctx, certified{core, credentials}, listener, shown)
+}
+
+// serveClients serves REST until ctx ends and the last request in progress has its answer.
+func (f *frontEndFlags) serveClients(
+	ctx context.Context, core frontend.Cluster, listener net.Listener, shown *webCertificate,
+) error {
+	f.serving.SharedAddress = f.plainHTTP // that of a proxy
+	handler := rest.NewHandler(core, f.serving)
+	defer handler.Flush()
+	server := rest.NewServer(handler, f.serving)
 	shown.protect(server)
-	if flags.believes {
-		if err := asOperator(server, flags.pkiDir); err != nil {
+	if f.noAuthentication {
+		if err := asOperator(server, f.pkiDir); err != nil {
 			return err
 		}
 	}
-	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
-	return serveFrontEnd(ctx, core, background, func(ctx context.Context) error {
-		return serveUntil(ctx, server, listener, flags.serving.Deadline+time.Second)
-	})
+	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
 }
 
 // openEndpoint opens an endpoint on a free port.
@@ -228,27 +236,15 @@ func (c certified) Checks(ctx context.Context) []frontend.Check {
 	return append(c.Core.Checks(ctx), frontend.Check{Name: "certificate until " + ends})
 }
 
-// serveFrontEnd serves clients until ctx ends. The core runs until the last request in progress has
-// its answer.
-func serveFrontEnd(
-	ctx context.Context, core *frontend.Core, background []func(context.Context), serve func(context.Context) error,
-) error {
-	coreCtx, stopCore := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopCore()
-	group, groupCtx := errgroup.WithContext(coreCtx)
-	group.Go(func() error { return core.Run(groupCtx) })
-	for _, run := range background {
-		group.Go(func() error {
-			run(groupCtx)
-			return nil
-		})
+// startAll runs each task in a goroutine. The returned function ends them and waits.
+func startAll(tasks []func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	for _, task := range tasks {
+		running.Go(func() { task(ctx) })
 	}
-	group.Go(func() error {
-		defer stopCore()
-		serving, stop := context.WithCancel(groupCtx)
-		defer stop()
-		defer context.AfterFunc(ctx, stop)()
-		return serve(serving)
-	})
-	return group.Wait()
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }

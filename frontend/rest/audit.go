@@ -1,14 +1,17 @@
 package rest
 
 import (
+	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"dems"
 	"dems/access"
+	"dems/internal/wait"
 )
 
 // maxAuditLines is how many lines of the audit trail may wait to be written. More are lost.
@@ -16,6 +19,9 @@ const maxAuditLines = 4096
 
 // maxAuditPath is how much of a path a line has, in bytes: nobody without a token fills the disk.
 const maxAuditPath = 128
+
+// flushTimeout is how long a log that blocks may delay a shutdown.
+const flushTimeout = time.Second
 
 // auditTrail logs every refused credential, every request that changes the cluster, and every
 // export. No request waits for the log: lines are written by a goroutine that ends when none waits.
@@ -25,7 +31,7 @@ type auditTrail struct {
 
 	mu      sync.Mutex
 	lines   [][]any
-	writing bool
+	written wait.Signal // closed when the goroutine ends; nil while none runs
 }
 
 func newAuditTrail(config Config) *auditTrail {
@@ -56,8 +62,8 @@ func (t *auditTrail) note(x *exchange) {
 		return
 	}
 	t.lines = append(t.lines, line)
-	if !t.writing {
-		t.writing = true
+	if t.written == nil {
+		t.written = wait.NewSignal()
 		go t.write()
 	}
 }
@@ -66,7 +72,10 @@ func (t *auditTrail) write() {
 	for {
 		t.mu.Lock()
 		lines := t.lines
-		t.lines, t.writing = nil, len(lines) > 0
+		if t.lines = nil; len(lines) == 0 {
+			close(t.written)
+			t.written = nil
+		}
 		t.mu.Unlock()
 		if len(lines) == 0 {
 			return
@@ -74,5 +83,14 @@ func (t *auditTrail) write() {
 		for _, line := range lines {
 			t.logger.Info("audit", line...)
 		}
+	}
+}
+
+func (t *auditTrail) flush() {
+	t.mu.Lock()
+	written := t.written
+	t.mu.Unlock()
+	if written != nil {
+		written.Wait(context.Background(), flushTimeout)
 	}
 }

@@ -42,7 +42,7 @@ func TestAuditTrail(t *testing.T) {
 				return identity, err
 			}
 			send(t, h, validCalls[test.call].bearing(test.token))
-			synctest.Wait()
+			h.Flush()
 			if text := log.String(); !strings.Contains(text, test.want) || strings.Count(text, "msg=audit") != min(1, len(test.want)) ||
 				strings.Contains(text, "-token") {
 				t.Errorf("%s with %s is logged as %q, want %q", test.call, test.token, text, test.want)
@@ -75,6 +75,7 @@ func TestSlowLog(t *testing.T) {
 		if _, body := send(t, h, validCalls["metrics"]); !strings.Contains(body, "dems_frontend_audit_lost_total 7\n") {
 			t.Error("lost lines are not counted")
 		}
+		h.Flush() // gives up
 		close(log)
 		synctest.Wait()
 	})

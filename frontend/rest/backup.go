@@ -15,7 +15,7 @@ import (
 var errHeadOnly = errors.New("only the head was asked for")
 
 // snapshot streams a backup.
-func (h *restHandler) snapshot(ctx context.Context, x *exchange) error {
+func (h *Handler) snapshot(ctx context.Context, x *exchange) error {
 	err := h.cluster.Backup(ctx, func(backup frontend.Backup) (io.Writer, error) {
 		x.header.Set("Content-Type", "application/octet-stream")
 		x.header.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="dems-%d.backup"`, backup.ID.Index))

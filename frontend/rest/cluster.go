@@ -13,12 +13,12 @@ import (
 )
 
 // registry serves the central repository.
-func (h *restHandler) registry(ctx context.Context, x *exchange) error {
+func (h *Handler) registry(ctx context.Context, x *exchange) error {
 	return x.answer(h.cluster.Registry(ctx))
 }
 
 // status serves what this front end knows of the nodes.
-func (h *restHandler) status(ctx context.Context, x *exchange) error {
+func (h *Handler) status(ctx context.Context, x *exchange) error {
 	return x.encode(h.cluster.Status(ctx))
 }
 
@@ -34,7 +34,7 @@ type transferBody struct {
 }
 
 // transfer hands leadership over to the node that the body names, or to any other.
-func (h *restHandler) transfer(ctx context.Context, x *exchange) error {
+func (h *Handler) transfer(ctx context.Context, x *exchange) error {
 	to := x.body.(*transferBody).To
 	if to != "" && !cluster.ValidName(string(to)) {
 		return noSuchNode(to)
@@ -51,7 +51,7 @@ func (h *restHandler) transfer(ctx context.Context, x *exchange) error {
 
 // replace has a node removed and added again. It answers when that is decided; GET /v1/cluster
 // shows the progress.
-func (h *restHandler) replace(ctx context.Context, x *exchange) error {
+func (h *Handler) replace(ctx context.Context, x *exchange) error {
 	id := cluster.NodeID(x.variables["id"])
 	if !cluster.ValidName(string(id)) {
 		return noSuchNode(id)
@@ -66,7 +66,7 @@ func noSuchNode(id cluster.NodeID) error {
 }
 
 // incidents serves what happened to the cluster, from a log index on.
-func (h *restHandler) incidents(ctx context.Context, x *exchange) error {
+func (h *Handler) incidents(ctx context.Context, x *exchange) error {
 	from, err := x.from()
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (h *restHandler) incidents(ctx context.Context, x *exchange) error {
 }
 
 // cityLog serves a page of a city's ordered log records, from a record's number on.
-func (h *restHandler) cityLog(ctx context.Context, x *exchange) error {
+func (h *Handler) cityLog(ctx context.Context, x *exchange) error {
 	first, err := x.from()
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func (x *exchange) from() (uint64, error) {
 }
 
 // inject makes the node that the body names, or its network, misbehave.
-func (h *restHandler) inject(ctx context.Context, x *exchange) error {
+func (h *Handler) inject(ctx context.Context, x *exchange) error {
 	body := x.body.(*cluster.FaultBody)
 	fault, problem := body.Fault()
 	switch {
@@ -145,6 +145,6 @@ func (h *restHandler) inject(ctx context.Context, x *exchange) error {
 }
 
 // endFaults ends all faults on all nodes.
-func (h *restHandler) endFaults(ctx context.Context, x *exchange) error {
+func (h *Handler) endFaults(ctx context.Context, x *exchange) error {
 	return x.answer(outcome{Outcome: "ended"}, h.cluster.EndFaults(ctx))
 }

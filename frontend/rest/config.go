@@ -110,7 +110,7 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 		ErrorLog:                     slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
 		DisableGeneralOptionsHandler: true,
 	}
-	if h, ok := handler.(*restHandler); ok {
+	if h, ok := handler.(*Handler); ok {
 		server.RegisterOnShutdown(h.stop)
 	}
 	return server

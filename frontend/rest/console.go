@@ -14,14 +14,14 @@ import (
 // out.
 func consoleRoutes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: (*restHandler).console},
-		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: (*restHandler).console},
+		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: (*Handler).console},
+		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: (*Handler).console},
 	}
 }
 
 // console serves a file of the console. It reveals nothing, so every page may lead there: identity
 // providers do, and add parameters of their own.
-func (h *restHandler) console(_ context.Context, x *exchange) error {
+func (h *Handler) console(_ context.Context, x *exchange) error {
 	file, found := console.Find(cmp.Or(x.variables["file"], "index.html"))
 	if !found {
 		return &dems.Error{Code: dems.NotFound}
@@ -45,7 +45,7 @@ func (h *restHandler) console(_ context.Context, x *exchange) error {
 }
 
 // signIns returns the identity providers at which the console signs people in.
-func (h *restHandler) signIns() []access.SignIn {
+func (h *Handler) signIns() []access.SignIn {
 	if h.config.SignIns == nil {
 		return nil
 	}

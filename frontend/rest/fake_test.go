@@ -226,12 +226,12 @@ func agreed(command dems.Command) frontend.Reply {
 // restTime is the time in tests.
 var restTime = time.Date(2026, 5, 10, 9, 30, 0, 125_900_000, time.FixedZone("EDT", -4*3600))
 
-func newRESTTest(fake *restFake, options ...func(*Config)) *restHandler {
+func newRESTTest(fake *restFake, options ...func(*Config)) *Handler {
 	config := Config{Now: func() time.Time { return restTime }, EnableFaults: true}
 	for _, option := range options {
 		option(&config)
 	}
-	return NewHandler(fake, config).(*restHandler)
+	return NewHandler(fake, config)
 }
 
 // call is a request of a test.
@@ -271,7 +271,7 @@ func (c call) request() *http.Request {
 
 // send sends a request straight to the handler, and returns the response and its body. It checks
 // that openapi.json describes the response.
-func send(t *testing.T, h *restHandler, c call) (*http.Response, string) {
+func send(t *testing.T, h *Handler, c call) (*http.Response, string) {
 	t.Helper()
 	recorder := httptest.NewRecorder()
 	h.ServeHTTP(recorder, c.request())

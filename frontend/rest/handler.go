@@ -23,8 +23,8 @@ import (
 // route, method, the page that asks, who asks, media type, size and shape of the body, query
 // parameters, room among the requests in progress, and then what Cities.Parse checks.
 
-// restHandler serves the REST interface. It has many methods because most routes have their own.
-type restHandler struct {
+// Handler serves the REST interface. It has many methods because most routes have their own.
+type Handler struct {
 	cluster frontend.Cluster
 	config  Config
 	router  *mux.Router
@@ -45,8 +45,8 @@ type restHandler struct {
 
 // NewHandler returns the handler of the REST interface. The configuration must be valid. The
 // handler is safe for concurrent use.
-func NewHandler(cluster frontend.Cluster, config Config) http.Handler {
-	h := &restHandler{
+func NewHandler(cluster frontend.Cluster, config Config) *Handler {
+	h := &Handler{
 		cluster: cluster, config: config.withDefaults(), router: mux.NewRouter().UseEncodedPath(),
 		routes: make(map[*mux.Route]*route),
 		pages:  &pages{held: make(map[dems.Browse]*page)},
@@ -73,8 +73,12 @@ func NewHandler(cluster frontend.Cluster, config Config) http.Handler {
 	return h
 }
 
+// Flush waits until the audit trail of finished requests is in the log, for at most a second. Call
+// it after the server has shut down.
+func (h *Handler) Flush() { h.audit.flush() }
+
 // ServeHTTP implements http.Handler.
-func (h *restHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{
 		request: r, start: h.config.Now(), response: response{writer: w, header: w.Header(), status: http.StatusOK},
 	}
@@ -88,7 +92,7 @@ func (h *restHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // dispatch finds the route of a request and serves it.
-func (h *restHandler) dispatch(x *exchange) error {
+func (h *Handler) dispatch(x *exchange) error {
 	err := h.findRoute(x)
 	if h.allowOrigin(x) {
 		return nil
@@ -136,7 +140,7 @@ func (h *restHandler) dispatch(x *exchange) error {
 
 // admit gives a request its place and, if its answer can be large, a slot. Routes for monitoring
 // need neither.
-func (h *restHandler) admit(ctx context.Context, x *exchange) error {
+func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	if !strings.HasPrefix(x.route.path, "/v1/") {
 		return nil
 	}
@@ -170,7 +174,7 @@ func (h *restHandler) admit(ctx context.Context, x *exchange) error {
 }
 
 // findRoute finds the route of a request and the variables in its path.
-func (h *restHandler) findRoute(x *exchange) error {
+func (h *Handler) findRoute(x *exchange) error {
 	var match mux.RouteMatch
 	if h.router.Match(x.request, &match) {
 		x.route, x.variables = h.routes[match.Route], match.Vars
@@ -191,7 +195,7 @@ func (h *restHandler) findRoute(x *exchange) error {
 }
 
 // methodsOf returns the methods of the path of a request.
-func (h *restHandler) methodsOf(request *http.Request) (methods []string) {
+func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 	for _, method := range [...]string{
 		http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut,
 	} {
@@ -207,7 +211,7 @@ func (h *restHandler) methodsOf(request *http.Request) (methods []string) {
 // fail makes an error the response. The text of an error without a code goes to the log, not to the
 // client. If the time is up, or the client gone, a request that changes something may have been
 // carried out.
-func (h *restHandler) fail(x *exchange, err error) {
+func (h *Handler) fail(x *exchange, err error) {
 	if x.begun {
 		h.config.Logger.Info("a response was not sent to its end", "path", x.request.URL.Path, "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)
@@ -229,7 +233,7 @@ func (h *restHandler) fail(x *exchange, err error) {
 
 // finish writes the response, also after a panic, and counts it. The request's place is free only
 // then, so that responses which nobody reads are bounded, too.
-func (h *restHandler) finish(x *exchange) {
+func (h *Handler) finish(x *exchange) {
 	defer h.audit.note(x)
 	if x.slot != nil {
 		defer h.places.leave(x.slot.tenant)
@@ -255,7 +259,7 @@ func (h *restHandler) finish(x *exchange) {
 }
 
 // observe counts a finished request and logs it at debug level.
-func (h *restHandler) observe(x *exchange) {
+func (h *Handler) observe(x *exchange) {
 	duration := h.config.Now().Sub(x.start)
 	h.metrics.observe(x, duration)
 	if !h.config.Logger.Enabled(x.request.Context(), slog.LevelDebug) {

@@ -19,14 +19,14 @@ import (
 var openAPIDocument []byte
 
 // openAPI serves the description of the interface.
-func (h *restHandler) openAPI(_ context.Context, x *exchange) error {
+func (h *Handler) openAPI(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", jsonType)
 	x.output = append(x.output, openAPIDocument...)
 	return nil
 }
 
 // live says that the process answers.
-func (h *restHandler) live(_ context.Context, x *exchange) error {
+func (h *Handler) live(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")
 	x.output = append(x.output, "ok"...)
 	return nil
@@ -43,7 +43,7 @@ type checks struct {
 	results []frontend.Check
 }
 
-func (h *restHandler) check(ctx context.Context) []frontend.Check {
+func (h *Handler) check(ctx context.Context) []frontend.Check {
 	h.checks.mu.Lock()
 	defer h.checks.mu.Unlock()
 	if time.Since(h.checks.at) > checksPeriod {
@@ -55,7 +55,7 @@ func (h *restHandler) check(ctx context.Context) []frontend.Check {
 }
 
 // ready reports whether a majority answers. The checks are listed when it does not, or on request.
-func (h *restHandler) ready(ctx context.Context, x *exchange) error {
+func (h *Handler) ready(ctx context.Context, x *exchange) error {
 	verbose := x.query.Has("verbose")
 	if value := x.query.Get("verbose"); value != "" && value != "true" && value != "1" {
 		return malformed("verbose takes no value, or true.")
@@ -85,7 +85,7 @@ func (h *restHandler) ready(ctx context.Context, x *exchange) error {
 }
 
 // showMetrics serves the metrics of the registry.
-func (h *restHandler) showMetrics(_ context.Context, x *exchange) error {
+func (h *Handler) showMetrics(_ context.Context, x *exchange) error {
 	promhttp.HandlerFor(h.config.Registry, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(x, x.request)
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 // identify identifies the caller, and refuses roles that may not use the route. Nodes check
 // customers and managers again when they apply a command.
-func (h *restHandler) identify(x *exchange) error {
+func (h *Handler) identify(x *exchange) error {
 	users, tokens := x.request.Header["Dems-User"], x.request.Header["Authorization"]
 	if len(users) > 1 || len(tokens) > 1 {
 		return malformed("Say once who is asking: there are %d headers Dems-User and %d Authorization.", len(users),
@@ -55,7 +55,7 @@ func (h *restHandler) identify(x *exchange) error {
 const startTimeout = 2 * time.Second
 
 // verify checks the token of a request.
-func (h *restHandler) verify(x *exchange) error {
+func (h *Handler) verify(x *exchange) error {
 	return wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() (err error) {
 		x.who, err = h.config.Verify(x.token)
 		if errors.Is(err, dems.Unavailable) && readers.has(x.who.Role) && !x.route.large {
@@ -78,7 +78,7 @@ type identityBody struct {
 }
 
 // identity serves the identity of the caller.
-func (h *restHandler) identity(_ context.Context, x *exchange) error {
+func (h *Handler) identity(_ context.Context, x *exchange) error {
 	switch {
 	case h.config.Verify == nil:
 		return x.encode(identityBody{Authentication: "off", Faults: h.config.EnableFaults})

@@ -163,7 +163,7 @@ func typeOf(value any) string {
 
 // checkDocumented checks that the document describes a response: its status, media type, headers
 // and body.
-func checkDocumented(t *testing.T, h *restHandler, c call, response *http.Response, body string) {
+func checkDocumented(t *testing.T, h *Handler, c call, response *http.Response, body string) {
 	t.Helper()
 	described := dig(document(), "components", "responses", "NotFound")
 	x := &exchange{request: c.request()}

@@ -12,7 +12,7 @@ import (
 
 // operate checks the syntax of an operation, has the cluster do it, and makes its answer the
 // response.
-func (h *restHandler) operate(ctx context.Context, x *exchange) error {
+func (h *Handler) operate(ctx context.Context, x *exchange) error {
 	cities, known := h.cluster.Cities(ctx)
 	if !known {
 		return &dems.Error{Code: dems.Unavailable}

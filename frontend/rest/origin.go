@@ -29,7 +29,7 @@ func newOrigins(named []string) (*http.CrossOriginProtection, error) {
 // checkOrigin refuses requests of foreign web pages for everything that changes or reveals
 // something. While authentication is off, a page could also give its own name the address of this
 // front end, and would not be foreign any more. So no names are served then but localhost.
-func (h *restHandler) checkOrigin(x *exchange) error {
+func (h *Handler) checkOrigin(x *exchange) error {
 	if h.config.Verify == nil && !isAddress(x.request.Host) {
 		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end is served " +
 			"under its IP address and localhost only; use one of these."}
@@ -59,7 +59,7 @@ func isAddress(host string) bool {
 
 // allowOrigin sets the CORS headers for pages of the configured origins. It reports whether the
 // request was a preflight request, which is then answered.
-func (h *restHandler) allowOrigin(x *exchange) (answered bool) {
+func (h *Handler) allowOrigin(x *exchange) (answered bool) {
 	origin := x.request.Header.Get("Origin")
 	if !slices.Contains(h.config.Origins, origin) {
 		return false

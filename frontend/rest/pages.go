@@ -69,7 +69,7 @@ func (p *pages) forget(browse dems.Browse, old *page) {
 }
 
 // browse serves a page of events.
-func (h *restHandler) browse(ctx context.Context, x *exchange) error {
+func (h *Handler) browse(ctx context.Context, x *exchange) error {
 	if _, ok := dems.ParseUserID(x.by); h.config.Verify == nil && x.by != "" && !ok {
 		return &dems.Error{Code: dems.InvalidUserID}
 	}
@@ -100,7 +100,7 @@ func (h *restHandler) browse(ctx context.Context, x *exchange) error {
 }
 
 // fill asks the cluster for a page. Others may wait for it, so it does not end with the request.
-func (h *restHandler) fill(ctx context.Context, p *page, browse dems.Browse) {
+func (h *Handler) fill(ctx context.Context, p *page, browse dems.Browse) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.config.Deadline)
 	defer cancel()
 	defer close(p.ready)

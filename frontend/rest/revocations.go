@@ -15,14 +15,14 @@ type revocationBody struct {
 }
 
 // revocations serves the revocations.
-func (h *restHandler) revocations(ctx context.Context, x *exchange) error {
+func (h *Handler) revocations(ctx context.Context, x *exchange) error {
 	revocations, err := h.cluster.Revocations(ctx)
 	return x.answer(map[string][]cluster.Revocation{"revocations": revocations}, err)
 }
 
 // revoke declares void everything that was issued to a subject before now. Tokens issued afterwards
 // are valid, even within the same millisecond.
-func (h *restHandler) revoke(ctx context.Context, x *exchange) error {
+func (h *Handler) revoke(ctx context.Context, x *exchange) error {
 	subject, ok := access.ParseSubject(x.body.(*revocationBody).Subject)
 	if !ok {
 		return malformed("The subject is a user ID, or as operator/alice, auditor/backup, frontend/fe2, node/n4.")

@@ -37,7 +37,7 @@ type route struct {
 	large      bool       // needs a slot, because the answer can be large
 	console    bool       // a file of the console; any query is allowed, for the browser
 	stream     bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
-	serve      func(h *restHandler, ctx context.Context, x *exchange) error
+	serve      func(h *Handler, ctx context.Context, x *exchange) error
 }
 
 // faultsPath is served only where Config.EnableFaults.
@@ -69,36 +69,36 @@ func routes() []route {
 		{method: http.MethodGet, path: event + "/removal", may: people, op: dems.PreviewRemoval, large: true,
 			parameters: []string{"bookings"}},
 
-		{method: http.MethodGet, path: "/v1/events", may: known, serve: (*restHandler).browse,
+		{method: http.MethodGet, path: "/v1/events", may: known, serve: (*Handler).browse,
 			parameters: []string{"city", "eventType", "from", "until", "available", "limit", "after"}},
-		{method: http.MethodGet, path: "/v1/registry", may: known, serve: (*restHandler).registry},
-		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: (*restHandler).status},
-		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: (*restHandler).votes},
+		{method: http.MethodGet, path: "/v1/registry", may: known, serve: (*Handler).registry},
+		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: (*Handler).status},
+		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: (*Handler).votes},
 		{method: http.MethodPost, path: "/v1/cluster/leader", may: operators, audited: true, body: bodyOf[transferBody],
-			serve: (*restHandler).transfer},
+			serve: (*Handler).transfer},
 		{method: http.MethodPost, path: "/v1/cluster/nodes/{id}/replace", may: operators, audited: true,
-			serve: (*restHandler).replace},
+			serve: (*Handler).replace},
 		{method: http.MethodGet, path: "/v1/incidents", may: readers, large: true, parameters: []string{"from"},
-			serve: (*restHandler).incidents},
+			serve: (*Handler).incidents},
 		{method: http.MethodGet, path: "/v1/revocations", may: operators, large: true,
-			serve: (*restHandler).revocations},
+			serve: (*Handler).revocations},
 		{method: http.MethodPost, path: "/v1/revocations", may: operators, audited: true, body: bodyOf[revocationBody],
-			serve: (*restHandler).revoke},
+			serve: (*Handler).revoke},
 		{method: http.MethodPost, path: faultsPath, may: operators, audited: true, drill: true,
-			body: bodyOf[cluster.FaultBody], serve: (*restHandler).inject},
+			body: bodyOf[cluster.FaultBody], serve: (*Handler).inject},
 		{method: http.MethodDelete, path: faultsPath, may: operators, audited: true, drill: true,
-			serve: (*restHandler).endFaults},
+			serve: (*Handler).endFaults},
 		{method: http.MethodGet, path: "/v1/logs/{city}", may: managers | readers, large: true, audited: true,
-			parameters: []string{"from"}, serve: (*restHandler).cityLog},
+			parameters: []string{"from"}, serve: (*Handler).cityLog},
 		{method: http.MethodGet, path: "/v1/snapshot", may: readers, large: true, stream: true, audited: true,
-			serve: (*restHandler).snapshot},
+			serve: (*Handler).snapshot},
 
-		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: (*restHandler).identity},
-		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: (*restHandler).openAPI},
-		{method: http.MethodGet, path: "/livez", may: everybody, serve: (*restHandler).live},
+		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: (*Handler).identity},
+		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: (*Handler).openAPI},
+		{method: http.MethodGet, path: "/livez", may: everybody, serve: (*Handler).live},
 		{method: http.MethodGet, path: "/readyz", may: everybody, parameters: []string{"verbose"},
-			serve: (*restHandler).ready},
-		{method: http.MethodGet, path: "/metrics", may: readers, serve: (*restHandler).showMetrics},
+			serve: (*Handler).ready},
+		{method: http.MethodGet, path: "/metrics", may: readers, serve: (*Handler).showMetrics},
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 )
 
 // votes streams a sample of the nodes' answers, a line each.
-func (h *restHandler) votes(ctx context.Context, x *exchange) error {
+func (h *Handler) votes(ctx context.Context, x *exchange) error {
 	defer x.slot.tenant.watchers.Add(-1)
 	if x.slot.tenant.watchers.Add(1) > maxWatchersOfOne {
 		return &dems.Error{Code: dems.RateLimited}

@@ -34,11 +34,7 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() {
-		if err := core.Run(ctx); err != nil {
-			c.t.Errorf("front end: %v", err)
-		}
-	})
+	running.Go(func() { core.Run(ctx) })
 	c.t.Cleanup(func() {
 		stop()
 		running.Wait()
