@@ -29,13 +29,11 @@ type checkpoint struct {
 	offset int64 // bytes
 }
 
-// after returns the checkpoint behind one more line. Lines of reads do not count.
+// after returns the checkpoint behind one more line.
 func (c checkpoint) after(line []byte) checkpoint {
 	c.offset += int64(len(line))
-	if Ordered(line) {
-		c.records++
-		c.chain = fsm.ChainRecord(c.chain, line)
-	}
+	c.records++
+	c.chain = fsm.ChainRecord(c.chain, line)
 	return c
 }
 

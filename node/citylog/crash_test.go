@@ -188,7 +188,7 @@ func TestOpenErrors(t *testing.T) {
 
 func TestLines(t *testing.T) {
 	booking, schedule := line(dems.BookEvent, 7), line(dems.GetBookingSchedule, 8)
-	if !valid(booking) || !valid(schedule) || !Ordered(booking) || Ordered(schedule) {
+	if !valid(booking) || !valid(schedule) {
 		t.Fatalf("%s %s", booking, schedule)
 	}
 	for _, text := range []string{"", "\n", "{}\n", "{}", `{"op":"bookEvent"}`, "x" + string(booking), string(booking[1:]),
@@ -196,11 +196,6 @@ func TestLines(t *testing.T) {
 		`{"x":"` + string(make([]byte, maxLineBytes)) + `"}` + "\n"} {
 		if valid([]byte(text)) {
 			t.Errorf("%.100q counts as whole", text)
-		}
-	}
-	for _, text := range []string{"", `,"op":"`, `,"op":"bookEvent`, `,"op":"unknown"`} {
-		if Ordered([]byte(text)) {
-			t.Errorf("%q counts as ordered", text)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func fetchFrom(ctx context.Context, source Source, city dems.City, from, to posi
 			if len(line) == 0 || end.records == to.records {
 				break
 			}
-			if !valid(line) || !Ordered(line) {
+			if !valid(line) {
 				return fmt.Errorf("record %d is malformed", end.records)
 			}
 			end = end.after(line)

@@ -4,22 +4,12 @@ import (
 	"bytes"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"dems"
 )
 
 // maxLineBytes bounds a line when files and pages are read. Records are a few hundred bytes long.
 const maxLineBytes = 64 << 10
 
 var operationMark = []byte(`,"op":"`)
-
-// Ordered reports whether a line is the record of an ordered operation, not of a read.
-func Ordered(line []byte) bool {
-	_, rest, found := bytes.Cut(line, operationMark)
-	name, _, whole := bytes.Cut(rest, []byte{'"'})
-	op, known := dems.ParseOp(string(name))
-	return found && whole && known && op.Mutates()
-}
 
 // valid reports whether a line is whole: a JSON object with an operation, and a line feed.
 func valid(line []byte) bool {

@@ -35,13 +35,10 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 	defer file.Close() // only read
 	from := before(shown.checkpoints, first)
 	reader := bufio.NewReaderSize(io.NewSectionReader(file, from.offset, shown.end.offset-from.offset), maxLineBytes)
-	for number := from.records; number < end; {
+	for number := from.records; number < end; number++ {
 		line, err := reader.ReadSlice('\n')
 		if err != nil {
 			return cluster.CityLogPage{}, fmt.Errorf("city log %s: record %d: %w", log.path, number, err)
-		}
-		if !Ordered(line) {
-			continue
 		}
 		if number >= first {
 			if len(page.Records) > 0 && len(page.Records)+len(line) > min(maxBytes, MaxPageBytes) {
@@ -49,7 +46,6 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 			}
 			page.Records = append(page.Records, line...)
 		}
-		number++
 	}
 	page.Records = slices.Clip(page.Records)
 	return page, nil
