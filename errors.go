@@ -1,6 +1,9 @@
 package dems
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Code says why a request was refused or failed. Clients decide by the code only. The zero Code
 // means success.
@@ -172,6 +175,11 @@ func (e *Error) Is(target error) bool { return target == e.Code }
 
 // newError returns an Error. Without a detail it has the code's advice.
 func newError(code Code, detail string) *Error { return &Error{Code: code, Detail: detail} }
+
+// Errorf returns an *Error with a formatted detail.
+func Errorf(code Code, format string, args ...any) error {
+	return newError(code, fmt.Sprintf(format, args...))
+}
 
 // CodeOf returns the code of an error: OK for nil, and Internal if it wraps no *Error.
 func CodeOf(err error) Code {

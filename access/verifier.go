@@ -230,7 +230,7 @@ func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
 var errInvalid = refuse("The token is not valid here; get a new one.")
 
 func refuse(format string, args ...any) error {
-	return &dems.Error{Code: dems.Unauthenticated, Detail: fmt.Sprintf(format, args...)}
+	return dems.Errorf(dems.Unauthenticated, format, args...)
 }
 
 // Verify returns who a token names. The error is a *dems.Error with the detail for the client. If

@@ -253,6 +253,14 @@ func NewReplicaError(kind ReplicaErrorKind, err error) *ReplicaError {
 	return &ReplicaError{Kind: kind, Err: err}
 }
 
+// KindOf returns the kind of the *ReplicaError in err, or UnknownOutcome if there is none.
+func KindOf(err error) ReplicaErrorKind {
+	if refused, ok := errors.AsType[*ReplicaError](err); ok {
+		return refused.Kind
+	}
+	return UnknownOutcome
+}
+
 func (e *ReplicaError) Error() string {
 	text := "replica: " + dems.NameOf(replicaErrorNames[:], e.Kind)
 	if e.Leader != "" {

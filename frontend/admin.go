@@ -23,7 +23,7 @@ func (c *Core) Transfer(ctx context.Context, to cluster.NodeID) error {
 		}
 		if err := leader.replica.Transfer(ctx, to); err != nil {
 			if kind, reason := refusal(err); kind == cluster.BadRequest {
-				return failure(dems.NotFound, "Node %s cannot lead: %s.", to, reason), nil
+				return dems.Errorf(dems.NotFound, "Node %s cannot lead: %s.", to, reason), nil
 			}
 			return nil, err
 		}
@@ -32,7 +32,7 @@ func (c *Core) Transfer(ctx context.Context, to cluster.NodeID) error {
 			return v.hasLeader() && v.leader != leader && (to == "" || v.leader.is(to))
 		})
 		if !ok {
-			return failure(dems.Unavailable, "The leader has handed over, but no new leader is known yet."), nil
+			return dems.Errorf(dems.Unavailable, "The leader has handed over, but no new leader is known yet."), nil
 		}
 		return nil, nil
 	})
@@ -52,9 +52,9 @@ func (c *Core) Replace(ctx context.Context, id cluster.NodeID) error {
 		}
 		switch kind, reason := refusal(err); kind {
 		case cluster.BadRequest:
-			return failure(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
+			return dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
 		case cluster.UnknownOutcome:
-			return failure(dems.Indeterminate,
+			return dems.Errorf(dems.Indeterminate,
 				"Node %s may be replaced or not; look at GET /v1/cluster before you ask again.", id), nil
 		}
 		return nil, err
@@ -69,14 +69,14 @@ func (c *Core) askLeader(ctx context.Context, ask func(ctx context.Context, lead
 	for {
 		view, ok := c.members.await(ctx, (*view).hasLeader)
 		if !ok {
-			return failure(dems.Unavailable, "No leader answers; look at GET /v1/cluster and try again.")
+			return dems.Errorf(dems.Unavailable, "No leader answers; look at GET /v1/cluster and try again.")
 		}
 		final, retry := ask(ctx, view.leader)
 		if retry == nil {
 			return final
 		}
 		if kind, reason := refusal(retry); kind == cluster.Unauthenticated {
-			return failure(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
+			return dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
 		}
 		c.logger.Warn("the leader refused a request", "leader", view.leader.name(), "error", retry)
 		c.members.fail(view.leader)
@@ -120,11 +120,11 @@ func (c *Core) inject(ctx context.Context, nodes []*node, fault cluster.Fault) e
 		}
 		switch kind, reason := refusal(got.err); kind {
 		case cluster.BadRequest:
-			refused = failure(dems.NotFound, "Node %s takes no faults: %s.", got.node.name(), reason)
+			refused = dems.Errorf(dems.NotFound, "Node %s takes no faults: %s.", got.node.name(), reason)
 		case cluster.Unauthenticated:
-			refused = failure(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
+			refused = dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
 		case cluster.UnknownOutcome:
-			unknown = failure(dems.Indeterminate,
+			unknown = dems.Errorf(dems.Indeterminate,
 				"Node %s did not answer in time, so it may have the fault or not; end all faults before you go on.",
 				got.node.name())
 		default:
@@ -136,7 +136,7 @@ func (c *Core) inject(ctx context.Context, nodes []*node, fault cluster.Fault) e
 	}
 	slices.Sort(silent)
 	return cmp.Or(unknown, refused,
-		failure(dems.Unavailable, "No answer from %s; look at GET /v1/cluster.", strings.Join(silent, ", ")))
+		dems.Errorf(dems.Unavailable, "No answer from %s; look at GET /v1/cluster.", strings.Join(silent, ", ")))
 }
 
 // awaitNode returns the node with an ID. It waits until the nodes are known.
@@ -148,5 +148,5 @@ func (c *Core) awaitNode(ctx context.Context, id cluster.NodeID) (*node, error) 
 	if n := view.find(id); n != nil {
 		return n, nil
 	}
-	return nil, failure(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
+	return nil, dems.Errorf(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
 }

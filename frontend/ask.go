@@ -3,10 +3,8 @@ package frontend
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 
-	"dems"
 	"dems/cluster"
 )
 
@@ -42,11 +40,6 @@ func askNodes[T any](
 			}
 		}
 	}
-}
-
-// failure returns an error with a detail for people to read.
-func failure(code dems.Code, format string, args ...any) error {
-	return &dems.Error{Code: code, Detail: fmt.Sprintf(format, args...)}
 }
 
 // refusal returns what is known of a request that a node did not carry out, and the reason.

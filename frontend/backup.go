@@ -44,7 +44,7 @@ func (c *Core) Backup(ctx context.Context, begin func(Backup) (io.Writer, error)
 		err = c.backupSince(ctx, index, begin)
 	}
 	if err != nil && c.workers.ctx.Err() != nil {
-		return failure(dems.Unavailable, "The front end is stopping; ask another one.")
+		return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
 	}
 	return err
 }
@@ -84,7 +84,7 @@ func (c *Core) backupSince(ctx context.Context, index uint64, begin func(Backup)
 			code = dems.NoMajority
 		}
 	}
-	return failure(code, "No node gives a backup that a majority confirms (%s).", strings.Join(failures, "; "))
+	return dems.Errorf(code, "No node gives a backup that a majority confirms (%s).", strings.Join(failures, "; "))
 }
 
 // bySuitability returns the voters in the order in which they are asked for a backup: first
@@ -212,7 +212,7 @@ func stateAt(ctx context.Context, n *node, index uint64) (cluster.Digest, error)
 		if err == nil {
 			return digest, nil
 		}
-		if kind, _ := refusal(err); kind != cluster.NotReady || !wait.For(ctx, retryPause) {
+		if cluster.KindOf(err) != cluster.NotReady || !wait.For(ctx, retryPause) {
 			return cluster.Digest{}, err
 		}
 	}

@@ -45,7 +45,8 @@ func (c *Core) CityLog(ctx context.Context, city dems.City, first uint64) (clust
 	}
 	switch {
 	case !view.hasVoters() || len(pages) < view.majority():
-		return cluster.CityLogPage{}, failure(dems.Unavailable, "No majority of the nodes answers; try again later.")
+		return cluster.CityLogPage{}, dems.Errorf(dems.Unavailable,
+			"No majority of the nodes answers; try again later.")
 	case len(confirmed.Records) == 0 && confirmed.Total > first:
 		return cluster.CityLogPage{}, &dems.Error{Code: dems.NoMajority}
 	}

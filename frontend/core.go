@@ -146,7 +146,7 @@ func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
 func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	short := c.members.view().short
 	if short != "" && c.adds(ctx, command) || short == cluster.LogDisk && !c.removes(ctx, command) {
-		return Reply{}, failure(dems.Unavailable,
+		return Reply{}, dems.Errorf(dems.Unavailable,
 			"The nodes have nearly no %s left, so nothing can be added; ask an operator, or remove something.", short)
 	}
 	return c.proposer.submit(ctx, command, false)

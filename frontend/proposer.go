@@ -45,7 +45,7 @@ func newProposer(c *common, judge *judge) *proposer {
 func (p *proposer) submit(ctx context.Context, command dems.Command, probe bool) (Reply, error) {
 	r := &request{command: command, probe: probe, done: make(chan answer, 1)}
 	if !p.queue.add(r) {
-		return Reply{}, failure(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
+		return Reply{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
 	}
 	select {
 	case got := <-r.done:

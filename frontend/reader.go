@@ -176,8 +176,7 @@ func (r *reader) ask(ctx context.Context, n *node, readings []*reading) {
 		return
 	}
 	r.logger.Debug("query failed", "node", n.address, "error", err)
-	refused, ok := errors.AsType[*cluster.ReplicaError](err)
-	if ok && refused.Kind == cluster.BadRequest && len(readings) > 1 { // together, the answers may be too large
+	if cluster.KindOf(err) == cluster.BadRequest && len(readings) > 1 { // together, the answers may be too large
 		half := len(readings) / 2
 		r.ask(ctx, n, readings[:half])
 		r.ask(ctx, n, readings[half:])

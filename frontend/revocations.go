@@ -32,13 +32,13 @@ func (c *Core) Revoke(ctx context.Context, revocation cluster.Revocation) (seque
 		}
 		kind, reason := refusal(err)
 		if kind == cluster.BadRequest {
-			return failure(dems.Unavailable, "Nothing was revoked: %s.", reason), nil
+			return dems.Errorf(dems.Unavailable, "Nothing was revoked: %s.", reason), nil
 		}
 		mayBeApplied = mayBeApplied || kind == cluster.UnknownOutcome
 		return nil, err
 	})
 	if err != nil && mayBeApplied {
-		return 0, failure(dems.Indeterminate, "It may be revoked or not; ask again.")
+		return 0, dems.Errorf(dems.Indeterminate, "It may be revoked or not; ask again.")
 	}
 	return sequence, err
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -86,16 +84,15 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 		ctx, cancel = context.WithTimeout(l.ctx, timeout)
 	}
 	defer cancel()
-	id, number, _ := strings.Cut(string(address), ".")
-	incarnation, err := strconv.ParseUint(number, 10, 64)
-	if err != nil || !cluster.ValidName(id) {
+	to, ok := cluster.ParseIncarnation(string(address))
+	if !ok {
 		return nil, fmt.Errorf("raft address %q is not a node's ID and an incarnation", address)
 	}
-	frame, err := newRequest(call{procedure: raftProcedure}, raftTarget{incarnation, l.self.backup}, raftTargetFields)
+	frame, err := newRequest(call{procedure: raftProcedure}, raftTarget{to.Number, l.self.backup}, raftTargetFields)
 	if err != nil {
 		return nil, err
 	}
-	stream, connection, err := l.connector(cluster.NodeID(id)).openStream(ctx)
+	stream, connection, err := l.connector(to.Node).openStream(ctx)
 	if err == nil {
 		_, err = stream.Write(frame)
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -92,11 +91,7 @@ func (p *program) bench(command *cobra.Command, config load.Config) error {
 	if err != nil {
 		fmt.Fprintf(p.stderr, "demsctl: %s\n", printable(err.Error()))
 	}
-	body, err := json.Marshal(report)
-	if err != nil {
-		return err
-	}
-	if err := p.emit(body, func(page io.Writer) { writeReport(page, report) }); err != nil {
+	if err := p.emitValue(report, func(page io.Writer) { writeReport(page, report) }); err != nil {
 		return err
 	}
 	if report.Operations == 0 {

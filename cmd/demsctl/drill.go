@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -149,11 +148,7 @@ func (p *program) drill(ctx context.Context, config drill.Config, more drillFlag
 	if found == nil {
 		return notBegun(err)
 	}
-	body, encodingError := json.Marshal(found)
-	if encodingError != nil {
-		return encodingError
-	}
-	err = errors.Join(err, p.emit(body, func(page io.Writer) { writeDrill(page, found) }))
+	err = errors.Join(err, p.emitValue(found, func(page io.Writer) { writeDrill(page, found) }))
 	if !found.Passed {
 		err = errors.Join(&verdictError{found.Objections()}, err)
 	}

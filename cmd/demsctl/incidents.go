@@ -84,10 +84,13 @@ func describeIncident(incident *cluster.Incident) string {
 		text += fmt.Sprintf("; expected %s, answered %s", cmp.Or(incident.Expected, "nothing"),
 			cmp.Or(incident.Answered, "nothing"))
 	}
-	if index := fmt.Sprintf(" at index %d", incident.Index); incident.Index > 0 && !strings.Contains(text, index) {
-		text += "," + index
+	if incident.Kind == cluster.VerdictIncident { // its detail names the reporter and the index
+		return text
 	}
-	if incident.By != "" && !strings.Contains(text, incident.By) {
+	if incident.Index > 0 {
+		text += fmt.Sprintf(", at index %d", incident.Index)
+	}
+	if incident.By != "" {
 		text = incident.By + ": " + text
 	}
 	return text

@@ -131,7 +131,7 @@ func TestDescribeIncident(t *testing.T) {
 	for want, incident := range map[string]cluster.Incident{
 		"":                       {},
 		"n1: It does not answer": {By: "n1", Detail: "It does not answer."},
-		"It is wrong, says n1":   {By: "n1", Detail: "It is wrong, says n1."},
+		"It is wrong, says n1":   {Kind: cluster.VerdictIncident, By: "n1", Detail: "It is wrong, says n1."},
 		"n1: 3 wrong answers in a row; expected a, answered nothing, at index 7": {By: "n1", Index: 7, Expected: "a",
 			Detail: "3 wrong answers in a row"},
 	} {

@@ -70,7 +70,7 @@ func (p *program) eventCommand() *cobra.Command {
 		}
 		seats, err := strconv.ParseUint(strings.TrimSpace(capacity), 10, 32)
 		if err != nil {
-			return refuse(dems.InvalidCapacity, "--capacity %q: %s", capacity, dems.InvalidCapacity.Advice())
+			return dems.Errorf(dems.InvalidCapacity, "--capacity %q: %s", capacity, dems.InvalidCapacity.Advice())
 		}
 		c.Capacity = uint32(seats)
 		return nil

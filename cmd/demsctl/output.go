@@ -21,6 +21,15 @@ import (
 // lineWidth is how wide lines for people are, in characters, as far as it depends on demsctl.
 const lineWidth = 80
 
+// emitValue is emit for a value that demsctl has made itself.
+func (p *program) emitValue(value any, people func(page io.Writer)) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return p.emit(body, people)
+}
+
 // emit writes an answer to standard output. With -o json that is the body as the front end sent it,
 // otherwise the text that people writes, with tabs between the columns of a table.
 func (p *program) emit(body []byte, people func(page io.Writer)) error {

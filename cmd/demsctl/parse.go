@@ -9,11 +9,6 @@ import (
 	"dems/internal/commandline"
 )
 
-// refuse returns an error that demsctl itself gives before anything is sent.
-func refuse(code dems.Code, format string, values ...any) error {
-	return &dems.Error{Code: code, Detail: fmt.Sprintf(format, values...)}
-}
-
 // parseEvent parses an event in one or more words, as in seminar/TORM100519 or Trade Show
 // TORM100519. The word with digits is the ID, the others are the type. Either may be absent.
 func parseEvent(words ...string) (key dems.EventKey, err error) {
@@ -34,7 +29,7 @@ func parseEvent(words ...string) (key dems.EventKey, err error) {
 	}
 	if err = key.Type.UnmarshalText([]byte(eventType)); err != nil {
 		if near := commandline.DidYouMean(eventType, names(dems.EventTypes[:])...); near != "" {
-			err = refuse(dems.InvalidEventType, "%q is not valid%s", eventType, near)
+			err = dems.Errorf(dems.InvalidEventType, "%q is not valid%s", eventType, near)
 		}
 	}
 	return key, err
@@ -47,9 +42,11 @@ func parseWholeEvent(words ...string) (dems.EventKey, error) {
 	case err != nil:
 		return key, err
 	case key.ID == (dems.EventID{}):
-		return key, refuse(dems.InvalidEventID, "Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
+		return key, dems.Errorf(dems.InvalidEventID,
+			"Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
 	case key.Type == 0:
-		return key, refuse(dems.InvalidEventType, "What is %s? Write the type, too, as in seminar/%s.", key.ID, key.ID)
+		return key, dems.Errorf(dems.InvalidEventType,
+			"What is %s? Write the type, too, as in seminar/%s.", key.ID, key.ID)
 	}
 	return key, nil
 }
@@ -70,7 +67,7 @@ func parseCustomer(text string, user dems.UserID) (customer dems.UserID, err err
 		return user, nil
 	}
 	if err = customer.UnmarshalText([]byte(text)); err == nil && !customer.IsCustomer() {
-		err = refuse(dems.InvalidUserID, "%s is a manager; --customer is a customer, as in TORC0001.", customer)
+		err = dems.Errorf(dems.InvalidUserID, "%s is a manager; --customer is a customer, as in TORC0001.", customer)
 	}
 	return customer, err
 }

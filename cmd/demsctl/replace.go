@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -54,11 +53,9 @@ that, by --wait-timeout or a signal, the exit status is 4, and the replacement g
 		if err != nil {
 			return err
 		}
-		body, err := json.Marshal(node)
-		if err != nil {
-			return err
-		}
-		return p.emit(body, func(page io.Writer) { fmt.Fprintf(page, "Replaced: %s is %s\n", id, describeNode(node)) })
+		return p.emitValue(node, func(page io.Writer) {
+			fmt.Fprintf(page, "Replaced: %s is %s\n", id, describeNode(node))
+		})
 	}
 	return command
 }

@@ -147,7 +147,7 @@ func (p *program) connect() (*client.Client, error) {
 func (p *program) connectUser(ctx context.Context) (*client.Client, error) {
 	api, err := p.connectLogged(ctx)
 	if err == nil && api.User() == (dems.UserID{}) {
-		return nil, refuse(dems.Unauthenticated, "Say who is asking: --user TORM2345, or DEMS_USER.")
+		return nil, dems.Errorf(dems.Unauthenticated, "Say who is asking: --user TORM2345, or DEMS_USER.")
 	}
 	return api, err
 }

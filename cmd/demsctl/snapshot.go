@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -106,7 +105,7 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 	if view.Asked > 0 {
 		votes = fmt.Sprintf("%d/%d", view.Agreeing, view.Asked)
 	}
-	body, err := json.Marshal(struct {
+	saved := struct {
 		File     string            `json:"file"`
 		Sequence uint64            `json:"sequence"`
 		Digest   string            `json:"digest"`
@@ -114,11 +113,8 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 		Votes    string            `json:"votes,omitempty"`
 		Cities   string            `json:"cities"`
 		Records  map[string]uint64 `json:"records"` // of the city logs
-	}{path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records})
-	if err != nil {
-		return err
-	}
-	return p.emit(body, func(page io.Writer) {
+	}{path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records}
+	return p.emitValue(saved, func(page io.Writer) {
 		fmt.Fprintf(page, "FILE\t%s\nSEQUENCE\t%d\nDIGEST\t%s\nBYTES\t%d\n", path, view.ID.Index,
 			view.ID.Digest, view.Bytes)
 		if votes != "" {

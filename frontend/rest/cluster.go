@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -61,8 +60,8 @@ func (h *Handler) replace(ctx context.Context, x *exchange) error {
 }
 
 func noSuchNode(id cluster.NodeID) error {
-	return &dems.Error{Code: dems.NotFound, Detail: fmt.Sprintf("There is no node %s; GET /v1/cluster lists the nodes.",
-		shown(string(id)))}
+	return dems.Errorf(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.",
+		shown(string(id)))
 }
 
 // incidents serves what happened to the cluster, from a log index on.

@@ -3,7 +3,6 @@ package rest
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"net/url"
 	"reflect"
 	"slices"
@@ -81,8 +80,8 @@ func wanted(field reflect.Type) string {
 }
 
 // malformed returns a MalformedRequest with a detail.
-func malformed(format string, arguments ...any) *dems.Error {
-	return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(format, arguments...)}
+func malformed(format string, arguments ...any) error {
+	return dems.Errorf(dems.MalformedRequest, format, arguments...)
 }
 
 // shown quotes text of a client for a detail.

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -59,8 +58,8 @@ func (x *exchange) readBody() error {
 	}
 	if tooLarge || len(data) > maxBodyBytes {
 		x.header.Set("Connection", "close") // the rest of the body is not worth reading
-		return &dems.Error{Code: dems.PayloadTooLarge,
-			Detail: fmt.Sprintf("A body has at most %d bytes; send a smaller one.", maxBodyBytes)}
+		return dems.Errorf(dems.PayloadTooLarge,
+			"A body has at most %d bytes; send a smaller one.", maxBodyBytes)
 	}
 	if err != nil {
 		x.header.Set("Connection", "close")

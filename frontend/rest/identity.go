@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -44,8 +43,8 @@ func (h *Handler) identify(x *exchange) error {
 		return malformed("The token names %s, and the header Dems-User somebody else; leave the header out.", x.by)
 	}
 	if !x.route.may.has(x.who.Role) {
-		return &dems.Error{Code: dems.ForbiddenRole, Detail: fmt.Sprintf(
-			"This is for the role %s, and the token's is %s; use another token.", x.route.may, x.who.Role)}
+		return dems.Errorf(dems.ForbiddenRole,
+			"This is for the role %s, and the token's is %s; use another token.", x.route.may, x.who.Role)
 	}
 	return nil
 }

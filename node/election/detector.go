@@ -2,7 +2,6 @@ package election
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -215,12 +214,12 @@ func asksLeader(ctx context.Context, leader Peer, of cluster.Suspicion) (leads, 
 		if err == nil {
 			return !opinion.Agrees, true
 		}
-		switch refused, _ := errors.AsType[*cluster.ReplicaError](err); {
+		switch kind := cluster.KindOf(err); {
 		case ctx.Err() != nil:
 			return false, false
-		case refused != nil && refused.Kind == cluster.NotReady: // the node starts or stops: it does not lead
+		case kind == cluster.NotReady: // the node starts or stops: it does not lead
 			return false, true
-		case refused != nil && refused.Kind == cluster.BadRequest: // an older version, which does not know the question
+		case kind == cluster.BadRequest: // an older version, which does not know the question
 			return true, true
 		}
 		if !wait.For(ctx, reconnectPause) { // the connection broke

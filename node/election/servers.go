@@ -1,9 +1,6 @@
 package election
 
 import (
-	"strconv"
-	"strings"
-
 	"dems/cluster"
 
 	"github.com/hashicorp/raft"
@@ -18,9 +15,8 @@ func ServerID(node cluster.Incarnation) raft.ServerID { return raft.ServerID(nod
 func Members(configuration raft.Configuration) []cluster.Member {
 	members := make([]cluster.Member, len(configuration.Servers))
 	for i, server := range configuration.Servers {
-		id, number, _ := strings.Cut(string(server.ID), ".")
-		members[i] = cluster.Member{ID: cluster.NodeID(id), Suffrage: cluster.Nonvoter}
-		members[i].Incarnation, _ = strconv.ParseUint(number, 10, 64) // ServerID wrote it
+		node, _ := cluster.ParseIncarnation(string(server.ID)) // ServerID wrote it
+		members[i] = cluster.Member{ID: node.Node, Incarnation: node.Number, Suffrage: cluster.Nonvoter}
 		if server.Suffrage == raft.Voter {
 			members[i].Suffrage = cluster.Voter
 		}

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -99,8 +98,7 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 		}
 		if err := m.record(ctx, cluster.Entry{Kind: cluster.IncidentEntry, Incident: next.incident}); err != nil {
 			m.logger.Debug("incident", "kind", next.incident.Kind, "error", err)
-			failed, ok := errors.AsType[*cluster.ReplicaError](err)
-			if ok && (failed.Kind == cluster.NotApplied || failed.Kind == cluster.NotLeader) {
+			if kind := cluster.KindOf(err); kind == cluster.NotApplied || kind == cluster.NotLeader {
 				m.mu.Lock()
 				delete(m.noted, next.key) // it may be tried again
 				m.mu.Unlock()

@@ -69,7 +69,7 @@ func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
 		Right: finding.Right, Index: finding.Index, Expected: evidence + finding.Expected.String(),
 		Answered: evidence + finding.Answered.String(), Time: m.Now(),
 	}})
-	if err != nil && !isRefusal(err) {
+	if err != nil && cluster.KindOf(err) != cluster.BadRequest {
 		m.logger.Debug("verdict", "on", finding.Node, "error", err)
 		return // it is given again after judgeInterval
 	}

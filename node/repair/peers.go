@@ -45,8 +45,8 @@ func (m *Manager) statuses(ctx context.Context) map[cluster.NodeID]cluster.NodeS
 	return statuses
 }
 
-// propose proposes a verdict to the leader, once. If the state machine refuses the entry, isRefusal
-// holds for the error. After any other error the entry may or may not be in the log.
+// propose proposes a verdict to the leader, once. If the state machine refuses the entry, the error
+// is a BadRequest. After any other error the entry may or may not be in the log.
 func (m *Manager) propose(ctx context.Context, entry cluster.Entry) error {
 	leader := m.peer(m.config.Node.Leader())
 	if leader == nil {
@@ -65,10 +65,4 @@ func (m *Manager) record(ctx context.Context, entry cluster.Entry) error {
 	defer cancel()
 	_, err := m.config.Node.Propose(ctx, cluster.AppendEntry(nil, &entry))
 	return err
-}
-
-// isRefusal reports whether an error means that an entry was refused, and would be refused again.
-func isRefusal(err error) bool {
-	refused, ok := errors.AsType[*cluster.ReplicaError](err)
-	return ok && refused.Kind == cluster.BadRequest
 }

@@ -3,7 +3,6 @@ package fakecluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -57,7 +56,7 @@ func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
 		err = c.replaceLocked(id, "fe1", "An operator asked for it.", false)
 	}
 	if _, coded := errors.AsType[*dems.Error](err); err != nil && !coded {
-		err = &dems.Error{Code: dems.Unavailable, Detail: fmt.Sprintf("Node %s cannot be replaced now: %v.", id, err)}
+		err = dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %v.", id, err)
 	}
 	return err
 }
@@ -106,7 +105,7 @@ func (c *Cluster) memberStatusLocked(id cluster.NodeID) (cluster.MemberStatus, e
 			return member, nil
 		}
 	}
-	return cluster.MemberStatus{}, &dems.Error{Code: dems.NotFound, Detail: fmt.Sprintf("There is no node %s.", id)}
+	return cluster.MemberStatus{}, dems.Errorf(dems.NotFound, "There is no node %s.", id)
 }
 
 // Status implements frontend.Cluster. Each call advances every replacement by one step.
@@ -169,7 +168,7 @@ func (c *Cluster) Inject(_ context.Context, id cluster.NodeID, fault cluster.Fau
 	case err != nil:
 		return err
 	case id == down:
-		return &dems.Error{Code: dems.Unavailable, Detail: fmt.Sprintf("Node %s does not answer.", id)}
+		return dems.Errorf(dems.Unavailable, "Node %s does not answer.", id)
 	}
 	c.faults[id] = fault
 	return nil

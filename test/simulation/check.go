@@ -120,8 +120,10 @@ func (r *replay) checkEffects(e *entry, commands []dems.Command, results []dems.
 func (r *replay) checkMembers(e *entry, incidents []cluster.Incident) error {
 	for _, incident := range incidents {
 		convicted := cluster.Incarnation{Node: incident.Node, Number: incident.Incarnation}
+		roster := quorum.Roster{MemberStatuses: r.machine.MemberStatuses()}
+		status, _ := roster.Of(incident.Node)
 		byHand := strings.HasPrefix(incident.By, "alice via fe") ||
-			incident.By == "" && incident.Detail == "asked for by an operator" // a lying leader can claim this
+			incident.By == "" && status.ByHand // a lying leader can claim this
 		if incident.Kind == cluster.ConvictionIncident && !byHand && !r.wrong[convicted] {
 			return r.errorf(e.at, "%v was never made wrong and is convicted at %d by %q: %s",
 				convicted, e.Index, incident.By, incident.Detail)

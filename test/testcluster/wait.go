@@ -3,7 +3,6 @@ package testcluster
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -92,7 +91,7 @@ func (c *Cluster) Propose(entry []byte) cluster.BatchReply {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		reply, err = c.clients[c.WaitLeader()].Propose(ctx, entry)
-		if refused, ok := errors.AsType[*cluster.ReplicaError](err); ok && refused.Kind == cluster.BadRequest {
+		if cluster.KindOf(err) == cluster.BadRequest {
 			c.t.Fatal(err)
 		}
 		return err
