@@ -49,7 +49,7 @@ type BackupView struct {
 // acknowledged before the call. The file appears when the backup is complete, has the digest that a
 // majority of the nodes confirmed, and is on the disk. If anything fails before, or ctx ends,
 // nothing is left. It takes as much memory as the state. Config.Timeout bounds how long nothing may
-// arrive. It needs no identity.
+// arrive. It is for auditors and operators.
 //
 // The error is an *Error where it is about front ends, and another one where it is about the file.
 func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOptions) (*BackupView, error) {

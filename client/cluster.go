@@ -11,12 +11,12 @@ import (
 	"dems/cluster"
 )
 
-// Registry returns the central repository: cities, nodes and front ends. It needs no identity.
+// Registry returns the central repository: cities, nodes and front ends. Every role may ask.
 func (c *Client) Registry(ctx context.Context) (*RegistryView, error) {
 	return fetch[RegistryView](ctx, c, &request{method: http.MethodGet, path: "/v1/registry"})
 }
 
-// ClusterStatus returns what a front end knows of the nodes. It needs no identity.
+// ClusterStatus returns what a front end knows of the nodes. It is for auditors and operators.
 func (c *Client) ClusterStatus(ctx context.Context) (*ClusterView, error) {
 	return fetch[ClusterView](ctx, c, &request{method: http.MethodGet, path: "/v1/cluster"})
 }
@@ -28,7 +28,7 @@ func (c *Client) TransferLeadership(ctx context.Context, to cluster.NodeID) (*Tr
 }
 
 // Incidents returns what happened to the cluster from a sequence on, as a majority of the nodes has
-// it. To follow, ask again from the last sequence plus 1. It needs no identity.
+// it. To follow, ask again from the last sequence plus 1. It is for auditors and operators.
 func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, error) {
 	return fetch[IncidentList](ctx, c, &request{method: http.MethodGet,
 		path: fmt.Sprintf("/v1/incidents?from=%d", from)})
@@ -64,8 +64,7 @@ func (c *Client) EndFaults(ctx context.Context) (*FaultsEnded, error) {
 	return fetch[FaultsEnded](ctx, c, &request{method: http.MethodDelete, path: "/v1/faults"})
 }
 
-// Identity returns the identity of the client's user, as the front end sees it. It needs no
-// identity.
+// Identity returns the identity of the client's user, as the front end sees it. It needs no token.
 func (c *Client) Identity(ctx context.Context) (*IdentityView, error) {
 	return fetch[IdentityView](ctx, c, &request{method: http.MethodGet, path: "/v1/identity", user: c.user})
 }

@@ -43,9 +43,9 @@ const (
 	defaultRate   = 400            // operations a second
 	maxRate       = 100_000
 	defaultRounds = 3
-	// mostOfHistory is how many operations a drill with a Duration plans for. The others are for
+	// maxOfHistory is how many operations a drill with a Duration plans for. The others are for
 	// what comes before and after.
-	mostOfHistory = traffic.MaxOperations * 9 / 10
+	maxOfHistory = traffic.MaxOperations * 9 / 10
 )
 
 // Validate says what is wrong with a configuration. Zero fields that have a default are fine.
@@ -62,8 +62,8 @@ func (c Config) Validate() error {
 	check(c.Duration >= 0 && c.Duration <= maxDuration, "duration: up to %v", maxDuration)
 	check(c.Clients >= 0, "clients: more than none")
 	check(c.Rate >= 0 && c.Rate <= maxRate, "rate: up to %d a second", maxRate)
-	check(c.Rate*c.Duration.Seconds() <= mostOfHistory, "%v operations a second for %v are more than the %d that a "+
-		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, mostOfHistory)
+	check(c.Rate*c.Duration.Seconds() <= maxOfHistory, "%v operations a second for %v are more than the %d that a "+
+		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)
 	check(c.Timeout >= 0, "timeout: above zero")
 	return errors.Join(wrong...)
 }
@@ -77,7 +77,7 @@ func (c Config) withDefaults() Config {
 	if c.Rate == 0 {
 		c.Rate = defaultRate
 		if seconds := c.Duration.Seconds(); seconds > 0 {
-			c.Rate = min(c.Rate, mostOfHistory/seconds)
+			c.Rate = min(c.Rate, maxOfHistory/seconds)
 		}
 	}
 	return c

@@ -28,7 +28,7 @@ const (
 	settleTimeout = 3 * time.Minute // for learning every outcome and reading the last state
 	clearTimeout  = 3 * time.Minute // for removing the clients' events
 	healTimeout   = time.Minute     // for mending everything
-	mostFailed    = 3               // rounds in a row, before the drill gives up
+	maxFailed     = 3               // rounds in a row, before the drill gives up
 )
 
 // load has the methods of traffic.Traffic that a drill uses.
@@ -228,8 +228,8 @@ func (d *drill) recover(ctx context.Context, r *round, err error) error {
 		broken = late.of
 	}
 	d.found[broken].Break("%s, round %d: %v", r.Scenario, r.Number, err)
-	if d.failed++; d.failed == mostFailed {
-		return fmt.Errorf("%d rounds in a row failed, the last one so: %w", mostFailed, err)
+	if d.failed++; d.failed == maxFailed {
+		return fmt.Errorf("%d rounds in a row failed, the last one so: %w", maxFailed, err)
 	}
 	d.does("waiting until the cluster is whole again")
 	return d.awaitWhole(ctx)

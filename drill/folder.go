@@ -14,7 +14,7 @@ import (
 	"dems/drill/report"
 )
 
-const mostViolations = 3 // that have a page of their own
+const maxViolations = 3 // that have a page of their own
 
 // folder keeps the files of a drill. Without a path it keeps nothing.
 type folder struct {
@@ -47,7 +47,7 @@ func (f *folder) history(operations []history.Operation) error {
 // violations writes pages that show the first violations in time.
 func (f *folder) violations(ctx context.Context, violations []linearizability.Violation) error {
 	var problems []error
-	for _, violation := range violations[:min(len(violations), mostViolations)] {
+	for _, violation := range violations[:min(len(violations), maxViolations)] {
 		name := fmt.Sprintf("violation-group-%d.html", violation.Group)
 		problems = append(problems, f.write(name, func(w io.Writer) error { return violation.WriteHTML(ctx, w) }))
 	}

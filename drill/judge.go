@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	judgeTimeout  = 2 * time.Minute  // for the check of a history, at least
-	judgeTime     = time.Millisecond // for each operation in it
-	mostIncidents = 20_000           // in the report
-	mostExamples  = 5
+	judgeTimeout = 2 * time.Minute  // for the check of a history, at least
+	judgeTime    = time.Millisecond // for each operation in it
+	maxIncidents = 20_000           // in the report
+	maxExamples  = 5
 )
 
 // invariant is one of the invariants that the drill checks itself.
@@ -74,7 +74,7 @@ func Judge(ctx context.Context, operations []history.Operation) Judgement {
 			"was sent comes before that change in the log."},
 		Violations: found.Violations,
 	}
-	for _, undecided := range found.Undecided[:min(len(found.Undecided), mostExamples)] {
+	for _, undecided := range found.Undecided[:min(len(found.Undecided), maxExamples)] {
 		j.Histories.Examples = append(j.Histories.Examples, undecided.String())
 	}
 	for _, violation := range found.Violations {
@@ -128,7 +128,7 @@ func (d *drill) concludeObservation(o *observation) {
 			d.found[accused].Break("incident %d: %s of %s, incarnation %d, which is correct; by %s: %s",
 				i.Sequence, i.Kind, i.Node, i.Incarnation, i.By, i.Detail)
 		}
-		if len(d.report.Incidents) < mostIncidents {
+		if len(d.report.Incidents) < maxIncidents {
 			d.report.Incidents = append(d.report.Incidents, report.Incident{
 				At: i.at.Seconds(), Sequence: i.Sequence, Kind: i.Kind.String(),
 				Node: string(i.Node), By: i.By, Detail: i.Detail,

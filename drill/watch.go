@@ -16,7 +16,7 @@ import (
 const (
 	askInterval = 20 * time.Millisecond
 	askTimeout  = 3 * time.Second // a front end waits half a second for nodes that do not answer
-	mostStates  = 4096            // states that are remembered; nodes that answer are closer together
+	maxStates   = 4096            // states that are remembered; nodes that answer are closer together
 )
 
 // api is what a drill asks of front ends, as client.Client implements it.
@@ -165,7 +165,7 @@ func (o *observation) takeView(view *client.ClusterView, asked, came time.Durati
 	if len(o.leaders) == 0 || asked.Seconds() >= o.leaders[len(o.leaders)-1].From { // older answers say nothing new
 		o.takeLeader(string(view.Leader), view.Term, came)
 	}
-	if len(o.states) > mostStates {
+	if len(o.states) > maxStates {
 		clear(o.states)
 	}
 	for _, node := range view.Nodes {

@@ -117,10 +117,10 @@ func TestStates(t *testing.T) {
 	o.wrong[cluster.Incarnation{Node: "n3", Number: 1}] = true
 	take(1, node("n3", 1, 8, "wrong"), node("n1", 1, 8, "h"))
 	take(2, node("n3", 2, 8, "wrong in its next incarnation"))
-	for index := range uint64(2 * mostStates) {
+	for index := range uint64(2 * maxStates) {
 		take(2, node("n1", 1, 100+index, "z"))
 	}
-	if len(o.states) > mostStates+1 {
+	if len(o.states) > maxStates+1 {
 		t.Errorf("%d states are kept", len(o.states))
 	}
 }

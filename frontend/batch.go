@@ -16,7 +16,7 @@ import (
 type batch struct {
 	session, number uint64
 	requests        []*request // nil once all are answered
-	probe           bool       // it holds a single probe; see request.probe
+	recheck         bool       // it holds a single recheck; see request.recheck
 	voted           wait.Signal
 	watch           *watch                   // nil: nobody watches
 	decision        atomic.Pointer[decision] // nil while there is none; set once, with mu held
@@ -42,7 +42,7 @@ type asked struct {
 func newBatch(session, number uint64, requests []*request) *batch {
 	return &batch{
 		session: session, number: number, requests: requests, voted: wait.NewSignal(),
-		probe: len(requests) > 0 && requests[0].probe,
+		recheck: len(requests) > 0 && requests[0].recheck,
 	}
 }
 

@@ -80,7 +80,7 @@ func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
 }
 
 // judgeChange handles a batch under whose number the nodes executed other commands. The node to
-// which it was proposed has changed it, or has let another one be faster.
+// which it was proposed has changed it, or has ordered another batch first.
 func (r *batchRun) judgeChange(v *view, index uint64) {
 	r.proposer.logger.Error("another batch was executed than the one proposed", "batch", r.batch.number, "index", index)
 	if r.attempt == nil || r.mayBeApplied > 1 { // it may have been any of several nodes

@@ -41,8 +41,8 @@ const (
 	backingOff
 )
 
-// event is what can change the state. It has the next state by the present one; in other states it
-// changes nothing. An attempt that is given up while proposed may still be applied.
+// An event maps each state that it changes to the next state. An attempt that is given up while
+// proposed may still be applied.
 type event map[runState]runState
 
 var (

@@ -18,8 +18,8 @@ const (
 	// majority's. Beyond it, a wrong vote is ignored. A node that is wrong so often will be wrong
 	// again.
 	compareLimit = 32
-	// probeTimeout bounds a read that is ordered through the log as evidence.
-	probeTimeout = 2 * time.Second
+	// recheckTimeout bounds a read that is ordered through the log as evidence.
+	recheckTimeout = 2 * time.Second
 )
 
 // judge counts the wrong answers of each voter to requests of this front end, and reports them to
@@ -31,15 +31,15 @@ type judge struct {
 
 	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
 
-	mu      sync.Mutex
-	strikes quorum.Strikes
-	probing map[cluster.NodeID]bool // nodes against which a probe is being ordered
+	mu         sync.Mutex
+	strikes    quorum.Strikes
+	rechecking map[cluster.NodeID]bool // nodes against which a recheck is being ordered
 }
 
 func newJudge(c *common) *judge {
 	return &judge{
 		common: c, reporter: newReporter(c), slots: make(chan struct{}, compareLimit),
-		probing: map[cluster.NodeID]bool{},
+		rechecking: map[cluster.NodeID]bool{},
 	}
 }
 
@@ -100,7 +100,7 @@ func (j *judge) ballot(b *batch, ballot *quorum.Ballot) {
 	}
 	switch judgment {
 	case quorum.Right:
-		if !b.probe {
+		if !b.recheck {
 			j.right(ballot.Node, ballot.Incarnation)
 		}
 	case quorum.Wrong:
@@ -134,16 +134,16 @@ func (j *judge) compare(b *batch, ballot *quorum.Ballot, results []byte) {
 		switch {
 		case c.Judgment == quorum.Wrong:
 			j.wrongVote(b, ballot, describeResult(&c.Expected), describeResult(&c.Answered))
-		case c.Judgment == quorum.Right && !b.probe:
+		case c.Judgment == quorum.Right && !b.recheck:
 			j.right(ballot.Node, ballot.Incarnation)
 		}
 	}
 }
 
-// wrongVote counts a wrong result of one command. A probe only adds evidence to the wrong read that
-// it repeats.
+// wrongVote counts a wrong result of one command. A recheck only adds evidence to the wrong read
+// that it repeats.
 func (j *judge) wrongVote(b *batch, ballot *quorum.Ballot, expected, answered string) {
-	if b.probe {
+	if b.recheck {
 		j.prove(ballot.Node, ballot.Incarnation, b.decision.Load().Index)
 		return
 	}
@@ -152,7 +152,7 @@ func (j *judge) wrongVote(b *batch, ballot *quorum.Ballot, expected, answered st
 }
 
 // wrongRead counts a wrong answer to a read. Nodes keep no records of reads, so the read is ordered
-// through the log as a probe. The nodes vote on the result and keep a record of the votes.
+// through the log as a recheck. The nodes vote on the result and keep a record of the votes.
 func (j *judge) wrongRead(p *proposer, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte) {
 	id := voter.Node
 	j.wrong(id, voter.Number, quorum.Evidence{
@@ -164,19 +164,19 @@ func (j *judge) wrongRead(p *proposer, voter cluster.Incarnation, query *cluster
 	command := query.Command
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.probing[id] {
+	if j.rechecking[id] {
 		return
 	}
-	j.probing[id] = j.workers.startLimited(j.slots, func(ctx context.Context) {
+	j.rechecking[id] = j.workers.startLimited(j.slots, func(ctx context.Context) {
 		defer func() {
 			j.mu.Lock()
 			defer j.mu.Unlock()
-			delete(j.probing, id)
+			delete(j.rechecking, id)
 		}()
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 		defer cancel()
 		if _, err := p.submit(ctx, command, true); err != nil {
-			j.logger.Debug("a probe could not be ordered", "node", id, "error", err)
+			j.logger.Debug("a recheck could not be ordered", "node", id, "error", err)
 		}
 	})
 }

@@ -211,7 +211,7 @@ func TestWrongReadsAreStrikes(t *testing.T) {
 				reports[1].Kind != cluster.WrongAnswerReport {
 				t.Fatalf("got %+v", reports)
 			}
-			// The accusation names the first two probes.
+			// The accusation names the first two rechecks.
 			if reports[2].Kind != cluster.AccusationReport || reports[2].Strikes != 3 {
 				t.Fatalf("got %+v", reports)
 			}
@@ -272,8 +272,8 @@ func TestSlowNodeIsAskedForDecidedReads(t *testing.T) {
 	})
 }
 
-// Only one probe against a node is under way, however many reads it answers wrongly.
-func TestProbesAreLimited(t *testing.T) {
+// Only one recheck against a node is under way, however many reads it answers wrongly.
+func TestRechecksAreLimited(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
 		h.slowAnswers()
@@ -293,7 +293,7 @@ func TestProbesAreLimited(t *testing.T) {
 		if ordered != 1 {
 			t.Errorf("ordered %d times", ordered)
 		}
-		equal(t, 100, h.core.judge.strikesOf("n3", 1)) // a right vote on the probe does not end the row
+		equal(t, 100, h.core.judge.strikesOf("n3", 1)) // a right vote on the recheck does not end the row
 	})
 }
 

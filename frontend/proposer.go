@@ -42,8 +42,8 @@ func newProposer(c *common, judge *judge) *proposer {
 
 // submit has a command ordered and returns the majority's answer. If ctx ends first, the error says
 // whether the command may yet be applied.
-func (p *proposer) submit(ctx context.Context, command dems.Command, probe bool) (Reply, error) {
-	r := &request{command: command, probe: probe, done: make(chan answer, 1)}
+func (p *proposer) submit(ctx context.Context, command dems.Command, recheck bool) (Reply, error) {
+	r := &request{command: command, recheck: recheck, done: make(chan answer, 1)}
 	if !p.queue.add(r) {
 		return Reply{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
 	}

@@ -25,7 +25,7 @@ const (
 // request is a command that is to be ordered through the log.
 type request struct {
 	command      dems.Command
-	probe        bool // it is evidence against a node; see judge.wrongRead
+	recheck      bool // it is evidence against a node; see judge.wrongRead
 	state        atomic.Int32
 	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
 	done         chan answer // holds one
@@ -72,8 +72,7 @@ func (q *queue) add(r *request) bool {
 	return true
 }
 
-// putBack puts requests that were taken, and certainly not applied, before all others. No limit
-// applies to them.
+// putBack puts requests that are safe to propose again before all others. No limit applies to them.
 func (q *queue) putBack(requests []*request) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -91,7 +90,7 @@ func (q *queue) remove(r *request) {
 }
 
 // take removes and returns at most limit requests, or nil if none wait. If more wait, users take
-// turns. A probe is taken alone.
+// turns. A recheck is taken alone.
 func (q *queue) take(limit int) []*request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -102,7 +101,7 @@ func (q *queue) take(limit int) []*request {
 		q.takeTurnsLocked()
 	}
 	limit = min(limit, len(q.requests))
-	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.probe }); at >= 0 {
+	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.recheck }); at >= 0 {
 		limit = max(at, 1)
 	}
 	taken := slices.Clone(q.requests[:limit])

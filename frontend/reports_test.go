@@ -206,11 +206,11 @@ func TestAccusationsAreNotDropped(t *testing.T) {
 	}
 }
 
-// A probe is alone in its batch.
-func TestProbesAreTakenAlone(t *testing.T) {
+// A recheck is alone in its batch.
+func TestRechecksAreTakenAlone(t *testing.T) {
 	q := &queue{filled: wait.NewSignal()}
-	for _, probe := range []bool{false, false, true, false, true, true, false} {
-		q.add(&request{probe: probe})
+	for _, recheck := range []bool{false, false, true, false, true, true, false} {
+		q.add(&request{recheck: recheck})
 	}
 	var sizes []int
 	for {
@@ -220,8 +220,8 @@ func TestProbesAreTakenAlone(t *testing.T) {
 		}
 		sizes = append(sizes, len(taken))
 		for _, waiter := range taken {
-			if waiter.probe && len(taken) > 1 {
-				t.Error("a probe is not alone in its batch")
+			if waiter.recheck && len(taken) > 1 {
+				t.Error("a recheck is not alone in its batch")
 			}
 		}
 	}

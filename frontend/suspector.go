@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// leastDeadline and mostDeadline bound how long a leader may take to answer before it is
+	// minDeadline and maxDeadline bound how long a leader may take to answer before it is
 	// suspected. With less, garbage collection or a slow disk would look like a failure. With more,
 	// the suspicion would come too late.
-	leastDeadline = 30 * time.Millisecond
-	mostDeadline  = 400 * time.Millisecond
+	minDeadline = 30 * time.Millisecond
+	maxDeadline = 400 * time.Millisecond
 	// firstDeadline applies while no leader has answered recently.
 	firstDeadline = 100 * time.Millisecond
 	// suspicionPause is the least time between two suspicions of the same leader in the same term.
@@ -52,11 +52,11 @@ func (s *suspector) deadline() time.Duration {
 	if slowest == 0 {
 		return firstDeadline
 	}
-	return min(max(2*slowest, leastDeadline), mostDeadline)
+	return min(max(2*slowest, minDeadline), maxDeadline)
 }
 
 // voteDeadline returns how long a majority may take to vote after the leader has answered.
-func (s *suspector) voteDeadline() time.Duration { return min(4*s.deadline(), mostDeadline) }
+func (s *suspector) voteDeadline() time.Duration { return min(4*s.deadline(), maxDeadline) }
 
 // suspect informs the other voters that a node does not answer, unless the node does not lead or
 // they were just informed.

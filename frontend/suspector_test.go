@@ -123,7 +123,7 @@ func TestLeaderAnswersAndNobodyVotes(t *testing.T) {
 				})
 			}
 		})
-		h.wantView(h.must(addEvent(2, 5), 4*leastDeadline+takes+20*message), 5, 0)
+		h.wantView(h.must(addEvent(2, 5), 4*minDeadline+takes+20*message), 5, 0)
 		h.wantApplied(addEvent(2, 5), 1)
 		h.wantView(h.must(addEvent(3, 5), 20*message), 5, 0)
 	})
@@ -213,8 +213,8 @@ func TestSlowLeaderIsNotSuspected(t *testing.T) {
 			delay.Store(int64(slow))
 			h.must(addEvent(i, 5), slow)
 			slow += slow / 10
-			if slow > mostDeadline-time.Millisecond {
-				slow = mostDeadline - time.Millisecond
+			if slow > maxDeadline-time.Millisecond {
+				slow = maxDeadline - time.Millisecond
 			}
 		}
 		if suspicions := counterValue(t, h.core.proposer.metrics.suspicions); suspicions != 0 {
@@ -235,7 +235,7 @@ func TestLeadersDeadline(t *testing.T) {
 		}
 		want(firstDeadline)
 		s.answered(time.Millisecond)
-		want(leastDeadline)
+		want(minDeadline)
 		s.answered(40 * time.Millisecond)
 		s.answered(20 * time.Millisecond)
 		want(80 * time.Millisecond)
@@ -245,7 +245,7 @@ func TestLeadersDeadline(t *testing.T) {
 		time.Sleep(recentWindow)
 		want(50 * time.Millisecond)
 		s.answered(time.Minute)
-		want(mostDeadline)
+		want(maxDeadline)
 		time.Sleep(2 * recentWindow)
 		want(firstDeadline)
 	})

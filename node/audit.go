@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// auditShare is how many times longer than an audit the pause after it is at least: audits take
-	// half a percent of one processor.
+	// The pause after an audit is at least auditShare times its duration, so audits take half a
+	// percent of one processor.
 	auditShare = 200
 	// voteAgainInterval is how often a convicted node repeats its last votes.
 	voteAgainInterval = time.Second

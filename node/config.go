@@ -107,9 +107,9 @@ func (c *Config) Validate() error {
 	case len(c.Version) > cluster.MaxNameBytes:
 		return fmt.Errorf("the version has at most %d bytes", cluster.MaxNameBytes)
 	case c.AuditInterval <= 0:
-		return errors.New("every timeout and interval is positive")
+		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:
-		return errors.New("every limit is positive")
+		return errors.New("every limit must be positive")
 	}
 	return c.Settings.Validate()
 }

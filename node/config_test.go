@@ -23,17 +23,17 @@ func TestValidate(t *testing.T) {
 		t.Fatal(config.Validate())
 	}
 	for want, change := range map[string]func(*Config){
-		"an ID and":                func(c *Config) { c.Peers["N1"] = "a:1" },
-		"do not include":           func(c *Config) { c.ID = "n9" },
-		"HOST:PORT":                func(c *Config) { c.Peers["n2"] = "" },
-		"data folder":              func(c *Config) { c.DataDir = "" },
-		"cities":                   func(c *Config) { c.Cities = nil },
-		"endpoint":                 func(c *Config) { c.Endpoint = nil },
-		"at most 255 bytes":        func(c *Config) { c.Version = strings.Repeat("v", 256) },
-		"lease":                    func(c *Config) { c.LeaderLease = time.Hour },
-		"timeout and interval":     func(c *Config) { c.AuditInterval = 0 },
-		"every limit is positive":  func(c *Config) { c.MaxProposals = 0 },
-		"every limit is positive ": func(c *Config) { c.SnapshotThreshold = 0 },
+		"an ID and":                     func(c *Config) { c.Peers["N1"] = "a:1" },
+		"do not include":                func(c *Config) { c.ID = "n9" },
+		"HOST:PORT":                     func(c *Config) { c.Peers["n2"] = "" },
+		"data folder":                   func(c *Config) { c.DataDir = "" },
+		"cities":                        func(c *Config) { c.Cities = nil },
+		"endpoint":                      func(c *Config) { c.Endpoint = nil },
+		"at most 255 bytes":             func(c *Config) { c.Version = strings.Repeat("v", 256) },
+		"lease":                         func(c *Config) { c.LeaderLease = time.Hour },
+		"timeout and interval":          func(c *Config) { c.AuditInterval = 0 },
+		"every limit must be positive":  func(c *Config) { c.MaxProposals = 0 },
+		"every limit must be positive ": func(c *Config) { c.SnapshotThreshold = 0 },
 	} {
 		config := good()
 		change(&config)

@@ -24,7 +24,7 @@ type faults struct {
 	network network
 
 	mu     sync.Mutex
-	active map[cluster.FaultKind]*drill // wrong-results, slow and mute, at most one of each
+	active map[cluster.FaultKind]*activeFault // wrong-results, slow and mute, at most one of each
 }
 
 // network is what connects the node with others. Drills cut it and slow it down. As with a cut
@@ -34,8 +34,8 @@ type network interface {
 	Heal()
 }
 
-// drill is a fault that lasts.
-type drill struct {
+// activeFault is a fault that lasts.
+type activeFault struct {
 	delay   time.Duration
 	left    int           // requests or calls that it still spoils; negative: no limit
 	over    chan struct{} // closed when it spoils no more calls
@@ -48,7 +48,7 @@ func newFaults(enabled bool, corrupt func(seed uint64) string, network network) 
 	if !enabled {
 		return nil
 	}
-	return &faults{corrupt: corrupt, network: network, active: make(map[cluster.FaultKind]*drill)}
+	return &faults{corrupt: corrupt, network: network, active: make(map[cluster.FaultKind]*activeFault)}
 }
 
 // inject starts a fault, which replaces one of the same kind, or ends all faults. It returns what
@@ -73,7 +73,9 @@ func (f *faults) inject(ctx context.Context, fault cluster.Fault) (done string, 
 		}
 		return "", nil
 	}
-	started := &drill{delay: fault.Delay, left: fault.Requests, over: make(chan struct{}), cleared: make(chan struct{})}
+	started := &activeFault{
+		delay: fault.Delay, left: fault.Requests, over: make(chan struct{}), cleared: make(chan struct{}),
+	}
 	if fault.Requests == 0 {
 		started.left = -1
 	}
@@ -96,35 +98,35 @@ func (f *faults) clear() {
 }
 
 // spoils reports whether a fault still applies, and uses it for one call. A nil drill does not.
-func (d *drill) spoils(isCall bool) bool {
-	return d != nil && d.left != 0 && (!isCall || d.take(1) > 0)
+func (a *activeFault) spoils(isCall bool) bool {
+	return a != nil && a.left != 0 && (!isCall || a.take(1) > 0)
 }
 
 // take uses a fault for as many of the wanted calls as it has left, and returns their number.
-func (d *drill) take(wanted int) int {
-	if d == nil || d.left == 0 || wanted <= 0 {
+func (a *activeFault) take(wanted int) int {
+	if a == nil || a.left == 0 || wanted <= 0 {
 		return 0
 	}
-	if d.left < 0 {
+	if a.left < 0 {
 		return wanted
 	}
-	taken := min(wanted, d.left)
-	if d.left -= taken; d.left == 0 {
-		close(d.over)
+	taken := min(wanted, a.left)
+	if a.left -= taken; a.left == 0 {
+		close(a.over)
 	}
 	return taken
 }
 
 // end ends a fault and releases all calls that it holds.
-func (d *drill) end() {
-	if d == nil {
+func (a *activeFault) end() {
+	if a == nil {
 		return
 	}
-	if d.left != 0 {
-		d.left = 0
-		close(d.over)
+	if a.left != 0 {
+		a.left = 0
+		close(a.over)
 	}
-	close(d.cleared)
+	close(a.cleared)
 }
 
 // spoil makes the results of a batch wrong, and their digest with them. It does not touch the

@@ -12,7 +12,7 @@ var (
 	// ErrKilled is the error of Run after Kill.
 	ErrKilled = errors.New("killed")
 
-	errCatchingUp = errors.New("the node has still to catch up with what it knew before it was started")
+	errCatchingUp = errors.New("the node is still catching up after its start")
 	errNoVoter    = errors.New("the node has no vote")
 	errBehind     = errors.New("the node has not applied the index in time")
 	errNotApplied = errors.New("the node has not applied the batch, or has forgotten it")

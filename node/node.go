@@ -149,7 +149,7 @@ func (r *replica) openState(measured *metrics) error {
 	return err
 }
 
-// revoked ends what is void: connections, and tokens.
+// revoked closes the connections and refuses the tokens that were revoked.
 func (r *replica) revoked(void map[string]time.Time) {
 	r.config.Endpoint.Revoke(void)
 	if r.config.Verifier != nil {

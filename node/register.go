@@ -73,7 +73,7 @@ func (j joiner) proposeRegistration(ctx context.Context, registration cluster.Re
 		return fmt.Errorf("%w: %w", errRefused, reason.Err)
 	}
 	return fmt.Errorf("%w: %d of %d nodes did not accept its registration with the cities %s: "+
-		"start every node with the same", errRefused, refusing, len(j.config.Peers), j.config.Cities)
+		"start every node with the same --cities", errRefused, refusing, len(j.config.Peers), j.config.Cities)
 }
 
 // countRegistered asks every node, this one included, whether its registry has a registration once

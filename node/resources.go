@@ -27,7 +27,7 @@ func (r *replica) watchResources(ctx context.Context) {
 	for {
 		short := r.config.ShortOf()
 		if before := r.short.Swap(&short); short != *before {
-			r.config.Logger.Warn("what is nearly used up has changed", "short", short, "before", *before)
+			r.config.Logger.Warn("resource shortage changed", "short", short, "before", *before)
 		}
 		if !wait.For(ctx, resourcesInterval) {
 			return

@@ -74,9 +74,9 @@ func (r *recentVotes) size() int {
 	return r.bytes
 }
 
-// after returns the wanted votes from a number on, or all wanted ones to a reader that is new, and
-// the number of the next one. Changed is closed when that is there. Ok is false if some have been
-// dropped that the reader should have got.
+// after returns the wanted votes from number from on, and the next number. A new reader starts at
+// the oldest vote. Changed is closed when there are more. Ok is false if the reader has missed
+// votes.
 func (r *recentVotes) after(from uint64, isNew bool, wanted func(*cluster.Vote) bool) (
 	votes []cluster.Vote, next uint64, changed <-chan struct{}, ok bool,
 ) {

@@ -37,7 +37,7 @@ type CommandResult struct {
 
 // Decide returns the decision of a vote that was won.
 func (t *Tally) Decide(voters Voters, count *Count) Decision {
-	var room [2 * mostBallots]*Ballot
+	var room [2 * maxBallots]*Ballot
 	return Decision{
 		Index: count.Winner.Index, State: majorityState(t.counting(voters, room[:0]), count.Winner.Index, voters),
 		Whole: true, Results: count.Winner.Results, Bytes: count.Winner.Bytes,

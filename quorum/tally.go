@@ -53,9 +53,9 @@ func (b *Ballot) agrees(other *Ballot) bool {
 	return other.Results == b.Results && (other.State == b.State || other.State == cluster.Digest{})
 }
 
-// mostBallots is how many ballots of one node a tally holds. A batch that is proposed several times
+// maxBallots is how many ballots of one node a tally holds. A batch that is proposed several times
 // gets several ballots; a node that invents entries uses up only its own share.
-const mostBallots = 8
+const maxBallots = 8
 
 // Tally holds the ballots on one batch. A batch that was proposed twice is at two indexes of the
 // log. Ballots are compared only with others at the same index, because the state differs. The zero
@@ -79,7 +79,7 @@ func (t *Tally) Add(ballot Ballot) {
 		}
 		cast++
 	}
-	if cast >= mostBallots {
+	if cast >= maxBallots {
 		return
 	}
 	t.ballots = append(t.ballots, ballot)
@@ -101,7 +101,7 @@ type Count struct {
 
 // Count counts the ballots of the voters.
 func (t *Tally) Count(voters Voters) Count {
-	var room [2 * mostBallots]*Ballot
+	var room [2 * maxBallots]*Ballot
 	counting := t.counting(voters, room[:0])
 	var best *Ballot
 	most, open := 0, false

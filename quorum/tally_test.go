@@ -152,7 +152,7 @@ func TestTallyIsBounded(t *testing.T) {
 	}
 	tally.Add(cast{2, "a", true, "s", 1}.ballot())
 	tally.Add(cast{3, "a", true, "s", 1}.ballot())
-	if n := len(tally.Ballots()); n != mostBallots+2 {
+	if n := len(tally.Ballots()); n != maxBallots+2 {
 		t.Errorf("%d ballots", n)
 	}
 	if got := tally.Count(votersOf(3)); !got.Won || got.Winner.Index != 1 {

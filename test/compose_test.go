@@ -24,8 +24,8 @@ const (
 	// composeDeadline bounds one command of the container engine. Compiling for the image takes
 	// longest.
 	composeDeadline = 5 * time.Minute
-	// mostImageBytes bounds the size of the image.
-	mostImageBytes = 40 << 20
+	// maxImageBytes bounds the size of the image.
+	maxImageBytes = 40 << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
@@ -191,8 +191,8 @@ func TestCompose(t *testing.T) {
 
 // checkClosed checks the privileges of the servers and the ports that are reachable.
 func checkClosed(t *testing.T, c *composeCluster) {
-	if size, err := strconv.Atoi(c.run("docker", "image", "inspect", "--format", "{{.Size}}", c.image)); err != nil || size > mostImageBytes {
-		t.Errorf("the image has %d bytes, %v; at most %d", size, err, mostImageBytes)
+	if size, err := strconv.Atoi(c.run("docker", "image", "inspect", "--format", "{{.Size}}", c.image)); err != nil || size > maxImageBytes {
+		t.Errorf("the image has %d bytes, %v; at most %d", size, err, maxImageBytes)
 	}
 	for _, service := range []string{"n1", "n2", "n3", "fe1"} {
 		const want = "65532:65532 true [ALL] unless-stopped 1073741824 1000000000 256"

@@ -18,10 +18,10 @@ import (
 
 const (
 	growthInterval = 500 * time.Millisecond
-	// mostGrowth and growthSlack are by how much, and beyond that by how many bytes, the later half
+	// maxGrowth and growthSlack are by how much, and beyond that by how many bytes, the later half
 	// of a measurement may exceed the earlier one and still count as level: garbage collection and
 	// reused pages of files make both go up and down.
-	mostGrowth  = 1.10
+	maxGrowth   = 1.10
 	growthSlack = 8 << 20
 )
 
@@ -142,7 +142,7 @@ func trend(series []int64) (earlier, later int64, grows bool) {
 	}
 	median := func(part []int64) int64 { return slices.Sorted(slices.Values(part))[len(part)/2] }
 	earlier, later = median(series[third:2*third]), median(series[2*third:])
-	return earlier, later, float64(later) > mostGrowth*float64(earlier)+growthSlack
+	return earlier, later, float64(later) > maxGrowth*float64(earlier)+growthSlack
 }
 
 func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }

@@ -20,7 +20,7 @@ import (
 // TestUnreadLists requests very long lists on many connections and reads none of them. Other
 // clients get their lists, and no server needs much memory.
 func TestUnreadLists(t *testing.T) {
-	const readers, mostMemory = 64, 1 << 30
+	const readers, maxMemory = 64, 1 << 30
 	events := scale(5_000, 320_000)
 	c := startProcesses(t, 3)
 	c.addEvents(events)
@@ -62,7 +62,7 @@ func TestUnreadLists(t *testing.T) {
 			most = max(most, bytes)
 		}
 		t.Logf("%s: at most %.0f MiB", name, mebibytes(most))
-		if most > mostMemory {
+		if most > maxMemory {
 			t.Errorf("%s took %.0f MiB", name, mebibytes(most))
 		}
 	}

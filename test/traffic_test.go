@@ -22,14 +22,14 @@ const (
 	// firstWritersCustomer is the number of the writers' first customer. Other loads use lower
 	// numbers.
 	firstWritersCustomer = 9000
-	// mostRequests bounds traffic that is never stopped.
-	mostRequests = 2_000_000
+	// maxRequests bounds traffic that is never stopped.
+	maxRequests = 2_000_000
 	// answerTimeout bounds how long a writer repeats one request before it gives up.
 	answerTimeout = 60 * time.Second
 	// retryPause is the time before a writer repeats a request.
 	retryPause = 10 * time.Millisecond
-	// mostProblems is how many problems of each kind are reported in full.
-	mostProblems = 5
+	// maxProblems is how many problems of each kind are reported in full.
+	maxProblems = 5
 )
 
 // full reports whether the tests run at the scale of the claims in docs/reliability.md, or at the
@@ -72,7 +72,7 @@ type problems struct {
 func (p *problems) add(format string, arguments ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.count++; len(p.first) < mostProblems {
+	if p.count++; len(p.first) < maxProblems {
 		p.first = append(p.first, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, arguments...))
 	}
 }
@@ -250,7 +250,7 @@ func (w *writer) run(ctx context.Context) {
 		defer ticker.Stop()
 		due = ticker.C
 	}
-	for ctx.Err() == nil && w.gaveUp == nil && w.traffic.begun.Add(1) <= mostRequests {
+	for ctx.Err() == nil && w.gaveUp == nil && w.traffic.begun.Add(1) <= maxRequests {
 		w.ask(w.choose())
 		if due != nil {
 			select {

@@ -16,8 +16,8 @@ import (
 const (
 	// recoveryTimeout bounds the time from the end of the faults until all nodes are healthy.
 	recoveryTimeout = 30 * time.Second
-	// mostLeaders is how often leadership may change. A wrong leader hands over.
-	mostLeaders = 5
+	// maxLeaders is how often leadership may change. A wrong leader hands over.
+	maxLeaders = 5
 	// calmTime is how long all nodes have to stay healthy. A wrong node also looks healthy until it
 	// is found.
 	calmTime = 2 * time.Second
@@ -108,7 +108,7 @@ func (c *devCluster) expectFewLeaders(after uint64) {
 		c.t.Error(err)
 	}
 	changes := slices.DeleteFunc(slices.Clone(all), func(i incident) bool { return i.Kind != "leader-change" })
-	if len(changes) > mostLeaders {
+	if len(changes) > maxLeaders {
 		c.t.Errorf("leadership changed %d times: %v", len(changes), changes)
 	}
 	if c.t.Failed() {

@@ -19,7 +19,7 @@ import (
 const (
 	longestSearch      = 100 * time.Millisecond // from the fault to the conviction, under load
 	longestReplacement = 2 * time.Second        // from the fault until it is a voter again
-	mostSlowdown       = 3                      // times the quiet p99
+	maxSlowdown        = 3                      // times the quiet p99
 )
 
 // preload books seats in its own events and for its own customers.
@@ -118,7 +118,7 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 			t.Logf("during: %v", during)
 			expectWithin(t, "found", found, longestSearch)
 			expectWithin(t, "voter again", replaced, longestReplacement)
-			expectWithin(t, "p99 meanwhile", during.p99, mostSlowdown*quiet.p99)
+			expectWithin(t, "p99 meanwhile", during.p99, maxSlowdown*quiet.p99)
 			c.expectOnlyReplaced(victim, before)
 			tr.expectClean()
 		})

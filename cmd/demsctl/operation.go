@@ -66,7 +66,7 @@ func (p *program) eventCommand() *cobra.Command {
 			return err
 		}
 		if capacity == "" {
-			return errors.New("how many seats has it? Say so with --capacity, as in --capacity 3")
+			return errors.New("the number of seats is required, as in --capacity 3")
 		}
 		seats, err := strconv.ParseUint(strings.TrimSpace(capacity), 10, 32)
 		if err != nil {

@@ -96,8 +96,8 @@ func (p *program) replace(ctx context.Context, api *client.Client, id cluster.No
 }
 
 // nextIncarnation returns the least incarnation under which a node can vote after it was replaced.
-// That is the next one of a voter. Of a node that is out already, the newest one may be the one to
-// come. The registry knows nodes that the front end has never reached.
+// A voter returns as its next incarnation. A removed node may already run as that incarnation. The
+// registry knows nodes that the front end has never reached.
 func nextIncarnation(ctx context.Context, api *client.Client, id cluster.NodeID) (uint64, error) {
 	view, err := api.ClusterStatus(ctx)
 	if err != nil {

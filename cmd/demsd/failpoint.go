@@ -7,8 +7,7 @@ import (
 )
 
 const (
-	// failpointsVariable names the folder that tests stop a node by; only nodes that are started
-	// with --enable-faults look.
+	// failpointsVariable names the folder of failpoints. It is read only with --enable-faults.
 	failpointsVariable = "DEMSD_FAILPOINTS"
 	// failpointTimeout bounds how long a step is held up.
 	failpointTimeout = 10 * time.Second

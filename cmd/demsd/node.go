@@ -75,7 +75,7 @@ and votes. It needs a certificate of the cluster; see demsd pki. Start every nod
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
 		"how many log entries since the last snapshot make one due")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
-		"how many log entries stay behind a snapshot for nodes that are late")
+		"how many log entries stay behind a snapshot for lagging nodes")
 	return command
 }
 

@@ -36,8 +36,8 @@ type Options struct {
 	MemoryBytes  int64         // about what all searches together may remember; default 1 GiB
 }
 
-// mostExplained is how many violations are explained. Further ones have only their group.
-const mostExplained = 10
+// maxExplained is how many violations are explained. Further ones have only their group.
+const maxExplained = 10
 
 // Result is the result of a check. A history is linearizable if there is neither a violation nor
 // anything undecided.
@@ -90,7 +90,7 @@ func Check(ctx context.Context, operations []history.Operation, options Options)
 				Undecided{g.number, len(g.operations), g.unknown(), found.reason})
 		case unexplained:
 			v := Violation{Group: g.number, AlongLog: found.alongLog}
-			if len(result.Violations) < mostExplained {
+			if len(result.Violations) < maxExplained {
 				v.explain(explaining, g, options)
 			}
 			result.Violations = append(result.Violations, v)

@@ -18,7 +18,7 @@ type Violation struct {
 	// AlongLog: no order along the log's sequences explains it, which a server that is right would
 	// leave; whether another one does could not be decided.
 	AlongLog bool
-	// The others are zero where there are more than mostExplained.
+	// The others are zero where there are more than maxExplained.
 	Operations  []history.Operation // that have to be explained
 	Unplaced    history.Operation   // the first answer that does not fit into the order that comes furthest
 	Explanation string              // for people

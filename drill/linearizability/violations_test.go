@@ -363,18 +363,18 @@ func TestLateAnswers(t *testing.T) {
 // TestManyViolations shows that every violation is reported, and only the first ones are explained.
 func TestManyViolations(t *testing.T) {
 	var all []history.Operation
-	for group := range mostExplained + 5 {
+	for group := range maxExplained + 5 {
 		operations := simulate(t, group, 2, 30, 0, 1)
 		last := &operations[len(operations)-1]
 		last.Outcome, last.Result = history.Answered, refused(dems.Internal)
 		all = append(all, operations...)
 	}
 	result := Check(t.Context(), all, Options{})
-	if len(result.Violations) != mostExplained+5 {
+	if len(result.Violations) != maxExplained+5 {
 		t.Fatalf("%d violations", len(result.Violations))
 	}
 	for i, v := range result.Violations {
-		if v.Group != i || (v.Explanation != "") != (i < mostExplained) || (v.Operations != nil) != (i < mostExplained) {
+		if v.Group != i || (v.Explanation != "") != (i < maxExplained) || (v.Operations != nil) != (i < maxExplained) {
 			t.Errorf("violation %d: %+v", i, v)
 		}
 		if want := fmt.Sprintf("group %d.", i); !strings.Contains(v.String(), want) {

@@ -15,7 +15,7 @@ import (
 
 const (
 	setupParallel  = 12   // requests at once before and after the load
-	leastSeeded    = 100  // bookings made beforehand where there are reads
+	minSeeded      = 100  // bookings made beforehand where there are reads
 	customerStride = 7919 // between the first customers of two events: a prime, so that many events share few
 )
 
@@ -70,7 +70,7 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 }
 
 func (s *stage) seed(ctx context.Context, api *client.Client) error {
-	for number := range max(len(s.events), leastSeeded) {
+	for number := range max(len(s.events), minSeeded) {
 		event := s.events[number%len(s.events)]
 		if event.seeded < max(s.customers/2, 1) { // the others are for the load
 			s.seeded = append(s.seeded, s.command(dems.BookEvent, event, event.seeded))

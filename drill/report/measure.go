@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	mostSlices   = 600
-	leastSlice   = 100 * time.Millisecond
+	maxSlices    = 600
+	minSlice     = 100 * time.Millisecond
 	pauseTimeout = time.Second // without a waiting client, until a pause is over
 )
 
@@ -146,9 +146,9 @@ func percentile(sorted []time.Duration, of1000 int) float64 {
 
 // slice returns slices of 1, 2 or 5 times a power of ten, as narrow as the limits allow.
 func slice(operations []history.Operation, seconds float64) []Slice {
-	width := leastSlice
-	for i := 0; width*mostSlices < duration(seconds); i++ {
-		width = []time.Duration{2, 5, 10}[i%3] * leastSlice * time.Duration(math.Pow10(i/3))
+	width := minSlice
+	for i := 0; width*maxSlices < duration(seconds); i++ {
+		width = []time.Duration{2, 5, 10}[i%3] * minSlice * time.Duration(math.Pow10(i/3))
 	}
 	timeline := make([]Slice, max(1, (duration(seconds)+width-1)/width))
 	latencies := make([][]time.Duration, len(timeline))

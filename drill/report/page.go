@@ -16,10 +16,10 @@ import (
 
 // Limits of what the page shows. The rest is in report.json.
 const (
-	mostRounds    = 2000
-	mostIncidents = 1000
-	mostLeaders   = 2000
-	mostRunes     = 400 // of one text
+	maxRounds    = 2000
+	maxIncidents = 1000
+	maxLeaders   = 2000
+	maxRunes     = 400 // of one text
 )
 
 var (
@@ -66,9 +66,9 @@ func Page(w io.Writer, r *Report) error {
 	shown := *r
 	shown.Passed = r.Passed && len(r.Objections()) == 0
 	v := view{Report: &shown, Style: pageStyle}
-	shown.Rounds = first(&v, r.Rounds, mostRounds, "rounds")
-	shown.Incidents = first(&v, r.Incidents, mostIncidents, "incidents")
-	shown.Leaders = first(&v, r.Leaders, mostLeaders, "changes of the leader")
+	shown.Rounds = first(&v, r.Rounds, maxRounds, "rounds")
+	shown.Incidents = first(&v, r.Incidents, maxIncidents, "incidents")
+	shown.Leaders = first(&v, r.Leaders, maxLeaders, "changes of the leader")
 	v.Timeline = newTimeline(&shown)
 	var page bytes.Buffer
 	if err := pageTemplate.ExecuteTemplate(&page, "page", v); err != nil {
@@ -92,8 +92,8 @@ func first[T any](v *view, list []T, most int, name string) []T {
 // which could turn text around, and not too long.
 func plain(text string) string {
 	runes := []rune(strings.ToValidUTF8(text, string(utf8.RuneError)))
-	if len(runes) > mostRunes {
-		runes = append(runes[:mostRunes], '…')
+	if len(runes) > maxRunes {
+		runes = append(runes[:maxRunes], '…')
 	}
 	return strings.Map(func(r rune) rune {
 		switch {

@@ -354,7 +354,7 @@ func TestPageIsBounded(t *testing.T) {
 	if len(page) > 5<<20 {
 		t.Errorf("the page has %d bytes", len(page))
 	}
-	for id, want := range map[string]int{"rounds": mostRounds, "incidents": mostIncidents, "leaders": mostLeaders} {
+	for id, want := range map[string]int{"rounds": maxRounds, "incidents": maxIncidents, "leaders": maxLeaders} {
 		if got := len(d.rows(id)) - 1; got != want {
 			t.Errorf("%s has %d rows, want %d", id, got, want)
 		}
@@ -506,8 +506,8 @@ func TestPlain(t *testing.T) {
 	for text, want := range map[string]string{
 		"n2 does not answer": "n2 does not answer", "<b>&\"'": "<b>&\"'", "Montréal 東京": "Montréal 東京",
 		"two\nlines\tand": "two lines and", "\x1b[31m\x00": "�[31m�", "half \xc3": "half �", "turned \u202etxt": "turned �txt",
-		"\ufeff\u200b\uffff": "���", strings.Repeat("é", mostRunes): strings.Repeat("é", mostRunes),
-		strings.Repeat("é", mostRunes+1): strings.Repeat("é", mostRunes) + "…",
+		"\ufeff\u200b\uffff": "���", strings.Repeat("é", maxRunes): strings.Repeat("é", maxRunes),
+		strings.Repeat("é", maxRunes+1): strings.Repeat("é", maxRunes) + "…",
 	} {
 		if got := plain(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)

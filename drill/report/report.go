@@ -48,11 +48,11 @@ type Invariant struct {
 	Examples []string `json:"examples,omitempty"` // the first few
 }
 
-const mostExamples = 5
+const maxExamples = 5
 
 // Break notes that the invariant was broken, with an example for people.
 func (i *Invariant) Break(format string, arguments ...any) {
-	if i.Broken++; len(i.Examples) < mostExamples {
+	if i.Broken++; len(i.Examples) < maxExamples {
 		i.Examples = append(slices.Clip(i.Examples), fmt.Sprintf(format, arguments...))
 	}
 }

@@ -62,7 +62,7 @@ func newTimeline(r *Report) *timeline {
 }
 
 func (t *timeline) X(seconds float64) place {
-	return place(plotLeft + min(1, seconds/max(t.Seconds, leastSlice.Seconds()))*(plotRight-plotLeft))
+	return place(plotLeft + min(1, seconds/max(t.Seconds, minSlice.Seconds()))*(plotRight-plotLeft))
 }
 
 // Rect returns the attributes of a rectangle for a time, not too narrow to be seen.

@@ -33,7 +33,7 @@ func (g *group) String() string { return fmt.Sprintf("group %d", g.number) }
 func (g *group) opening(event dems.EventKey, random *rand.Rand) dems.Command {
 	capacity := uint32(uniqueSeats)
 	if g.unique == nil {
-		capacity = 1 + random.Uint32N(mostSeats)
+		capacity = 1 + random.Uint32N(maxSeats)
 	}
 	return dems.Command{Op: dems.AddEvent, By: anyManager(event.ID.City, random), Event: event, Capacity: capacity}
 }

@@ -10,7 +10,7 @@ import (
 const (
 	contendedCustomers = 9                        // of a group
 	momentsOfGroup     = 4                        // each is an event of each type and city of the group
-	mostSeats          = 4                        // of a contended event
+	maxSeats           = 4                        // of a contended event
 	managers           = 50                       // of each city that ask
 	customersOfTeam    = 133 * contendedCustomers // of each city, in turn; they come again in another month
 )
@@ -64,7 +64,7 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	command := dems.Command{Op: mix[random.IntN(len(mix))], Event: event}
 	switch command.Op {
 	case dems.AddEvent:
-		command.Capacity = 1 + random.Uint32N(mostSeats)
+		command.Capacity = 1 + random.Uint32N(maxSeats)
 	case dems.RemoveEvent:
 		policies := [...]dems.BookingPolicy{dems.Rebook, dems.Rebook, dems.CancelBookings, dems.Refuse}
 		command.Bookings = policies[random.IntN(len(policies))]

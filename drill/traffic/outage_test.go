@@ -293,7 +293,7 @@ func TestUnsettledGroupHasNoSuccessor(t *testing.T) {
 			"of 1 operations it is still unknown whether they were applied") {
 			t.Error(err)
 		}
-		if found := checkFindings(t, traffic, "impossible answers"); found["impossible answers"] != 2*mostImpossible {
+		if found := checkFindings(t, traffic, "impossible answers"); found["impossible answers"] != 2*maxImpossible {
 			t.Errorf("found %v", found)
 		}
 		broke.Store(false)

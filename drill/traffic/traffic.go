@@ -33,11 +33,11 @@ const (
 	MaxOperations = 1_000_000        // before the last reads; they take some hundred megabytes
 	answerTimeout = 15 * time.Second // for Run after its context has ended; Settle asks for the others again
 	teamSize      = 4                // clients that work on one group, where there are so many
-	// mostEnded is how many finished groups stay until the end of the drill, so that late losses
+	// maxEnded is how many finished groups stay until the end of the drill, so that late losses
 	// show in their last reads. If there are more, the oldest are read and removed earlier.
 	// Otherwise the end would take too long, and lists, which have every event, would grow.
-	mostEnded = 300
-	mostNotes = 20
+	maxEnded = 300
+	maxNotes = 20
 )
 
 // ErrFull says that clients have begun Config.MaxOperations operations.
@@ -103,7 +103,7 @@ func Prepare(ctx context.Context, config Config) (*Traffic, error) {
 		return nil, errNoRoom
 	}
 	t := &Traffic{
-		Config: config, calendar: calendar, prefix: client.NewKey()[:12], most: mostEnded, findings: invariants,
+		Config: config, calendar: calendar, prefix: client.NewKey()[:12], most: maxEnded, findings: invariants,
 		pace: pace{interval: time.Duration(max(0, float64(time.Second)/config.Rate))},
 	}
 	t.form()
@@ -289,7 +289,7 @@ func (t *Traffic) Notes() []string {
 func (t *Traffic) note(format string, arguments ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.notes) < mostNotes {
+	if len(t.notes) < maxNotes {
 		t.notes = append(t.notes, fmt.Sprintf(format, arguments...))
 	}
 }

@@ -155,7 +155,7 @@ func TestPace(t *testing.T) {
 			}
 			return begun
 		}
-		behind := int(mostBehind / p.interval)
+		behind := int(maxBehind / p.interval)
 		if begun := count(10 * time.Second); begun < 1000 || begun > 1001+behind {
 			t.Errorf("%d in 10 s", begun)
 		}

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	mostBehind     = 100 * time.Millisecond // that is caught up: after an outage not everything may come at once
-	repeatOf       = 16                     // one of so many mutations is sent again, as if its answer was lost
-	mostImpossible = 3                      // answers, until a client stops asking
+	maxBehind     = 100 * time.Millisecond // that is caught up: after an outage not everything may come at once
+	repeatOf      = 16                     // one of so many mutations is sent again, as if its answer was lost
+	maxImpossible = 3                      // answers, until a client stops asking
 )
 
 // pace spreads operations evenly over time.
@@ -31,7 +31,7 @@ func (p *pace) wait(ctx context.Context) bool {
 	p.mu.Lock()
 	now := time.Now()
 	start := p.next
-	if earliest := now.Add(-mostBehind); start.Before(earliest) {
+	if earliest := now.Add(-maxBehind); start.Before(earliest) {
 		start = earliest
 	}
 	p.next = start.Add(p.interval)
@@ -101,7 +101,7 @@ func (w *worker) pursue(u until, k *task) {
 		if k.Outcome == history.Failed {
 			return
 		}
-		if !goesOn || k.impossible >= mostImpossible {
+		if !goesOn || k.impossible >= maxImpossible {
 			k.group.leave(k)
 			return
 		}
@@ -146,7 +146,7 @@ func (w *worker) finish(u until, g *group) bool {
 	}
 	for _, read := range g.lastReads() {
 		for attempt := 0; !g.keep(read, w.perform(u, g, read)); attempt++ {
-			if u.begin.Err() != nil || attempt == mostImpossible {
+			if u.begin.Err() != nil || attempt == maxImpossible {
 				return false
 			}
 		}
@@ -169,7 +169,7 @@ func (w *worker) clear(ctx context.Context, g *group) error {
 				break
 			}
 			passes := code == dems.Unavailable || code == dems.Indeterminate
-			if !passes && attempt >= mostImpossible || !w.backoff.Wait(ctx) {
+			if !passes && attempt >= maxImpossible || !w.backoff.Wait(ctx) {
 				return fmt.Errorf("%s: %w", event, err)
 			}
 		}

@@ -4,7 +4,7 @@ import {changed} from './markup.js';
 
 // After these, the same request is sent again under the same key: it has its effect once.
 const passing = new Set(['offline', 'unavailable', 'indeterminate', 'no_majority', 'rate_limited']);
-const patience = 60_000;
+const retryTimeout = 60_000;
 const longest = 15_000; // a front end that works has answered by then
 
 /** credentials are the headers that identify the user. */
@@ -48,12 +48,12 @@ export function get(path, parameters = {}, signal = undefined) {
 }
 
 /**
- * change sends a request that changes something, again and again until it is certain what became of
- * it. Meanwhile, waiting is called.
+ * change sends a request that changes something, again and again until its outcome is
+ * certain. Meanwhile, waiting is called.
  */
 export async function change(method, path, body, waiting = () => {}) {
   const headers = {'Idempotency-Key': crypto.getRandomValues(new Uint32Array(4)).join('-')};
-  const deadline = Date.now() + patience;
+  const deadline = Date.now() + retryTimeout;
   for (;;) {
     try {
       return await ask(method, path, {body, headers});

@@ -67,7 +67,7 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Validate returns an error if one of Origins is none.
+// Validate returns an error if an origin is malformed.
 func (c Config) Validate() error {
 	_, err := newOrigins(c.Origins)
 	return err

@@ -11,12 +11,13 @@ import (
 // For waits for a duration or until ctx ends. It reports whether ctx is still alive.
 func For(ctx context.Context, duration time.Duration) bool { return Signal(nil).Wait(ctx, duration) }
 
-// While tries again what fails with a passing error, for a duration or until ctx ends.
-func While(ctx context.Context, passing error, duration time.Duration, try func() error) error {
+// While repeats try as long as it returns the transient error, for at most a duration or until ctx
+// ends.
+func While(ctx context.Context, transient error, duration time.Duration, try func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, duration)
 	defer cancel()
 	for {
-		if err := try(); !errors.Is(err, passing) || !For(ctx, duration/100) {
+		if err := try(); !errors.Is(err, transient) || !For(ctx, duration/100) {
 			return err
 		}
 	}

@@ -35,8 +35,8 @@ var errMismatch = errors.New("fetched records have another chain digest")
 // fetch appends the records to a log that the replicated state counts and the log does not have. It
 // asks one peer after another until one has all of them with the right chain digest, or ctx ends.
 //
-// If a peer's records do not follow this node's log, either may be wrong. The log is if all of the
-// peer's records, from the first on, lead to the replicated state. They replace it then.
+// If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
+// replaces the local one if it matches the replicated state.
 func (l *Logs) fetch(ctx context.Context, writer *writer) error {
 	pause := fetchPauseMin
 	nextWhole := make([]int, len(l.config.Sources)) // by source: the first attempt that may compare its whole log

@@ -114,7 +114,7 @@ func Open(config Config) (*Logs, error) {
 // Close closes logs that never ran.
 func (l *Logs) Close() error { return l.each((*writer).close) }
 
-// each does something with all logs to which no other goroutine appends, also after an error.
+// each calls do for every log that is not being fetched, and joins the errors.
 func (l *Logs) each(do func(*writer) error) (err error) {
 	for _, log := range l.logs {
 		if log.writer != nil {

@@ -131,8 +131,8 @@ func (p *probe) decide(gone bool) {
 	}
 }
 
-// timeoutAfter returns how long a leader has to answer whose slowest recent answer took a time. One
-// that has not answered yet gets the longest time.
+// timeoutAfter returns the timeout of a probe, given the leader's slowest recent answer. A leader
+// that has not answered yet gets the longest.
 func timeoutAfter(slowest time.Duration) time.Duration {
 	if slowest == 0 {
 		return maxTimeout

@@ -52,7 +52,7 @@ type Config struct {
 	Applied     wait.Signal                                   // is set whenever this node has applied entries
 	IsConvicted func(cluster.NodeID) bool                     // reports whether a node would have to hand over at once
 	Leads       func(term uint64)                             // is called when this node has become the leader
-	Replaces    func(silent cluster.Incarnation, term uint64) // the same, in place of one that did not answer
+	Replaces    func(silent cluster.Incarnation, term uint64) // is called when this node replaces a silent leader
 }
 
 // Member is a node's member of the Raft cluster. Everything that Raft is asked goes through it. Its

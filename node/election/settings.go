@@ -67,9 +67,9 @@ func (s *Settings) Validate() error {
 	case s.LeaderLease > s.HeartbeatTimeout || s.LeaderLease < 5*time.Millisecond:
 		return errors.New("the leader's lease is at least 5 ms and at most the heartbeat timeout")
 	case min(s.CommitTimeout, s.StallTimeout, s.SnapshotInterval) <= 0:
-		return errors.New("every timeout and interval is positive")
+		return errors.New("every timeout and interval must be positive")
 	case s.SnapshotThreshold == 0:
-		return errors.New("every limit is positive")
+		return errors.New("every limit must be positive")
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ type Manager struct {
 	removalDue     wait.Signal // the same for awaitRemoval
 	verdictDue     wait.Signal
 	notes          chan note
-	behind         atomic.Int64 // how far this node's clock is, a time.Duration
+	behind         atomic.Int64 // how far this node's clock is behind, a time.Duration
 
 	mu       sync.Mutex
 	suspects *quorum.Suspects

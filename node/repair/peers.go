@@ -18,7 +18,7 @@ const (
 	statusTimeout = 300 * time.Millisecond
 )
 
-var errNotConfigured = errors.New("the member is not among this node's peers: start every node with the same")
+var errNotConfigured = errors.New("the member is not among this node's peers: start every node with the same --peers")
 
 // peer returns a node to ask, this one included; nil if it is not configured.
 func (m *Manager) peer(id cluster.NodeID) Peer {

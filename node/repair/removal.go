@@ -71,10 +71,9 @@ func (m *Manager) mayBeRemoved() bool {
 	return known && (own.Condition == cluster.Convicted || own.Incarnation > m.config.Incarnation)
 }
 
-// AwaitReplacement is for a node that lost its data, which an operator has to have replaced. It
-// waits for the removal of the node, stops the node, and returns true. It returns false if the node
-// is not being replaced: a majority or all peers have answered and none says so, or too few have
-// answered for silenceTimeout.
+// AwaitReplacement waits until a node that lost its data has been removed. Then it stops the node
+// and returns true. It returns false if the node is not being replaced: a majority or all peers
+// have answered and none says so, or too few have answered for silenceTimeout.
 func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 	heard := time.Now()
 	for {

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// mostRepeats is how often a trace contains the same line. It keeps the trace of a stuck cluster
+// maxRepeats is how often a trace contains the same line. It keeps the trace of a stuck cluster
 // short.
-const mostRepeats = 3
+const maxRepeats = 3
 
 // trace is the log of nodes, front ends and the simulation in a run, each line with its virtual
 // time. It is an io.Writer for a slog.TextHandler, which writes a line at a time.
@@ -39,7 +39,7 @@ func (t *trace) Write(line []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, text, _ := bytes.Cut(line, []byte(" "))
-	if t.seen[string(text)]++; t.seen[string(text)] <= mostRepeats {
+	if t.seen[string(text)]++; t.seen[string(text)] <= maxRepeats {
 		t.text.Write(line)
 	}
 	return len(line), nil

@@ -22,13 +22,13 @@ import (
 
 const (
 	module                = "dems"
-	mostLinesInFile       = 500
-	mostLinesInTestFile   = 800
+	maxLinesInFile        = 500
+	maxLinesInTestFile    = 800
 	functionLineLimit     = 70 // a function has fewer
-	mostFields            = 15
-	mostMethods           = 25
-	mostColumnsOfComment  = 100
-	mostColumnsOfCode     = 120
+	maxFields             = 15
+	maxMethods            = 25
+	maxColumnsOfComment   = 100
+	maxColumnsOfCode      = 120
 	root                  = "../.."
 	everythingOfTheModule = "*"
 )
@@ -272,9 +272,9 @@ func TestPurity(t *testing.T) {
 
 func TestFileLength(t *testing.T) {
 	for _, f := range load(t) {
-		most := mostLinesInFile
+		most := maxLinesInFile
 		if f.test {
-			most = mostLinesInTestFile
+			most = maxLinesInTestFile
 		}
 		if !f.generated && len(f.lines) > most {
 			t.Errorf("%s has %d lines, at most %d", f.path, len(f.lines), most)
@@ -309,8 +309,8 @@ func TestCommentWidth(t *testing.T) {
 	for _, f := range load(t) {
 		for i, line := range f.lines {
 			columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    "))
-			if sentence.MatchString(line) && columns > mostColumnsOfComment {
-				t.Errorf("%s:%d has %d columns, at most %d", f.path, i+1, columns, mostColumnsOfComment)
+			if sentence.MatchString(line) && columns > maxColumnsOfComment {
+				t.Errorf("%s:%d has %d columns, at most %d", f.path, i+1, columns, maxColumnsOfComment)
 			}
 		}
 	}
@@ -321,8 +321,8 @@ func TestCodeWidth(t *testing.T) {
 	for _, f := range load(t) {
 		for i, line := range f.lines {
 			columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    "))
-			if !f.test && !f.generated && columns > mostColumnsOfCode {
-				t.Errorf("%s:%d has %d columns, at most %d", f.path, i+1, columns, mostColumnsOfCode)
+			if !f.test && !f.generated && columns > maxColumnsOfCode {
+				t.Errorf("%s:%d has %d columns, at most %d", f.path, i+1, columns, maxColumnsOfCode)
 			}
 		}
 	}
@@ -378,9 +378,9 @@ func TestTypeSize(t *testing.T) {
 				count := methods[f.directory+"."+defined.Name.Name]
 				found += count
 				why := strings.Contains(group.Doc.Text()+defined.Doc.Text(), "because")
-				if (fields > mostFields || count > mostMethods) && !why {
+				if (fields > maxFields || count > maxMethods) && !why {
 					t.Errorf("%s: %s has %d fields and %d methods, and no sentence why; at most %d and %d",
-						f.path, defined.Name.Name, fields, count, mostFields, mostMethods)
+						f.path, defined.Name.Name, fields, count, maxFields, maxMethods)
 				}
 			}
 		}
