@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -20,9 +19,11 @@ import (
 	"time"
 )
 
-// beside measures DEMS and etcd in turn, round after round, so that what else the machine does hits
-// both; it reports the median of each rate and of the ratios within a round.
-type beside struct {
+// workingTree is the root of the repository.
+const workingTree = "../.."
+
+// programs are demsd and demsctl of one version of DEMS.
+type programs struct {
 	settings
 	stderr io.Writer
 	bin    string // folder of demsd and demsctl
@@ -31,20 +32,17 @@ type beside struct {
 // round is one round's rates, operations per second.
 type round struct{ dems, demsHot, demsReads, etcd, etcdHot float64 }
 
-func runBeside(ctx context.Context, s settings, stdout, stderr io.Writer) (err error) {
-	dir, err := os.MkdirTemp(s.dir, "dems-beside-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	b := &beside{settings: s, stderr: stderr, bin: filepath.Join(dir, "bin")}
-	if err := b.build(ctx); err != nil {
+// runBeside measures DEMS and etcd in turns, so that other work on the machine slows both. It
+// reports the median of each rate and of the ratios within a round.
+func runBeside(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
+	p := &programs{settings: s, stderr: stderr, bin: filepath.Join(dir, "bin")}
+	if err := p.build(ctx, workingTree); err != nil {
 		return err
 	}
 	var rounds []round
 	for i := range s.rounds {
 		fmt.Fprintf(stderr, "round %d of %d\n", i+1, s.rounds)
-		r, err := b.measure(ctx, filepath.Join(dir, strconv.Itoa(i)))
+		r, err := p.measure(ctx, filepath.Join(dir, strconv.Itoa(i)))
 		if err != nil {
 			return err
 		}
@@ -53,10 +51,10 @@ func runBeside(ctx context.Context, s settings, stdout, stderr io.Writer) (err e
 	return writeRounds(stdout, rounds)
 }
 
-// build builds demsd and demsctl.
-func (b *beside) build(ctx context.Context) error {
-	build := exec.CommandContext(ctx, "go", "build", "-o", b.bin+string(filepath.Separator), "./cmd/...")
-	build.Dir, build.Stderr = filepath.Join("..", ".."), b.stderr
+// build builds demsd and demsctl from a folder.
+func (p *programs) build(ctx context.Context, source string) error {
+	build := exec.CommandContext(ctx, "go", "build", "-o", p.bin+string(filepath.Separator), "./cmd/...")
+	build.Dir, build.Stderr = source, p.stderr
 	if err := build.Run(); err != nil {
 		return fmt.Errorf("build DEMS: %w", err)
 	}
@@ -64,18 +62,18 @@ func (b *beside) build(ctx context.Context) error {
 }
 
 // measure does one round: DEMS, then etcd, each alone on the machine.
-func (b *beside) measure(ctx context.Context, dataDir string) (round, error) {
+func (p *programs) measure(ctx context.Context, dataDir string) (round, error) {
 	var r round
-	err := b.withDEMS(ctx, dataDir, func(url string) error {
+	err := p.withDEMS(ctx, dataDir, func(url string) error {
 		for _, scenario := range []struct {
 			rate *float64
 			args []string
 		}{
-			{&r.dems, []string{"--events", strconv.Itoa(b.events)}},
+			{&r.dems, []string{"--events", strconv.Itoa(p.events)}},
 			{&r.demsHot, []string{"--events", "1"}},
-			{&r.demsReads, []string{"--mix", "read", "--events", strconv.Itoa(b.events)}},
+			{&r.demsReads, []string{"--mix", "read", "--events", strconv.Itoa(p.events)}},
 		} {
-			rate, err := b.bench(ctx, url, scenario.args)
+			rate, err := p.bench(ctx, url, scenario.args)
 			if err != nil {
 				return err
 			}
@@ -86,7 +84,7 @@ func (b *beside) measure(ctx context.Context, dataDir string) (round, error) {
 	if err != nil {
 		return r, err
 	}
-	reports, err := measureEtcd(ctx, b.settings, b.stderr)
+	reports, err := measureEtcd(ctx, p.settings, p.stderr)
 	if err != nil {
 		return r, err
 	}
@@ -95,11 +93,11 @@ func (b *beside) measure(ctx context.Context, dataDir string) (round, error) {
 }
 
 // withDEMS runs a development cluster while use runs.
-func (b *beside) withDEMS(ctx context.Context, dataDir string, use func(url string) error) (err error) {
+func (p *programs) withDEMS(ctx context.Context, dataDir string, use func(url string) error) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	dev := exec.CommandContext(ctx, filepath.Join(b.bin, "demsd"), "dev", "--listen", "127.0.0.1:0", "--data-dir", dataDir, "--log-level", "warn")
-	dev.Stderr = b.stderr
+	dev := exec.CommandContext(ctx, filepath.Join(p.bin, "demsd"), "dev", "--listen", "127.0.0.1:0", "--data-dir", dataDir, "--log-level", "warn")
+	dev.Stderr = p.stderr
 	dev.Cancel = func() error { return dev.Process.Signal(syscall.SIGTERM) }
 	dev.WaitDelay = 30 * time.Second
 	output, err := dev.StdoutPipe()
@@ -123,13 +121,13 @@ func (b *beside) withDEMS(ctx context.Context, dataDir string, use func(url stri
 // bench has demsctl do a load and returns the operations done in a second: bookings only, where it
 // booked. (A hot event that every customer has booked is cancelled again, which takes about half of
 // the time.)
-func (b *beside) bench(ctx context.Context, url string, args []string) (float64, error) {
-	args = append([]string{"bench", "--endpoint", url, "-o", "json", "--connections", strconv.Itoa(b.connections),
-		"--duration", b.duration.String()}, args...)
-	fmt.Fprintln(b.stderr, "demsctl", strings.Join(args, " "))
-	command := exec.CommandContext(ctx, filepath.Join(b.bin, "demsctl"), args...)
+func (p *programs) bench(ctx context.Context, url string, args []string) (float64, error) {
+	args = append([]string{"bench", "--endpoint", url, "-o", "json", "--connections", strconv.Itoa(p.connections),
+		"--duration", p.duration.String()}, args...)
+	fmt.Fprintln(p.stderr, "demsctl", strings.Join(args, " "))
+	command := exec.CommandContext(ctx, filepath.Join(p.bin, "demsctl"), args...)
 	var stdout bytes.Buffer
-	command.Stdout, command.Stderr = &stdout, b.stderr
+	command.Stdout, command.Stderr = &stdout, p.stderr
 	if err := command.Run(); err != nil {
 		return 0, fmt.Errorf("demsctl bench: %w", err)
 	}
@@ -156,8 +154,8 @@ func (b *beside) bench(ctx context.Context, url string, args []string) (float64,
 	return got.OperationsPerSecond, nil
 }
 
-// median returns the median of what of each round is.
-func median(rounds []round, of func(round) float64) float64 {
+// median returns the median of one figure of all rounds.
+func median[T any](rounds []T, of func(T) float64) float64 {
 	values := make([]float64, len(rounds))
 	for i, r := range rounds {
 		values[i] = of(r)

@@ -42,23 +42,18 @@ type sample struct{ begin, end time.Time }
 type kills struct {
 	System  string    `json:"system"`
 	Pauses  []float64 `json:"pauseMilliseconds"`
-	Failed  int       `json:"failed"`  // bookings of which the client does not know what became
+	Failed  int       `json:"failed"`  // bookings whose outcome the client does not know
 	Checked string    `json:"checked"` // what was checked at the end
 }
 
 // runKills kills the leader of a DEMS cluster and of an etcd cluster, one after the other, both
 // under the same load.
-func runKills(ctx context.Context, s settings, stdout, stderr io.Writer) (err error) {
-	dir, err := os.MkdirTemp(s.dir, "dems-kills-")
-	if err != nil {
+func runKills(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
+	p := &programs{settings: s, stderr: stderr, bin: filepath.Join(dir, "bin")}
+	if err := p.build(ctx, workingTree); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	b := &beside{settings: s, stderr: stderr, bin: filepath.Join(dir, "bin")}
-	if err := b.build(ctx); err != nil {
-		return err
-	}
-	dems, err := b.drill(ctx, filepath.Join(dir, "dems"))
+	dems, err := p.drill(ctx, filepath.Join(dir, "dems"))
 	if err != nil {
 		return err
 	}
@@ -75,15 +70,15 @@ func runKills(ctx context.Context, s settings, stdout, stderr io.Writer) (err er
 }
 
 // drill has demsctl kill the leaders of a development cluster.
-func (b *beside) drill(ctx context.Context, dir string) (kills, error) {
+func (p *programs) drill(ctx context.Context, dir string) (kills, error) {
 	result := kills{System: "DEMS"}
 	data := filepath.Join(dir, "data")
-	err := b.withDEMS(ctx, data, func(url string) error {
+	err := p.withDEMS(ctx, data, func(url string) error {
 		args := []string{"drill", "leader-kill", "--endpoint", url, "--data-dir", data, "--keep", filepath.Join(dir, "kept"), "-o", "json",
-			"--rounds", strconv.Itoa(b.kills), "--clients", strconv.Itoa(killClients), "--rate", strconv.Itoa(killRate)}
-		command := exec.CommandContext(ctx, filepath.Join(b.bin, "demsctl"), args...)
+			"--rounds", strconv.Itoa(p.kills), "--clients", strconv.Itoa(killClients), "--rate", strconv.Itoa(killRate)}
+		command := exec.CommandContext(ctx, filepath.Join(p.bin, "demsctl"), args...)
 		var output bytes.Buffer
-		command.Stdout, command.Stderr = &output, b.stderr
+		command.Stdout, command.Stderr = &output, p.stderr
 		if err := command.Run(); err != nil {
 			return fmt.Errorf("demsctl drill: %w", err)
 		}

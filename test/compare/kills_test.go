@@ -15,7 +15,7 @@ func TestLeaderOfEtcdIsKilled(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, stderr.String())
 	}
-	// Nobody stands for election before the leader was silent for a second, the last heartbeat not
+	// Nobody campaigns before the leader was silent for a second, the last heartbeat not
 	// counted.
 	if len(result.Pauses) != 1 || result.Pauses[0] < 500 || result.Failed != 0 {
 		t.Errorf("%+v\n%s", result, stderr.String())

@@ -1,7 +1,7 @@
 // Command compare measures the booking of DEMS done as a transaction in etcd: three etcd members,
 // each a process of its own on this machine with fsync on, and clients that read an event and then,
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
-// module of its own, so that etcd stays out of DEMS.
+// module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes
 // them. Every goroutine ends before its function returns.
@@ -30,6 +30,7 @@ type settings struct {
 	json        bool
 	rounds      int
 	kills       int
+	against     string
 }
 
 func main() {
@@ -42,7 +43,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
+func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) (err error) {
 	if len(args) > 0 && args[0] == memberCommand {
 		return runMember(ctx, args[1:], stdin, stdout)
 	}
@@ -58,6 +59,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0, "measure DEMS and etcd in turn, so often, and report medians and ratios")
 	flags.IntVar(&s.kills, "kills", 0, "kill the leader of DEMS and of etcd so often, under the same load, and report the pauses")
+	flags.StringVar(&s.against, "against", "", "a commit: -rounds and -kills compare the working tree with it, not with etcd")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -65,11 +67,19 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		flags.Usage()
 		return fmt.Errorf("wrong usage")
 	}
-	if s.kills > 0 {
-		return runKills(ctx, s, stdout, stderr)
+	dir, err := os.MkdirTemp(s.dir, "dems-compare-")
+	if err != nil {
+		return err
 	}
-	if s.rounds > 0 {
-		return runBeside(ctx, s, stdout, stderr)
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	switch {
+	case s.against != "":
+		s.rounds = max(s.rounds, 1)
+		return runAgainst(ctx, s, dir, stdout, stderr)
+	case s.kills > 0:
+		return runKills(ctx, s, dir, stdout, stderr)
+	case s.rounds > 0:
+		return runBeside(ctx, s, dir, stdout, stderr)
 	}
 	return compare(ctx, s, stdout, stderr)
 }
