@@ -16,7 +16,10 @@ EXHAUSTIVE := ./backup ./drill/linearizability ./drill/traffic ./frontend/rest .
 # One way to compile, so that linters, tests and programs share what is compiled. The race detector needs cgo.
 export CGO_ENABLED := 0
 export GOFLAGS := -trimpath
-RACE := CGO_ENABLED=1 go test -race -exec 'env CGO_ENABLED=0'
+# Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
+GO := GOGC=300 go
+# By default, the race detector sleeps for a second when a program ends.
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -exec 'env CGO_ENABLED=0'
 FUZZTIME := 10s
 SOAK := 30m
 # More flags for go test, for example TESTFLAGS=-v.
@@ -70,15 +73,15 @@ down: ## stop that cluster; its data stays in volumes
 .PHONY: lint
 lint: ## formatting, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); if [[ -n "$$unformatted" ]]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	go vet -tags planted ./...
-	go run $(STATICCHECK) -tags planted ./...
+	$(GO) vet -tags planted ./...
+	$(GO) run $(STATICCHECK) -tags planted ./...
 
 # The tests of real processes measure time, so they get the machine for themselves, after everything else. They run programs that
 # are not part of the test's binary, so a cached result says nothing (-count=1). lint has done what -vet=off leaves out.
 .PHONY: test
 test: lint ## lint, every test with the race detector, then the tests of real processes
 	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -v '^dems/test$$')
-	go test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
+	$(GO) test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
 	go test -vet=off -count=1 -timeout 14m $(TESTFLAGS) ./test
 
 .PHONY: screenshot
