@@ -23,13 +23,13 @@ const (
 	lateReads = 16
 	// nodeTimeout bounds one request to one node.
 	nodeTimeout = 2 * time.Second
-	// readTimeout is how long a read waits for a majority before it is ordered through the log.
+	// readTimeout is how long a read waits for a majority before it ends with errUndecided.
 	readTimeout = 400 * time.Millisecond
 	// retryTimeout is how long a lagging node may take to reach the version that the others have.
 	retryTimeout = 250 * time.Millisecond
 	// retryLimit is how many lagging nodes may be asked again at the same time, over all reads.
 	retryLimit = 256
-	// maxRounds is how often a read asks lagging nodes again before it is ordered through the log.
+	// maxRounds is how often a read asks lagging nodes again before it ends with errUndecided.
 	maxRounds = 3
 )
 
@@ -78,7 +78,7 @@ func (r *reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 	}
 	timeout := time.NewTimer(readTimeout)
 	defer timeout.Stop()
-	if query.IsList() { // it may have to wait for others, and has more time once it is answered
+	if query.IsList() { // it may wait behind other lists, so its time starts with the answers
 		timeout.Stop()
 	}
 	var retrying context.Context // ends with the read

@@ -97,7 +97,7 @@ func (f *faults) clear() {
 	}
 }
 
-// spoils reports whether a fault still applies, and uses it for one call. A nil drill does not.
+// spoils reports whether a fault still applies, and uses it for one call. A nil fault does not.
 func (a *activeFault) spoils(isCall bool) bool {
 	return a != nil && a.left != 0 && (!isCall || a.take(1) > 0)
 }

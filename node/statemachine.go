@@ -43,7 +43,7 @@ type stateMachine struct {
 		digest cluster.Digest, own bool) error
 
 	configurations configurations
-	// applied is the last entry whose votes can be read and whose records the city logs have.
+	// applied is the last entry whose votes can be read and whose records the city logs were given.
 	applied appliedIndex
 
 	mu       sync.RWMutex
@@ -197,8 +197,8 @@ func (s *stateMachine) ballot(entry *raft.Log, applied *fsm.Applied) ballot {
 
 func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) { return s.take(context.Background()) }
 
-// take takes a snapshot of the state. It waits until the city logs have all records that the state
-// counts.
+// take takes a snapshot of the state. It waits until the city logs were given all records that the
+// state counts.
 func (s *stateMachine) take(ctx context.Context) (*snapshot, error) {
 	s.mu.Lock()
 	if s.hasFailed() {
@@ -212,7 +212,7 @@ func (s *stateMachine) take(ctx context.Context) (*snapshot, error) {
 
 // Restore implements raft.FSM for a snapshot that the leader sent. It deletes a snapshot that
 // cannot be used or that a majority of the voters contradicts: as the newest one, it would make the
-// next start fail or spread a wrong state.
+// next start fail or spread a wrong state. The node fails if its log contradicts the snapshot.
 func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	received, err := storage.Received(reader)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 	HandOver                  // the convicted node leads: transfer leadership to Step.To
 	Remove                    // remove the convicted incarnation from the configuration
 	AddNonvoter               // add the emptied node's new incarnation
-	Compare                   // make it a voter once it has the majority's state
+	Compare                   // make it a voter if it has the majority's state, else replace it again
 )
 
 var actionNames = [...]string{"wait", "hand over", "remove", "add nonvoter", "compare"}
@@ -131,7 +131,7 @@ func (v *View) goOn(s *cluster.MemberStatus) Step {
 // four of five. A nonvoter can always be removed.
 //
 // A healthy node answers, no majority contradicts its state, and it was not found wrong. The last
-// condition does not hold for a replacement by hand, which is the way out when too many nodes were
+// condition is waived for a replacement by hand, which is the way out when too many nodes were
 // found wrong.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	voters, healthy := VotersOf(v.Members), 0

@@ -157,7 +157,7 @@ type raftStream struct {
 	connection *quic.Conn
 	release    func() bool // forgets that the stream ends with its layer
 	closing    sync.Once
-	writing    sync.Mutex // held during a Write: a stream must not be finished meanwhile
+	mu         sync.Mutex // held during a Write: a stream must not be finished meanwhile
 }
 
 // Read implements net.Conn. A peer that closed the stream or its endpoint is the end of the stream.
@@ -170,8 +170,8 @@ func (s *raftStream) Read(data []byte) (int, error) {
 }
 
 func (s *raftStream) Write(data []byte) (int, error) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.Stream.Write(data)
 }
 
@@ -187,9 +187,9 @@ func (s *raftStream) Close() error {
 func (s *raftStream) end() {
 	s.closing.Do(func() {
 		s.CancelRead(streamClosed)
-		if s.writing.TryLock() {
+		if s.mu.TryLock() {
 			s.Stream.Close()
-			s.writing.Unlock()
+			s.mu.Unlock()
 		} else {
 			s.CancelWrite(streamClosed)
 		}

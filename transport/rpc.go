@@ -23,7 +23,8 @@ import (
 //	request  length, call, the procedure's request
 //	reply    length, kind (1 byte), the procedure's reply or the node's error
 //
-// A length has 4 bytes, little endian, and counts what follows it.
+// A length has 4 bytes, little endian, and counts what follows it. A stream of Raft begins with a
+// request, too, and then carries Raft's own bytes.
 
 // The kinds of reply.
 const (

@@ -143,15 +143,15 @@ func timeoutAfter(slowest time.Duration) time.Duration {
 // run probes the leader until the node is to stop.
 func (d *failureDetector) run() {
 	work := d.config.Work
-	var probed time.Time
+	probed := time.Now()
 	for wait.For(work, probePause-time.Since(probed)) {
 		select {
 		case <-work.Done():
 			return
 		case <-d.wanted:
 		case <-d.config.Applied:
-			d.wanted.Wait(work, probeInterval-probePause)
-		case <-time.After(idleProbeInterval - probePause):
+			d.wanted.Wait(work, probeInterval-time.Since(probed)%probeInterval) // until the next multiple
+		case <-time.After(idleProbeInterval - time.Since(probed)):
 		}
 		probed = time.Now()
 		d.probe()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -68,8 +69,8 @@ func FindSnapshots(dir string) ([]SnapshotName, error) {
 	return all, nil
 }
 
-// WithConfiguration adds a configuration to the content of a SnapshotMetaFile. Its index is 1,
-// before that of any entry, as in a snapshot of raft.RecoverCluster.
+// WithConfiguration replaces the configuration in the content of a SnapshotMetaFile. The
+// configuration's index is 1, before that of any entry, as in a snapshot of raft.RecoverCluster.
 func WithConfiguration(data []byte, configuration raft.Configuration) ([]byte, error) {
 	var meta struct {
 		raft.SnapshotMeta
@@ -95,4 +96,13 @@ func Contradicts(log raft.LogStore, snapshot *raft.SnapshotMeta) (bool, error) {
 		return false, nil
 	}
 	return err == nil && entry.Term != snapshot.Term, err
+}
+
+// OpenedSnapshot takes the reader that Raft gives to Restore, and returns the one that the snapshot
+// store has opened, or nil. Raft wraps it once.
+func OpenedSnapshot(reader io.ReadCloser) io.ReadCloser {
+	if outer, ok := reader.(raft.ReadCloserWrapper); ok {
+		return outer.WrappedReadCloser()
+	}
+	return nil
 }

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"dems/node/election"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -9,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 )

@@ -1,12 +1,13 @@
 package storage
 
 import (
-	"dems/node/election"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"time"
+
+	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"

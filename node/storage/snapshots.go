@@ -135,13 +135,10 @@ type snapshotReader struct {
 	meta *raft.SnapshotMeta
 }
 
-// Received returns which snapshot a state machine is given to restore. Raft wraps the reader that
-// Snapshots.Open has returned.
+// Received returns which snapshot a state machine is given to restore.
 func Received(reader io.ReadCloser) (*raft.SnapshotMeta, error) {
-	if outer, ok := reader.(raft.ReadCloserWrapper); ok {
-		if opened, ok := outer.WrappedReadCloser().(*snapshotReader); ok {
-			return opened.meta, nil
-		}
+	if opened, ok := election.OpenedSnapshot(reader).(*snapshotReader); ok {
+		return opened.meta, nil
 	}
 	return nil, errors.New("the snapshot does not say which it is")
 }

@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,14 @@ import (
 // ends in Locked. Those methods leave the locking to their callers.
 func TestLocks(t *testing.T) {
 	source := slices.DeleteFunc(slices.Clone(load(t)), func(f file) bool { return f.test })
+	mutex := regexp.MustCompile(`^\t(\w+) +sync\.(RW)?Mutex`)
+	for _, f := range source {
+		for i, line := range f.lines {
+			if field := mutex.FindStringSubmatch(line); field != nil && field[1] != "mu" {
+				t.Errorf("%s:%d: a mutex is called mu, not %s", f.path, i+1, field[1])
+			}
+		}
+	}
 	for _, use := range unlockedUses(source) {
 		t.Error(use)
 	}
