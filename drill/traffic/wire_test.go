@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -249,9 +250,7 @@ func replay(t *testing.T, operations []history.Operation) (codes map[dems.Code]i
 		for _, operation := range answered {
 			want := m.do(t, operation.Command)
 			codes[want.Code]++
-			difference := gocmp.Diff(want, operation.Result, cmpopts.EquateEmpty(),
-				cmpopts.IgnoreFields(dems.Result{}, "Sequence", "Replayed"))
-			if difference != "" {
+			if difference := diffResults(want, operation.Result); difference != "" {
 				t.Fatalf("group %d, operation %d, %+v (-machine +answer):\n%s", number, operation.Number, operation.Command,
 					difference)
 			}
@@ -261,6 +260,15 @@ func replay(t *testing.T, operations []history.Operation) (codes map[dems.Code]i
 		}
 	}
 	return codes, len(byGroup)
+}
+
+// diffResults returns how two results differ, apart from their places in the log.
+func diffResults(want, got dems.Result) string {
+	want.Sequence, want.Replayed = got.Sequence, got.Replayed
+	if reflect.DeepEqual(want, got) { // far faster
+		return ""
+	}
+	return gocmp.Diff(want, got, cmpopts.EquateEmpty())
 }
 
 // checkLinearizable checks the histories of all groups, and their order in the log.
