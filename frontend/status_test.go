@@ -94,8 +94,8 @@ func TestChecks(t *testing.T) {
 		h.eachNode(func(n *fakeNode) { h.w.set(n, dead) })
 		h.core = h.start("fe1")
 		equal(t, "majority leader session cities", h.failed())
+		h.w.suspendLeadership() // first, or the front end may open its session in between
 		h.eachNode(func(n *fakeNode) { h.w.set(n, up) })
-		h.w.suspendLeadership()
 		time.Sleep(2 * pollInterval)
 		equal(t, "leader session", h.failed())
 		h.w.elect(h.node(1))
