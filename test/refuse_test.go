@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -208,9 +210,14 @@ func snapshots(dataDir, node string) []string {
 	for _, file := range found {
 		folder := filepath.Dir(file)
 		if filepath.Ext(folder) != ".tmp" {
-			folders = append([]string{filepath.Join(node, "snapshots", filepath.Base(folder))}, folders...)
+			folders = append(folders, filepath.Join(node, "snapshots", filepath.Base(folder)))
 		}
 	}
+	index := func(folder string) int { // a name is term-index-milliseconds
+		number, _ := strconv.Atoi(strings.Split(filepath.Base(folder), "-")[1])
+		return number
+	}
+	slices.SortFunc(folders, func(a, b string) int { return index(b) - index(a) })
 	return folders
 }
 
