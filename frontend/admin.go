@@ -113,22 +113,22 @@ func (c *Core) inject(ctx context.Context, nodes []*node, fault cluster.Fault) e
 	var refused, unknown error
 	var silent []string
 	ask := func(ctx context.Context, n *node) (struct{}, error) { return struct{}{}, n.replica.Inject(ctx, fault) }
-	for got := range askNodes(ctx, c.workers, nodes, ask) {
+	for n, got := range askNodes(ctx, c.workers, nodes, ask) {
 		if got.err == nil {
 			taken = true
 			continue
 		}
 		switch kind, reason := refusal(got.err); kind {
 		case cluster.BadRequest:
-			refused = dems.Errorf(dems.NotFound, "Node %s takes no faults: %s.", got.node.name(), reason)
+			refused = dems.Errorf(dems.NotFound, "Node %s takes no faults: %s.", n.name(), reason)
 		case cluster.Unauthenticated:
 			refused = dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
 		case cluster.UnknownOutcome:
 			unknown = dems.Errorf(dems.Indeterminate,
 				"Node %s did not answer in time, so it may have the fault or not; end all faults before you go on.",
-				got.node.name())
+				n.name())
 		default:
-			silent = append(silent, string(got.node.name()))
+			silent = append(silent, string(n.name()))
 		}
 	}
 	if taken {

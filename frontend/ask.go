@@ -6,40 +6,28 @@ import (
 	"iter"
 
 	"dems/cluster"
+	"dems/internal/ask"
 )
 
 // answerOf is one node's answer to a question.
 type answerOf[T any] struct {
-	node  *node
 	value T
 	err   error
 }
 
-// askNodes asks all nodes at once. It yields one answer for each node, in the order in which the
-// answers come. Questions end with ctx and with the workers.
+// askNodes is ask.All for questions that can fail. They end with the workers, too.
 func askNodes[T any](
 	ctx context.Context, w *workers, nodes []*node, question func(ctx context.Context, n *node) (T, error),
-) iter.Seq[answerOf[T]] {
-	return func(yield func(answerOf[T]) bool) {
-		answers := make(chan answerOf[T], len(nodes))
-		for _, n := range nodes {
-			started := w.start(func(context.Context) {
-				ctx, cancel := w.bind(ctx)
-				defer cancel()
-				value, err := question(ctx, n)
-				answers <- answerOf[T]{n, value, err}
-			})
-			if !started {
-				stopped := errors.New("the front end does not run")
-				answers <- answerOf[T]{node: n, err: cluster.NewReplicaError(cluster.NotApplied, stopped)}
-			}
+) iter.Seq2[*node, answerOf[T]] {
+	return ask.All(ctx, nodes, func(ctx context.Context, n *node) answerOf[T] {
+		if w.ctx.Err() != nil {
+			return answerOf[T]{err: cluster.NewReplicaError(cluster.NotApplied, errors.New("the front end stops"))}
 		}
-		for range nodes {
-			if !yield(<-answers) {
-				return
-			}
-		}
-	}
+		ctx, cancel := w.bind(ctx)
+		defer cancel()
+		value, err := question(ctx, n)
+		return answerOf[T]{value, err}
+	})
 }
 
 // refusal returns what is known of a request that a node did not carry out, and the reason.

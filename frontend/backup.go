@@ -183,7 +183,7 @@ func (a *backupAttempt) confirm(ctx context.Context) error {
 	count := quorum.NewDigestCount(id.Digest, asked)
 	var problems error
 	ask := func(ctx context.Context, n *node) (cluster.Digest, error) { return stateAt(ctx, n, id.Index) }
-	for got := range askNodes(ctx, a.core.workers, a.view.voters, ask) {
+	for _, got := range askNodes(ctx, a.core.workers, a.view.voters, ask) {
 		if got.err != nil {
 			problems = errors.Join(problems, got.err)
 			continue

@@ -30,7 +30,7 @@ func (c *Core) CityLog(ctx context.Context, city dems.City, first uint64) (clust
 	ask := func(ctx context.Context, n *node) (cluster.CityLogPage, error) {
 		return n.replica.CityLog(ctx, city, first, cityLogPageBytes)
 	}
-	for got := range askNodes(ctx, c.workers, view.voters, ask) {
+	for _, got := range askNodes(ctx, c.workers, view.voters, ask) {
 		if got.err != nil {
 			continue
 		}

@@ -19,13 +19,13 @@ func (c *Core) Status(ctx context.Context) cluster.Status {
 func (c *Core) status(ctx context.Context) (status cluster.Status, ready int) {
 	nodes := c.members.view().distinct()
 	status.Nodes = make([]cluster.NodeView, len(nodes))
-	for got := range askNodes(ctx, c.workers, nodes, askStatus) {
+	for n, got := range askNodes(ctx, c.workers, nodes, askStatus) {
 		if got.err == nil {
-			c.members.update(got.node, got.value, nil)
+			c.members.update(n, got.value, nil)
 		}
-		answers := got.err == nil && got.node.is(got.value.ID)
-		node := c.nodeView(got.node, answers)
-		status.Nodes[slices.Index(nodes, got.node)] = node
+		answers := got.err == nil && n.is(got.value.ID)
+		node := c.nodeView(n, answers)
+		status.Nodes[slices.Index(nodes, n)] = node
 		if answers && got.value.Ready && node.Suffrage == cluster.Voter {
 			ready++
 		}

@@ -121,7 +121,7 @@ func (c *Core) votesOn(ctx context.Context, b *batch) []Votes {
 	}
 	wrong := make([]bool, len(asked))
 	ask := func(ctx context.Context, n *node) (cluster.BatchReply, error) { return askResults(ctx, n, b) }
-	for got := range askNodes(ctx, c.workers, c.members.view().voters, ask) {
+	for n, got := range askNodes(ctx, c.workers, c.members.view().voters, ask) {
 		if got.err != nil {
 			continue
 		}
@@ -131,7 +131,7 @@ func (c *Core) votesOn(ctx context.Context, b *batch) []Votes {
 			if compared.Judgment == quorum.Wrong {
 				wrong[i], vote.Answer = true, inWords(asked[i].Op, &compared.Answered)
 			}
-			votes[i].Nodes[got.node.name()] = vote
+			votes[i].Nodes[n.name()] = vote
 		}
 	}
 	var different []Votes

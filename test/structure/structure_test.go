@@ -44,7 +44,7 @@ var imports = map[string][]string{
 	"fsm":                  {".", "cluster", "quorum", "internal/planted"},
 	"backup":               {".", "cluster", "fsm"},
 	"transport":            {".", "access", "cluster", "internal/ask", "internal/delay", "internal/durable", "internal/keyfile", "internal/wait"},
-	"frontend":             {".", "access", "cluster", "quorum", "internal/planted", "internal/wait"},
+	"frontend":             {".", "access", "cluster", "quorum", "internal/ask", "internal/planted", "internal/wait"},
 	"node":                 {".", "access", "cluster", "quorum", "fsm", "backup", "transport", "internal/ask", "internal/durable", "internal/planted", "internal/wait"},
 	"client":               {".", "access", "cluster", "backup", "internal/durable", "internal/wait"},
 	"cmd/demsctl":          {".", "access", "cluster", "client", "drill", "internal/commandline", "internal/quote", "internal/wait"},
