@@ -173,13 +173,15 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
-	defer startAll(append(background, core.Run))()
-	return flags.serveClients(ctx, certified{core, credentials}, listener, shown)
+	return flags.serveClients(ctx, certified{core, credentials}, listener, shown, append(background, core.Run))
 }
 
-// serveClients serves REST until ctx ends and the last request in progress has its answer.
+// serveClients serves REST until ctx ends and the last request in progress has its answer. The
+// background tasks run meanwhile. They start last, so a front end that cannot serve does not
+// register.
 func (f *frontEndFlags) serveClients(
 	ctx context.Context, core frontend.Cluster, listener net.Listener, shown *webCertificate,
+	background []func(context.Context),
 ) error {
 	f.serving.SharedAddress = f.plainHTTP // that of a proxy
 	handler := rest.NewHandler(core, f.serving)
@@ -191,6 +193,7 @@ func (f *frontEndFlags) serveClients(
 			return err
 		}
 	}
+	defer startAll(background)()
 	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
 }
 
