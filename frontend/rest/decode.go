@@ -48,13 +48,16 @@ func decodeBody(data []byte, target any) error {
 		options = json.JoinOptions(options, refuseNull)
 	}
 	err := json.Unmarshal(data, target, options)
-	if err == nil {
-		return nil
+	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		if errors.Is(broken, jsontext.ErrDuplicateName) {
+			return malformed("The body has the field %s twice; send it once.", shown(broken.JSONPointer.LastToken()))
+		}
+		return malformed("The body is not valid JSON: %v (offset %d); correct it and send it again.",
+			broken.Err, broken.ByteOffset)
 	}
 	wrong, ok := errors.AsType[*json.SemanticError](err)
 	if !ok {
-		_, what, _ := strings.Cut(err.Error(), ": ") // without the package's name
-		return malformed("The body is not valid JSON: %s; correct it and send it again.", what)
+		return err // nil, since the library has no third kind of error for bytes in memory
 	}
 	field := shown(strings.TrimPrefix(string(wrong.JSONPointer), "/"))
 	switch {
