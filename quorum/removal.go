@@ -65,6 +65,22 @@ func ProveRemoval(
 	return removal, nil
 }
 
+// BeingReplaced reads in the answers of a node's peers whether the node is being replaced. One peer
+// is enough to claim it, since the node then only waits for the proof. It is denied if none claims
+// it, and a majority of the cluster or all peers have answered.
+func BeingReplaced(
+	id cluster.NodeID, peers int, statuses map[cluster.NodeID]cluster.NodeStatus,
+) (claimed, denied bool) {
+	for _, status := range statuses {
+		roster := Roster{MemberStatuses: status.MemberStatuses}
+		own, known := roster.Of(id)
+		if known && own.Condition != cluster.Correct && own.Condition != cluster.Quarantined {
+			return true, false
+		}
+	}
+	return false, len(statuses) >= min(Majority(peers+1), peers)
+}
+
 // removalClaim is a peer's claim, on which a majority has to agree: which incarnation is to come,
 // and to which cluster.
 type removalClaim struct {

@@ -143,3 +143,31 @@ func TestRemovalFromAnImpossibleCluster(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestBeingReplaced(t *testing.T) {
+	type conditions = []cluster.Condition
+	for _, test := range []struct {
+		peers           int
+		answers         conditions
+		claimed, denied bool
+	}{
+		{0, nil, false, true},
+		{2, nil, false, false},
+		{2, conditions{cluster.Correct}, false, false},
+		{2, conditions{cluster.Correct, cluster.Quarantined}, false, true},
+		{2, conditions{cluster.Correct, cluster.Convicted}, true, false},
+		{4, conditions{cluster.Expelled}, true, false},
+		{4, conditions{cluster.Correct, cluster.Correct}, false, false},
+		{4, conditions{cluster.Correct, cluster.Correct, cluster.Correct}, false, true},
+	} {
+		statuses := map[cluster.NodeID]cluster.NodeStatus{}
+		for i, condition := range test.answers {
+			peer := []cluster.NodeID{"n2", "n3", "n4"}[i]
+			statuses[peer] = removed.Status(peer, 2)
+			statuses[peer].MemberStatuses[0].Condition = condition
+		}
+		if claimed, denied := BeingReplaced("n1", test.peers, statuses); claimed != test.claimed || denied != test.denied {
+			t.Errorf("%v of %d peers: claimed %t, denied %t", test.answers, test.peers, claimed, denied)
+		}
+	}
+}

@@ -72,8 +72,8 @@ func (m *Manager) mayBeRemoved() bool {
 }
 
 // AwaitReplacement waits until a node that lost its data has been removed. Then it stops the node
-// and returns true. It returns false if the node is not being replaced: a majority or all peers
-// have answered and none says so, or too few have answered for silenceTimeout.
+// and returns true. It returns false if the peers deny that the node is being replaced, or if too
+// few have answered for silenceTimeout.
 func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 	heard := time.Now()
 	for {
@@ -82,18 +82,10 @@ func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 			m.config.Node.Stop(&Replaced{proof})
 			return true
 		}
-		replacing := 0
-		for _, status := range statuses {
-			roster := quorum.Roster{MemberStatuses: status.MemberStatuses}
-			own, known := roster.Of(m.config.ID)
-			if known && own.Condition != cluster.Correct && own.Condition != cluster.Quarantined {
-				replacing++
-			}
-		}
-		peers := len(m.config.Peers)
-		if replacing > 0 {
+		replacing, denied := quorum.BeingReplaced(m.config.ID, len(m.config.Peers), statuses)
+		if replacing {
 			heard = time.Now()
-		} else if len(statuses) >= min(quorum.Majority(peers+1), peers) || time.Since(heard) > silenceTimeout {
+		} else if denied || time.Since(heard) > silenceTimeout {
 			return false
 		}
 		if !wait.For(ctx, learnInterval) {
