@@ -15,6 +15,15 @@ type Revocation struct {
 	By      string    `json:"by"`      // the subject of the operator who asked for it
 }
 
+// VoidBefore returns the moment of each revocation by its subject.
+func VoidBefore(revocations []Revocation) map[string]time.Time {
+	void := make(map[string]time.Time, len(revocations))
+	for _, revocation := range revocations {
+		void[revocation.Subject] = revocation.Before
+	}
+	return void
+}
+
 // Lifetime returns how long something that is issued to the subject can be valid at most.
 func (r *Revocation) Lifetime() time.Duration {
 	if strings.HasPrefix(r.Subject, "frontend/") || strings.HasPrefix(r.Subject, "node/") {

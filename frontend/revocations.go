@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"dems"
 	"dems/cluster"
@@ -76,11 +75,7 @@ func (c *Core) watchRevocations(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		void := make(map[string]time.Time, len(revocations))
-		for _, revocation := range revocations {
-			void[revocation.Subject] = revocation.Before
-		}
-		c.config.Revoked(void)
+		c.config.Revoked(cluster.VoidBefore(revocations))
 		c.knowsVoid.Store(true)
 		known = newest
 	}

@@ -48,11 +48,7 @@ func via(ctx context.Context, who access.Identity) string {
 
 // revoke applies the revocations of the state to this server.
 func (s *stateMachine) revoke() {
-	void := make(map[string]time.Time)
-	s.view(func(machine *fsm.Machine) {
-		for _, revocation := range machine.Revocations() {
-			void[revocation.Subject] = revocation.Before
-		}
-	})
+	var void map[string]time.Time
+	s.view(func(machine *fsm.Machine) { void = cluster.VoidBefore(machine.Revocations()) })
 	s.revoked(void)
 }

@@ -86,8 +86,8 @@ func (s *server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 		Node: s.state.node.Node, Incarnation: s.state.node.Number, Answers: make([]cluster.Answer, len(batch.Queries)),
 	}
 	s.answer(ctx, &batch, &reply)
-	if s.hasFailed() { // while it was being answered
-		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, cluster.ErrFailed)
+	if err := s.gone(); err != nil { // perhaps while it was being answered
+		return cluster.QueryReply{}, err
 	}
 	return reply, s.record(ctx, batch.Queries, &reply)
 }

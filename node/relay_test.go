@@ -15,8 +15,8 @@ import (
 	"dems/transport"
 )
 
-// TestEntriesAreForwarded proposes entries to every node. Only the leader can append them itself.
-func TestEntriesAreForwarded(t *testing.T) {
+// TestEntriesAreRelayed proposes entries to every node. Only the leader can append them itself.
+func TestEntriesAreRelayed(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	for number, id := range c.IDs() {
@@ -48,9 +48,9 @@ func TestEntriesAreForwarded(t *testing.T) {
 	}
 }
 
-// TestRefusedForwards proposes entries that a front end may not propose, and a batch while no node
+// TestRefusedRelays proposes entries that a front end may not propose, and a batch while no node
 // leads.
-func TestRefusedForwards(t *testing.T) {
+func TestRefusedRelays(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	c.OpenSession(session)
@@ -90,9 +90,9 @@ func TestRefusedForwards(t *testing.T) {
 	})
 }
 
-// TestForwardWhileLeadersChange proposes batches over followers while leaders are killed. A batch
+// TestRelayWhileLeadersChange proposes batches over followers while leaders are killed. A batch
 // that is proposed until it is answered has its effect once.
-func TestForwardWhileLeadersChange(t *testing.T) {
+func TestRelayWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	c.OpenSession(session)
@@ -129,8 +129,8 @@ func TestForwardWhileLeadersChange(t *testing.T) {
 	}
 }
 
-// TestForwardByMuteOrStoppedNode shows that batches which such nodes get are not applied.
-func TestForwardByMuteOrStoppedNode(t *testing.T) {
+// TestRelayByMuteOrStoppedNode shows that batches which such nodes get are not applied.
+func TestRelayByMuteOrStoppedNode(t *testing.T) {
 	t.Parallel()
 	c, leader, follower := startDrill(t)
 	inject(t, c, follower, cluster.Fault{Kind: cluster.Mute})
@@ -150,8 +150,8 @@ func TestForwardByMuteOrStoppedNode(t *testing.T) {
 	}
 }
 
-// TestNonmembersCannotForward sends the leader a batch as a voter and as a node that is no member.
-func TestNonmembersCannotForward(t *testing.T) {
+// TestNonmembersCannotRelay sends the leader a batch as a voter and as a node that is no member.
+func TestNonmembersCannotRelay(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	c.OpenSession(session)
@@ -160,10 +160,10 @@ func TestNonmembersCannotForward(t *testing.T) {
 	entry := batch(1, addEvent("MTL", 2))
 	for name, want := range map[string]string{"n4": "may not propose", string(voter): ""} {
 		endpoint := c.Endpoint(transport.RoleNode, name)
-		c.Eventually(name+" forwards a batch", func(ctx context.Context) error {
+		c.Eventually(name+" relays a batch", func(ctx context.Context) error {
 			_, err := endpoint.Replica(c.Address(c.WaitLeader())).Propose(ctx, entry)
 			if want != "" && err == nil {
-				t.Fatalf("a batch that %s forwards is applied", name)
+				t.Fatalf("a batch that %s relays is applied", name)
 			}
 			if want != "" && kind(t, err) == cluster.BadRequest && strings.Contains(err.Error(), want) {
 				return nil
