@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
@@ -184,6 +185,23 @@ func hard(t testing.TB, group int) []history.Operation {
 		s.operations[i].Result.Sequence = 0
 	}
 	return s.operations
+}
+
+// TestStepsCompareFewStates shows that the cost of a step does not grow with the number of orders
+// that were tried before.
+func TestStepsCompareFewStates(t *testing.T) {
+	s := newSearch(t.Context(), hard(t, 1), false, Options{}.withDefaults())
+	s.memory = 2000 * stepBytes
+	model, comparisons := s.model(), uint64(0)
+	equal := model.Equal
+	model.Equal = func(a, b any) bool {
+		comparisons++
+		return equal(a, b)
+	}
+	porcupine.CheckOperations(model, s.history())
+	if s.steps < 1000 || comparisons > s.steps {
+		t.Errorf("%d comparisons in %d steps", comparisons, s.steps)
+	}
 }
 
 // TestBounds shows that a search that exceeds its time or memory is undecided, and that other

@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"hash/maphash"
 	"slices"
 
 	"dems"
@@ -256,4 +257,16 @@ func (s state) equal(other state) bool {
 	return slices.EqualFunc(s, other, func(a, b *event) bool {
 		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings)
 	})
+}
+
+// hash returns a number that equal states share. Concurrent bookings leave a state for each of
+// their orders, and without it a search compares each of them with all others.
+func (s state) hash(seed maphash.Seed) (sum uint64) {
+	for _, e := range s {
+		sum = 31*sum + uint64(e.capacity)
+		for _, customer := range e.bookings {
+			sum = 31*sum + maphash.Comparable(seed, customer)
+		}
+	}
+	return sum
 }

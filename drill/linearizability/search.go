@@ -2,6 +2,7 @@ package linearizability
 
 import (
 	"context"
+	"hash/maphash"
 	"math"
 	"runtime"
 	"slices"
@@ -100,6 +101,7 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 
 // model returns the search as Porcupine wants it. An operation is an input; its answer is in it.
 func (s *search) model() porcupine.Model {
+	seed := maphash.MakeSeed()
 	return porcupine.Model{
 		Init: func() any { return &position{} },
 		Step: func(at, operation, _ any) (bool, any) {
@@ -114,6 +116,7 @@ func (s *search) model() porcupine.Model {
 			return true, next
 		},
 		Equal:             func(a, b any) bool { return a.(*position).state.equal(b.(*position).state) },
+		Hash:              func(at any) uint64 { return at.(*position).state.hash(seed) },
 		DescribeOperation: func(operation, _ any) string { return operation.(*input).String() },
 		DescribeState:     func(at any) string { return at.(*position).state.String() },
 	}
