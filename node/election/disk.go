@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
@@ -27,6 +28,9 @@ const (
 	SnapshotFolder   = "snapshots" // in the data folder
 	SnapshotMetaFile = "meta.json" // in the folder of each snapshot
 )
+
+// SnapshotNameInterval is how often the name changes that a snapshot of one term and index gets.
+const SnapshotNameInterval = time.Millisecond
 
 // SnapshotName is a snapshot folder, as its name describes it: term-index-milliseconds.
 type SnapshotName struct {

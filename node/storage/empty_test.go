@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dems/cluster"
 	"dems/node/election"
@@ -181,17 +182,19 @@ func TestEmptyNeedsTheRightProof(t *testing.T) {
 }
 
 func TestOpenFolderIsNotEmptied(t *testing.T) {
-	dir := usedFolder(t, 1)
-	folder := mustOpen(t, config(dir))
-	if err := Empty(t.Context(), config(dir), proof(t, 1, 2), nil); !errors.Is(err, ErrInUse) {
-		t.Error(err)
-	}
-	mustClose(t, folder)
-	folder = mustOpen(t, config(dir))
-	if folder.Extent.Last != 20 || folder.Marker.Incarnation != 1 {
-		t.Errorf("%+v", folder)
-	}
-	mustClose(t, folder)
+	synctest.Test(t, func(t *testing.T) {
+		dir := usedFolder(t, 1)
+		folder := mustOpen(t, config(dir))
+		if err := Empty(t.Context(), config(dir), proof(t, 1, 2), nil); !errors.Is(err, ErrInUse) {
+			t.Error(err)
+		}
+		mustClose(t, folder)
+		folder = mustOpen(t, config(dir))
+		if folder.Extent.Last != 20 || folder.Marker.Incarnation != 1 {
+			t.Errorf("%+v", folder)
+		}
+		mustClose(t, folder)
+	})
 }
 
 // TestEmptyingIsFinished stops an emptying at each step, stops finishing it at each step, and then

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"time"
 
 	"dems/internal/durable"
 	"dems/node/election"
@@ -24,6 +25,7 @@ type Snapshots struct {
 	store *raft.FileSnapshotStore
 	dir   string // of the node
 	fail  func(error)
+	turn  chan struct{} // full while a snapshot gets its name
 }
 
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
@@ -31,13 +33,18 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
-	return &Snapshots{store: store, dir: dir, fail: fail}, nil
+	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1)}, nil
 }
 
+// Create implements raft.SnapshotStore. A node may take a snapshot of the index of which it is sent
+// one, so it waits until the two get different names.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
+	s.turn <- struct{}{}
+	time.Sleep(election.SnapshotNameInterval)
 	sink, err := s.store.Create(version, index, term, configuration, configurationIndex, transport)
+	<-s.turn
 	if err != nil {
 		s.fail(WriteError("snapshot", s.dir, err))
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -237,22 +238,24 @@ func TestFolderThatCannotBeWritten(t *testing.T) {
 }
 
 func TestFolderInUse(t *testing.T) {
-	dir := t.TempDir()
-	first := mustOpen(t, config(dir))
-	fill(t, first, 1, 3)
-	unfinished := filepath.Join(dir, snapshotFolder, "2-3-1.tmp")
-	if err := os.Mkdir(unfinished, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	_, err := Open(t.Context(), config(dir))
-	if !errors.Is(err, ErrInUse) {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(unfinished); err != nil {
-		t.Fatal("the snapshot that the first is writing was removed")
-	}
-	mustClose(t, first)
-	mustClose(t, mustOpen(t, config(dir)))
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		first := mustOpen(t, config(dir))
+		fill(t, first, 1, 3)
+		unfinished := filepath.Join(dir, snapshotFolder, "2-3-1.tmp")
+		if err := os.Mkdir(unfinished, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Open(t.Context(), config(dir))
+		if !errors.Is(err, ErrInUse) {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(unfinished); err != nil {
+			t.Fatal("the snapshot that the first is writing was removed")
+		}
+		mustClose(t, first)
+		mustClose(t, mustOpen(t, config(dir)))
+	})
 }
 
 func TestOpenEndsWithItsContext(t *testing.T) {
@@ -462,4 +465,29 @@ func TestSnapshots(t *testing.T) {
 		t.Fatal("a removed snapshot opens")
 	}
 	mustClose(t, folder)
+}
+
+// TestSnapshotsOfOneIndex stores two at the same moment, as a node does that takes a snapshot while
+// its leader sends one.
+func TestSnapshotsOfOneIndex(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		folder := mustOpen(t, config(t.TempDir()))
+		defer mustClose(t, folder)
+		var storing sync.WaitGroup
+		for range 2 {
+			storing.Go(func() {
+				sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+				if err == nil {
+					err = sink.Close()
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		storing.Wait()
+		if stored, err := folder.Snapshots.List(); err != nil || len(stored) != 2 {
+			t.Errorf("%d snapshots, %v", len(stored), err)
+		}
+	})
 }
