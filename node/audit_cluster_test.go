@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/cluster"
@@ -59,115 +60,123 @@ func votesOf(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) uint64
 // TestAuditFindsDamageWithoutClients proposes nothing after the damage.
 func TestAuditFindsDamageWithoutClients(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = 20 * time.Millisecond }})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 100)))
-	c.WaitEqual()
-	damaged := others(c, c.WaitLeader())[0]
-	c.Node(damaged).Damage()
-	if index := votesOf(t, c, c.IDs()...); index == 0 {
-		t.Error("no node votes for another state")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = 20 * time.Millisecond }})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 100)))
+		c.WaitEqual()
+		damaged := others(c, c.WaitLeader())[0]
+		c.Node(damaged).Damage()
+		if index := votesOf(t, c, c.IDs()...); index == 0 {
+			t.Error("no node votes for another state")
+		}
+	})
 }
 
 // TestDamagedLeaderIsReplaced damages the leader, and waits until it is back as the next
 // incarnation.
 func TestDamagedLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = 20 * time.Millisecond }})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 100)))
-	damaged := c.WaitLeader()
-	c.Node(damaged).Damage()
-	waitBack(t, c, damaged, 2)
-	c.WaitEqual()
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = 20 * time.Millisecond }})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 100)))
+		damaged := c.WaitLeader()
+		c.Node(damaged).Damage()
+		waitBack(t, c, damaged, 2)
+		c.WaitEqual()
+	})
 }
 
 // TestConfirm asks voters about states that all had, that none had, and that none knows.
 func TestConfirm(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = never }})
-	c.OpenSession(session)
-	reply := c.Propose(batch(1, addEvent("MTL", 100)))
-	c.WaitEqual()
-	const long, short = 20 * time.Second, 300 * time.Millisecond // where voters decide, and where none can
-	asking := c.Node("n1")
-	index, wrong := reply.Vote.Index, cluster.Digest{1, 2, 3}
-	right, err := asking.StateAt(t.Context(), index)
-	if err != nil || reply.Vote.State != right {
-		t.Fatalf("%v %v, voted %v", right, err, reply.Vote.State)
-	}
-	for _, id := range c.IDs() {
-		if got, err := c.Replica(id).StateAt(t.Context(), index); err != nil || got != right {
-			t.Errorf("%s: %v %v", id, got, err)
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = never }})
+		c.OpenSession(session)
+		reply := c.Propose(batch(1, addEvent("MTL", 100)))
+		c.WaitEqual()
+		const long, short = 20 * time.Second, 300 * time.Millisecond // where voters decide, and where none can
+		asking := c.Node("n1")
+		index, wrong := reply.Vote.Index, cluster.Digest{1, 2, 3}
+		right, err := asking.StateAt(t.Context(), index)
+		if err != nil || reply.Vote.State != right {
+			t.Fatalf("%v %v, voted %v", right, err, reply.Vote.State)
 		}
-	}
-	if err := asking.Confirm(t.Context(), long, index, right); err != nil {
-		t.Error(err)
-	}
-	want := fmt.Sprintf("the state at index %d has digest %s, but 2 of 3 voters had %s", index, wrong, right)
-	if err := asking.Confirm(t.Context(), long, index, wrong); err == nil || err.Error() != want {
-		t.Errorf("%v, want %s", err, want)
-	}
-	if err := asking.Confirm(t.Context(), short, index+1000, wrong); err != nil {
-		t.Errorf("an index that no voter knows: %v", err)
-	}
-	if err := asking.ConfirmOwn(t.Context(), short, index+1000, wrong); err == nil || !strings.Contains(err.Error(), "0 of 3 voters confirm it, 2 are needed") {
-		t.Errorf("its own state, which no voter knows: %v", err)
-	}
-	c.KillNode("n2")
-	if err := asking.Confirm(t.Context(), short, index, wrong); err != nil {
-		t.Errorf("one of three contradicts it, which is no majority: %v", err)
-	}
-	if err := asking.ConfirmOwn(t.Context(), long, index, right); err != nil {
-		t.Errorf("its own state, which two of three have: %v", err)
-	}
-	if err := asking.ConfirmOwn(t.Context(), short, index, wrong); err == nil {
-		t.Error("its own state, which no other voter has, was confirmed")
-	}
-	if err := asking.Confirm(t.Context(), long, index, right); err != nil {
-		t.Error(err)
-	}
-	asking.Kill()
-	if err := asking.Err(); !errors.Is(err, node.ErrKilled) {
-		t.Fatal(err)
-	}
-	if err := asking.Confirm(t.Context(), long, index, wrong); err == nil || !strings.Contains(err.Error(), "stopping") {
-		t.Errorf("while it stops: %v", err)
-	}
+		for _, id := range c.IDs() {
+			if got, err := c.Replica(id).StateAt(t.Context(), index); err != nil || got != right {
+				t.Errorf("%s: %v %v", id, got, err)
+			}
+		}
+		if err := asking.Confirm(t.Context(), long, index, right); err != nil {
+			t.Error(err)
+		}
+		want := fmt.Sprintf("the state at index %d has digest %s, but 2 of 3 voters had %s", index, wrong, right)
+		if err := asking.Confirm(t.Context(), long, index, wrong); err == nil || err.Error() != want {
+			t.Errorf("%v, want %s", err, want)
+		}
+		if err := asking.Confirm(t.Context(), short, index+1000, wrong); err != nil {
+			t.Errorf("an index that no voter knows: %v", err)
+		}
+		if err := asking.ConfirmOwn(t.Context(), short, index+1000, wrong); err == nil || !strings.Contains(err.Error(), "0 of 3 voters confirm it, 2 are needed") {
+			t.Errorf("its own state, which no voter knows: %v", err)
+		}
+		c.KillNode("n2")
+		if err := asking.Confirm(t.Context(), short, index, wrong); err != nil {
+			t.Errorf("one of three contradicts it, which is no majority: %v", err)
+		}
+		if err := asking.ConfirmOwn(t.Context(), long, index, right); err != nil {
+			t.Errorf("its own state, which two of three have: %v", err)
+		}
+		if err := asking.ConfirmOwn(t.Context(), short, index, wrong); err == nil {
+			t.Error("its own state, which no other voter has, was confirmed")
+		}
+		if err := asking.Confirm(t.Context(), long, index, right); err != nil {
+			t.Error(err)
+		}
+		asking.Kill()
+		if err := asking.Err(); !errors.Is(err, node.ErrKilled) {
+			t.Fatal(err)
+		}
+		if err := asking.Confirm(t.Context(), long, index, wrong); err == nil || !strings.Contains(err.Error(), "stopping") {
+			t.Errorf("while it stops: %v", err)
+		}
+	})
 }
 
 // TestWrongNodeTakesNoSnapshot has a node with a wrong state take a snapshot. Its own digest does
 // not show that the state is wrong.
 func TestWrongNodeTakesNoSnapshot(t *testing.T) {
 	t.Parallel()
-	removal := make(chan struct{}) // delays the removal: any entry shows the peers that the node is wrong
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-		config.AuditInterval, config.EnableFaults = never, true
-		config.Failpoint = func(step string) {
-			if step == "remove" {
-				<-removal
+	synctest.Test(t, func(t *testing.T) {
+		removal := make(chan struct{}) // delays the removal: any entry shows the peers that the node is wrong
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+			config.AuditInterval, config.EnableFaults = never, true
+			config.Failpoint = func(step string) {
+				if step == "remove" {
+					<-removal
+				}
 			}
+		}})
+		t.Cleanup(func() { close(removal) })
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 100)))
+		c.WaitEqual()
+		wrong := others(c, c.WaitLeader())
+		accused := c.Node(wrong[0])
+		inject(t, c, wrong[0], cluster.Fault{Kind: cluster.WrongState})
+		err := accused.Raft().Snapshot().Error()
+		if err == nil || !strings.Contains(err.Error(), "but 2 of 3 voters had") {
+			t.Errorf("the wrong node: %v", err)
 		}
-	}})
-	t.Cleanup(func() { close(removal) })
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 100)))
-	c.WaitEqual()
-	wrong := others(c, c.WaitLeader())
-	accused := c.Node(wrong[0])
-	inject(t, c, wrong[0], cluster.Fault{Kind: cluster.WrongState})
-	err := accused.Raft().Snapshot().Error()
-	if err == nil || !strings.Contains(err.Error(), "but 2 of 3 voters had") {
-		t.Errorf("the wrong node: %v", err)
-	}
-	if err := c.Node(wrong[1]).Raft().Snapshot().Error(); err != nil {
-		t.Errorf("a right node: %v", err)
-	}
-	if list, err := os.ReadDir(filepath.Join(c.Dir(wrong[0]), "snapshots")); err != nil || len(list) != 0 {
-		t.Errorf("%d snapshots are left, %v", len(list), err)
-	}
-	if got := c.Status(wrong[0]); !got.Ready {
-		t.Errorf("it is not ready any more: %+v", got)
-	}
+		if err := c.Node(wrong[1]).Raft().Snapshot().Error(); err != nil {
+			t.Errorf("a right node: %v", err)
+		}
+		if list, err := os.ReadDir(filepath.Join(c.Dir(wrong[0]), "snapshots")); err != nil || len(list) != 0 {
+			t.Errorf("%d snapshots are left, %v", len(list), err)
+		}
+		if got := c.Status(wrong[0]); !got.Ready {
+			t.Errorf("it is not ready any more: %+v", got)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -58,120 +59,128 @@ func operator(name string) access.Identity { return access.Identity{Role: access
 // TestNodesCheckTokens calls nodes directly, as a hostile front end could.
 func TestNodesCheckTokens(t *testing.T) {
 	t.Parallel()
-	k := newTokens(t)
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-		config.EnableFaults, config.Verifier = true, k.verifier()
-	}})
-	c.OpenSession(session)
-	revoke := func(ctx context.Context, subject string) error {
-		entry := cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
-			Subject: subject, Before: time.Now().UTC().Add(time.Millisecond).Truncate(time.Millisecond), By: "operator/mallory",
-		}}
-		_, err := c.Replica(c.WaitLeader()).Propose(ctx, cluster.AppendEntry(nil, &entry))
-		return err
-	}
-	calls := map[string]func(context.Context) error{
-		"Transfer": func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Transfer(ctx, "") },
-		"Replace":  func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Replace(ctx, "n9") },
-		"Inject":   func(ctx context.Context) error { return c.Replica("n1").Inject(ctx, cluster.Fault{}) },
-		"Backup": func(ctx context.Context) error {
-			return c.Replica("n1").Backup(ctx, 0, func(cluster.BackupPart) error { return nil })
-		},
-		"revocation": func(ctx context.Context) error { return revoke(ctx, "auditor/nobody") },
-	}
-	customer, _ := dems.ParseUserID("MTLC0001")
-	for name, call := range calls {
-		for who, ctx := range map[string]context.Context{
-			"nobody": t.Context(), "a forger": access.WithBearer(t.Context(), "x.y.z"), "a customer": k.as(access.UserIdentity(customer)),
-			"an auditor": k.as(access.Identity{Role: access.Auditor, Name: "backup"}),
-		} {
-			want := cluster.Unauthenticated
-			if strings.HasPrefix(who, "a") && who != "a forger" {
-				want = cluster.BadRequest
+	synctest.Test(t, func(t *testing.T) {
+		k := newTokens(t)
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+			config.EnableFaults, config.Verifier = true, k.verifier()
+		}})
+		c.OpenSession(session)
+		revoke := func(ctx context.Context, subject string) error {
+			entry := cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
+				Subject: subject, Before: time.Now().UTC().Add(time.Millisecond).Truncate(time.Millisecond), By: "operator/mallory",
+			}}
+			_, err := c.Replica(c.WaitLeader()).Propose(ctx, cluster.AppendEntry(nil, &entry))
+			return err
+		}
+		calls := map[string]func(context.Context) error{
+			"Transfer": func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Transfer(ctx, "") },
+			"Replace":  func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Replace(ctx, "n9") },
+			"Inject":   func(ctx context.Context) error { return c.Replica("n1").Inject(ctx, cluster.Fault{}) },
+			"Backup": func(ctx context.Context) error {
+				return c.Replica("n1").Backup(ctx, 0, func(cluster.BackupPart) error { return nil })
+			},
+			"revocation": func(ctx context.Context) error { return revoke(ctx, "auditor/nobody") },
+		}
+		customer, _ := dems.ParseUserID("MTLC0001")
+		for name, call := range calls {
+			for who, ctx := range map[string]context.Context{
+				"nobody": t.Context(), "a forger": access.WithBearer(t.Context(), "x.y.z"), "a customer": k.as(access.UserIdentity(customer)),
+				"an auditor": k.as(access.Identity{Role: access.Auditor, Name: "backup"}),
+			} {
+				want := cluster.Unauthenticated
+				if strings.HasPrefix(who, "a") && who != "a forger" {
+					want = cluster.BadRequest
+				}
+				if err := call(ctx); (err == nil) != (name == "Backup" && who == "an auditor") || err != nil && kind(t, err) != want {
+					t.Errorf("%s by %s: %v", name, who, err)
+				}
 			}
-			if err := call(ctx); (err == nil) != (name == "Backup" && who == "an auditor") || err != nil && kind(t, err) != want {
-				t.Errorf("%s by %s: %v", name, who, err)
+			if err := call(k.as(operator("alice"))); err != nil && !strings.Contains(err.Error(), "n9 has never been a member") {
+				t.Errorf("%s by an operator: %v", name, err)
 			}
 		}
-		if err := call(k.as(operator("alice"))); err != nil && !strings.Contains(err.Error(), "n9 has never been a member") {
-			t.Errorf("%s by an operator: %v", name, err)
+		bob := k.as(operator("bob"))
+		if err := calls["Inject"](bob); err != nil {
+			t.Error(err)
 		}
-	}
-	bob := k.as(operator("bob"))
-	if err := calls["Inject"](bob); err != nil {
-		t.Error(err)
-	}
-	if err := revoke(k.as(operator("alice")), "operator/bob"); err != nil {
-		t.Fatal(err)
-	}
-	c.Eventually("bob's token is refused", func(context.Context) error {
-		if err := calls["Inject"](bob); err == nil {
-			return errors.New("it is accepted")
+		if err := revoke(k.as(operator("alice")), "operator/bob"); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		c.Eventually("bob's token is refused", func(context.Context) error {
+			if err := calls["Inject"](bob); err == nil {
+				return errors.New("it is accepted")
+			}
+			return nil
+		})
 	})
 }
 
 // TestIncidentsNameTheOperator has alice replace a node over the front end fe1.
 func TestIncidentsNameTheOperator(t *testing.T) {
 	t.Parallel()
-	k := newTokens(t)
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Verifier = k.verifier() }})
-	leader := c.WaitLeader()
-	victim := others(c, leader)[0]
-	c.Eventually("the replacement begins", func(context.Context) error { return c.Replica(c.WaitLeader()).Replace(k.as(operator("alice")), victim) })
-	c.Eventually("it is recorded", func(context.Context) error {
-		for _, incident := range incidents(c, victim, leader) {
-			if incident.By == "alice via fe1" {
-				return nil
+	synctest.Test(t, func(t *testing.T) {
+		k := newTokens(t)
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Verifier = k.verifier() }})
+		leader := c.WaitLeader()
+		victim := others(c, leader)[0]
+		c.Eventually("the replacement begins", func(context.Context) error { return c.Replica(c.WaitLeader()).Replace(k.as(operator("alice")), victim) })
+		c.Eventually("it is recorded", func(context.Context) error {
+			for _, incident := range incidents(c, victim, leader) {
+				if incident.By == "alice via fe1" {
+					return nil
+				}
 			}
-		}
-		return errors.New("alice is not named")
+			return errors.New("alice is not named")
+		})
+		waitBack(t, c, victim, 2)
 	})
-	waitBack(t, c, victim, 2)
 }
 
 // TestRevokedFrontEndIsDisconnected revokes a front end while it is connected.
 func TestRevokedFrontEndIsDisconnected(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Nodes: 1})
-	revocation := cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
-		Subject: "frontend/fe1", Before: time.Now().UTC().Add(time.Minute).Truncate(time.Millisecond),
-	}}
-	if _, err := c.Node("n1").Propose(t.Context(), cluster.AppendEntry(nil, &revocation)); err != nil {
-		t.Fatal(err)
-	}
-	c.Eventually("the connection ends", func(ctx context.Context) error {
-		if _, err := c.Replica("n1").Status(ctx); err == nil {
-			return errors.New("it answers")
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Nodes: 1})
+		revocation := cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
+			Subject: "frontend/fe1", Before: time.Now().UTC().Add(time.Minute).Truncate(time.Millisecond),
+		}}
+		if _, err := c.Node("n1").Propose(t.Context(), cluster.AppendEntry(nil, &revocation)); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		c.Eventually("the connection ends", func(ctx context.Context) error {
+			if _, err := c.Replica("n1").Status(ctx); err == nil {
+				return errors.New("it answers")
+			}
+			return nil
+		})
+		if _, err := c.Replica("n1").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "is void") {
+			t.Errorf("%v", err)
+		}
 	})
-	if _, err := c.Replica("n1").Status(t.Context()); err == nil || !strings.Contains(err.Error(), "is void") {
-		t.Errorf("%v", err)
-	}
 }
 
 // TestStatusNamesShortResource has a node be short of one resource after the other.
 func TestStatusNamesShortResource(t *testing.T) {
 	t.Parallel()
-	short := make(chan string, 1)
-	c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: func(config *node.Config) {
-		config.ShortOf = func() string {
-			now := <-short
-			short <- now
-			return now
-		}
-		short <- "disk"
-	}})
-	for _, want := range []string{"disk", "memory", ""} {
-		<-short
-		short <- want
-		c.Eventually("the status names "+cmp.Or(want, "nothing"), func(context.Context) error {
-			if got := c.Status("n1").Short; got != want {
-				return errors.New("it is short of " + got)
+	synctest.Test(t, func(t *testing.T) {
+		short := make(chan string, 1)
+		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: func(config *node.Config) {
+			config.ShortOf = func() string {
+				now := <-short
+				short <- now
+				return now
 			}
-			return nil
-		})
-	}
+			short <- "disk"
+		}})
+		for _, want := range []string{"disk", "memory", ""} {
+			<-short
+			short <- want
+			c.Eventually("the status names "+cmp.Or(want, "nothing"), func(context.Context) error {
+				if got := c.Status("n1").Short; got != want {
+					return errors.New("it is short of " + got)
+				}
+				return nil
+			})
+		}
+	})
 }

@@ -40,45 +40,49 @@ func save(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex u
 // TestAllNodesGiveTheSameBackup takes a backup of the same state from every node.
 func TestAllNodesGiveTheSameBackup(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	for number := range 20 {
-		c.Propose(batch(number+1, append(bookings(number, 50), addEvent("MTL", 400), addEvent("TOR", 7))...))
-	}
-	taken := make(map[cluster.NodeID][]byte)
-	var first cluster.BackupID
-	c.Eventually("backups of one index", func(context.Context) error { // nodes may still be registering
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.OpenSession(session)
+		for number := range 20 {
+			c.Propose(batch(number+1, append(bookings(number, 50), addEvent("MTL", 400), addEvent("TOR", 7))...))
+		}
+		taken := make(map[cluster.NodeID][]byte)
+		var first cluster.BackupID
+		c.Eventually("backups of one index", func(context.Context) error { // nodes may still be registering
+			for _, id := range c.IDs() {
+				saved, data := save(t, c, id, 0)
+				if taken[id] = data; id == "n1" {
+					first = saved
+				} else if saved.Index != first.Index {
+					return fmt.Errorf("of %d and %d", first.Index, saved.Index)
+				}
+			}
+			return nil
+		})
 		for _, id := range c.IDs() {
-			saved, data := save(t, c, id, 0)
-			if taken[id] = data; id == "n1" {
-				first = saved
-			} else if saved.Index != first.Index {
-				return fmt.Errorf("of %d and %d", first.Index, saved.Index)
+			head, _, err := backup.Verify(bytes.NewReader(taken[id]))
+			if err != nil || head.ID != first || head.Logs[0].Records == 0 {
+				t.Fatalf("%s: %+v, not %v: %v", id, head, first, err)
+			}
+			if !bytes.Equal(taken[id], taken["n1"]) {
+				t.Errorf("%s gives another backup than n1", id)
+			}
+			for _, log := range head.Logs {
+				records, err := testcluster.CityLog(t.Context(), c.Replica(id), log.City)
+				if err != nil || uint64(bytes.Count(records, []byte{'\n'})) != log.Records || !bytes.Contains(taken[id], firstLineOf(records)) {
+					t.Errorf("%s: the log of %s, of which the backup says %+v: %v", id, log.City, log, err)
+				}
 			}
 		}
-		return nil
 	})
-	for _, id := range c.IDs() {
-		head, _, err := backup.Verify(bytes.NewReader(taken[id]))
-		if err != nil || head.ID != first || head.Logs[0].Records == 0 {
-			t.Fatalf("%s: %+v, not %v: %v", id, head, first, err)
-		}
-		if !bytes.Equal(taken[id], taken["n1"]) {
-			t.Errorf("%s gives another backup than n1", id)
-		}
-		for _, log := range head.Logs {
-			records, err := testcluster.CityLog(t.Context(), c.Replica(id), log.City)
-			if err != nil || uint64(bytes.Count(records, []byte{'\n'})) != log.Records || !bytes.Contains(taken[id], firstLineOf(records)) {
-				t.Errorf("%s: the log of %s, of which the backup says %+v: %v", id, log.City, log, err)
-			}
-		}
-	}
 }
 
 func firstLineOf(text []byte) []byte { return text[:bytes.IndexByte(text, '\n')+1] }
 
 // TestBackupUnderLoad takes backups while batches are proposed. Each contains everything that was
 // acknowledged before.
+//
+// It runs in real time: the load never waits, so the virtual clock would stand still.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
@@ -122,74 +126,78 @@ func TestBackupUnderLoad(t *testing.T) {
 
 func TestRefusedBackups(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = time.Hour }})
-	c.OpenSession(session)
-	refused := func(id cluster.NodeID, minIndex uint64, want string) {
-		t.Helper()
-		parts := 0
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		defer cancel()
-		err := c.Node(id).Backup(ctx, minIndex, func(part cluster.BackupPart) error {
-			parts += min(1, len(part.Data))
-			return nil
-		})
-		if err == nil || kind(t, err) != cluster.NotReady || !strings.Contains(err.Error(), want) || parts > 0 {
-			t.Errorf("%s: %v after %d pieces, want an error with %q", id, err, parts, want)
-		}
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if err := c.Node("n1").Backup(ctx, 1<<40, func(cluster.BackupPart) error { return nil }); kind(t, err) != cluster.NotReady {
-		t.Errorf("of an index that is not there yet: %v", err)
-	}
-	enough := errors.New("enough")
-	if err := c.Node("n1").Backup(t.Context(), 0, func(cluster.BackupPart) error { return enough }); !errors.Is(err, enough) {
-		t.Errorf("for a reader that leaves: %v", err)
-	}
-	c.Node("n2").Damage()
-	refused("n2", 0, "its records give")
-
-	inside, leave := make(chan struct{}), make(chan struct{})
-	var busy sync.WaitGroup
-	for range 2 {
-		busy.Go(func() {
-			first := true
-			err := c.Node("n3").Backup(t.Context(), 0, func(cluster.BackupPart) error {
-				if first {
-					first = false
-					inside <- struct{}{}
-					<-leave
-				}
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = time.Hour }})
+		c.OpenSession(session)
+		refused := func(id cluster.NodeID, minIndex uint64, want string) {
+			t.Helper()
+			parts := 0
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			err := c.Node(id).Backup(ctx, minIndex, func(part cluster.BackupPart) error {
+				parts += min(1, len(part.Data))
 				return nil
 			})
-			if err != nil {
-				t.Error(err)
+			if err == nil || kind(t, err) != cluster.NotReady || !strings.Contains(err.Error(), want) || parts > 0 {
+				t.Errorf("%s: %v after %d pieces, want an error with %q", id, err, parts, want)
 			}
-		})
-	}
-	<-inside
-	<-inside
-	refused("n3", 0, "too many")
-	close(leave)
-	busy.Wait()
-	save(t, c, "n3", 0)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if err := c.Node("n1").Backup(ctx, 1<<40, func(cluster.BackupPart) error { return nil }); kind(t, err) != cluster.NotReady {
+			t.Errorf("of an index that is not there yet: %v", err)
+		}
+		enough := errors.New("enough")
+		if err := c.Node("n1").Backup(t.Context(), 0, func(cluster.BackupPart) error { return enough }); !errors.Is(err, enough) {
+			t.Errorf("for a reader that leaves: %v", err)
+		}
+		c.Node("n2").Damage()
+		refused("n2", 0, "its records give")
+
+		inside, leave := make(chan struct{}), make(chan struct{})
+		var busy sync.WaitGroup
+		for range 2 {
+			busy.Go(func() {
+				first := true
+				err := c.Node("n3").Backup(t.Context(), 0, func(cluster.BackupPart) error {
+					if first {
+						first = false
+						inside <- struct{}{}
+						<-leave
+					}
+					return nil
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		<-inside
+		<-inside
+		refused("n3", 0, "too many")
+		close(leave)
+		busy.Wait()
+		save(t, c, "n3", 0)
+	})
 }
 
 // TestStoppingNodeEndsBackups stops the node while a backup is read.
 func TestStoppingNodeEndsBackups(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	n := c.Node("n2")
-	err := n.Backup(t.Context(), 0, func(part cluster.BackupPart) error {
-		if len(part.Data) == 0 {
-			c.StopNode("n2")
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.OpenSession(session)
+		n := c.Node("n2")
+		err := n.Backup(t.Context(), 0, func(part cluster.BackupPart) error {
+			if len(part.Data) == 0 {
+				c.StopNode("n2")
+			}
+			return nil
+		})
+		if err == nil || !strings.Contains(err.Error(), "stopping") && !strings.Contains(err.Error(), "closed") {
+			t.Errorf("%v", err)
 		}
-		return nil
 	})
-	if err == nil || !strings.Contains(err.Error(), "stopping") && !strings.Contains(err.Error(), "closed") {
-		t.Errorf("%v", err)
-	}
 }
 
 // file writes a backup into a file.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/cluster"
@@ -31,89 +32,93 @@ func expectFull(t *testing.T, member *testcluster.Member, what string) {
 // without.
 func TestDiskFullOfRaftLog(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Config{})
-	for _, id := range c.IDs() {
-		if err := os.Mkdir(c.Dir(id), 0o700); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Config{})
+		for _, id := range c.IDs() {
+			if err := os.Mkdir(c.Dir(id), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			if err := syscall.Mount("tmpfs", c.Dir(id), "tmpfs", 0, "size=1m"); err != nil {
+				if os.Getuid() == 0 {
+					t.Logf("root, but mounting is not permitted: %v", err)
+				}
+				t.Skip("a small disk needs the right to mount")
+			}
+			t.Cleanup(func() {
+				if err := syscall.Unmount(c.Dir(id), syscall.MNT_DETACH); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		for _, id := range c.IDs() {
+			c.StartNode(id)
+		}
+		c.WaitReady("n1")
+		leader := c.WaitLeader()
+		for _, id := range others(c, leader) { // these have space
+			if err := syscall.Mount("", c.Dir(id), "", syscall.MS_REMOUNT, "size=64m"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10_000)))
+		full := c.Node(leader)
+		number := 1
+		for stopped := false; !stopped; {
+			number++
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			_, _ = c.Replica(leader).Propose(ctx, batch(number, bookings(number, cluster.MaxBatchCommands)...))
+			cancel()
+			select {
+			case <-full.Done():
+				stopped = true
+			default:
+				if number > 1000 {
+					t.Fatal("the disk does not become full")
+				}
+			}
+		}
+		expectFull(t, full, "")
+		_ = c.DropNode(leader)
+		c.Propose(batch(number, bookings(number, cluster.MaxBatchCommands)...)) // it may already be in the log
+		if err := syscall.Mount("", c.Dir(leader), "", syscall.MS_REMOUNT, "size=64m"); err != nil {
 			t.Fatal(err)
 		}
-		if err := syscall.Mount("tmpfs", c.Dir(id), "tmpfs", 0, "size=1m"); err != nil {
-			if os.Getuid() == 0 {
-				t.Logf("root, but mounting is not permitted: %v", err)
-			}
-			t.Skip("a small disk needs the right to mount")
-		}
-		t.Cleanup(func() {
-			if err := syscall.Unmount(c.Dir(id), syscall.MNT_DETACH); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	for _, id := range c.IDs() {
-		c.StartNode(id)
-	}
-	c.WaitReady("n1")
-	leader := c.WaitLeader()
-	for _, id := range others(c, leader) { // these have space
-		if err := syscall.Mount("", c.Dir(id), "", syscall.MS_REMOUNT, "size=64m"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10_000)))
-	full := c.Node(leader)
-	number := 1
-	for stopped := false; !stopped; {
-		number++
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		_, _ = c.Replica(leader).Propose(ctx, batch(number, bookings(number, cluster.MaxBatchCommands)...))
-		cancel()
-		select {
-		case <-full.Done():
-			stopped = true
-		default:
-			if number > 1000 {
-				t.Fatal("the disk does not become full")
-			}
-		}
-	}
-	expectFull(t, full, "")
-	_ = c.DropNode(leader)
-	c.Propose(batch(number, bookings(number, cluster.MaxBatchCommands)...)) // it may already be in the log
-	if err := syscall.Mount("", c.Dir(leader), "", syscall.MS_REMOUNT, "size=64m"); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode(leader)
-	c.WaitReady(leader)
-	c.WaitEqual()
+		c.StartNode(leader)
+		c.WaitReady(leader)
+		c.WaitEqual()
+	})
 }
 
 // TestDiskFullOfCityLog makes every write to one city log fail as on a full disk.
 func TestDiskFullOfCityLog(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Config{})
-	path := filepath.Join(c.Dir("n1"), "logs", "MTL.log")
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink("/dev/full", path); err != nil {
-		t.Fatal(err)
-	}
-	for _, id := range c.IDs() {
-		c.StartNode(id)
-	}
-	for _, id := range c.IDs() {
-		c.WaitReady(id)
-	}
-	full := c.Node("n1")
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
-	expectFull(t, full, "city log")
-	_ = c.DropNode("n1")
-	c.Propose(batch(2, book("MTL", 1)))
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode("n1")
-	c.WaitReady("n1")
-	c.WaitEqual()
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Config{})
+		path := filepath.Join(c.Dir("n1"), "logs", "MTL.log")
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Symlink("/dev/full", path); err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range c.IDs() {
+			c.StartNode(id)
+		}
+		for _, id := range c.IDs() {
+			c.WaitReady(id)
+		}
+		full := c.Node("n1")
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		expectFull(t, full, "city log")
+		_ = c.DropNode("n1")
+		c.Propose(batch(2, book("MTL", 1)))
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n1")
+		c.WaitReady("n1")
+		c.WaitEqual()
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems/cluster"
@@ -39,39 +40,41 @@ func (w waiting) Handle(_ context.Context, record slog.Record) error {
 // cluster.
 func TestLaterIncarnationDoesNotConfirmNewCluster(t *testing.T) {
 	t.Parallel()
-	said := make(chan struct{}, 1)
-	c := testcluster.New(t, testcluster.Config{Logger: func(string) slog.Handler { return waiting{slog.DiscardHandler, said} }})
-	statuses := make(map[cluster.NodeID]cluster.NodeStatus)
-	for _, id := range []cluster.NodeID{"n1", "n2"} {
-		statuses[id] = cluster.NodeStatus{
-			ID: id, Incarnation: 1, Ready: true, Configuration: 9,
-			Members:        []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter}},
-			MemberStatuses: []cluster.MemberStatus{{Node: "n3", Incarnation: 2, Condition: cluster.Expelled}},
+	synctest.Test(t, func(t *testing.T) {
+		said := make(chan struct{}, 1)
+		c := testcluster.New(t, testcluster.Config{Logger: func(string) slog.Handler { return waiting{slog.DiscardHandler, said} }})
+		statuses := make(map[cluster.NodeID]cluster.NodeStatus)
+		for _, id := range []cluster.NodeID{"n1", "n2"} {
+			statuses[id] = cluster.NodeStatus{
+				ID: id, Incarnation: 1, Ready: true, Configuration: 9,
+				Members:        []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter}},
+				MemberStatuses: []cluster.MemberStatus{{Node: "n3", Incarnation: 2, Condition: cluster.Expelled}},
+			}
 		}
-	}
-	removal, err := quorum.ProveRemoval("n3", 1, c.IDs(), statuses)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config := c.NodeConfig("n3")
-	if err := storage.Empty(t.Context(), storage.Config{Dir: config.DataDir, ID: "n3", Cities: config.Cities}, removal, nil); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode("n3")
-	c.Eventually("n3 waits as its second incarnation", func(ctx context.Context) error {
-		status, err := c.Replica("n3").Status(ctx)
-		if err == nil && (!status.Fresh || status.Incarnation != 2) {
-			err = fmt.Errorf("%+v", status)
+		removal, err := quorum.ProveRemoval("n3", 1, c.IDs(), statuses)
+		if err != nil {
+			t.Fatal(err)
 		}
-		return err
+		config := c.NodeConfig("n3")
+		if err := storage.Empty(t.Context(), storage.Config{Dir: config.DataDir, ID: "n3", Cities: config.Cities}, removal, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n3")
+		c.Eventually("n3 waits as its second incarnation", func(ctx context.Context) error {
+			status, err := c.Replica("n3").Status(ctx)
+			if err == nil && (!status.Fresh || status.Incarnation != 2) {
+				err = fmt.Errorf("%+v", status)
+			}
+			return err
+		})
+		c.StartNode("n2")
+		select {
+		case <-said: // n2 has asked again and again
+		case <-time.After(20 * time.Second):
+			t.Error("n2 does not wait for its peers")
+		}
+		if status, err := c.Replica("n2").Status(t.Context()); err != nil || !status.Fresh {
+			t.Errorf("n2 has made a cluster because of n3's answer: %+v, %v", status, err)
+		}
 	})
-	c.StartNode("n2")
-	select {
-	case <-said: // n2 has asked again and again
-	case <-time.After(20 * time.Second):
-		t.Error("n2 does not wait for its peers")
-	}
-	if status, err := c.Replica("n2").Status(t.Context()); err != nil || !status.Fresh {
-		t.Errorf("n2 has made a cluster because of n3's answer: %+v, %v", status, err)
-	}
 }

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"flag"
 	"testing"
 	"time"
 
@@ -11,13 +10,9 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) {
-	// Tests of clusters mostly wait for elections. The command line overrides this.
-	if err := flag.Set("test.parallel", "4"); err != nil {
-		panic(err)
-	}
-	goleak.VerifyTestMain(m)
-}
+// Tests of clusters run in virtual time, unless they say why not. In real time, a machine that
+// stalls for a quarter of a second costs the leader its lease.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const session = 7 // of the front end that tests propose as
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"dems/cluster"
 	"dems/node"
@@ -102,26 +103,28 @@ func TestWrongStateIsReplaced(t *testing.T) {
 	for _, who := range []string{"follower", "leader"} {
 		t.Run(who, func(t *testing.T) {
 			t.Parallel()
-			c := drill(t, 3)
-			leader := c.WaitLeader()
-			accused := leader
-			if who == "follower" {
-				accused = others(c, leader)[0]
-			}
-			inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
-			c.Propose(batch(2, book("MTL", 1)))
-			waitBack(t, c, accused, 2)
-			c.Propose(batch(3, book("MTL", 2)))
-			c.WaitEqual()
-			kinds := ""
-			for _, incident := range incidents(c, accused, others(c, accused)[0]) {
-				if incident.Kind != cluster.LeaderChangeIncident {
-					kinds += incident.Kind.String() + " "
+			synctest.Test(t, func(t *testing.T) {
+				c := drill(t, 3)
+				leader := c.WaitLeader()
+				accused := leader
+				if who == "follower" {
+					accused = others(c, leader)[0]
 				}
-			}
-			if want := "verdict verdict conviction removal readdition "; kinds != want {
-				t.Errorf("incidents %q, want %q", kinds, want)
-			}
+				inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
+				c.Propose(batch(2, book("MTL", 1)))
+				waitBack(t, c, accused, 2)
+				c.Propose(batch(3, book("MTL", 2)))
+				c.WaitEqual()
+				kinds := ""
+				for _, incident := range incidents(c, accused, others(c, accused)[0]) {
+					if incident.Kind != cluster.LeaderChangeIncident {
+						kinds += incident.Kind.String() + " "
+					}
+				}
+				if want := "verdict verdict conviction removal readdition "; kinds != want {
+					t.Errorf("incidents %q, want %q", kinds, want)
+				}
+			})
 		})
 	}
 }
@@ -130,148 +133,160 @@ func TestWrongStateIsReplaced(t *testing.T) {
 // convict it, and three do.
 func TestWrongResultsAreReplaced(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	accused := others(c, c.WaitLeader())[0]
-	inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 2})
-	number := 1
-	propose := func(times int) {
-		for range times {
-			number++
-			c.Propose(batch(number, book("MTL", int(number))))
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		accused := others(c, c.WaitLeader())[0]
+		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 2})
+		number := 1
+		propose := func(times int) {
+			for range times {
+				number++
+				c.Propose(batch(number, book("MTL", int(number))))
+			}
 		}
-	}
-	propose(6)
-	if s, err := memberStatus(t.Context(), c, accused, accused); err != nil || s.Condition != cluster.Correct || s.Incarnation != 1 {
-		t.Fatalf("after two wrong results: %+v, %v", s, err)
-	}
-	inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 3})
-	propose(3)
-	waitBack(t, c, accused, 2)
-	c.WaitEqual()
-	found := incidents(c, accused, accused) // two verdicts, conviction, removal, readdition
-	if len(found) != 5 || found[0].Kind != cluster.VerdictIncident || !found[4].Time.After(found[2].Time) {
-		t.Errorf("%+v", found)
-	}
+		propose(6)
+		if s, err := memberStatus(t.Context(), c, accused, accused); err != nil || s.Condition != cluster.Correct || s.Incarnation != 1 {
+			t.Fatalf("after two wrong results: %+v, %v", s, err)
+		}
+		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 3})
+		propose(3)
+		waitBack(t, c, accused, 2)
+		c.WaitEqual()
+		found := incidents(c, accused, accused) // two verdicts, conviction, removal, readdition
+		if len(found) != 5 || found[0].Kind != cluster.VerdictIncident || !found[4].Time.After(found[2].Time) {
+			t.Errorf("%+v", found)
+		}
+	})
 }
 
 // TestReplaceByHand has an operator replace a follower and then the leader.
 func TestReplaceByHand(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	first := c.WaitLeader()
-	for _, id := range []cluster.NodeID{others(c, first)[0], first} {
-		c.Eventually("the leader accepts it", asked(c, id))
-		waitBack(t, c, id, 2)
-	}
-	c.Propose(batch(2, book("MTL", 1)))
-	c.WaitEqual()
-	waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error { return c.Replica(leader).Replace(ctx, "n9") })
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		first := c.WaitLeader()
+		for _, id := range []cluster.NodeID{others(c, first)[0], first} {
+			c.Eventually("the leader accepts it", asked(c, id))
+			waitBack(t, c, id, 2)
+		}
+		c.Propose(batch(2, book("MTL", 1)))
+		c.WaitEqual()
+		waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error { return c.Replica(leader).Replace(ctx, "n9") })
+	})
 }
 
 // TestNoReplacementWhileAnotherIsDown has a conviction wait until the third node is back.
 func TestNoReplacementWhileAnotherIsDown(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	followers := others(c, c.WaitLeader())
-	c.KillNode(followers[0])
-	waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error {
-		return c.Replica(leader).Replace(ctx, followers[1])
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		followers := others(c, c.WaitLeader())
+		c.KillNode(followers[0])
+		waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error {
+			return c.Replica(leader).Replace(ctx, followers[1])
+		})
+		c.StartNode(followers[0])
+		c.WaitReady(followers[0])
+		c.Eventually("the leader accepts it", asked(c, followers[1]))
+		waitBack(t, c, followers[1], 2)
+		c.WaitEqual()
 	})
-	c.StartNode(followers[0])
-	c.WaitReady(followers[0])
-	c.Eventually("the leader accepts it", asked(c, followers[1]))
-	waitBack(t, c, followers[1], 2)
-	c.WaitEqual()
 }
 
 // TestQuarantine has every incarnation of a node be wrong.
 func TestQuarantine(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	accused := others(c, c.WaitLeader())[0]
-	number := 1
-	for incarnation := uint64(1); incarnation <= cluster.MaxReplacementsPerHour+1; incarnation++ {
-		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
-		number++
-		c.Propose(batch(number, book("MTL", int(number))))
-		if incarnation <= cluster.MaxReplacementsPerHour {
-			waitBack(t, c, accused, incarnation+1)
-		}
-	}
-	peer := others(c, accused)[0]
-	condition := func(want cluster.Condition) {
-		t.Helper()
-		c.Eventually("it is "+want.String(), func(ctx context.Context) error {
-			s, err := memberStatus(ctx, c, accused, peer)
-			if err == nil && s.Condition != want {
-				err = fmt.Errorf("%+v", s)
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		accused := others(c, c.WaitLeader())[0]
+		number := 1
+		for incarnation := uint64(1); incarnation <= cluster.MaxReplacementsPerHour+1; incarnation++ {
+			inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
+			number++
+			c.Propose(batch(number, book("MTL", int(number))))
+			if incarnation <= cluster.MaxReplacementsPerHour {
+				waitBack(t, c, accused, incarnation+1)
 			}
-			return err
-		})
-	}
-	condition(cluster.Quarantined)
-	c.Eventually("an operator lets it in", asked(c, accused))
-	waitBack(t, c, accused, cluster.MaxReplacementsPerHour+2)
-	c.WaitEqual()
+		}
+		peer := others(c, accused)[0]
+		condition := func(want cluster.Condition) {
+			t.Helper()
+			c.Eventually("it is "+want.String(), func(ctx context.Context) error {
+				s, err := memberStatus(ctx, c, accused, peer)
+				if err == nil && s.Condition != want {
+					err = fmt.Errorf("%+v", s)
+				}
+				return err
+			})
+		}
+		condition(cluster.Quarantined)
+		c.Eventually("an operator lets it in", asked(c, accused))
+		waitBack(t, c, accused, cluster.MaxReplacementsPerHour+2)
+		c.WaitEqual()
+	})
 }
 
 // TestLostFolderIsReplacedByHand deletes a node's data. The node comes back only after an operator
 // has asked for its replacement.
 func TestLostFolderIsReplacedByHand(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	lost := others(c, c.WaitLeader())[0]
-	waitRegistered(c, lost)
-	c.KillNode(lost)
-	if err := os.RemoveAll(c.Dir(lost)); err != nil {
-		t.Fatal(err)
-	}
-	member := c.StartNode(lost)
-	if err := member.Err(); err == nil {
-		t.Fatal("it came back without its data")
-	}
-	_ = c.DropNode(lost)
-	c.Eventually("the leader accepts it", asked(c, lost))
-	c.StartNode(lost)
-	waitBack(t, c, lost, 2)
-	c.Propose(batch(2, book("MTL", 1)))
-	c.WaitEqual()
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		lost := others(c, c.WaitLeader())[0]
+		waitRegistered(c, lost)
+		c.KillNode(lost)
+		if err := os.RemoveAll(c.Dir(lost)); err != nil {
+			t.Fatal(err)
+		}
+		member := c.StartNode(lost)
+		if err := member.Err(); err == nil {
+			t.Fatal("it came back without its data")
+		}
+		_ = c.DropNode(lost)
+		c.Eventually("the leader accepts it", asked(c, lost))
+		c.StartNode(lost)
+		waitBack(t, c, lost, 2)
+		c.Propose(batch(2, book("MTL", 1)))
+		c.WaitEqual()
+	})
 }
 
 // TestOldFolderIsRefused starts a convicted node from the data that it had before.
 func TestOldFolderIsRefused(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	accused := others(c, c.WaitLeader())[0]
-	inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
-	c.KillNode(accused)
-	old := t.TempDir()
-	if err := os.CopyFS(old, os.DirFS(c.Dir(accused))); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode(accused)
-	c.WaitReady(accused)
-	inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
-	c.Propose(batch(2, book("MTL", 1)))
-	waitBack(t, c, accused, 2)
-	c.KillNode(accused)
-	if err := os.RemoveAll(c.Dir(accused)); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(c.Dir(accused), os.DirFS(old)); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode(accused)
-	c.Propose(batch(3, book("MTL", 2)))
-	if status := c.Status(accused); status.Incarnation != 1 || status.Ready || status.Applied > 0 && status.Leader != "" {
-		t.Fatalf("the old incarnation: %+v", status)
-	}
-	if _, err := c.Node(accused).Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
-		t.Fatal(err)
-	}
-	c.Eventually("an operator has it replaced", asked(c, accused))
-	waitBack(t, c, accused, 3)
-	c.WaitEqual()
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		accused := others(c, c.WaitLeader())[0]
+		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
+		c.KillNode(accused)
+		old := t.TempDir()
+		if err := os.CopyFS(old, os.DirFS(c.Dir(accused))); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode(accused)
+		c.WaitReady(accused)
+		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
+		c.Propose(batch(2, book("MTL", 1)))
+		waitBack(t, c, accused, 2)
+		c.KillNode(accused)
+		if err := os.RemoveAll(c.Dir(accused)); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.CopyFS(c.Dir(accused), os.DirFS(old)); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode(accused)
+		c.Propose(batch(3, book("MTL", 2)))
+		if status := c.Status(accused); status.Incarnation != 1 || status.Ready || status.Applied > 0 && status.Leader != "" {
+			t.Fatalf("the old incarnation: %+v", status)
+		}
+		if _, err := c.Node(accused).Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
+			t.Fatal(err)
+		}
+		c.Eventually("an operator has it replaced", asked(c, accused))
+		waitBack(t, c, accused, 3)
+		c.WaitEqual()
+	})
 }
 
 // asked returns a check for Eventually that asks the leader to replace a node until it has
@@ -310,24 +325,26 @@ func waitRegistered(c *testcluster.Cluster, id cluster.NodeID) {
 // All of that is recorded.
 func TestIncidents(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3)
-	leader := c.WaitLeader()
-	follower := others(c, leader)[0]
-	waitIncident(c, leader, leader, cluster.LeaderChangeIncident)
-	c.KillNode(follower)
-	waitIncident(c, follower, leader, cluster.SuspicionIncident)
-	c.Eventually("another one leads", func(ctx context.Context) error { // and has not suspected it
-		now := c.WaitLeader()
-		if now == leader {
-			return c.Replica(leader).Transfer(ctx, others(c, leader)[1])
-		}
-		return nil
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3)
+		leader := c.WaitLeader()
+		follower := others(c, leader)[0]
+		waitIncident(c, leader, leader, cluster.LeaderChangeIncident)
+		c.KillNode(follower)
+		waitIncident(c, follower, leader, cluster.SuspicionIncident)
+		c.Eventually("another one leads", func(ctx context.Context) error { // and has not suspected it
+			now := c.WaitLeader()
+			if now == leader {
+				return c.Replica(leader).Transfer(ctx, others(c, leader)[1])
+			}
+			return nil
+		})
+		c.StartNode(follower)
+		waitIncident(c, follower, leader, cluster.RecoveryIncident)
+		c.WaitReady(follower)
+		c.Eventually("leadership is handed over", func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Transfer(ctx, follower) })
+		waitIncident(c, follower, leader, cluster.LeaderChangeIncident)
 	})
-	c.StartNode(follower)
-	waitIncident(c, follower, leader, cluster.RecoveryIncident)
-	c.WaitReady(follower)
-	c.Eventually("leadership is handed over", func(ctx context.Context) error { return c.Replica(c.WaitLeader()).Transfer(ctx, follower) })
-	waitIncident(c, follower, leader, cluster.LeaderChangeIncident)
 }
 
 // waitSettled waits until all nodes are registered, so that they propose nothing by themselves. An
@@ -348,27 +365,29 @@ func waitSettled(c *testcluster.Cluster) {
 // convicted.
 func TestTwoWrongOfThree(t *testing.T) {
 	t.Parallel()
-	c := drill(t, 3) // without bookings: both might lose the same one, agree, and convict the right node
-	waitSettled(c)
-	right := c.WaitLeader()
-	wrong := others(c, right)
-	for _, id := range wrong {
-		inject(t, c, id, cluster.Fault{Kind: cluster.WrongState})
-	}
-	c.Propose(batch(2, book("MTL", 900)))
-	ask := asked(c, wrong[0])
-	c.Eventually("the right node leads and accepts a replacement", func(ctx context.Context) error {
-		if leader := c.WaitLeader(); leader != right {
-			return c.Replica(leader).Transfer(ctx, right)
+	synctest.Test(t, func(t *testing.T) {
+		c := drill(t, 3) // without bookings: both might lose the same one, agree, and convict the right node
+		waitSettled(c)
+		right := c.WaitLeader()
+		wrong := others(c, right)
+		for _, id := range wrong {
+			inject(t, c, id, cluster.Fault{Kind: cluster.WrongState})
 		}
-		return ask(ctx)
+		c.Propose(batch(2, book("MTL", 900)))
+		ask := asked(c, wrong[0])
+		c.Eventually("the right node leads and accepts a replacement", func(ctx context.Context) error {
+			if leader := c.WaitLeader(); leader != right {
+				return c.Replica(leader).Transfer(ctx, right)
+			}
+			return ask(ctx)
+		})
+		waitBack(t, c, wrong[0], 2)
+		c.Propose(batch(3, book("MTL", 901)))
+		waitBack(t, c, wrong[1], 2)
+		c.Propose(batch(4, book("MTL", 902)))
+		c.WaitEqual()
+		if found := incidents(c, right, right); slices.ContainsFunc(found, func(i cluster.Incident) bool { return i.Kind != cluster.LeaderChangeIncident }) {
+			t.Errorf("the right one: %+v", found)
+		}
 	})
-	waitBack(t, c, wrong[0], 2)
-	c.Propose(batch(3, book("MTL", 901)))
-	waitBack(t, c, wrong[1], 2)
-	c.Propose(batch(4, book("MTL", 902)))
-	c.WaitEqual()
-	if found := incidents(c, right, right); slices.ContainsFunc(found, func(i cluster.Incident) bool { return i.Kind != cluster.LeaderChangeIncident }) {
-		t.Errorf("the right one: %+v", found)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -68,114 +69,120 @@ func losePower(t *testing.T, random *rand.Rand, dir string) {
 // equal.
 func TestCrashesLoseNothing(t *testing.T) {
 	t.Parallel()
-	random := rand.New(rand.NewPCG(5, 6))
-	c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10_000)))
-	number := 1
-	for round := range 4 {
-		for range 10 + random.IntN(20) {
-			number++
-			if result := outcome(t, c.Propose(batch(number, book("MTL", number)))); result.Outcome != dems.Booked {
-				t.Fatalf("batch %d: %+v", number, result)
+	synctest.Test(t, func(t *testing.T) {
+		random := rand.New(rand.NewPCG(5, 6))
+		c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10_000)))
+		number := 1
+		for round := range 4 {
+			for range 10 + random.IntN(20) {
+				number++
+				if result := outcome(t, c.Propose(batch(number, book("MTL", number)))); result.Outcome != dems.Booked {
+					t.Fatalf("batch %d: %+v", number, result)
+				}
+			}
+			victims := c.IDs()
+			random.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
+			if round%2 == 0 {
+				victims = victims[:1]
+			}
+			for _, id := range victims {
+				c.KillNode(id)
+				losePower(t, random, c.Dir(id))
+			}
+			for _, id := range victims {
+				c.StartNode(id)
+			}
+			for _, id := range victims {
+				c.WaitReady(id)
 			}
 		}
-		victims := c.IDs()
-		random.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
-		if round%2 == 0 {
-			victims = victims[:1]
+		c.WaitEqual()
+		records, err := testcluster.CityLog(t.Context(), c.Node("n1"), dems.City{'M', 'T', 'L'})
+		if booked := bytes.Count(records, []byte(`"outcome":"booked"`)); err != nil || booked != number-1 {
+			t.Fatalf("%d bookings in the city log, want %d, %v", booked, number-1, err)
 		}
-		for _, id := range victims {
-			c.KillNode(id)
-			losePower(t, random, c.Dir(id))
+		if result := read(t, c, "n2", 0, availability()); result.Events[0].Booked != uint32(number-1) {
+			t.Fatalf("%+v, want %d bookings", result.Events, number-1)
 		}
-		for _, id := range victims {
-			c.StartNode(id)
-		}
-		for _, id := range victims {
-			c.WaitReady(id)
-		}
-	}
-	c.WaitEqual()
-	records, err := testcluster.CityLog(t.Context(), c.Node("n1"), dems.City{'M', 'T', 'L'})
-	if booked := bytes.Count(records, []byte(`"outcome":"booked"`)); err != nil || booked != number-1 {
-		t.Fatalf("%d bookings in the city log, want %d, %v", booked, number-1, err)
-	}
-	if result := read(t, c, "n2", 0, availability()); result.Events[0].Booked != uint32(number-1) {
-		t.Fatalf("%+v, want %d bookings", result.Events, number-1)
-	}
+	})
 }
 
 // TestReturningNodeInstallsSnapshot has a node miss more entries than the log keeps. It gets the
 // leader's snapshot, and the older records of the city logs from its peers.
 func TestReturningNodeInstallsSnapshot(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10_000)))
-	c.WaitEqual()
-	away := others(c, c.WaitLeader())[0]
-	c.KillNode(away)
-	number := 1
-	for range 100 {
-		number++
-		c.Propose(batch(number, bookings(number, 5)...))
-	}
-	c.Eventually("the log was compacted", func(context.Context) error {
-		for _, id := range c.IDs() {
-			if id == away {
-				continue
-			}
-			if last, err := strconv.Atoi(c.Node(id).Raft().Stats()["last_snapshot_index"]); err != nil || last < 64 {
-				return fmt.Errorf("%s: snapshot at %d, %v", id, last, err)
-			}
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10_000)))
+		c.WaitEqual()
+		away := others(c, c.WaitLeader())[0]
+		c.KillNode(away)
+		number := 1
+		for range 100 {
+			number++
+			c.Propose(batch(number, bookings(number, 5)...))
 		}
-		return nil
+		c.Eventually("the log was compacted", func(context.Context) error {
+			for _, id := range c.IDs() {
+				if id == away {
+					continue
+				}
+				if last, err := strconv.Atoi(c.Node(id).Raft().Stats()["last_snapshot_index"]); err != nil || last < 64 {
+					return fmt.Errorf("%s: snapshot at %d, %v", id, last, err)
+				}
+			}
+			return nil
+		})
+		c.StartNode(away)
+		c.WaitReady(away)
+		for range 10 { // records go on while the history is fetched
+			number++
+			c.Propose(batch(number, bookings(number, 5)...))
+		}
+		c.WaitEqual()
+		if snapshots, err := os.ReadDir(filepath.Join(c.Dir(away), "snapshots")); err != nil || len(snapshots) == 0 {
+			t.Fatalf("no snapshot arrived: %v", err)
+		}
+		c.KillNode(away)
+		c.StartNode(away)
+		c.WaitReady(away)
+		c.WaitEqual()
+		if members := c.Status(away).Members; len(members) != 3 {
+			t.Fatalf("members %+v", members)
+		}
 	})
-	c.StartNode(away)
-	c.WaitReady(away)
-	for range 10 { // records go on while the history is fetched
-		number++
-		c.Propose(batch(number, bookings(number, 5)...))
-	}
-	c.WaitEqual()
-	if snapshots, err := os.ReadDir(filepath.Join(c.Dir(away), "snapshots")); err != nil || len(snapshots) == 0 {
-		t.Fatalf("no snapshot arrived: %v", err)
-	}
-	c.KillNode(away)
-	c.StartNode(away)
-	c.WaitReady(away)
-	c.WaitEqual()
-	if members := c.Status(away).Members; len(members) != 3 {
-		t.Fatalf("members %+v", members)
-	}
 }
 
 // TestRestartedNodeDoesNotAnswerBeforeCatchingUp cuts a node off after a restart. Its state may be
 // older than its votes before the restart, so it must not answer.
 func TestRestartedNodeDoesNotAnswerBeforeCatchingUp(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
-	reply := c.Propose(batch(2, book("MTL", 1)))
-	c.WaitEqual()
-	id := others(c, c.WaitLeader())[0]
-	c.KillNode(id)
-	isolate(c, id)
-	restarted := c.StartNode(id)
-	queries := cluster.QueryBatch{Queries: []cluster.Query{schedule(1)}}
-	if _, err := restarted.Query(t.Context(), queries); kind(t, err) != cluster.NotReady {
-		t.Fatal(err)
-	}
-	if status := c.Status(id); status.Ready || status.Fresh || status.Applied >= reply.Vote.Index || len(status.Members) != 3 {
-		t.Fatalf("%+v", status)
-	}
-	c.Network.Heal()
-	c.WaitReady(id)
-	if result := read(t, c, id, 0, schedule(1)); len(result.Bookings) != 1 {
-		t.Fatalf("%+v", result)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		reply := c.Propose(batch(2, book("MTL", 1)))
+		c.WaitEqual()
+		id := others(c, c.WaitLeader())[0]
+		c.KillNode(id)
+		isolate(c, id)
+		restarted := c.StartNode(id)
+		queries := cluster.QueryBatch{Queries: []cluster.Query{schedule(1)}}
+		if _, err := restarted.Query(t.Context(), queries); kind(t, err) != cluster.NotReady {
+			t.Fatal(err)
+		}
+		if status := c.Status(id); status.Ready || status.Fresh || status.Applied >= reply.Vote.Index || len(status.Members) != 3 {
+			t.Fatalf("%+v", status)
+		}
+		c.Network.Heal()
+		c.WaitReady(id)
+		if result := read(t, c, id, 0, schedule(1)); len(result.Bookings) != 1 {
+			t.Fatalf("%+v", result)
+		}
+	})
 }
 
 // TestLogTruncatedByNewLeader restarts a node whose log ends in entries that a new leader
@@ -183,28 +190,30 @@ func TestRestartedNodeDoesNotAnswerBeforeCatchingUp(t *testing.T) {
 // from the leader that it has caught up.
 func TestLogTruncatedByNewLeader(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 1000)))
-	waitSettled(c)
-	old := fillLogOfLeaderAlone(t, c)
-	longest := c.Node(old).Raft().LastIndex()
-	c.KillNode(old)
-	reply := c.Propose(batch(2, book("MTL", 2)))
-	if reply.Vote.Index >= longest {
-		t.Fatalf("index %d is not before the end %d of the old log", reply.Vote.Index, longest)
-	}
-	right := read(t, c, others(c, old)[0], reply.Vote.Index, availability())
-	c.Network.Heal()
-	c.StartNode(old)
-	c.WaitReady(old)
-	if result := read(t, c, old, reply.Vote.Index, availability()); result.Events[0].Booked != right.Events[0].Booked {
-		t.Fatalf("%+v, and %+v elsewhere", result, right)
-	}
-	if applied := c.Status(old).Applied; applied >= longest {
-		t.Fatalf("applied %d, which is not before %d", applied, longest)
-	}
-	c.WaitEqual()
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 1000)))
+		waitSettled(c)
+		old := fillLogOfLeaderAlone(t, c)
+		longest := c.Node(old).Raft().LastIndex()
+		c.KillNode(old)
+		reply := c.Propose(batch(2, book("MTL", 2)))
+		if reply.Vote.Index >= longest {
+			t.Fatalf("index %d is not before the end %d of the old log", reply.Vote.Index, longest)
+		}
+		right := read(t, c, others(c, old)[0], reply.Vote.Index, availability())
+		c.Network.Heal()
+		c.StartNode(old)
+		c.WaitReady(old)
+		if result := read(t, c, old, reply.Vote.Index, availability()); result.Events[0].Booked != right.Events[0].Booked {
+			t.Fatalf("%+v, and %+v elsewhere", result, right)
+		}
+		if applied := c.Status(old).Applied; applied >= longest {
+			t.Fatalf("applied %d, which is not before %d", applied, longest)
+		}
+		c.WaitEqual()
+	})
 }
 
 // fillLogOfLeaderAlone isolates the leader, appends at least ten entries to its log only, and
@@ -245,107 +254,113 @@ func fillLogOfLeaderAlone(t *testing.T, c *testcluster.Cluster) (old cluster.Nod
 // has never been a member may join late.
 func TestLostDataFolder(t *testing.T) {
 	t.Parallel()
-	c := testcluster.New(t, testcluster.Config{})
-	c.StartNode("n1")
-	waiting := c.Status("n1")
-	if !waiting.Fresh || waiting.Ready || len(waiting.Members) != 0 {
-		t.Fatalf("alone: %+v", waiting)
-	}
-	c.StartNode("n2")
-	c.WaitReady("n1")
-	c.WaitReady("n2")
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Config{})
+		c.StartNode("n1")
+		waiting := c.Status("n1")
+		if !waiting.Fresh || waiting.Ready || len(waiting.Members) != 0 {
+			t.Fatalf("alone: %+v", waiting)
+		}
+		c.StartNode("n2")
+		c.WaitReady("n1")
+		c.WaitReady("n2")
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
 
-	c.StartNode("n3") // late, and new
-	c.WaitReady("n3")
-	c.WaitEqual()
-	waitRegistered(c, "n3")
-	c.KillNode("n3")
-	if err := os.RemoveAll(c.Dir("n3")); err != nil {
-		t.Fatal(err)
-	}
-	lost := c.StartNode("n3")
-	if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "this node has been a member before") {
-		t.Fatalf("%v", err)
-	}
-	if _, err := lost.Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
-		t.Fatal(err)
-	}
-	_ = c.DropNode("n3")
-	c.Propose(batch(2, book("MTL", 1)))
+		c.StartNode("n3") // late, and new
+		c.WaitReady("n3")
+		c.WaitEqual()
+		waitRegistered(c, "n3")
+		c.KillNode("n3")
+		if err := os.RemoveAll(c.Dir("n3")); err != nil {
+			t.Fatal(err)
+		}
+		lost := c.StartNode("n3")
+		if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "this node has been a member before") {
+			t.Fatalf("%v", err)
+		}
+		if _, err := lost.Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
+			t.Fatal(err)
+		}
+		_ = c.DropNode("n3")
+		c.Propose(batch(2, book("MTL", 1)))
+	})
 }
 
 // TestRefusedStarts opens a folder twice, and one whose snapshot is no state.
 func TestRefusedStarts(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: snapshotsOften})
-	c.OpenSession(session)
-	for number := 1; number <= 40; number++ {
-		c.Propose(batch(number, addEvent("MTL", 10)))
-	}
-	second := c.NodeConfig("n1")
-	second.Endpoint = &transport.Endpoint{}
-	if _, err := node.Open(t.Context(), second); !errors.Is(err, storage.ErrInUse) {
-		t.Fatalf("opened twice: %v", err)
-	}
-	c.Eventually("a snapshot", func(context.Context) error {
-		if c.Node("n1").Raft().Stats()["last_snapshot_index"] == "0" {
-			return errors.New("not yet")
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: snapshotsOften})
+		c.OpenSession(session)
+		for number := 1; number <= 40; number++ {
+			c.Propose(batch(number, addEvent("MTL", 10)))
 		}
-		return nil
+		second := c.NodeConfig("n1")
+		second.Endpoint = &transport.Endpoint{}
+		if _, err := node.Open(t.Context(), second); !errors.Is(err, storage.ErrInUse) {
+			t.Fatalf("opened twice: %v", err)
+		}
+		c.Eventually("a snapshot", func(context.Context) error {
+			if c.Node("n1").Raft().Stats()["last_snapshot_index"] == "0" {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		c.StopNode("n1")
+		folder := filepath.Join(c.Dir("n1"), "snapshots")
+		ids, err := os.ReadDir(folder)
+		if err != nil || len(ids) == 0 {
+			t.Fatalf("%v %v", ids, err)
+		}
+		// A snapshot whose own checksum is right and whose content is no state.
+		store, err := raft.NewFileSnapshotStore(c.Dir("n1"), 2, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		metas, err := store.List()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, inMemory := raft.NewInmemTransport("n1")
+		sink, err := store.Create(1, metas[0].Index, metas[0].Term, metas[0].Configuration, metas[0].ConfigurationIndex, inMemory)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprint(sink, "no state")
+		if err := sink.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.TryStartNode("n1"); err == nil || !strings.Contains(err.Error(), "cannot be restored") {
+			t.Fatal(err)
+		}
+		if err := os.RemoveAll(filepath.Join(folder, sink.ID())); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n1") // nothing was changed by trying
+		c.WaitReady("n1")
 	})
-	c.StopNode("n1")
-	folder := filepath.Join(c.Dir("n1"), "snapshots")
-	ids, err := os.ReadDir(folder)
-	if err != nil || len(ids) == 0 {
-		t.Fatalf("%v %v", ids, err)
-	}
-	// A snapshot whose own checksum is right and whose content is no state.
-	store, err := raft.NewFileSnapshotStore(c.Dir("n1"), 2, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	metas, err := store.List()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, inMemory := raft.NewInmemTransport("n1")
-	sink, err := store.Create(1, metas[0].Index, metas[0].Term, metas[0].Configuration, metas[0].ConfigurationIndex, inMemory)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fmt.Fprint(sink, "no state")
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.TryStartNode("n1"); err == nil || !strings.Contains(err.Error(), "cannot be restored") {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(filepath.Join(folder, sink.ID())); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode("n1") // nothing was changed by trying
-	c.WaitReady("n1")
 }
 
 // TestEntryThatCannotBeAppliedStopsTheNode puts an entry into the log that the node would refuse.
 func TestEntryThatCannotBeAppliedStopsTheNode(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Nodes: 1})
-	n := c.Node("n1")
-	_ = n.Raft().Apply([]byte("nonsense"), time.Second).Error()
-	if err := n.Err(); err == nil || !strings.Contains(err.Error(), "apply log entry: index") {
-		t.Fatal(err)
-	}
-	if _, err := n.Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
-		t.Error(err)
-	}
-	if _, err := n.Propose(t.Context(), batch(1, book("MTL", 1))); kind(t, err) != cluster.NotApplied {
-		t.Error(err)
-	}
-	_ = c.DropNode("n1")
-	if _, err := c.TryStartNode("n1"); err == nil || !strings.Contains(err.Error(), "is corrupt at index") {
-		t.Fatal(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Nodes: 1})
+		n := c.Node("n1")
+		_ = n.Raft().Apply([]byte("nonsense"), time.Second).Error()
+		if err := n.Err(); err == nil || !strings.Contains(err.Error(), "apply log entry: index") {
+			t.Fatal(err)
+		}
+		if _, err := n.Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
+			t.Error(err)
+		}
+		if _, err := n.Propose(t.Context(), batch(1, book("MTL", 1))); kind(t, err) != cluster.NotApplied {
+			t.Error(err)
+		}
+		_ = c.DropNode("n1")
+		if _, err := c.TryStartNode("n1"); err == nil || !strings.Contains(err.Error(), "is corrupt at index") {
+			t.Fatal(err)
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -99,28 +100,30 @@ func TestRestoredClusterGoesOn(t *testing.T) {
 	for _, nodes := range []int{1, 3, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			t.Parallel()
-			c := testcluster.New(t, testcluster.Config{Nodes: nodes})
-			for _, id := range c.IDs() {
-				if got := restore(t, data, c.Dir(id)); got.ID != saved {
-					t.Errorf("%s was restored from %+v, not %v", id, got, saved)
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, testcluster.Config{Nodes: nodes})
+				for _, id := range c.IDs() {
+					if got := restore(t, data, c.Dir(id)); got.ID != saved {
+						t.Errorf("%s was restored from %+v, not %v", id, got, saved)
+					}
 				}
-			}
-			startAll(c)
-			for _, id := range c.IDs() {
-				digest, err := c.Replica(id).StateAt(t.Context(), saved.Index)
-				if status := c.Status(id); err != nil || digest != saved.Digest || status.Backup != saved || status.Incarnation != 1 {
-					t.Errorf("%s began with digest %s, %v: %+v", id, digest, err, status)
+				startAll(c)
+				for _, id := range c.IDs() {
+					digest, err := c.Replica(id).StateAt(t.Context(), saved.Index)
+					if status := c.Status(id); err != nil || digest != saved.Digest || status.Backup != saved || status.Incarnation != 1 {
+						t.Errorf("%s began with digest %s, %v: %+v", id, digest, err, status)
+					}
 				}
-			}
-			expectNewCluster(t, c, nodes)
-			expectAllBookings(t, c, last)
-			c.WaitEqual()
-			for i, named := range dems.DefaultCities() {
-				records, err := testcluster.CityLog(t.Context(), c.Replica("n1"), named.City)
-				if err != nil || !bytes.HasPrefix(records, logs[i]) {
-					t.Errorf("the log of %s has %d bytes, not those %d of the old cluster and more: %v", named.City, len(records), len(logs[i]), err)
+				expectNewCluster(t, c, nodes)
+				expectAllBookings(t, c, last)
+				c.WaitEqual()
+				for i, named := range dems.DefaultCities() {
+					records, err := testcluster.CityLog(t.Context(), c.Replica("n1"), named.City)
+					if err != nil || !bytes.HasPrefix(records, logs[i]) {
+						t.Errorf("the log of %s has %d bytes, not those %d of the old cluster and more: %v", named.City, len(records), len(logs[i]), err)
+					}
 				}
-			}
+			})
 		})
 	}
 }
@@ -176,124 +179,132 @@ func expectAllBookings(t *testing.T, c *testcluster.Cluster, last uint64) {
 // snapshots and compact their logs, and replaces a running node and one without its data.
 func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 	t.Parallel()
-	_, last, saved, data := eventful(t)
-	c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
-		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 20*time.Millisecond, 10, 2
-	}})
-	startAll(c)
-	expectAllBookings(t, c, last)
-	for _, id := range c.IDs() { // before there is any other snapshot than that of the backup
-		c.KillNode(id)
-		c.StartNode(id)
-		c.WaitReady(id)
-	}
-	c.Eventually("n3 is replaced", asked(c, "n3"))
-	waitBack(t, c, "n3", 2)
-	for number := range 40 {
-		c.Propose(batch(2+number, bookings(10+number, 20)...))
-	}
-	c.WaitEqual()
-	c.Eventually("every node has compacted the log that it began with", func(context.Context) error {
+	synctest.Test(t, func(t *testing.T) {
+		_, last, saved, data := eventful(t)
+		c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
+			config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 20*time.Millisecond, 10, 2
+		}})
+		startAll(c)
+		expectAllBookings(t, c, last)
+		for _, id := range c.IDs() { // before there is any other snapshot than that of the backup
+			c.KillNode(id)
+			c.StartNode(id)
+			c.WaitReady(id)
+		}
+		c.Eventually("n3 is replaced", asked(c, "n3"))
+		waitBack(t, c, "n3", 2)
+		for number := range 40 {
+			c.Propose(batch(2+number, bookings(10+number, 20)...))
+		}
+		c.WaitEqual()
+		c.Eventually("every node has compacted the log that it began with", func(context.Context) error {
+			for _, id := range c.IDs() {
+				if first := c.Node(id).Raft().Stats()["last_snapshot_index"]; first <= fmt.Sprint(saved.Index+2) && len(first) <= 2 {
+					return fmt.Errorf("%s has a snapshot of %s", id, first)
+				}
+			}
+			return nil
+		})
+		for _, id := range c.IDs() { // all at once, as when power is lost
+			c.KillNode(id)
+		}
+		startAll(c)
+		c.Propose(batch(50, book("MTL", 5001)))
+
+		c.KillNode("n1") // its disk is lost, too
+		if err := os.RemoveAll(c.Dir("n1")); err != nil {
+			t.Fatal(err)
+		}
+		c.WaitLeader()
+		lost := c.StartNode("n1")
+		if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "restored from the same backup") {
+			t.Fatalf("without its data: %v", err)
+		}
+		c.DropNode("n1")
+		c.Eventually("n1 is replaced", asked(c, "n1"))
+		c.StartNode("n1")
+		waitBack(t, c, "n1", 2)
+		c.Propose(batch(51, book("MTL", 5002)))
+		c.WaitEqual()
 		for _, id := range c.IDs() {
-			if first := c.Node(id).Raft().Stats()["last_snapshot_index"]; first <= fmt.Sprint(saved.Index+2) && len(first) <= 2 {
-				return fmt.Errorf("%s has a snapshot of %s", id, first)
+			if status := c.Status(id); status.Backup != saved {
+				t.Errorf("%s belongs to a cluster that was restored from %v", id, status.Backup)
 			}
 		}
-		return nil
+		c.KillNode("n1")
+		c.StartNode("n1")
+		c.WaitReady("n1")
 	})
-	for _, id := range c.IDs() { // all at once, as when power is lost
-		c.KillNode(id)
-	}
-	startAll(c)
-	c.Propose(batch(50, book("MTL", 5001)))
-
-	c.KillNode("n1") // its disk is lost, too
-	if err := os.RemoveAll(c.Dir("n1")); err != nil {
-		t.Fatal(err)
-	}
-	c.WaitLeader()
-	lost := c.StartNode("n1")
-	if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "restored from the same backup") {
-		t.Fatalf("without its data: %v", err)
-	}
-	c.DropNode("n1")
-	c.Eventually("n1 is replaced", asked(c, "n1"))
-	c.StartNode("n1")
-	waitBack(t, c, "n1", 2)
-	c.Propose(batch(51, book("MTL", 5002)))
-	c.WaitEqual()
-	for _, id := range c.IDs() {
-		if status := c.Status(id); status.Backup != saved {
-			t.Errorf("%s belongs to a cluster that was restored from %v", id, status.Backup)
-		}
-	}
-	c.KillNode("n1")
-	c.StartNode("n1")
-	c.WaitReady("n1")
 }
 
 // TestBackupOfARestoredCluster restores what was restored before.
 func TestBackupOfARestoredCluster(t *testing.T) {
 	t.Parallel()
-	_, last, first, data := eventful(t)
-	middle := restored(t, data, testcluster.Config{Nodes: 1})
-	startAll(middle)
-	expectAllBookings(t, middle, last)
-	second, data := save(t, middle, "n1", 0)
-	c := restored(t, data, testcluster.Config{})
-	startAll(c)
-	for _, id := range c.IDs() {
-		if status := c.Status(id); status.Backup != second || second == first {
-			t.Errorf("%s: %+v, not %v", id, status, second)
+	synctest.Test(t, func(t *testing.T) {
+		_, last, first, data := eventful(t)
+		middle := restored(t, data, testcluster.Config{Nodes: 1})
+		startAll(middle)
+		expectAllBookings(t, middle, last)
+		second, data := save(t, middle, "n1", 0)
+		c := restored(t, data, testcluster.Config{})
+		startAll(c)
+		for _, id := range c.IDs() {
+			if status := c.Status(id); status.Backup != second || second == first {
+				t.Errorf("%s: %+v, not %v", id, status, second)
+			}
 		}
-	}
-	expectNewCluster(t, c, 3)
+		expectNewCluster(t, c, 3)
+	})
 }
 
 // TestLateNodeOfARestoredCluster starts the third node after the other two have applied batches.
 func TestLateNodeOfARestoredCluster(t *testing.T) {
 	t.Parallel()
-	_, last, _, data := eventful(t)
-	c := restored(t, data, testcluster.Config{})
-	c.StartNode("n1")
-	c.StartNode("n2")
-	c.WaitReady("n1")
-	c.WaitReady("n2")
-	expectAllBookings(t, c, last)
-	c.StartNode("n3")
-	c.WaitReady("n3")
-	c.WaitEqual()
-	waitRegistered(c, "n3")
+	synctest.Test(t, func(t *testing.T) {
+		_, last, _, data := eventful(t)
+		c := restored(t, data, testcluster.Config{})
+		c.StartNode("n1")
+		c.StartNode("n2")
+		c.WaitReady("n1")
+		c.WaitReady("n2")
+		expectAllBookings(t, c, last)
+		c.StartNode("n3")
+		c.WaitReady("n3")
+		c.WaitEqual()
+		waitRegistered(c, "n3")
 
-	c.StopNode("n3") // restored once more, it would not know what it has promised
-	if err := os.RemoveAll(c.Dir("n3")); err != nil {
-		t.Fatal(err)
-	}
-	restore(t, data, c.Dir("n3"))
-	c.StartNode("n3")
-	expectRefusal(t, c, "n3", "has been a member before")
+		c.StopNode("n3") // restored once more, it would not know what it has promised
+		if err := os.RemoveAll(c.Dir("n3")); err != nil {
+			t.Fatal(err)
+		}
+		restore(t, data, c.Dir("n3"))
+		c.StartNode("n3")
+		expectRefusal(t, c, "n3", "has been a member before")
+	})
 }
 
 // TestRestoredNodeAloneDoesNotAnswer starts a node of a restored cluster while nobody votes for it.
 // It only has the state of the old cluster, and must not answer with that.
 func TestRestoredNodeAloneDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	_, _, saved, data := eventful(t)
-	c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
-		if config.ID == "n2" { // it waits for more nodes than there are, so that it knows of no cluster and never votes
-			config.Peers = map[cluster.NodeID]string{"n1": "n1:7000", "n2": "n2:7000", "n3": "n3:7000", "n4": "n4:7000", "n5": "n5:7000"}
+	synctest.Test(t, func(t *testing.T) {
+		_, _, saved, data := eventful(t)
+		c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
+			if config.ID == "n2" { // it waits for more nodes than there are, so that it knows of no cluster and never votes
+				config.Peers = map[cluster.NodeID]string{"n1": "n1:7000", "n2": "n2:7000", "n3": "n3:7000", "n4": "n4:7000", "n5": "n5:7000"}
+			}
+		}})
+		c.StartNode("n2")
+		c.StartNode("n1")
+		waitCandidate(c, "n1")
+		if status := c.Status("n1"); status.Ready || status.Applied != saved.Index || status.Configuration != saved.Index+2 {
+			t.Errorf("%+v", status)
 		}
-	}})
-	c.StartNode("n2")
-	c.StartNode("n1")
-	waitCandidate(c, "n1")
-	if status := c.Status("n1"); status.Ready || status.Applied != saved.Index || status.Configuration != saved.Index+2 {
-		t.Errorf("%+v", status)
-	}
-	_, err := c.Replica("n1").Query(t.Context(), cluster.QueryBatch{Queries: []cluster.Query{{Kind: cluster.RegistryQuery}}})
-	if kind(t, err) != cluster.NotReady {
-		t.Errorf("%v", err)
-	}
+		_, err := c.Replica("n1").Query(t.Context(), cluster.QueryBatch{Queries: []cluster.Query{{Kind: cluster.RegistryQuery}}})
+		if kind(t, err) != cluster.NotReady {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // waitCandidate waits until a node campaigns.
@@ -310,30 +321,32 @@ func waitCandidate(c *testcluster.Cluster, id cluster.NodeID) {
 // waits for its vote.
 func TestRestoredNodesWaitForEachOther(t *testing.T) {
 	t.Parallel()
-	_, last, _, data := eventful(t)
-	c := restored(t, data, testcluster.Config{})
-	config := c.NodeConfig("n2")
-	folder, err := storage.Open(t.Context(), storage.Config{
-		Dir: config.DataDir, ID: "n2", Cities: config.Cities, Logger: slog.New(slog.DiscardHandler),
-		Fail: func(err error) { t.Error(err) },
+	synctest.Test(t, func(t *testing.T) {
+		_, last, _, data := eventful(t)
+		c := restored(t, data, testcluster.Config{})
+		config := c.NodeConfig("n2")
+		folder, err := storage.Open(t.Context(), storage.Config{
+			Dir: config.DataDir, ID: "n2", Cities: config.Cities, Logger: slog.New(slog.DiscardHandler),
+			Fail: func(err error) { t.Error(err) },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var configuration raft.Configuration
+		for _, id := range c.IDs() {
+			configuration.Servers = append(configuration.Servers, raft.Server{ID: raft.ServerID(id + ".1"), Address: raft.ServerAddress(id)})
+		}
+		if err := errors.Join(folder.StartFromBackup(configuration), folder.Close()); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n2")
+		waitCandidate(c, "n2")
+		c.StartNode("n1")
+		c.WaitReady("n1")
+		c.WaitReady("n2")
+		expectAllBookings(t, c, last)
+		c.WaitEqual()
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var configuration raft.Configuration
-	for _, id := range c.IDs() {
-		configuration.Servers = append(configuration.Servers, raft.Server{ID: raft.ServerID(id + ".1"), Address: raft.ServerAddress(id)})
-	}
-	if err := errors.Join(folder.StartFromBackup(configuration), folder.Close()); err != nil {
-		t.Fatal(err)
-	}
-	c.StartNode("n2")
-	waitCandidate(c, "n2")
-	c.StartNode("n1")
-	c.WaitReady("n1")
-	c.WaitReady("n2")
-	expectAllBookings(t, c, last)
-	c.WaitEqual()
 }
 
 // TestNodesFromDifferentBackups starts nodes that do not belong to one cluster. They end with an
@@ -347,55 +360,65 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 
 	t.Run("two restored, one empty", func(t *testing.T) {
 		t.Parallel()
-		c := testcluster.New(t, testcluster.Config{})
-		restore(t, data, c.Dir("n1"))
-		restore(t, data, c.Dir("n2"))
-		c.StartNode("n1")
-		c.StartNode("n2")
-		c.WaitReady("n1")
-		c.StartNode("n3")
-		expectRefusal(t, c, "n3", refusal)
-		c.WaitReady("n2")
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, testcluster.Config{})
+			restore(t, data, c.Dir("n1"))
+			restore(t, data, c.Dir("n2"))
+			c.StartNode("n1")
+			c.StartNode("n2")
+			c.WaitReady("n1")
+			c.StartNode("n3")
+			expectRefusal(t, c, "n3", refusal)
+			c.WaitReady("n2")
+		})
 	})
 	t.Run("one restored, two empty", func(t *testing.T) {
 		t.Parallel()
-		c := testcluster.New(t, testcluster.Config{})
-		restore(t, data, c.Dir("n1"))
-		c.StartNode("n1")
-		c.Eventually("n1 waits", func(ctx context.Context) error { _, err := c.Replica("n1").Status(ctx); return err })
-		c.StartNode("n2")
-		expectRefusal(t, c, "n2", refusal)
-		if err := c.DropNode("n1"); err != nil && !strings.Contains(err.Error(), refusal) { // if it has seen n2, it has refused, too
-			t.Error(err)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, testcluster.Config{})
+			restore(t, data, c.Dir("n1"))
+			c.StartNode("n1")
+			c.Eventually("n1 waits", func(ctx context.Context) error { _, err := c.Replica("n1").Status(ctx); return err })
+			c.StartNode("n2")
+			expectRefusal(t, c, "n2", refusal)
+			if err := c.DropNode("n1"); err != nil && !strings.Contains(err.Error(), refusal) { // if it has seen n2, it has refused, too
+				t.Error(err)
+			}
+		})
 	})
 	t.Run("restored later than the others", func(t *testing.T) {
 		t.Parallel()
-		c := testcluster.New(t, testcluster.Config{})
-		restore(t, data, c.Dir("n1"))
-		c.StartNode("n2")
-		c.StartNode("n3")
-		c.WaitReady("n2")
-		c.WaitReady("n3")
-		c.StartNode("n1")
-		expectRefusal(t, c, "n1", refusal)
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, testcluster.Config{})
+			restore(t, data, c.Dir("n1"))
+			c.StartNode("n2")
+			c.StartNode("n3")
+			c.WaitReady("n2")
+			c.WaitReady("n3")
+			c.StartNode("n1")
+			expectRefusal(t, c, "n1", refusal)
+		})
 	})
 	t.Run("another backup", func(t *testing.T) {
 		t.Parallel()
-		c := testcluster.New(t, testcluster.Config{})
-		restore(t, data, c.Dir("n1"))
-		restore(t, data, c.Dir("n2"))
-		restore(t, other, c.Dir("n3"))
-		c.StartNode("n1")
-		c.StartNode("n2")
-		c.WaitReady("n1")
-		c.WaitReady("n2")
-		c.StartNode("n3")
-		expectRefusal(t, c, "n3", refusal)
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, testcluster.Config{})
+			restore(t, data, c.Dir("n1"))
+			restore(t, data, c.Dir("n2"))
+			restore(t, other, c.Dir("n3"))
+			c.StartNode("n1")
+			c.StartNode("n2")
+			c.WaitReady("n1")
+			c.WaitReady("n2")
+			c.StartNode("n3")
+			expectRefusal(t, c, "n3", refusal)
+		})
 	})
 	t.Run("members of both", func(t *testing.T) {
 		t.Parallel()
-		testMembersOfDifferentClusters(t, data, other, refusal)
+		synctest.Test(t, func(t *testing.T) {
+			testMembersOfDifferentClusters(t, data, other, refusal)
+		})
 	})
 }
 
@@ -449,37 +472,39 @@ func testMembersOfDifferentClusters(t *testing.T, data, other []byte, refusal st
 // written.
 func TestRestoreRefusesDamage(t *testing.T) {
 	t.Parallel()
-	_, _, _, data := eventful(t)
-	dir := filepath.Join(t.TempDir(), "n1")
-	refuse := func(what string, at int, damaged []byte) {
-		t.Helper()
-		if _, err := node.Restore(t.Context(), bytes.NewReader(damaged), nil, dir); !errors.Is(err, backup.ErrDamaged) {
-			t.Fatalf("%s at byte %d of %d: %v", what, at, len(data), err)
+	synctest.Test(t, func(t *testing.T) {
+		_, _, _, data := eventful(t)
+		dir := filepath.Join(t.TempDir(), "n1")
+		refuse := func(what string, at int, damaged []byte) {
+			t.Helper()
+			if _, err := node.Restore(t.Context(), bytes.NewReader(damaged), nil, dir); !errors.Is(err, backup.ErrDamaged) {
+				t.Fatalf("%s at byte %d of %d: %v", what, at, len(data), err)
+			}
+			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+				t.Fatalf("%s at byte %d: the folder was made", what, at)
+			}
+		}
+		for at := 0; at < len(data); at += 1 + len(data)/30 { // backup tries every bit
+			damaged := slices.Clone(data)
+			damaged[at] ^= 1 << (at % 8)
+			refuse("flipped", at, damaged)
+			refuse("cut", at, data[:at])
+		}
+		refuse("cut", len(data)-1, data[:len(data)-1])
+		refuse("longer", len(data), append(slices.Clone(data), 0))
+		fewer := dems.DefaultCities()[:2]
+		if _, err := node.Restore(t.Context(), file(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "cities of a cluster do not change") {
+			t.Errorf("for other cities: %v", err)
+		}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := node.Restore(ended, file(t, data), nil, dir); !errors.Is(err, context.Canceled) {
+			t.Errorf("interrupted: %v", err)
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-			t.Fatalf("%s at byte %d: the folder was made", what, at)
+			t.Error("the folder was made")
 		}
-	}
-	for at := 0; at < len(data); at += 1 + len(data)/30 { // backup tries every bit
-		damaged := slices.Clone(data)
-		damaged[at] ^= 1 << (at % 8)
-		refuse("flipped", at, damaged)
-		refuse("cut", at, data[:at])
-	}
-	refuse("cut", len(data)-1, data[:len(data)-1])
-	refuse("longer", len(data), append(slices.Clone(data), 0))
-	fewer := dems.DefaultCities()[:2]
-	if _, err := node.Restore(t.Context(), file(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "cities of a cluster do not change") {
-		t.Errorf("for other cities: %v", err)
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := node.Restore(ended, file(t, data), nil, dir); !errors.Is(err, context.Canceled) {
-		t.Errorf("interrupted: %v", err)
-	}
-	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-		t.Error("the folder was made")
-	}
+	})
 }
 
 // changing is a backup that has another content when it is read for the second time.
@@ -500,18 +525,20 @@ func (c *changing) Seek(offset int64, whence int) (int64, error) {
 // TestBackupThatChangesWhileItIsRestored expects an error, and an empty folder.
 func TestBackupThatChangesWhileItIsRestored(t *testing.T) {
 	t.Parallel()
-	c, _, saved, data := eventful(t)
-	c.Propose(batch(6, book("MTL", 6000)))
-	_, other := save(t, c, "n1", saved.Index+1)
-	damaged := slices.Clone(data)
-	damaged[len(damaged)-100] ^= 1
-	for name, second := range map[string][]byte{"another": other, "damaged": damaged, "cut": data[:len(data)/2]} {
-		dir := t.TempDir()
-		if _, err := node.Restore(t.Context(), &changing{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
-			t.Errorf("%s: %v", name, err)
+	synctest.Test(t, func(t *testing.T) {
+		c, _, saved, data := eventful(t)
+		c.Propose(batch(6, book("MTL", 6000)))
+		_, other := save(t, c, "n1", saved.Index+1)
+		damaged := slices.Clone(data)
+		damaged[len(damaged)-100] ^= 1
+		for name, second := range map[string][]byte{"another": other, "damaged": damaged, "cut": data[:len(data)/2]} {
+			dir := t.TempDir()
+			if _, err := node.Restore(t.Context(), &changing{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
+				t.Errorf("%s: %v", name, err)
+			}
+			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+				t.Errorf("%s: left %v, %v", name, left, err)
+			}
 		}
-		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-			t.Errorf("%s: left %v, %v", name, left, err)
-		}
-	}
+	})
 }
