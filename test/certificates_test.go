@@ -22,6 +22,7 @@ import (
 // clients book: no request fails, no process restarts, and in the end nothing that the former keys
 // signed is accepted.
 func TestKeyRotationUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := startProcesses(t, 3)
 	tr := newTraffic(t, trafficWriters, c.rest())
 	tr.start()

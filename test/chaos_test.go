@@ -128,6 +128,9 @@ func (c *processCluster) restart(name string) {
 // TestCorrectNodesAreNeverConvicted injects every failure that a correct node can suffer, and
 // restarts all nodes one after the other. No node is accused, no request fails, no answer is wrong.
 func TestCorrectNodesAreNeverConvicted(t *testing.T) {
+	if !full { // the full load needs the whole machine
+		t.Parallel()
+	}
 	kinds := failures
 	start := startProcesses
 	if canMount() {

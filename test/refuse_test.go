@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -213,12 +214,14 @@ func snapshots(dataDir, node string) []string {
 			folders = append(folders, filepath.Join(node, "snapshots", filepath.Base(folder)))
 		}
 	}
-	index := func(folder string) int { // a name is term-index-milliseconds
-		number, _ := strconv.Atoi(strings.Split(filepath.Base(folder), "-")[1])
-		return number
-	}
-	slices.SortFunc(folders, func(a, b string) int { return index(b) - index(a) })
+	slices.SortFunc(folders, func(a, b string) int { return cmp.Compare(snapshotIndex(b), snapshotIndex(a)) })
 	return folders
+}
+
+// snapshotIndex returns the index in the name of a snapshot's folder: term-index-milliseconds.
+func snapshotIndex(folder string) uint64 {
+	index, _ := strconv.ParseUint(strings.Split(filepath.Base(folder), "-")[1], 10, 64)
+	return index
 }
 
 func flipMiddle(data []byte) []byte {

@@ -19,8 +19,6 @@ const (
 	// longSoak is the duration from which a soak first fills all bounded storage and then checks
 	// that nothing grows.
 	longSoak = 5 * time.Minute
-	// soakTrailing is the number of log entries that stay behind a snapshot in a long soak.
-	soakTrailing = 400
 	// soakKeys is the number of idempotency keys that are used before the measurement: as many as
 	// are remembered, so that later keys replace earlier ones and the state has its final size.
 	soakKeys = 1_000_000
@@ -57,30 +55,33 @@ func (f failure) keepsProcess() bool {
 // part of a history that is checked. One node and the front end never restart, so that their memory
 // shows any leak.
 func TestSoak(t *testing.T) {
+	t.Parallel()
 	duration := soakTime(t)
 	seed := random.Uint64()
 	t.Logf("seed %d, for %v", seed, duration)
 	c := &chaos{random: random.New(random.NewPCG(seed, 0)), counts: map[string]int{}}
-	snapshots := []string{"DEMSD_SNAPSHOT_INTERVAL=500ms", "DEMSD_SNAPSHOT_THRESHOLD=40", "DEMSD_TRAILING_LOGS=20"}
+	interval, trailing := "500ms", uint64(20)
 	if duration >= longSoak {
 		// With a million keys a snapshot has a hundred megabytes. A late node must be able to read
 		// one before it needs the next.
-		snapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=2s", "DEMSD_SNAPSHOT_THRESHOLD=800", fmt.Sprint("DEMSD_TRAILING_LOGS=", soakTrailing)}
+		interval, trailing = "2s", 400
 	}
-	c.processCluster = startProcesses(t, 3, snapshots...)
+	c.processCluster = startProcesses(t, 3, "DEMSD_SNAPSHOT_INTERVAL="+interval,
+		fmt.Sprint("DEMSD_SNAPSHOT_THRESHOLD=", 2*trailing), fmt.Sprint("DEMSD_TRAILING_LOGS=", trailing))
 	if duration >= longSoak {
 		c.fillKeys()
 	}
 	c.traffic = newTraffic(t, trafficWriters, c.rest())
 	c.traffic.every = trafficWriters * time.Second / soakRate
 	steady, others := c.nodes[0], c.nodes[1:]
-	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", (*chaos).away})
+	away := func(c *chaos, victim string) { c.away(victim, trailing) }
+	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", away})
 	growth := watchGrowth(c.processCluster, steady, "fe1")
 	c.traffic.start()
 	competing := startHistories(&c.members, seed)
 	wrong := 0
 	begin := time.Now()
-	for number := 0; time.Since(begin) < duration && !t.Failed(); number++ {
+	for (time.Since(begin) < duration || wrong == 0) && !t.Failed() {
 		c.waitHealthy(60 * time.Second)
 		if due := wrongDue(time.Since(begin), duration); wrong < due {
 			c.makeWrong(others[wrong%len(others)], []string{"wrong-state", "wrong-results"}[wrong/2%2])
@@ -115,13 +116,16 @@ func TestSoak(t *testing.T) {
 }
 
 // away kills a node and restarts it when the other nodes have truncated their logs beyond its last
-// entry.
-func (c *chaos) away(victim string) {
+// entry. They keep the trailing entries before a snapshot.
+func (c *chaos) away(victim string, trailing uint64) {
 	c.kill(victim)
 	reached := c.applied()
 	eventually(c.t, 5*time.Minute, "the others are far ahead of "+victim, func() error {
-		if applied := c.applied(); applied < reached+2*soakTrailing {
-			return fmt.Errorf("from %d to %d", reached, applied)
+		for _, name := range c.nodes {
+			taken := snapshots(c.dataDir, name)
+			if name != victim && (len(taken) == 0 || snapshotIndex(taken[0]) <= reached+trailing) {
+				return fmt.Errorf("it left at %d, and %s has the snapshots %v", reached, name, taken)
+			}
 		}
 		return nil
 	})
