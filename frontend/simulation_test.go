@@ -15,6 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/test/race"
 )
 
 // simulation is one run. Clients send requests to one or two front ends, while leaders change,
@@ -43,7 +44,7 @@ type simulated struct {
 	point            int // log index at which it took effect
 }
 
-const simulationSeeds = 320
+const simulationSeeds = 320 / race.Slowdown
 
 func TestSimulation(t *testing.T) {
 	const groups = 4

@@ -25,7 +25,7 @@ func TestGeneratedClients(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		program := exec.CommandContext(ctx, "go", command...)
-		program.Dir, program.Env = dir, append(os.Environ(), "GOFLAGS=-trimpath")
+		program.Dir, program.Env = dir, append(os.Environ(), "GOFLAGS=-trimpath "+os.Getenv("GOFLAGS"))
 		output, err := program.CombinedOutput()
 		return string(output), err
 	}
