@@ -228,7 +228,7 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 			if at < 0 || r.Invariants[at].Broken == 0 || len(r.Invariants[at].Examples) == 0 {
 				t.Errorf("%s was not found broken: %q", test.broken, r.Objections())
 			}
-			t.Logf("%q", r.Objections())
+			t.Logf("%q; the search took %.1f s", r.Objections(), r.Histories.Seconds)
 		})
 	}
 }

@@ -153,6 +153,7 @@ func (g group) check(ctx context.Context, options Options) finding {
 		return finding{verdict: explained}
 	}
 	s := newSearch(ctx, operations, false, options)
+	s.memory /= 16 // it seldom changes the verdict, and a wrong server leaves many groups for it
 	found := s.run()
 	if found == undecided && alongLog == unexplained {
 		return finding{verdict: unexplained, alongLog: true}
