@@ -14,9 +14,10 @@ PLANTED := ./quorum ./fsm ./frontend ./internal/planted ./test/simulation
 # The packages whose tests do less under the race detector (test/race).
 EXHAUSTIVE := ./backup ./drill/linearizability ./drill/traffic ./frontend ./frontend/rest ./fsm ./test/simulation ./test/testcluster
 # One way to compile, so that linters, tests and programs share what is compiled. The race detector needs cgo.
-# DWARF takes an eighth of the compiler's time, and only debuggers read it: stack traces and profiles do not.
 export CGO_ENABLED := 0
-export GOFLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-w
+export GOFLAGS += -trimpath
+# DWARF takes an eighth of the compiler's time, and only debuggers read it.
+lint test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends.
@@ -79,12 +80,11 @@ lint: ## formatting, go vet, staticcheck
 
 # The tests of real processes measure time, so they get the machine for themselves, after everything else. They run programs that
 # are not part of the test's binary, so a cached result says nothing (-count=1). lint has done what -vet=off leaves out.
-# Those that measure nothing mostly wait, so three of them share two cores.
 .PHONY: test
 test: lint ## lint, every test with the race detector, then the tests of real processes
 	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -v '^dems/test$$')
 	$(GO) test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
-	go test -vet=off -count=1 -parallel 3 -timeout 14m $(TESTFLAGS) ./test
+	go test -vet=off -count=1 -timeout 14m $(TESTFLAGS) ./test
 
 .PHONY: screenshot
 screenshot: ## docs/console.png: the operator's view of a cluster in which a node lies (needs chromium)
