@@ -107,8 +107,8 @@ func NewCore(config Config) (*Core, error) {
 	return c, nil
 }
 
-// Run serves until ctx ends. Then it answers all requests and returns when every goroutine of the
-// core has ended.
+// Run serves until ctx ends. Then it answers all requests and returns when all its goroutines have
+// ended.
 func (c *Core) Run(ctx context.Context) {
 	c.workers.open()
 	c.members.start()

@@ -27,7 +27,7 @@
 //
 // # Goroutines
 //
-// Core.Run starts all goroutines, and returns when they have ended: one that polls each node, one
-// that forms batches and takes them to a majority, one that receives the votes of each node, and
-// one for each question to a node.
+// Core.Run starts goroutines, and returns when they have ended: one that polls each node, one that
+// forms batches and takes them to a majority, one that receives the votes of each node, and one for
+// each proposal or query. A method that asks all nodes, such as Status, waits for its own.
 package frontend

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Tests of clusters run in virtual time, unless they say why not. In real time, a machine that
+// Tests with a leader run in virtual time, unless they say why not. In real time, a machine that
 // stalls for a quarter of a second costs the leader its lease.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -67,8 +67,7 @@ func TestSlowNetwork(t *testing.T) {
 		for number := 2; number < 6; number++ {
 			begin := time.Now()
 			reply := c.Propose(batch(number, book("MTL", number)))
-			took, late := time.Since(begin), reply.Vote.Node == leader // on a starved machine another one may lead by now
-			if late && took < 2*delay || outcome(t, reply).Outcome != dems.Booked {
+			if took := time.Since(begin); took < 2*delay || outcome(t, reply).Outcome != dems.Booked {
 				t.Errorf("%+v after %v", reply, took)
 			}
 			c.WaitApplied(follower, reply.Vote.Index)

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/test/testcluster"
 	"dems/transport"
 
@@ -51,6 +52,7 @@ func listen(t *testing.T, replica *transport.Replica) *listener {
 				}
 				return nil
 			})
+			wait.For(ctx, time.Millisecond) // or calls that fail at once would stop the virtual clock
 		}
 	})
 	t.Cleanup(func() {

@@ -65,9 +65,9 @@ func ProveRemoval(
 	return removal, nil
 }
 
-// BeingReplaced reads in the answers of a node's peers whether the node is being replaced. One peer
-// is enough to claim it, since the node then only waits for the proof. It is denied if none claims
-// it, and a majority of the cluster or all peers have answered.
+// BeingReplaced reports whether a node's peers claim or deny that it is being replaced. One peer is
+// enough to claim it, since the node then only waits for the proof. They deny it if none claims it,
+// and a majority of the cluster or all peers have answered.
 func BeingReplaced(
 	id cluster.NodeID, peers int, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (claimed, denied bool) {

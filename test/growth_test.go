@@ -116,6 +116,13 @@ func ownMemory(pid int) (int64, error) {
 func (g *growth) finish() (snapshots int) {
 	g.ending.Do(func() { close(g.stop) })
 	g.running.Wait()
+	return g.snapshots()
+}
+
+// snapshots returns how many were seen so far.
+func (g *growth) snapshots() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	return len(g.seen)
 }
 

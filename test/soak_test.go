@@ -79,6 +79,8 @@ func TestSoak(t *testing.T) {
 	growth := watchGrowth(c.processCluster, steady, "fe1")
 	c.traffic.start()
 	competing := startHistories(&c.members, seed)
+	c.waitHealthy(60 * time.Second)
+	away(c, others[1]) // at least once, whatever the seed
 	wrong := 0
 	begin := time.Now()
 	for (time.Since(begin) < duration || wrong == 0) && !t.Failed() {
@@ -97,6 +99,12 @@ func TestSoak(t *testing.T) {
 		c.counts[happens.name]++
 	}
 	c.waitHealthy(60 * time.Second)
+	eventually(t, time.Minute, "three snapshots for each node", func() error {
+		if taken := growth.snapshots(); taken < 3*len(c.nodes) {
+			return fmt.Errorf("%d in all", taken)
+		}
+		return nil
+	})
 	taken := growth.finish()
 	competing.finish()
 	c.traffic.finish()
@@ -107,7 +115,7 @@ func TestSoak(t *testing.T) {
 	installed := c.logged(others, "installed a snapshot from the leader")
 	t.Logf("%d answers as the model has them, %d operations in %d linearizable histories, %v, %d nodes made wrong and replaced, %d snapshots taken, "+
 		"%d sent to nodes that were too late", c.traffic.done.Load(), competing.operations, competing.groups, c.counts, wrong, taken, installed)
-	if wrong == 0 || taken < 3*len(c.nodes) || installed == 0 || competing.groups == 0 {
+	if installed == 0 || competing.groups == 0 {
 		t.Error("too little happened for this to show anything")
 	}
 	if duration >= longSoak {
@@ -134,11 +142,13 @@ func (c *chaos) away(victim string, trailing uint64) {
 
 // applied returns the largest index that a node has applied.
 func (c *members) applied() (index uint64) {
-	if status, err := c.clusterStatus(); err == nil {
+	eventually(c.t, 20*time.Second, "the status", func() error {
+		status, err := c.clusterStatus()
 		for _, n := range status.Nodes {
 			index = max(index, n.Applied)
 		}
-	}
+		return err
+	})
 	return index
 }
 

@@ -29,7 +29,7 @@ const (
 	SnapshotMetaFile = "meta.json" // in the folder of each snapshot
 )
 
-// SnapshotNameInterval is how often the name changes that a snapshot of one term and index gets.
+// SnapshotNameInterval is the resolution of the time in a snapshot's name.
 const SnapshotNameInterval = time.Millisecond
 
 // SnapshotName is a snapshot folder, as its name describes it: term-index-milliseconds.

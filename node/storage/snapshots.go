@@ -36,8 +36,8 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1)}, nil
 }
 
-// Create implements raft.SnapshotStore. A node may take a snapshot of the index of which it is sent
-// one, so it waits until the two get different names.
+// Create implements raft.SnapshotStore. A node may take and receive a snapshot of the same index at
+// once. Create waits so that they get different names.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
