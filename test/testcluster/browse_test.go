@@ -1,9 +1,9 @@
 package testcluster
 
 import (
-	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -11,9 +11,11 @@ import (
 	"dems/test/race"
 )
 
-// TestBrowseWhileEventsChange reads many events in pages while others are added and removed.
+// TestBrowseWhileEventsChange reads many events in pages while another is added and removed.
 // Every event that exists throughout appears exactly once.
-func TestBrowseWhileEventsChange(t *testing.T) {
+func TestBrowseWhileEventsChange(t *testing.T) { synctest.Test(t, testBrowseWhileEventsChange) }
+
+func testBrowseWhileEventsChange(t *testing.T) {
 	c := Start(t, Config{})
 	c.WaitLeader()
 	const events, session = 100_000 / race.Slowdown, 7
@@ -22,7 +24,7 @@ func TestBrowseWhileEventsChange(t *testing.T) {
 	add := func(day int, slot dems.Slot, city dems.City, eventType dems.EventType) dems.Command {
 		date := time.Date(2000, 1, 1+day, 0, 0, 0, 0, time.UTC)
 		managers[city] = dems.UserID{City: city, Role: dems.Manager}
-		return dems.Command{Op: dems.AddEvent, Time: date, By: managers[city], Capacity: 1, Event: dems.EventKey{Type: eventType,
+		return dems.Command{Op: dems.AddEvent, Time: time.Now(), By: managers[city], Capacity: 1, Event: dems.EventKey{Type: eventType,
 			ID: dems.EventID{City: city, Slot: slot, Date: dems.Date{Year: uint8(date.Year() - 2000), Month: uint8(date.Month()), Day: uint8(date.Day())}}}}
 	}
 	var commands []dems.Command
@@ -42,28 +44,26 @@ func TestBrowseWhileEventsChange(t *testing.T) {
 	}
 
 	core := c.Core("fe1")
-	ctx, stop := context.WithCancel(t.Context())
-	changed := make(chan int)
-	go func() {
-		changes := 0
-		defer func() { changed <- changes }()
-		for ; ctx.Err() == nil; changes++ { // a date between the other events
-			command := add(changes/2*97%5000, dems.Afternoon, dems.DefaultCities()[0].City, dems.Seminar)
-			if changes%2 == 1 {
-				command.Op, command.Capacity = dems.RemoveEvent, 0
-			}
-			if _, err := core.Do(ctx, command); err != nil && ctx.Err() == nil {
-				t.Error(err)
-				return
-			}
-		}
-	}()
+	// Changes go on for longer than nodes keep showing one state, so no two pages show the same.
+	const changesPerPage, changeInterval = 3, 100 * time.Millisecond
+	due, changes, shown := time.Tick(changeInterval), 0, uint64(0)
 	seen := map[dems.EventKey]int{}
 	for browse := (dems.Browse{Limit: dems.MaxPage}); ; {
-		page, err := core.Browse(t.Context(), browse)
-		if err != nil {
-			t.Fatal(err)
+		for range changesPerPage { // of the first page, so that all later events move
+			<-due
+			command := add(0, dems.Afternoon, dems.DefaultCities()[0].City, dems.Seminar)
+			if changes++; changes%2 == 0 {
+				command.Op, command.Capacity = dems.RemoveEvent, 0
+			}
+			if reply, err := core.Do(t.Context(), command); err != nil || reply.Result.Code != dems.OK {
+				t.Fatalf("change %d: %+v, %v", changes, reply, err)
+			}
 		}
+		page, err := core.Browse(t.Context(), browse)
+		if err != nil || page.Sequence <= shown {
+			t.Fatalf("a page of index %d after one of %d: %v", page.Sequence, shown, err)
+		}
+		shown = page.Sequence
 		body := page.Result.PageBody(browse.Limit)
 		for _, event := range body.Events {
 			seen[event.Key()]++
@@ -71,10 +71,6 @@ func TestBrowseWhileEventsChange(t *testing.T) {
 		if browse.After = body.Next; body.Next == (dems.EventKey{}) {
 			break
 		}
-	}
-	stop()
-	if changes := <-changed; changes < 10/race.Slowdown {
-		t.Errorf("only %d changes", changes)
 	}
 	for i := range commands {
 		if times := seen[commands[i].Event]; times != 1 {

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"dems/cluster"
 
@@ -11,25 +12,27 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestClusterStartsAndStops(t *testing.T) {
-	c := Start(t, Config{})
-	reply := c.OpenSession(7)
-	if reply.Vote.Index == 0 {
-		t.Fatalf("%+v", reply)
-	}
-	c.WaitEqual()
-	for _, id := range c.IDs() {
-		if status := c.Status(id); len(status.Members) != 3 || status.Incarnation != 1 || status.Leader != c.WaitLeader() {
-			t.Errorf("%+v", status)
+	synctest.Test(t, func(t *testing.T) {
+		c := Start(t, Config{})
+		reply := c.OpenSession(7)
+		if reply.Vote.Index == 0 {
+			t.Fatalf("%+v", reply)
 		}
-	}
-	leader := c.WaitLeader()
-	c.StopNode(leader)
-	if next := c.WaitLeader(); next == leader {
-		t.Fatalf("%s leads after it was stopped", leader)
-	}
-	c.StartNode(leader)
-	c.WaitReady(leader)
-	c.WaitEqual()
+		c.WaitEqual()
+		for _, id := range c.IDs() {
+			if status := c.Status(id); len(status.Members) != 3 || status.Incarnation != 1 || status.Leader != c.WaitLeader() {
+				t.Errorf("%+v", status)
+			}
+		}
+		leader := c.WaitLeader()
+		c.StopNode(leader)
+		if next := c.WaitLeader(); next == leader {
+			t.Fatalf("%s leads after it was stopped", leader)
+		}
+		c.StartNode(leader)
+		c.WaitReady(leader)
+		c.WaitEqual()
+	})
 }
 
 func TestSingleNodeOverUDP(t *testing.T) {
