@@ -16,6 +16,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/node"
+	"dems/test/faultnet"
 	"dems/test/testcluster"
 )
 
@@ -81,47 +82,48 @@ func firstLineOf(text []byte) []byte { return text[:bytes.IndexByte(text, '\n')+
 
 // TestBackupUnderLoad takes backups while batches are proposed. Each contains everything that was
 // acknowledged before.
-//
-// It runs in real time: the load never waits, so the virtual clock would stand still.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 100_000)))
-	var acknowledged, number uint64 = 0, 1
-	var mu sync.Mutex
-	ctx, stop := context.WithCancel(t.Context())
-	var load sync.WaitGroup
-	load.Go(func() {
-		for ctx.Err() == nil {
-			number++
-			reply := c.Propose(batch(int(number), bookings(int(number), 100)...))
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // the clock advances under load
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 100_000)))
+		var acknowledged, number uint64 = 0, 1
+		var mu sync.Mutex
+		ctx, stop := context.WithCancel(t.Context())
+		var load sync.WaitGroup
+		load.Go(func() {
+			for ctx.Err() == nil {
+				number++
+				reply := c.Propose(batch(int(number), bookings(int(number), 100)...))
+				mu.Lock()
+				acknowledged = reply.Vote.Index
+				mu.Unlock()
+			}
+		})
+		defer load.Wait()
+		defer stop()
+		for round := range 6 {
 			mu.Lock()
-			acknowledged = reply.Vote.Index
+			least := acknowledged
 			mu.Unlock()
+			id := c.IDs()[round%3]
+			saved, data := save(t, c, id, least)
+			if head, _, err := backup.Verify(bytes.NewReader(data)); err != nil || head.ID != saved || saved.Index < least {
+				t.Errorf("%s: %v, at least %d, %v", id, saved, least, err)
+			}
+			for _, other := range c.IDs() {
+				c.Eventually("every node had that state", func(ctx context.Context) error {
+					digest, err := c.Replica(other).StateAt(ctx, saved.Index)
+					if err == nil && digest != saved.Digest {
+						t.Fatalf("%s had %s at index %d, %s gives a backup of %s", other, digest, saved.Index, id, saved.Digest)
+					}
+					return err
+				})
+			}
 		}
 	})
-	defer load.Wait()
-	defer stop()
-	for round := range 6 {
-		mu.Lock()
-		least := acknowledged
-		mu.Unlock()
-		id := c.IDs()[round%3]
-		saved, data := save(t, c, id, least)
-		if head, _, err := backup.Verify(bytes.NewReader(data)); err != nil || head.ID != saved || saved.Index < least {
-			t.Errorf("%s: %v, at least %d, %v", id, saved, least, err)
-		}
-		for _, other := range c.IDs() {
-			c.Eventually("every node had that state", func(ctx context.Context) error {
-				digest, err := c.Replica(other).StateAt(ctx, saved.Index)
-				if err == nil && digest != saved.Digest {
-					t.Fatalf("%s had %s at index %d, %s gives a backup of %s", other, digest, saved.Index, id, saved.Digest)
-				}
-				return err
-			})
-		}
-	}
 }
 
 func TestRefusedBackups(t *testing.T) {

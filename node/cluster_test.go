@@ -21,6 +21,7 @@ import (
 	"dems/cluster"
 	"dems/node"
 	"dems/node/storage"
+	"dems/test/faultnet"
 	"dems/test/testcluster"
 	"dems/transport"
 
@@ -213,47 +214,48 @@ func TestReadsWaitForAnIndexAndAreRecorded(t *testing.T) {
 func changed(number int) []byte { return batch(number, addEvent("MTL", uint32(number))) }
 
 // TestListsAgreeDuringChanges asks all nodes for a list while the events keep changing.
-//
-// It runs in real time: the load never waits, so the virtual clock would stand still.
 func TestListsAgreeDuringChanges(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
-	c.OpenSession(session)
-	query, number, agreed := availability(), 1, 0
-	query.Kind = cluster.ListQuery
-	last := c.Propose(batch(number, addEvent("MTL", 1)))
-	for range 5 {
-		batch := cluster.QueryBatch{MinIndex: last.Vote.Index, Queries: []cluster.Query{query}}
-		replies := make(chan cluster.QueryReply, len(c.IDs()))
-		for _, id := range c.IDs() {
-			go func() {
-				reply, err := c.Replica(id).Query(t.Context(), batch)
-				if err != nil {
-					t.Errorf("%s: %v", id, err)
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // the clock advances under load
+		c.OpenSession(session)
+		query, number, agreed := availability(), 1, 0
+		query.Kind = cluster.ListQuery
+		last := c.Propose(batch(number, addEvent("MTL", 1)))
+		for range 5 {
+			batch := cluster.QueryBatch{MinIndex: last.Vote.Index, Queries: []cluster.Query{query}}
+			replies := make(chan cluster.QueryReply, len(c.IDs()))
+			for _, id := range c.IDs() {
+				go func() {
+					reply, err := c.Replica(id).Query(t.Context(), batch)
+					if err != nil {
+						t.Errorf("%s: %v", id, err)
+					}
+					replies <- reply
+				}()
+			}
+			for len(replies) < cap(replies) {
+				number++
+				last = c.Propose(changed(number))
+			}
+			first, same := <-replies, 1
+			for range cap(replies) - 1 {
+				if reply := <-replies; reflect.DeepEqual(reply.Answers, first.Answers) && reply.Applied == first.Applied {
+					same++
 				}
-				replies <- reply
-			}()
-		}
-		for len(replies) < cap(replies) {
-			number++
-			last = c.Propose(changed(number))
-		}
-		first, same := <-replies, 1
-		for range cap(replies) - 1 {
-			if reply := <-replies; reflect.DeepEqual(reply.Answers, first.Answers) && reply.Applied == first.Applied {
-				same++
+			}
+			if same == cap(replies) { // else a period began between their answers
+				agreed++
+			}
+			if first.Applied < batch.MinIndex {
+				t.Errorf("the list is of %d, before %d", first.Applied, batch.MinIndex)
 			}
 		}
-		if same == cap(replies) { // else a period began between their answers
-			agreed++
+		if agreed == 0 {
+			t.Error("they never agreed")
 		}
-		if first.Applied < batch.MinIndex {
-			t.Errorf("the list is of %d, before %d", first.Applied, batch.MinIndex)
-		}
-	}
-	if agreed == 0 {
-		t.Error("they never agreed")
-	}
+	})
 }
 
 func TestRefusedProposals(t *testing.T) {

@@ -67,15 +67,19 @@ func (n *Node) Campaign(ctx context.Context) bool {
 	}
 }
 
-// HangDisk makes every later write to the Raft log wait until the channel is closed: a transaction
-// that writes keeps all others waiting.
-func (n *Node) HangDisk(until <-chan struct{}) {
-	writing, err := inside[*bbolt.DB](n.folder.Log, "bolt", "conn").Begin(true)
+// HangDisk makes every later write to the Raft log wait until the channel is closed.
+func (n *Node) HangDisk(until <-chan struct{}) error {
+	db := inside[*bbolt.DB](n.folder.Log, "bolt", "conn")
+	writing, err := db.Begin(true) // excludes all other users of writeAt
 	if err != nil {
-		panic(err)
+		return err
 	}
-	go func() {
+	field := reflect.ValueOf(db).Elem().FieldByName("ops").FieldByName("writeAt")
+	writeAt := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*func([]byte, int64) (int, error))
+	write := *writeAt
+	*writeAt = func(data []byte, offset int64) (int, error) {
 		<-until
-		_ = writing.Rollback()
-	}()
+		return write(data, offset)
+	}
+	return writing.Rollback()
 }

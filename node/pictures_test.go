@@ -63,27 +63,29 @@ func TestPictures(t *testing.T) {
 // TestPicturesOfALeaderWithoutTime applies entries that all have the same time of the leader. The
 // times of their commands are enough.
 func TestPicturesOfALeaderWithoutTime(t *testing.T) {
-	s := &stateMachine{machine: fsm.New(dems.DefaultCities())}
-	apply := func(index, want uint64, data []byte) {
-		t.Helper()
-		if _, err := s.machine.Apply(index, data); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		s := &stateMachine{machine: fsm.New(dems.DefaultCities())}
+		apply := func(index, want uint64, data []byte) {
+			t.Helper()
+			if _, err := s.machine.Apply(index, data); err != nil {
+				t.Fatal(err)
+			}
+			s.pictures.follow(&raft.Log{Index: index}, s.machine)
+			if got := s.picture(0).Index(); got != want {
+				t.Errorf("after %d the events at %d are shown, want %d", index, got, want)
+			}
 		}
-		s.pictures.follow(&raft.Log{Index: index}, s.machine)
-		if got := s.picture(0).Index(); got != want {
-			t.Errorf("after %d the events at %d are shown, want %d", index, got, want)
+		registration := cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}
+		apply(1, 1, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration}))
+		batch := func(number uint64, at time.Duration) []byte {
+			user := dems.UserID{City: dems.City{'M', 'T', 'L'}, Role: dems.Customer, Number: 1}
+			command := dems.Command{Op: dems.GetBookingSchedule, Time: time.UnixMilli(1).Add(at), By: user, Customer: user}
+			return cluster.AppendEntry(nil, &cluster.Entry{
+				Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: number, Commands: []dems.Command{command}},
+			})
 		}
-	}
-	registration := cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}
-	apply(1, 1, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration}))
-	batch := func(number uint64, at time.Duration) []byte {
-		user := dems.UserID{City: dems.City{'M', 'T', 'L'}, Role: dems.Customer, Number: 1}
-		command := dems.Command{Op: dems.GetBookingSchedule, Time: time.UnixMilli(1).Add(at), By: user, Customer: user}
-		return cluster.AppendEntry(nil, &cluster.Entry{
-			Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: number, Commands: []dems.Command{command}},
-		})
-	}
-	apply(2, 1, batch(1, 0))
-	apply(3, 3, batch(2, picturePeriod))
-	apply(4, 3, batch(3, picturePeriod))
+		apply(2, 1, batch(1, 0))
+		apply(3, 3, batch(2, picturePeriod))
+		apply(4, 3, batch(3, picturePeriod))
+	})
 }

@@ -88,15 +88,23 @@ func registry(ctx context.Context, c *testcluster.Cluster, id cluster.NodeID) (c
 // TestRestoredClusterGoesOn restores a cluster of three nodes to clusters of one, three and five.
 func TestRestoredClusterGoesOn(t *testing.T) {
 	t.Parallel()
-	old, last, saved, data := eventful(t)
-	var logs [][]byte
-	for _, named := range dems.DefaultCities() {
-		records, err := testcluster.CityLog(t.Context(), old.Replica("n1"), named.City)
-		if err != nil {
-			t.Fatal(err)
+	var (
+		last  uint64
+		saved cluster.BackupID
+		data  []byte
+		logs  [][]byte
+	)
+	synctest.Test(t, func(t *testing.T) {
+		var old *testcluster.Cluster
+		old, last, saved, data = eventful(t)
+		for _, named := range dems.DefaultCities() {
+			records, err := testcluster.CityLog(t.Context(), old.Replica("n1"), named.City)
+			if err != nil {
+				t.Fatal(err)
+			}
+			logs = append(logs, records)
 		}
-		logs = append(logs, records)
-	}
+	})
 	for _, nodes := range []int{1, 3, 5} {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			t.Parallel()
@@ -353,9 +361,13 @@ func TestRestoredNodesWaitForEachOther(t *testing.T) {
 // error that says why.
 func TestNodesFromDifferentBackups(t *testing.T) {
 	t.Parallel()
-	old, _, saved, data := eventful(t)
-	old.Propose(batch(6, book("MTL", 6000)))
-	_, other := save(t, old, "n3", saved.Index+1)
+	var data, other []byte
+	synctest.Test(t, func(t *testing.T) {
+		old, _, saved, first := eventful(t)
+		old.Propose(batch(6, book("MTL", 6000)))
+		_, second := save(t, old, "n3", saved.Index+1)
+		data, other = first, second
+	})
 	const refusal = "all restored from the same backup, or none is"
 
 	t.Run("two restored, one empty", func(t *testing.T) {

@@ -22,8 +22,7 @@ import (
 // only this function and suspicions cause elections, one in each term. It returns the suspicion of
 // the leader.
 //
-// Call it in virtual time if possible. In real time, a busy machine makes a healthy leader miss a
-// probe.
+// Call it in virtual time. In real time, a busy machine makes a healthy leader miss a probe.
 func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (*testcluster.Cluster, cluster.Suspicion) {
 	t.Helper()
 	c := testcluster.New(t, testcluster.Config{Nodes: nodes, Change: func(config *node.Config) {
@@ -416,43 +415,46 @@ func TestFalseSuspicions(t *testing.T) {
 // TestLeaderWithHangingDiskIsReplaced has a write of the leader hang. No front end suspects the
 // leader, and Raft would go on sending heartbeats, so it has to stop leading by itself. The entry
 // that it was writing must not be lost or applied twice.
-//
-// It runs in real time: the write waits for a mutex, which stops the virtual clock.
 func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 	t.Parallel()
-	c, s := startWithLongTimeouts(t, 3, func(config *node.Config) { config.StallTimeout = 500 * time.Millisecond })
-	c.OpenSession(session)
-	c.Propose(batch(1, addEvent("MTL", 10)))
-	release := make(chan struct{})
-	c.Node(s.Leader).HangDisk(release)
-	began := time.Now()
-	var proposing sync.WaitGroup
-	proposing.Go(func() { _, _ = c.Node(s.Leader).Propose(t.Context(), batch(2, book("MTL", 1))) })
-	leader, term := waitReplaced(t, c, s, others(c, s.Leader)...)
-	t.Logf("a new leader %v after the disk began to hang, of which %v are StallTimeout", time.Since(began), 500*time.Millisecond)
-	if term != s.Term+1 {
-		t.Errorf("term %d after %d", term, s.Term)
-	}
-	if c.Node(s.Leader).Raft().State() != raft.Leader {
-		t.Error("the old leader has stepped down: its disk does not hang as it should")
-	}
-	if _, err := c.Node(s.Leader).Status(t.Context()); kind(t, err) != cluster.NotReady {
-		t.Errorf("the old leader's status: %v", err)
-	}
-	if _, err := c.Replica(s.Leader).Propose(t.Context(), batch(2, book("MTL", 1))); kind(t, err) != cluster.NotApplied {
-		t.Errorf("a proposal to the old leader: %v", err)
-	}
-	reply, err := c.Replica(leader).Propose(t.Context(), batch(2, book("MTL", 1)))
-	if err != nil || outcome(t, reply).Outcome != dems.Booked {
-		t.Errorf("%+v %v", reply, err)
-	}
-	close(release)
-	proposing.Wait()
-	waitReplaced(t, c, s, c.IDs()...)
-	c.WaitEqual()
-	if result := read(t, c, s.Leader, reply.Vote.Index, availability()); len(result.Events) != 1 || result.Events[0].Booked != 1 {
-		t.Errorf("%+v, want one booking", result)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startWithLongTimeouts(t, 3, func(config *node.Config) { config.StallTimeout = 500 * time.Millisecond })
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		hanging, release := context.WithCancel(t.Context())
+		defer release()
+		if err := c.Node(s.Leader).HangDisk(hanging.Done()); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		var proposing sync.WaitGroup
+		proposing.Go(func() { _, _ = c.Node(s.Leader).Propose(t.Context(), batch(2, book("MTL", 1))) })
+		leader, term := waitReplaced(t, c, s, others(c, s.Leader)...)
+		t.Logf("a new leader %v after the disk began to hang, of which %v are StallTimeout", time.Since(began), 500*time.Millisecond)
+		if term != s.Term+1 {
+			t.Errorf("term %d after %d", term, s.Term)
+		}
+		if c.Node(s.Leader).Raft().State() != raft.Leader {
+			t.Error("the old leader has stepped down: its disk does not hang as it should")
+		}
+		if _, err := c.Node(s.Leader).Status(t.Context()); kind(t, err) != cluster.NotReady {
+			t.Errorf("the old leader's status: %v", err)
+		}
+		if _, err := c.Replica(s.Leader).Propose(t.Context(), batch(2, book("MTL", 1))); kind(t, err) != cluster.NotApplied {
+			t.Errorf("a proposal to the old leader: %v", err)
+		}
+		reply, err := c.Replica(leader).Propose(t.Context(), batch(2, book("MTL", 1)))
+		if err != nil || outcome(t, reply).Outcome != dems.Booked {
+			t.Errorf("%+v %v", reply, err)
+		}
+		release()
+		proposing.Wait()
+		waitReplaced(t, c, s, c.IDs()...)
+		c.WaitEqual()
+		if result := read(t, c, s.Leader, reply.Vote.Index, availability()); len(result.Events) != 1 || result.Events[0].Booked != 1 {
+			t.Errorf("%+v, want one booking", result)
+		}
+	})
 }
 
 var cutLink = faultnet.Link{Cut: true}

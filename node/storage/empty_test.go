@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dems/cluster"
 	"dems/node/election"
@@ -277,7 +278,7 @@ func emptyAndWait(dir string) {
 	fmt.Println(Empty(context.Background(), config(dir), removal, func(step string) {
 		if step == os.Getenv(childStep) {
 			fmt.Println(step)
-			select {}
+			time.Sleep(time.Minute) // until it is killed; the runtime may end an empty select as a deadlock
 		}
 	}))
 }
