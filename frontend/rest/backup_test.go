@@ -105,23 +105,25 @@ func TestSnapshotMayTakeLong(t *testing.T) {
 func TestSnapshotBreaksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
+		piece := strings.Repeat("x", 100_000) // more than the server buffers
 		connect := serve(t, fakeBackup(func(_ context.Context, number int) error {
 			if number == 2 {
 				return errors.New("the node is gone")
 			}
 			return nil
-		}, "one", "two", "three"), Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		}, piece, piece, piece), Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		w := connect()
 		w.write(snapshotHead)
 		response, err := http.ReadResponse(w.reader, &http.Request{Method: "GET"})
 		if err != nil {
-			return // cut before anything was flushed, which clients notice, too
+			t.Fatal(err)
 		}
 		if body, err := io.ReadAll(response.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Errorf("%q, %v", body, err)
+			t.Errorf("%d bytes, %v", len(body), err)
 		}
 		w.expectEnd()
-		if text := log.String(); !strings.Contains(text, "not sent to its end") || !strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=6") {
+		synctest.Wait()
+		if text := log.String(); !strings.Contains(text, "not sent to its end") || !strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") {
 			t.Errorf("the log says %s", text)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -377,12 +378,14 @@ func TestOrderOfChecks(t *testing.T) {
 // TestCitiesUnknown shows that requests with identifiers wait until the front end knows the cities,
 // and are unavailable if the deadline comes first.
 func TestCitiesUnknown(t *testing.T) {
-	for name, c := range validCalls {
-		fake := &restFake{unknown: true}
-		response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
-		needs := c.user != "" || name == "getCityLog" || name == "browseEvents"
-		if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
-			t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range validCalls {
+			fake := &restFake{unknown: true}
+			response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
+			needs := c.user != "" || name == "getCityLog" || name == "browseEvents"
+			if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
+				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())
+			}
 		}
-	}
+	})
 }
