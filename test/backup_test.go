@@ -67,6 +67,7 @@ func TestBackupUnderLoad(t *testing.T) {
 	tr.verify()
 	tr.expectClean()
 	t.Logf("%d bytes, sequence %d, votes %s, of %d answers", saved.Bytes, saved.Sequence, saved.Votes, tr.done.Load())
+	old.expectEqualCityLogs() // n1 may lag
 	logs := map[dems.City][]byte{}
 	for _, named := range dems.DefaultCities() {
 		logs[named.City] = firstRecords(old.orderedRecords("n1", named.City), saved.Records[named.City.String()])

@@ -185,6 +185,7 @@ func (c *members) orderedRecords(node string, city dems.City) []byte {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	data = data[:bytes.LastIndexByte(data, '\n')+1] // the node may be writing the rest
 	var ordered []byte
 	last := uint64(0)
 	for line := range bytes.Lines(data) {

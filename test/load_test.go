@@ -24,6 +24,9 @@ const (
 	loadEvents = 40
 	// customersOfWorker is the number of customers of each worker.
 	customersOfWorker = 100
+	// pairInterval is the least time between two bookings of a worker, so that its pairs last for
+	// 20 s however fast the machine is.
+	pairInterval = 5 * time.Millisecond
 	// attemptDeadline is how long a client waits for one answer: longer than a front end waits for
 	// a majority.
 	attemptDeadline = 20 * time.Second
@@ -120,7 +123,9 @@ func (l *load) slowestRequest() time.Duration { return time.Duration(l.slowest.S
 
 // run sends requests, one at a time, until the context ends or a request is not acknowledged.
 func (w *worker) run(ctx context.Context) error {
+	due := time.Tick(pairInterval)
 	for ; w.next < customersOfWorker*loadEvents && ctx.Err() == nil; w.next++ {
+		<-due
 		event := loadEvent(w.next % loadEvents)
 		customer := fmt.Sprintf("TORC%04d", w.number*customersOfWorker+w.next/loadEvents)
 		if err := w.send("bookEvent", customer, event); err != nil {

@@ -86,11 +86,11 @@ func TestDebianPackage(t *testing.T) {
 	issued := t.TempDir()
 	runTool(t, "", demsd(), "pki", "all", "--apart", "--authority-dir", c.pki(), "--dir", issued,
 		"--nodes", strings.Join(c.nodes, ","), "--frontends", "fe1")
-	web, listen, metrics := freeTCPAddress(t), map[string]string{}, map[string]string{}
+	web, listen, metrics := freeAddress(t), map[string]string{}, map[string]string{}
 	c.url = "http://" + web
 	changes := []string{"127.0.0.1:8080", web}
 	for i, name := range c.nodes {
-		listen[name], metrics[name] = freeUDPAddress(t), freeTCPAddress(t)
+		listen[name], metrics[name] = freeAddress(t), freeAddress(t)
 		changes = append(changes, fmt.Sprintf("10.0.0.%d:7000", i+1), listen[name])
 	}
 	for _, name := range c.processes() {

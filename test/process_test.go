@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -119,7 +120,7 @@ func (c *processCluster) startAll() {
 		t.Fatal(err)
 	}
 	for _, name := range c.nodes {
-		c.addresses[name] = freeUDPAddress(t)
+		c.addresses[name] = freeAddress(t)
 	}
 	t.Cleanup(c.close)
 	for _, name := range c.nodes {
@@ -127,30 +128,39 @@ func (c *processCluster) startAll() {
 		c.start(name)
 	}
 	c.issue(transport.RoleFrontEnd, "fe1")
-	c.url = "http://" + freeTCPAddress(t)
+	c.url = "http://" + freeAddress(t)
 	c.start("fe1")
 	c.waitHealthy(readyDeadline)
 }
 
-// freeUDPAddress returns an address that is not in use.
-func freeUDPAddress(t *testing.T) string {
+// triedPorts counts the ports that freeAddress has tried.
+var triedPorts atomic.Int64
+
+// freeAddress returns an address whose UDP and TCP ports are not in use. They stay free while a
+// server is down: no other test gets them, and demsd dev and the kernel choose higher ones.
+func freeAddress(t *testing.T) string {
 	t.Helper()
-	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	const first, ports = 10_000, 10_000
+	offset := int64(os.Getpid()) * 617 // another run of the tests begins elsewhere
+	for range ports {
+		address := fmt.Sprint("127.0.0.1:", first+(offset+triedPorts.Add(1))%ports)
+		if isFree(address) {
+			return address
+		}
 	}
-	defer socket.Close()
-	return socket.LocalAddr().String()
+	t.Fatalf("no free port from %d to %d", first, first+ports-1)
+	return ""
 }
 
-func freeTCPAddress(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// isFree reports whether an address can be bound for UDP and for TCP.
+func isFree(address string) bool {
+	socket, err := net.ListenPacket("udp", address)
 	if err != nil {
-		t.Fatal(err)
+		return false
 	}
-	defer listener.Close()
-	return listener.Addr().String()
+	defer socket.Close()
+	listener, err := net.Listen("tcp", address)
+	return err == nil && listener.Close() == nil
 }
 
 // pki is the folder with the certificates.
@@ -240,7 +250,7 @@ func (c *members) startFrontEnd(name string) *members {
 	c.t.Helper()
 	c.issue(transport.RoleFrontEnd, name)
 	folder := filepath.Join(c.dataDir, name)
-	other := &members{t: c.t, dataDir: c.dataDir, nodes: c.nodes, url: "http://" + freeTCPAddress(c.t), client: c.client}
+	other := &members{t: c.t, dataDir: c.dataDir, nodes: c.nodes, url: "http://" + freeAddress(c.t), client: c.client}
 	started := startChild(c.t, folder, nil, demsd(), "frontend", "--id", name, "--listen", strings.TrimPrefix(other.url, "http://"),
 		"--nodes", strings.Join(c.nodeAddresses(), ","), "--pid-dir", folder, "--pki-dir", c.pki(), "--enable-faults")
 	c.t.Cleanup(func() {

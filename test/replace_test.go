@@ -308,9 +308,13 @@ func TestOldFolderIsKeptOut(t *testing.T) {
 	victim := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
 	before := c.sequence()
 	points.arm(t, "remove")
+	tr.finish() // a node that lags may get a snapshot, which would correct its state
+	c.waitEqual(20 * time.Second)
 	right := snapshots(c.dataDir, victim)
 	c.fault(victim, "wrong-state")
+	c.must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM010133", "eventType": "seminar", "capacity": 1})
 	points.waitReached(t, "remove")
+	tr.start()
 	tr.waitFor(1000) // the node is still a member and may take a snapshot of its wrong state
 	if now := snapshots(c.dataDir, victim); slices.Equal(now, right) {
 		t.Logf("%s has taken no snapshot since it is wrong", victim)

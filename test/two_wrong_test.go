@@ -25,6 +25,8 @@ const (
 	writeInterval = 100 * time.Millisecond
 	// readyInterval is the time between requests for /readyz.
 	readyInterval = 10 * time.Millisecond
+	// readyAge is how long a front end repeats an answer to /readyz.
+	readyAge = 100 * time.Millisecond
 )
 
 // TestTwoWrongNodes makes a follower give wrong results and then alters the state of the leader,
@@ -135,15 +137,15 @@ func (c *devCluster) watchReadiness() *readiness {
 		ticker := time.NewTicker(readyInterval)
 		defer ticker.Stop()
 		for ready := true; ctx.Err() == nil; <-ticker.C {
+			was, asked := ready, time.Now()
 			code, _, err := c.get("/readyz")
-			was, now := ready, time.Now()
 			if ready = err == nil && code == http.StatusOK; ready {
 				continue
 			}
 			if was {
-				w.unready = append(w.unready, span{begin: now})
+				w.unready = append(w.unready, span{begin: time.Now()})
 			}
-			w.unready[len(w.unready)-1].end = now
+			w.unready[len(w.unready)-1].end = asked
 		}
 	})
 	return w
@@ -169,11 +171,11 @@ func (w *readiness) finish() {
 	for _, u := range w.unready {
 		writes := 0
 		for _, s := range w.written {
-			if s.begin.After(u.begin) && s.end.Before(u.end) {
+			if s.begin.After(u.begin) && s.end.Before(u.end.Add(-readyAge)) {
 				writes++
 			}
 		}
-		w.c.t.Logf("not ready at %v for %v", u.begin.Format("15:04:05.000"), rounded(u.end.Sub(u.begin)))
+		w.c.t.Logf("not ready at %v for %v", u.begin.Format("15:04:05.000"), rounded(max(0, u.end.Sub(u.begin))))
 		if writes > 0 {
 			w.c.t.Errorf("%d writes succeeded within that time", writes)
 		}
