@@ -99,7 +99,7 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 	if answers.Load() == 0 {
 		t.Error("the customer got no answer")
 	}
-	expectWithin(t, "99 % of the others' requests", busy.p99, 3*quiet.p99)
+	expectHardlySlower(t, busy, quiet)
 }
 
 // TestRevokedTokensStayRevoked revokes a user's tokens through one front end: the other one refuses

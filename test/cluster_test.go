@@ -94,6 +94,7 @@ type clusterStatus struct {
 		Suffrage    string
 		Applied     uint64
 		Digest      string
+		Strikes     int
 	}
 }
 

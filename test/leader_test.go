@@ -111,8 +111,8 @@ func (o *outages) expect(what string, typical, longest, read time.Duration) {
 	t.Logf("%s, %d times: longest pause between acknowledged writes p50 %v, max %v; slowest read p50 %v, max %v; each: %v", what,
 		len(o.all), rounded(quantile(pauses, 0.5)), rounded(quantile(pauses, 1)), rounded(quantile(reads, 0.5)), rounded(quantile(reads, 1)), pauses)
 	expectWithin(t, what+": typical pause", quantile(pauses, 0.5), typical)
-	expectWithin(t, what+": longest pause", quantile(pauses, 1), longest)
-	expectWithin(t, what+": slowest read", quantile(reads, 1), read)
+	expectEachWithin(t, what+": pause", pauses, longest)
+	expectEachWithin(t, what+": slowest read", reads, read)
 }
 
 // TestLeaderKilled kills the leader again and again.

@@ -76,6 +76,30 @@ func expectWithin(t *testing.T, what string, got, claimed time.Duration) {
 	}
 }
 
+// longestStall is how long a busy machine may hold up a process.
+const longestStall = time.Second
+
+// expectEachWithin checks the durations of repetitions against a claim. At the short scale, a limit
+// that one stall would exceed holds for the median; test/simulation checks it in virtual time.
+func expectEachWithin(t *testing.T, what string, all []time.Duration, claimed time.Duration) {
+	t.Helper()
+	if full || looseFactor*claimed > longestStall {
+		expectWithin(t, what+", longest", quantile(all, 1), claimed)
+	} else {
+		expectWithin(t, what+", median", quantile(all, 0.5), claimed)
+	}
+}
+
+// maxSlowdown is how many times slower requests may be beside a disturbance.
+const maxSlowdown = 3
+
+// expectHardlySlower compares the requests of two periods. At the short scale it compares medians,
+// because there are so few requests that one stall sets the p99.
+func expectHardlySlower(t *testing.T, disturbed, quiet figures) {
+	t.Helper()
+	expectWithin(t, scale("p50", "p99")+" meanwhile", scale(disturbed.p50, disturbed.p99), maxSlowdown*scale(quiet.p50, quiet.p99))
+}
+
 // TestFigures checks the arithmetic on known times.
 func TestFigures(t *testing.T) {
 	t.Parallel()

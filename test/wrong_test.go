@@ -19,7 +19,6 @@ import (
 const (
 	longestSearch      = 100 * time.Millisecond // from the fault to the conviction, under load
 	longestReplacement = 2 * time.Second        // from the fault until it is a voter again
-	maxSlowdown        = 3                      // times the quiet p99
 )
 
 // preload books seats in its own events and for its own customers.
@@ -82,6 +81,21 @@ func (c *members) expectOnlyReplaced(node string, after uint64) {
 	}
 }
 
+// waitStrikes waits until the front end has counted that many wrong answers of a node in a row. It
+// counts them after it has answered the client.
+func (c *members) waitStrikes(node string, want int) {
+	c.t.Helper()
+	eventually(c.t, 20*time.Second, fmt.Sprintf("%s has %d strikes", node, want), func() error {
+		status, err := c.clusterStatus()
+		for _, n := range status.Nodes {
+			if n.ID == node && n.Strikes == want {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("%+v", status))
+	})
+}
+
 // TestWrongNodeIsReplaced makes a follower and the leader wrong in each way while 16 clients write
 // and read: no client notices, and the node is replaced.
 func TestWrongNodeIsReplaced(t *testing.T) {
@@ -89,6 +103,7 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 	c.preload(scale[uint64](10_000, 50_000))
 	tr := newTraffic(t, trafficWriters, c.rest())
 	tr.start()
+	var searches []time.Duration
 	for i, test := range []struct{ kind, role string }{
 		{"wrong-results", "follower"}, {"wrong-results", "leader"}, {"wrong-state", "follower"}, {"wrong-state", "leader"},
 	} {
@@ -116,13 +131,14 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 				rounded(seen["removal"].Sub(injected)), rounded(replaced))
 			t.Logf("quiet: %v", quiet)
 			t.Logf("during: %v", during)
-			expectWithin(t, "found", found, longestSearch)
+			searches = append(searches, found)
 			expectWithin(t, "voter again", replaced, longestReplacement)
-			expectWithin(t, "p99 meanwhile", during.p99, maxSlowdown*quiet.p99)
+			expectHardlySlower(t, during, quiet)
 			c.expectOnlyReplaced(victim, before)
 			tr.expectClean()
 		})
 	}
+	expectEachWithin(t, "found", searches, longestSearch)
 	tr.finish()
 	tr.verify()
 	tr.expectClean()
@@ -190,6 +206,9 @@ func TestTwoWrongAnswersDoNotConvict(t *testing.T) {
 	for number := range 10 {
 		customer := fmt.Sprintf("TORC%04d", number)
 		c.must(customer, conformance.Operation{"op": "bookEvent", "customerID": customer, "eventID": "TORM010133", "eventType": "seminar"})
+		if number == 1 {
+			c.waitStrikes(victim, 2)
+		}
 	}
 	status := c.waitEqual(20 * time.Second)
 	for _, n := range status.Nodes {
