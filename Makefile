@@ -13,11 +13,15 @@ PROGRAMS := bin
 PLANTED := ./quorum ./fsm ./frontend ./internal/planted ./test/simulation
 # The packages whose tests do less under the race detector (test/race).
 EXHAUSTIVE := ./backup ./drill/linearizability ./drill/traffic ./frontend ./frontend/rest ./fsm ./test/simulation ./test/testcluster
-# One way to compile, so that linters, tests and programs share what is compiled. The race detector needs cgo.
+# One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
 lint test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+# On a shared disk, one sync can take longer than an election. So the tests keep their files in memory, where there are
+# 4 GiB for them and programs may run. make reliability and make soak use the disk, and so does make test TMPDIR=/tmp.
+test race: export TMPDIR := $(or $(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | \
+	awk '{ fits = $$1 >= 2^32 && !/noexec/ } END { if (fits) print "/dev/shm" }'),$(TMPDIR),/tmp)
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends.
