@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -204,30 +206,51 @@ func TestStepsCompareFewStates(t *testing.T) {
 	}
 }
 
-// TestBounds shows that a search that exceeds its time or memory is undecided, and that other
-// groups are decided.
-func TestBounds(t *testing.T) {
-	for name, test := range map[string]struct {
-		options Options
-		reason  string
-	}{
-		"memory":          {Options{MemoryBytes: 1 << 20}, "there are too many orders to try them all"},
-		"time of a group": {Options{GroupTimeout: time.Millisecond}, "the time for one group was up"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			operations := append(simulate(t, 1, 4, 60, 0, 1), hard(t, 2)...)
-			result := Check(t.Context(), append(operations, simulate(t, 3, 4, 60, 0, 1)...), test.options)
-			want := []Undecided{{Group: 2, Operations: 42, Reason: test.reason}}
-			if difference := cmp.Diff(want, result.Undecided); difference != "" || len(result.Violations) > 0 ||
-				result.Groups != 3 {
-				t.Errorf("%d groups, violations %v, undecided (-want +got):\n%s", result.Groups, result.Violations, difference)
-			}
-			if text := result.Undecided[0].String(); !strings.HasPrefix(text, "Group 2, with 42 operations") ||
-				!strings.Contains(text, test.reason) {
-				t.Error(text)
-			}
-		})
+// memoryOfEachSearch returns options that give a search so many bytes on any number of processors.
+func memoryOfEachSearch(bytes int64) Options {
+	return Options{MemoryBytes: bytes * int64(runtime.GOMAXPROCS(0))}
+}
+
+// TestMemoryBound shows that a group with too many orders is undecided, and that the others are
+// decided.
+func TestMemoryBound(t *testing.T) {
+	const reason = "there are too many orders to try them all"
+	operations := append(simulate(t, 1, 4, 60, 0, 1), hard(t, 2)...)
+	result := Check(t.Context(), append(operations, simulate(t, 3, 4, 60, 0, 1)...), memoryOfEachSearch(512<<10))
+	want := []Undecided{{Group: 2, Operations: 42, Reason: reason}}
+	if difference := cmp.Diff(want, result.Undecided); difference != "" || len(result.Violations) > 0 ||
+		result.Groups != 3 {
+		t.Fatalf("%d groups, violations %v, undecided (-want +got):\n%s", result.Groups, result.Violations, difference)
 	}
+	if text := result.Undecided[0].String(); !strings.HasPrefix(text, "Group 2, with 42 operations") ||
+		!strings.Contains(text, reason) {
+		t.Error(text)
+	}
+}
+
+// slowContext makes a search take synthetic time: a second passes before each look at the clock.
+type slowContext struct{ context.Context }
+
+func (c slowContext) Err() error {
+	time.Sleep(time.Second)
+	return c.Context.Err()
+}
+
+// TestTimeoutOfOneGroup shows that a group that takes too long is undecided, and that the next one
+// has its full time.
+func TestTimeoutOfOneGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, options := slowContext{t.Context()}, memoryOfEachSearch(64<<20)
+		options.GroupTimeout = 5 * time.Second
+		difficult, easy := group{1, hard(t, 1)}, group{2, simulate(t, 2, 4, 60, 0, 1)}
+		want := finding{verdict: undecided, reason: "the time for one group was up"}
+		if got := difficult.check(ctx, options); got != want {
+			t.Errorf("the difficult group: %+v", got)
+		}
+		if got := easy.check(ctx, options); got.verdict != explained {
+			t.Errorf("the easy group: %+v", got)
+		}
+	})
 }
 
 // TestTimeoutOfAllGroups shows that the groups that are left when the time is up are undecided.
@@ -242,6 +265,7 @@ func TestTimeoutOfAllGroups(t *testing.T) {
 	}{
 		{ended, Options{}, "context canceled"},
 		{t.Context(), Options{Timeout: -1}, "the time for all groups was up"},
+		{t.Context(), Options{GroupTimeout: -1}, "the time for one group was up"},
 	} {
 		result := Check(test.ctx, operations, test.options)
 		if len(result.Undecided) != 2 || len(result.Violations) != 0 {

@@ -348,7 +348,7 @@ func TestLateAnswers(t *testing.T) {
 		s.now += 2
 		s.step(dems.Command{Op: dems.GetEvent, By: manager(s.events[0]), Event: s.events[0]})
 		s.operations[len(s.operations)-1].Result = refused(dems.Internal)
-		result := Check(t.Context(), s.operations, Options{MemoryBytes: 16 << 20})
+		result := Check(t.Context(), s.operations, memoryOfEachSearch(8<<20))
 		if len(result.Violations) != 1 || len(result.Undecided) != 0 {
 			t.Fatalf("seed %d: violations %v, undecided %v", seed, result.Violations, result.Undecided)
 		}
