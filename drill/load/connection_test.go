@@ -1,13 +1,17 @@
 package load
 
 import (
+	"bufio"
 	"context"
 	"encoding/pem"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dems"
@@ -37,25 +41,31 @@ func TestTLS(t *testing.T) {
 }
 
 func TestRequestsEndWithTimeoutAndContext(t *testing.T) {
-	asked := make(chan struct{}, 2)
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
-		asked <- struct{}{}
-		<-request.Context().Done()
-	}))
+	const timeout = time.Minute
+	for _, cancelAfter := range []time.Duration{timeout / 2, 2 * timeout} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			go io.Copy(io.Discard, far) // a front end that never answers
+			w := newWorker(&load{Config: Config{Endpoints: []string{"http://a"}, Timeout: timeout}}, 0)
+			w.conn, w.buffer = near, bufio.NewReadWriter(bufio.NewReader(near), bufio.NewWriter(near))
+			defer w.disconnect()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer time.AfterFunc(cancelAfter, cancel).Stop()
+			begin := time.Now()
+			code := w.do(ctx, newCommand(dems.GetEvent))
+			if took, want := time.Since(begin), min(timeout, cancelAfter); code != dems.Indeterminate || took != want {
+				t.Errorf("%s after %v, want indeterminate after %v", code, took, want)
+			}
+		})
+	}
+}
+
+func TestNoConnectionAfterTheContextEnded(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
-	if code := ask(t.Context(), server.URL, dems.GetEvent, 20*time.Millisecond); code != dems.Indeterminate {
-		t.Errorf("an answer that never came: %s", code)
-	}
-	<-asked
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
-		<-asked
-		cancel()
-	}()
-	if code := ask(ctx, server.URL, dems.GetEvent, time.Minute); code != dems.Indeterminate {
-		t.Errorf("an answer that never came: %s", code)
-	}
+	cancel()
 	if code := ask(ctx, server.URL, dems.GetEvent, time.Minute); code != dems.Unavailable {
-		t.Errorf("a connection after the context ended: %s", code)
+		t.Error(code)
 	}
 }

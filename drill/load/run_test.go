@@ -181,16 +181,23 @@ func TestCutConnectionIsReplaced(t *testing.T) {
 
 func TestDeadFrontEndIsReplaced(t *testing.T) {
 	_, frontEnd, config := startCluster(t)
-	dead := httptest.NewServer(http.NotFoundHandler())
-	dead.Close()
-	config.Connections = 2 // one begins with each endpoint
-	config.Endpoints = []string{frontEnd.URL, dead.URL}
+	config.Connections = 1
+	config.Endpoints = []string{"http://127.0.0.1:1", frontEnd.URL}
 	report, err := Run(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if report.Failures["unavailable"] != 1 || report.Operations != 299 {
 		t.Errorf("report %+v", report)
+	}
+}
+
+func TestWorkersAreSpreadOverFrontEnds(t *testing.T) {
+	l := &load{Config: Config{Endpoints: make([]string, 2)}}
+	for number, want := range []int{0, 1, 0} {
+		if got := newWorker(l, number).endpoint; got != want {
+			t.Errorf("worker %d begins with front end %d, want %d", number, got, want)
+		}
 	}
 }
 
@@ -219,20 +226,51 @@ func TestInterruption(t *testing.T) {
 
 func TestProgress(t *testing.T) {
 	_, _, config := startCluster(t)
-	config.Operations = 0
-	config.Duration = 1100 * time.Millisecond
-	config.Rate = 100
-	var got []Progress
-	config.Progress = func(progress Progress) { got = append(got, progress) }
+	config.Operations, config.Rate = 0, 100
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var first Progress // the first one with operations, which ends the load
+	config.Progress = func(progress Progress) {
+		if first.Operations == 0 && progress.Operations > 0 {
+			first = progress
+			cancel()
+		}
+	}
+	if _, err := Run(ctx, config); err != nil {
+		t.Fatal(err)
+	}
+	if first.Operations == 0 || first.Second != first.Operations || first.Failures != 0 {
+		t.Errorf("progress %+v", first)
+	}
+}
+
+func TestProgressComesEverySecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &load{results: newResults(), begin: time.Now()}
+		var last Progress
+		l.Progress = func(progress Progress) {
+			last = progress
+			l.count(dems.BookEvent, dems.OK, time.Millisecond, true)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		l.tell(ctx)
+		if last != (Progress{Elapsed: 3 * time.Second, Operations: 2, Second: 1}) {
+			t.Errorf("progress %+v", last)
+		}
+	})
+}
+
+// TestRate shows that every operation that is due before the end is done, however late.
+func TestRate(t *testing.T) {
+	_, _, config := startCluster(t)
+	config.Operations, config.Rate, config.Duration = 0, 100, 250*time.Millisecond
 	report, err := Run(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(got) < 1 || got[0].Operations == 0 || got[0].Second != got[0].Operations || got[0].Failures != 0 {
-		t.Errorf("progress %+v", got)
-	}
-	if report.Operations != 110 {
-		t.Errorf("%d operations in 1.1 s at 100 a second", report.Operations)
+	if report.Operations != 25 {
+		t.Errorf("%d operations in 250 ms at 100 a second", report.Operations)
 	}
 }
 
