@@ -137,14 +137,7 @@ func TestHealthOfFrontEnd(t *testing.T) {
 }
 
 func TestHealthWithoutServer(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := listener.Addr().String()
-	if err := listener.Close(); err != nil {
-		t.Fatal(err)
-	}
+	const address = "127.0.0.1:1"
 	if status, _, stderr := runDemsd(t, "health", "frontend", "--listen", address); status != statusFailed || !strings.Contains(stderr, "does not answer") {
 		t.Errorf("status %d, said %q", status, stderr)
 	}
