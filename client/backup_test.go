@@ -168,19 +168,23 @@ func TestFailedBackupLeavesNoFile(t *testing.T) {
 	for range 1000 {
 		s.cluster.Fail(dems.NoMajority)
 	}
-	_, err := s.SaveBackup(t.Context(), path, client.SaveOptions{})
-	wantError(t, err, dems.NoMajority)
+	s.inBubble(t, func(t *testing.T) {
+		_, err := s.SaveBackup(t.Context(), path, client.SaveOptions{})
+		wantError(t, err, dems.NoMajority)
+	})
 	s = start(t, "", 1, func(config *client.Config) { config.Timeout = 300 * time.Millisecond })
 	s.frontEnds[0].Fault(fakecluster.Hang)
-	_, err = s.SaveBackup(t.Context(), path, client.SaveOptions{})
-	wantError(t, err, dems.Unavailable)
-	if !strings.Contains(err.Error(), "Nothing of a backup came for 300ms") {
-		t.Error(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	_, err = s.SaveBackup(ctx, path, client.SaveOptions{})
-	wantError(t, err, dems.Unavailable)
+	s.inBubble(t, func(t *testing.T) {
+		_, err := s.SaveBackup(t.Context(), path, client.SaveOptions{})
+		wantError(t, err, dems.Unavailable)
+		if !strings.Contains(err.Error(), "Nothing of a backup came for 300ms") {
+			t.Error(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, err = s.SaveBackup(ctx, path, client.SaveOptions{})
+		wantError(t, err, dems.Unavailable)
+	})
 	wantFiles(t, dir)
 }
 

@@ -20,6 +20,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // system is a cluster with front ends and a client that knows all of them.
 type system struct {
 	*client.Client
+	config    client.Config
 	cluster   *fakecluster.Cluster
 	frontEnds []*fakecluster.FrontEnd
 }
@@ -49,7 +50,7 @@ func start(t *testing.T, user string, frontEnds int, change func(*client.Config)
 	if change != nil {
 		change(&config)
 	}
-	s.Client = newClient(t, config)
+	s.Client, s.config = newClient(t, config), config
 	return s
 }
 
@@ -84,12 +85,8 @@ func eventKey(t *testing.T, eventType dems.EventType, text string) dems.EventKey
 	return dems.EventKey{Type: eventType, ID: id}
 }
 
-// deadEndpoint returns the URL of a server that is closed.
-func deadEndpoint() string {
-	server := httptest.NewServer(http.NotFoundHandler())
-	defer server.Close()
-	return server.URL
-}
+// These endpoints refuse connections. No listener gets their ports by chance.
+const deadEndpoint, otherDeadEndpoint = "http://127.0.0.1:1", "http://127.0.0.1:2"
 
 // wantError checks an error's code and returns it.
 func wantError(t *testing.T, err error, code dems.Code) *client.Error {

@@ -226,9 +226,9 @@ func TestNonIdempotentRequestsAreNotRepeated(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			for _, do := range []func(*system) error{
-				func(s *system) error { _, err := s.ReplaceNode(t.Context(), "n2"); return err },
-				func(s *system) error {
+			for _, do := range []func(*testing.T, *system) error{
+				func(t *testing.T, s *system) error { _, err := s.ReplaceNode(t.Context(), "n2"); return err },
+				func(t *testing.T, s *system) error {
 					_, err := s.InjectFault(t.Context(), "n2", cluster.Fault{Kind: cluster.WrongState})
 					return err
 				},
@@ -236,22 +236,26 @@ func TestNonIdempotentRequestsAreNotRepeated(t *testing.T) {
 				s := start(t, "", 2, func(c *client.Config) { c.Timeout, c.AttemptTimeout = 500*time.Millisecond, 50*time.Millisecond })
 				s.frontEnds[0].Fault(test.faults...)
 				s.cluster.Fail(test.codes...)
-				err := do(s)
-				if dems.CodeOf(err) != test.want {
-					t.Errorf("got %v, want %s", err, test.want)
-				}
-				if test.want == dems.Indeterminate && test.codes == nil && !strings.Contains(err.Error(), "look at the cluster before you ask again") {
-					t.Errorf("the error does not say what to do: %v", err)
-				}
-				if sent := len(s.frontEnds[0].Requests()) + len(s.frontEnds[1].Requests()); sent != test.requests {
-					t.Errorf("%d requests, want %d", sent, test.requests)
-				}
+				s.inBubble(t, func(t *testing.T) {
+					err := do(t, s)
+					if dems.CodeOf(err) != test.want {
+						t.Errorf("got %v, want %s", err, test.want)
+					}
+					if test.want == dems.Indeterminate && test.codes == nil && !strings.Contains(err.Error(), "look at the cluster before you ask again") {
+						t.Errorf("the error does not say what to do: %v", err)
+					}
+					if sent := len(s.frontEnds[0].Requests()) + len(s.frontEnds[1].Requests()); sent != test.requests {
+						t.Errorf("%d requests, want %d", sent, test.requests)
+					}
+				})
 			}
 		})
 	}
-	dead := newClient(t, client.Config{Endpoints: []string{deadEndpoint()}, Timeout: 100 * time.Millisecond})
-	_, err := dead.ReplaceNode(t.Context(), "n2")
-	wantError(t, err, dems.Unavailable)
+	s := start(t, "", 0, func(c *client.Config) { c.Endpoints, c.Timeout = []string{deadEndpoint}, 100*time.Millisecond })
+	s.inBubble(t, func(t *testing.T) {
+		_, err := s.ReplaceNode(t.Context(), "n2")
+		wantError(t, err, dems.Unavailable)
+	})
 }
 
 // TestEndFaultsIsRepeated shows that EndFaults, which is idempotent, is sent again after a failure.

@@ -54,7 +54,7 @@ func wantCreated(t *testing.T, added *client.Result, err error) {
 }
 
 func TestDeadFrontEndIsSkipped(t *testing.T) {
-	s := start(t, "TORM0001", 1, func(c *client.Config) { c.Endpoints = append([]string{deadEndpoint()}, c.Endpoints...) })
+	s := start(t, "TORM0001", 1, func(c *client.Config) { c.Endpoints = append([]string{deadEndpoint}, c.Endpoints...) })
 	added, err := addEvent(t, s)
 	wantCreated(t, added, err)
 	wantOneKey(t, s, 1)
@@ -100,12 +100,14 @@ func TestRepeatedOperationTakesEffectOnce(t *testing.T) {
 			t.Parallel()
 			s := start(t, "TORM0001", test.frontEnds, func(c *client.Config) { c.AttemptTimeout = 500 * time.Millisecond })
 			s.frontEnds[0].Fault(test.fault)
-			added, err := addEvent(t, s)
-			wantCreated(t, added, err)
-			wantOneKey(t, s, test.requests)
-			if added.Replayed != test.replayed {
-				t.Errorf("replayed %t, want %t", added.Replayed, test.replayed)
-			}
+			s.inBubble(t, func(t *testing.T) {
+				added, err := addEvent(t, s)
+				wantCreated(t, added, err)
+				wantOneKey(t, s, test.requests)
+				if added.Replayed != test.replayed {
+					t.Errorf("replayed %t, want %t", added.Replayed, test.replayed)
+				}
+			})
 		})
 	}
 }
@@ -122,9 +124,11 @@ func TestCodesThatAreRetried(t *testing.T) {
 	for _, code := range []dems.Code{dems.Indeterminate, dems.NoMajority} {
 		s := start(t, "TORM0001", 1, func(c *client.Config) { c.Timeout = 5 * time.Second })
 		s.cluster.Fail(code)
-		added, err := addEvent(t, s)
-		wantCreated(t, added, err)
-		wantOneKey(t, s, 2)
+		s.inBubble(t, func(t *testing.T) {
+			added, err := addEvent(t, s)
+			wantCreated(t, added, err)
+			wantOneKey(t, s, 2)
+		})
 	}
 }
 
@@ -152,11 +156,13 @@ func TestErrorsAfterTheTimeout(t *testing.T) {
 			s := start(t, "TORM0001", 1, func(c *client.Config) { c.Timeout = 900 * time.Millisecond })
 			s.frontEnds[0].Fault(test.faults...)
 			s.cluster.Fail(test.codes...)
-			_, err := addEvent(t, s)
-			failed := wantError(t, err, test.want)
-			if failed.Status != test.status || failed.Detail == "" || failed.Key == "" {
-				t.Errorf("%+v", failed)
-			}
+			s.inBubble(t, func(t *testing.T) {
+				_, err := addEvent(t, s)
+				failed := wantError(t, err, test.want)
+				if failed.Status != test.status || failed.Detail == "" || failed.Key == "" {
+					t.Errorf("%+v", failed)
+				}
+			})
 		})
 	}
 }
@@ -164,21 +170,25 @@ func TestErrorsAfterTheTimeout(t *testing.T) {
 func TestReadsAreNeverIndeterminate(t *testing.T) {
 	s := start(t, "TORM0001", 1, func(c *client.Config) { c.Timeout = 100 * time.Millisecond })
 	s.frontEnds[0].Fault(fakecluster.Hang)
-	_, err := s.ListEventAvailability(t.Context(), dems.Seminar)
-	if failed := wantError(t, err, dems.Unavailable); failed.Key != "" {
-		t.Errorf("a read has the key %q", failed.Key)
-	}
+	s.inBubble(t, func(t *testing.T) {
+		_, err := s.ListEventAvailability(t.Context(), dems.Seminar)
+		if failed := wantError(t, err, dems.Unavailable); failed.Key != "" {
+			t.Errorf("a read has the key %q", failed.Key)
+		}
+	})
 }
 
 func TestNoFrontEndAnswers(t *testing.T) {
-	c := newClient(t, client.Config{
-		Endpoints: []string{deadEndpoint(), deadEndpoint()}, User: userID(t, "TORM0001"), Timeout: 100 * time.Millisecond,
+	s := start(t, "TORM0001", 0, func(c *client.Config) {
+		c.Endpoints, c.Timeout = []string{deadEndpoint, otherDeadEndpoint}, 100*time.Millisecond
 	})
-	_, err := c.AddEvent(t.Context(), eventKey(t, dems.Seminar, "TORM100519"), 1)
-	failed := wantError(t, err, dems.Unavailable)
-	if failed.Status != 0 || !strings.Contains(failed.Error(), "refused") {
-		t.Errorf("%v", failed)
-	}
+	s.inBubble(t, func(t *testing.T) {
+		_, err := addEvent(t, s)
+		failed := wantError(t, err, dems.Unavailable)
+		if failed.Status != 0 || !strings.Contains(failed.Error(), "refused") {
+			t.Errorf("%v", failed)
+		}
+	})
 }
 
 func TestCancellation(t *testing.T) {

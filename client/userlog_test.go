@@ -24,10 +24,7 @@ func withLog(t *testing.T, folder string) func(*client.Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(c *client.Config) {
-		c.UserLog = log
-		c.Timeout = 900 * time.Millisecond
-	}
+	return func(c *client.Config) { c.UserLog = log }
 }
 
 // record is a line of a user log.
@@ -155,13 +152,16 @@ func TestUserLogRecordsFailures(t *testing.T) {
 			s := start(t, "TORM0001", 1, withLog(t, folder))
 			s.frontEnds[0].Fault(test.fault)
 			s.cluster.Fail(slices.Repeat([]dems.Code{test.code}, 10_000)...)
-			if _, err := addEvent(t, s); err == nil {
-				t.Error("no error")
-			}
-			records := readLog(t, folder, "TORM0001")
-			if len(records) != 2 || records[1]["status"] != test.status {
-				t.Errorf("%v, want the status %q", records, test.status)
-			}
+			s.config.Timeout = 900 * time.Millisecond
+			s.inBubble(t, func(t *testing.T) {
+				if _, err := addEvent(t, s); err == nil {
+					t.Error("no error")
+				}
+				records := readLog(t, folder, "TORM0001")
+				if len(records) != 2 || records[1]["status"] != test.status {
+					t.Errorf("%v, want the status %q", records, test.status)
+				}
+			})
 		})
 	}
 }
@@ -299,7 +299,6 @@ func TestConcurrentOperationsWriteWholeLines(t *testing.T) {
 	for range clients {
 		config := client.Config{Endpoints: []string{s.frontEnds[0].URL}, User: userID(t, "TORM0001")}
 		withLog(t, folder)(&config)
-		config.Timeout = 10 * time.Second
 		c := newClient(t, config)
 		running.Go(func() {
 			for range operations {
