@@ -187,11 +187,9 @@ func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply,
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Picture().Browse(&browse)
-	results, err := cluster.DecodeResults(answer.Result)
-	if err != nil {
-		return frontend.Reply{}, err
-	}
-	return frontend.Reply{Result: results[0], Sequence: answer.Version, Agreeing: 3, Asked: 3}, nil
+	read, err := reply(answer.Result)
+	read.Sequence = answer.Version
+	return read, err
 }
 
 func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
