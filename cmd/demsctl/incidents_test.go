@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dems"
 	"dems/cluster"
@@ -80,31 +81,33 @@ func checkColumns(t *testing.T, lines []string) {
 // afterwards.
 func TestFollowSurvivesFailures(t *testing.T) {
 	cluster, frontEnd := fakecluster.New(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	frontEnd.Fault(fakecluster.BadGateway, fakecluster.NotOurs, fakecluster.CutBefore)
-	cluster.Fail(dems.Unavailable, dems.NoMajority, dems.Internal, dems.OK, dems.Unavailable)
-	reportSuspicion(t, cluster, "n1")
-	var complaints bytes.Buffer
-	output := &watcher{}
-	output.written = func(text string) {
-		switch {
-		case strings.Contains(text, "n2"):
-			cancel()
-		case strings.Contains(text, "n1"):
-			reportSuspicion(t, cluster, "n2")
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		frontEnd.Fault(fakecluster.BadGateway, fakecluster.NotOurs, fakecluster.CutBefore)
+		cluster.Fail(dems.Unavailable, dems.NoMajority, dems.Internal, dems.OK, dems.Unavailable)
+		reportSuspicion(t, cluster, "n1")
+		var complaints bytes.Buffer
+		output := &watcher{}
+		output.written = func(text string) {
+			switch {
+			case strings.Contains(text, "n2"):
+				cancel()
+			case strings.Contains(text, "n1"):
+				reportSuspicion(t, cluster, "n2")
+			}
 		}
-	}
-	arguments := []string{"incidents", "--follow", "--interval", "1ms", "--timeout", "20ms"}
-	if status := run(ctx, arguments, nil, output, &complaints, environment(t, frontEnd)); status != 0 {
-		t.Errorf("exit status %d", status)
-	}
-	if reports := strings.Count(complaints.String(), "going on as soon as there is an answer"); reports != 2 {
-		t.Errorf("%d reports, want one for each of two outages:\n%s", reports, complaints.String())
-	}
-	if strings.Count(output.text.String(), "suspicion") != 2 {
-		t.Errorf("printed:\n%s", output.text.String())
-	}
+		arguments := []string{"incidents", "--follow", "--interval", "1ms", "--timeout", "20ms"}
+		if status := runInBubble(ctx, t, arguments, output, &complaints, environment(t, frontEnd), frontEnd); status != 0 {
+			t.Errorf("exit status %d", status)
+		}
+		if reports := strings.Count(complaints.String(), "going on as soon as there is an answer"); reports != 2 {
+			t.Errorf("%d reports, want one for each of two outages:\n%s", reports, complaints.String())
+		}
+		if strings.Count(output.text.String(), "suspicion") != 2 {
+			t.Errorf("printed:\n%s", output.text.String())
+		}
+	})
 }
 
 func TestFollowEndsWhenTheOutputFails(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dems/test/fakecluster"
 )
@@ -13,11 +14,13 @@ import (
 func TestReplaceWaitsWhileFrontEndsFail(t *testing.T) {
 	_, frontEnd := fakecluster.New(t)
 	frontEnd.Fault(fakecluster.None, fakecluster.None, fakecluster.None, fakecluster.BadGateway, fakecluster.NotOurs)
-	var output, complaints bytes.Buffer
-	status := run(t.Context(), []string{"cluster", "replace", "n2", "--timeout", "50ms"}, nil, &output, &complaints, environment(t, frontEnd))
-	if status != 0 || output.String() != "Replaced: n2 is healthy, incarnation 2, a voter\n" {
-		t.Errorf("exit status %d: %s%s", status, output.String(), complaints.String())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var output, complaints bytes.Buffer
+		status := runInBubble(t.Context(), t, []string{"cluster", "replace", "n2", "--timeout", "50ms"}, &output, &complaints, environment(t, frontEnd), frontEnd)
+		if status != 0 || output.String() != "Replaced: n2 is healthy, incarnation 2, a voter\n" {
+			t.Errorf("exit status %d: %s%s", status, output.String(), complaints.String())
+		}
+	})
 }
 
 // TestReplaceNodeInQuarantine shows that a removed node is listed with its next incarnation, and

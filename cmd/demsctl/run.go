@@ -40,7 +40,8 @@ type program struct {
 	wait      bool
 	logDir    string
 
-	shared *client.Client // in a shell, the client of all lines
+	shared    *client.Client    // in a shell, the client of all lines
+	transport http.RoundTripper // nil: the network
 }
 
 // run runs demsctl and returns the exit status. When ctx ends, it gives up the work in progress.
@@ -197,6 +198,7 @@ func (p *program) clientConfig() (client.Config, error) {
 	config.Endpoints = p.endpoints
 	config.Timeout, config.FailFast = p.timeout, !p.wait
 	config.Logger = p.logger()
+	config.RoundTripper = p.transport
 	var err error
 	config.Token, err = client.TokensFromEnvironment(p.getenv)
 	if err != nil {

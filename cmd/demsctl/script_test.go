@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -24,16 +26,19 @@ func TestMain(m *testing.M) {
 }
 
 // TestScripts runs demsctl against front ends in this process. Each script has its own cluster. Its
-// environment has the URLs of three front ends, URL1, URL2 and URL3, the URL of a closed one, DEAD,
+// environment has the URLs of three front ends, URL1, URL2 and URL3, the URL of a dead one, DEAD,
 // and DEMS_ENDPOINTS=$URL1.
 func TestScripts(t *testing.T) {
-	testscript.Run(t, testscript.Params{
+	deadline, _ := t.Deadline()
+	testscript.RunT(scriptT{t}, testscript.Params{
+		Deadline:            deadline,
 		Dir:                 "testdata",
 		Setup:               startSystem,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"ctl":      runHere,
+			"timed":    runTimed,
 			"main":     runMain,
 			"fault":    fault,
 			"fail":     fail,
@@ -47,8 +52,18 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+// scriptT gives a script access to its *testing.T, which synctest needs.
+type scriptT struct{ *testing.T }
+
+func (t scriptT) Run(name string, script func(testscript.T)) {
+	t.T.Run(name, func(t *testing.T) { script(scriptT{t}) })
+}
+
+func (scriptT) Verbose() bool { return testing.Verbose() }
+
 // system is the cluster of a script.
 type system struct {
+	t         *testing.T
 	cluster   *fakecluster.Cluster
 	frontEnds []*fakecluster.FrontEnd
 }
@@ -60,7 +75,7 @@ func startSystem(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
-	s := &system{cluster: cluster}
+	s := &system{t: env.T().(scriptT).T, cluster: cluster}
 	for number := 1; number <= 3; number++ {
 		frontEnd, err := fakecluster.Start(cluster, "fe"+strconv.Itoa(number))
 		if err != nil {
@@ -70,12 +85,7 @@ func startSystem(env *testscript.Env) error {
 		env.Setenv("URL"+strconv.Itoa(number), frontEnd.URL)
 		s.frontEnds = append(s.frontEnds, frontEnd)
 	}
-	gone, err := fakecluster.Start(cluster, "fe4")
-	if err != nil {
-		return err
-	}
-	gone.Close()
-	env.Setenv("DEAD", gone.URL)
+	env.Setenv("DEAD", "http://127.0.0.1:1") // no listener gets this port by chance
 	env.Setenv("DEMS_ENDPOINTS", s.frontEnds[0].URL)
 	env.Setenv("DEMS_LOG_DIR", filepath.Join(env.WorkDir, "logs"))
 	env.Values[systemKey{}] = s
@@ -91,6 +101,22 @@ func runHere(ts *testscript.TestScript, negated bool, arguments []string) {
 		ts.Fatalf("usage: ctl STATUS ARGUMENT…")
 	}
 	status := run(context.Background(), arguments[1:], strings.NewReader(""), ts.Stdout(), ts.Stderr(), ts.Getenv)
+	if strconv.Itoa(status) != arguments[0] {
+		ts.Fatalf("exit status %d, want %s", status, arguments[0])
+	}
+}
+
+// runTimed is "timed STATUS ARGUMENT…": it is ctl in synthetic time, for commands that end by a
+// timeout. It must not browse events: the front end would keep a page that belongs to the bubble.
+func runTimed(ts *testscript.TestScript, negated bool, arguments []string) {
+	if negated || len(arguments) < 1 {
+		ts.Fatalf("usage: timed STATUS ARGUMENT…")
+	}
+	s, status, now := systemOf(ts), 0, time.Now()
+	synctest.Test(s.t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // a bubble begins in 2000, and later commands would find its keys expired
+		status = runInBubble(t.Context(), t, arguments[1:], ts.Stdout(), ts.Stderr(), ts.Getenv, s.frontEnds...)
+	})
 	if strconv.Itoa(status) != arguments[0] {
 		ts.Fatalf("exit status %d, want %s", status, arguments[0])
 	}
