@@ -181,20 +181,28 @@ func TestUnreadSnapshotsLoseTheirSlots(t *testing.T) {
 func TestMemoryOfUnreadLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := serve(t, fakeList(320_000/race.Slowdown), Config{})
+		before := liveMiB()
 		for i := range 64 {
 			connect().write(listHead(fmt.Sprintf("TORM%04d", i)))
 		}
 		synctest.Wait()
+		held := liveMiB() - before
+		t.Logf("%d MiB", held)
+		if held > 256/race.Slowdown {
+			t.Errorf("the front end holds %d MiB", held)
+		}
 		w := connect()
 		w.write(listHead("TORM9999"))
 		if status, _, body := w.read("GET"); status != 200 || len(body) < 30<<20/race.Slowdown {
 			t.Errorf("%d, %d bytes", status, len(body))
 		}
-		var memory runtime.MemStats
-		runtime.ReadMemStats(&memory)
-		t.Logf("%d MB", memory.Sys>>20)
-		if memory.Sys > 1<<30 {
-			t.Errorf("the front end took %d MB", memory.Sys>>20)
-		}
 	})
+}
+
+// liveMiB returns the size of the heap without garbage.
+func liveMiB() int {
+	runtime.GC()
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	return int(memory.HeapAlloc >> 20)
 }
