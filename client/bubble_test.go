@@ -1,53 +1,19 @@
 package client_test
 
 import (
-	"context"
-	"net"
-	"net/http"
-	"syscall"
 	"testing"
 	"testing/synctest"
 
 	"dems/test/fakecluster"
 )
 
-// inBubble runs a test in synthetic time, so that a timeout expires only when the client and the
+// inBubble runs a test in virtual time, so that a timeout expires only when the client and the
 // front ends all wait. The system's client is of no use afterwards.
 func (s *system) inBubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s.config.RoundTripper = pipesTo(t, s.frontEnds)
+		s.config.RoundTripper = fakecluster.PipesTo(t, s.frontEnds...)
 		s.Client = newClient(t, s.config)
 		test(t)
 	})
 }
-
-// pipesTo returns a transport that reaches front ends without a network, which would stop the clock
-// of a bubble. Other addresses refuse the connection.
-func pipesTo(t *testing.T, frontEnds []*fakecluster.FrontEnd) *http.Transport {
-	transport := &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
-		for _, frontEnd := range frontEnds {
-			if frontEnd.URL == "http://"+address {
-				near, far := net.Pipe()
-				_ = http.Serve(&oneConnection{far}, frontEnd) // returns at once; far is served until near is closed
-				return near, nil
-			}
-		}
-		return nil, syscall.ECONNREFUSED
-	}}
-	t.Cleanup(transport.CloseIdleConnections)
-	return transport
-}
-
-// oneConnection is a listener that accepts one connection.
-type oneConnection struct{ conn net.Conn }
-
-func (l *oneConnection) Accept() (conn net.Conn, err error) {
-	if conn, l.conn = l.conn, nil; conn == nil {
-		return nil, net.ErrClosed
-	}
-	return conn, nil
-}
-
-func (*oneConnection) Close() error   { return nil }
-func (*oneConnection) Addr() net.Addr { return &net.TCPAddr{} }

@@ -300,7 +300,7 @@ func (s *script) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// play adds an event against a script, in synthetic time, and returns how long it took.
+// play adds an event against a script, in virtual time, and returns how long it took.
 func play(t *testing.T, s *script, config client.Config) (took time.Duration, err error) {
 	t.Helper()
 	s.begin = time.Now()

@@ -15,7 +15,7 @@ import (
 	"dems/drill/report"
 )
 
-// play runs a drill of a fake cluster in synthetic time, and returns its report.
+// play runs a drill of a fake cluster in virtual time, and returns its report.
 func play(t *testing.T, nodes int, config Config, set func(w *fakeCluster, d *drill)) (*report.Report, *fakeCluster) {
 	t.Helper()
 	var got *report.Report

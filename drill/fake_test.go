@@ -47,7 +47,7 @@ type fakeNode struct {
 func (a *fakeNode) answers() bool { return !a.down && !a.paused && !a.cut }
 
 // fakeCluster is all that a drill works with: the front ends, the processes and the clients. It
-// runs in synthetic time.
+// runs in virtual time.
 type fakeCluster struct {
 	t        *testing.T
 	recorder *history.Recorder

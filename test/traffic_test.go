@@ -7,12 +7,15 @@ import (
 	"crypto/rand"
 	"fmt"
 	random "math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"dems/frontend/rest"
 	"dems/test/conformance"
 	"dems/test/fakecluster"
 )
@@ -176,7 +179,21 @@ func newModel(t *testing.T) conformance.REST {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return conformance.REST{BaseURL: "http://localhost", Client: machine.Client()}
+	client := &http.Client{Transport: inMemory{rest.NewHandler(machine, rest.Config{})}}
+	return conformance.REST{BaseURL: "http://localhost", Client: client}
+}
+
+// inMemory passes requests to a handler.
+type inMemory struct{ http.Handler }
+
+// RoundTrip implements http.RoundTripper.
+func (m inMemory) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Body == nil {
+		request.Body = http.NoBody
+	}
+	answer := httptest.NewRecorder()
+	m.ServeHTTP(answer, request)
+	return answer.Result(), nil
 }
 
 // each calls do for all writers at once and waits.

@@ -106,7 +106,7 @@ func runHere(ts *testscript.TestScript, negated bool, arguments []string) {
 	}
 }
 
-// runTimed is "timed STATUS ARGUMENT…": it is ctl in synthetic time, for commands that end by a
+// runTimed is "timed STATUS ARGUMENT…": it is ctl in virtual time, for commands that end by a
 // timeout. It must not browse events: the front end would keep a page that belongs to the bubble.
 func runTimed(ts *testscript.TestScript, negated bool, arguments []string) {
 	if negated || len(arguments) < 1 {

@@ -228,7 +228,7 @@ func TestMemoryBound(t *testing.T) {
 	}
 }
 
-// slowContext makes a search take synthetic time: a second passes before each look at the clock.
+// slowContext makes a search take virtual time: a second passes before each look at the clock.
 type slowContext struct{ context.Context }
 
 func (c slowContext) Err() error {

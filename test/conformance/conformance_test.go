@@ -25,12 +25,9 @@ func (c checkedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 
 // TestMachine runs the cases through the REST layer in front of one state machine.
 func TestMachine(t *testing.T) {
-	cluster, err := fakecluster.NewCluster()
-	if err != nil {
-		t.Fatal(err)
-	}
-	client := &http.Client{Transport: checkedTransport{cluster.Client().Transport, cluster}}
-	Run(t, REST{BaseURL: "http://localhost/", Client: client})
+	cluster, frontEnd := fakecluster.New(t)
+	client := &http.Client{Transport: checkedTransport{fakecluster.PipesTo(t, frontEnd), cluster}}
+	Run(t, REST{BaseURL: frontEnd.URL + "/", Client: client})
 }
 
 // TestCases checks the cases themselves: each has a name of its own, and every step expects an
@@ -118,11 +115,8 @@ func bodyOf(body string) Want {
 
 // TestEveryEventIsRemoved shows that a case removes its events, whichever user added them.
 func TestEveryEventIsRemoved(t *testing.T) {
-	cluster, err := fakecluster.NewCluster()
-	if err != nil {
-		t.Fatal(err)
-	}
-	target := REST{BaseURL: "http://localhost", Client: cluster.Client()}
+	_, frontEnd := fakecluster.New(t)
+	target := REST{BaseURL: frontEnd.URL, Client: &http.Client{Transport: fakecluster.PipesTo(t, frontEnd)}}
 	add := Operation{"op": "addEvent", "eventID": "mtlm100519", "eventType": "Seminars", "capacity": json.Number("1"), "key": "$RUN-1"}
 	book := Operation{"op": "bookEvent", "customerID": "TORC0001", "eventID": "MTLM100519", "eventType": "seminar"}
 	added := Case{Steps: []Step{

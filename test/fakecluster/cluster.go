@@ -4,10 +4,11 @@
 // replaced and get faults, which change no answer. Tests can make requests fail with a code, cut
 // connections before or after a request is applied, or suppress the answer.
 //
-// It starts no goroutine but those of net/http's test server, which Close ends.
+// It starts no goroutine but those of net/http, which end with Close or with their connections.
 package fakecluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,7 +157,7 @@ func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, e
 	if err != nil {
 		return frontend.Reply{}, err
 	}
-	return reply(applied.Results)
+	return c.replyLocked(applied.Results)
 }
 
 func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply, error) {
@@ -166,17 +167,16 @@ func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply,
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
-	read, err := reply(answer.Result)
-	read.Sequence = c.machine.Index()
-	return read, err
+	return c.replyLocked(answer.Result)
 }
 
-func reply(encoded []byte) (frontend.Reply, error) {
+func (c *Cluster) replyLocked(encoded []byte) (frontend.Reply, error) {
 	results, err := cluster.DecodeResults(encoded)
 	if err != nil || len(results) != 1 {
 		return frontend.Reply{}, fmt.Errorf("%d results for one command: %v", len(results), err)
 	}
-	return frontend.Reply{Result: results[0], Sequence: results[0].Sequence, Agreeing: 3, Asked: 3}, nil
+	sequence := cmp.Or(results[0].Sequence, c.machine.Index()) // reads have none
+	return frontend.Reply{Result: results[0], Sequence: sequence, Agreeing: 3, Asked: 3}, nil
 }
 
 // Browse implements frontend.Cluster.
@@ -187,9 +187,7 @@ func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply,
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Picture().Browse(&browse)
-	read, err := reply(answer.Result)
-	read.Sequence = answer.Version
-	return read, err
+	return c.replyLocked(answer.Result)
 }
 
 func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
@@ -202,9 +200,7 @@ func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
 func (c *Cluster) Transfer(_ context.Context, to cluster.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if to == "" {
-		to = "n2"
-	}
+	to = cmp.Or(to, "n2")
 	_, err := c.memberStatusLocked(to)
 	if err == nil {
 		c.leader = to

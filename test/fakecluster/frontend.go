@@ -1,12 +1,15 @@
 package fakecluster
 
 import (
+	"context"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 
 	"dems/frontend/rest"
@@ -68,23 +71,35 @@ func Start(cluster *Cluster, id string) (*FrontEnd, error) {
 	return f, cluster.register(id, f.URL)
 }
 
-// inMemory passes requests to a handler.
-type inMemory struct{ http.Handler }
+// PipesTo returns a transport that reaches front ends without a network, which would stop the clock
+// of a bubble. Other addresses refuse the connection.
+func PipesTo(t testing.TB, frontEnds ...*FrontEnd) *http.Transport {
+	transport := &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+		for _, frontEnd := range frontEnds {
+			if frontEnd.URL == "http://"+address {
+				near, far := net.Pipe()
+				_ = http.Serve(&oneConnection{far}, frontEnd) // returns at once; serves until near is closed
+				return near, nil
+			}
+		}
+		return nil, syscall.ECONNREFUSED
+	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	return transport
+}
 
-// RoundTrip implements http.RoundTripper.
-func (m inMemory) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.Body == nil {
-		request.Body = http.NoBody
+// oneConnection is a listener that accepts one connection.
+type oneConnection struct{ conn net.Conn }
+
+func (l *oneConnection) Accept() (conn net.Conn, err error) {
+	if conn, l.conn = l.conn, nil; conn == nil {
+		return nil, net.ErrClosed
 	}
-	answer := httptest.NewRecorder()
-	m.ServeHTTP(answer, request)
-	return answer.Result(), nil
+	return conn, nil
 }
 
-// Client returns a client that reaches a front end of the cluster without a network, at any host.
-func (c *Cluster) Client() *http.Client {
-	return &http.Client{Transport: inMemory{rest.NewHandler(c, rest.Config{})}}
-}
+func (*oneConnection) Close() error   { return nil }
+func (*oneConnection) Addr() net.Addr { return &net.TCPAddr{} }
 
 // Close cuts all connections and waits until everything has ended.
 func (f *FrontEnd) Close() {
