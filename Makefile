@@ -18,10 +18,10 @@ export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
 lint test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-# On a shared disk, one sync can take longer than an election. So the tests keep their files in memory, where there are
-# 4 GiB for them and programs may run. make reliability and make soak use the disk, and so does make test TMPDIR=/tmp.
-test race: export TMPDIR := $(or $(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | \
-	awk '{ fits = $$1 >= 2^32 && !/noexec/ } END { if (fits) print "/dev/shm" }'),$(TMPDIR),/tmp)
+# On a shared disk, one sync can take longer than an election. So unless TMPDIR is set, make test and make race keep their
+# files in memory, if there are 4 GiB for them and programs may run there.
+test race: export TMPDIR := $(or $(TMPDIR),$(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | \
+	awk '{ fits = $$1 >= 2^32 && !/noexec/ } END { if (fits) print "/dev/shm" }'),/tmp)
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends.

@@ -40,6 +40,7 @@ func TestOneNodeDown(t *testing.T) {
 	before := c.waitEqual(20 * time.Second)
 	victim := c.follower()
 	l := newLoad(c)
+	l.every = 5 * time.Millisecond // the load lasts for 20 s, however fast the machine is
 	l.start(t)
 	l.waitFor(t, 200)
 	allow := c.keepDown(victim)

@@ -24,9 +24,6 @@ const (
 	loadEvents = 40
 	// customersOfWorker is the number of customers of each worker.
 	customersOfWorker = 100
-	// pairInterval is the least time between two bookings of a worker, so that its pairs last for
-	// 20 s however fast the machine is.
-	pairInterval = 5 * time.Millisecond
 	// attemptDeadline is how long a client waits for one answer: longer than a front end waits for
 	// a majority.
 	attemptDeadline = 20 * time.Second
@@ -46,9 +43,10 @@ type load struct {
 	target   conformance.REST
 	run      string // distinguishes the keys of different loads
 	workers  []*worker
-	done     atomic.Int64 // acknowledged requests
-	slowest  atomic.Int64 // nanoseconds of the slowest acknowledged request since the last reset
-	failures atomic.Int64 // requests that were not acknowledged at the first attempt
+	every    time.Duration // least time between the bookings of a worker; 0: no pause
+	done     atomic.Int64  // acknowledged requests
+	slowest  atomic.Int64  // nanoseconds of the slowest acknowledged request since the last reset
+	failures atomic.Int64  // requests that were not acknowledged at the first attempt
 	running  sync.WaitGroup
 	stop     context.CancelFunc
 }
@@ -123,9 +121,11 @@ func (l *load) slowestRequest() time.Duration { return time.Duration(l.slowest.S
 
 // run sends requests, one at a time, until the context ends or a request is not acknowledged.
 func (w *worker) run(ctx context.Context) error {
-	due := time.Tick(pairInterval)
+	due := time.Tick(w.load.every)
 	for ; w.next < customersOfWorker*loadEvents && ctx.Err() == nil; w.next++ {
-		<-due
+		if due != nil {
+			<-due
+		}
 		event := loadEvent(w.next % loadEvents)
 		customer := fmt.Sprintf("TORC%04d", w.number*customersOfWorker+w.next/loadEvents)
 		if err := w.send("bookEvent", customer, event); err != nil {

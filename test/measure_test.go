@@ -11,15 +11,17 @@ import (
 
 // figures are measurements of the requests in a period.
 type figures struct {
-	answers       int
-	p50, p99, max time.Duration
-	slowestRead   time.Duration
-	pause         time.Duration // the longest time in which no write of any writer was acknowledged
+	answers            int
+	p50, p90, p99, max time.Duration
+	slowestRead        time.Duration
+	pause              time.Duration // the longest time in which no write of any writer was acknowledged
 }
 
 func (f figures) String() string {
-	return fmt.Sprintf("%d answers, p50 %v, p99 %v, max %v, slowest read %v, longest pause between acknowledged writes %v",
-		f.answers, rounded(f.p50), rounded(f.p99), rounded(f.max), rounded(f.slowestRead), rounded(f.pause))
+	return fmt.Sprintf("%d answers, p50 %v, p90 %v, p99 %v, max %v, slowest read %v, "+
+		"longest pause between acknowledged writes %v",
+		f.answers, rounded(f.p50), rounded(f.p90), rounded(f.p99), rounded(f.max),
+		rounded(f.slowestRead), rounded(f.pause))
 }
 
 // rounded rounds to a tenth of a millisecond.
@@ -51,7 +53,8 @@ func (tr *traffic) between(from, to time.Time) figures {
 	for i, at := range acknowledged[1:] {
 		f.pause = max(f.pause, at.Sub(acknowledged[i]))
 	}
-	f.answers, f.p50, f.p99, f.max = len(took), quantile(took, 0.5), quantile(took, 0.99), quantile(took, 1)
+	f.answers, f.max = len(took), quantile(took, 1)
+	f.p50, f.p90, f.p99 = quantile(took, 0.5), quantile(took, 0.9), quantile(took, 0.99)
 	return f
 }
 
@@ -93,18 +96,23 @@ func expectEachWithin(t *testing.T, what string, all []time.Duration, claimed ti
 // maxSlowdown is how many times slower requests may be beside a disturbance.
 const maxSlowdown = 3
 
-// expectHardlySlower compares the requests of two periods. At the short scale it compares medians,
+// expectHardlySlower compares the requests of two periods. At the short scale it compares p90s,
 // because there are so few requests that one stall sets the p99.
 func expectHardlySlower(t *testing.T, disturbed, quiet figures) {
 	t.Helper()
-	expectWithin(t, scale("p50", "p99")+" meanwhile", scale(disturbed.p50, disturbed.p99), maxSlowdown*scale(quiet.p50, quiet.p99))
+	if full {
+		expectWithin(t, "p99 meanwhile", disturbed.p99, maxSlowdown*quiet.p99)
+	} else {
+		expectWithin(t, "p90 meanwhile", disturbed.p90, maxSlowdown*quiet.p90)
+	}
 }
 
 // TestFigures checks the arithmetic on known times.
 func TestFigures(t *testing.T) {
 	t.Parallel()
+	const ms = time.Millisecond
 	begin := time.Now()
-	at := func(milliseconds int) time.Time { return begin.Add(time.Duration(milliseconds) * time.Millisecond) }
+	at := func(milliseconds int) time.Time { return begin.Add(time.Duration(milliseconds) * ms) }
 	tr := &traffic{writers: []*writer{
 		{samples: []sample{{at(0), at(10), true}, {at(10), at(50), false}, {at(50), at(60), true}}},
 		{samples: []sample{{at(5), at(25), true}, {at(25), at(95), true}, {at(300), at(310), true}}},
@@ -113,9 +121,9 @@ func TestFigures(t *testing.T) {
 		from, to int
 		want     figures
 	}{
-		{0, 100, figures{5, 20 * time.Millisecond, 70 * time.Millisecond, 70 * time.Millisecond, 40 * time.Millisecond, 35 * time.Millisecond}},
-		{96, 300, figures{1, 10 * time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond, 0, 204 * time.Millisecond}},
-		{400, 500, figures{pause: 100 * time.Millisecond}},
+		{0, 100, figures{5, 20 * ms, 70 * ms, 70 * ms, 70 * ms, 40 * ms, 35 * ms}},
+		{96, 300, figures{1, 10 * ms, 10 * ms, 10 * ms, 10 * ms, 0, 204 * ms}},
+		{400, 500, figures{pause: 100 * ms}},
 	} {
 		if got := tr.between(at(test.from), at(test.to)); got != test.want {
 			t.Errorf("%d to %d: %+v, want %+v", test.from, test.to, got, test.want)

@@ -312,7 +312,9 @@ func TestOldFolderIsKeptOut(t *testing.T) {
 	c.waitEqual(20 * time.Second)
 	right := snapshots(c.dataDir, victim)
 	c.fault(victim, "wrong-state")
-	c.must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM010133", "eventType": "seminar", "capacity": 1})
+	c.must("TORM0001", conformance.Operation{
+		"op": "addEvent", "eventID": "TORM010133", "eventType": "seminar", "capacity": 1,
+	})
 	points.waitReached(t, "remove")
 	tr.start()
 	tr.waitFor(1000) // the node is still a member and may take a snapshot of its wrong state

@@ -16,7 +16,8 @@ func TestReplaceWaitsWhileFrontEndsFail(t *testing.T) {
 	frontEnd.Fault(fakecluster.None, fakecluster.None, fakecluster.None, fakecluster.BadGateway, fakecluster.NotOurs)
 	synctest.Test(t, func(t *testing.T) {
 		var output, complaints bytes.Buffer
-		status := runInBubble(t.Context(), t, []string{"cluster", "replace", "n2", "--timeout", "50ms"}, &output, &complaints, environment(t, frontEnd), frontEnd)
+		arguments := []string{"cluster", "replace", "n2", "--timeout", "50ms"}
+		status := runInBubble(t.Context(), t, arguments, &output, &complaints, environment(t, frontEnd), frontEnd)
 		if status != 0 || output.String() != "Replaced: n2 is healthy, incarnation 2, a voter\n" {
 			t.Errorf("exit status %d: %s%s", status, output.String(), complaints.String())
 		}

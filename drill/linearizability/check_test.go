@@ -236,8 +236,8 @@ func (c slowContext) Err() error {
 	return c.Context.Err()
 }
 
-// TestTimeoutOfOneGroup shows that a group that takes too long is undecided, and that the next one
-// has its full time.
+// TestTimeoutOfOneGroup shows that a group that takes too long is undecided, and that the same
+// timeout is enough for an easy one.
 func TestTimeoutOfOneGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, options := slowContext{t.Context()}, memoryOfEachSearch(64<<20)

@@ -123,7 +123,8 @@ func TestSnapshotBreaksOff(t *testing.T) {
 		}
 		w.expectEnd()
 		synctest.Wait()
-		if text := log.String(); !strings.Contains(text, "not sent to its end") || !strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") {
+		if text := log.String(); !strings.Contains(text, "not sent to its end") ||
+			!strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") {
 			t.Errorf("the log says %s", text)
 		}
 	})

@@ -108,7 +108,7 @@ func expectWithin(t *testing.T, what string, got, limit time.Duration) {
 func TestPauseOfKilledLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		took := measure(t, func(c *timed) { c.kill(c.leader) })
-		expectWithin(t, "slowest write", took.write, 500*time.Millisecond)
+		expectWithin(t, "slowest write", took.write, 150*time.Millisecond)
 		expectWithin(t, "slowest read", took.read, 250*time.Millisecond)
 	})
 }
