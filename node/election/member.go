@@ -97,6 +97,7 @@ func Start(
 	if err != nil {
 		return nil, errors.Join(err, m.transport.Close())
 	}
+	m.transport.answerHeartbeats(m.raft.CurrentTerm)
 	m.announcer = newAnnouncer(&config, m.raft, m.transport.NetworkTransport)
 	m.election = &election{&config, m.raft, m.transport, m.watchdog, newFailureDetector(&config, m.raft)}
 	m.background.Go(func() { m.transport.relay(m.stopped, m.misled, settings.Logger) })

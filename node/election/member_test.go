@@ -67,6 +67,9 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 }
 
 func (d *disk) SetUint64(key []byte, value uint64) error {
+	if until := d.hangs.Load(); until != nil {
+		<-*until
+	}
 	if d.full.Load() {
 		return errFull
 	}
@@ -213,6 +216,45 @@ func TestMisledCandidateVotes(t *testing.T) {
 		if err := peer.Close(); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// TestTermNeverGoesBack sends a heartbeat of term 5 while the term of an earlier one is still being
+// written. Heartbeats are answered meanwhile, and the later term stays.
+func TestTermNeverGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, log, stop := alone(t)
+		layer := &pipes{make(chan net.Conn), make(chan struct{})}
+		m, err := Start(config, machine{}, log, raft.NewInmemSnapshotStore(), layer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Stop()
+		defer stop()
+		dial := dialling{&pipes{layer.incoming, make(chan struct{})}}
+		peer := raft.NewNetworkTransport(dial, 1, time.Minute, io.Discard)
+		defer peer.Close()
+		defer peer.CloseStreams()
+		heartbeat := func(term uint64, want bool) {
+			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte("n2")}
+			var response raft.AppendEntriesResponse
+			err := peer.AppendEntries("n1.1", "n1", &raft.AppendEntriesRequest{RPCHeader: header, Term: term}, &response)
+			if err != nil || response.Success != want {
+				t.Errorf("term %d: %+v, %v", term, response, err)
+			}
+		}
+		hang := make(chan struct{})
+		log.hangs.Store(&hang)
+		go heartbeat(4, true)
+		synctest.Wait()
+		log.hangs.Store(nil)
+		heartbeat(5, true)
+		close(hang)
+		synctest.Wait()
+		if stored, _ := log.GetUint64([]byte("CurrentTerm")); stored != 5 || m.Term() != 5 || m.Leader() != "n2" {
+			t.Errorf("follows %q in term %d, and has stored term %d", m.Leader(), m.Term(), stored)
+		}
+		heartbeat(4, false)
 	})
 }
 

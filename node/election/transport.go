@@ -9,7 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftTransport is hashicorp/raft's transport with four changes.
+// raftTransport is hashicorp/raft's transport with five changes.
+//
+// Heartbeats go through Raft's main loop. Raft would handle them beside it, without a lock, and a
+// late one could set the term back.
 //
 // Pipelines do not block. Raft stops consuming the answers of a pipeline at the first refusal, and
 // closes the pipeline when its sending side notices. If that side sends more before, it blocks for
@@ -27,27 +30,43 @@ import (
 // campaign.
 type raftTransport struct {
 	*raft.NetworkTransport
-	stalled  func() bool
-	messages chan raft.RPC
+	stalled    func() bool
+	messages   chan raft.RPC
+	heartbeats chan raft.RPC // holds one that was answered already
 }
 
 func newRaftTransport(inner *raft.NetworkTransport, stalled func() bool) *raftTransport {
-	return &raftTransport{NetworkTransport: inner, stalled: stalled, messages: make(chan raft.RPC)}
+	return &raftTransport{inner, stalled, make(chan raft.RPC), make(chan raft.RPC, 1)}
 }
 
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.messages }
 
+func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
+
+// answerHeartbeats answers heartbeats at once, so that a slow disk does not end the leader's lease.
+// Raft gets them afterwards.
+func (t *raftTransport) answerHeartbeats(currentTerm func() uint64) {
+	t.NetworkTransport.SetHeartbeatHandler(func(message raft.RPC) {
+		request, term := message.Command.(*raft.AppendEntriesRequest), currentTerm()
+		message.Respond(&raft.AppendEntriesResponse{Term: term, Success: request.Term >= term}, nil)
+		select {
+		case t.heartbeats <- raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}:
+		default: // Raft is busy, and the leader sends more
+		}
+	})
+}
+
 // relay gives Raft what peers send and can be decoded, until Raft has stopped.
 //
-// Heartbeats do not come this way: Raft handles them beside its main loop, and a late one can leave
-// a candidate with the name of the leader that is gone. It would then vote for nobody else, for
-// ever if its own log is too old to win. So a misled candidate has to campaign anew, which forgets
-// the name, before it is asked for a vote.
+// A late heartbeat can leave a candidate with the name of a leader that is gone. It would then vote
+// for nobody else, for ever if its own log is too old to win. So a misled candidate has to campaign
+// anew, which forgets the name, before it is asked for a vote.
 func (t *raftTransport) relay(stopped <-chan struct{}, misled func() bool, logger hclog.Logger) {
 	for {
 		var message raft.RPC
 		select {
 		case message = <-t.NetworkTransport.Consumer():
+		case message = <-t.heartbeats:
 		case <-stopped:
 			return
 		}
