@@ -82,8 +82,8 @@ func expectWithin(t *testing.T, what string, got, claimed time.Duration) {
 // longestStall is how long a busy machine may hold up a process.
 const longestStall = time.Second
 
-// expectEachWithin checks the durations of repetitions against a claim. At the short scale, a limit
-// that one stall would exceed holds for the median; test/simulation checks it in virtual time.
+// expectEachWithin checks repeated measurements against a claim. A single stall can exceed a small
+// limit, so the short scale applies such limits to the median.
 func expectEachWithin(t *testing.T, what string, all []time.Duration, claimed time.Duration) {
 	t.Helper()
 	if full || looseFactor*claimed > longestStall {
@@ -96,8 +96,8 @@ func expectEachWithin(t *testing.T, what string, all []time.Duration, claimed ti
 // maxSlowdown is how many times slower requests may be beside a disturbance.
 const maxSlowdown = 3
 
-// expectHardlySlower compares the requests of two periods. At the short scale it compares p90s,
-// because there are so few requests that one stall sets the p99.
+// expectHardlySlower compares the latencies of two periods. The short scale has too few requests
+// for a stable p99, so it uses the p90.
 func expectHardlySlower(t *testing.T, disturbed, quiet figures) {
 	t.Helper()
 	if full {

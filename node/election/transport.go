@@ -41,7 +41,7 @@ func newRaftTransport(inner *raft.NetworkTransport, stalled func() bool) *raftTr
 
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.messages }
 
-func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
+func (t *raftTransport) SetHeartbeatHandler(func(raft.RPC)) {} // drops Raft's handler; see answerHeartbeats
 
 // answerHeartbeats answers heartbeats at once, so that a slow disk does not end the leader's lease.
 // Raft gets them afterwards.
