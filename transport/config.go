@@ -45,6 +45,11 @@ type Config struct {
 // callTimeout bounds calls whose context has no deadline, except Votes and Backup.
 const callTimeout = 10 * time.Second
 
+// packetBytes is the size of the largest datagram sent. It is QUIC's minimum, and fits every IPv6
+// path and the usual tunnels. Path MTU discovery is off because quic-go never lowers its estimate:
+// when a route changes, large packets would be lost while keep-alives hold the connection open.
+const packetBytes = 1200
+
 // Limits on what comes in. Each is far above what a healthy cluster uses.
 const (
 	// maxFrontEndConnections is how many connections one front end may have; any more are closed.
@@ -102,6 +107,8 @@ func (c *Config) quicConfig(dialling bool) *quic.Config {
 		MaxConnectionReceiveWindow:     maxConnectionWindow,
 		MaxIncomingStreams:             maxStreams,
 		MaxIncomingUniStreams:          -1,
+		InitialPacketSize:              packetBytes,
+		DisablePathMTUDiscovery:        true,
 		EnableDatagrams:                true, // for keep-alives
 	}
 	if dialling {

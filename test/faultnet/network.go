@@ -26,6 +26,8 @@ const (
 	queuePackets = 2048
 	// maxDelayedBytes bounds the packets in transit. Further packets are dropped.
 	maxDelayedBytes = 64 << 20
+	// headerBytes is what IPv6 and UDP add to a datagram. IPv4 adds less.
+	headerBytes = 40 + 8
 )
 
 // Link describes the faults of the packets from one address to another. The zero Link delivers all
@@ -51,6 +53,7 @@ type Network struct {
 	sockets  map[string]*conn // the last one at each address
 	standard Link
 	links    map[[2]string]Link // from one address to another
+	mtu      int                // 0: no limit
 }
 
 type packet struct {
@@ -110,6 +113,14 @@ func (n *Network) Partition(groups ...[]string) {
 	}
 }
 
+// SetMTU makes every link silently drop the datagrams that do not fit into an IPv6 packet of that
+// many bytes. Zero removes the limit. A small MTU is no fault, so Heal leaves it.
+func (n *Network) SetMTU(bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.mtu = bytes
+}
+
 // Heal removes every fault. Packets in transit keep their delay.
 func (n *Network) Heal() {
 	n.Partition()
@@ -127,6 +138,10 @@ func (n *Network) send(from Addr, to string, data []byte) {
 	n.Sent.Add(1)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.mtu > 0 && headerBytes+len(data) > n.mtu {
+		return
+	}
+
 	link, ok := n.links[[2]string{string(from), to}]
 	if !ok {
 		link = n.standard

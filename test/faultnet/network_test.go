@@ -322,3 +322,23 @@ func TestClose(t *testing.T) {
 		}
 	})
 }
+
+func TestMTU(t *testing.T) {
+	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+		arrives := func(size int) bool {
+			send(t, a, "b:1", strings.Repeat("x", size))
+			return receive(t, b) != ""
+		}
+
+		network.SetMTU(1280)
+		network.Heal()
+		if !arrives(1232) || arrives(1233) {
+			t.Error("the largest datagram at an MTU of 1280 does not have 1232 bytes")
+		}
+
+		network.SetMTU(0)
+		if !arrives(9000) {
+			t.Error("a datagram is dropped without a limit")
+		}
+	})
+}
