@@ -1,0 +1,359 @@
+package frozen
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+)
+
+// tellStory applies the frozen log. This file and log_test.go also compile against the release.
+func tellStory(t *testing.T) *recorder {
+	r := &recorder{t: t, machine: fsm.New(dems.DefaultCities()), now: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
+	r.print("Written by fd23ef8. Do not edit.")
+
+	for _, chapter := range []func(){
+		r.founding, r.bookings, r.reads, r.permissions, r.syntax, r.removals, r.keys, r.sessions,
+		r.verdicts, r.replacements, r.incidents, r.revocations, r.restoring, r.limits,
+	} {
+		chapter()
+		r.snapshot()
+	}
+	return r
+}
+
+// command parses USER OPERATION [TYPE/ID] [NAME=VALUE]...
+func (r *recorder) command(line string) dems.Command {
+	words := strings.Fields(line)
+	named := map[string]string{"for": words[0]}
+	for _, word := range words[2:] {
+		name, value, found := strings.Cut(word, "=")
+		if !found {
+			name, value = "event", word
+		}
+		named[name] = value
+	}
+
+	request := dems.Request{
+		By: words[0], Op: words[1], CustomerID: named["for"], Key: named["key"], Capacity: named["capacity"],
+		Bookings: named["bookings"], Limit: named["limit"], After: named["after"],
+	}
+	request.EventType, request.EventID, _ = strings.Cut(named["event"], "/")
+	request.NewEventType, request.NewEventID = request.EventType, request.EventID
+	request.OldEventType, request.OldEventID, _ = strings.Cut(named["old"], "/")
+
+	command, err := r.machine.Cities().Parse(request)
+	if err != nil {
+		r.t.Fatalf("%s: %v", line, err)
+	}
+	r.now = r.now.Add(7 * time.Millisecond)
+	command.Time = r.now
+	return command
+}
+
+func (r *recorder) batch(commands ...dems.Command) {
+	r.number++
+	batch := cluster.Batch{Session: r.session, Number: r.number, Commands: commands}
+	r.apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+}
+
+// execute orders commands as one batch, and asks the reads among them as queries, too.
+func (r *recorder) execute(commands ...dems.Command) {
+	r.batch(commands...)
+	for _, command := range commands {
+		if !command.Op.Mutates() {
+			r.query(cluster.Query{Kind: cluster.OperationQuery, Command: command})
+		}
+	}
+}
+
+// do executes each line on its own.
+func (r *recorder) do(lines string) {
+	for line := range strings.Lines(strings.TrimSpace(lines)) {
+		r.execute(r.command(line))
+	}
+}
+
+func voter(id cluster.NodeID, incarnation uint64) cluster.Member {
+	return cluster.Member{ID: id, Incarnation: incarnation, Suffrage: cluster.Voter}
+}
+
+func (r *recorder) registerNode(id string, incarnation uint64, cities string) {
+	r.apply(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: cluster.Registration{
+		ID: id, Address: id + ":7000", Version: "0.1.0", Time: r.now, Incarnation: incarnation, Cities: cities,
+	}})
+}
+
+func (r *recorder) registerFrontEnd(id string, session uint64) {
+	r.session, r.number = session, 0
+	r.apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
+		ID: id, Address: "http://" + id, Version: "0.1.0", Time: r.now, Session: session,
+	}})
+}
+
+func (r *recorder) founding() {
+	r.configure(voter("n2", 1))
+	for _, id := range []string{"n1", "n2", "n3"} {
+		r.registerNode(id, 1, r.machine.Cities().String())
+	}
+	r.registerNode("n1", 1, "VAN=Vancouver")
+	r.registerFrontEnd("fe1", 1)
+	r.registerFrontEnd("fe2", 1)
+	r.query(cluster.Query{Kind: cluster.RegistryQuery})
+}
+
+func (r *recorder) bookings() {
+	r.do(`
+		TORM0001 addEvent seminar/TORM100530 capacity=2
+		TORM0001 addEvent seminar/TORA100530 capacity=1
+		TORM0001 addEvent seminar/TORE110530 capacity=300
+		TORM0001 addEvent seminar/TORM010630 capacity=1
+		TORM0001 addEvent conference/TORM100530 capacity=1000000
+		OTWM0001 addEvent tradeshow/OTWE310530 capacity=5
+		MTLM0001 addEvent seminar/MTLM290228 capacity=5
+		MTLC0001 bookEvent seminar/TORM100530
+		MTLC0001 bookEvent seminar/TORM100530
+		MTLC0001 bookEvent tradeshow/TORM100530
+		OTWM0001 bookEvent seminar/TORM100530 for=TORC9999
+		TORC0002 bookEvent seminar/TORM100530
+		TORM0001 addEvent seminar/TORM100530 capacity=1
+		TORM0001 addEvent seminar/TORM100530 capacity=3
+		TORC0002 bookEvent seminar/TORM100530
+		MTLC0001 bookEvent conference/TORM100530
+		MTLC0001 bookEvent tradeshow/OTWE310530
+		MTLC0001 bookEvent seminar/TORE110530
+		MTLC0001 bookEvent seminar/MTLM290228
+		MTLC0001 swapEvent seminar/TORE110530 old=seminar/TORA100530
+		MTLC0001 swapEvent seminar/TORM100530 old=seminar/TORM100530
+		MTLC0001 swapEvent seminar/TORM200530 old=seminar/TORM100530
+		MTLC0001 swapEvent conference/TORM100530 old=seminar/TORM100530
+		MTLC0001 swapEvent seminar/TORE110530 old=seminar/MTLM290228
+		MTLC0001 swapEvent seminar/TORE110530 old=tradeshow/OTWE310530
+		MTLC0001 cancelEvent /TORM100530
+		MTLC0001 cancelEvent tradeshow/OTWE310530
+		MTLC0001 cancelEvent /MTLM290228
+		OTWC0003 bookEvent tradeshow/OTWE310530
+		OTWC0003 swapEvent seminar/TORM100530 old=tradeshow/OTWE310530
+		TORM0001 cancelEvent tradeshow/OTWE310530 for=OTWC0003`)
+}
+
+func (r *recorder) reads() {
+	r.do(`
+		OTWM0001 listEventAvailability seminar/
+		MTLC0001 getBookingSchedule
+		MTLC0009 getBookingSchedule
+		OTWM0001 getEvent seminar/TORM100530
+		OTWM0001 getEvent seminar/TORM200530
+		MTLC0001 getBooking seminar/TORM100530
+		MTLC0001 getBooking /TORE110530
+		MTLC0001 getBooking /TORM100530
+		MTLC0009 getBooking /TORM100530
+		TORM0001 listBookings seminar/TORM100530 limit=2
+		TORM0001 listBookings seminar/TORM100530 after=2 key=ignored
+		TORM0001 listBookings seminar/TORM200530
+		TORM0001 previewRemoval seminar/TORM100530
+		TORM0001 previewRemoval seminar/TORM100530 bookings=cancel
+		TORM0001 previewRemoval seminar/TORM100530 bookings=refuse
+		TORM0001 previewRemoval seminar/TORM200530`)
+
+	r.query(cluster.Query{Kind: cluster.ListQuery, Command: r.command("TORM0001 listEventAvailability seminar/")})
+	r.query(cluster.Query{Kind: cluster.OperationQuery, Command: r.command("TORC0001 bookEvent seminar/TORE110530")})
+	r.query(cluster.Query{Kind: cluster.BrowseQuery, Browse: dems.Browse{Limit: 3}})
+	r.query(cluster.Query{Kind: cluster.BrowseQuery, Browse: dems.Browse{Limit: 9, Available: true}})
+}
+
+// everyParameter serves all operations: each takes what it has.
+const everyParameter = "tradeshow/TORM010131 old=seminar/OTWA020131 for=TORC0007 capacity=9 bookings=cancel"
+
+// permissions lets every kind of user ask for every operation.
+func (r *recorder) permissions() {
+	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
+		var commands []dems.Command
+		for _, user := range []string{"TORM0001", "MTLM0001", "TORC0007", "MTLC0008"} {
+			commands = append(commands, r.command(fmt.Sprint(user, " ", op, " ", everyParameter)))
+		}
+		r.execute(commands...)
+	}
+}
+
+// syntax orders commands that no correct front end sends. Each has one flaw more than the one
+// before, so the results show the order of the checks.
+func (r *recorder) syntax() {
+	flaws := []func(*dems.Command){
+		func(c *dems.Command) { c.Key = "a b" },
+		func(c *dems.Command) { c.Limit, c.Capacity, c.OldEvent.Type = 0, 0, 0 },
+		func(c *dems.Command) { c.Event.Type = 0 },
+		func(c *dems.Command) { c.Event.Type, c.OldEvent.ID.City = 9, dems.City{'V', 'A', 'N'} },
+		func(c *dems.Command) { c.Event.ID.Date.Day = 32 },
+		func(c *dems.Command) { c.Customer = c.By },
+		func(c *dems.Command) { c.By.City = dems.City{'V', 'A', 'N'} },
+	}
+	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
+		command := r.command(fmt.Sprint("TORM0001 ", op, " ", everyParameter))
+		var commands []dems.Command
+		for _, flaw := range flaws {
+			flaw(&command)
+			commands = append(commands, command)
+		}
+		r.batch(commands...)
+	}
+}
+
+func (r *recorder) removals() {
+	r.do(`
+		TORM0001 removeEvent seminar/TORM200530
+		TORM0001 removeEvent seminar/TORM100530 bookings=refuse
+		TORM0001 removeEvent seminar/TORM100530
+		TORM0001 removeEvent seminar/TORE110530 bookings=rebook
+		TORM0001 removeEvent conference/TORM100530 bookings=cancel
+		MTLM0001 removeEvent seminar/MTLM290228 bookings=refuse`)
+}
+
+func (r *recorder) keys() {
+	const keyed = `
+		OTWM0001 addEvent tradeshow/OTWM010730 capacity=4 key=add
+		MTLC0004 bookEvent tradeshow/OTWE310530 key="<\&>"
+		MTLC0004 swapEvent tradeshow/OTWM010730 old=tradeshow/OTWE310530 key=swap
+		MTLC0004 cancelEvent /OTWE310530 key=refused
+		OTWM0001 removeEvent tradeshow/OTWM010730 bookings=cancel key=remove`
+	r.do(keyed)
+	r.snapshot()
+	r.do(keyed)
+	r.do(`
+		OTWM0001 addEvent tradeshow/OTWM010730 capacity=5 key=add
+		OTWM0002 addEvent tradeshow/OTWM010730 capacity=5 key=add`)
+
+	// The keys survive the first wait, and not the second.
+	for _, wait := range []time.Duration{24*time.Hour - time.Second, 2 * time.Second, 0} {
+		r.now = r.now.Add(wait)
+		r.do("OTWM0001 addEvent tradeshow/OTWM010730 capacity=4 key=add")
+	}
+}
+
+func (r *recorder) sessions() {
+	command := r.command("OTWC0005 bookEvent tradeshow/OTWE310530")
+	r.batch(command)
+	r.number-- // proposed again
+	r.batch(command)
+	r.number = 0 // too old
+	r.batch(command)
+	r.session = 99 // unknown
+	r.batch(command)
+
+	for session := range uint64(9) { // one more than a front end may have
+		r.registerFrontEnd("fe1", 2+session)
+	}
+}
+
+func (r *recorder) verdict(by, on cluster.NodeID, right bool) {
+	r.apply(cluster.Entry{Kind: cluster.VerdictEntry, Verdict: cluster.Verdict{
+		Node: on, Incarnation: 1, By: by, ByIncarnation: 1, Right: right,
+		Index: r.machine.Index(), Expected: "booked", Answered: "event_full", Time: r.now,
+	}})
+}
+
+func (r *recorder) verdicts() {
+	const wrong, right = false, true
+	r.verdict("n4", "n2", wrong)
+	r.verdict("n1", "n4", wrong)
+	r.verdict("n1", "n1", wrong)
+	r.verdict("n1", "n2", right)
+	r.verdict("n1", "n2", wrong)
+	r.verdict("n1", "n2", wrong)
+	r.snapshot()
+
+	r.now = r.now.Add(61 * time.Second) // the verdict no longer counts
+	r.verdict("n3", "n2", wrong)
+	r.verdict("n1", "n2", wrong)
+	r.verdict("n1", "n2", wrong)
+	r.verdict("n1", "n2", right)
+	r.verdict("n3", "n2", right)
+}
+
+func (r *recorder) replacements() {
+	const byHand, automatic = false, true
+	replace := func(node cluster.NodeID, incarnation uint64, automatic bool) {
+		r.apply(cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
+			Node: node, Incarnation: incarnation, By: "fe1", Cause: "It is slow.", Automatic: automatic, Time: r.now,
+		}})
+	}
+	replace("n4", 1, byHand)
+	replace("n2", 2, byHand)
+
+	for incarnation := uint64(1); incarnation <= 3; incarnation++ {
+		replace("n2", incarnation, automatic)
+		r.configure()
+		r.configure(cluster.Member{ID: "n2", Incarnation: incarnation + 1, Suffrage: cluster.Nonvoter})
+		r.configure(voter("n2", incarnation+1))
+		r.now = r.now.Add(19 * time.Minute)
+	}
+	replace("n2", 4, automatic)
+	r.configure() // quarantined
+	r.snapshot()
+
+	replace("n2", 5, automatic)
+	replace("n2", 5, byHand)
+	replace("n2", 5, byHand)
+	replace("n3", 1, byHand)
+	r.configure(voter("n2", 5))
+	r.registerNode("n2", 4, r.machine.Cities().String())
+	r.registerNode("n2", 5, r.machine.Cities().String())
+}
+
+func (r *recorder) report(kind cluster.IncidentKind, node cluster.NodeID) {
+	r.apply(cluster.Entry{Kind: cluster.IncidentEntry, Incident: cluster.Incident{
+		Kind: kind, Time: r.now, Node: node, Incarnation: 1, By: "n1", Index: 3,
+		Expected: "booked", Answered: "event_full", Detail: "So n1 says.",
+	}})
+}
+
+func (r *recorder) incidents() {
+	for kind := cluster.AccusationIncident; kind <= cluster.NoMajorityIncident; kind++ {
+		r.report(kind, "n3")
+	}
+	r.report(cluster.LeaderChangeIncident, "n3") // merged with the one before
+	r.report(cluster.SuspicionIncident, "stranger")
+	r.query(cluster.Query{Kind: cluster.IncidentsQuery})
+}
+
+func (r *recorder) revocations() {
+	revoke := func(subject string, days int) {
+		revocation := cluster.Revocation{Subject: subject, Before: r.now.AddDate(0, 0, days), By: "operator/alice"}
+		r.apply(cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
+	}
+	revoke("MTLC0001", 0)
+	revoke("MTLC0001", -1) // the later moment stays
+	revoke("frontend/fe2", 0)
+	revoke("operator/Bob", 91)
+	revoke("operator/bob", 92) // the first one is forgotten
+	r.query(cluster.Query{Kind: cluster.RevocationsQuery})
+}
+
+func (r *recorder) restoring() {
+	r.apply(cluster.Entry{Kind: cluster.RestoreEntry, Backup: r.machine.BackupID()})
+	r.founding()
+	r.do("OTWM0001 addEvent tradeshow/OTWM010730 capacity=4 key=add")
+}
+
+// limits overfills registry, sessions and incidents, and then the results of one batch.
+func (r *recorder) limits() {
+	r.brief = true
+	for i := range uint64(300) {
+		r.now = r.now.Add(2 * time.Minute)
+		r.registerFrontEnd(fmt.Sprint("fe", i), 100+i)
+		r.report(cluster.LeaderChangeIncident, "n1")
+	}
+	for day := range 3000 {
+		date := time.Date(2040, 1, 1+day, 0, 0, 0, 0, time.UTC).Format("020106")
+		r.do("MTLM0001 addEvent conference/MTLM" + date + " capacity=1000000")
+	}
+	r.brief = false
+
+	lists := slices.Repeat([]dems.Command{r.command("MTLM0001 listEventAvailability conference/")}, 511)
+	r.batch(append(lists, r.command("MTLC0001 bookEvent conference/MTLM010140"))...)
+}
