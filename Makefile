@@ -59,7 +59,7 @@ image: ## the container image dems, from programs compiled on this machine
 	docker build --quiet --target prebuilt --tag $(DEMS_IMAGE) --file Dockerfile bin/image
 
 .PHONY: up
-up: image build ## a cluster in containers, see docs/operations.md; returns once it is ready
+up: image build ## a cluster in containers, see docs/operating/deploy.md; returns once it is ready
 	$(COMPOSE) up -d
 	$(COMPOSE) exec -T fe1 demsd health frontend --wait 1m
 	@url="http://$$($(COMPOSE) port fe1 8080)"; token="$$($(TOKEN) --user TORM2345)"; \
@@ -90,6 +90,10 @@ test: lint ## lint, every test with the race detector, then the tests of real pr
 	$(GO) test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
 	go test -vet=off -count=1 -timeout 14m $(TESTFLAGS) ./test
 
+.PHONY: reference
+reference: ## write docs/reference again, from the programs
+	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
+
 .PHONY: screenshot
 screenshot: ## docs/console.png: the operator's view of a cluster in which a node lies (needs chromium)
 	DEMS_SCREENSHOT=$(CURDIR)/docs/console.png go test -count=1 -run '^TestConsole$$/^operator$$' ./test
@@ -99,7 +103,7 @@ race: ## the tests with the race detector, without lint and without real process
 	$(RACE) -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -v '^dems/test$$')
 
 .PHONY: reliability
-reliability: ## the tests behind docs/reliability.md, at full scale, with the figures (takes more than an hour)
+reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
 	DEMS_RELIABILITY=full go test -count=1 -timeout 60m -v $(TESTFLAGS) ./test

@@ -13,7 +13,7 @@ import (
 )
 
 func TestOrdinaryBuildHasNoBug(t *testing.T) {
-	for _, bug := range planted.Bugs() {
+	for _, bug := range append(planted.Bugs(), planted.SyncBugs()...) {
 		if planted.Has(bug) {
 			t.Error(bug)
 		}
@@ -34,7 +34,7 @@ func TestProgramContainsNoBug(t *testing.T) {
 	if !bytes.Contains(data, []byte("no_majority")) {
 		t.Fatal("a text that every program contains is not found, so the test would find no bug either")
 	}
-	for _, bug := range planted.Bugs() {
+	for _, bug := range append(planted.Bugs(), planted.SyncBugs()...) {
 		if bytes.Contains(data, []byte(bug)) {
 			t.Errorf("the program knows of %s", bug)
 		}

@@ -12,12 +12,13 @@ import (
 var bug = os.Getenv("DEMS_BUG")
 
 func init() {
+	all := append(Bugs(), SyncBugs()...)
 	switch {
 	case bug == "":
-	case slices.Contains(Bugs(), Bug(bug)):
+	case slices.Contains(all, Bug(bug)):
 		fmt.Fprintf(os.Stderr, "This program has a bug on purpose: %s. Never use it where data matters.\n", bug)
 	default:
-		panic(fmt.Sprintf("DEMS_BUG is %q; there are %v", bug, Bugs()))
+		panic(fmt.Sprintf("DEMS_BUG is %q; there are %v", bug, all))
 	}
 }
 
