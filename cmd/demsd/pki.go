@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -171,7 +172,7 @@ func (s *certificateStore) withDefault() certificateStore {
 
 // servers returns the servers whose certificates are in the folder.
 func (s certificateStore) servers() (all []identity, err error) {
-	files, err := filepath.Glob(filepath.Join(s.dir, "*.crt"))
+	files, err := fs.Glob(os.DirFS(filepath.Clean(s.dir)), "*.crt")
 	if err != nil {
 		return nil, err
 	}

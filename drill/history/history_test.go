@@ -138,7 +138,7 @@ func TestConcurrentClients(t *testing.T) {
 	}
 }
 
-// TestFormat pins the format that docs/formats.md describes, and the text of an operation.
+// TestFormat pins the format that docs/internals/formats.md describes, and the text of an operation.
 func TestFormat(t *testing.T) {
 	event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{City: dems.City{'T', 'O', 'R'}, Slot: dems.Morning,
 		Date: dems.Date{Year: 19, Month: 5, Day: 10}}}

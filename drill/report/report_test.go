@@ -108,9 +108,9 @@ func zeros(v reflect.Value, path string) (found []string) {
 	return found
 }
 
-// TestEveryFieldIsDocumented looks for the JSON names in docs/formats.md.
+// TestEveryFieldIsDocumented looks for the JSON names in docs/internals/formats.md.
 func TestEveryFieldIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/formats.md")
+	text, err := os.ReadFile("../../docs/internals/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,11 +3,11 @@ package target
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/quote"
 	"dems/internal/wait"
 )
 
@@ -32,6 +33,7 @@ var signals = map[Action]syscall.Signal{
 type Dev struct {
 	folder string // absolute
 	nodes  []cluster.NodeID
+	system string // as runtime.GOOS
 }
 
 // OpenDev returns the cluster that keeps its data in a folder. It need not run.
@@ -40,8 +42,8 @@ func OpenDev(dataDir string) (*Dev, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dev{folder: folder}
-	files, err := filepath.Glob(filepath.Join(folder, "n[1-9]", "pid"))
+	d := &Dev{folder: folder, system: runtime.GOOS}
+	files, err := fs.Glob(os.DirFS(folder), "n[1-9]/pid")
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("%s is not the data folder of a demsd dev; name that of the one that runs with "+
 			"--data-dir, or a compose project with --compose", dataDir)
@@ -63,14 +65,14 @@ func (d *Dev) Serves(endpoints []string) error {
 	var ports []string
 	for number := 1; ; number++ {
 		name := "fe" + strconv.Itoa(number)
-		_, arguments, err := d.find(name)
+		_, line, err := d.find(name)
 		if err != nil && number > 1 {
 			break
 		}
 		if err != nil {
 			return err
 		}
-		_, port, _ := net.SplitHostPort(arguments[slices.Index(arguments, "--listen")+1]) // demsd dev has written it
+		_, port, _ := net.SplitHostPort(line.word("--listen")) // demsd dev has written it
 		ports = append(ports, port)
 	}
 	for _, endpoint := range endpoints {
@@ -141,35 +143,26 @@ func (d *Dev) await(ctx context.Context, id cluster.NodeID, wanted func(pid int)
 // find returns the process that a pid file names, with its command line. A pid file may outlive its
 // process, and another process may have got the number. So find checks that the command line names
 // the folder of the pid file.
-func (d *Dev) find(name string) (*os.Process, []string, error) {
+func (d *Dev) find(name string) (*os.Process, commandLine, error) {
+	start := "start demsd dev --data-dir " + quote.Shell(d.folder)
 	folder := filepath.Join(d.folder, name)
 	data, err := os.ReadFile(filepath.Join(folder, "pid"))
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s does not run (%w); start demsd dev --data-dir %s", name, err, d.folder)
+		return nil, "", fmt.Errorf("%s does not run (%w); %s", name, err, start)
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	if err != nil || pid <= 1 {
-		return nil, nil, fmt.Errorf("%s/pid names no process; start demsd dev --data-dir %s again", folder, d.folder)
+		return nil, "", fmt.Errorf("%s/pid names no process; %s again", folder, start)
 	}
 	// before the command line is read: where the system has handles, it stays this process
 	process, err := os.FindProcess(pid)
 	if err != nil {
-		return nil, nil, err
+		return nil, "", err
 	}
-	arguments := commandOf(pid)
-	if !slices.Contains(arguments, folder) {
-		return nil, nil, fmt.Errorf("%s does not run: process %d, which its pid file names, is another one; start "+
-			"demsd dev --data-dir %s", name, pid, d.folder)
+	line := commandOf(d.system, pid)
+	if !line.namesFolder("--data-dir", folder) && !line.namesFolder("--pid-dir", folder) {
+		return nil, "", fmt.Errorf("%s does not run: process %d, which its pid file names, is another one; %s",
+			name, pid, start)
 	}
-	return process, arguments, nil
-}
-
-// commandOf returns the command line of a process, nil if there is none.
-func commandOf(pid int) []string {
-	if runtime.GOOS == "linux" {
-		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		return strings.Split(string(line), "\x00")
-	}
-	line, _ := exec.Command("ps", "-ww", "-o", "command=", "-p", strconv.Itoa(pid)).Output()
-	return strings.Fields(string(line))
+	return process, line, nil
 }
