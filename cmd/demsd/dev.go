@@ -20,6 +20,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/internal/commandline"
 	"dems/internal/durable"
 	"dems/internal/wait"
 	"dems/node/storage"
@@ -53,7 +54,10 @@ demsctl fault.`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			d.level = command.Flag("log-level").Value.String()
 			d.stdout, d.stderr = command.OutOrStdout(), command.ErrOrStderr()
-			return d.run(command.Context())
+
+			ctx, stop := commandline.UntilHangup(command.Context())
+			defer stop()
+			return d.run(ctx)
 		},
 	}
 	set := command.Flags()

@@ -117,6 +117,7 @@ func isLoopback(listen string) (bool, error) {
 }
 
 func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
+	exitWithSupervisor()
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}

@@ -140,6 +140,7 @@ func (f *nodeFlags) parse() (err error) {
 }
 
 func runNode(ctx context.Context, flags nodeFlags) (err error) {
+	exitWithSupervisor()
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}

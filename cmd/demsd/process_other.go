@@ -8,7 +8,7 @@ import (
 )
 
 // childAttributes gives a child a process group of its own, so that Ctrl-C reaches only its parent,
-// which ends everything in order. Only Linux ends children whose parent was killed.
+// which ends everything in order. If the parent dies, exitWithSupervisor ends the child.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func runTied(command *exec.Cmd) error { return command.Run() }

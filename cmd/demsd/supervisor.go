@@ -31,6 +31,9 @@ const (
 	maxRestartPause = 5 * time.Second
 )
 
+// lifelineVariable is set in the environment of supervised processes.
+const lifelineVariable = "DEMSD_LIFELINE"
+
 // process is a process that a supervisor keeps running.
 type process struct {
 	name string
@@ -131,14 +134,43 @@ func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err e
 	if err != nil {
 		return "", err
 	}
-	command := exec.CommandContext(ctx, s.executable, p.args...)
+	command, _, err := s.command(ctx, p)
+	if err != nil {
+		return "", err
+	}
 	command.Stdout, command.Stderr = log, log
+	err = runTied(command)
+	return lastLine(log, before.Size()), err
+}
+
+// command returns the command of a process, and its lifeline: a pipe to its standard input that only
+// the supervisor holds open. The kernel closes it however the supervisor dies. Waiting for the command
+// closes it, too.
+func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd, lifeline io.Closer, err error) {
+	command = exec.CommandContext(ctx, s.executable, p.args...)
 	command.Cancel = func() error { return command.Process.Signal(syscall.SIGTERM) }
 	command.WaitDelay = stopTimeout
 	command.SysProcAttr = childAttributes()
 	command.ExtraFiles = s.inherited
-	err = runTied(command)
-	return lastLine(log, before.Size()), err
+
+	command.Env = append(os.Environ(), lifelineVariable+"=stdin")
+	lifeline, err = command.StdinPipe()
+	return command, lifeline, err
+}
+
+// exitWithSupervisor ends a supervised process when its lifeline closes. Only Linux has a signal for
+// the death of a parent. The process ends at once, as by that signal, because the next demsd dev waits
+// for the data folder.
+func exitWithSupervisor() {
+	if os.Getenv(lifelineVariable) == "" {
+		return
+	}
+
+	go func() { // ends with the process
+		_, _ = io.Copy(io.Discard, os.Stdin) // a broken lifeline counts as closed
+		slog.Error("demsd dev has ended, so this process ends")
+		os.Exit(statusFailed)
+	}()
 }
 
 // lastLine returns the last line of what was written to a file after an offset, at most 4 KiB of
