@@ -3,6 +3,8 @@ package client
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -49,6 +51,9 @@ type Config struct {
 	// RoundTripper replaces the HTTP transport. Default: one of the client's own, for any number of
 	// connections.
 	RoundTripper http.RoundTripper
+	// RootCAs are the authorities that certificates of front ends are checked against. Default: those
+	// of the system. A RoundTripper does its own checks.
+	RootCAs *x509.CertPool
 }
 
 // DefaultConfig returns the configuration for a front end on this machine.
@@ -107,7 +112,7 @@ func New(config Config) (*Client, error) {
 	config.MinBackoff = cmp.Or(config.MinBackoff, defaults.MinBackoff)
 	config.Logger = cmp.Or(config.Logger, defaults.Logger)
 	if config.RoundTripper == nil {
-		config.RoundTripper = newTransport()
+		config.RoundTripper = newTransport(config.RootCAs)
 	}
 	shared := &connection{config: config, endpoints: newEndpoints(config.Endpoints), http: &http.Client{
 		Transport: config.RoundTripper,
@@ -129,11 +134,12 @@ func (c *Client) Close() error {
 	return nil
 }
 
-func newTransport() *http.Transport {
+func newTransport(roots *x509.CertPool) *http.Transport {
 	dialer := &net.Dialer{Timeout: 2 * time.Second, KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		DialContext:            dialer.DialContext,
+		TLSClientConfig:        &tls.Config{RootCAs: roots},
 		TLSHandshakeTimeout:    5 * time.Second,
 		MaxIdleConns:           0,    // no limit in all: idle connections are few unless operations are many
 		MaxIdleConnsPerHost:    4096, // as many as a front end serves at once

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,6 +37,7 @@ type Config struct {
 	Command string        // the command line that runs the drill again, for the report
 	Doing   func(string)  // called with what the drill does next; nil: it is not
 	Round   func(report.Round)
+	RootCAs *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
 }
 
 const (

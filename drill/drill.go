@@ -74,7 +74,9 @@ func Run(ctx context.Context, config Config) (*report.Report, error) {
 		return nil, err
 	}
 	config = config.withDefaults()
-	front, err := client.New(client.Config{Endpoints: config.Endpoints, Token: config.Token, Timeout: config.Timeout})
+	front, err := client.New(client.Config{
+		Endpoints: config.Endpoints, Token: config.Token, Timeout: config.Timeout, RootCAs: config.RootCAs,
+	})
 	if err != nil {
 		return nil, err
 	}

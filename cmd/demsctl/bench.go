@@ -58,6 +58,7 @@ The exit status is 0 if at least one operation was done.`,
 		if err != nil {
 			return err
 		}
+		config.RootCAs = p.roots
 		return p.bench(command, config)
 	}
 	return command

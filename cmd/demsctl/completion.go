@@ -48,7 +48,7 @@ func (p *program) offerValues(command *cobra.Command) {
 func (p *program) values(command *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
 	var known []string
 	switch name {
-	case "FILE", "log-dir", "data-dir", "keep":
+	case "FILE", "ca-file", "log-dir", "data-dir", "keep":
 		return nil, cobra.ShellCompDirectiveDefault
 	case "KIND":
 		known = names(cluster.FaultKinds())

@@ -73,7 +73,11 @@ func (p *program) drillCommand() *cobra.Command {
 			}
 		}
 		config.Command = repetition(command, config.Scenario)
-		return p.drill(command.Context(), config, more)
+
+		// A closed terminal must not leave nodes paused or cut off.
+		ctx, stop := commandline.UntilHangup(command.Context())
+		defer stop()
+		return p.drill(ctx, config, more)
 	}
 	return command
 }
@@ -134,6 +138,7 @@ func (p *program) drill(ctx context.Context, config drill.Config, more drillFlag
 		return notBegun(err)
 	}
 	config.Target, config.Endpoints, config.Timeout = cluster, p.endpoints, p.timeout
+	config.RootCAs = p.roots
 	config.Version = commandline.Version(version)
 	if config.Keep == "" {
 		config.Keep = "dems-drill-" + time.Now().Format("20060102-150405")

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +21,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/internal/commandline"
+	"dems/internal/input"
 )
 
 // version replaces the program's version if the linker sets it.
@@ -39,7 +42,9 @@ type program struct {
 	timeout   time.Duration
 	wait      bool
 	logDir    string
+	caFile    string
 
+	roots     *x509.CertPool    // of --ca-file, once clientConfig has read it
 	shared    *client.Client    // in a shell, the client of all lines
 	transport http.RoundTripper // nil: the network
 }
@@ -81,8 +86,8 @@ a tokens.key in DEMS_KEY, demsctl signs tokens itself: for --user, and for every
 for an operator with your name.
 
 Every flag can be given in the environment: --log-dir as DEMSCTL_LOG_DIR, and so on. --endpoint is
-also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER and --log-dir from
-DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
+also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file from DEMS_CA_FILE
+and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
 
 EVENT is a type and an ID, as in seminar/TORM100519, or in two words in either order.
 
@@ -99,6 +104,8 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	flags.StringVar(&p.user, "user", "", "the user who asks, for example TORM2345 (default: the token's)")
 	flags.StringSliceVar(&p.endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
 		"URL of a front end; several, or a list with commas: the next is asked where one fails")
+	flags.StringVar(&p.caFile, "ca-file", "",
+		"PEM file with the authorities that https front ends are checked against (default: the system's)")
 	flags.DurationVar(&p.timeout, "timeout", 10*time.Second, "how long an operation may take with all its retries")
 	flags.BoolVar(&p.wait, "wait", false, "keep trying where no front end takes the connection")
 	flags.StringVar(&p.logDir, "log-dir", "",
@@ -116,6 +123,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 // variables are the further names that flags have in the environment.
 var variables = map[string][]string{
 	"endpoint": {"DEMS_ENDPOINTS", "DEMS_ENDPOINT"}, "user": {"DEMS_USER"}, "log-dir": {"DEMS_LOG_DIR"},
+	"ca-file": {"DEMS_CA_FILE"},
 }
 
 // readFlags takes flags that were not given from the environment, and checks the global ones.
@@ -199,7 +207,11 @@ func (p *program) clientConfig() (client.Config, error) {
 	config.Timeout, config.FailFast = p.timeout, !p.wait
 	config.Logger = p.logger()
 	config.RoundTripper = p.transport
-	var err error
+	err := p.readAuthorities()
+	if err != nil {
+		return config, err
+	}
+	config.RootCAs = p.roots
 	config.Token, err = client.TokensFromEnvironment(p.getenv)
 	if err != nil {
 		return config, err
@@ -208,6 +220,26 @@ func (p *program) clientConfig() (client.Config, error) {
 		err = config.User.UnmarshalText([]byte(p.user))
 	}
 	return config, err
+}
+
+// readAuthorities reads --ca-file. It reads only once, because the file may be a pipe. SSL_CERT_FILE
+// is no substitute: Go ignores it on macOS.
+func (p *program) readAuthorities() error {
+	if p.caFile == "" || p.roots != nil {
+		return nil
+	}
+
+	text, err := input.ReadFile(p.caFile)
+	if err != nil {
+		return fmt.Errorf("--ca-file: %w", err)
+	}
+
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return fmt.Errorf("--ca-file: %s holds no certificate in PEM", p.caFile)
+	}
+	p.roots = roots
+	return nil
 }
 
 // logger returns the log of the client: its retries, for people who wait, and the records that are
@@ -242,7 +274,9 @@ func (p *program) complain(command *cobra.Command, err error) {
 		fmt.Fprintf(p.stderr, "demsctl: to learn the outcome, give the same command with --idempotency-key %s\n",
 			failed.Key)
 	}
-	if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.wait {
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
+		fmt.Fprintln(p.stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
+	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.wait {
 		fmt.Fprintln(p.stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}
 	if ok && failed.Code == dems.ForbiddenRole && (command.Name() == "list" || command.Name() == "show") {

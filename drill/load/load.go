@@ -9,6 +9,7 @@ package load
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"sync"
@@ -55,6 +56,7 @@ type Config struct {
 	Timeout   time.Duration  // for an answer
 	Seed      uint64         // decides which dates, events and customers are taken; 0: a random one
 	Progress  func(Progress) // called every second; nil: it is not
+	RootCAs   *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
 }
 
 // Defaults is a load for front ends that are still to be named.
@@ -99,6 +101,10 @@ func (c Config) Validate() error {
 	return nil
 }
 
+func (c Config) connect(timeout time.Duration) (*client.Client, error) {
+	return client.New(client.Config{Endpoints: c.Endpoints, Token: c.Token, Timeout: timeout, RootCAs: c.RootCAs})
+}
+
 type load struct {
 	Config
 	*stage
@@ -119,12 +125,12 @@ func Run(ctx context.Context, config Config) (*Report, error) {
 	}
 	config.Seed = cmp.Or(config.Seed, traffic.NewSeed())
 	l := &load{Config: config, results: newResults()}
-	api, err := client.New(client.Config{Endpoints: config.Endpoints, Token: config.Token, Timeout: l.Timeout})
+	api, err := config.connect(config.Timeout)
 	if err != nil {
 		return nil, err
 	}
 	defer api.Close()
-	remover, err := client.New(client.Config{Endpoints: config.Endpoints, Token: config.Token, Timeout: removalTimeout})
+	remover, err := config.connect(removalTimeout)
 	if err != nil {
 		return nil, err
 	}

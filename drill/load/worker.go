@@ -161,7 +161,8 @@ func (w *worker) dial(ctx context.Context, to *url.URL) error {
 	defer cancel()
 	dial := new(net.Dialer).DialContext
 	if to.Scheme == "https" {
-		dial = new(tls.Dialer).DialContext
+		secure := &tls.Dialer{Config: &tls.Config{RootCAs: w.RootCAs}}
+		dial = secure.DialContext
 	}
 	// The scheme is also the name of its usual port.
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(to.Hostname(), cmp.Or(to.Port(), to.Scheme)))
