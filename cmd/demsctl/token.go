@@ -66,7 +66,8 @@ func (p *program) revokeCommand() *cobra.Command {
 		Use:   "revoke SUBJECT",
 		Short: "Declare void everything that was issued to somebody before now",
 		Long: `Declare void every token of a user, an operator or an auditor, or every certificate of a front end or
-a node, that was issued before now. New ones work at once.`,
+a node, that was issued before now. New ones work at once; those of an identity provider after one
+minute, because its clock may be ahead. Names match in any case.`,
 		Example: `  demsctl revoke MTLC0001
   demsctl revoke operator/alice
   demsctl revoke frontend/fe2`,
@@ -76,6 +77,10 @@ a node, that was issued before now. New ones work at once.`,
 			}, func(page io.Writer, revoked *client.Revoked) {
 				fmt.Fprintf(page, "Revoked: everything issued to %s before %s\n", revoked.Subject,
 					revoked.Before.UTC().Format(time.RFC3339Nano))
+				if _, user := dems.ParseUserID(revoked.Subject); user {
+					fmt.Fprintln(p.stderr,
+						"demsctl: tokens of an identity provider count if they are issued at least one minute from now")
+				}
 			})(command, nil)
 		},
 	}

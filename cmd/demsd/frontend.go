@@ -21,7 +21,7 @@ import (
 )
 
 type frontEndFlags struct {
-	id, listen, url, pkiDir, pidDir, issuers, tlsCert, tlsKey string
+	id, listen, url, pkiDir, pidDir, issuers, issuersCAFile, tlsCert, tlsKey string
 
 	nodes                       []string
 	plainHTTP, noAuthentication bool
@@ -50,6 +50,8 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
 	set.StringVar(&flags.issuers, "issuers", "",
 		"a JSON file with the identity providers whose tokens count, too (default: none)")
+	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
+		"a PEM file with CA certificates to trust for identity providers, besides the system's")
 	set.StringVar(&flags.tlsCert, "tls-cert", "",
 		"the certificate for clients, a PEM file (default: plain HTTP)")
 	set.StringVar(&flags.tlsKey, "tls-key", "", "the key of --tls-cert, a PEM file")
@@ -94,6 +96,8 @@ func (f *frontEndFlags) check() error {
 		return err
 	case (f.tlsCert == "") != (f.tlsKey == ""):
 		return errors.New("--tls-cert and --tls-key go together")
+	case f.issuersCAFile != "" && f.issuers == "":
+		return errors.New("--issuers-ca-file needs --issuers")
 	case f.noAuthentication && f.issuers != "":
 		return errors.New("--issuers and --no-authentication contradict each other")
 	case !near && f.noAuthentication:

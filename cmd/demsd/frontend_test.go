@@ -26,6 +26,7 @@ func TestFrontEndFlags(t *testing.T) {
 		"--nodes n1:1 --listen :8080":      "tokens would pass in the clear",
 		"--nodes n1:1 --listen 10.0.0.1:1": "tokens would pass in the clear",
 		"--nodes n1:1 --tls-cert web.crt":  "go together",
+		"--nodes n1:1 --issuers-ca-file a": "needs --issuers",
 		"--nodes n1:1 --deadline 0s":       "positive duration",
 		"--nodes n1:1 --cors-origins x":    "--cors-origins",
 		"--nodes n1:1 --listen :1 --no-authentication --plain-http":                     "anybody there could act as anybody",
