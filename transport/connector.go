@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -170,19 +171,12 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	remote, err := resolveAddress(ctx, config.PacketConn, address)
+	remotes, err := resolveAll(ctx, config.PacketConn, address)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	dialled, err := c.endpoint.transport.Dial(ctx, remote, config.Credentials.clientTLS(c.node),
-		config.quicConfig(true))
+	dialled, err := c.dialAny(ctx, remotes)
 	if err != nil {
-		if errors.Is(err, quic.ErrTransportClosed) { // a peer that does not answer is net.ErrClosed, too
-			c.endpoint.fail(err)
-		}
-		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-			return nil, fmt.Errorf("connect to %s: no answer within %v", address, config.DialTimeout)
-		}
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
 	if !c.endpoint.track(dialled, caller{}) {
@@ -193,6 +187,59 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
 	return dialled, nil
+}
+
+// dialAny returns a connection to the first of a node's addresses that answers. It dials all at
+// once, because a UDP address where nobody listens is silent until the timeout.
+func (c *connector) dialAny(ctx context.Context, remotes []net.Addr) (*quic.Conn, error) {
+	if len(remotes) == 1 {
+		return c.dialOne(ctx, remotes[0])
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	var first atomic.Pointer[quic.Conn]
+	var dialling sync.WaitGroup
+	failures := make([]error, len(remotes))
+	for i, remote := range remotes {
+		dialling.Go(func() {
+			dialled, err := c.dialOne(ctx, remote)
+			switch {
+			case err != nil:
+				failures[i] = fmt.Errorf("%s: %w", remote, err)
+			case first.CompareAndSwap(nil, dialled):
+				cancel()
+			default:
+				closeConnection(dialled)
+			}
+		})
+	}
+	dialling.Wait()
+
+	if first.Load() != nil {
+		return first.Load(), nil
+	}
+	err := failures[0]
+	for _, next := range failures[1:] {
+		err = fmt.Errorf("%w; %w", err, next) // errors.Join would take several lines
+	}
+	return nil, err
+}
+
+func (c *connector) dialOne(ctx context.Context, remote net.Addr) (*quic.Conn, error) {
+	config := &c.endpoint.config
+	dialled, err := c.endpoint.transport.Dial(ctx, remote, config.Credentials.clientTLS(c.node),
+		config.quicConfig(true))
+	if errors.Is(err, quic.ErrTransportClosed) { // a peer that does not answer is net.ErrClosed, too
+		c.endpoint.fail(err)
+	}
+
+	failure, ok := errors.AsType[net.Error](err)
+	if ok && failure.Timeout() {
+		return nil, fmt.Errorf("no answer within %v", config.DialTimeout)
+	}
+	return dialled, err
 }
 
 // keepAliveBytes makes a keep-alive large enough for a stateless reset to answer it. QUIC's own

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
-// nameServer answers every question with 127.0.0.1. It never answers questions that come while it
-// is mute.
+// nameServer answers every question with 127.0.0.1 or ::1. It never answers questions that come
+// while it is mute.
 type nameServer struct {
 	socket net.PacketConn
 	mute   atomic.Bool
@@ -66,7 +68,7 @@ func (s *nameServer) run() {
 // answerTo makes the answer to one question as RFC 1035 has it, without what came after the
 // question.
 func answerTo(message []byte) []byte {
-	const header, typeA = 12, 1
+	const header, typeA, typeAAAA = 12, 1, 28
 	end := header
 	for message[end] != 0 { // the labels of the name
 		end += 1 + int(message[end])
@@ -76,9 +78,12 @@ func answerTo(message []byte) []byte {
 	answer := append([]byte(nil), message[:end]...)
 	binary.BigEndian.PutUint16(answer[2:], 0x8180) // a response, without an error
 	binary.BigEndian.PutUint16(answer[10:], 0)     // no additional records
+	binary.BigEndian.PutUint16(answer[6:], 1)      // one answer
 	if isA {
-		binary.BigEndian.PutUint16(answer[6:], 1)
 		answer = append(answer, 0xc0, header, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4, 127, 0, 0, 1)
+	} else {
+		answer = append(answer, 0xc0, header, 0, typeAAAA, 0, 1, 0, 0, 0, 0, 0, 16)
+		answer = append(answer, net.IPv6loopback...)
 	}
 	return answer
 }
@@ -116,4 +121,42 @@ func TestNamesAreLookedUpAgain(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+// dualStackName returns a name with an IPv4 and an IPv6 address, and the port of a socket.
+func dualStackName(socket net.Addr) string {
+	return fmt.Sprint("n1.dems.test.:", socket.(*net.UDPAddr).Port)
+}
+
+// TestEveryAddressIsTried dials a node that listens on one of the two addresses of its name. The
+// other address is silent, or the caller's socket cannot send to it.
+func TestEveryAddressIsTried(t *testing.T) {
+	startNameServer(t)
+	for _, test := range []struct{ node, caller string }{
+		{"127.0.0.1:0", ":0"}, {"127.0.0.1:0", "127.0.0.1:0"}, {"[::1]:0", ":0"}, {"[::1]:0", "[::1]:0"},
+	} {
+		node := start(t, "n1", Config{PacketConn: udp(t, test.node)})
+		node.Serve(&stub{propose: echo})
+		caller := start(t, "n2", Config{PacketConn: udp(t, test.caller)})
+
+		_, err := caller.Replica(dualStackName(node.Addr())).Propose(t.Context(), []byte("entry"))
+		if err != nil {
+			t.Errorf("from %s to %s: %v", test.caller, test.node, err)
+		}
+		select {
+		case <-caller.Failed():
+			t.Errorf("from %s to %s: the caller's socket counts as broken", test.caller, test.node)
+		default:
+		}
+	}
+}
+
+func TestDialErrorNamesEveryAddress(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		connector := lab.start("fe1", Config{DialTimeout: time.Second}).Replica("n1").connector
+		_, err := connector.dialAny(t.Context(), []net.Addr{lab.socket("a").LocalAddr(), lab.socket("b").LocalAddr()})
+		if err == nil || !strings.Contains(err.Error(), "a: no answer within 1s; b: no answer within 1s") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

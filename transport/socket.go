@@ -13,20 +13,6 @@ type addressResolver interface {
 	ResolveAddr(address string) (net.Addr, error)
 }
 
-// resolveAddress turns HOST:PORT into an address of the socket's kind, if possible an IPv4 address.
-func resolveAddress(ctx context.Context, socket net.PacketConn, address string) (net.Addr, error) {
-	all, err := resolveAll(ctx, socket, address)
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range all {
-		if udp, ok := one.(*net.UDPAddr); ok && udp.IP.To4() != nil {
-			return one, nil
-		}
-	}
-	return all[0], nil
-}
-
 // newResolver returns a resolver that differs from the standard one in two ways. It shares no
 // lookup: a lookup that began while the network was gone waits for seconds before it asks again,
 // and everybody who shares it would wait, too. And a lookup ends with its context, also in Go's own
