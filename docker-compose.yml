@@ -1,11 +1,11 @@
 # Three nodes and a front end in containers: `make up`, or without Go on this machine `docker compose up -d`.
-# Works with docker-compose 1.29 and with docker compose 2. docs/operations.md says more: "Run it in containers".
+# Works with docker-compose 1.29 and with docker compose 2. docs/operating/deploy.md says more.
 # DEMS_PORT is the front end's port on this machine (8080); profile "second" adds front end fe2 on DEMS_PORT_2 (8081).
 # For drills: DEMSD_ENABLE_FAULTS=true. Never where data matters.
 
 x-server: &server
   image: ${DEMS_IMAGE:-dems}
-  build: .
+  pull_policy: never # the service pki builds it; an image of this name in a registry is somebody else's
   restart: unless-stopped
   read_only: true # whatever is written goes into a volume
   cap_drop: [ALL]
@@ -64,6 +64,7 @@ services:
   # authority or the one that signs tokens.
   pki:
     <<: *server
+    build: . # for all services: builds of one tag at the same time collide
     command: [pki, all, --apart, --authority-dir, /authority, --dir, /servers, --nodes, "n1,n2,n3", --frontends, "fe1,fe2"]
     restart: "no"
     network_mode: none

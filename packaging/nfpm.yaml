@@ -10,7 +10,7 @@ description: |-
   Every node executes every request, and clients get what a majority answered.
   A node that answers wrongly is removed, emptied and added again.
 license: Apache-2.0
-depends: [systemd]
+depends: [systemd, ca-certificates]
 scripts:
   postinstall: packaging/postinstall.sh
   preremove: packaging/preremove.sh
@@ -22,5 +22,5 @@ contents:
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/dems.conf, file_info: {mode: 0644}}
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
-  - {src: docs/operations.md, dst: /usr/share/doc/dems/operations.md, file_info: {mode: 0644}}
+  - {src: docs/, dst: /usr/share/doc/dems/, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}
