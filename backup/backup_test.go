@@ -137,7 +137,7 @@ func executedContent(t testing.TB) *content {
 	return c
 }
 
-// TestFormat pins the format that docs/formats.md describes.
+// TestFormat pins the format that docs/internals/formats.md describes.
 func TestFormat(t *testing.T) {
 	c := newContent([]byte("state"))
 	c.head.Cities, _ = dems.ParseCities("TOR=Toronto")

@@ -58,7 +58,7 @@ type Replaced = repair.Replaced
 
 // Empty turns the data folder of a node that was removed into the folder of its next incarnation,
 // which Open opens. The node must have ended. If Empty is interrupted, the next Open finishes its
-// work.
+// work. The former data is kept as storage.Empty describes.
 func Empty(ctx context.Context, config Config, replaced *Replaced) error {
 	return storage.Empty(ctx, config.storageConfig(), replaced.Removal, config.Failpoint)
 }

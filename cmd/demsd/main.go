@@ -100,11 +100,12 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
   demsd node --help              # one node of a real cluster
   demsd frontend --help          # a front end of a real cluster
   demsd pki --help               # the certificates that both need
-  demsd restore --help           # a new cluster from a backup`,
+  demsd restore --help           # a new cluster from a backup
+  demsd recover --help           # a backup from the one data folder that is left`,
 	}
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
 	root.AddCommand(newDevCommand(), newNodeCommand(), newFrontEndCommand(), newPKICommand(), newHealthCommand(),
-		newRestoreCommand())
+		newRestoreCommand(), newRecoverCommand())
 	commandline.Finish(root, programVersion())
 	return root
 }

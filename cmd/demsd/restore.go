@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
+	"dems/internal/quote"
 	"dems/node"
 )
 
@@ -17,7 +18,7 @@ func newRestoreCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "restore",
 		Short: "Make a data folder of a new cluster from a backup",
-		Long: `restore makes a data folder from a backup that demsctl snapshot save has saved. Run
+		Long: `restore makes a data folder from a backup of demsctl snapshot save or demsd recover. Run
 it for every node of the new cluster, on its machine or elsewhere, each time with the same backup
 and a folder of its own; then start the nodes as those of any new cluster. They may be more or fewer
 than those of the old one, with any IDs. A node whose folder comes from another backup, or from
@@ -60,12 +61,14 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", from, err)
 	}
-	if wanted = ""; restored.Cities.String() != dems.DefaultCities().String() {
-		wanted = " --cities '" + restored.Cities.String() + "'"
+
+	flags := "--data-dir " + quote.Shell(dataDir)
+	if restored.Cities.String() != dems.DefaultCities().String() {
+		flags += " --cities " + quote.Shell(restored.Cities.String())
 	}
 	_, err = fmt.Fprintf(stdout, `restored: index %d, digest %s, into %s
 Next: restore the same backup for every other node of the new cluster, into a folder of its own. Then start them all:
-  demsd node --data-dir %s%s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
-`, restored.ID.Index, restored.ID.Digest, dataDir, dataDir, wanted)
+  demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
+`, restored.ID.Index, restored.ID.Digest, dataDir, flags)
 	return err
 }

@@ -6,7 +6,10 @@
 // node runs, every failed write is reported, and the node must stop.
 //
 // Empty turns the folder of a removed node into the folder of its next incarnation. It requires the
-// proof that a majority of the cluster knows of the removal. Nothing else deletes committed data.
+// proof that a majority of the cluster knows of the removal. The former data moves to replaced/,
+// where it stays until DeleteReplaced. Nothing else deletes committed data.
+//
+// OpenStopped reads the folder of a stopped node, or replaced/, and changes nothing.
 //
 // BeginRestore fills a folder from a backup. The first node that opens the folder owns it, and
 // begins a log that follows on the restored state, as every node of the new cluster does.

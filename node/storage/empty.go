@@ -18,11 +18,14 @@ import (
 const CityLogFolder = "logs"
 
 // Steps are the steps of Empty, in order, at which it calls its failpoint.
-var Steps = []string{"empty-proof", "empty-log", "empty-snapshots", "empty-city-logs", "empty-marker", "empty-done"}
+var Steps = []string{
+	"empty-proof", "empty-kept", "empty-log", "empty-snapshots", "empty-city-logs", "empty-marker", "empty-done",
+}
 
-// Empty deletes the log, terms, votes, snapshots and city logs of an incarnation that was removed,
-// and makes the folder that of the next incarnation. Everything else in the folder stays. If the
-// folder has no past, it only changes its incarnation.
+// Empty moves the log, terms, votes, snapshots and city logs of an incarnation that was removed to
+// ReplacedFolder, and makes the folder that of the next incarnation. Everything else in the folder
+// stays. Operations that were put into ReplacedFolder less than ReplacedLifetime ago are never
+// overwritten: the data of this incarnation is deleted instead.
 //
 // The proof must be of the folder's own incarnation; otherwise Empty changes nothing. It writes the
 // proof into the folder first, so that Open can finish what a crash interrupts. The folder must not
@@ -133,6 +136,11 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 		return nil, fmt.Errorf("%s does not belong here, so nothing is deleted: %w: %w", path, err, errMoveAway)
 	}
 	if !next {
+		if err := keepReplaced(ctx, config); err != nil {
+			return nil, WriteError("the node's former data", filepath.Join(config.Dir, ReplacedFolder), err)
+		}
+		failpoint("empty-kept")
+
 		if err := deleteAll(config, failpoint); err != nil {
 			return nil, WriteError("an emptied data folder", config.Dir, err)
 		}
@@ -164,6 +172,10 @@ var errMoveAway = fmt.Errorf("move the file away and start the node again; where
 func deleteAll(config *Config, failpoint func(step string)) error {
 	path := filepath.Join(config.Dir, logFile)
 	if err := os.RemoveAll(path); err != nil {
+		return err
+	}
+	// Even after a power loss, a folder that still has its log has everything else.
+	if err := durable.SyncFolder(config.Dir); err != nil {
 		return err
 	}
 	failpoint("empty-log")

@@ -67,7 +67,7 @@ func content(t *testing.T, dir string) map[string]string {
 }
 
 // expectNew makes sure that a folder opens as that of a new incarnation and holds nothing of an
-// older one.
+// older one outside ReplacedFolder.
 func expectNew(t *testing.T, dir string, incarnation uint64) {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
@@ -77,6 +77,9 @@ func expectNew(t *testing.T, dir string, incarnation uint64) {
 	}
 	mustClose(t, folder)
 	for name, text := range content(t, dir) {
+		if strings.HasPrefix(name, ReplacedFolder+"/") {
+			continue
+		}
 		if name != logFile && name != markerFile && !(slices.Contains(keptFiles, name) && text == "stays") {
 			t.Errorf("%s is left", name)
 		}

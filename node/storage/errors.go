@@ -24,12 +24,27 @@ func WriteError(what, dir string, err error) error {
 	return fmt.Errorf("write %s: %w (%s): %s", what, err, dir, advice)
 }
 
+// damageError says which file is damaged, and advises to replace the node.
+type damageError struct{ finding string }
+
+func (e damageError) Error() string { return e.finding + ": " + ErrReplace.Error() }
+
+func (e damageError) Unwrap() error { return ErrReplace }
+
+// withoutAdvice returns only the finding of a damageError, and any other error as it is.
+func withoutAdvice(err error) error {
+	if damage, ok := errors.AsType[damageError](err); ok {
+		return errors.New(damage.finding)
+	}
+	return err
+}
+
 // corrupt returns an error that says which file is damaged and how.
 func corrupt(path string, cause any) error {
-	return fmt.Errorf("raft log %s is corrupt: %v: %w", path, cause, ErrReplace)
+	return damageError{fmt.Sprintf("raft log %s is corrupt: %v", path, cause)}
 }
 
 // corruptAt is corrupt for one entry.
 func corruptAt(path string, index uint64, cause any) error {
-	return fmt.Errorf("raft log %s is corrupt at index %d: %v: %w", path, index, cause, ErrReplace)
+	return damageError{fmt.Sprintf("raft log %s is corrupt at index %d: %v", path, index, cause)}
 }

@@ -37,7 +37,7 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 		return Marker{}, false, err
 	}
 	if err := json.Unmarshal(data, &marker); err != nil {
-		return Marker{}, false, fmt.Errorf("%s is damaged (%v): %w", filepath.Join(dir, markerFile), err, ErrReplace)
+		return Marker{}, false, damageError{fmt.Sprintf("%s is damaged (%v)", filepath.Join(dir, markerFile), err)}
 	}
 	return marker, true, nil
 }

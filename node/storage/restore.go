@@ -160,10 +160,12 @@ func (r *Restoration) Records(city dems.City, lines []byte) error {
 // Finish makes the folder one that a node can be started with. After an error a node can start with
 // all of it or with nothing.
 func (r *Restoration) Finish() error {
-	written, err := filepath.Glob(filepath.Join(r.dir, CityLogFolder, "*.log"))
-	for _, path := range append(written, filepath.Join(r.dir, CityLogFolder), r.dir) {
-		err = errors.Join(err, durable.SyncFolder(path))
+	logs := filepath.Join(r.dir, CityLogFolder)
+	written, err := os.ReadDir(logs)
+	for _, file := range written {
+		err = errors.Join(err, durable.SyncFolder(filepath.Join(logs, file.Name())))
 	}
+	err = errors.Join(err, durable.SyncFolder(logs), durable.SyncFolder(r.dir))
 	if err == nil {
 		err = os.Rename(filepath.Join(r.dir, restoringFile), filepath.Join(r.dir, restoredFile))
 	}

@@ -472,7 +472,7 @@ func TestPeersOfDifferentClustersProveNothing(t *testing.T) {
 	}
 }
 
-// TestRestoredFileBytes pins the form that docs/formats.md shows.
+// TestRestoredFileBytes pins the form that docs/internals/formats.md shows.
 func TestRestoredFileBytes(t *testing.T) {
 	digest, _ := cluster.ParseDigest("00112233445566778899aabbccddeeff")
 	got := encodeJSON(restoration{restorationFormat, cluster.BackupID{Index: 812, Digest: digest}, dems.DefaultCities().String()})

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems/backup"
+	"dems/internal/durable"
+	"dems/internal/quote"
+	"dems/node"
+	"dems/node/storage"
+)
+
+func newRecoverCommand() *cobra.Command {
+	var dataDir, to string
+	command := &cobra.Command{
+		Use:   "recover",
+		Short: "Make a backup from the data folder of one stopped node",
+		Long: `recover is for a cluster that has lost the disks of a majority. It reads the data folder of a
+stopped node, changes nothing in it, and writes a backup of its snapshot and the log entries that
+continue it. demsd restore makes a new cluster from that backup.
+
+No majority has confirmed this state: later operations may be missing, and the last ones may never
+have been acknowledged. While a majority runs, use demsctl snapshot save.
+
+A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
+reads that folder too, even while the node runs.
+
+The file appears when the backup is whole, verified and on the disk. It never replaces another file.`,
+		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
+  demsd recover --data-dir data/n1/replaced --to former.backup`,
+		PreRunE: required("data-dir", "to"),
+		RunE: func(command *cobra.Command, _ []string) error {
+			return runRecover(command.Context(), dataDir, to, command.OutOrStdout())
+		},
+	}
+
+	set := command.Flags()
+	set.StringVar(&dataDir, "data-dir", "", "the data folder of one stopped node (required)")
+	set.StringVar(&to, "to", "", "the backup to write: a new file outside the data folder (required)")
+	return command
+}
+
+func runRecover(ctx context.Context, dataDir, to string, stdout io.Writer) error {
+	if err := checkNameFree(to); err != nil {
+		return err
+	}
+	if liesWithin(filepath.Dir(to), dataDir) {
+		return usageError{fmt.Errorf("--to %s lies in the data folder, which must not change: name a file outside", to)}
+	}
+
+	recovered, err := recoverToFile(ctx, dataDir, to)
+	if err != nil && ctx.Err() != nil {
+		return errors.New("recover was interrupted, and no backup was written")
+	}
+	hint := replacedHint(ctx, dataDir)
+	if err != nil {
+		return fmt.Errorf("recover: %w%s", err, hint)
+	}
+
+	_, err = fmt.Fprintln(stdout, describeRecovered(&recovered, to)+hint)
+	return err
+}
+
+// checkNameFree returns an error if a file, a folder or a link has the name of the backup.
+func checkNameFree(path string) error {
+	_, err := os.Lstat(path)
+	switch {
+	case err == nil:
+		return fmt.Errorf("--to %s exists already: choose another name for the backup", path)
+	case !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("--to: %w", err)
+	}
+	return nil
+}
+
+// liesWithin reports whether a folder is another one or lies below it, under whatever names.
+func liesWithin(inner, outer string) bool {
+	wanted, err := os.Stat(outer)
+	if err != nil {
+		return false
+	}
+
+	// The system resolves "..": filepath.Join would cancel it against a symbolic link.
+	var below fs.FileInfo
+	for path := inner; ; path += "/.." {
+		info, err := os.Stat(path)
+		if err != nil || os.SameFile(info, below) { // the root is its own parent
+			return false
+		}
+		if os.SameFile(info, wanted) {
+			return true
+		}
+		below = info
+	}
+}
+
+// recoverToFile writes a backup under a temporary name, reads it back, and then gives it its name.
+func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, error) {
+	file, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".*.tmp")
+	if err != nil {
+		return node.Recovered{}, fmt.Errorf("%s cannot be written: %w", to, errors.Unwrap(err))
+	}
+	defer os.Remove(file.Name())
+	defer file.Close() // Sync reports failed writes
+
+	recovered, err := node.Recover(ctx, dataDir, file)
+	if err != nil {
+		return node.Recovered{}, err
+	}
+	if err := file.Sync(); err != nil {
+		return node.Recovered{}, err
+	}
+
+	runtime.GC() // Verify builds the state again, and two may not fit into memory
+	if _, _, err := backup.Verify(io.NewSectionReader(file, 0, math.MaxInt64)); err != nil {
+		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
+	}
+	return recovered, publishBackup(file.Name(), to)
+}
+
+// publishBackup gives a file a name that nothing else has. A hard link fails if the name was taken
+// meanwhile. File systems without hard links, as on many USB drives, get a check and a rename.
+func publishBackup(from, to string) error {
+	if err := os.Link(from, to); err == nil {
+		return durable.SyncFolder(filepath.Dir(to))
+	}
+	if err := checkNameFree(to); err != nil {
+		return err
+	}
+	return durable.Rename(from, to)
+}
+
+// describeRecovered returns the lines for the operator, without the last line feed.
+func describeRecovered(recovered *node.Recovered, path string) string {
+	last := "none"
+	if !recovered.LastOperation.IsZero() {
+		last = recovered.LastOperation.Format(time.RFC3339)
+	}
+
+	var text strings.Builder
+	id := recovered.Head.ID
+	fmt.Fprintf(&text, "recovered: index %d, digest %s, into %s\n", id.Index, id.Digest, path)
+	fmt.Fprintf(&text, "last operation: %s\nevents: %d\nbookings: %d\n", last, recovered.Events, recovered.Bookings)
+	for _, note := range recovered.Notes {
+		fmt.Fprintf(&text, "note: %s\n", note)
+	}
+	fmt.Fprintf(&text, `warning: no majority has confirmed this state: later operations may be missing,
+  and the last ones may never have been acknowledged
+Next: keep the data folder, and restore the backup for every node of a new cluster, each into an empty folder:
+  demsd restore --from %s --data-dir DIR`, quote.Shell(path))
+	return text.String()
+}
+
+// replacedHint returns further lines that point to a node's former data, "" if it has none. After a
+// mistaken replacement, the bookings are there and not in the folder itself.
+func replacedHint(ctx context.Context, dataDir string) string {
+	replaced := filepath.Join(dataDir, storage.ReplacedFolder)
+	at, found := storage.ReplacedAt(dataDir)
+	if !found || !storage.HoldsOperations(ctx, replaced) {
+		return ""
+	}
+	return fmt.Sprintf("\nThis node was replaced at %s. Its former data is kept, and may hold other operations:\n"+
+		"  demsd recover --data-dir %s --to FILE", at.UTC().Format(time.RFC3339), quote.Shell(replaced))
+}

@@ -1,0 +1,128 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"time"
+
+	"dems/backup"
+	"dems/fsm"
+	"dems/node/election"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+)
+
+// Recovered describes a backup that Recover has written.
+type Recovered struct {
+	Head             backup.Head
+	LastOperation    time.Time // the latest time of any ordered operation; zero if there was none
+	Events, Bookings int
+	Notes            []string // for the operator: what was rebuilt or left out, each with its file
+}
+
+// Recover writes a backup of the data folder of a stopped node: its newest snapshot and the entries
+// that continue it. No majority has confirmed this state. Later operations may be missing, and the last
+// ones may never have been acknowledged.
+//
+// Recover changes nothing in the folder and starts no goroutine. It checks everything before it writes
+// anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
+// and storage.ErrNoData if the folder is empty.
+func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
+	folder, err := storage.OpenStopped(ctx, dir)
+	if err != nil {
+		return Recovered{}, err
+	}
+	defer folder.Close() // only read
+
+	r := recovery{machine: fsm.New(folder.Cities)}
+	if err := folder.ReadSnapshot(r.restore); err != nil {
+		return Recovered{}, err
+	}
+	for _, log := range r.machine.Logs() {
+		file, err := openRecordFile(ctx, dir, log)
+		if err != nil {
+			return Recovered{}, err
+		}
+		defer file.close()
+		r.logs = append(r.logs, file)
+	}
+	if err := folder.ReadEntries(ctx, r.apply); err != nil {
+		return Recovered{}, err
+	}
+
+	state := r.machine.Snapshot()
+	recovered := Recovered{Head: backup.HeadOf(state), Notes: folder.Notes}
+	recovered.Events, recovered.Bookings = state.Counts()
+	if state.Clock() > 0 {
+		recovered.LastOperation = time.UnixMilli(int64(state.Clock())).UTC()
+	}
+	for _, file := range r.logs {
+		if note := file.difference(); note != "" {
+			recovered.Notes = append(recovered.Notes, note)
+		}
+	}
+
+	if err := r.write(ctx, state, to); err != nil {
+		return Recovered{}, err
+	}
+	return recovered, nil
+}
+
+// recovery is a state and its city logs while they are read from a data folder.
+type recovery struct {
+	machine *fsm.Machine
+	logs    []*recordFile // in the order of the cities
+}
+
+func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
+	machine, err := fsm.Restore(bufio.NewReader(snapshot), r.machine.Cities())
+	if err != nil {
+		return 0, err
+	}
+	r.machine = machine
+	return machine.Index(), nil
+}
+
+// apply applies the two types of entries that Raft gives to the state machine of a running node.
+func (r *recovery) apply(entry *raft.Log) (err error) {
+	var applied fsm.Applied
+	switch entry.Type {
+	case raft.LogCommand:
+		applied, err = r.machine.Apply(entry.Index, entry.Data)
+	case raft.LogConfiguration:
+		members := election.Members(raft.DecodeConfiguration(entry.Data))
+		applied, err = r.machine.ApplyConfiguration(entry.Index, entry.AppendedAt, members)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, record := range applied.Records {
+		r.logs[r.machine.Cities().Index(record.City)].add(record.Line)
+	}
+	return nil
+}
+
+func (r *recovery) write(ctx context.Context, state *fsm.Snapshot, to io.Writer) error {
+	buffered := bufio.NewWriterSize(to, recordBuffer)
+	w, err := backup.NewWriter(buffered, backup.HeadOf(state))
+	if err != nil {
+		return err
+	}
+
+	if _, err := state.WriteTo(w.State()); err != nil {
+		return err
+	}
+	for _, file := range r.logs {
+		if err := file.writeTo(ctx, w); err != nil {
+			return err
+		}
+	}
+
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}

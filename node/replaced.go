@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/node/storage"
+)
+
+// replacedRetryMax bounds the pause between attempts to delete the former data. Each attempt may read
+// all city logs.
+const replacedRetryMax = 5 * time.Minute
+
+// expireReplaced deletes the data of an earlier incarnation after its day, or earlier if the disk is
+// nearly full. It returns when there is no such data or ctx ends.
+func (r *replica) expireReplaced(ctx context.Context) {
+	dir := r.config.DataDir
+	logger := r.config.Logger.With("path", filepath.Join(dir, storage.ReplacedFolder))
+
+	for interval := resourcesInterval; wait.For(ctx, interval); {
+		at, found := storage.ReplacedAt(dir)
+		if !found {
+			return
+		}
+
+		short := *r.short.Load()
+		needsSpace := short == "disk" || short == cluster.LogDisk
+		isDue := needsSpace || time.Since(at) >= storage.ReplacedLifetime
+		if !isDue || !r.isCheckedVoter() {
+			continue
+		}
+
+		err := r.checkComplete(ctx)
+		if err == nil {
+			err = storage.DeleteReplaced(ctx, dir)
+		}
+		if err == nil {
+			logger.Info("the node's former data was deleted", "replaced", at, "forSpace", needsSpace)
+			return
+		}
+		if ctx.Err() == nil {
+			logger.Warn("the node's former data is not deleted yet", "error", err)
+		}
+		interval = min(2*interval, replacedRetryMax)
+	}
+}
+
+// isCheckedVoter reports whether this incarnation has caught up, votes, and is not convicted. The
+// leader gives a new incarnation its vote only after it has compared their states.
+func (r *replica) isCheckedVoter() bool {
+	roster := r.state.roster()
+	return r.ready.Load() && r.state.isVoter() && !roster.IsConvicted(r.config.ID)
+}
+
+// checkComplete returns an error unless a majority confirms this node's state now, and the files of
+// its city logs hold every record up to that state.
+func (r *replica) checkComplete(ctx context.Context) error {
+	taken, err := r.state.take(ctx)
+	if err != nil {
+		return err
+	}
+	if err := taken.check(ctx); err != nil {
+		return err
+	}
+	members := r.state.configuration().Members
+	if err := r.manager.Confirm(ctx, takeTimeout, members, taken.Index(), taken.Digest(), true); err != nil {
+		return err
+	}
+
+	for _, log := range taken.Logs() {
+		file, err := openRecordFile(ctx, r.config.DataDir, log)
+		if err != nil {
+			return err
+		}
+		file.close()
+	}
+	return nil
+}

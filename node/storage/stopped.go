@@ -1,0 +1,232 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"dems"
+	"dems/node/election"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+// ErrNoData means that a folder has neither a snapshot nor a log entry.
+var ErrNoData = errors.New("holds no data")
+
+// Stopped is the data folder of a stopped node, open for reading only. Its errors name the file. They
+// never advise to replace the node, because the folder may be the last copy.
+type Stopped struct {
+	Cities dems.Cities
+	Notes  []string // about damage that does no harm, and entries that are left out
+
+	dir    string
+	lock   *os.File
+	newest election.SnapshotName // zero if there is no snapshot
+	extent Extent
+}
+
+// OpenStopped checks a data folder and locks it, so that no node starts with it. It writes nothing.
+func OpenStopped(ctx context.Context, dir string) (*Stopped, error) {
+	lock, err := Lock(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+
+	s := &Stopped{dir: dir, lock: lock}
+	if err := s.check(ctx); err != nil {
+		return nil, errors.Join(withoutAdvice(err), lock.Close())
+	}
+	return s, nil
+}
+
+// Close unlocks the folder.
+func (s *Stopped) Close() error { return s.lock.Close() }
+
+func (s *Stopped) check(ctx context.Context) error {
+	marked, err := s.readCities()
+	if err != nil {
+		return err
+	}
+
+	snapshots, _, err := election.ListSnapshots(s.dir)
+	if err != nil {
+		return err
+	}
+	var newest *raft.SnapshotMeta
+	if len(snapshots) > 0 {
+		s.newest = snapshots[0]
+		newest = &raft.SnapshotMeta{ID: s.newest.ID, Index: s.newest.Index, Term: s.newest.Term}
+	}
+
+	path := filepath.Join(s.dir, logFile)
+	if marked { // a restored folder gets node.json before its first entry
+		file, err := os.Open(path) // checkLog would call a file corrupt that this user may not read
+		if err != nil {
+			return fmt.Errorf("raft log: %w", err)
+		}
+		defer file.Close() // only read
+
+		s.extent, err = checkLog(ctx, path, newest, true)
+		if err != nil {
+			return err
+		}
+	}
+
+	folder := filepath.Join(s.dir, snapshotFolder)
+	switch {
+	case newest == nil && s.extent.Last == 0:
+		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s", s.dir, ErrNoData, path, folder)
+	case s.extent.First > s.newest.Index+1:
+		return fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
+			path, s.extent.First, folder)
+	}
+	return nil
+}
+
+// readCities reads the cities from node.json or else from restored.json. It reports whether there is a
+// node.json.
+func (s *Stopped) readCities() (marked bool, err error) {
+	marker, marked, err := readMarker(s.dir)
+	if err != nil {
+		return false, err
+	}
+
+	path, cities := filepath.Join(s.dir, markerFile), marker.Cities
+	if marked && marker.Format != markerFormat {
+		return false, fmt.Errorf("%s has format %d and this program knows format %d: use the program that wrote it",
+			path, marker.Format, markerFormat)
+	}
+	if !marked {
+		restored, err := readRestoration(s.dir)
+		if err != nil {
+			return false, err
+		}
+		if restored == nil {
+			return false, explainUnmarked(s.dir)
+		}
+		path, cities = filepath.Join(s.dir, restoredFile), restored.Cities
+	}
+
+	s.Cities, err = dems.ParseCities(cities)
+	if err != nil {
+		return false, fmt.Errorf("%s is damaged (%w)", path, err)
+	}
+	return marked, nil
+}
+
+// explainUnmarked returns the error for a folder without node.json. It may be one level above the
+// folders of the nodes, as that of a development cluster is.
+func explainUnmarked(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+
+	path := filepath.Join(dir, markerFile)
+	var nodes []string
+	for _, entry := range entries {
+		if entry.Name() == logFile || entry.Name() == snapshotFolder {
+			return fmt.Errorf("%s is missing: it names the cities, without which the data cannot be read", path)
+		}
+		if exists(filepath.Join(dir, entry.Name(), markerFile)) {
+			nodes = append(nodes, filepath.Join(dir, entry.Name()))
+		}
+	}
+
+	if len(nodes) > 0 {
+		return fmt.Errorf("there is no %s: name the folder of one node: %s", path, strings.Join(nodes, ", "))
+	}
+	return fmt.Errorf("data folder %s %w: there is no %s", dir, ErrNoData, path)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// ReadSnapshot calls restore with the state of the newest snapshot, if there is one. Restore reads the
+// state to its end, verifies it, and returns its index.
+func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)) error {
+	if s.newest.ID == "" {
+		return nil
+	}
+
+	folder := filepath.Join(s.dir, snapshotFolder, s.newest.ID)
+	state, err := os.Open(filepath.Join(folder, election.SnapshotStateFile))
+	if err != nil {
+		return fmt.Errorf("snapshot: %w", err)
+	}
+	defer state.Close() // only read
+
+	hash := election.NewSnapshotHash()
+	index, err := restore(io.TeeReader(state, hash))
+	if err != nil {
+		return fmt.Errorf("%s is damaged, or not of the cities in %s: %w", state.Name(), markerFile, err)
+	}
+
+	path := filepath.Join(folder, election.SnapshotMetaFile)
+	meta, err := os.ReadFile(path)
+	if err == nil {
+		err = election.CheckSnapshotMeta(meta, s.newest, hash.Sum(nil))
+	}
+	switch {
+	case err == nil:
+		return nil
+	case index == s.newest.Index: // the state has checksums of its own, and is the one that its folder names
+		s.Notes = append(s.Notes, fmt.Sprintf("%s is damaged (%v); the snapshot is whole without it", path, err))
+		return nil
+	}
+	return fmt.Errorf("%s is damaged, or %s is not its state: %w", path, state.Name(), err)
+}
+
+// ReadEntries calls apply with each entry that continues the newest snapshot, in order. Raft does not
+// store the commit index, so the last ones may be uncommitted. Entries that the snapshot proves to be
+// uncommitted are left out.
+func (s *Stopped) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
+	if s.extent.Last <= s.newest.Index {
+		return nil
+	}
+	if s.extent.stale {
+		s.noteStale(s.newest.Index + 1)
+		return nil
+	}
+
+	path := filepath.Join(s.dir, logFile)
+	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(true)})
+	if err != nil {
+		return withoutAdvice(openError(path, err))
+	}
+	defer store.Close() // only read
+
+	log, term := checked{store}, s.newest.Term
+	for index := s.newest.Index + 1; index <= s.extent.Last && ctx.Err() == nil; index++ {
+		var entry raft.Log
+		if err := log.GetLog(index, &entry); err != nil {
+			return withoutAdvice(corruptAt(path, index, err))
+		}
+
+		// Terms never fall within one history. This finds a stale tail whose entry at the snapshot's
+		// index has been compacted away.
+		if entry.Term < term {
+			s.noteStale(index)
+			return nil
+		}
+		term = entry.Term
+
+		if err := apply(&entry); err != nil {
+			return fmt.Errorf("raft log %s: %w", path, err)
+		}
+	}
+	return ctx.Err()
+}
+
+func (s *Stopped) noteStale(first uint64) {
+	s.Notes = append(s.Notes, fmt.Sprintf("entries %d to %d of %s were never committed and are left out",
+		first, s.extent.Last, filepath.Join(s.dir, logFile)))
+}
