@@ -14,11 +14,13 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/durable"
+	"dems/internal/planted"
 	"dems/internal/wait"
 	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -174,19 +176,39 @@ func prepare(dir string) error {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return fmt.Errorf("data folder %s cannot be made: %w", dir, err)
 		}
-		if err := durable.SyncFolder(filepath.Dir(dir)); err != nil {
-			return fmt.Errorf("data folder %s cannot be made: %w", dir, err)
-		}
 	case err != nil:
 		return fmt.Errorf("data folder %s: %w", dir, err)
 	case !info.IsDir():
 		return fmt.Errorf("data folder %s is not a folder: name another or move the file away", dir)
+	}
+	if !exists(filepath.Join(dir, markerFile)) {
+		if err := syncParents(dir); err != nil {
+			return fmt.Errorf("data folder %s cannot be made: %w", dir, err)
+		}
 	}
 	probe, err := os.CreateTemp(dir, probePrefix+"*")
 	if err != nil {
 		return fmt.Errorf("data folder %s cannot be written: %w", dir, errors.Unwrap(err))
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
+
+// syncParents makes the path to a new data folder durable, whoever has made it. It ends at the first
+// folder that this user cannot read and write, and so has not made.
+func syncParents(dir string) error {
+	dir, err := filepath.Abs(dir)
+	for err == nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		if unix.Access(dir, unix.R_OK|unix.W_OK) != nil {
+			break
+		}
+		err = durable.SyncFolder(dir)
+	}
+
+	if errors.Is(err, syscall.EINVAL) { // a file system above the folder's own has no sync
+		return nil
+	}
+	return err
 }
 
 // check checks the content of the folder before anything is opened for writing.
@@ -267,7 +289,9 @@ func openBolt(path string) (bolt *raftboltdb.BoltStore, err error) {
 			err = corrupt(path, cause)
 		}
 	}()
-	bolt, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(false)})
+	bolt, err = raftboltdb.New(raftboltdb.Options{
+		Path: path, BoltOptions: boltOptions(false), NoSync: planted.Has(planted.UnsyncedLog),
+	})
 	if err != nil {
 		return nil, openError(path, err)
 	}
