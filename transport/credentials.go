@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dems/internal/keyfile"
+
 	"github.com/quic-go/quic-go"
 )
 
@@ -70,7 +72,7 @@ func (c *Credentials) Reload() (changed bool, err error) {
 	for _, authority := range authorities {
 		next.authorities.AddCert(authority)
 	}
-	next.certificate, err = tls.LoadX509KeyPair(path+".crt", path+".key")
+	next.certificate, err = readKeyPair(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, c.missing(err)
 	}
@@ -85,6 +87,19 @@ func (c *Credentials) Reload() (changed bool, err error) {
 		(*changed)()
 	}
 	return true, nil
+}
+
+// readKeyPair reads <path>.crt and <path>.key.
+func readKeyPair(path string) (tls.Certificate, error) {
+	certificate, err := keyfile.ReadPEM(path + ".crt")
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := keyfile.ReadPEM(path + ".key")
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(certificate, key)
 }
 
 // trusts returns an error if none of the authorities has signed a certificate. One that has expired

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -121,7 +120,7 @@ func Issue(authorityDir, dir string, role Role, name string) error {
 func publish(authority *x509.Certificate, authorityDir, dir string) error {
 	trusted, err := readAuthorities(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		data, err := os.ReadFile(filepath.Join(authorityDir, authorityName+".crt"))
+		data, err := keyfile.ReadPEM(filepath.Join(authorityDir, authorityName+".crt"))
 		if err == nil {
 			err = os.MkdirAll(dir, 0o700)
 		}
@@ -148,7 +147,7 @@ func Expires(dir string, role Role, name string) (time.Time, error) {
 
 func find(dir string, role Role, name string) (key crypto.PublicKey, notAfter time.Time, err error) {
 	path := filepath.Join(dir, name+".crt")
-	found, err := readCertificates(path)
+	found, err := keyfile.ReadCertificates(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, notAfter, nil
 	}
@@ -201,7 +200,7 @@ func loadAuthority(dir string) (authority tls.Certificate, err error) {
 		return authority, err
 	}
 	path := filepath.Join(dir, authorityName+".key")
-	key, err := os.ReadFile(path)
+	key, err := keyfile.ReadPEM(path)
 	if err != nil {
 		return authority, fmt.Errorf("the authority's key, without which nothing can be issued: %w", err)
 	}
@@ -216,7 +215,7 @@ func loadAuthority(dir string) (authority tls.Certificate, err error) {
 // readAuthorities reads the authorities in dir/ca.crt that have not expired. There is at least one.
 func readAuthorities(dir string) (valid []*x509.Certificate, err error) {
 	path := filepath.Join(dir, authorityName+".crt")
-	all, err := readCertificates(path)
+	all, err := keyfile.ReadCertificates(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("the cluster's authority is missing: "+
 			"make it with `demsd pki init --dir %s`, or copy %s.crt there: %w", dir, authorityName, err)
@@ -237,26 +236,6 @@ func readAuthorities(dir string) (valid []*x509.Certificate, err error) {
 			"with `demsd pki init`, and new certificates for every server", path, all[0].NotAfter.Format(time.DateOnly))
 	}
 	return valid, nil
-}
-
-// readCertificates reads a file of PEM certificates. There is at least one.
-func readCertificates(path string) (all []*x509.Certificate, err error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	for len(all) == 0 || len(bytes.TrimSpace(data)) > 0 {
-		block, rest := pem.Decode(data)
-		if block == nil || block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("%s has something else than PEM certificates", path)
-		}
-		certificate, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		all, data = append(all, certificate), rest
-	}
-	return all, nil
 }
 
 func encode(kind string, data []byte) []byte {
