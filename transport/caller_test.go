@@ -117,7 +117,10 @@ func TestCallsCarryTheBearerToken(t *testing.T) {
 func TestErrorsDoNotShowBearerTokens(t *testing.T) {
 	_, replica := pair(t, &stub{})
 	err := replica.Transfer(access.WithBearer(t.Context(), strings.Repeat("secret", maxBearerBytes)), "")
-	kind(t, err, cluster.BadRequest)
+	kind(t, err, cluster.Unauthenticated)
+	if !strings.Contains(err.Error(), "the token has 49152 bytes, and nodes take at most 8192") {
+		t.Errorf("the error does not name the cause: %.200v", err)
+	}
 	if strings.Contains(err.Error(), "secret") {
 		t.Errorf("the error shows the token: %.200v", err)
 	}

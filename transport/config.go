@@ -64,7 +64,8 @@ const (
 	// maxRequestBytes is the largest request, in bytes: an entry or MaxQueries queries, and the
 	// call.
 	maxRequestBytes = cluster.MaxEntryBytes + maxBearerBytes + 1024
-	// maxBearerBytes is the longest bearer token that a call carries, in bytes.
+	// maxBearerBytes is the longest bearer token that a call carries, in bytes. It is part of the
+	// protocol. The longer tokens of identity providers never reach a node.
 	maxBearerBytes = 8 << 10
 	// maxPageBytes is the largest run of city log records that a client may ask for, in bytes.
 	maxPageBytes = 16 << 20

@@ -253,6 +253,11 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	if p.bearing {
 		called.bearer = access.Bearer(ctx)
 	}
+	if len(called.bearer) > maxBearerBytes {
+		return cluster.NewReplicaError(cluster.Unauthenticated, fmt.Errorf(
+			"the token has %d bytes, and nodes take at most %d; make a shorter one with `demsd pki token`",
+			len(called.bearer), maxBearerBytes))
+	}
 	frame, err := newRequest(called, request, p.request)
 	if err != nil {
 		return badRequest("%w", err)
