@@ -63,9 +63,24 @@ func ParseSubject(text string) (string, bool) {
 	if user, ok := dems.ParseUserID(text); ok {
 		return user.String(), true
 	}
+
+	// The names of servers are in lower case. Those of people stay as they are written, because older
+	// servers compare them exactly.
 	text = strings.TrimSpace(text)
+	kind, name, _ := strings.Cut(text, "/")
+	kind = strings.ToLower(kind)
+	switch kind {
+	case "frontend", "node":
+		text = strings.ToLower(text)
+	case "operator", "auditor":
+		text = kind + "/" + name
+	}
 	return text, namedSubject.MatchString(text)
 }
+
+// foldSubject returns one spelling for all subjects that differ only in case. It is upper case, so
+// that user IDs need no copy.
+func foldSubject(subject string) string { return strings.ToUpper(subject) }
 
 // IsVoid reports whether what was issued to a subject at that time has been revoked since.
 func IsVoid(revocations map[string]time.Time, subject string, issued time.Time) bool {

@@ -41,6 +41,7 @@ func TestParseSubject(t *testing.T) {
 	for text, want := range map[string]string{
 		" mtlc0001 ": "MTLC0001", "operator/alice": "operator/alice", "auditor/a@b.org": "auditor/a@b.org", "frontend/fe2": "frontend/fe2",
 		"node/n4": "node/n4", "": "", "alice": "", "root/alice": "", "operator/": "", "operator/a b": "", "operator/a\n": "operator/a",
+		"Operator/Alice": "operator/Alice", "node/N4": "node/n4", "FRONTEND/FE2": "frontend/fe2", "operator/josé": "", "operator": "",
 	} {
 		if got, ok := ParseSubject(text); ok != (want != "") || ok && got != want {
 			t.Errorf("%q is %q, %v, want %q", text, got, ok, want)

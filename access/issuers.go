@@ -1,6 +1,8 @@
 package access
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,25 +10,20 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"dems/internal/input"
 )
 
 const (
-	// refreshInterval is how often the keys of an identity provider are fetched at least.
-	refreshInterval = 10 * time.Minute
-	// retryInterval is how soon they are fetched again for a token with an unknown key, or after a
-	// failure. Anybody can send such tokens.
-	retryInterval = 30 * time.Second
-	// firstInterval is how soon they are fetched again if none has ever come.
-	firstInterval = 5 * time.Second
+	// defaultScope is what the console asks a provider for, unless the issuer's entry has a scope.
+	defaultScope = "openid"
 	// fetchTimeout bounds one fetch, and maxFetchedBytes each of its two answers.
 	fetchTimeout    = 10 * time.Second
 	maxFetchedBytes = 1 << 20
@@ -40,18 +37,7 @@ type entry struct {
 	Keys     string   `json:"keys"`     // a file with the issuer's keys, which then needs no network
 	May      []string `json:"may"`      // customer, manager; absent: both
 	Client   string   `json:"client"`   // under which the console signs people in
-}
-
-// provider is an issuer whose keys come over the network.
-type provider struct {
-	wanted atomic.Bool // a token names a key that is not there
-
-	// Only Run uses these.
-	fetching bool
-	asked    time.Time // when the last fetch began
-	failed   bool      // that one
-	found    discovery
-	keys     []jose.JSONWebKey
+	Scope    string   `json:"scope"`    // what the console asks for, separated by spaces; absent: defaultScope
 }
 
 // discovery is the part of a provider's discovery document that is used here.
@@ -68,33 +54,25 @@ type SignIn struct {
 	Client    string `json:"client"`
 	Authorize string `json:"authorize"` // the address where people sign in
 	Token     string `json:"token"`     // the address that gives a token for a code
-}
-
-// due reports whether it is time to fetch the keys.
-func (p *provider) due(now time.Time) bool {
-	interval := refreshInterval
-	if len(p.keys) == 0 {
-		interval = firstInterval
-	} else if p.wanted.Load() || p.failed {
-		interval = retryInterval
-	}
-	return !p.fetching && (p.asked.IsZero() || now.Sub(p.asked) >= interval)
+	Scope     string `json:"scope"`     // the parameter scope of the authorization request
+	Audience  string `json:"audience"`  // its parameter audience, without which some providers give no JWT
 }
 
 // readIssuers reads the issuers' file and the files with keys that it names. If any of them is
 // wrong, it returns the known issuers.
 func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, error) {
-	data, err := os.ReadFile(path)
+	data, err := input.ReadFile(path)
 	if err != nil {
 		return known, err
 	}
 	var entries []entry
 	// A misspelt or repeated "may" would let an issuer name everybody.
 	if err := json.Unmarshal(data, &entries, json.RejectUnknownMembers(true)); err != nil {
-		return known, fmt.Errorf("%s: %w", path, err)
+		return known, fileError(path, data, err)
 	}
 	issuers := map[string]*issuer{}
 	for _, e := range entries {
+		e.trim()
 		issuer, err := e.issuer()
 		if err == nil && issuers[e.Issuer] != nil {
 			err = errors.New("there is another entry for it")
@@ -110,10 +88,33 @@ func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, err
 	return issuers, nil
 }
 
+// fileError adds the name of a JSON file to an error, and the line if the error has a place.
+func fileError(path string, data []byte, err error) error {
+	var offset int64
+	if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		offset = syntactic.ByteOffset
+	} else if semantic, ok := errors.AsType[*json.SemanticError](err); ok {
+		offset = semantic.ByteOffset
+	} else {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+
+	line := 1 + bytes.Count(data[:min(int(offset), len(data))], []byte("\n"))
+	return fmt.Errorf("%s: %w (line %d)", path, err, line)
+}
+
+// trim removes space that was pasted with a value. With it, the value would silently match no token.
+func (e *entry) trim() {
+	for _, value := range []*string{&e.Issuer, &e.Audience, &e.User, &e.Keys, &e.Client} {
+		*value = input.Trim(*value)
+	}
+	e.Scope = strings.Join(strings.FieldsFunc(e.Scope, input.IsSpace), " ")
+}
+
 // findKeys reads the issuer's keys from a file. Without one, they come from a provider.
 func (i *issuer) findKeys(file, folder string, before *issuer) (err error) {
 	if file == "" {
-		i.provider = new(provider)
+		i.provider = newKeyProvider()
 		if before != nil && before.provider != nil {
 			i.provider = before.provider
 		}
@@ -122,12 +123,12 @@ func (i *issuer) findKeys(file, folder string, before *issuer) (err error) {
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(folder, file)
 	}
-	data, err := os.ReadFile(file)
+	data, err := input.ReadFile(file)
 	if err != nil {
 		return err
 	}
 	if i.keys, err = parseKeys(data); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+		return fileError(file, data, err)
 	}
 	return nil
 }
@@ -143,7 +144,7 @@ func (e *entry) issuer() (*issuer, error) {
 		}
 	}
 	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User}
-	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client}
+	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
 	for _, role := range []Role{Customer, Manager} {
 		if e.May == nil {
 			issuer.roles = append(issuer.roles, role)
@@ -168,8 +169,9 @@ func (i *issuer) withFetchedKeys() *issuer {
 		return i
 	}
 	current := *i
-	current.keys = i.provider.keys
-	current.signIn.Authorize, current.signIn.Token = i.provider.found.Authorize, i.provider.found.Token
+	found, keys := i.provider.current()
+	current.keys = keys
+	current.signIn.Authorize, current.signIn.Token = found.Authorize, found.Token
 	return &current
 }
 

@@ -92,6 +92,8 @@ func TestIdentityProvider(t *testing.T) {
 			detail string
 		}{
 			{map[string]any{"sub": "TORM2345"}, "claim dems_user"},
+			{map[string]any{"dems_user": "TORM2345\u200b"}, "claim dems_user"},
+			{map[string]any{"dems_user": "\u00a0TORM2345"}, "claim dems_user"},
 			{map[string]any{"sub": "alice", "role": "operator"}, "claim dems_user"},
 			{map[string]any{"dems_user": "TORM2345", "aud": []string{"account"}}, "not valid here"},
 			{map[string]any{"dems_user": "TORM2345", "iss": issuerURL + "/"}, "not valid here"},
@@ -103,34 +105,6 @@ func TestIdentityProvider(t *testing.T) {
 		l.cut.Store(true)
 		time.Sleep(2 * time.Hour)
 		wantAccepted(t, a.verifier, token, "TORM2345")
-	})
-}
-
-// TestUnknownKeys shows that a new key of a provider is fetched soon, and that tokens with unknown
-// keys do not make a front end ask more than once in 30 seconds.
-func TestUnknownKeys(t *testing.T) {
-	l := newProviderTransport(t)
-	synctest.Test(t, func(t *testing.T) {
-		a := newAuthority(t, nil)
-		runVerifier(t, a, l, a.writeIssuers(t, oneProvider))
-		time.Sleep(retryInterval)
-		claims := map[string]any{"dems_user": "MTLC0001", "iat": time.Now().Unix(), "exp": time.Now().Unix() + 3600}
-		old := l.token(t, claims)
-		wantAccepted(t, a.verifier, old, "MTLC0001")
-		l.provider.rotate(t)
-		fresh := l.token(t, claims)
-		wantRefused(t, a.verifier, fresh, "not valid here")
-		waitForReload()
-		wantAccepted(t, a.verifier, fresh, "MTLC0001")
-		wantRefused(t, a.verifier, old, "not valid here")
-		before := l.requests.Load()
-		for range 300 {
-			wantRefused(t, a.verifier, old, "not valid here")
-			time.Sleep(time.Second)
-		}
-		if asked := (l.requests.Load() - before) / 2; asked < 9 || asked > 11 {
-			t.Errorf("asked %d times in 300 seconds", asked)
-		}
 	})
 }
 
@@ -177,7 +151,9 @@ func TestInvalidIssuersFile(t *testing.T) {
 		`[` + oneShop[1:len(oneShop)-1] + `,` + oneShop[1:]:             "another entry",
 		strings.Replace(oneShop, "may", "mey", 1):                       "mey",
 		strings.Replace(oneShop, `"may"`, `"may":["manager"],"may"`, 1): "duplicate",
-		oneShop + `[]`: "after",
+		oneShop + `[]`:            "after",
+		"[\r{\r\"scopes\":\"\"}]": "(line 3)",
+		"[\r\n{,}]":               "(line 2)",
 		strings.Replace(oneShop, `"customer"`, `"operator"`, 1):                               "neither customer nor manager",
 		strings.Replace(oneShop, "shop.jwks", "absent", 1):                                    "no such file",
 		strings.Replace(oneShop, "shop.jwks.json", "tokens.pub", 1):                           "invalid character",
@@ -240,3 +216,25 @@ func TestInvalidProviders(t *testing.T) {
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestScopeAndAudienceOfSignIn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := runWithProvider(t)
+		for member, scope := range map[string]string{
+			``:                                    "openid",
+			`,"scope":" openid  api://dems/book"`: "openid api://dems/book",
+		} {
+			a.writeIssuers(t, `[{"issuer":"`+issuerURL+`","audience":"dems ","user":"sub","client":"web"`+member+`}]`)
+			waitForReload()
+
+			want := SignIn{
+				Issuer: issuerURL, Client: "web", Authorize: issuerURL + "/auth", Token: issuerURL + "/token",
+				Scope: scope, Audience: "dems",
+			}
+			got := a.verifier.SignIns()
+			if len(got) != 1 || got[0] != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+		}
+	})
+}

@@ -26,7 +26,10 @@ func newProvider(t *testing.T) *identityProvider {
 	t.Helper()
 	p := &identityProvider{ServeMux: http.NewServeMux()}
 	p.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(map[string]any{"issuer": issuerURL, "jwks_uri": issuerURL + "/keys"})
+		_ = json.NewEncoder(w).Encode(map[string]any{
+			"issuer": issuerURL, "jwks_uri": issuerURL + "/keys",
+			"authorization_endpoint": issuerURL + "/auth", "token_endpoint": issuerURL + "/token",
+		})
 	})
 	p.HandleFunc("GET /keys", p.keys)
 	p.rotate(t)

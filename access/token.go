@@ -2,6 +2,7 @@ package access
 
 import (
 	"encoding/base64"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -13,8 +14,8 @@ import (
 	"dems"
 )
 
-// maxTokenBytes is more than any identity provider needs, and little enough to decode for anybody.
-const maxTokenBytes = 8 << 10
+// maxTokenBytes has room for some 300 groups, and is little enough to decode for anybody.
+const maxTokenBytes = 16 << 10
 
 // maxTokenIDBytes is how much of a token's ID the audit trail gets.
 const maxTokenIDBytes = 64
@@ -41,7 +42,10 @@ type issuer struct {
 type verified struct {
 	identity Identity
 	subject  string
-	from     time.Time // it is not valid before
+	folded   string // the subject as foldSubject returns it
+	// allowance is how long after a revocation the token must have been issued, by its issuer's clock.
+	allowance time.Duration
+	from      time.Time // it is not valid before
 }
 
 // claims is the content of a token.
@@ -69,55 +73,83 @@ func (c claims) hasAudience(audience string) bool {
 
 // parse decodes a token. It accepts one spelling only, so that no changed token is a valid one:
 // decoders of base64 ignore line feeds and the last bits.
-func parse(token string) (*jose.JSONWebSignature, claims, bool) {
-	if len(token) > maxTokenBytes || strings.ContainsAny(token, "\r\n") {
-		return nil, nil, false
+func parse(token string) (*jose.JSONWebSignature, claims, error) {
+	if len(token) > maxTokenBytes {
+		return nil, nil, errTooLong
+	}
+	if strings.ContainsAny(token, "\r\n") {
+		return nil, nil, errNotAToken
 	}
 	for part := range strings.SplitSeq(token, ".") {
 		if _, err := base64.RawURLEncoding.Strict().DecodeString(part); err != nil {
-			return nil, nil, false
+			return nil, nil, errNotAToken
 		}
 	}
+
 	signed, err := jose.ParseSignedCompact(token, algorithms)
-	if err != nil {
-		return nil, nil, false
+	if _, unexpected := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); unexpected {
+		return nil, nil, errAlgorithm
 	}
+	if err != nil {
+		return nil, nil, errNotAToken
+	}
+
 	var content claims
-	err = json.Unmarshal(signed.UnsafePayloadWithoutVerification(), &content)
-	return signed, content, err == nil
+	if err := json.Unmarshal(signed.UnsafePayloadWithoutVerification(), &content); err != nil {
+		return nil, nil, errNotAToken
+	}
+	return signed, content, nil
 }
 
-// signed reports whether one of the issuer's keys signed the token. Tokens and keys may have no ID.
-func (i *issuer) signed(token *jose.JSONWebSignature) bool {
-	known, id := false, token.Signatures[0].Header.KeyID
+// checkSignature returns an error unless one of the issuer's keys signed the token. Tokens and keys
+// may have no ID.
+func (i *issuer) checkSignature(token *jose.JSONWebSignature, now time.Time) error {
+	id := token.Signatures[0].Header.KeyID
+	named := false
 	for _, key := range i.keys {
-		if key.KeyID == id || id == "" || key.KeyID == "" {
-			known = true
-			if _, err := token.Verify(key.Key); err == nil {
-				return true
-			}
+		if key.KeyID != id && id != "" && key.KeyID != "" {
+			continue
+		}
+		if _, err := token.Verify(key.Key); err == nil {
+			return nil
+		}
+		if id != "" && key.KeyID == id {
+			named = true
 		}
 	}
-	if !known && i.provider != nil {
-		i.provider.wanted.Store(true)
+
+	switch {
+	case named:
+		return errSignature
+	case i.provider == nil:
+		return errUnknownKey
+	case len(i.keys) == 0:
+		return errFetchingKeys
+	default:
+		return i.provider.want(id, i.keys, now)
 	}
-	return false
 }
 
-// verify checks the signature of a token and what does not change with time.
-func verify(token string, issuers map[string]*issuer) (*verified, error) {
-	signed, content, ok := parse(token)
-	if !ok {
-		return nil, errInvalid
+// verify checks the signature of a token and what does not change with time. The time only limits
+// how often keys are fetched.
+func verify(token string, issuers map[string]*issuer, now time.Time) (*verified, error) {
+	signed, content, err := parse(token)
+	if err != nil {
+		return nil, err
 	}
+
 	from := issuers[content.text("iss")]
-	if from != nil && from.provider != nil && len(from.keys) == 0 {
-		return nil, &dems.Error{Code: dems.Unavailable,
-			Detail: "The keys of the token's issuer have not arrived yet; ask again."}
+	if from == nil {
+		return nil, errUnknownIssuer
 	}
-	if from == nil || !from.signed(signed) || from.audience != "" && !content.hasAudience(from.audience) {
-		return nil, errInvalid
+	// The audience comes first: a token for another API is no reason to fetch keys.
+	if from.audience != "" && !content.hasAudience(from.audience) {
+		return nil, errAudience
 	}
+	if err := from.checkSignature(signed, now); err != nil {
+		return nil, err
+	}
+
 	issued, expires := content.moment("iat"), content.moment("exp")
 	if issued.IsZero() || expires.IsZero() || expires.Sub(issued) > dems.MaxTokenLifetime {
 		return nil, refuse("The token has to say in iat and exp when it was issued and when it ends, " +
@@ -131,6 +163,10 @@ func verify(token string, issuers map[string]*issuer) (*verified, error) {
 	identity.TokenID = id[:min(len(id), maxTokenIDBytes)]
 	identity.Issued, identity.Expires = issued, expires
 	result := &verified{identity: identity, subject: identity.Subject(), from: issued}
+	result.folded = foldSubject(result.subject)
+	if from.name != "" {
+		result.allowance = clockSkew
+	}
 	if notBefore := content.moment("nbf"); notBefore.After(issued) {
 		result.from = notBefore
 	}
@@ -148,8 +184,12 @@ func (i *issuer) identity(content claims) (Identity, error) {
 		}
 		return Identity{}, refuse("The token's claims role and sub name neither an auditor nor an operator.")
 	}
-	user, ok := dems.ParseUserID(content.text(i.user))
-	if !ok {
+
+	// ParseUserID forgives invisible characters in what people type. At a provider, a name with such
+	// a character is another person's account.
+	claim := strings.Trim(content.text(i.user), " \t\r\n")
+	user, ok := dems.ParseUserID(claim)
+	if !ok || !strings.EqualFold(claim, user.String()) {
 		return Identity{}, refuse("The token's claim %s holds no user ID, such as TORC0001.", i.user)
 	}
 	identity := UserIdentity(user)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"dems/internal/keyfile"
+	"dems/internal/wait"
 
 	"github.com/go-jose/go-jose/v4"
 
@@ -26,7 +27,8 @@ import (
 )
 
 const (
-	// clockSkew is how far the clock of an issuer may be ahead.
+	// clockSkew is how far the clock of an issuer may be ahead. A revocation therefore also voids
+	// the tokens that other issuers date up to that much later.
 	clockSkew = time.Minute
 	// reloadInterval is how soon a changed file counts.
 	reloadInterval = time.Second
@@ -40,6 +42,9 @@ type VerifierConfig struct {
 	Dir string
 	// IssuersFile lists others whose tokens count. "": there are none.
 	IssuersFile string
+	// IssuersCAFile has PEM certificates that are trusted for connections to identity providers,
+	// besides those of the system. "": there are none.
+	IssuersCAFile string
 	// Cities returns the cities of the cluster as soon as they are known. Nil: users of every city
 	// are accepted.
 	Cities func() (dems.Cities, bool)
@@ -50,11 +55,13 @@ type VerifierConfig struct {
 // Verifier checks tokens without asking anybody. It is safe for concurrent use.
 type Verifier struct {
 	config      VerifierConfig
-	client      *http.Client // for the keys of identity providers
+	wake        wait.Signal // a token waits for the keys of a provider
 	trust       atomic.Pointer[trust]
 	revocations atomic.Pointer[map[string]time.Time]
 
 	// Only NewVerifier and Run use these.
+	client   *http.Client                 // for the keys of identity providers
+	roots    []*x509.Certificate          // of IssuersCAFile
 	keys     map[string]ed25519.PublicKey // by file name
 	problem  string                       // why a file could not be read the last time
 	reminded time.Time                    // when the log said so
@@ -76,9 +83,7 @@ func NewVerifier(config VerifierConfig) (*Verifier, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	v := &Verifier{config: config, client: &http.Client{
-		CheckRedirect: func(r *http.Request, _ []*http.Request) error { return checkAddress(r.URL.String()) },
-	}}
+	v := &Verifier{config: config, wake: wait.NewSignal(), client: &http.Client{CheckRedirect: checkRedirect}}
 	v.SetRevocations(map[string]time.Time{})
 	if err := v.load(); err != nil {
 		return nil, err
@@ -105,13 +110,12 @@ func (v *Verifier) Run(ctx context.Context) {
 	for {
 		now := v.config.Now()
 		for _, issuer := range v.trust.Load().issuers {
-			if issuer.provider == nil || !issuer.provider.due(now) {
+			if issuer.provider == nil || !issuer.provider.begin(now) {
 				continue
 			}
-			issuer.provider.asked, issuer.provider.fetching = now, true
-			issuer.provider.wanted.Store(false)
+			client := v.client // load may replace it during the fetch
 			fetching.Go(func() {
-				found, keys, err := fetchKeys(ctx, v.client, issuer.name)
+				found, keys, err := fetchKeys(ctx, client, issuer.name)
 				select {
 				case arrived <- fetched{issuer, found, keys, err}:
 				case <-ctx.Done():
@@ -121,6 +125,8 @@ func (v *Verifier) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-v.wake:
+			continue // tokens do not decide how often the files are read
 		case <-ticker.C:
 		case result := <-arrived:
 			v.take(result)
@@ -131,14 +137,17 @@ func (v *Verifier) Run(ctx context.Context) {
 
 // take replaces a provider's keys by the fetched ones. After a failure the old ones stay.
 func (v *Verifier) take(result fetched) {
-	provider := result.issuer.provider
-	provider.fetching, provider.failed = false, result.err != nil
-	if provider.failed {
-		v.config.Logger.Warn("the keys of an identity provider cannot be fetched; those that are there stay",
-			"issuer", result.issuer.name, "keys", len(provider.keys), "error", result.err)
+	result.issuer.provider.finish(result)
+	if result.err == nil {
 		return
 	}
-	provider.found, provider.keys = result.found, result.keys
+
+	err := result.err
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+		err = fmt.Errorf("%w: name its CA with --issuers-ca-file", err)
+	}
+	v.config.Logger.Warn("the keys of an identity provider cannot be fetched; those that are there stay",
+		"issuer", result.issuer.name, "keys", len(result.issuer.keys), "error", err)
 }
 
 // report logs a problem when it is new, and as long as it lasts.
@@ -175,7 +184,7 @@ func (v *Verifier) load() error {
 		for name, issuer := range others {
 			issuers[name] = issuer.withFetchedKeys()
 		}
-		err = errors.Join(err, wrong)
+		err = errors.Join(err, wrong, v.loadRoots())
 	}
 	issuers[own.name] = own
 	if !reflect.DeepEqual(issuers, before) {
@@ -219,18 +228,22 @@ func (v *Verifier) SignIns() (all []SignIn) {
 }
 
 // SetRevocations replaces what is revoked: from a subject to the moment before which everything
-// that was issued to it is void. The map must not change any more. While it is nil, nobody knows
+// that was issued to it is void. Names match in any case. While the map is nil, nobody knows
 // what is void, and Verify returns every identity with the code Unavailable.
 func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
-	v.revocations.Store(&revocations)
-}
+	if revocations == nil {
+		v.revocations.Store(&revocations)
+		return
+	}
 
-// errInvalid is the one error for everything that no known key has signed, so it gives no hints to
-// attackers.
-var errInvalid = refuse("The token is not valid here; get a new one.")
-
-func refuse(format string, args ...any) error {
-	return dems.Errorf(dems.Unauthenticated, format, args...)
+	folded := make(map[string]time.Time, len(revocations))
+	for subject, before := range revocations {
+		subject = foldSubject(subject)
+		if before.After(folded[subject]) {
+			folded[subject] = before
+		}
+	}
+	v.revocations.Store(&folded)
 }
 
 // Verify returns who a token names. The error is a *dems.Error with the detail for the client. If
@@ -247,7 +260,11 @@ func (v *Verifier) VerifyAt(token string, now time.Time) (Identity, error) {
 	known := trust.known.get(token)
 	if known == nil {
 		var err error
-		if known, err = verify(token, trust.issuers); err != nil {
+		known, err = verify(token, trust.issuers, v.config.Now())
+		if errors.Is(err, errFetchingKeys) {
+			v.wake.Set()
+		}
+		if err != nil {
 			return Identity{}, err
 		}
 		trust.known.put(token, known)
@@ -264,9 +281,8 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 	case token.from.After(now.Add(clockSkew)):
 		return refuse("The token is valid from %s on; use it then, or correct the clock of its issuer.",
 			token.from.UTC().Format(time.RFC3339))
-	case IsVoid(revocations, token.subject, token.identity.Issued):
-		return refuse("Everything issued to %s before %s is void; get a new token.", token.subject,
-			revocations[token.subject].UTC().Format(time.RFC3339))
+	case IsVoid(revocations, token.folded, token.identity.Issued.Add(-token.allowance)):
+		return token.void(revocations[token.folded].UTC())
 	case revocations == nil:
 		return &dems.Error{Code: dems.Unavailable, Detail: "This front end has just started, and no majority of " +
 			"the nodes has told it yet which tokens are void; ask again, or ask another front end."}
@@ -277,4 +293,14 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// void returns the refusal of a token whose subject was revoked at that moment.
+func (t *verified) void(revoked time.Time) error {
+	advice := "get a new token"
+	if t.allowance > 0 {
+		from := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second) // providers write whole seconds
+		advice += " from " + from.Format(time.RFC3339) + " on, because the clock of its issuer may be ahead"
+	}
+	return refuse("Everything issued to %s before %s is void; %s.", t.subject, revoked.Format(time.RFC3339), advice)
 }

@@ -93,7 +93,7 @@ func waitForReload() {
 	synctest.Wait()
 }
 
-// TestKeyRotation replaces a key as docs/operations.md says, while tokens are cached.
+// TestKeyRotation replaces a key as docs/operating/access.md says, while tokens are cached.
 func TestKeyRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t, nil)
@@ -220,7 +220,7 @@ func BenchmarkVerifyNew(b *testing.B) {
 	token := sign(b, a.signer, user(b, "TORM2345"), time.Hour)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := verify(token, a.verifier.trust.Load().issuers); err != nil {
+		if _, err := verify(token, a.verifier.trust.Load().issuers, time.Now()); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -20,7 +20,7 @@ func (f *frontEndFlags) newVerifier(
 	now, cancel := context.WithCancel(context.Background())
 	cancel() // a token does not wait for the cities
 	return access.NewVerifier(access.VerifierConfig{
-		Dir: f.pkiDir, IssuersFile: f.issuers, Logger: logger,
+		Dir: f.pkiDir, IssuersFile: f.issuers, IssuersCAFile: f.issuersCAFile, Logger: logger,
 		Cities: func() (dems.Cities, bool) { return cities(now) },
 	})
 }

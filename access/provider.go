@@ -1,0 +1,121 @@
+package access
+
+import (
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+const (
+	// refreshInterval is how often the keys of an identity provider are fetched at least.
+	refreshInterval = 10 * time.Minute
+	// retryInterval is how often tokens with unknown keys cause a fetch at most, because anybody can
+	// send them. It is also the pause after a failure.
+	retryInterval = 30 * time.Second
+	// firstInterval is how soon the keys are fetched again if none has ever come.
+	firstInterval = 5 * time.Second
+	// maxWantedKeys is how many IDs of unknown keys are remembered until the next fetch.
+	maxWantedKeys = 64
+)
+
+// provider is an issuer whose keys come over the network. It decides when they are fetched.
+//
+// A token with an unknown key is forged, or its key is new. Only a fetch that begins after the token
+// was seen can tell which, so the key's ID moves through three sets:
+//
+//	wanted    a token has named it
+//	awaited   a fetch has begun since
+//	settled   that fetch has succeeded: if the key is still unknown, the provider does not have it
+type provider struct {
+	mu       sync.Mutex
+	found    discovery
+	keys     []jose.JSONWebKey
+	asked    time.Time // when the last fetch began
+	fetching bool      // it has not ended
+	failed   bool      // it has ended without keys
+	demanded time.Time // when a token last demanded a fetch
+	urgent   bool      // that fetch has not begun
+
+	wanted, awaited, settled map[string]bool
+}
+
+func newKeyProvider() *provider { return &provider{wanted: map[string]bool{}} }
+
+// current returns the result of the last fetch that succeeded.
+func (p *provider) current() (discovery, []jose.JSONWebKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.found, p.keys
+}
+
+// want returns the error for a token whose key is not among those that were tried. After
+// errFetchingKeys the caller wakes the goroutine that fetches.
+func (p *provider) want(id string, tried []jose.JSONWebKey, now time.Time) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if !reflect.DeepEqual(tried, p.keys) {
+		return errFetchingKeys // others have arrived while the token was checked
+	}
+
+	// Scheduled fetches do not count here: a key may be rotated right after one.
+	demands := now.Sub(p.demanded) >= retryInterval
+	if demands {
+		p.demanded = now
+		p.urgent = true
+	}
+	if demands || len(p.wanted) < maxWantedKeys {
+		p.wanted[id] = true
+	}
+
+	switch {
+	case p.urgent || p.fetching:
+		return errFetchingKeys
+	case p.settled[id]:
+		return errUnknownKey
+	default:
+		return ErrKeysNotFetched
+	}
+}
+
+// begin reports whether a fetch is due. If so, the caller fetches and then calls finish.
+func (p *provider) begin(now time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	interval := refreshInterval
+	if len(p.keys) == 0 {
+		interval = firstInterval
+	} else if p.failed {
+		interval = retryInterval
+	}
+	due := p.urgent || now.Sub(p.asked) >= interval
+	if p.fetching || !due {
+		return false
+	}
+
+	p.asked = now
+	p.urgent, p.fetching = false, true
+	p.awaited, p.wanted = p.wanted, map[string]bool{}
+	return true
+}
+
+// finish takes the result of a fetch. After a failure the old keys stay.
+func (p *provider) finish(result fetched) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.fetching = false
+	p.failed = result.err != nil
+	if p.failed {
+		return
+	}
+
+	p.settled, p.awaited = p.awaited, nil
+	for _, key := range p.keys {
+		p.settled[key.KeyID] = true // a key that the provider has withdrawn is not a new one
+	}
+	p.found, p.keys = result.found, result.keys
+}
