@@ -84,7 +84,7 @@ func TestLogIsComplete(t *testing.T) {
 	}
 
 	// The refusals of other entries than batches. One is left to the tests of fsm: a full table of
-	// revocations takes minutes to fill.
+	// revocations takes too long to fill.
 	for _, refusal := range []string{
 		"those of the cluster", "cannot register as", "choose another one",
 		"gives a verdict and is no voter", "which is no voter", "that can lapse", "a verdict on itself",

@@ -1,0 +1,97 @@
+package frozen
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/access"
+	"dems/backup"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/transport"
+)
+
+// TestBackup reads the released backup. TestReleasedData in dems/test runs clusters on it and on
+// the released folders.
+func TestBackup(t *testing.T) {
+	var saved struct {
+		Sequence uint64
+		Digest   cluster.Digest
+	}
+	check(t, json.Unmarshal(fixture(t, "backup.json"), &saved))
+
+	data := fixture(t, "cluster.backup")
+	head, _, err := backup.Verify(bytes.NewReader(data))
+	check(t, err)
+
+	reader, err := backup.NewReader(bytes.NewReader(data))
+	check(t, err)
+	machine, err := fsm.Restore(reader.State(), head.Cities)
+	check(t, err)
+	if machine.Index() != saved.Sequence || machine.Recompute() != saved.Digest {
+		t.Errorf("digest %s at index %d, want %+v", machine.Recompute(), machine.Index(), saved)
+	}
+}
+
+// withKeys runs a test with a copy of the released keys, certificates and tokens. The clock shows
+// the time at which they were written, so they never expire.
+func withKeys(t *testing.T, test func(t *testing.T, dir string)) {
+	dir := t.TempDir()
+	output, err := exec.Command("tar", "-xzf", filepath.Join(fixtures, "pki.tar.gz"), "-C", dir).CombinedOutput()
+	if err != nil {
+		t.Fatalf("tar: %v\n%s", err, output)
+	}
+	written, err := time.Parse(time.RFC3339+"\n", string(fixture(t, "written")))
+	check(t, err)
+
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(written) + time.Second)
+		test(t, dir)
+	})
+}
+
+func TestCertificates(t *testing.T) {
+	withKeys(t, func(t *testing.T, dir string) {
+		check(t, transport.Issue(dir, dir, transport.RoleNode, "new"))
+
+		for name, role := range map[string]transport.Role{
+			"n1": transport.RoleNode, "fe1": transport.RoleFrontEnd, "new": transport.RoleNode,
+		} {
+			_, err := transport.LoadCredentials(dir, role, name)
+			check(t, err)
+		}
+	})
+}
+
+func TestTokens(t *testing.T) {
+	withKeys(t, func(t *testing.T, dir string) {
+		verifier, err := access.NewVerifier(access.VerifierConfig{Dir: dir})
+		check(t, err)
+		signer, err := access.LoadSigner(filepath.Join(dir, "tokens.key"))
+		check(t, err)
+
+		for role, subject := range map[string]string{
+			"manager": "TORM0001", "customer": "MTLC0005", "operator": "operator/Alice", "auditor": "auditor/backup",
+		} {
+			token, err := os.ReadFile(filepath.Join(dir, role+".token"))
+			check(t, err)
+			identity, err := verifier.Verify(strings.TrimSpace(string(token)))
+			check(t, err)
+			if identity.Role.String() != role || identity.Subject() != subject {
+				t.Errorf("the token of %s %s gives %+v", role, subject, identity)
+			}
+
+			renewed, err := signer.Sign(identity, time.Hour)
+			check(t, err)
+			_, err = verifier.Verify(renewed)
+			check(t, err)
+		}
+	})
+}
