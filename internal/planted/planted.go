@@ -44,6 +44,10 @@ const (
 	Stranded Bug = "stranded-front-end"
 	// Unforgiving makes replica managers never say that a convicted node is right again.
 	Unforgiving Bug = "unforgiving-manager"
+	// MajorityFounding makes a majority of empty nodes found a cluster without the others.
+	MajorityFounding Bug = "majority-founding"
+	// SnapshotGap makes followers refuse entries that follow one in their snapshot.
+	SnapshotGap Bug = "snapshot-gap"
 )
 
 // Bugs returns all of them.
@@ -51,5 +55,6 @@ func Bugs() []Bug {
 	return []Bug{
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
+		MajorityFounding, SnapshotGap,
 	}
 }

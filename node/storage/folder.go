@@ -142,6 +142,9 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 		err = f.Log.DeleteRange(f.Extent.First, f.Extent.Last)
 		f.Extent.First, f.Extent.Last = 0, 0
 	}
+	if err == nil {
+		err = f.Extent.closeGap(f.Log)
+	}
 	return err
 }
 

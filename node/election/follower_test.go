@@ -1,0 +1,293 @@
+package election
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+
+	"github.com/hashicorp/raft"
+)
+
+// forwardOnly refuses a snapshot that is older than its state, as a node does. Its own snapshots
+// wait until persist is closed.
+type forwardOnly struct {
+	machine
+	index   uint64
+	persist chan struct{}
+}
+
+func (f *forwardOnly) Restore(reader io.ReadCloser) error {
+	var index uint64
+	if _, err := fmt.Fscan(reader, &index); err != nil || index < f.index {
+		return fmt.Errorf("snapshot %d, state %d: %v", index, f.index, err)
+	}
+	f.index = index
+	return nil
+}
+
+func (f *forwardOnly) Snapshot() (raft.FSMSnapshot, error) { return f, nil }
+
+func (f *forwardOnly) Persist(sink raft.SnapshotSink) error {
+	<-f.persist
+	return sink.Close()
+}
+
+func (f *forwardOnly) Release() {}
+
+// caller dials pipes and accepts nothing.
+type caller struct {
+	streams
+	to *pipes
+}
+
+func (c caller) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	return dialling{c.to}.Dial(address, timeout)
+}
+
+var (
+	threeServers = FirstConfiguration([]cluster.NodeID{"n1", "n2", "n3"})
+	// committed has the term of each index in the leaders' log.
+	committed = []uint64{0, 1, 3, 3, 3, 3, 3, 4, 4, 4, 4}
+)
+
+func headerOf(id string) raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id + ".1"), Addr: []byte(id)}
+}
+
+// follower is n1 of three nodes. The test plays the others.
+type follower struct {
+	*Member
+	state *forwardOnly
+	peer  *raft.NetworkTransport
+}
+
+func foundedLog(t *testing.T) *raft.InmemStore {
+	log := raft.NewInmemStore()
+	if err := Bootstrap(log, raft.NewInmemSnapshotStore(), threeServers); err != nil {
+		t.Fatal(err)
+	}
+	return log
+}
+
+func startFollower(t *testing.T, log Log) *follower {
+	config, _, stop := alone(t)
+	layer := &pipes{make(chan net.Conn), make(chan struct{})}
+	state := &forwardOnly{persist: make(chan struct{})}
+	member, err := Start(config, state, log, raft.NewInmemSnapshotStore(), layer)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	peer := raft.NewNetworkTransport(caller{streams{make(chan struct{})}, layer}, 1, time.Minute, io.Discard)
+	t.Cleanup(func() {
+		peer.CloseStreams()
+		_ = peer.Close()
+		stop()
+		member.Stop()
+	})
+	return &follower{member, state, peer}
+}
+
+// send sends entries of some terms, and reports whether they are accepted.
+func (f *follower) send(term, previous, commit uint64, terms ...uint64) bool {
+	var entries []*raft.Log
+	for i, of := range terms {
+		entries = append(entries, &raft.Log{Index: previous + 1 + uint64(i), Term: of, Type: raft.LogBarrier})
+	}
+	return f.sendEntries(term, previous, commit, entries...)
+}
+
+func (f *follower) sendEntries(term, previous, commit uint64, entries ...*raft.Log) bool {
+	var response raft.AppendEntriesResponse
+	err := f.peer.AppendEntries("n1.1", "n1", &raft.AppendEntriesRequest{
+		RPCHeader: headerOf("n2"), Term: term, PrevLogEntry: previous, PrevLogTerm: committed[previous],
+		LeaderCommitIndex: commit, Entries: entries,
+	}, &response)
+	return err == nil && response.Success
+}
+
+func (f *follower) install(term, index uint64) bool {
+	var response raft.InstallSnapshotResponse
+	err := f.peer.InstallSnapshot("n1.1", "n1", &raft.InstallSnapshotRequest{
+		RPCHeader: headerOf("n2"), SnapshotVersion: 1, Term: term, LastLogIndex: index, LastLogTerm: committed[index],
+		Configuration: raft.EncodeConfiguration(threeServers), ConfigurationIndex: 1, Size: 1,
+	}, &response, strings.NewReader(fmt.Sprint(index)))
+	return err == nil && response.Success
+}
+
+func (f *follower) votesFor(id string, term, lastIndex uint64) bool {
+	var response raft.RequestVoteResponse
+	err := f.peer.RequestVote("n1.1", "n1", &raft.RequestVoteRequest{
+		RPCHeader: headerOf(id), Term: term, LastLogIndex: lastIndex, LastLogTerm: committed[lastIndex],
+		LeadershipTransfer: true,
+	}, &response)
+	return err == nil && response.Granted
+}
+
+// TestFollowerAcceptsWhatItsSnapshotCovers gives a follower some entries, a snapshot of index 6 and
+// more entries. Wherever the next leader then begins, up to 6, the follower accepts it.
+func TestFollowerAcceptsWhatItsSnapshotCovers(t *testing.T) {
+	histories := map[string]struct{ before, after []uint64 }{
+		"snapshot only":        {nil, nil},
+		"old entries":          {[]uint64{3, 3}, nil},
+		"stale old entries":    {[]uint64{2, 2}, nil},
+		"later entries":        {nil, []uint64{4, 4}},
+		"stale later entries":  {nil, []uint64{3, 3}},
+		"entries on each side": {[]uint64{3, 3}, []uint64{4, 4}},
+	}
+	for name, history := range histories {
+		for from := range uint64(7) {
+			for _, first := range []string{"one entry", "all entries", "snapshot"} {
+				t.Run(fmt.Sprint(name, "/", first, "/", from), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { followFrom(t, history.before, history.after, from, first) })
+				})
+			}
+		}
+	}
+}
+
+func followFrom(t *testing.T, before, after []uint64, from uint64, first string) {
+	const snapshot, end = 6, 10
+	log := foundedLog(t)
+	f := startFollower(t, log)
+	if !f.send(3, 1, 1, before...) || !f.install(3, snapshot) || !f.send(4, snapshot, 0, after...) {
+		t.Fatal("the history is refused")
+	}
+	if f.send(3, from, 0, committed[from+1:snapshot+1]...) || f.install(3, from) {
+		t.Fatal("a deposed leader is accepted")
+	}
+	if first == "snapshot" && (!f.install(5, from) || f.Term() != 5) {
+		t.Fatalf("the snapshot of index %d is refused in term %d", from, f.Term())
+	}
+
+	size, previous := end, from
+	if first == "one entry" {
+		size = 1
+	}
+	for terms := range slices.Chunk(committed[from+1:], size) {
+		if !f.send(5, previous, end, terms...) {
+			t.Fatalf("the entries after %d are refused", previous)
+		}
+		previous += uint64(len(terms))
+		if f.raft.AppliedIndex() != max(previous, snapshot) {
+			t.Fatalf("%d is applied, and the leader has sent %d", f.raft.AppliedIndex(), previous)
+		}
+	}
+
+	for index := uint64(1); index <= end; index++ {
+		var entry raft.Log
+		err := log.GetLog(index, &entry)
+		if (err == nil) != (index > snapshot) || err == nil && entry.Term != committed[index] {
+			t.Errorf("entry %d: %+v, %v", index, entry, err)
+		}
+	}
+}
+
+func TestFollowerCommitsOnlyWhatTheLeaderHasMatched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startFollower(t, foundedLog(t))
+		if !f.send(3, 1, 1, 3, 3, 3, 3, 3, 3, 3) || !f.send(4, 4, 10, 3) { // 7 and 8 are stale
+			t.Fatal("entries are refused")
+		}
+		if applied := f.raft.AppliedIndex(); applied != 5 {
+			t.Errorf("%d is applied, and the logs are known to match up to 5", applied)
+		}
+	})
+}
+
+func TestFollowerRefusesDataOfALaterTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startFollower(t, foundedLog(t))
+		if f.send(2, 1, 1, 3) || f.install(3, 8) || f.LastIndex() != 1 {
+			t.Errorf("the log ends at %d in term %d", f.LastIndex(), f.Term())
+		}
+	})
+}
+
+func TestSnapshotDoesNotUndoALaterConfiguration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startFollower(t, foundedLog(t))
+		removal := &raft.Log{
+			Index: 5, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(),
+			Data: raft.EncodeConfiguration(FirstConfiguration([]cluster.NodeID{"n1", "n2"})),
+		}
+		if !f.send(3, 1, 1, 3, 3, 3) || !f.sendEntries(3, 4, 1, removal) || !f.install(3, 4) || !f.sendEntries(3, 4, 5, removal) {
+			t.Fatal("the leader is refused")
+		}
+		if f.IsVoter("n3") || f.raft.AppliedIndex() != 5 {
+			t.Errorf("n3 votes: %t, at index %d", f.IsVoter("n3"), f.raft.AppliedIndex())
+		}
+	})
+}
+
+func TestOwnSnapshotDoesNotUndoTheLeaders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startFollower(t, foundedLog(t))
+		f.send(3, 1, 2, 3)
+		synctest.Wait()
+		own := f.raft.Snapshot()
+		synctest.Wait()
+		installed := f.install(3, 6)
+		close(f.state.persist)
+
+		err := own.Error()
+		if !installed || f.LastIndex() != 6 || f.votesFor("n3", 4, 3) {
+			t.Errorf("installed: %t; the log ends at %d; own snapshot: %v", installed, f.LastIndex(), err)
+		}
+	})
+}
+
+// crashingLog fails once some writes of terms and votes are done.
+type crashingLog struct {
+	Log
+	writes int
+}
+
+func (l *crashingLog) write(do func() error) error {
+	l.writes--
+	if l.writes < 0 {
+		return errFull
+	}
+	return do()
+}
+
+func (l *crashingLog) Set(key, value []byte) error {
+	return l.write(func() error { return l.Log.Set(key, value) })
+}
+
+func (l *crashingLog) SetUint64(key []byte, value uint64) error {
+	return l.write(func() error { return l.Log.SetUint64(key, value) })
+}
+
+// TestCrashWhileVoting crashes a node after each write of a vote for n2. It has voted for n3 in an
+// earlier term, and n3 lacks committed entries.
+func TestCrashWhileVoting(t *testing.T) {
+	const writesOfAVote = 4 // the term at the start, the new term, and the two halves of the vote
+	for writes := 1; writes <= writesOfAVote; writes++ {
+		log := foundedLog(t)
+		synctest.Test(t, func(t *testing.T) {
+			f := startFollower(t, log)
+			if !f.votesFor("n3", 2, 1) || !f.send(3, 1, 3, 3, 3) {
+				t.Fatal("the history is refused")
+			}
+		})
+		synctest.Test(t, func(t *testing.T) {
+			if voted := startFollower(t, &crashingLog{log, writes}).votesFor("n2", 4, 3); voted != (writes == writesOfAVote) {
+				t.Errorf("voted after %d writes: %t", writes, voted)
+			}
+		})
+		synctest.Test(t, func(t *testing.T) {
+			f := startFollower(t, log)
+			if f.votesFor("n3", 4, 1) || !f.votesFor("n2", 4, 3) {
+				t.Errorf("after %d writes the vote is n3's", writes)
+			}
+		})
+	}
+}
