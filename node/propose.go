@@ -59,6 +59,9 @@ func (s *server) order(
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest,
 			fmt.Errorf("the entry is %v ahead of the nodes' clocks: set the clocks", ahead.Round(time.Second)))
 	}
+	if err := s.awaitFounders(ctx, decoded.Kind); err != nil {
+		return cluster.BatchReply{}, err
+	}
 	applied, err := member.Propose(ctx, entry)
 	if err != nil {
 		return cluster.BatchReply{}, err

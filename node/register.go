@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/ask"
+	"dems/quorum"
 )
 
 // errRefused means that a majority of the nodes does not accept this one.
@@ -28,6 +28,9 @@ func (j joiner) register(ctx context.Context) error {
 		err := j.proposeRegistration(ctx, registration)
 		if err == nil {
 			j.config.Logger.Info("registered", "address", registration.Address)
+			if nodes := j.clusterNodes(); len(nodes) < len(j.config.Peers) {
+				j.config.Logger.Warn(resizeHint, "nodes", nodes, "peers", j.config.founders())
+			}
 			return nil
 		}
 		if errors.Is(err, errRefused) && ctx.Err() == nil && !j.manager.HasSuccessor(ctx) {
@@ -63,23 +66,35 @@ func (j joiner) proposeRegistration(ctx context.Context, registration cluster.Re
 	if err != nil {
 		return err
 	}
-	accepting, refusing := j.countRegistered(ctx, registration, index)
+	nodes := j.clusterNodes()
+	accepting, refusing := j.countRegistered(ctx, nodes, registration, index)
 	switch {
-	case accepting >= j.config.majority():
+	case accepting >= quorum.Majority(len(nodes)):
 		return nil
-	case refusing < j.config.majority():
+	case refusing < quorum.Majority(len(nodes)):
 		return fmt.Errorf("%d nodes have accepted the registration, %d have not", accepting, refusing)
 	case refused:
 		return fmt.Errorf("%w: %w", errRefused, reason.Err)
 	}
 	return fmt.Errorf("%w: %d of %d nodes did not accept its registration with the cities %s: "+
-		"start every node with the same --cities", errRefused, refusing, len(j.config.Peers), j.config.Cities)
+		"start every node with the same --cities", errRefused, refusing, len(nodes), j.config.Cities)
+}
+
+// clusterNodes returns the configured nodes, without those that are known not to be the cluster's.
+func (j joiner) clusterNodes() []cluster.NodeID {
+	roster := j.state.roster()
+	known := roster.Nodes()
+	if len(known) == 0 || roster.Index <= j.folder.Marker.Backup.Index {
+		return j.config.founders()
+	}
+
+	return slices.DeleteFunc(j.config.founders(), func(id cluster.NodeID) bool { return !slices.Contains(known, id) })
 }
 
 // countRegistered asks every node, this one included, whether its registry has a registration once
 // an index is applied there. It returns when a majority agrees or all have answered.
 func (j joiner) countRegistered(
-	ctx context.Context, registration cluster.Registration, index uint64,
+	ctx context.Context, nodes []cluster.NodeID, registration cluster.Registration, index uint64,
 ) (accepting, refusing int) {
 	isRegistered := func(ctx context.Context, id cluster.NodeID) error {
 		registry, err := j.registryOf(ctx, id, index)
@@ -91,14 +106,14 @@ func (j joiner) countRegistered(
 		}
 		return err
 	}
-	for _, err := range ask.All(ctx, slices.Collect(maps.Keys(j.config.Peers)), isRegistered) {
+	for _, err := range ask.All(ctx, nodes, isRegistered) {
 		switch {
 		case err == nil:
 			accepting++
 		case errors.Is(err, errRefused):
 			refusing++
 		}
-		if max(accepting, refusing) >= j.config.majority() {
+		if max(accepting, refusing) >= quorum.Majority(len(nodes)) {
 			break
 		}
 	}

@@ -250,8 +250,7 @@ func fillLogOfLeaderAlone(t *testing.T, c *testcluster.Cluster) (old cluster.Nod
 	return old
 }
 
-// TestLostDataFolder empties a member's folder. The node must not join as a new one. A node that
-// has never been a member may join late.
+// TestLostDataFolder empties a member's folder. The node must not join as a new one.
 func TestLostDataFolder(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -262,13 +261,9 @@ func TestLostDataFolder(t *testing.T) {
 			t.Fatalf("alone: %+v", waiting)
 		}
 		c.StartNode("n2")
-		c.WaitReady("n1")
-		c.WaitReady("n2")
+		c.StartNode("n3")
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10)))
-
-		c.StartNode("n3") // late, and new
-		c.WaitReady("n3")
 		c.WaitEqual()
 		waitRegistered(c, "n3")
 		c.KillNode("n3")

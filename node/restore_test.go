@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/node"
-	"dems/node/storage"
 	"dems/test/testcluster"
 
 	"github.com/hashicorp/raft"
@@ -265,19 +263,18 @@ func TestBackupOfARestoredCluster(t *testing.T) {
 	})
 }
 
-// TestLateNodeOfARestoredCluster starts the third node after the other two have applied batches.
+// TestLateNodeOfARestoredCluster starts the third node after the other two have elected a leader.
 func TestLateNodeOfARestoredCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, last, _, data := eventful(t)
 		c := restored(t, data, testcluster.Config{})
-		c.StartNode("n1")
-		c.StartNode("n2")
+		startFounded(t, c, "n1", "n2")
 		c.WaitReady("n1")
 		c.WaitReady("n2")
-		expectAllBookings(t, c, last)
 		c.StartNode("n3")
 		c.WaitReady("n3")
+		expectAllBookings(t, c, last)
 		c.WaitEqual()
 		waitRegistered(c, "n3")
 
@@ -297,13 +294,8 @@ func TestRestoredNodeAloneDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, _, saved, data := eventful(t)
-		c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
-			if config.ID == "n2" { // it waits for more nodes than there are, so that it knows of no cluster and never votes
-				config.Peers = map[cluster.NodeID]string{"n1": "n1:7000", "n2": "n2:7000", "n3": "n3:7000", "n4": "n4:7000", "n5": "n5:7000"}
-			}
-		}})
-		c.StartNode("n2")
-		c.StartNode("n1")
+		c := restored(t, data, testcluster.Config{})
+		startFounded(t, c, "n1")
 		waitCandidate(c, "n1")
 		if status := c.Status("n1"); status.Ready || status.Applied != saved.Index || status.Configuration != saved.Index+2 {
 			t.Errorf("%+v", status)
@@ -325,31 +317,17 @@ func waitCandidate(c *testcluster.Cluster, id cluster.NodeID) {
 	})
 }
 
-// TestRestoredNodesWaitForEachOther starts a node whose only peer has begun its log already, and
-// waits for its vote.
+// TestRestoredNodesWaitForEachOther starts two nodes whose peer has begun its log already, and
+// waits for their votes.
 func TestRestoredNodesWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, last, _, data := eventful(t)
 		c := restored(t, data, testcluster.Config{})
-		config := c.NodeConfig("n2")
-		folder, err := storage.Open(t.Context(), storage.Config{
-			Dir: config.DataDir, ID: "n2", Cities: config.Cities, Logger: slog.New(slog.DiscardHandler),
-			Fail: func(err error) { t.Error(err) },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var configuration raft.Configuration
-		for _, id := range c.IDs() {
-			configuration.Servers = append(configuration.Servers, raft.Server{ID: raft.ServerID(id + ".1"), Address: raft.ServerAddress(id)})
-		}
-		if err := errors.Join(folder.StartFromBackup(configuration), folder.Close()); err != nil {
-			t.Fatal(err)
-		}
-		c.StartNode("n2")
+		startFounded(t, c, "n2")
 		waitCandidate(c, "n2")
 		c.StartNode("n1")
+		c.StartNode("n3")
 		c.WaitReady("n1")
 		c.WaitReady("n2")
 		expectAllBookings(t, c, last)
@@ -376,8 +354,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 			c := testcluster.New(t, testcluster.Config{})
 			restore(t, data, c.Dir("n1"))
 			restore(t, data, c.Dir("n2"))
-			c.StartNode("n1")
-			c.StartNode("n2")
+			startFounded(t, c, "n1", "n2")
 			c.WaitReady("n1")
 			c.StartNode("n3")
 			expectRefusal(t, c, "n3", refusal)
@@ -403,8 +380,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t, testcluster.Config{})
 			restore(t, data, c.Dir("n1"))
-			c.StartNode("n2")
-			c.StartNode("n3")
+			startFounded(t, c, "n2", "n3")
 			c.WaitReady("n2")
 			c.WaitReady("n3")
 			c.StartNode("n1")
@@ -418,8 +394,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 			restore(t, data, c.Dir("n1"))
 			restore(t, data, c.Dir("n2"))
 			restore(t, other, c.Dir("n3"))
-			c.StartNode("n1")
-			c.StartNode("n2")
+			startFounded(t, c, "n1", "n2")
 			c.WaitReady("n1")
 			c.WaitReady("n2")
 			c.StartNode("n3")

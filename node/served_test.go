@@ -278,9 +278,9 @@ func TestNodesOutsideDrillsRefuseFaults(t *testing.T) {
 func TestServersCannotProposeForOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.New(t, testcluster.Config{})
-		c.StartNode("n1")
-		c.StartNode("n2")
+		c := testcluster.Start(t, testcluster.Config{})
+		waitRegistered(c, "n3")
+		c.StopNode("n3")
 		n3 := c.Endpoint(transport.RoleNode, "n3")
 		defer n3.Close()
 		asNode := func(leader cluster.NodeID) cluster.Replica { return n3.Peer(leader) } // which n3 closes
@@ -392,9 +392,9 @@ func TestEntriesFromTheFutureAreRefused(t *testing.T) {
 func TestMalformedRaftMessagesAreRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.New(t, testcluster.Config{})
-		c.StartNode("n1")
-		c.StartNode("n2")
+		c := testcluster.Start(t, testcluster.Config{})
+		waitRegistered(c, "n3")
+		c.StopNode("n3")
 		c.WaitReady("n1")
 		c.WaitReady("n2")
 		c.OpenSession(session)

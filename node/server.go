@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -24,6 +25,7 @@ type server struct {
 	relays  chan struct{} // one token for each entry on its way to the leader for a front end
 	queries chan struct{} // one token for each query call
 	backups chan struct{} // one token for each backup that is being sent
+	founded atomic.Bool   // all founders have registered
 }
 
 func newServer(r *replica) *server {
@@ -265,7 +267,11 @@ func (r *replica) knowsNothing() bool {
 		return true
 	}
 	restored := marker.Backup != cluster.BackupID{} && marker.Incarnation == 1 && r.begin == marker.Backup.Index
-	return restored && (member == nil || member.LastIndex() <= marker.Backup.Index+2)
+	last := r.folder.Extent.Last
+	if member != nil {
+		last = member.LastIndex()
+	}
+	return restored && last <= marker.Backup.Index+2
 }
 
 func (s *server) CityLog(_ context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error) {

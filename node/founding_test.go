@@ -1,0 +1,236 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/node/election"
+	"dems/node/storage"
+	"dems/test/testcluster"
+	"dems/transport"
+)
+
+// startFounded starts nodes that crashed right after they had written the first configuration.
+func startFounded(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) {
+	t.Helper()
+	configuration := election.FirstConfiguration(c.IDs())
+	for _, id := range ids {
+		folder, err := storage.Open(t.Context(), storage.Config{
+			Dir: c.Dir(id), ID: id, Cities: dems.DefaultCities(), Logger: slog.New(slog.DiscardHandler),
+			Fail: func(err error) { t.Error(err) },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if folder.Newest == nil {
+			err = election.Bootstrap(folder.Log, folder.Snapshots, configuration)
+		} else {
+			err = folder.StartFromBackup(configuration)
+		}
+		if err := errors.Join(err, folder.Close()); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode(id)
+	}
+}
+
+// foundingLog keeps the lines that a cluster logs.
+type foundingLog struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (l *foundingLog) handler(string) slog.Handler {
+	return slog.NewTextHandler(lineFunc(func(line string) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.lines = append(l.lines, line)
+	}), nil)
+}
+
+func (l *foundingLog) expect(t *testing.T, parts ...string) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, line := range l.lines {
+		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) }) {
+			return
+		}
+	}
+	t.Errorf("no line has %q", parts)
+}
+
+func expectUnfounded(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) {
+	t.Helper()
+	for _, id := range ids {
+		if status := c.Status(id); !status.Fresh || status.Ready || status.Term != 0 {
+			t.Fatalf("%s has founded a cluster: %+v", id, status)
+		}
+	}
+}
+
+func expectStillBooked(t *testing.T, c *testcluster.Cluster, number int) {
+	t.Helper()
+	if result := outcome(t, c.Propose(batch(number, book("MTL", 1)))); result.Code != dems.AlreadyBooked {
+		t.Errorf("the booking is gone: %+v", result)
+	}
+}
+
+// TestEmptyMajorityFoundsNothing starts two nodes without their folders, and the survivor later.
+// When the folders are back, the cluster goes on.
+func TestEmptyMajorityFoundsNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log foundingLog
+		c := testcluster.Start(t, testcluster.Config{Logger: log.handler})
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10), book("MTL", 1)))
+		c.WaitEqual()
+		for _, id := range c.IDs() {
+			c.KillNode(id)
+		}
+
+		for _, id := range others(c, "n1") {
+			if err := os.Rename(c.Dir(id), c.Dir(id)+".away"); err != nil {
+				t.Fatal(err)
+			}
+			c.StartNode(id)
+		}
+		time.Sleep(3 * time.Second)
+		log.expect(t, "on=n2", "waiting for peers", "peer=n1", "udp=n1:7000", "does not answer")
+
+		c.StartNode("n1")
+		time.Sleep(20 * time.Second)
+		expectUnfounded(t, c, "n2", "n3")
+		log.expect(t, "on=n3", "peer=n1", "holds data", "demsd recover")
+
+		c.StopNode("n2")
+		if err := errors.Join(os.RemoveAll(c.Dir("n2")), os.Rename(c.Dir("n2")+".away", c.Dir("n2"))); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n2")
+		expectStillBooked(t, c, 2)
+		expectRefusal(t, c, "n3", "has been a member before")
+	})
+}
+
+// TestMorePeersFoundNothing restarts a cluster of one node with three peers, beside two new nodes.
+func TestMorePeersFoundNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		alone := testcluster.Start(t, testcluster.Config{Nodes: 1})
+		alone.OpenSession(session)
+		alone.Propose(batch(1, addEvent("MTL", 10), book("MTL", 1)))
+		alone.StopNode("n1")
+
+		var log foundingLog
+		c := testcluster.New(t, testcluster.Config{Logger: log.handler})
+		if err := os.Rename(alone.Dir("n1"), c.Dir("n1")); err != nil {
+			t.Fatal(err)
+		}
+		c.StartNode("n2")
+		c.StartNode("n3")
+		time.Sleep(3 * time.Second)
+		c.StartNode("n1")
+		time.Sleep(20 * time.Second)
+
+		expectUnfounded(t, c, "n2", "n3")
+		log.expect(t, "on=n2", "peer=n1", "a cluster of [n1]")
+		log.expect(t, "on=n1", "--peers does not change the nodes")
+
+		c.StopNode("n1")
+		if err := os.Rename(c.Dir("n1"), alone.Dir("n1")); err != nil {
+			t.Fatal(err)
+		}
+		alone.StartNode("n1")
+		expectStillBooked(t, alone, 2)
+	})
+}
+
+// TestInterruptedFounding lets any number of nodes write the first configuration before a crash.
+// Front ends wait until the rest has come, also when the first nodes have a leader.
+func TestInterruptedFounding(t *testing.T) {
+	t.Parallel()
+	for early := 1; early < 5; early++ {
+		t.Run(fmt.Sprint(early), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, testcluster.Config{Nodes: 5})
+				startFounded(t, c, c.IDs()[:early]...)
+				time.Sleep(3 * time.Second)
+				if early >= 3 {
+					_, err := c.Replica(c.WaitLeader()).Propose(t.Context(), testcluster.Registration("fe1", session))
+					if cluster.KindOf(err) != cluster.NotApplied || !strings.Contains(err.Error(), "n5] to register") {
+						t.Errorf("a front end before the last founder: %v", err)
+					}
+				}
+
+				for _, id := range c.IDs()[:early] {
+					c.KillNode(id)
+				}
+				startAll(c)
+				index := c.OpenSession(session).Vote.Index
+				if known := registryAt(t, c, "n1", index); len(known.Nodes) != 5 {
+					t.Errorf("a session is open with %+v", known.Nodes)
+				}
+			})
+		})
+	}
+}
+
+// TestClusterThatServedWithoutAFounder has the log of version 0.1.0 for a cluster whose third node
+// never came. It serves on, and the node can still come.
+func TestClusterThatServedWithoutAFounder(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Config{})
+		startFounded(t, c, "n1", "n2")
+		if err := c.Node(c.WaitLeader()).Raft().Apply(testcluster.Registration("fe1", session), 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		c.Propose(batch(1, addEvent("MTL", 10), book("MTL", 1)))
+
+		c.StartNode("n3")
+		waitRegistered(c, "n3")
+		c.KillNode("n1")
+		expectStillBooked(t, c, 2)
+	})
+}
+
+// TestUsedRestoredFolderIsNotFresh asks a node of a restored cluster before its Raft has started.
+// Nodes that were restored again would take "fresh" for consent.
+func TestUsedRestoredFolderIsNotFresh(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, last, _, data := eventful(t)
+		c := restored(t, data, testcluster.Config{})
+		startAll(c)
+		expectAllBookings(t, c, last)
+		c.WaitEqual()
+		c.KillNode("n1")
+
+		config := c.NodeConfig("n1")
+		config.Endpoint = c.Endpoint(transport.RoleNode, "n1")
+		defer config.Endpoint.Close()
+		opened, err := node.Open(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer opened.Close()
+
+		if status, err := opened.Status(t.Context()); err != nil || status.Fresh {
+			t.Errorf("%+v, %v", status, err)
+		}
+	})
+}
