@@ -1,15 +1,10 @@
 package election
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -41,36 +36,13 @@ type SnapshotName struct {
 // FindSnapshots returns the complete snapshots of a data folder by their names, newest first. It
 // deletes unfinished ones.
 func FindSnapshots(dir string) ([]SnapshotName, error) {
-	folder := filepath.Join(dir, SnapshotFolder)
-	entries, err := os.ReadDir(folder)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("data folder %s: %w", dir, err)
-	}
-	var all []SnapshotName
-	for _, entry := range entries {
-		if !entry.IsDir() {
-			continue
+	complete, unfinished, err := ListSnapshots(dir)
+	for _, path := range unfinished {
+		if err := os.RemoveAll(path); err != nil {
+			return nil, fmt.Errorf("data folder %s: %w", dir, err)
 		}
-		if strings.HasSuffix(entry.Name(), ".tmp") {
-			if err := os.RemoveAll(filepath.Join(folder, entry.Name())); err != nil {
-				return nil, fmt.Errorf("data folder %s: %w", dir, err)
-			}
-			continue
-		}
-		snapshot := SnapshotName{ID: entry.Name()}
-		_, err := fmt.Sscanf(snapshot.ID, "%d-%d-", &snapshot.Term, &snapshot.Index)
-		if err != nil {
-			return nil, fmt.Errorf("%s is no snapshot: move it away", filepath.Join(folder, snapshot.ID))
-		}
-		all = append(all, snapshot)
 	}
-	slices.SortFunc(all, func(a, b SnapshotName) int {
-		return -cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), cmp.Compare(a.ID, b.ID))
-	})
-	return all, nil
+	return complete, err
 }
 
 // WithConfiguration replaces the configuration in the content of a SnapshotMetaFile. The
