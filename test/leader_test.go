@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The claims of docs/reliability.md about a change of leader.
+// The claims of docs/internals/testing.md about a change of leader.
 const (
 	typicalPauseOfKill  = 150 * time.Millisecond
 	longestPauseOfKill  = 500 * time.Millisecond

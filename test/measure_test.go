@@ -71,7 +71,7 @@ func quantile(durations []time.Duration, share float64) time.Duration {
 // looseFactor relaxes the time limits at the short scale, which also runs on busy machines.
 const looseFactor = 4
 
-// expectWithin checks a duration against a claim of docs/reliability.md.
+// expectWithin checks a duration against a claim of docs/internals/testing.md.
 func expectWithin(t *testing.T, what string, got, claimed time.Duration) {
 	t.Helper()
 	if limit := scale(looseFactor*claimed, claimed); got > limit {

@@ -35,7 +35,7 @@ const (
 	maxProblems = 5
 )
 
-// full reports whether the tests run at the scale of the claims in docs/reliability.md, or at the
+// full reports whether the tests run at the scale of the claims in docs/internals/testing.md, or at the
 // short one.
 var full = os.Getenv("DEMS_RELIABILITY") == "full"
 

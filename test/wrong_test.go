@@ -15,7 +15,7 @@ import (
 	"dems/test/conformance"
 )
 
-// The claims of docs/reliability.md about a wrong node.
+// The claims of docs/internals/testing.md about a wrong node.
 const (
 	longestSearch      = 100 * time.Millisecond // from the fault to the conviction, under load
 	longestReplacement = 2 * time.Second        // from the fault until it is a voter again
