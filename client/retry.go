@@ -44,6 +44,9 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 				return answer, nil
 			}
 			failed.err.Endpoint, failed.err.Key = endpoint, r.key
+			if uncertain && turnedAway(failed.err) {
+				return nil, giveUp(ctx, r, failed.err, uncertain)
+			}
 			if failed.again == never {
 				return nil, failed.err
 			}
@@ -63,6 +66,16 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 			return nil, giveUp(ctx, r, last, uncertain)
 		}
 	}
+}
+
+// turnedAway reports whether an attempt was refused for its credentials before any node looked up its
+// key. That says nothing about earlier attempts: the token may have expired since.
+func turnedAway(refused *Error) bool {
+	switch refused.Code {
+	case dems.Unauthenticated, dems.ForbiddenRole, dems.ForbiddenOrigin:
+		return refused.Sequence == 0
+	}
+	return false
 }
 
 // attemptFor is attempt with a time limit where another front end can be asked as well.

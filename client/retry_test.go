@@ -372,3 +372,21 @@ func TestOnlyFrontEndGetsTheWholeTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestOutcomeStaysUnknownWhenTheRetryLacksAToken(t *testing.T) {
+	tokens := []string{"token", ""}
+	s := start(t, "TORM0001", 1, func(c *client.Config) {
+		c.Token = func(dems.UserID) (string, error) {
+			token := tokens[0]
+			tokens = tokens[1:]
+			return token, nil
+		}
+	})
+	s.frontEnds[0].Fault(fakecluster.CutAfter)
+
+	s.inBubble(t, func(t *testing.T) {
+		_, err := addEvent(t, s)
+		wantError(t, err, dems.Indeterminate)
+		wantOneKey(t, s, 1)
+	})
+}
