@@ -100,7 +100,7 @@ func (r *Result) Body(op Op) ResultBody {
 	case SwapEvent:
 		body.Old = BookingBody{ID: r.Old.ID, Type: r.Old.Type}
 		body.New = BookingBody{ID: r.Booking.ID, Type: r.Booking.Type}
-	default:
+	case BookEvent, CancelEvent, GetBooking:
 		body.Booking = BookingBody{Customer: r.Customer, ID: r.Booking.ID, Type: r.Booking.Type}
 	}
 	return body

@@ -19,8 +19,8 @@ type Browse struct {
 // ParseBrowse checks the parameters of a request for events. The error is always an *Error.
 func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	var known bool
-	if b.Type = typeOf(r.EventType); r.EventType != "" && !b.Type.Valid() {
-		return Browse{}, newError(InvalidEventType, "")
+	if b.Type, known = ParseEventType(r.EventType); r.EventType != "" && !known {
+		return Browse{}, c.explain(ParamEventType, r.EventType)
 	}
 	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Has(b.City)) {
 		return Browse{}, newError(MalformedRequest, "city is one of those that GET /v1/registry lists, as in TOR.")
@@ -31,7 +31,7 @@ func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	if b.Until, known = ParseDate(r.Until); r.Until != "" && !known {
 		return Browse{}, newError(MalformedRequest, "until is a day from 2000 to 2099, as in 2019-05-31.")
 	}
-	if b.Available = r.Available == "true"; !b.Available && r.Available != "" && r.Available != "false" {
+	if b.Available, known = parseFlag(r.Available); r.Available != "" && !known {
 		return Browse{}, newError(MalformedRequest, "available is true or false.")
 	}
 	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !b.After.Valid()) {
@@ -47,6 +47,12 @@ const (
 	wrongAfter = "after is what the page before has as next."
 	wrongLimit = "limit is a whole number from 1 to 1000."
 )
+
+// parseFlag parses true or false as programming languages print them: in any case, or as 1 or 0.
+func parseFlag(text string) (value, ok bool) {
+	value, err := strconv.ParseBool(canonical(text))
+	return value, err == nil
+}
 
 // parseLimit returns how many elements a page has at most, or 0 if the text is wrong.
 func parseLimit(text string) int {

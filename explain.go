@@ -5,29 +5,31 @@ import (
 	"strings"
 )
 
-// explain returns the error of a request whose parameters Check refuses with a code. Its detail
-// names the value that is wrong.
-func (c Cities) explain(code Code, r *Request) *Error {
-	var values []string
-	switch code {
-	case InvalidUserID:
-		values = []string{r.By, r.CustomerID}
-	case InvalidEventID:
-		values = []string{r.EventID, r.NewEventID, r.OldEventID}
-	case InvalidEventType:
-		values = []string{r.EventType, r.NewEventType, r.OldEventType}
-	case InvalidCapacity:
-		values = []string{r.Capacity}
+// explain returns the error for a parameter whose text is not valid. Its detail names the cause.
+func (c Cities) explain(p Parameter, text string) *Error {
+	code := p.description().refusal
+	switch {
+	case code == MalformedRequest:
+		return newError(code, p.description().advice)
+	case text == "":
+		return newError(code, p.String()+" is missing. "+code.Advice())
 	}
-	for _, value := range values {
-		if why, wrong := c.judge(code, value); wrong && value != "" {
-			return invalid(code, value, why)
-		}
+
+	why, wrong := c.judge(code, text)
+	if !wrong && p == ParamCustomerID {
+		why = ": a customer is asked for, as in TORC0001."
 	}
-	if code == InvalidUserID && r.CustomerID != "" {
-		return invalid(code, r.CustomerID, ": a customer is asked for, as in TORC0001.")
+	return invalid(code, text, why)
+}
+
+// explainUser returns the error for a request whose user is not valid.
+func (c Cities) explainUser(text string) *Error {
+	if text == "" {
+		return newError(InvalidUserID, "")
 	}
-	return newError(code, "")
+
+	why, _ := c.judge(InvalidUserID, text)
+	return invalid(InvalidUserID, text, why)
 }
 
 // invalid returns an error that names a value and why it is not valid. Without a reason it has the

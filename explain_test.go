@@ -17,7 +17,7 @@ func TestRefusalsNameTheInvalidValue(t *testing.T) {
 		`invalid_event_id: "NYCM100519" is not valid: the cluster has no city NYC, but MTL, OTW, TOR.`: func(r *dems.Request) { r.EventID = "NYCM100519" },
 		`invalid_event_id: "seminar" is not valid. ` + dems.InvalidEventID.Advice():                    func(r *dems.Request) { r.EventID, r.EventType = r.EventType, r.EventID },
 		`invalid_event_type: "party" is not valid. ` + dems.InvalidEventType.Advice():                  func(r *dems.Request) { r.EventType = "party" },
-		`invalid_event_type: ` + dems.InvalidEventType.Advice():                                        func(r *dems.Request) { r.EventType = "" },
+		`invalid_event_type: eventType is missing. ` + dems.InvalidEventType.Advice():                  func(r *dems.Request) { r.EventType = "" },
 		`invalid_capacity: "0" is not valid. ` + dems.InvalidCapacity.Advice():                         func(r *dems.Request) { r.Capacity = "0" },
 		`invalid_user_id: "TORM0002" is not valid: a customer is asked for, as in TORC0001.`: func(r *dems.Request) {
 			*r = book

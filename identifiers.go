@@ -149,9 +149,17 @@ type Date struct {
 	Day   uint8 // 1 to 31
 }
 
-// ParseDate parses a date such as 2019-05-10.
+// ParseDate parses a date that begins with its year, such as 2019-05-10, 2019-5-10 or 2019/05/10,
+// with spaces around it.
 func ParseDate(text string) (Date, bool) {
-	day, err := time.Parse(time.DateOnly, text)
+	text = strings.Map(func(r rune) rune {
+		if r == '/' || r == '.' || isDash(r) {
+			return '-'
+		}
+		return r
+	}, canonical(text))
+
+	day, err := time.Parse("2006-1-2", text)
 	if err != nil || day.Year() < 2000 || day.Year() > 2099 {
 		return Date{}, false
 	}
@@ -258,7 +266,7 @@ func ParseEventType(text string) (EventType, bool) {
 	}
 	name := strings.Map(func(r rune) rune {
 		switch {
-		case r == ' ' || r == '\t' || r == '\n' || r == '\r' || r == '-' || r == '_':
+		case isBlank(r) || isDash(r) || r == '_':
 			return -1
 		case r >= 'A' && r <= 'Z':
 			return r + 'a' - 'A'
@@ -347,13 +355,24 @@ func canonical(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
-	text = strings.Trim(text, " \t\r\n")
+	text = strings.TrimFunc(text, isBlank)
 	return strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' {
 			return r - 'a' + 'A'
 		}
 		return r
 	}, text)
+}
+
+// isBlank reports whether a character is white space or invisible. Text that is copied from a mail or
+// a spreadsheet brings no-break spaces, zero-width spaces and direction marks along.
+func isBlank(r rune) bool {
+	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
+}
+
+// isDash reports whether a character is a hyphen, or a dash that a word processor puts in its place.
+func isDash(r rune) bool {
+	return r == '-' || r > unicode.MaxASCII && unicode.Is(unicode.Pd, r)
 }
 
 func appendDigits(dst []byte, number uint, width int) []byte {

@@ -38,7 +38,7 @@ func TestParseUserID(t *testing.T) {
 		"TORC9999": "TORC9999", "NYCC0001": "NYCC0001", // which cities exist is not known here
 		"": "", "TOR": "", "TORM": "", "TORM234": "", "TORM23456": "", "TORX2345": "", "TORM23 5": "", "TORM-234": "",
 		"TORM+234": "", "T0RM2345": "", "TOR M2345": "", "TORM 2345": "", "TORM23.5": "", "TORM12e4": "",
-		"TORM٢٣٤٥": "", "TORM2\x003": "", "ＴORM2345": "", "TORM234５": "", "\u00a0TORM2345": "", "TORM2345\x00": "",
+		"TORM٢٣٤٥": "", "TORM2\x003": "", "ＴORM2345": "", "TORM234５": "", "TORM\u00a02345": "", "TORM2345\x00": "",
 	} {
 		user, ok := dems.ParseUserID(text)
 		if ok != (want != "") || ok && user.String() != want {
@@ -113,7 +113,7 @@ func TestParseEventType(t *testing.T) {
 		"tradeshow": dems.TradeShow, "Trade Shows": dems.TradeShow, "TRADE-SHOW": dems.TradeShow,
 		"trade_show": dems.TradeShow, "trade\tshow": dems.TradeShow, "TradeShow": dems.TradeShow,
 		"": 0, "s": 0, "-": 0, "party": 0, "seminarss": 0, "seminare": 0, "semin": 0, "seminar1": 0, "sseminar": 0,
-		"trade.show": 0, "seminar\x00": 0, "ſeminar": 0, "trade\u00a0show": 0, "seminar\xff": 0,
+		"trade.show": 0, "seminar\x00": 0, "ſeminar": 0, "trade\u00a0show": dems.TradeShow, "seminar\xff": 0,
 		strings.Repeat("-", 60) + "seminar": 0,
 	} {
 		got, ok := dems.ParseEventType(text)
@@ -302,6 +302,7 @@ func TestParseCitiesRefuses(t *testing.T) {
 func FuzzIdentifiers(f *testing.F) {
 	for _, seed := range []string{
 		"TOR", "torm2345", " OTWC0007 ", "TORM290220", "TORM310219", "Trade Shows", "seminar", "TOR=Toronto,MTL=Montreal", "n1", "\xff", "2020-02-29",
+		"2030-5-1", "TORM2345\u00a0",
 	} {
 		f.Add(seed)
 	}
@@ -321,8 +322,10 @@ func FuzzIdentifiers(f *testing.F) {
 				t.Errorf("event %q from %q", event, text)
 			}
 		}
-		if date, ok := dems.ParseDate(text); ok && (date.String() != text || !date.Valid()) {
-			t.Errorf("date %q from %q", date, text)
+		if date, ok := dems.ParseDate(text); ok {
+			if again, ok := dems.ParseDate(date.String()); !ok || again != date || !date.Valid() {
+				t.Errorf("date %q from %q", date, text)
+			}
 		}
 		if eventType, ok := dems.ParseEventType(text); ok != (eventType != 0) {
 			t.Errorf("event type %q from %q", eventType, text)

@@ -1,13 +1,13 @@
 package dems
 
 import (
+	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
 
-// Op is an operation.
+// Op is an operation. Describe returns its description.
 type Op uint8
 
 // The operations. Their numbers are part of the format of log entries: append, never renumber.
@@ -26,21 +26,6 @@ const (
 	opCount
 )
 
-var opNames = [opCount]string{
-	0:                     "unknown",
-	AddEvent:              "addEvent",
-	RemoveEvent:           "removeEvent",
-	ListEventAvailability: "listEventAvailability",
-	BookEvent:             "bookEvent",
-	GetBookingSchedule:    "getBookingSchedule",
-	CancelEvent:           "cancelEvent",
-	SwapEvent:             "swapEvent",
-	GetEvent:              "getEvent",
-	GetBooking:            "getBooking",
-	ListBookings:          "listBookings",
-	PreviewRemoval:        "previewRemoval",
-}
-
 // NameOf returns the name of a value, or unknown if it does not exist.
 func NameOf[T ~uint8](names []string, value T) string {
 	if int(value) >= len(names) {
@@ -55,51 +40,19 @@ func Named[T ~uint8](names []string, name string) (T, bool) {
 	return T(max(at, 0)), at >= 0 && name != "unknown"
 }
 
-// Valid reports whether the operation exists.
-func (o Op) Valid() bool { return o > 0 && o < opCount }
-
 // String returns the name of the operation, for example bookEvent.
-func (o Op) String() string { return NameOf(opNames[:], o) }
+func (o Op) String() string { return cmp.Or(o.description().Name, "unknown") }
 
 func (o Op) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
 // ParseOp returns the operation with that name; case counts.
-func ParseOp(name string) (Op, bool) { return Named[Op](opNames[:], name) }
-
-// Mutates reports whether the operation can change the state.
-func (o Op) Mutates() bool {
-	switch o {
-	case AddEvent, RemoveEvent, BookEvent, CancelEvent, SwapEvent:
-		return true
+func ParseOp(name string) (Op, bool) {
+	for op := range opCount {
+		if descriptions[op].Name == name && op.Valid() {
+			return op, true
+		}
 	}
-	return false
-}
-
-// ForManagers reports whether only managers may request the operation.
-func (o Op) ForManagers() bool {
-	switch o {
-	case AddEvent, RemoveEvent, ListEventAvailability, GetEvent, ListBookings, PreviewRemoval:
-		return true
-	}
-	return false
-}
-
-// ForOwnCity reports whether managers may request the operation only for events of their own city.
-func (o Op) ForOwnCity() bool {
-	switch o {
-	case AddEvent, RemoveEvent, ListBookings, PreviewRemoval:
-		return true
-	}
-	return false
-}
-
-// ForCustomer reports whether the operation has a customer as a parameter.
-func (o Op) ForCustomer() bool {
-	switch o {
-	case BookEvent, GetBookingSchedule, CancelEvent, SwapEvent, GetBooking:
-		return true
-	}
-	return false
+	return 0, false
 }
 
 // BookingPolicy says what to do with the bookings of an event that is removed.
@@ -123,9 +76,10 @@ func (p BookingPolicy) String() string { return NameOf(policyNames[:], p) }
 
 func (p BookingPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// ParseBookingPolicy returns the policy with that name; "" is rebook.
+// ParseBookingPolicy returns the policy with that name, in either case, with spaces around it; "" is
+// rebook.
 func ParseBookingPolicy(name string) (BookingPolicy, bool) {
-	policy, known := Named[BookingPolicy](policyNames[:], name)
+	policy, known := Named[BookingPolicy](policyNames[:], strings.ToLower(strings.TrimFunc(name, isBlank)))
 	return policy, known || name == ""
 }
 
@@ -167,64 +121,41 @@ type Request struct {
 // the customer, event IDs, event types, the capacity and the rest, in this order. It ignores
 // parameters that the operation does not have. The error is always an *Error.
 func (c Cities) Parse(r Request) (Command, error) {
-	op, _ := ParseOp(r.Op)
-	command := Command{Op: op, Key: r.Key}
-	command.By, _ = ParseUserID(r.By)
-	if op.ForCustomer() {
-		command.Customer, _ = ParseUserID(r.CustomerID)
+	op, known := ParseOp(r.Op)
+	if !known {
+		return Command{}, newError(MalformedRequest, "There is no operation of that name.")
 	}
-	detail := "There is no operation of that name."
-	switch op {
-	case GetBookingSchedule:
-	case ListEventAvailability:
-		command.Event.Type = typeOf(r.EventType)
-	case SwapEvent:
-		command.Event, command.OldEvent = keyOf(r.NewEventType, r.NewEventID), keyOf(r.OldEventType, r.OldEventID)
-	default:
-		command.Event = keyOf(r.EventType, r.EventID)
+
+	by, valid := ParseUserID(r.By)
+	if !valid || !c.Has(by.City) {
+		return Command{}, c.explainUser(r.By)
 	}
-	switch op {
-	case AddEvent:
-		capacity, _ := strconv.ParseUint(strings.TrimSpace(r.Capacity), 10, 32) // 0 is refused
-		command.Capacity = uint32(capacity)
-	case RemoveEvent, PreviewRemoval:
-		var known bool
-		if command.Bookings, known = ParseBookingPolicy(r.Bookings); !known {
-			command.Bookings, detail = policyCount, "bookings is rebook, cancel or refuse."
-		}
-	case ListBookings:
-		command.Limit, detail = parseLimit(r.Limit), wrongLimit
-		after, err := strconv.ParseUint(r.After, 10, 64)
-		if command.After = after; r.After != "" && err != nil {
-			command.Limit, detail = 0, wrongAfter
+
+	command := Command{Op: op, By: by, Key: r.Key}
+	var wrong ParameterSet
+	for p := range op.Parameters().All() {
+		if !command.parseValue(p, *r.Field(p)) || !c.accepts(&command, p) {
+			wrong = wrong.With(p)
 		}
 	}
-	code := c.Check(&command)
-	if code == OK && r.KeyGiven && r.Key == "" {
-		code = InvalidIdempotencyKey
+	if wrong != 0 {
+		p := firstChecked(wrong)
+		return Command{}, c.explain(p, *r.Field(p))
 	}
-	switch code {
-	case OK:
-		return command, nil
-	case MalformedRequest:
-		return Command{}, &Error{Code: code, Detail: detail}
+
+	if (r.KeyGiven || r.Key != "") && !ValidKey(r.Key) {
+		return Command{}, newError(InvalidIdempotencyKey, "")
 	}
-	return Command{}, c.explain(code, &r)
+	return command, nil
 }
 
-// keyOf returns an event as a request names it. Check refuses what cannot be parsed.
-func keyOf(eventType, id string) EventKey {
-	parsed, _ := ParseEventID(id)
-	return EventKey{Type: typeOf(eventType), ID: parsed}
-}
-
-// typeOf returns 0 only if no type is named.
-func typeOf(text string) EventType {
-	eventType, known := ParseEventType(text)
-	if !known && text != "" {
-		return TradeShow + 1
+// firstChecked returns the parameter whose refusal is the answer if several are wrong.
+func firstChecked(wrong ParameterSet) Parameter {
+	identifiers := wrong & setOf(ParamCustomerID, ParamEventID, ParamNewEventID, ParamOldEventID)
+	for p := range cmp.Or(identifiers, wrong).All() {
+		return p
 	}
-	return eventType
+	return 0
 }
 
 // ValidKey reports whether an idempotency key has 1 to MaxKeyBytes visible ASCII characters.
@@ -240,14 +171,18 @@ func ValidKey(key string) bool {
 // Check checks the syntax of a command in the order of Parse and returns the code of the first
 // check that fails. The state machine calls it for every command.
 func (c Cities) Check(command *Command) Code {
-	if command.Op.Valid() && (!command.By.Valid() || !c.Has(command.By.City)) {
+	if !command.Op.Valid() {
+		return MalformedRequest
+	}
+	if !command.By.Valid() || !c.Has(command.By.City) {
 		return InvalidUserID
 	}
-	if code := c.CheckParameters(command); code != OK {
-		return code
-	}
+
+	code := c.checkValues(command, command.Op.Parameters())
 	switch {
-	case !command.Bookings.Valid(), command.Op == ListBookings && (command.Limit < 1 || command.Limit > MaxPage):
+	case code != OK:
+		return code
+	case !command.Bookings.Valid():
 		return MalformedRequest
 	case command.Key != "" && !ValidKey(command.Key):
 		return InvalidIdempotencyKey
@@ -258,24 +193,22 @@ func (c Cities) Check(command *Command) Code {
 // CheckParameters is the part of Check about the operation, the customer, the events and the
 // capacity. Without cities it accepts every city.
 func (c Cities) CheckParameters(command *Command) Code {
-	op := command.Op
-	has := func(city City) bool { return c == nil || c.Has(city) }
-	hasID := func(id EventID) bool { return id.Valid() && has(id.City) }
-	untyped := (op == CancelEvent || op == GetBooking) && command.Event.Type == 0
-	switch {
-	case !op.Valid():
+	if !command.Op.Valid() {
 		return MalformedRequest
-	case op.ForCustomer() &&
-		(!command.Customer.Valid() || !has(command.Customer.City) || !command.Customer.IsCustomer()):
-		return InvalidUserID
-	case op == GetBookingSchedule:
-		return OK
-	case op != ListEventAvailability && !hasID(command.Event.ID), op == SwapEvent && !hasID(command.OldEvent.ID):
-		return InvalidEventID
-	case !untyped && !command.Event.Type.Valid(), op == SwapEvent && !command.OldEvent.Type.Valid():
-		return InvalidEventType
-	case op == AddEvent && (command.Capacity < 1 || command.Capacity > MaxCapacity):
-		return InvalidCapacity
 	}
-	return OK
+	return c.checkValues(command, command.Op.Parameters()&^setOf(ParamBookings, ParamLimit))
+}
+
+// checkValues returns the refusal of the first wrong parameter in a set, or OK.
+func (c Cities) checkValues(command *Command, set ParameterSet) Code {
+	var wrong ParameterSet
+	for p := range set.All() {
+		if !c.accepts(command, p) {
+			wrong = wrong.With(p)
+		}
+	}
+	if wrong == 0 {
+		return OK
+	}
+	return cmp.Or(firstChecked(wrong).description().refusal, MalformedRequest)
 }

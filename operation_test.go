@@ -64,7 +64,7 @@ func TestBookingPolicies(t *testing.T) {
 			t.Errorf("%s prints as %s", name, want)
 		}
 	}
-	for _, name := range []string{"Rebook", "cancel ", "delete", "unknown"} {
+	for _, name := range []string{" ", "\u00a0", "can cel", "delete", "unknown"} {
 		if got, ok := dems.ParseBookingPolicy(name); ok {
 			t.Errorf("%q is %s", name, got)
 		}

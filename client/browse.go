@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"dems"
 )
 
@@ -20,21 +22,25 @@ type EventPage struct {
 // Next; the last one has none. A limit of 0 is the default. Any role may browse.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}
-	for name, value := range map[string]string{
-		"city": browse.City.String(), "eventType": browse.Type.String(),
-		"from": browse.From.String(), "until": browse.Until.String(),
+	var asked members
+
+	for _, filter := range []struct{ name, value string }{
+		{"eventType", browse.Type.String()}, {"city", browse.City.String()},
+		{"from", browse.From.String()}, {"until", browse.Until.String()},
 	} {
-		if value != "" {
-			query.Set(name, value)
+		if filter.value != "" {
+			query.Set(filter.name, filter.value)
+			asked = append(asked, `,"`+filter.name+`":`...)
+			asked, _ = jsontext.AppendQuote(asked, filter.value) // replaces invalid UTF-8
 		}
 	}
 	if browse.Available {
 		query.Set("available", "true")
+		asked = append(asked, `,"available":true`...)
 	}
 	if browse.After != (dems.EventKey{}) {
 		query.Set("after", browse.After.String())
 	}
 	r := &request{method: http.MethodGet, path: "/v1/events?" + query.Encode(), user: c.user}
-	return record[EventPage](ctx, c, r, "browseEvents", NewKey(), parameters{EventType: browse.Type, City: browse.City,
-		From: browse.From, Until: browse.Until, Available: browse.Available})
+	return record[EventPage](ctx, c, r, "browseEvents", NewKey(), asked)
 }

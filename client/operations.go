@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 )
@@ -83,8 +83,8 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if code := dems.Cities(nil).CheckParameters(&command); code != dems.OK {
 		return nil, refusal(code)
 	}
-	asked := parametersOf(&command)
-	r, id := requestOf(&command, asked), cmp.Or(command.Key, NewKey())
+	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
+	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
 	if command.Op.Mutates() {
 		if r.key = id; !dems.ValidKey(id) {
 			return nil, refusal(dems.InvalidIdempotencyKey)
@@ -94,12 +94,17 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 		return nil, refusal(dems.Unauthenticated)
 	}
 	r.user = c.user
+
+	var asked members
+	if c.config.UserLog != nil {
+		asked = command.AppendMembers(nil, command.Op.Parameters())
+	}
 	return record[Result](ctx, c, r, command.Op.String(), id, asked)
 }
 
 // record is fetch for an operation that the user log records.
 func record[T any, A answer[T]](
-	ctx context.Context, c *Client, r *request, op, id string, asked parameters,
+	ctx context.Context, c *Client, r *request, op, id string, asked members,
 ) (*T, error) {
 	entry, err := c.config.UserLog.begin(c.user, op, id, asked)
 	if err != nil {
@@ -118,39 +123,28 @@ func record[T any, A answer[T]](
 	return result, err
 }
 
-// requestOf returns the request for an operation with these parameters.
-func requestOf(c *dems.Command, asked parameters) *request {
-	event, customer := "/v1/events/"+c.Event.String(), "/v1/customers/"+c.Customer.String()
-	asked.CustomerID = dems.UserID{} // stands in the address
-	switch c.Op {
-	case dems.AddEvent:
-		return &request{method: http.MethodPut, path: event, body: parameters{Capacity: c.Capacity}}
-	case dems.RemoveEvent:
-		return &request{method: http.MethodDelete, path: event + "?bookings=" + c.Bookings.String()}
-	case dems.ListEventAvailability:
-		return &request{method: http.MethodGet, path: "/v1/events/" + c.Event.Type.String()}
-	case dems.BookEvent:
-		return &request{method: http.MethodPost, path: customer + "/bookings", body: asked}
-	case dems.GetBookingSchedule:
-		return &request{method: http.MethodGet, path: customer + "/bookings"}
-	case dems.CancelEvent, dems.GetBooking:
-		r := &request{method: http.MethodDelete, path: customer + "/bookings/" + c.Event.ID.String()}
-		if c.Op == dems.GetBooking {
-			r.method = http.MethodGet
-		}
-		if c.Event.Type != 0 {
-			r.path += "?eventType=" + c.Event.Type.String()
-		}
-		return r
-	case dems.ListBookings:
-		path := fmt.Sprintf("%s/bookings?limit=%d&after=%d", event, cmp.Or(c.Limit, dems.DefaultPage), c.After)
-		return &request{method: http.MethodGet, path: path}
-	case dems.PreviewRemoval:
-		return &request{method: http.MethodGet, path: event + "/removal?bookings=" + c.Bookings.String()}
-	case dems.SwapEvent:
-		return &request{method: http.MethodPost, path: customer + "/swaps", body: asked}
+// requestOf returns the request for a command that CheckParameters accepts.
+func requestOf(command *dems.Command) *request {
+	r := &request{method: command.Op.Describe().Method, path: command.Target()}
+
+	inBody := command.Op.Places().Body
+	if inBody != 0 {
+		r.body = members(command.AppendMembers(make([]byte, 0, 128), inBody)).object()
 	}
-	return &request{method: http.MethodGet, path: event}
+	return r
+}
+
+// members are members of a JSON object, each after a comma.
+type members []byte
+
+// object returns the object with these members. It reuses their memory.
+func (m members) object() jsontext.Value {
+	if len(m) == 0 {
+		return jsontext.Value("{}")
+	}
+
+	m[0] = '{'
+	return append(jsontext.Value(m), '}')
 }
 
 // answer is a pointer to what an answer is decoded into.

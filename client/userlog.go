@@ -87,39 +87,29 @@ type logRecord struct {
 	Status   string `json:"status"`
 	Sequence uint64 `json:"sequence,omitzero"`
 	Replayed bool   `json:"replayed,omitzero"`
-	parameters
-	Response any `json:"response"`
+
+	parameters members
+	Response   any `json:"-"`
 }
 
-// parameters are those of an operation, under the names that requests and logs use.
-type parameters struct {
-	CustomerID   dems.UserID    `json:"customerID,omitzero"`
-	EventID      dems.EventID   `json:"eventID,omitzero"`
-	EventType    dems.EventType `json:"eventType,omitzero"`
-	Capacity     uint32         `json:"capacity,omitzero"`
-	Bookings     string         `json:"bookings,omitzero"`
-	NewEventID   dems.EventID   `json:"newEventID,omitzero"`
-	NewEventType dems.EventType `json:"newEventType,omitzero"`
-	OldEventID   dems.EventID   `json:"oldEventID,omitzero"`
-	OldEventType dems.EventType `json:"oldEventType,omitzero"`
-	City         dems.City      `json:"city,omitzero"`
-	From         dems.Date      `json:"from,omitzero"`
-	Until        dems.Date      `json:"until,omitzero"`
-	Available    bool           `json:"available,omitzero"`
-}
+// encode adds the record to line: its fields, the parameters, the response and a line feed.
+func (r *logRecord) encode(line *bytes.Buffer) error {
+	encoder := json.NewEncoder(line)
+	encoder.SetEscapeHTML(false)
 
-func parametersOf(c *dems.Command) parameters {
-	if c.Op == dems.SwapEvent {
-		return parameters{
-			CustomerID: c.Customer, NewEventID: c.Event.ID, NewEventType: c.Event.Type, OldEventID: c.OldEvent.ID,
-			OldEventType: c.OldEvent.Type,
-		}
+	if err := encoder.Encode(r); err != nil {
+		return err
 	}
-	of := parameters{CustomerID: c.Customer, EventID: c.Event.ID, EventType: c.Event.Type, Capacity: c.Capacity}
-	if c.Op == dems.RemoveEvent {
-		of.Bookings = c.Bookings.String()
+	line.Truncate(line.Len() - len("}\n"))
+	line.Write(r.parameters)
+
+	line.WriteString(`,"response":`)
+	if err := encoder.Encode(r.Response); err != nil {
+		return err
 	}
-	return of
+	line.Truncate(line.Len() - len("\n"))
+	line.WriteString("}\n")
+	return nil
 }
 
 // logEntry is an operation that was recorded as sent. A nil logEntry records nothing.
@@ -130,7 +120,7 @@ type logEntry struct {
 }
 
 // begin records an operation of a user before it is sent. The caller calls end.
-func (l *UserLog) begin(user dems.UserID, op, id string, of parameters) (*logEntry, error) {
+func (l *UserLog) begin(user dems.UserID, op, id string, of members) (*logEntry, error) {
 	if l == nil || user == (dems.UserID{}) {
 		return nil, nil
 	}
@@ -187,9 +177,7 @@ func (e *logEntry) write() error {
 	if e.endsInside() {
 		line.WriteByte('\n')
 	}
-	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(&e.record); err != nil {
+	if err := e.record.encode(&line); err != nil {
 		return notRecorded(e.file.Name(), err)
 	}
 	if _, err := e.file.Write(line.Bytes()); err != nil {

@@ -14,7 +14,7 @@ var ErrMalformed = errors.New("malformed")
 
 // Codec writes a binary form or reads one. Each form has one function that names its fields in
 // order and serves both ways, so writer and reader cannot differ. Integers are unsigned varints
-// unless it says otherwise; a text is its length and its bytes. docs/formats.md draws the forms.
+// unless it says otherwise; a text is its length and its bytes. docs/internals/formats.md draws the forms.
 //
 // A codec reads exactly what a codec writes, and allocates at most a small multiple of its data.
 // After an error it reads only zeros, so callers check once, at the end. Values that are read have

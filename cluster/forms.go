@@ -89,23 +89,33 @@ func CommandFields(c *Codec, command *dems.Command) {
 	c.Time(&command.Time)
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
-	if command.Op.ForCustomer() {
+
+	for p := range command.Op.Parameters().All() {
+		parameterFields(c, command, p)
+	}
+}
+
+func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
+	switch p {
+	case dems.ParamCustomerID:
 		c.User(&command.Customer)
-	}
-	if command.Op != dems.GetBookingSchedule {
+	case dems.ParamEventID, dems.ParamNewEventID, dems.ParamOldEventID:
+		// An ID is encoded with its type. A type without an ID takes the same eight bytes.
+	case dems.ParamEventType, dems.ParamNewEventType:
 		c.Event(&command.Event)
-	}
-	switch command.Op {
-	case dems.AddEvent:
+	case dems.ParamOldEventType:
+		c.Event(&command.OldEvent)
+	case dems.ParamCapacity:
 		Integer(c, &command.Capacity, dems.MaxCapacity)
-	case dems.RemoveEvent, dems.PreviewRemoval:
+	case dems.ParamBookings:
 		Byte(c, &command.Bookings)
 		c.Check(command.Bookings.Valid(), "unknown booking policy")
-	case dems.SwapEvent:
-		c.Event(&command.OldEvent)
-	case dems.ListBookings:
+	case dems.ParamLimit:
 		Integer(c, &command.Limit, dems.MaxPage)
+	case dems.ParamAfter:
 		c.Uint(&command.After)
+	default:
+		c.Check(false, "no encoding for the parameter "+p.String())
 	}
 }
 

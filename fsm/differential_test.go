@@ -43,6 +43,11 @@ func (c *comparison) enough() {
 			}
 		}
 	}
+	for _, op := range dems.Ops() {
+		if !c.succeeded[op] {
+			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
+		}
+	}
 	if most := c.operations / 10; c.codes[dems.OK] < most || c.replays < most/100 || c.checked < 5 {
 		c.t.Errorf("%d successes, %d replays, %d snapshots of %d operations", c.codes[dems.OK], c.replays, c.checked, c.operations)
 	}
@@ -70,6 +75,7 @@ type comparison struct {
 
 	operations, replays, checked int
 	codes                        map[dems.Code]int
+	succeeded                    map[dems.Op]bool
 }
 
 type cityLog struct {
@@ -96,6 +102,7 @@ func newComparison(t *testing.T, seed uint64) *comparison {
 		t: t, random: rand.New(rand.NewPCG(seed, 1)), model: newModel(comparedKeys), now: testTime,
 		first: New(dems.DefaultCities()), second: New(dems.DefaultCities()),
 		logs: map[dems.City]cityLog{}, seen: map[dems.Command]version{}, codes: map[dems.Code]int{},
+		succeeded: map[dems.Op]bool{},
 	}
 	c.first.limits.keys, c.second.limits.keys = comparedKeys, comparedKeys
 	c.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: testSession}})
@@ -175,6 +182,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 		}
 		c.operations++
 		c.codes[want.Code]++
+		c.answered(commands[i].Op, want.Code)
 		if want.Replayed {
 			c.replays++
 		}
@@ -231,7 +239,9 @@ func (c *comparison) compareQueries() {
 		if other := c.second.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query}); !reflect.DeepEqual(answer, other) {
 			c.t.Fatalf("at %d %+v gives %v and %v", c.index, query, answer, other)
 		}
-		want := cluster.AppendResults(nil, []dems.Result{c.model.execute(query)})
+		modelled := c.model.execute(query)
+		c.answered(query.Op, modelled.Code)
+		want := cluster.AppendResults(nil, []dems.Result{modelled})
 		if !bytes.Equal(answer.Result, want) {
 			c.t.Fatalf("at %d %+v gives %v and by the model %v", c.index, query, answer.Result, want)
 		}
@@ -252,6 +262,7 @@ func (c *comparison) compareBookings() {
 	query := dems.Command{Op: dems.ListBookings, Event: c.event(), Limit: 1 + c.random.IntN(3)}
 	query.By = c.managerOf(query.Event)
 	want, got := c.model.execute(query), dems.Result{}
+	c.answered(query.Op, want.Code)
 	for {
 		results, err := cluster.DecodeResults(c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query}).Result)
 		if err != nil || len(results[0].Seats) > query.Limit {

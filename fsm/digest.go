@@ -76,10 +76,6 @@ func hashOf(seed uint64, numbers ...uint64) hash {
 	return xxh3.Hash128Seed(record, seed)
 }
 
-func (e *event) hash() hash {
-	return hashOf(eventSeed, e.key.Order(), uint64(e.capacity)<<32|uint64(e.booked()), e.version)
-}
-
 func (c *customer) hash(user dems.UserID) hash {
 	return hashOf(customerSeed, user.Order(), uint64(c.bookings.Len()), c.version)
 }

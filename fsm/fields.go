@@ -7,7 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// The records of snapshots, each with its fields in order; docs/formats.md draws them. The digest
+// The records of snapshots, each with its fields in order; docs/internals/formats.md draws them. The digest
 // hashes some of them in the same form.
 
 func headFields(c *cluster.Codec, m *state, cities *string) {
@@ -23,7 +23,7 @@ func cityFields(c *cluster.Codec, s *cityState) {
 
 func eventFields(c *cluster.Codec, e *event, bookings *uint64) {
 	c.Event(&e.key)
-	cluster.Integer(c, &e.capacity, dems.MaxCapacity)
+	attributeFields(c, &e.attributes)
 	c.Uints(&e.version, bookings)
 }
 

@@ -71,7 +71,7 @@ func (m *Machine) checkEvents() (int, error) {
 
 func (m *Machine) checkEvent(e *event) error {
 	switch {
-	case e.capacity < 1 || e.capacity > dems.MaxCapacity:
+	case !e.attributes.valid():
 		return broken("%s has a capacity of %d", e.key, e.capacity)
 	case e.bookings.Len() > int(e.capacity):
 		return broken("%s has %d bookings and a capacity of %d", e.key, e.bookings.Len(), e.capacity)

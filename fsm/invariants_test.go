@@ -43,7 +43,7 @@ var damages = map[string]func(m *Machine){
 		for _, id := range []string{"TORM010519", "TORA010519"} {
 			c := m.customer(user("MTLC0001"))
 			state := m.city(user("TORC0001").City)
-			m.book(state, m.addEvent(state, key("seminar", id), 1), user("MTLC0001"), c)
+			m.book(state, m.addEvent(state, key("seminar", id), attributes{capacity: 1}), user("MTLC0001"), c)
 		}
 	},
 	"sessions out of order": func(m *Machine) { slices.Reverse(m.sessions.open) },

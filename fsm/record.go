@@ -42,35 +42,9 @@ func AppendRecord(dst []byte, command *dems.Command, result *dems.Result) []byte
 }
 
 // appendParameters appends the parameters of an operation in the order and with the names of
-// requests.
+// requests. A customer is recorded even if the operation is unknown.
 func appendParameters(dst []byte, command *dems.Command) []byte {
-	dst = appendUser(dst, `,"customerID":"`, command.Customer)
-	switch command.Op {
-	case dems.GetBookingSchedule:
-	case dems.ListEventAvailability:
-		dst = appendEventType(dst, `,"eventType":"`, command.Event.Type)
-	case dems.SwapEvent:
-		dst = appendEventID(dst, `,"newEventID":"`, command.Event.ID)
-		dst = appendEventType(dst, `,"newEventType":"`, command.Event.Type)
-		dst = appendEventID(dst, `,"oldEventID":"`, command.OldEvent.ID)
-		dst = appendEventType(dst, `,"oldEventType":"`, command.OldEvent.Type)
-	default:
-		dst = appendEventID(dst, `,"eventID":"`, command.Event.ID)
-		dst = appendEventType(dst, `,"eventType":"`, command.Event.Type)
-	}
-	switch command.Op {
-	case dems.AddEvent:
-		dst = append(dst, `,"capacity":`...)
-		dst = strconv.AppendUint(dst, uint64(command.Capacity), 10)
-	case dems.RemoveEvent, dems.PreviewRemoval:
-		dst = append(dst, `,"bookings":"`...)
-		dst = append(dst, command.Bookings.String()...)
-		dst = append(dst, '"')
-	}
-	if command.Op == dems.ListBookings {
-		dst = strconv.AppendInt(append(dst, `,"limit":`...), int64(command.Limit), 10)
-		dst = append(strconv.AppendUint(append(dst, `,"after":"`...), command.After, 10), '"')
-	}
+	dst = command.AppendMembers(dst, command.Op.Parameters().With(dems.ParamCustomerID))
 	if dems.ValidKey(command.Key) {
 		dst = strconv.AppendQuote(append(dst, `,"key":`...), command.Key) // as JSON does: it is visible ASCII
 	}
@@ -82,21 +56,6 @@ func appendUser(dst []byte, name string, user dems.UserID) []byte {
 		return dst
 	}
 	return append(user.AppendText(append(dst, name...)), '"')
-}
-
-func appendEventID(dst []byte, name string, id dems.EventID) []byte {
-	if !id.Valid() {
-		return dst
-	}
-	return append(id.AppendText(append(dst, name...)), '"')
-}
-
-func appendEventType(dst []byte, name string, eventType dems.EventType) []byte {
-	if !eventType.Valid() {
-		return dst
-	}
-	dst = append(append(dst, name...), eventType.String()...)
-	return append(dst, '"')
 }
 
 // isSyntax reports whether a code refuses a request for its syntax.
@@ -121,10 +80,11 @@ func RecordCities(dst []dems.City, cities dems.Cities, command *dems.Command, co
 		return dst
 	}
 	add(command.By.City)
-	if command.Event.ID != (dems.EventID{}) && command.Op != dems.ListEventAvailability {
+	parameters := command.Op.Parameters()
+	if parameters.Has(dems.ParamEventID) || parameters.Has(dems.ParamNewEventID) {
 		add(command.Event.ID.City)
 	}
-	if command.Op == dems.SwapEvent {
+	if parameters.Has(dems.ParamOldEventID) {
 		add(command.OldEvent.ID.City)
 	}
 	return dst

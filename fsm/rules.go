@@ -27,31 +27,42 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 	}
 }
 
-// permit checks role, city and customer.
+// permit checks role, city and customer. It refuses whatever no permission allows.
 func permit(command *dems.Command) dems.Code {
-	op, by := command.Op, command.By
-	switch {
-	case op.ForManagers() && !by.IsManager():
-		return dems.ForbiddenRole
-	case op.ForOwnCity() && by.City != command.Event.ID.City:
-		return dems.ForbiddenCity
-	case op.ForCustomer() && by.IsCustomer() && by != command.Customer:
+	by := command.By
+
+	switch command.Op.Describe().Permission {
+	case dems.CustomerOrManager:
+		if by.IsManager() || by == command.Customer {
+			return dems.OK
+		}
 		return dems.ForbiddenCustomer
+	case dems.AnyManager:
+		if by.IsManager() {
+			return dems.OK
+		}
+	case dems.ManagerOfCity:
+		if by.IsManager() && by.City == command.Event.ID.City {
+			return dems.OK
+		}
+		if by.IsManager() {
+			return dems.ForbiddenCity
+		}
 	}
-	return dems.OK
+	return dems.ForbiddenRole
 }
 
 func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, e := m.find(command.Event)
 	switch {
 	case e == nil:
-		e = m.addEvent(state, command.Event, command.Capacity)
+		e = m.addEvent(state, command.Event, attributes{}.with(command))
 		result.Outcome = dems.Created
 	case command.Capacity < e.booked():
 		return dems.CapacityBelowBooked
 	default:
 		e = m.openEvent(state, e)
-		e.capacity = command.Capacity
+		e.attributes = e.attributes.with(command)
 		m.closeEvent(state, e)
 		result.Outcome = dems.Updated
 	}

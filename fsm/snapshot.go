@@ -46,7 +46,7 @@ func copyEvents(events *[typeCount]btree.Map[uint64, *event]) (copied [typeCount
 	return copied
 }
 
-// The form of a snapshot is drawn in docs/formats.md: a head, blocks of records, and a trailer.
+// The form of a snapshot is drawn in docs/internals/formats.md: a head, blocks of records, and a trailer.
 const (
 	snapshotMagic   = "DEMSSNAP"
 	snapshotVersion = 2

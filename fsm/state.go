@@ -92,8 +92,8 @@ type event struct {
 	generation uint64
 	version    uint64 // index of the last entry that touched it
 	key        dems.EventKey
-	capacity   uint32                         // seats
-	bookings   btree.Map[uint64, dems.UserID] // by booking number
+	attributes
+	bookings btree.Map[uint64, dems.UserID] // by booking number
 }
 
 // customer is the bookings of one customer, which the events have, too. A customer that ever booked
@@ -108,10 +108,6 @@ type customer struct {
 func (e *event) booked() uint32 { return uint32(e.bookings.Len()) }
 
 func (e *event) full() bool { return e.booked() >= e.capacity }
-
-func (e *event) view() dems.EventView {
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: e.booked()}
-}
 
 // find returns the state of the event's city, which must exist, and the event, or nil if there is
 // none.
@@ -161,8 +157,8 @@ func (c *customer) withinLimit(user dems.UserID, key, except dems.EventKey) bool
 }
 
 // addEvent adds an event that does not exist.
-func (m *Machine) addEvent(state *cityState, key dems.EventKey, capacity uint32) *event {
-	added := &event{generation: m.pictures, key: key, capacity: capacity}
+func (m *Machine) addEvent(state *cityState, key dems.EventKey, set attributes) *event {
+	added := &event{generation: m.pictures, key: key, attributes: set}
 	state.events[key.Type].Set(key.Order(), added)
 	m.touchMembership(state, key.Type)
 	m.closeEvent(state, added)
@@ -190,7 +186,7 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	if e.generation == m.pictures {
 		return e
 	}
-	opened := &event{generation: m.pictures, version: e.version, key: e.key, capacity: e.capacity}
+	opened := &event{generation: m.pictures, version: e.version, key: e.key, attributes: e.attributes}
 	opened.bookings = *e.bookings.Copy()
 	state.events[e.key.Type].Set(e.key.Order(), opened)
 	return opened

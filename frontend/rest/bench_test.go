@@ -63,10 +63,11 @@ func benchmarkRequest(b *testing.B, text string, status int) {
 }
 
 func BenchmarkDecodeBody(b *testing.B) {
+	newBody := operationRoute(dems.BookEvent).body
 	data := []byte(bookBody)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := decodeBody(data, new(bookingBody)); err != nil {
+		if err := decodeBody(data, newBody()); err != nil {
 			b.Fatal(err)
 		}
 	}

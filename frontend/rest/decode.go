@@ -19,12 +19,17 @@ import (
 const maxShownBytes = 64
 
 // refuseNull refuses null, which the library takes for a field that was left out.
-var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, _ any) error {
+var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, field any) error {
 	if d.PeekKind() == 'n' {
-		return errors.New("null")
+		return nullError{reflect.TypeOf(field).Elem()}
 	}
 	return errors.ErrUnsupported // leaves the value to the library
 }))
+
+// nullError is a null where a field of a type was expected.
+type nullError struct{ field reflect.Type }
+
+func (nullError) Error() string { return "null" }
 
 // number is a JSON number as the client wrote it. The domain decides whether it is a capacity.
 type number struct{ text string }
@@ -52,6 +57,10 @@ func decodeBody(data []byte, target any) error {
 		if errors.Is(broken, jsontext.ErrDuplicateName) {
 			return malformed("The body has the field %s twice; send it once.", shown(broken.JSONPointer.LastToken()))
 		}
+		if bytes.IndexByte(data, 0) >= 0 {
+			return malformed("The body is not valid JSON: it has zero bytes, as UTF-16 without a byte order mark " +
+				"has; send UTF-8.")
+		}
 		return malformed("The body is not valid JSON: %v (offset %d); correct it and send it again.",
 			broken.Err, broken.ByteOffset)
 	}
@@ -60,11 +69,14 @@ func decodeBody(data []byte, target any) error {
 		return err // nil, since the library has no third kind of error for bytes in memory
 	}
 	field := shown(strings.TrimPrefix(string(wrong.JSONPointer), "/"))
+	null, isNull := errors.AsType[nullError](err)
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
 		return malformed("The body has an unknown field %s; /openapi.json lists the fields.", field)
 	case wrong.JSONPointer == "":
 		return malformed("The body must be one JSON object; /openapi.json describes it.")
+	case isNull:
+		return malformed("The field %s is null; it must be %s.", field, wanted(null.field))
 	}
 	return malformed("The field %s must be %s.", field, wanted(wrong.GoType))
 }
@@ -76,8 +88,6 @@ func wanted(field reflect.Type) string {
 		return "a JSON string"
 	case reflect.Slice:
 		return "a JSON array of strings"
-	case reflect.Interface: // of refuseNull
-		return "left out, or have a value other than null"
 	}
 	return "a JSON number, whole and not too large"
 }

@@ -79,8 +79,8 @@ func TestDecodeBodyRefuses(t *testing.T) {
 		{`{"eventid":"x"}`, `The body has an unknown field "eventid"; /openapi.json lists the fields.`},
 		{`{"":"x"}`, `The body has an unknown field "";`},
 		{`{"` + strings.Repeat("x", 100) + `":1}`, `unknown field "` + strings.Repeat("x", 64) + `…";`},
-		{`{"eventID":null}`, `The field "eventID" must be left out, or have a value other than null.`},
-		{`{"capacity":null}`, `The field "capacity" must be left out, or have a value other than null.`},
+		{`{"eventID":null}`, `The field "eventID" is null; it must be a JSON string.`},
+		{`{"capacity":null}`, `The field "capacity" is null; it must be a JSON number`},
 		{`{"eventID":1}`, `The field "eventID" must be a JSON string.`},
 		{`{"eventID":["x"]}`, `The field "eventID" must be a JSON string.`},
 		{`{"eventID":{"eventID":"x"}}`, `The field "eventID" must be a JSON string.`},
@@ -101,7 +101,7 @@ func TestDecodeBodyRefuses(t *testing.T) {
 		{`{"eventID":` + strings.Repeat("[", 30_000), `The body is not valid JSON: exceeded max depth`},
 		{`{"peers":"n1"}`, `The field "peers" must be a JSON array of strings.`},
 		{`{"peers":["n1",1]}`, `The field "peers/1" must be a JSON string.`},
-		{`{"peers":[null]}`, `The field "peers/0" must be left out`},
+		{`{"peers":[null]}`, `The field "peers/0" is null; it must be a JSON string.`},
 		{`{"peers":` + strings.Repeat("[", 30_000), `The body is not valid JSON: exceeded max depth`},
 	} {
 		err := decodeBody([]byte(test.body), new(testBody))

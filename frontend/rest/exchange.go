@@ -3,15 +3,15 @@ package rest
 import (
 	"errors"
 	"io"
-	"mime"
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"time"
+	"unicode/utf8"
 
 	"dems"
 	"dems/access"
+	"dems/internal/input"
 )
 
 const (
@@ -31,6 +31,7 @@ type exchange struct {
 	by        string     // the subject of who or, while authentication is off, the header Dems-User, unchecked
 	body      any        // nil where the route takes no body
 	query     url.Values // of the parameters that the route has
+	failure   error      // why the request failed, for the audit trail; may be nil
 }
 
 // read reads and checks the body and the query.
@@ -47,11 +48,12 @@ func (x *exchange) readBody() error {
 	if x.route.body == nil {
 		return x.readNothing()
 	}
-	if !isJSON(x.request.Header) {
-		return &dems.Error{Code: dems.UnsupportedMediaType}
+	wide, err := checkMediaType(x.request.Header)
+	if err != nil {
+		return err
 	}
+
 	var data []byte
-	var err error
 	tooLarge := x.request.ContentLength > maxBodyBytes
 	if !tooLarge {
 		data, err = io.ReadAll(io.LimitReader(x.request.Body, maxBodyBytes+1))
@@ -68,8 +70,14 @@ func (x *exchange) readBody() error {
 		}
 		return malformed("The body ended early, or is not as long as the header says; send it again.")
 	}
+
+	if wide && utf8.Valid(data) { // no byte order mark of UTF-16 or UTF-32 is valid UTF-8
+		return dems.Errorf(dems.UnsupportedMediaType,
+			"The charset is UTF-16 or UTF-32, but the body lacks its byte order mark; send UTF-8.")
+	}
+
 	x.body = x.route.body()
-	return decodeBody(data, x.body)
+	return decodeBody(input.Decode(data), x.body)
 }
 
 // readNothing refuses a body.
@@ -82,19 +90,6 @@ func (x *exchange) readNothing() error {
 	}
 	x.header.Set("Connection", "close")
 	return malformed("%s takes no body; send none.", x.request.Method)
-}
-
-// isJSON reports whether a body is application/json in UTF-8, not compressed.
-func isJSON(header http.Header) bool {
-	values := header["Content-Type"]
-	if len(values) != 1 || len(header["Content-Encoding"]) > 0 {
-		return false
-	}
-	mediaType, parameters, err := mime.ParseMediaType(values[0])
-	if strings.EqualFold(parameters["charset"], "utf-8") {
-		delete(parameters, "charset")
-	}
-	return err == nil && mediaType == jsonType && len(parameters) == 0
 }
 
 // parameter returns a query parameter that may be left out. An empty one is not the same as none:
@@ -112,7 +107,7 @@ func (x *exchange) parameter(name string) string {
 func (x *exchange) key() (key string, given bool) {
 	values := x.request.Header["Idempotency-Key"]
 	if len(values) == 1 {
-		return values[0], true
+		return idempotencyKey(values[0]), true
 	}
 	return "", len(values) > 0
 }

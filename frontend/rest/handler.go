@@ -187,11 +187,29 @@ func (h *Handler) findRoute(x *exchange) error {
 		x.header.Set("Allow", strings.Join(h.methodsOf(x.request), ", "))
 		return &dems.Error{Code: dems.MethodNotAllowed}
 	}
-	detail := "" // the code's own
-	if x.request.URL.Path == faultsPath {
-		detail = "There are faults only where front ends and nodes were started for drills, with --enable-faults."
+	return &dems.Error{Code: dems.NotFound, Detail: h.whyNotFound(x.request)}
+}
+
+// whyNotFound returns why no route has the path of a request, or "" if it resembles none. Such a path
+// is explained and never served: an empty part is often an identifier that a script failed to fill in.
+func (h *Handler) whyNotFound(request *http.Request) string {
+	path := request.URL.EscapedPath()
+	served := func(other string) bool { return len(h.methodsOf(&http.Request{URL: &url.URL{Path: other}})) > 0 }
+
+	switch {
+	case path == faultsPath:
+		return "There are faults only where front ends and nodes were started for drills, with --enable-faults."
+	case strings.Contains(path, "//"):
+		return "The path has two slashes in a row; remove one, or put the missing identifier between them."
+	case strings.HasSuffix(path, "/") && served(strings.TrimSuffix(path, "/")):
+		return "The path has a trailing slash; ask for " + shown(strings.TrimSuffix(path, "/")) +
+			", or add the identifier if one is missing."
+	case served("/v1" + path):
+		return "The path lacks its version; ask for " + shown("/v1"+path) + "."
+	case served(strings.ToLower(path)):
+		return "The fixed parts of a path are in lower case; ask for " + shown(strings.ToLower(path)) + "."
 	}
-	return &dems.Error{Code: dems.NotFound, Detail: detail}
+	return ""
 }
 
 // methodsOf returns the methods of the path of a request.
@@ -212,6 +230,7 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 // client. If the time is up, or the client gone, a request that changes something may have been
 // carried out.
 func (h *Handler) fail(x *exchange, err error) {
+	x.failure = err
 	if x.begun {
 		h.config.Logger.Info("a response was not sent to its end", "path", x.request.URL.Path, "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)

@@ -235,13 +235,13 @@ func codesOf(r *route) []dems.Code {
 		codes = append(codes, dems.Unauthenticated, dems.Unavailable, dems.NoMajority)
 	}
 	if r.op != 0 {
-		codes = append(codes, dems.InvalidUserID)
+		codes = append(codes, r.op.Refusals()...)
 	}
 	if r.body != nil {
 		codes = append(codes, dems.PayloadTooLarge, dems.UnsupportedMediaType)
 	}
 	if r.op.Mutates() {
-		codes = append(codes, dems.InvalidIdempotencyKey, dems.IdempotencyKeyReused, dems.Indeterminate)
+		codes = append(codes, dems.Indeterminate)
 	}
 	switch r.path {
 	case "/v1/events":
@@ -255,37 +255,8 @@ func codesOf(r *route) []dems.Code {
 			codes = append(codes, dems.Indeterminate)
 		}
 	}
-	codes = append(codes, refusalsOf(r.op)...)
 	slices.Sort(codes)
 	return slices.Compact(codes) // rules refuse roles, too
-}
-
-// refusalsOf returns the codes by which an operation can be refused for its events or by the rules.
-func refusalsOf(op dems.Op) []dems.Code {
-	typed := []dems.Code{dems.InvalidEventType}
-	named := append(typed, dems.InvalidEventID)
-	switch op {
-	case dems.AddEvent:
-		return append(named, dems.InvalidCapacity, dems.ForbiddenRole, dems.ForbiddenCity, dems.CapacityBelowBooked)
-	case dems.RemoveEvent, dems.PreviewRemoval:
-		return append(named, dems.ForbiddenRole, dems.ForbiddenCity, dems.EventNotFound, dems.HasBookings)
-	case dems.ListEventAvailability:
-		return append(typed, dems.ForbiddenRole)
-	case dems.GetEvent:
-		return append(named, dems.ForbiddenRole, dems.EventNotFound)
-	case dems.BookEvent:
-		return append(named, dems.ForbiddenCustomer, dems.EventNotFound, dems.AlreadyBooked, dems.EventFull, dems.MonthlyLimit)
-	case dems.GetBookingSchedule:
-		return []dems.Code{dems.ForbiddenCustomer}
-	case dems.ListBookings:
-		return append(named, dems.ForbiddenRole, dems.ForbiddenCity, dems.EventNotFound)
-	case dems.CancelEvent, dems.GetBooking:
-		return append(named, dems.ForbiddenCustomer, dems.NotBooked, dems.AmbiguousEventType)
-	case dems.SwapEvent:
-		return append(named, dems.ForbiddenCustomer, dems.NotBooked, dems.SameEvent, dems.EventNotFound,
-			dems.AlreadyBooked, dems.EventFull, dems.MonthlyLimit)
-	}
-	return nil
 }
 
 // walk calls visit for every route, with its operation in the document.
@@ -341,7 +312,7 @@ func securityOf(r *route) string {
 	}
 	var either []string
 	for role := access.Customer; role <= access.Operator && r.may != everybody; role++ {
-		if r.may.has(role) {
+		if r.may.has(role) && (role == access.Manager || !r.op.ForManagers()) {
 			either = append(either, fmt.Sprintf(`{"Token":["%s"]}`, role))
 		}
 	}

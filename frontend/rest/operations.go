@@ -31,29 +31,11 @@ func (h *Handler) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.reply(command.Op, &reply)
-}
-
-// operation returns the operation that a request asks for, as the client wrote it.
-func (x *exchange) operation() dems.Request {
-	request := dems.Request{
-		Op: x.route.op.String(), By: x.by, CustomerID: x.variables["customerID"], EventID: x.variables["eventID"],
-		EventType: x.variables["eventType"] + x.parameter("eventType"), // no address has both
-		Bookings:  x.parameter("bookings"), City: x.parameter("city"), From: x.parameter("from"),
-		Until: x.parameter("until"), Available: x.parameter("available"), Limit: x.parameter("limit"),
-		After: x.parameter("after"),
-	}
-	if body, ok := x.body.(operationBody); ok {
-		body.fill(&request)
-	}
-	if x.route.op.Mutates() {
-		request.Key, request.KeyGiven = x.key()
-	}
-	return request
+	return x.reply(&command, &reply)
 }
 
 // reply makes an answer of the cluster the response.
-func (x *exchange) reply(op dems.Op, reply *frontend.Reply) error {
+func (x *exchange) reply(command *dems.Command, reply *frontend.Reply) error {
 	result := &reply.Result
 	x.describe(reply)
 	if result.Replayed {
@@ -63,11 +45,12 @@ func (x *exchange) reply(op dems.Op, reply *frontend.Reply) error {
 		x.problem(result.Code, "", reply.Sequence)
 		return nil
 	}
-	if address := location(op, result); address != "" {
-		x.header.Set("Location", address)
+	if created(command.Op, result) {
+		lookup := command.Lookup()
+		x.header.Set("Location", lookup.Target())
 		x.status = http.StatusCreated
 	}
-	return x.encode(result.Body(op))
+	return x.encode(result.Body(command.Op))
 }
 
 // describe sets the headers that say how an answer came about.
@@ -80,15 +63,8 @@ func (x *exchange) describe(reply *frontend.Reply) {
 	}
 }
 
-// location returns the address of what a request made, or "". The address of a booking is the one
-// that cancels it.
-func location(op dems.Op, r *dems.Result) string {
-	switch {
-	case op == dems.AddEvent && r.Outcome == dems.Created:
-		return "/v1/events/" + r.Event.Key.String()
-	case op == dems.BookEvent:
-		return "/v1/customers/" + r.Customer.String() + "/bookings/" + r.Booking.ID.String() + "?eventType=" +
-			r.Booking.Type.String()
-	}
-	return ""
+// created reports whether a successful operation has made something new.
+func created(op dems.Op, result *dems.Result) bool {
+	effect := op.Describe().Effect
+	return effect == dems.Adds || effect == dems.AddsOrChanges && result.Outcome == dems.Created
 }

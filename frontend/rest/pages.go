@@ -77,7 +77,11 @@ func (h *Handler) browse(ctx context.Context, x *exchange) error {
 	if !known {
 		return &dems.Error{Code: dems.Unavailable}
 	}
-	browse, err := cities.ParseBrowse(x.operation())
+	browse, err := cities.ParseBrowse(dems.Request{
+		City: x.parameter("city"), EventType: x.parameter("eventType"),
+		From: x.parameter("from"), Until: x.parameter("until"), Available: x.parameter("available"),
+		Limit: x.parameter("limit"), After: x.parameter("after"),
+	})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"dems"
 	"dems/access"
@@ -45,30 +46,21 @@ const faultsPath = "/v1/faults"
 
 // routes returns everything that is served. openapi.json describes each; a test compares the two.
 func routes() []route {
-	const (
-		bookings = "/v1/customers/{customerID}/bookings"
-		event    = "/v1/events/{eventType}/{eventID}"
-	)
-	return []route{
-		{method: http.MethodPost, path: bookings, may: people, op: dems.BookEvent, body: bodyOf[bookingBody]},
-		{method: http.MethodGet, path: bookings, may: people, op: dems.GetBookingSchedule},
-		{method: http.MethodDelete, path: bookings + "/{eventID}", may: people, op: dems.CancelEvent,
-			parameters: []string{"eventType"}},
-		{method: http.MethodGet, path: bookings + "/{eventID}", may: people, op: dems.GetBooking,
-			parameters: []string{"eventType"}},
-		{method: http.MethodPost, path: "/v1/customers/{customerID}/swaps", may: people, op: dems.SwapEvent,
-			body: bodyOf[swapBody]},
-		{method: http.MethodGet, path: "/v1/events/{eventType}", may: people, op: dems.ListEventAvailability,
-			large: true},
-		{method: http.MethodPut, path: event, may: people, op: dems.AddEvent, body: bodyOf[capacityBody]},
-		{method: http.MethodDelete, path: event, may: people, op: dems.RemoveEvent,
-			parameters: []string{"bookings"}},
-		{method: http.MethodGet, path: event, may: people, op: dems.GetEvent},
-		{method: http.MethodGet, path: event + "/bookings", may: people, op: dems.ListBookings,
-			parameters: []string{"limit", "after"}},
-		{method: http.MethodGet, path: event + "/removal", may: people, op: dems.PreviewRemoval, large: true,
-			parameters: []string{"bookings"}},
+	// The router tries routes in order, and most requests are a customer's.
+	var forCustomers, forManagers []route
+	for _, op := range dems.Ops() {
+		if op.ForCustomer() {
+			forCustomers = append(forCustomers, operationRoute(op))
+		} else {
+			forManagers = append(forManagers, operationRoute(op))
+		}
+	}
+	return slices.Concat(forCustomers, forManagers, otherRoutes())
+}
 
+// otherRoutes returns the routes that no dems.Op describes.
+func otherRoutes() []route {
+	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, serve: (*Handler).browse,
 			parameters: []string{"city", "eventType", "from", "until", "available", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: (*Handler).registry},
@@ -103,31 +95,3 @@ func routes() []route {
 }
 
 func bodyOf[T any]() any { return new(T) }
-
-// operationBody is the body of an operation. It holds the parameters that are not in the address.
-type operationBody interface{ fill(request *dems.Request) }
-
-type bookingBody struct {
-	EventType string `json:"eventType"`
-	EventID   string `json:"eventID"`
-}
-
-func (b *bookingBody) fill(r *dems.Request) { r.EventType, r.EventID = b.EventType, b.EventID }
-
-type swapBody struct {
-	NewEventID   string `json:"newEventID"`
-	NewEventType string `json:"newEventType"`
-	OldEventID   string `json:"oldEventID"`
-	OldEventType string `json:"oldEventType"`
-}
-
-func (b *swapBody) fill(r *dems.Request) {
-	r.NewEventID, r.NewEventType = b.NewEventID, b.NewEventType
-	r.OldEventID, r.OldEventType = b.OldEventID, b.OldEventType
-}
-
-type capacityBody struct {
-	Capacity number `json:"capacity"`
-}
-
-func (b *capacityBody) fill(r *dems.Request) { r.Capacity = b.Capacity.text }

@@ -313,7 +313,7 @@ func TestFailures(t *testing.T) {
 // TestEveryRefusal refuses every operation with each of its codes.
 func TestEveryRefusal(t *testing.T) {
 	walk(t, func(name string, r *route, _ object) {
-		for _, code := range refusalsOf(r.op) {
+		for _, code := range r.op.Refusals() {
 			if statusOf(code) == 400 {
 				continue // malformed requests do not reach the cluster
 			}

@@ -15,10 +15,7 @@ import (
 var Cities = dems.DefaultCities()
 
 // Operations are all operations.
-var Operations = []dems.Op{
-	dems.AddEvent, dems.RemoveEvent, dems.ListEventAvailability, dems.BookEvent, dems.GetBookingSchedule,
-	dems.CancelEvent, dems.SwapEvent, dems.GetEvent, dems.GetBooking, dems.ListBookings, dems.PreviewRemoval,
-}
+var Operations = dems.Ops()
 
 func City(t *rapid.T) dems.City {
 	return rapid.SampledFrom(Cities).Draw(t, "city").City
@@ -58,26 +55,31 @@ func Key(t *rapid.T) string {
 // Command draws a command that Cities.Check accepts.
 func Command(t *rapid.T) dems.Command {
 	op := rapid.SampledFrom(Operations).Draw(t, "op")
-	c := dems.Command{Op: op, Time: Time(t), By: User(t, dems.Manager, dems.Customer), Key: Key(t), Event: Event(t)}
-	if op.ForCustomer() {
-		c.Customer = User(t, dems.Customer)
-	}
-	switch op {
-	case dems.GetBookingSchedule:
-		c.Event = dems.EventKey{}
-	case dems.ListEventAvailability:
-		c.Event.ID = dems.EventID{}
-	case dems.CancelEvent, dems.GetBooking:
-		c.Event.Type = Maybe(t, "type", func(*rapid.T) dems.EventType { return c.Event.Type })
-	case dems.AddEvent:
-		c.Capacity = rapid.Uint32Range(1, dems.MaxCapacity).Draw(t, "capacity")
-	case dems.ListBookings:
-		c.Limit, c.After = rapid.IntRange(1, dems.MaxPage).Draw(t, "limit"), rapid.Uint64().Draw(t, "after")
-	case dems.RemoveEvent, dems.PreviewRemoval:
-		policies := []dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse}
-		c.Bookings = rapid.SampledFrom(policies).Draw(t, "bookings")
-	case dems.SwapEvent:
-		c.OldEvent = Event(t)
+	c := dems.Command{Op: op, Time: Time(t), By: User(t, dems.Manager, dems.Customer), Key: Key(t)}
+	for p := range op.Parameters().All() {
+		switch p {
+		case dems.ParamCustomerID:
+			c.Customer = User(t, dems.Customer)
+		case dems.ParamEventID, dems.ParamNewEventID:
+			c.Event.ID = EventID(t)
+		case dems.ParamEventType, dems.ParamNewEventType:
+			if !op.Describe().Optional.Has(p) || rapid.Bool().Draw(t, "typed") {
+				c.Event.Type = Event(t).Type
+			}
+		case dems.ParamOldEventID, dems.ParamOldEventType:
+			c.OldEvent = Event(t)
+		case dems.ParamCapacity:
+			c.Capacity = rapid.Uint32Range(1, dems.MaxCapacity).Draw(t, "capacity")
+		case dems.ParamBookings:
+			policies := []dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse}
+			c.Bookings = rapid.SampledFrom(policies).Draw(t, "bookings")
+		case dems.ParamLimit:
+			c.Limit = rapid.IntRange(1, dems.MaxPage).Draw(t, "limit")
+		case dems.ParamAfter:
+			c.After = rapid.Uint64().Draw(t, "after")
+		default:
+			t.Fatalf("draw.Command lacks the parameter %s", p)
+		}
 	}
 	return c
 }

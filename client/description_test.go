@@ -1,0 +1,77 @@
+package client_test
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/client"
+	"dems/test/draw"
+)
+
+func TestEveryOperationHasAMethod(t *testing.T) {
+	for _, op := range dems.Ops() {
+		name := strings.ToUpper(op.String()[:1]) + op.String()[1:]
+
+		_, found := reflect.TypeFor[*client.Client]().MethodByName(name)
+		if !found {
+			t.Errorf("Client lacks the method %s", name)
+		}
+	}
+}
+
+func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
+	folder := t.TempDir()
+	s := start(t, "TORM0001", 1, withLog(t, folder))
+
+	for i, op := range dems.Ops() {
+		_, err := s.Do(t.Context(), draw.Example(t, op))
+		if failed, ok := err.(*client.Error); err != nil && (!ok || failed.Sequence == 0) {
+			t.Fatalf("%s does not reach the state machine: %v", op, err)
+		}
+
+		sent := s.frontEnds[0].Requests()[i]
+		if sent.Method != op.Describe().Method || (sent.Key != "") != op.Mutates() {
+			t.Errorf("%s is sent as %+v", op, sent)
+		}
+
+		asked, logged := draw.ExampleRequest(op), readLog(t, folder, "TORM0001")[2*i]
+		for p := range op.Parameters().All() {
+			if fmt.Sprint(logged[p.String()]) != *asked.Field(p) {
+				t.Errorf("%s: the user log has %s %v, want %s", op, p, logged[p.String()], *asked.Field(p))
+			}
+		}
+	}
+}
+
+func TestUndescribedOperationIsNotSent(t *testing.T) {
+	s := start(t, "TORM0001", 1, nil)
+	command := draw.Example(t, dems.GetEvent)
+	command.Op = dems.Op(len(dems.Ops()) + 1)
+
+	_, err := s.Do(t.Context(), command)
+	wantError(t, err, dems.MalformedRequest)
+	check(t, nil, 0, len(s.frontEnds[0].Requests()))
+}
+
+func TestFiltersOfBrowseAreLogged(t *testing.T) {
+	folder := t.TempDir()
+	s := start(t, "TORM0001", 1, withLog(t, folder))
+	event := eventKey(t, dems.Seminar, "TORM100519")
+
+	browse := dems.Browse{City: event.ID.City, Type: event.Type, From: event.ID.Date, Available: true}
+	if _, err := s.Browse(t.Context(), browse); err != nil {
+		t.Fatal(err)
+	}
+
+	logged := readLog(t, folder, "TORM0001")[0]
+	for name, want := range map[string]any{
+		"city": "TOR", "eventType": "seminar", "from": "2019-05-10", "until": nil, "available": true,
+	} {
+		if logged[name] != want {
+			t.Errorf("the user log has %s %v, want %v", name, logged[name], want)
+		}
+	}
+}

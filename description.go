@@ -1,0 +1,243 @@
+package dems
+
+import "slices"
+
+// Description describes an operation. The parser, the permission check, the codec, both logs, the
+// routes, the client and the low-space guard read it, and a test compares openapi.json with it.
+type Description struct {
+	Name       string // in logs, and the operationId of OpenAPI
+	Permission Permission
+	Effect     Effect
+
+	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released.
+	Parameters ParameterSet
+	Optional   ParameterSet // those that a request may leave out
+
+	// Method and Path are the HTTP route. The path names parameters in braces. The other parameters
+	// are in the body of a PUT or a POST, and in the query otherwise.
+	Method, Path string
+	Large        bool // the answer has no pages and can be large, so a front end makes few at once
+
+	// Lookup is the read that finds what the operation adds or removes.
+	Lookup Op
+
+	rules []Code // the refusals that depend on the state
+}
+
+// Permission says who may request an operation. The zero Permission allows nobody.
+type Permission uint8
+
+// The permissions.
+const (
+	CustomerOrManager Permission = iota + 1 // the customer that the operation names, or any manager
+	AnyManager
+	ManagerOfCity // of the event's city
+)
+
+// String returns the permission in words.
+func (p Permission) String() string {
+	return NameOf([]string{"nobody", "the customer, or any manager", "any manager", "a manager of the event's city"}, p)
+}
+
+// Effect says what a successful operation does to the size of the state. Front ends decide by it
+// what to refuse while the nodes are low on space.
+type Effect uint8
+
+// The effects.
+const (
+	Reads         Effect = iota + 1 // changes nothing
+	Adds                            // makes the state larger
+	AddsOrChanges                   // makes it larger unless Description.Lookup finds something
+	Changes                         // keeps its size
+	Removes                         // makes it smaller
+)
+
+// descriptions is the table of operations. docs/internals/adding-an-operation.md shows how to extend it.
+var descriptions = [opCount]Description{
+	AddEvent: {
+		Name:       "addEvent",
+		Permission: ManagerOfCity,
+		Effect:     AddsOrChanges,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity),
+		Method:     "PUT",
+		Path:       "/v1/events/{eventType}/{eventID}",
+		Lookup:     GetEvent,
+		rules:      []Code{CapacityBelowBooked},
+	},
+	RemoveEvent: {
+		Name:       "removeEvent",
+		Permission: ManagerOfCity,
+		Effect:     Removes,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings),
+		Optional:   setOf(ParamBookings),
+		Method:     "DELETE",
+		Path:       "/v1/events/{eventType}/{eventID}",
+		Lookup:     GetEvent,
+		rules:      []Code{EventNotFound, HasBookings},
+	},
+	ListEventAvailability: {
+		Name:       "listEventAvailability",
+		Permission: AnyManager,
+		Effect:     Reads,
+		Parameters: setOf(ParamEventType),
+		Method:     "GET",
+		Path:       "/v1/events/{eventType}",
+		Large:      true,
+	},
+	BookEvent: {
+		Name:       "bookEvent",
+		Permission: CustomerOrManager,
+		Effect:     Adds,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Method:     "POST",
+		Path:       "/v1/customers/{customerID}/bookings",
+		Lookup:     GetBooking,
+		rules:      []Code{EventNotFound, AlreadyBooked, EventFull, MonthlyLimit},
+	},
+	GetBookingSchedule: {
+		Name:       "getBookingSchedule",
+		Permission: CustomerOrManager,
+		Effect:     Reads,
+		Parameters: setOf(ParamCustomerID),
+		Method:     "GET",
+		Path:       "/v1/customers/{customerID}/bookings",
+	},
+	CancelEvent: {
+		Name:       "cancelEvent",
+		Permission: CustomerOrManager,
+		Effect:     Removes,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Optional:   setOf(ParamEventType),
+		Method:     "DELETE",
+		Path:       "/v1/customers/{customerID}/bookings/{eventID}",
+		Lookup:     GetBooking,
+		rules:      []Code{AmbiguousEventType, NotBooked},
+	},
+	SwapEvent: {
+		Name:       "swapEvent",
+		Permission: CustomerOrManager,
+		Effect:     Changes,
+		Parameters: setOf(ParamCustomerID, ParamNewEventID, ParamNewEventType, ParamOldEventID, ParamOldEventType),
+		Method:     "POST",
+		Path:       "/v1/customers/{customerID}/swaps",
+		rules:      []Code{NotBooked, SameEvent, EventNotFound, AlreadyBooked, EventFull, MonthlyLimit},
+	},
+	GetEvent: {
+		Name:       "getEvent",
+		Permission: AnyManager,
+		Effect:     Reads,
+		Parameters: setOf(ParamEventID, ParamEventType),
+		Method:     "GET",
+		Path:       "/v1/events/{eventType}/{eventID}",
+		rules:      []Code{EventNotFound},
+	},
+	GetBooking: {
+		Name:       "getBooking",
+		Permission: CustomerOrManager,
+		Effect:     Reads,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Optional:   setOf(ParamEventType),
+		Method:     "GET",
+		Path:       "/v1/customers/{customerID}/bookings/{eventID}",
+		rules:      []Code{AmbiguousEventType, NotBooked},
+	},
+	ListBookings: {
+		Name:       "listBookings",
+		Permission: ManagerOfCity,
+		Effect:     Reads,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamLimit, ParamAfter),
+		Optional:   setOf(ParamLimit, ParamAfter),
+		Method:     "GET",
+		Path:       "/v1/events/{eventType}/{eventID}/bookings",
+		rules:      []Code{EventNotFound},
+	},
+	PreviewRemoval: {
+		Name:       "previewRemoval",
+		Permission: ManagerOfCity,
+		Effect:     Reads,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings),
+		Optional:   setOf(ParamBookings),
+		Method:     "GET",
+		Path:       "/v1/events/{eventType}/{eventID}/removal",
+		Large:      true,
+		rules:      []Code{EventNotFound, HasBookings},
+	},
+}
+
+// Ops returns every operation, in the order of their numbers.
+func Ops() []Op {
+	all := make([]Op, 0, opCount-1)
+	for op := Op(1); op < opCount; op++ {
+		all = append(all, op)
+	}
+	return all
+}
+
+// Describe returns the description of the operation, or the zero Description if there is none.
+func (o Op) Describe() Description { return *o.description() }
+
+// description is Describe without the copy.
+func (o Op) description() *Description {
+	if o >= opCount {
+		return &descriptions[0]
+	}
+	return &descriptions[o]
+}
+
+// Valid reports whether the operation exists. An operation with an incomplete description does not,
+// so it is never parsed, decoded, executed or sent.
+func (o Op) Valid() bool {
+	d := o.description()
+	return d.Name != "" && d.Permission != 0 && d.Effect != 0 && d.Method != "" && d.Path != ""
+}
+
+// Parameters returns the parameters of the operation.
+func (o Op) Parameters() ParameterSet { return o.description().Parameters }
+
+// Mutates reports whether the operation can change the state.
+func (o Op) Mutates() bool { return o.description().Effect > Reads }
+
+// ForManagers reports whether only managers may request the operation.
+func (o Op) ForManagers() bool { return o.description().Permission == AnyManager || o.ForOwnCity() }
+
+// ForOwnCity reports whether managers may request the operation only for events of their own city.
+func (o Op) ForOwnCity() bool { return o.description().Permission == ManagerOfCity }
+
+// ForCustomer reports whether the operation has a customer as a parameter.
+func (o Op) ForCustomer() bool { return o.Parameters().Has(ParamCustomerID) }
+
+// Refusals returns the codes with which the operation can be refused for its user, its parameters,
+// its idempotency key or the booking rules, in the order of their numbers.
+func (o Op) Refusals() []Code {
+	if !o.Valid() {
+		return nil
+	}
+
+	d := o.description()
+	codes := append([]Code{InvalidUserID}, d.rules...)
+
+	for p := range d.Parameters.All() {
+		codes = append(codes, p.description().refusal)
+	}
+
+	switch d.Permission {
+	case CustomerOrManager:
+		codes = append(codes, ForbiddenCustomer)
+	case ManagerOfCity:
+		codes = append(codes, ForbiddenRole, ForbiddenCity)
+	default:
+		codes = append(codes, ForbiddenRole)
+	}
+
+	if o.Mutates() {
+		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused)
+	}
+
+	slices.Sort(codes)
+	return slices.Compact(codes)
+}
+
+// Lookup returns the read that finds what the command adds or removes. Its Op is 0 if there is none.
+func (c *Command) Lookup() Command {
+	return Command{Op: c.Op.description().Lookup, Time: c.Time, By: c.By, Customer: c.Customer, Event: c.Event}
+}

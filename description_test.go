@@ -1,0 +1,187 @@
+package dems_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/test/draw"
+)
+
+func TestEveryOperationIsDescribed(t *testing.T) {
+	variable := regexp.MustCompile(`{\w+}`)
+	routes := map[string]dems.Op{}
+
+	for _, op := range dems.Ops() {
+		if !op.Valid() {
+			t.Errorf("operation %d (%s) needs a name, permission, effect, method and path in description.go", op, op)
+			continue
+		}
+
+		d := op.Describe()
+		parsed, _ := dems.ParseOp(d.Name)
+		route := d.Method + " " + variable.ReplaceAllString(d.Path, "{}")
+		inPath := op.Places().Path
+		needsLookup := d.Effect != dems.Reads && d.Effect != dems.Changes
+
+		for rule, holds := range map[string]bool{
+			"its name is its own":                       parsed == op,
+			"its route is its own":                      routes[route] == 0,
+			"its method is GET, PUT, POST or DELETE":    slices.Contains(methods, d.Method),
+			"reads and only reads use GET":              (d.Method == "GET") == (d.Effect == dems.Reads),
+			"its path names only its parameters":        strings.Count(d.Path, "{") == len(slices.Collect(inPath.All())),
+			"only query and body are optional":          d.Optional&^d.Parameters == 0 && d.Optional&inPath == 0,
+			"CustomerOrManager needs a customerID":      d.Permission != dems.CustomerOrManager || op.ForCustomer(),
+			"ManagerOfCity needs an eventID":            !op.ForOwnCity() || d.Parameters.Has(dems.ParamEventID),
+			"Lookup is a read if it adds or removes":    needsLookup == (d.Lookup.Describe().Effect == dems.Reads),
+			"it has all parameters that its Lookup has": d.Lookup.Parameters()&^d.Parameters == 0,
+		} {
+			if !holds {
+				t.Errorf("the description of %s breaks the rule: %s", op, rule)
+			}
+		}
+		routes[route] = op
+	}
+}
+
+var methods = []string{"GET", "PUT", "POST", "DELETE"}
+
+func TestIncompleteOperationDoesNotExist(t *testing.T) {
+	for field, forget := range map[string]func(*dems.Description){
+		"Name":       func(d *dems.Description) { d.Name = "" },
+		"Permission": func(d *dems.Description) { d.Permission = 0 },
+		"Effect":     func(d *dems.Description) { d.Effect = 0 },
+		"Method":     func(d *dems.Description) { d.Method = "" },
+		"Path":       func(d *dems.Description) { d.Path = "" },
+	} {
+		t.Run(field, func(t *testing.T) {
+			request, command := draw.ExampleRequest(dems.BookEvent), draw.Example(t, dems.BookEvent)
+			encoded := cluster.Append(nil, &command, cluster.CommandFields)
+			dems.ChangeDescription(t, dems.BookEvent, forget)
+
+			if refusal(t, request) != dems.MalformedRequest {
+				t.Error("it is parsed")
+			}
+			if draw.Cities.Check(&command) != dems.MalformedRequest {
+				t.Error("the state machine's check accepts it")
+			}
+			if draw.Cities.CheckParameters(&command) != dems.MalformedRequest {
+				t.Error("the client's check accepts it")
+			}
+
+			_, err := cluster.Decode(encoded, "command", cluster.CommandFields)
+			if err == nil {
+				t.Error("it is decoded")
+			}
+		})
+	}
+}
+
+// TestEveryParameterIsCarried follows each parameter from a request through the encoding of log
+// entries into the JSON of logs and bodies, and into the address.
+func TestEveryParameterIsCarried(t *testing.T) {
+	for _, op := range dems.Ops() {
+		request, parsed := draw.ExampleRequest(op), draw.Example(t, op)
+
+		encoded := cluster.Append(nil, &parsed, cluster.CommandFields)
+		command, err := cluster.Decode(encoded, op.String(), cluster.CommandFields)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var members map[string]any
+		object := command.AppendMembers([]byte(`{"op":0`), op.Parameters())
+		if err := json.Unmarshal(append(object, '}'), &members); err != nil {
+			t.Fatalf("%s: %s: %v", op, object, err)
+		}
+
+		path, query := op.Describe().Path, url.Values{}
+		for p := range op.Parameters().All() {
+			want, got := *request.Field(p), members[p.String()]
+			_, isNumber := got.(float64)
+			if p.String() == "" || fmt.Sprint(got) != want || isNumber != p.IsNumber() {
+				t.Errorf("%s: parameter %d (%s) is %q in the request and %#v in the log", op, p, p, want, got)
+			}
+
+			path = strings.Replace(path, "{"+p.String()+"}", want, 1)
+			if op.Places().Query.Has(p) {
+				query.Set(p.String(), want)
+			}
+		}
+
+		target, err := url.Parse(command.Target())
+		if err != nil || target.Path != path || !reflect.DeepEqual(target.Query(), query) {
+			t.Errorf("%s is sent to %s, want %s?%s", op, command.Target(), path, query.Encode())
+		}
+	}
+}
+
+func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
+	set := map[string]bool{"Time": true, "Key": true}
+	for _, op := range dems.Ops() {
+		for field, value := range reflect.ValueOf(draw.Example(t, op)).Fields() {
+			set[field.Name] = set[field.Name] || !value.IsZero()
+		}
+	}
+
+	for name, isSet := range set {
+		if !isSet {
+			t.Errorf("no parameter of any operation sets Command.%s", name)
+		}
+	}
+}
+
+func TestOnlyOptionalParametersMayBeLeftOut(t *testing.T) {
+	for _, op := range dems.Ops() {
+		for p := range op.Parameters().All() {
+			request := draw.ExampleRequest(op)
+			*request.Field(p) = ""
+
+			_, err := draw.Cities.Parse(request)
+			if op.Describe().Optional.Has(p) != (err == nil) {
+				t.Errorf("%s without %s: %v; Optional says otherwise", op, p, err)
+			}
+			if err != nil && !strings.Contains(err.Error(), p.String()) {
+				t.Errorf("%s without %s: the error does not name it: %v", op, p, err)
+			}
+		}
+	}
+}
+
+func TestEveryOperationIsInTheFormats(t *testing.T) {
+	const page = "docs/internals/formats.md"
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, op := range dems.Ops() {
+		if !strings.Contains(string(text), fmt.Sprintf(" %d %s", op, op)) {
+			t.Errorf("%s lacks the operation %d %s", page, op, op)
+		}
+	}
+}
+
+func TestBookingIsHandledWithoutAllocation(t *testing.T) {
+	request, buffer := draw.ExampleRequest(dems.BookEvent), make([]byte, 0, 256)
+
+	allocations := testing.AllocsPerRun(100, func() {
+		command, err := draw.Cities.Parse(request)
+		if err != nil || draw.Cities.Check(&command) != dems.OK {
+			t.Fatal("the booking is refused")
+		}
+		cluster.CommandFields(cluster.NewWriter(buffer), &command)
+		command.AppendMembers(buffer, command.Op.Parameters())
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations to parse, check, encode and log a booking", allocations)
+	}
+}

@@ -1,0 +1,54 @@
+package fsm
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"dems"
+	"dems/test/draw"
+)
+
+// TestAttributes finds the fields by reflection, so it covers a new one without a change.
+func TestAttributes(t *testing.T) {
+	h, command := newHarness(t), draw.Example(t, dems.AddEvent)
+	h.want(dems.OK, command)
+	_, added := h.machine.find(command.Event)
+
+	// A change after a snapshot works on a copy of the event.
+	snapshot := h.machine.Snapshot()
+	h.want(dems.OK, draw.Example(t, dems.BookEvent))
+	_, copied := h.machine.find(command.Event)
+	if copied == added || copied.attributes != added.attributes {
+		t.Errorf("the copy of %+v has %+v", added.attributes, copied.attributes)
+	}
+
+	for field := range reflect.TypeFor[attributes]().Fields() {
+		without := event{version: added.version, key: added.key, attributes: added.attributes}
+		address := reflect.ValueOf(&without.attributes).Elem().FieldByIndex(field.Index).Addr()
+		reflect.NewAt(field.Type, address.UnsafePointer()).Elem().SetZero() // the field is unexported
+
+		switch {
+		case without.attributes == added.attributes:
+			t.Errorf("attributes.with or draw.ExampleRequest lacks %s", field.Name)
+		case without.hash() == added.hash():
+			t.Errorf("event.hash lacks %s", field.Name)
+		case without.view() == added.view():
+			t.Errorf("event.view lacks %s", field.Name)
+		}
+	}
+
+	var stored bytes.Buffer
+	if _, err := snapshot.WriteTo(&stored); err != nil {
+		t.Fatal(err)
+	}
+	machine, err := Restore(&stored, dems.DefaultCities())
+	if err != nil {
+		t.Fatalf("attributeFields may lack a field of %+v: %v", added.attributes, err)
+	}
+
+	_, restored := machine.find(command.Event)
+	if restored.attributes != added.attributes {
+		t.Errorf("attributeFields stores %+v as %+v", added.attributes, restored.attributes)
+	}
+}

@@ -1,0 +1,112 @@
+package fsm
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"dems"
+	"dems/test/draw"
+)
+
+// exampleStates returns machines in which the event of draw.Example is missing, is free, and is booked
+// by its customer. Every example succeeds in at least one of them.
+func exampleStates(t *testing.T) []*harness {
+	steps := []dems.Command{
+		add("MTLM0001", "conference", "MTLA110519", 2),
+		add("OTWM0001", "tradeshow", "OTWE120519", 2),
+		book("MTLC0002", "tradeshow", "OTWE120519"),
+		add("TORM0001", "seminar", "TORM100519", 2),
+		book("MTLC0002", "seminar", "TORM100519"),
+	}
+
+	var states []*harness
+	for last := range steps {
+		h := newHarness(t)
+		for _, step := range steps[:last+1] {
+			h.want(dems.OK, step)
+		}
+		states = append(states, h)
+	}
+	return states
+}
+
+// size returns the number of events and bookings.
+func (h *harness) size() (records int) {
+	for _, eventType := range dems.EventTypes {
+		for _, e := range h.machine.list(eventType) {
+			records += 1 + int(e.Booked)
+		}
+	}
+	return records
+}
+
+func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
+	for _, op := range dems.Ops() {
+		t.Run(op.String(), func(t *testing.T) {
+			succeeded := false
+			for _, h := range exampleStates(t) {
+				succeeded = checkExample(t, h, draw.Example(t, op)) || succeeded
+			}
+			if !succeeded {
+				t.Error("it never succeeds: it needs a case in operate or read, or a step in exampleStates")
+			}
+		})
+	}
+}
+
+// checkExample executes a command, compares it with its description and reports whether it succeeded.
+func checkExample(t *testing.T, h *harness, command dems.Command) bool {
+	described := command.Op.Describe()
+	found := func() bool { return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK }
+
+	sizeBefore, foundBefore := h.size(), found()
+	result := h.do(command)[0]
+	growth, foundAfter := h.size()-sizeBefore, found()
+	if result.Code != dems.OK {
+		return false
+	}
+
+	holds := map[dems.Effect]bool{
+		dems.Reads:         growth == 0 && result.Outcome == dems.NoOutcome,
+		dems.Adds:          growth > 0 && foundAfter,
+		dems.AddsOrChanges: (growth > 0) != foundBefore && foundAfter,
+		dems.Changes:       growth == 0 && result.Outcome != dems.NoOutcome,
+		dems.Removes:       growth < 0 && foundBefore,
+	}
+	if !holds[described.Effect] {
+		t.Errorf("Effect or Lookup is wrong: the state grows by %d; found before: %t, after: %t",
+			growth, foundBefore, foundAfter)
+	}
+
+	if result.Text(&command) == "" {
+		t.Error("Result.AppendText has no sentence for it")
+	}
+	if reflect.DeepEqual(result.Body(command.Op), dems.ResultBody{Outcome: result.Outcome}) {
+		t.Error("Result.Body has no fields for it")
+	}
+	return true
+}
+
+func TestOperationWithoutPermissionIsForNobody(t *testing.T) {
+	for _, by := range []string{"TORM0001", "TORC0001"} {
+		command := book("TORC0001", "seminar", "TORM100519")
+		command.Op, command.By = dems.Op(len(dems.Ops())+1), user(by)
+
+		if code := permit(&command); code != dems.ForbiddenRole {
+			t.Errorf("%s gets %s", by, code)
+		}
+	}
+}
+
+// answered notes an answer that is compared with the model's, and checks that the operation's
+// description lists it.
+func (c *comparison) answered(op dems.Op, code dems.Code) {
+	c.t.Helper()
+
+	if code == dems.OK {
+		c.succeeded[op] = true
+	} else if !isSyntax(code) && !slices.Contains(op.Refusals(), code) {
+		c.t.Fatalf("%s is refused with %s, which the rules of its description lack", op, code)
+	}
+}

@@ -1,0 +1,231 @@
+package dems
+
+import (
+	"iter"
+	"math/bits"
+	"strconv"
+	"strings"
+)
+
+// Parameter is a parameter of operations.
+type Parameter uint8
+
+// The parameters. Log entries and city logs have them in this order: append, never reorder.
+const (
+	ParamCustomerID Parameter = iota + 1
+	ParamEventID
+	ParamEventType
+	ParamNewEventID
+	ParamNewEventType
+	ParamOldEventID
+	ParamOldEventType
+	ParamCapacity
+	ParamBookings
+	ParamLimit
+	ParamAfter
+	parameterCount
+)
+
+type parameterDescription struct {
+	name    string // in paths, queries, bodies and logs
+	number  bool   // JSON has it as a number, not as a string
+	refusal Code   // of a wrong value
+	advice  string // where the refusal is MalformedRequest, whose own advice names no parameter
+}
+
+// parameters is the table of parameters. Their values are handled by the switches below: a function
+// in the table would move every command to the heap.
+var parameters = [parameterCount]parameterDescription{
+	0:                 {name: "unknown"},
+	ParamCustomerID:   {name: "customerID", refusal: InvalidUserID},
+	ParamEventID:      {name: "eventID", refusal: InvalidEventID},
+	ParamEventType:    {name: "eventType", refusal: InvalidEventType},
+	ParamNewEventID:   {name: "newEventID", refusal: InvalidEventID},
+	ParamNewEventType: {name: "newEventType", refusal: InvalidEventType},
+	ParamOldEventID:   {name: "oldEventID", refusal: InvalidEventID},
+	ParamOldEventType: {name: "oldEventType", refusal: InvalidEventType},
+	ParamCapacity:     {name: "capacity", number: true, refusal: InvalidCapacity},
+	ParamBookings:     {name: "bookings", refusal: MalformedRequest, advice: "bookings is rebook, cancel or refuse."},
+	ParamLimit:        {name: "limit", number: true, refusal: MalformedRequest, advice: wrongLimit},
+	ParamAfter:        {name: "after", refusal: MalformedRequest, advice: wrongAfter},
+}
+
+func (p Parameter) description() *parameterDescription {
+	if p >= parameterCount {
+		return &parameters[0]
+	}
+	return &parameters[p]
+}
+
+// String returns the name that requests and logs use, for example eventID.
+func (p Parameter) String() string { return p.description().name }
+
+// IsNumber reports whether JSON has the parameter as a number. The others are strings.
+func (p Parameter) IsNumber() bool { return p.description().number }
+
+// ParameterSet is a set of parameters.
+type ParameterSet uint64
+
+func setOf(members ...Parameter) ParameterSet {
+	var set ParameterSet
+	for _, p := range members {
+		set = set.With(p)
+	}
+	return set
+}
+
+// Has reports whether a parameter is in the set.
+func (s ParameterSet) Has(p Parameter) bool { return s&(1<<p) != 0 }
+
+// With returns the set with one more parameter.
+func (s ParameterSet) With(p Parameter) ParameterSet { return s | 1<<p }
+
+// All returns the parameters of the set in their order.
+func (s ParameterSet) All() iter.Seq[Parameter] {
+	return func(yield func(Parameter) bool) {
+		for rest := uint64(s); rest != 0; rest &= rest - 1 {
+			if !yield(Parameter(bits.TrailingZeros64(rest))) {
+				return
+			}
+		}
+	}
+}
+
+// Field returns the field that holds a parameter. It panics if there is no such parameter.
+func (r *Request) Field(p Parameter) *string {
+	switch p {
+	case ParamCustomerID:
+		return &r.CustomerID
+	case ParamEventID:
+		return &r.EventID
+	case ParamEventType:
+		return &r.EventType
+	case ParamNewEventID:
+		return &r.NewEventID
+	case ParamNewEventType:
+		return &r.NewEventType
+	case ParamOldEventID:
+		return &r.OldEventID
+	case ParamOldEventType:
+		return &r.OldEventType
+	case ParamCapacity:
+		return &r.Capacity
+	case ParamBookings:
+		return &r.Bookings
+	case ParamLimit:
+		return &r.Limit
+	case ParamAfter:
+		return &r.After
+	}
+	panic("dems: Request.Field lacks the parameter " + p.String())
+}
+
+// event returns the event of which a parameter is the ID or the type.
+func (c *Command) event(p Parameter) *EventKey {
+	if p == ParamOldEventID || p == ParamOldEventType {
+		return &c.OldEvent
+	}
+	return &c.Event
+}
+
+// parseValue sets a parameter and reports whether the text could be read. Empty text gives the
+// default, if there is one. Cities.accepts judges the value.
+func (c *Command) parseValue(p Parameter, text string) (ok bool) {
+	switch p {
+	case ParamCustomerID:
+		c.Customer, ok = ParseUserID(text)
+	case ParamEventID, ParamNewEventID, ParamOldEventID:
+		c.event(p).ID, ok = ParseEventID(text)
+	case ParamEventType, ParamNewEventType, ParamOldEventType:
+		c.event(p).Type, ok = ParseEventType(text)
+		ok = ok || text == ""
+	case ParamCapacity:
+		capacity, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 32)
+		c.Capacity, ok = uint32(capacity), err == nil
+	case ParamBookings:
+		c.Bookings, ok = ParseBookingPolicy(text)
+	case ParamLimit:
+		c.Limit = parseLimit(text)
+		ok = c.Limit != 0
+	case ParamAfter:
+		after, err := strconv.ParseUint(text, 10, 64)
+		c.After, ok = after, err == nil || text == ""
+	}
+	return ok
+}
+
+// accepts reports whether a parameter has a valid value. The state machine decides by it, so the
+// answer for a value must never change. Without cities it accepts every city.
+func (c Cities) accepts(command *Command, p Parameter) bool {
+	switch p {
+	case ParamCustomerID:
+		customer := command.Customer
+		return customer.Valid() && customer.IsCustomer() && (c == nil || c.Has(customer.City))
+	case ParamEventID, ParamNewEventID, ParamOldEventID:
+		id := command.event(p).ID
+		return id.Valid() && (c == nil || c.Has(id.City))
+	case ParamEventType, ParamNewEventType, ParamOldEventType:
+		eventType := command.event(p).Type
+		return eventType.Valid() || eventType == 0 && command.Op.description().Optional.Has(p)
+	case ParamCapacity:
+		return command.Capacity >= 1 && command.Capacity <= MaxCapacity
+	case ParamBookings:
+		return command.Bookings.Valid()
+	case ParamLimit:
+		return command.Limit >= 1 && command.Limit <= MaxPage
+	case ParamAfter:
+		return true
+	}
+	return false
+}
+
+// appendValue appends the canonical text of a parameter, or nothing for an identifier that is absent
+// or malformed. The text has only letters, digits and minus signs, so it needs no escaping.
+func (c *Command) appendValue(dst []byte, p Parameter) []byte {
+	switch p {
+	case ParamCustomerID:
+		if c.Customer.Valid() {
+			return c.Customer.AppendText(dst)
+		}
+	case ParamEventID, ParamNewEventID, ParamOldEventID:
+		if c.event(p).ID.Valid() {
+			return c.event(p).ID.AppendText(dst)
+		}
+	case ParamEventType, ParamNewEventType, ParamOldEventType:
+		return append(dst, c.event(p).Type.String()...)
+	case ParamCapacity:
+		return strconv.AppendUint(dst, uint64(c.Capacity), 10)
+	case ParamBookings:
+		return append(dst, c.Bookings.String()...)
+	case ParamLimit:
+		return strconv.AppendInt(dst, int64(c.Limit), 10)
+	case ParamAfter:
+		return strconv.AppendUint(dst, c.After, 10)
+	}
+	return dst
+}
+
+// AppendMembers appends parameters as members of a JSON object, each after a comma. It leaves out
+// identifiers that are absent or malformed. City logs have these bytes, so they must never change.
+func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
+	for p := range set.All() {
+		member := len(dst)
+		dst = append(dst, `,"`...)
+		dst = append(dst, p.String()...)
+		dst = append(dst, `":`...)
+		if !p.IsNumber() {
+			dst = append(dst, '"')
+		}
+
+		value := len(dst)
+		dst = c.appendValue(dst, p)
+
+		switch {
+		case len(dst) == value:
+			dst = dst[:member]
+		case !p.IsNumber():
+			dst = append(dst, '"')
+		}
+	}
+	return dst
+}
