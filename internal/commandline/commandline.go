@@ -11,11 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"dems/internal/input"
 )
 
 // Finish completes a tree of commands. A command without Args takes the arguments that its Use
 // names: [NODE] may be absent, and EVENT may be two words. A command that does nothing itself needs
-// one of its own commands.
+// one of its own commands. Flags take their values as people write them.
 func Finish(root *cobra.Command, version string) {
 	root.SilenceErrors, root.SilenceUsage, root.Version = true, true, version
 	root.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
@@ -32,6 +34,9 @@ func Finish(root *cobra.Command, version string) {
 }
 
 func finish(command *cobra.Command) {
+	command.Flags().VisitAll(tolerate)
+	command.PersistentFlags().VisitAll(tolerate)
+
 	if command.Args == nil {
 		command.Args = checkArguments
 	}
@@ -87,6 +92,12 @@ func explainFlag(command *cobra.Command, err error) error {
 	if !ok {
 		return err
 	}
+
+	// After a mistyped command, its flags are unknown too. The command is the cause.
+	if before := command.Flags().Args(); len(before) > 0 && command.HasSubCommands() && command.Use == command.Name() {
+		return checkArguments(command, before)
+	}
+
 	var names []string
 	command.Flags().VisitAll(func(flag *pflag.Flag) { names = append(names, "--"+flag.Name) })
 	return fmt.Errorf("%w%s", err, DidYouMean("--"+unknown.GetSpecifiedName(), names...))
@@ -106,7 +117,7 @@ func DidYouMean(word string, known ...string) string {
 }
 
 // FromEnvironment sets each flag that was not given from the variable that has its name in
-// capitals after the prefix, or else from the first of its other variables. An empty variable
+// capitals after the prefix, or else from the first of its other variables. A blank variable
 // counts as absent.
 func FromEnvironment(command *cobra.Command, prefix string, others map[string][]string,
 	getenv func(string) string) (wrong error) {
@@ -116,7 +127,7 @@ func FromEnvironment(command *cobra.Command, prefix string, others map[string][]
 		}
 		name := prefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
 		for _, name := range append([]string{name}, others[flag.Name]...) {
-			if value := getenv(name); value != "" {
+			if value := input.Variable(getenv, name); value != "" {
 				if err := command.Flags().Set(flag.Name, value); err != nil {
 					wrong = fmt.Errorf("environment variable %s: %w", name, err)
 				}
