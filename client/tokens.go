@@ -2,13 +2,15 @@ package client
 
 import (
 	"errors"
-	"os"
+	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"dems"
 	"dems/access"
+	"dems/internal/input"
 )
 
 // signedLifetime is how long the tokens are valid that SignedTokens makes. They are replaced when
@@ -17,23 +19,54 @@ const signedLifetime = time.Hour
 
 // TokensFromEnvironment returns a Config.Token, or nil if the environment has none: DEMS_TOKEN is a
 // token, DEMS_TOKEN_FILE a file with one, which may change, and DEMS_KEY a file for SignedTokens.
+// A token may have quotes around it and "Bearer" before it.
 // The environment is read through getenv, for example os.Getenv.
 func TokensFromEnvironment(getenv func(string) string) (func(dems.UserID) (string, error), error) {
-	token, file, key := getenv("DEMS_TOKEN"), getenv("DEMS_TOKEN_FILE"), getenv("DEMS_KEY")
+	token := input.Variable(getenv, "DEMS_TOKEN")
+	file := input.Setting(input.Variable(getenv, "DEMS_TOKEN_FILE"))
+	key := input.Setting(input.Variable(getenv, "DEMS_KEY"))
+
 	switch {
 	case token+file+key == "":
 		return nil, nil
 	case file+key == "":
-		return func(dems.UserID) (string, error) { return token, nil }, nil
+		return func(dems.UserID) (string, error) { return parseToken("DEMS_TOKEN", token) }, nil
 	case token+key == "":
 		return func(dems.UserID) (string, error) {
-			data, err := os.ReadFile(file)
-			return strings.TrimSpace(string(data)), err
+			data, err := input.ReadFile(file)
+			if err != nil {
+				return "", fmt.Errorf("DEMS_TOKEN_FILE: %w", err)
+			}
+			return parseToken(file, string(data))
 		}, nil
 	case token+file == "":
-		return SignedTokens(key, getenv("USER"))
+		return SignedTokens(key, input.Trim(getenv("USER")))
 	}
 	return nil, errors.New("DEMS_TOKEN, DEMS_TOKEN_FILE and DEMS_KEY contradict each other: set one of them")
+}
+
+var (
+	bearerPrefix = regexp.MustCompile(`(?i)^(authorization:[\s\pZ]*)?bearer([\s\pZ]+|$)`)
+	// bearerToken is the syntax of RFC 6750.
+	bearerToken = regexp.MustCompile(`^[A-Za-z0-9._~+/-]+=*$`)
+)
+
+// parseToken returns the token in a text that was copied from a header or a JSON string. Errors name the
+// source and never show the text, which is secret.
+func parseToken(source, text string) (string, error) {
+	token := input.Unquote(bearerPrefix.ReplaceAllString(input.Unquote(text), ""))
+
+	switch {
+	case token == "":
+		return "", fmt.Errorf("%s is empty", source)
+	case strings.HasPrefix(token, "-----BEGIN"):
+		return "", fmt.Errorf("%s holds a key or a certificate, not a token; name a tokens.key in DEMS_KEY", source)
+	case strings.ContainsRune(token, 0):
+		return "", fmt.Errorf("%s holds NUL bytes, as UTF-16 without a byte order mark does; save it as UTF-8", source)
+	case !bearerToken.MatchString(token):
+		return "", fmt.Errorf("%s must hold one token on one line, and nothing else", source)
+	}
+	return token, nil
 }
 
 // SignedTokens returns a Config.Token that signs tokens for everybody, with a key that demsd pki

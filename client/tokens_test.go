@@ -140,3 +140,44 @@ func TestInvalidTokensAreNotSent(t *testing.T) {
 		}
 	}
 }
+
+func TestTokensAsPeopleSaveThem(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "alice.token")
+	read := func(variables ...string) (string, error) {
+		tokens, err := client.TokensFromEnvironment(environment(variables...))
+		if err != nil {
+			return "", err
+		}
+		return tokens(dems.UserID{})
+	}
+
+	for saved, refusal := range map[string]string{
+		"\ufeffa.b\r\n":                       "",
+		"\xff\xfea\x00.\x00b\x00\r\x00\n\x00": "",
+		"\"Bearer a.b\"\n":                    "",
+		"Authorization: bearer 'a.b'":         "",
+		"Bearer \n":                           " is empty",
+		"a.b\na.b\n":                          " must hold one token",
+		`{"access_token":"a.b"}`:              " must hold one token",
+		"a\x00.\x00b\x00":                     " holds NUL bytes",
+		"-----BEGIN PRIVATE KEY-----\na.b":    " holds a key",
+	} {
+		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := read("DEMS_TOKEN_FILE", file+"\r", "DEMS_KEY", "\r")
+		switch {
+		case refusal == "" && (err != nil || got != "a.b"):
+			t.Errorf("%q: %q, %v", saved, got, err)
+		case refusal != "" && (err == nil || !strings.Contains(err.Error(), file+refusal)):
+			t.Errorf("%q: %v, want %q", saved, err, file+refusal)
+		case err != nil && strings.Contains(err.Error(), "a.b"):
+			t.Errorf("the error shows the token: %v", err)
+		}
+	}
+
+	if got, err := read("DEMS_TOKEN", "'Bearer a.b'\r"); err != nil || got != "a.b" {
+		t.Errorf("DEMS_TOKEN: %q, %v", got, err)
+	}
+}
