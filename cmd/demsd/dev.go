@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"dems/access"
 	"dems/internal/commandline"
 	"dems/internal/durable"
+	"dems/internal/input"
 	"dems/internal/wait"
 	"dems/node/storage"
 	"dems/transport"
@@ -34,6 +36,7 @@ type dev struct {
 	listen, dataDir, cities string
 	nodes, frontEnds        int
 	auth                    bool   // clients need tokens
+	citiesGiven             bool   // else the cities of an existing folder replace the default
 	level                   string // of the logs
 	stdout, stderr          io.Writer
 }
@@ -53,6 +56,7 @@ demsctl fault.`,
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			d.level = command.Flag("log-level").Value.String()
+			d.citiesGiven = command.Flags().Changed("cities")
 			d.stdout, d.stderr = command.OutOrStdout(), command.ErrOrStderr()
 
 			ctx, stop := commandline.UntilHangup(command.Context())
@@ -68,7 +72,7 @@ demsctl fault.`,
 	set.IntVar(&d.nodes, "nodes", 3, "how many nodes, 1 to 9; the same for every start with one folder")
 	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
-		"the cluster's cities; the same for every start with one folder")
+		"the cities of a new cluster; an existing or restored folder has its own")
 	return command
 }
 
@@ -160,7 +164,7 @@ func (d *dev) check() error {
 		return err
 	}
 	d.dataDir = folder
-	cities, err := dems.ParseCities(d.cities)
+	cities, err := parseCities(d.cities)
 	if err != nil {
 		return fmt.Errorf("--cities: %w", err)
 	}
@@ -191,33 +195,67 @@ func (d *dev) prepare(ctx context.Context) (lock *os.File, err error) {
 	return lock, nil
 }
 
+// checkMarker compares the flags with the data folder, takes the folder's cities unless others were
+// given, and writes dev.json.
 func (d *dev) checkMarker() error {
 	file := filepath.Join(d.dataDir, "dev.json")
-	want := devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities}
-	data, err := os.ReadFile(file)
-	if errors.Is(err, os.ErrNotExist) {
-		encoded, err := json.Marshal(want)
-		if err != nil {
-			return err
-		}
-		if err := durable.Write(file, 0o644, append(encoded, '\n')); err != nil {
-			return fmt.Errorf("data folder: %w", err)
-		}
-		return nil
-	}
+	marked, err := d.readMarker(file)
 	if err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return err
 	}
-	var have devMarker
-	if err := json.Unmarshal(data, &have); err != nil {
-		return fmt.Errorf("%s is damaged (%w); start with another --data-dir, or restore the file: it says %+v for a "+
-			"cluster as asked for now", file, err, want)
+
+	have := cmp.Or(marked, d.marker())
+	have.Cities = d.storedCities(marked.Cities)
+	switch {
+	case have.Cities == "":
+		if err := checkCommas(d.cities); err != nil {
+			return usageError{fmt.Errorf("--cities: %w", err)}
+		}
+		have.Cities = d.cities
+	case !d.citiesGiven:
+		d.cities = have.Cities
 	}
-	if have != want {
+
+	if have != d.marker() {
 		return fmt.Errorf("%s was made for %d nodes and the cities %s; start with these or with another --data-dir",
 			d.dataDir, have.Nodes, have.Cities)
 	}
+	if have == marked {
+		return nil
+	}
+
+	encoded, err := json.Marshal(have)
+	if err != nil {
+		return err
+	}
+	if err := durable.Write(file, 0o644, append(encoded, '\n')); err != nil {
+		return fmt.Errorf("data folder: %w", err)
+	}
 	return nil
+}
+
+func (d *dev) marker() devMarker { return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities} }
+
+// readMarker reads dev.json. It returns the zero marker if there is none.
+func (d *dev) readMarker(file string) (devMarker, error) {
+	data, err := input.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return devMarker{}, nil
+	}
+	if err != nil {
+		return devMarker{}, fmt.Errorf("data folder: %w", err)
+	}
+
+	var marker devMarker
+	err = json.Unmarshal(data, &marker)
+	if err == nil && marker.Cities == "" {
+		err = errors.New("no cities")
+	}
+	if err != nil {
+		return devMarker{}, fmt.Errorf("%s is damaged (%w); start with another --data-dir, or restore the file: "+
+			"it says %+v for a cluster as asked for now", file, err, d.marker())
+	}
+	return marker, nil
 }
 
 func (d *dev) pkiDir() string { return filepath.Join(d.dataDir, "pki") }
@@ -292,6 +330,7 @@ func (d *dev) nodeProcess(i int, addresses []string) process {
 	return process{name: d.nodeID(i), dir: dir, args: []string{
 		"node", "--id", d.nodeID(i), "--data-dir", dir, "--listen", addresses[i], "--peers", strings.Join(peers, ","),
 		"--pki-dir", d.pkiDir(), "--cities", d.cities, "--log-level", d.level, "--enable-faults",
+		"--literal-cities", // checkMarker has checked them
 	}}
 }
 

@@ -17,6 +17,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/internal/input"
 	"dems/transport"
 )
 
@@ -78,14 +79,19 @@ func (f *frontEndFlags) check() error {
 	if len(f.nodes) == 0 {
 		return errors.New("--nodes is required")
 	}
-	for i, address := range f.nodes {
-		f.nodes[i] = strings.TrimSpace(address)
-		if err := checkAddress(f.nodes[i]); err != nil {
+	for _, address := range f.nodes {
+		if strings.Contains(address, "=") {
+			return fmt.Errorf("--nodes %q: write HOST:PORT, without the ID that --peers has", address)
+		}
+		if err := checkAddress(address); err != nil {
 			return fmt.Errorf("--nodes: %w", err)
 		}
 	}
 	if f.serving.Deadline <= 0 {
 		return errors.New("--deadline: use a positive duration, for example 10s")
+	}
+	for i, origin := range f.serving.Origins {
+		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // as a browser's address bar has it
 	}
 	if err := f.serving.Validate(); err != nil {
 		return fmt.Errorf("--cors-origins: %w", err)
@@ -229,7 +235,7 @@ func (f *frontEndFlags) address(listener net.Listener) string {
 	if f.tlsCert != "" {
 		scheme = "https://"
 	}
-	return cmp.Or(f.url, scheme+listener.Addr().String())
+	return cmp.Or(input.URL(f.url), scheme+listener.Addr().String())
 }
 
 // certified is a cluster whose checks tell when the front end's certificate ends.

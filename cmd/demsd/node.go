@@ -28,6 +28,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/internal/durable"
+	"dems/internal/input"
 	"dems/node"
 	"dems/transport"
 )
@@ -43,6 +44,7 @@ const garbagePercent = 50
 type nodeFlags struct {
 	node.Config
 	listen, peers, pkiDir, cities, metricsListen string
+	literalCities                                bool
 }
 
 func newNodeCommand() *cobra.Command {
@@ -67,6 +69,8 @@ and votes. It needs a certificate of the cluster; see demsd pki. Start every nod
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"the cluster's cities; the same for every node, forever")
+	set.BoolVar(&flags.literalCities, "literal-cities", false,
+		"let an empty folder join a cluster that has a city with an equals sign in its name")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: nowhere)")
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"for drills: let front ends make this node misbehave; never where data matters")
@@ -81,9 +85,14 @@ and votes. It needs a certificate of the cluster; see demsd pki. Start every nod
 
 // parsePeers parses n1=HOST:PORT,n2=HOST:PORT.
 func parsePeers(text string) (map[cluster.NodeID]string, error) {
+	if err := checkCommas(text); err != nil {
+		return nil, fmt.Errorf("--peers: %w", err)
+	}
+
 	peers := map[cluster.NodeID]string{}
-	for part := range strings.SplitSeq(text, ",") {
-		id, address, ok := strings.Cut(strings.TrimSpace(part), "=")
+	for _, part := range input.List(text) {
+		id, address, ok := strings.Cut(part, "=")
+		id, address = input.Trim(id), input.Trim(address)
 		if !ok || !cluster.ValidName(id) {
 			return nil, fmt.Errorf("--peers %q: write ID=HOST:PORT,ID=HOST:PORT,…; an ID is a-z, 0-9 and "+
 				"hyphen", part)
@@ -133,10 +142,10 @@ func (f *nodeFlags) parse() (err error) {
 	if f.Peers[f.ID] == "" {
 		return fmt.Errorf("--peers does not name this node, %s", f.ID)
 	}
-	if f.Cities, err = dems.ParseCities(f.cities); err != nil {
+	if f.Cities, err = parseCities(f.cities); err != nil {
 		return fmt.Errorf("--cities: %w", err)
 	}
-	return nil
+	return f.checkNewCities()
 }
 
 func runNode(ctx context.Context, flags nodeFlags) (err error) {

@@ -78,6 +78,7 @@ func newPKIIssueCommand(flags *certificateStore) *cobra.Command {
   demsd pki issue --dir dems-pki --role frontend --id fe1`,
 		PreRunE: required("id"),
 		RunE: func(command *cobra.Command, _ []string) error {
+			who.role = transport.Role(strings.ToLower(string(who.role)))
 			if who.role != transport.RoleNode && who.role != transport.RoleFrontEnd {
 				return usageError{fmt.Errorf("--role %q: use node or frontend", who.role)}
 			}

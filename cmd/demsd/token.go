@@ -68,7 +68,7 @@ func newPKITokenCommand(flags *certificateStore) *cobra.Command {
 who has it can act as the person it names: give it to nobody else, and keep it out of command lines.`,
 		Example: `  demsd pki token --dir dems-pki --user TORM2345 --for 12h
   demsd pki token --dir dems-pki --operator alice > alice.token    # then: DEMS_TOKEN_FILE=alice.token demsctl …
-  demsd pki token --dir dems-pki --auditor backup --for 2160h`,
+  demsd pki token --dir dems-pki --auditor backup --for 90d`,
 		RunE: func(command *cobra.Command, _ []string) error {
 			identity, err := tokenIdentity(user, operator, auditor)
 			if err != nil {
@@ -93,7 +93,7 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 	set.StringVar(&user, "user", "", "a customer or manager, as in TORM2345")
 	set.StringVar(&operator, "operator", "", "the name of somebody who runs the cluster")
 	set.StringVar(&auditor, "auditor", "", "the name of somebody who may read everything, and change nothing")
-	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, at most 2160h (90 days)")
+	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d")
 	set.StringVar(&key, "key", "", "the key that signs it (default: tokens.key next to ca.key)")
 	return token
 }
