@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,7 @@ The exit status is 0 if at least one operation was done.`,
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		config.Endpoints, config.Timeout = p.endpoints, p.timeout
+		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))
 		if config.Operations > 0 && !flags.Changed("duration") {
 			config.Duration = 24 * time.Hour
 		}
@@ -72,7 +74,7 @@ func (p *program) players(ctx context.Context) (load.Tokens, error) {
 	if err == nil {
 		err = authenticate(ctx, &config)
 	}
-	if err == nil && config.Token != nil && p.getenv("DEMS_KEY") == "" {
+	if err == nil && config.Token != nil && p.setting("DEMS_KEY") == "" {
 		err = errors.New("a token is for one user, and this needs many: name a tokens.key in DEMS_KEY")
 	}
 	return config.Token, err

@@ -54,7 +54,7 @@ func (p *program) drillCommand() *cobra.Command {
 	flags.StringVar(&config.Keep, "keep", "",
 		"folder for the report and the history (default ./dems-drill-YYYYMMDD-HHMMSS)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		config.Scenario = arguments[0]
+		config.Scenario = strings.ToLower(arguments[0])
 		if config.Duration != 0 && !flags.Changed("rounds") {
 			config.Rounds = 0
 		}

@@ -51,11 +51,11 @@ fault of the network begins 50 ms after it was injected.`,
 		fmt.Sprintf("after how long a fault of the network ends by itself, up to %v", cluster.MaxFaultLasts))
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		var ok bool
-		if fault.Kind, ok = cluster.ParseFaultKind(arguments[1]); !ok {
+		if fault.Kind, ok = cluster.ParseFaultKind(strings.ToLower(arguments[1])); !ok {
 			return fmt.Errorf("%q is no kind of fault: write %s", arguments[1],
 				strings.Join(names(cluster.FaultKinds()), ", "))
 		}
-		if fault.Direction, ok = cluster.ParseDirection(direction); !ok {
+		if fault.Direction, ok = cluster.ParseDirection(strings.ToLower(direction)); !ok {
 			return fmt.Errorf("%q is no direction: write incoming, outgoing or both", direction)
 		}
 		return show(p, func(api *client.Client, ctx context.Context) (*client.Injected, error) {

@@ -20,21 +20,25 @@ func (p *program) logCommand() *cobra.Command {
 With -o json the records are printed as they stand in the log, a line each. --timeout is for one
 page of the log.`,
 		Example: `  demsctl log TOR
-  demsctl log TOR --from 1000 -o json
+  demsctl log Toronto --from 1000 -o json
   demsctl log TOR --follow`,
 	}
 	var following following
 	following.addFlags(command, "number of the first record, counted from 0", "records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		city, ok := dems.ParseCity(arguments[0])
-		if !ok {
-			return fmt.Errorf("%q is not valid: a city is three letters, as in TOR", arguments[0])
-		}
 		api, err := p.connect()
 		if err != nil {
 			return err
 		}
+
+		var city dems.City
 		return following.run(command.Context(), p, func(ctx context.Context) error {
+			if !city.Valid() { // in here, so that --follow outlasts an outage at its start
+				city, err = findCity(ctx, api, arguments[0])
+				if err != nil {
+					return err
+				}
+			}
 			return p.printLog(ctx, api, city, &following.from)
 		})
 	}

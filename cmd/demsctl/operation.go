@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/commandline"
 )
 
 // operations returns the commands of the operations. A shell has them as well.
@@ -109,21 +110,25 @@ func (p *program) listCommand() *cobra.Command {
 	command.Long = `List events as of a moment ago, for everybody. With TYPE, managers see all events of that
 type as they are now, and their free seats in one line; other programs get the line alone.`
 	var wanted dems.Browse
+	var city string
 	flags := command.Flags()
 	flags.TextVar(&wanted.Type, "type", wanted.Type, "only of this `type`")
-	flags.TextVar(&wanted.City, "city", wanted.City, "only in this `city`")
+	flags.StringVar(&city, "city", "", "only in this `city`, as in TOR or Toronto")
 	flags.TextVar(&wanted.From, "from", wanted.From, "only from this `day` on, as in 2019-05-01")
 	flags.TextVar(&wanted.Until, "until", wanted.Until, "only up to this `day`")
 	flags.BoolVar(&wanted.Available, "available", false, "only with a free seat")
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		switch {
-		case len(arguments) > 0 && wanted != (dems.Browse{}):
+		case len(arguments) > 0 && (wanted != dems.Browse{} || city != ""):
 			return fmt.Errorf("%q goes with no other flag: write --type %[1]s instead", arguments[0])
 		case len(arguments) > 0:
 			return availability(command, arguments)
 		}
 		api, err := p.connectLogged(command.Context())
+		if err == nil && command.Flags().Changed("city") {
+			wanted.City, err = findCity(command.Context(), api, city)
+		}
 		wanted.Limit = dems.MaxPage
 		for more := true; more && err == nil; more = wanted.After != (dems.EventKey{}) {
 			var found *client.EventPage
@@ -164,6 +169,7 @@ func (p *program) operation(op dems.Op, use, short, example string,
 	if op.Mutates() {
 		command.Flags().StringVar(&key, "idempotency-key", "",
 			"ask again under the key of an earlier invocation, to learn its outcome")
+		commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if key == "" && command.Flags().Changed("idempotency-key") { // as from a variable that is not set
@@ -186,6 +192,7 @@ func (p *program) operation(op dems.Op, use, short, example string,
 		if err != nil {
 			return err
 		}
+		defer p.spellDate(asked.Event.ID)
 		return p.emit(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
 	}
 	return command

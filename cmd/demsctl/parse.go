@@ -7,13 +7,14 @@ import (
 
 	"dems"
 	"dems/internal/commandline"
+	"dems/internal/input"
 )
 
 // parseEvent parses an event in one or more words, as in seminar/TORM100519 or Trade Show
 // TORM100519. The word with digits is the ID, the others are the type. Either may be absent.
 func parseEvent(words ...string) (key dems.EventKey, err error) {
 	var types []string
-	isBetween := func(r rune) bool { return r == '/' || r == ' ' }
+	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
 	for _, part := range strings.FieldsFunc(strings.Join(words, " "), isBetween) {
 		if !strings.ContainsAny(part, "0123456789") {
 			types = append(types, part)

@@ -45,6 +45,7 @@ type program struct {
 	caFile    string
 
 	roots     *x509.CertPool    // of --ca-file, once clientConfig has read it
+	place     string            // in a script, the line that is being done, as errors begin with it
 	shared    *client.Client    // in a shell, the client of all lines
 	transport http.RoundTripper // nil: the network
 }
@@ -55,7 +56,7 @@ func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stder
 	p := &program{stdin: stdin, stdout: stdout, stderr: stderr, getenv: getenv}
 	p.colour = isTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
 	p.chatty = isTerminal(stderr)
-	return exitStatus(p.execute(ctx, newRoot(p), arguments))
+	return exitStatus(p.execute(ctx, newRoot(p), input.Arguments(arguments)))
 }
 
 // execute runs one command line and prints its error.
@@ -88,6 +89,8 @@ for an operator with your name.
 Every flag can be given in the environment: --log-dir as DEMSCTL_LOG_DIR, and so on. --endpoint is
 also read from DEMS_ENDPOINTS or DEMS_ENDPOINT, --user from DEMS_USER, --ca-file from DEMS_CA_FILE
 and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that overrides DEMS_….
+
+An endpoint without a scheme is reached by http on loopback, else by https.
 
 EVENT is a type and an ID, as in seminar/TORM100519, or in two words in either order.
 
@@ -131,6 +134,12 @@ func (p *program) readFlags(command *cobra.Command) error {
 	if err := commandline.FromEnvironment(command, "DEMSCTL_", variables, p.getenv); err != nil {
 		return err
 	}
+
+	for i, endpoint := range p.endpoints {
+		p.endpoints[i] = input.URL(endpoint)
+	}
+
+	p.output = strings.ToLower(p.output)
 	if p.output != "table" && p.output != "json" {
 		return fmt.Errorf("--output %q: write table or json", p.output)
 	}
@@ -138,6 +147,11 @@ func (p *program) readFlags(command *cobra.Command) error {
 		return fmt.Errorf("--timeout %v: write a time above zero, as in 10s", p.timeout)
 	}
 	return nil
+}
+
+// setting returns a variable of the environment that belongs to no flag.
+func (p *program) setting(name string) string {
+	return input.Setting(input.Variable(p.getenv, name))
 }
 
 // connect returns a client for the user of this invocation, who may be nobody.
@@ -187,7 +201,7 @@ func (p *program) userLog() (log *client.UserLog, err error) {
 	case "none":
 		return nil, nil
 	case "":
-		folder, err = client.DefaultLogFolder(p.getenv)
+		folder, err = client.DefaultLogFolder(p.setting)
 	}
 	if err == nil {
 		log, err = client.OpenUserLog(folder)
@@ -269,7 +283,7 @@ func (p *program) complain(command *cobra.Command, err error) {
 		fmt.Fprintln(p.stderr, string(problemDocument(failed)))
 		return
 	}
-	fmt.Fprintf(p.stderr, "demsctl: %s\n", printable(err.Error()))
+	fmt.Fprintf(p.stderr, "demsctl: %s%s\n", p.place, printable(err.Error()))
 	if ok && failed.Key != "" && exitStatus(err) == exitIndeterminate {
 		fmt.Fprintf(p.stderr, "demsctl: to learn the outcome, give the same command with --idempotency-key %s\n",
 			failed.Key)
@@ -283,9 +297,12 @@ func (p *program) complain(command *cobra.Command, err error) {
 		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events: demsctl event list")
 	}
 	if ok && failed.Status == http.StatusUnauthorized &&
-		p.getenv("DEMS_TOKEN")+p.getenv("DEMS_TOKEN_FILE")+p.getenv("DEMS_KEY") == "" {
+		p.setting("DEMS_TOKEN")+p.setting("DEMS_TOKEN_FILE")+p.setting("DEMS_KEY") == "" {
 		fmt.Fprintln(p.stderr, "demsctl: give a token in DEMS_TOKEN or DEMS_TOKEN_FILE, or a tokens.key in DEMS_KEY; "+
 			"where none are needed, say who asks with --user")
+	}
+	if ok && failed.Status == http.StatusUnauthorized && p.setting("DEMS_TOKEN_FILE") != "" {
+		fmt.Fprintf(p.stderr, "demsctl: the token was read from %s\n", printable(p.setting("DEMS_TOKEN_FILE")))
 	}
 	if exitStatus(err) == exitUsage && command != nil {
 		fmt.Fprintf(p.stderr, "demsctl: see '%s --help'\n", command.CommandPath())

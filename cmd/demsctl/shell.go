@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -30,7 +29,8 @@ book, schedule, cancel and swap, written as on the command line. Words may be qu
 comment. Errors do not end it; exit, quit and the end of the input do.
 
 Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and
-the exit status is 0. Otherwise the exit status is that of the first line that failed.`,
+the exit status is 0. Otherwise errors name their line, and the exit status is that of the first
+line that failed.`,
 		Example: `  demsctl --user MTLC0001 shell
   echo event list | demsctl --user MTLC0001 shell`,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -68,14 +68,7 @@ type shell struct {
 // input returns a function that reads a line, and one that restores the terminal.
 func (s *shell) input() (read func() (string, error), restore func(), err error) {
 	if !isTerminal(s.stdin) {
-		scanner := bufio.NewScanner(s.stdin)
-		scanner.Buffer(nil, maxLineBytes)
-		return func() (string, error) {
-			if scanner.Scan() {
-				return scanner.Text(), nil
-			}
-			return "", cmp.Or(scanner.Err(), io.EOF)
-		}, func() {}, nil
+		return scriptReader(s.stdin), func() {}, nil
 	}
 	terminal := int(s.stdin.(*os.File).Fd())
 	before, err := term.GetState(terminal)
@@ -113,7 +106,12 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 		line string
 		err  error
 	}
-	for {
+	scripted := !isTerminal(s.stdin)
+	for number := 1; ; number++ {
+		if scripted {
+			s.place = fmt.Sprintf("line %d: ", number)
+		}
+
 		next := make(chan input, 1)
 		go func() { // reading cannot be interrupted: that ends with the process
 			line, err := read()
@@ -130,10 +128,10 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 			words = words[1:]
 		}
 		switch {
-		case errors.Is(got.err, io.EOF) || len(words) == 1 && (words[0] == "exit" || words[0] == "quit"):
+		case errors.Is(got.err, io.EOF) || len(words) == 1 && isExit(words[0]):
 			return first
 		case got.err != nil:
-			return fmt.Errorf("the input cannot be read: %w", got.err)
+			return fmt.Errorf("%sthe input cannot be read: %w", s.place, got.err)
 		case len(words) == 0:
 			continue
 		}
@@ -141,6 +139,10 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 			first = &lineError{err}
 		}
 	}
+}
+
+func isExit(word string) bool {
+	return strings.EqualFold(word, "exit") || strings.EqualFold(word, "quit")
 }
 
 // do runs one line. It has its own command tree and flags, so that no flag lasts until the next.
@@ -190,6 +192,7 @@ var (
 // splitWords splits a line at blanks that are not between quotation marks, up to a word that begins
 // with #.
 func splitWords(line string) (words []string) {
+	line = strings.Map(plainCharacter, line)
 	for {
 		found := wordPattern.FindStringSubmatch(line)
 		if found == nil || found[1][0] == '#' {

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"dems"
+)
+
+// spellDate shows the date of an event on a terminal. TORM270115 is valid both as ddmmyy and as
+// yymmdd, so only the user can see the mistake. Output for programs has no such line.
+func (p *program) spellDate(id dems.EventID) {
+	switch {
+	case !id.Valid():
+	case p.output == "table" && isTerminal(p.stdout):
+		fmt.Fprintln(p.stdout, dateInWords(id, time.Now()))
+	case p.chatty:
+		fmt.Fprintln(p.stderr, dateInWords(id, time.Now()))
+	}
+}
+
+// dateInWords says when an event is, and whether its day is over in the time zone of now.
+func dateInWords(id dems.EventID, now time.Time) string {
+	day := time.Date(2000+int(id.Date.Year), time.Month(id.Date.Month), int(id.Date.Day), 0, 0, 0, 0, time.UTC)
+	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
+
+	text := fmt.Sprintf("%s is on %s, in the %s.", id, day.Format("Monday, 2 January 2006"), id.Slot)
+	if day.Before(today) {
+		text += "\nThat is in the past. An event ID ends with day, month and year: ddmmyy."
+	}
+	return text
+}
