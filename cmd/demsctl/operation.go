@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,23 +24,14 @@ func (p *program) operations() []*cobra.Command {
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001`, func(*dems.Command, []string) error { return nil })
 
-	var eventType, from, to string
-	cancel := p.operation(dems.CancelEvent, "cancel EVENT", "Cancel a booking", `
+	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking of a customer", `
+  demsctl --user MTLC0001 booking TORM100519
+  demsctl --user TORM2345 booking seminar/TORM100519 --customer MTLC0001`)
+	cancel := p.bookingOperation(dems.CancelEvent, "cancel EVENT", "Cancel a booking", `
   demsctl --user MTLC0001 cancel TORM100519
-  demsctl --user MTLC0001 cancel seminar/TORM100519`, func(c *dems.Command, arguments []string) (err error) {
-		if c.Event, err = parseEvent(arguments...); err != nil || eventType == "" {
-			return err
-		}
-		named := c.Event.Type
-		c.Event, err = parseWholeEvent(c.Event.ID.String(), eventType)
-		if err == nil && named != 0 && named != c.Event.Type {
-			err = fmt.Errorf("--type says %s, and the event is a %s: leave --type out", c.Event.Type, named)
-		}
-		return err
-	})
-	cancel.Flags().StringVar(&eventType, "type", "",
-		"its type; needed where events of several types with that ID are booked")
+  demsctl --user MTLC0001 cancel seminar/TORM100519`)
 
+	var from, to string
 	swap := p.operation(dems.SwapEvent, "swap --from EVENT --to EVENT",
 		"Give up a booking for another one, in one step or not at all", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
@@ -54,7 +46,29 @@ func (p *program) operations() []*cobra.Command {
 		})
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
-	return []*cobra.Command{p.eventCommand(), book, schedule, cancel, swap}
+	return []*cobra.Command{p.eventCommand(), book, booking, schedule, cancel, swap}
+}
+
+// bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
+func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobra.Command {
+	var eventType string
+	command := p.operation(op, use, short, example, func(c *dems.Command, arguments []string) (err error) {
+		c.Event, err = parseEvent(arguments...)
+		if err != nil || eventType == "" {
+			return err
+		}
+
+		named := c.Event.Type
+		c.Event, err = parseWholeEvent(c.Event.ID.String(), eventType)
+		if err == nil && named != 0 && named != c.Event.Type {
+			err = fmt.Errorf("--type says %s, and the event is a %s: leave --type out", c.Event.Type, named)
+		}
+		return err
+	})
+
+	command.Flags().StringVar(&eventType, "type", "",
+		"its type; needed where events of several types with that ID are booked")
+	return command
 }
 
 func (p *program) eventCommand() *cobra.Command {
@@ -78,10 +92,16 @@ func (p *program) eventCommand() *cobra.Command {
 	})
 	add.Flags().StringVar(&capacity, "capacity", "", "seats, from 1 to 1000000")
 
+	var dryRun bool
 	remove := p.operation(dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
+  demsctl --user TORM2345 event remove TORM100519 seminar --dry-run
   demsctl --user TORM2345 event remove TORM100519 seminar
   demsctl --user TORM2345 event remove TORM100519 seminar --bookings cancel`,
 		func(c *dems.Command, arguments []string) error {
+			if dryRun {
+				c.Op, c.Key = dems.PreviewRemoval, "" // the key stays unused, for the removal itself
+			}
+
 			var ok bool
 			c.Bookings, ok = dems.ParseBookingPolicy(bookings)
 			if err := readEvent(c, arguments); err != nil || ok && bookings != "" {
@@ -91,12 +111,25 @@ func (p *program) eventCommand() *cobra.Command {
 		})
 	remove.Flags().StringVar(&bookings, "bookings", "rebook",
 		"rebook (to the next later event of the type in the city), cancel, or refuse (to remove it)")
+	remove.Flags().BoolVar(&dryRun, "dry-run", false, "show what would happen to each booking, and change nothing")
 
 	show := p.operation(dems.GetEvent, "show EVENT", "Show one event", `
   demsctl --user TORM2345 event show TORM100519 seminar`, readEvent)
 	command := &cobra.Command{Use: "event", Short: "Look at events; managers add and remove them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(add, remove, show, p.listCommand())
+	command.AddCommand(add, remove, show, p.listCommand(), p.bookingsCommand())
+	return command
+}
+
+func (p *program) bookingsCommand() *cobra.Command {
+	command := p.operation(dems.ListBookings, "bookings EVENT", "List the customers who have booked an event", `
+  demsctl --user TORM2345 event bookings TORM100519 seminar`, func(c *dems.Command, arguments []string) error {
+		c.Limit = dems.MaxPage
+		return readEvent(c, arguments)
+	})
+
+	command.Long = `List all customers who have booked an event, in the order of their bookings, for managers of
+its city. A long list is read in pages, each as of its own moment. With -o json every page is one line.`
 	return command
 }
 
@@ -188,14 +221,30 @@ func (p *program) operation(op dems.Op, use, short, example string,
 				return err
 			}
 		}
-		result, err := api.Do(command.Context(), asked)
+		return p.perform(command.Context(), api, asked)
+	}
+	return command
+}
+
+// perform does an operation and prints its result, with all further pages.
+func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Command) error {
+	for {
+		result, err := api.Do(ctx, asked)
 		if err != nil {
 			return err
 		}
-		defer p.spellDate(asked.Event.ID)
-		return p.emit(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
+
+		err = p.emit(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
+		if err != nil {
+			return err
+		}
+
+		if result.Next == 0 {
+			p.spellDate(asked.Event.ID)
+			return nil
+		}
+		asked.After = result.Next
 	}
-	return command
 }
 
 // writeResult prints the result of an operation for people.
@@ -210,6 +259,21 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		for _, affected := range result.Affected {
 			fmt.Fprintf(page, "%s\t%s\t%s\n", affected.Customer, affected.Outcome, affected.ID)
 		}
+	case dems.PreviewRemoval:
+		fmt.Fprintf(page, "Would remove: %s\n", describe(result.Event))
+		for _, affected := range result.Affected {
+			fmt.Fprintf(page, "%s\twould be %s\t%s\n", affected.Customer, affected.Outcome, affected.ID)
+		}
+	case dems.ListBookings:
+		if asked.After == 0 {
+			fmt.Fprintln(page, describe(result.Event))
+		}
+		for _, booked := range result.Bookings {
+			fmt.Fprintln(page, booked.Customer)
+		}
+	case dems.GetBooking:
+		booked := result.Booking
+		fmt.Fprintf(page, "%s has booked %s/%s\n", booked.Customer, booked.Type, booked.ID)
 	case dems.ListEventAvailability:
 		if len(result.Events) > 0 && isTerminal(p.stdout) {
 			writeEvents(page, result.Events, dems.EventKey{})

@@ -100,8 +100,8 @@ func TestEveryCommandIsDescribed(t *testing.T) {
 	visit(newRoot(&program{}))
 }
 
-// TestExamples runs the examples of every command, each in a new cluster with two events and,
-// unless it books, one booking. It leaves out examples that need real processes or never end.
+// TestExamples runs the examples of every command. It leaves out examples that need real processes or
+// never end.
 func TestExamples(t *testing.T) {
 	t.Chdir(t.TempDir())
 	tried := map[string]bool{}
@@ -113,18 +113,7 @@ func TestExamples(t *testing.T) {
 				continue
 			}
 			tried[example] = true
-			frontEnd := newFrontEnd(t)
-			lines := []string{"--user TORM2345 event add TORM100519 seminar --capacity 3",
-				"--user MTLM0001 event add MTLA110519 conference --capacity 3", "--user MTLC0001 book TORM100519 seminar"}
-			if command.Name() == "book" || slices.Contains(words, "book") {
-				lines = lines[:2]
-			}
-			for _, line := range append(lines, strings.Join(words[1:], " ")) {
-				var complaints bytes.Buffer
-				if status := run(t.Context(), splitWords(line), nil, io.Discard, &complaints, environment(t, frontEnd)); status != exitDone {
-					t.Errorf("%s: %s: exit status %d: %s", example, line, status, &complaints)
-				}
-			}
+			runExample(t, words[1:])
 		}
 		for _, sub := range command.Commands() {
 			if name := sub.Name(); name != "drill" && name != "bench" && name != "shell" && name != "token" {

@@ -25,8 +25,8 @@ func (p *program) shellCommand() *cobra.Command {
 		Use:   "shell",
 		Short: "Do operations at a prompt, as one user",
 		Long: `Read operations from standard input, a line each, and do them as one user: event,
-book, schedule, cancel and swap, written as on the command line. Words may be quoted; # begins a
-comment. Errors do not end it; exit, quit and the end of the input do.
+book, booking, schedule, cancel and swap, written as on the command line. Words may be quoted; #
+begins a comment. Errors do not end it; exit, quit and the end of the input do.
 
 Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and
 the exit status is 0. Otherwise errors name their line, and the exit status is that of the first

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+)
+
+// runExample runs an example in a new cluster with two events and, unless it books, one booking. It
+// returns what the example has printed and what it has written to user logs.
+func runExample(t *testing.T, arguments []string) (output, logged string) {
+	t.Helper()
+
+	getenv := environment(t, newFrontEnd(t))
+	setup := []string{
+		"--user TORM2345 event add TORM100519 seminar --capacity 3",
+		"--user MTLM0001 event add MTLA110519 conference --capacity 3",
+	}
+	if !slices.Contains(arguments, "book") {
+		setup = append(setup, "--user MTLC0001 book TORM100519 seminar")
+	}
+	for _, line := range setup {
+		wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
+	}
+
+	output = wantRun(t, getenv, "", exitDone, arguments...)
+
+	folder := os.DirFS(getenv("DEMS_LOG_DIR"))
+	files, _ := fs.Glob(folder, "*.log") // the pattern is valid
+	for _, file := range files {
+		data, err := fs.ReadFile(folder, file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		logged += string(data)
+	}
+	return output, logged
+}
+
+// TestEveryOperationHasACommand runs the examples of the commands that the command line and the shell
+// share. The user log says which operation each one has done.
+func TestEveryOperationHasACommand(t *testing.T) {
+	outputs := map[dems.Op]string{}
+
+	var visit func(commands []*cobra.Command)
+	visit = func(commands []*cobra.Command) {
+		for _, command := range commands {
+			for example := range strings.Lines(command.Example) {
+				output, logged := runExample(t, splitWords(example)[1:])
+				for op := dems.Op(1); op.Valid(); op++ {
+					if strings.Contains(logged, fmt.Sprintf(`"op":%q`, op)) {
+						outputs[op] += output
+					}
+				}
+			}
+			visit(command.Commands())
+		}
+	}
+	visit(new(program).operations())
+
+	for op := dems.Op(1); op.Valid(); op++ {
+		output, done := outputs[op]
+		switch {
+		case !done:
+			t.Errorf("%s has no command: add one with an example to operations in cmd/demsctl/operation.go", op)
+		case output == "":
+			t.Errorf("%s prints nothing: add it to writeResult in cmd/demsctl/operation.go", op)
+		}
+	}
+}
+
+func TestEventBookingsPrintsAllPages(t *testing.T) {
+	frontEnd := newFrontEnd(t)
+	getenv := environment(t, frontEnd, "DEMS_USER", "TORM0001")
+	const seats = dems.MaxPage + 2
+	wantRun(t, getenv, "", exitDone, "event", "add", "seminar/TORM100519", "--capacity", fmt.Sprint(seats))
+
+	api, err := client.New(client.Config{Endpoints: []string{frontEnd.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+
+	event, _ := parseWholeEvent("seminar/TORM100519")
+	want := fmt.Sprintf("%s, capacity %d, booked %d, available 0\n", event, seats, seats)
+	for number := uint16(seats); number > 0; number-- {
+		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: number}
+		if _, err := api.As(customer).BookEvent(t.Context(), customer, event); err != nil {
+			t.Fatal(err)
+		}
+		want += customer.String() + "\n"
+	}
+
+	if got := wantRun(t, getenv, "", exitDone, "event", "bookings", event.String()); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+
+	got := wantRun(t, getenv, "", exitDone, "event", "bookings", event.String(), "-o", "json")
+	if strings.Count(got, "\n") != 2 || strings.Count(got, "customerID") != seats {
+		t.Errorf("want %d customers in two lines of JSON, got\n%s", seats, got)
+	}
+}
