@@ -32,6 +32,9 @@ SOAK := 30m
 TESTFLAGS :=
 # The name of the container image, for docker-compose.yml, too.
 export DEMS_IMAGE ?= dems
+# The CA roots that the image gets: this machine's (Debian, Fedora, SUSE, macOS).
+CA_ROOTS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt \
+	/etc/ssl/ca-bundle.pem /etc/ssl/cert.pem))
 COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
 # The key that signs tokens is in a volume that only this service sees.
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
@@ -56,7 +59,9 @@ image: ## the container image dems, from programs compiled on this machine
 	@rm -rf bin/image/volumes
 	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
 	@mkdir -p -m 700 bin/image/volumes/{authority,data,pki,servers/{n1,n2,n3,fe1,fe2}} && chmod 755 bin/image/programs/*
-	docker build --quiet --target prebuilt --tag $(DEMS_IMAGE) --file Dockerfile bin/image
+	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
+		bin/image/ca-certificates.crt
+	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
 
 .PHONY: up
 up: image build ## a cluster in containers, see docs/operating/deploy.md; returns once it is ready
