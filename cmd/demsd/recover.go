@@ -127,6 +127,9 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 	if _, _, err := backup.Verify(io.NewSectionReader(file, 0, math.MaxInt64)); err != nil {
 		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
 	}
+	if err := ctx.Err(); err != nil {
+		return node.Recovered{}, err
+	}
 	return recovered, publishBackup(file.Name(), to)
 }
 

@@ -2,15 +2,22 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"dems"
+	"dems/backup"
+	"dems/cluster"
 	"dems/frontend"
+	"dems/fsm"
 	"dems/test/fakecluster"
 )
 
@@ -124,5 +131,36 @@ func TestRestoreLeavesAUsedFolderAlone(t *testing.T) {
 	wantNotRestored(t, statusFailed, "is not empty", "--from", path, "--data-dir", d.dataDir)
 	if !maps.Equal(content(t, d.pkiDir()), before) {
 		t.Error("certificates were changed")
+	}
+}
+
+// TestRestorePrintsACommandForTheShell has a shell split the printed command into its words.
+func TestRestorePrintsACommandForTheShell(t *testing.T) {
+	const named, dir = "YYT=St. John's", "John's data [1]"
+	cities, err := dems.ParseCities(named)
+	if err != nil {
+		t.Fatal(err)
+	}
+	machine := fsm.New(cities)
+	members := []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}}
+	if _, err := machine.ApplyConfiguration(1, time.UnixMilli(1), members); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Chdir(t.TempDir())
+	var data bytes.Buffer
+	w, err := backup.NewWriter(&data, backup.HeadOf(machine.Snapshot()))
+	if err == nil {
+		_, err = machine.Snapshot().WriteTo(w.State())
+	}
+	if err := errors.Join(err, w.Close(), os.WriteFile("backup", data.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	said := wantRestored(t, frontend.Backup{ID: machine.BackupID()}, "--from", "backup", "--data-dir", dir)
+	_, flags, _ := strings.Cut(said, "demsd node ")
+	words, err := exec.Command("sh", "-c", "printf '%s|' "+flags).CombinedOutput()
+	if err != nil || !strings.HasPrefix(string(words), "--data-dir|"+dir+"|--cities|"+named+"|--id|") {
+		t.Errorf("%s gives %s, %v", flags, words, err)
 	}
 }

@@ -1,0 +1,218 @@
+package node_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/node"
+	"dems/node/storage"
+	"dems/test/testcluster"
+)
+
+// folderState returns the times and contents of everything in a folder, and the folder's own time.
+func folderState(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	state := map[string]string{}
+	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		var data []byte
+		if !info.IsDir() {
+			data, err = os.ReadFile(path)
+		}
+		state[path] = fmt.Sprint(info.ModTime(), string(data))
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return state
+}
+
+// recoverUnchanged calls Recover, and checks that the folder stays as it is.
+func recoverUnchanged(t *testing.T, dir string) (node.Recovered, []byte, error) {
+	t.Helper()
+	before := folderState(t, dir)
+	var data bytes.Buffer
+	recovered, err := node.Recover(t.Context(), dir, &data)
+	if !maps.Equal(before, folderState(t, dir)) {
+		t.Errorf("%s was changed", dir)
+	}
+	return recovered, data.Bytes(), err
+}
+
+// expectOwnBackups kills all nodes. Each folder must give the bytes that the running cluster gave.
+func expectOwnBackups(t *testing.T, c *testcluster.Cluster) []byte {
+	t.Helper()
+	time.Sleep(5 * time.Second) // registrations and incidents are ordered
+	c.WaitEqual()
+	_, want := save(t, c, "n1", 0)
+	for _, id := range c.IDs() {
+		c.Node(id).Kill()
+	}
+
+	for _, id := range c.IDs() {
+		c.KillNode(id)
+		got, data, err := recoverUnchanged(t, c.Dir(id))
+		if err != nil || !bytes.Equal(data, want) || len(got.Notes) > 0 {
+			t.Fatalf("%s gives another backup: %+v, %v", id, got, err)
+		}
+	}
+	return want
+}
+
+// TestRecoverGivesTheClustersBackup reads folders without a snapshot, of a replaced node, freshly
+// restored, and of a restored cluster that has run.
+func TestRecoverGivesTheClustersBackup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		old, last, _, _ := eventful(t)
+		if _, err := node.Recover(t.Context(), old.Dir("n2"), io.Discard); !errors.Is(err, storage.ErrInUse) {
+			t.Errorf("a running node: %v", err)
+		}
+		former, _, err := recoverUnchanged(t, filepath.Join(old.Dir("n2"), storage.ReplacedFolder))
+		if err != nil || former.Events != 3 || former.Bookings != 201 || former.LastOperation.UnixMilli() != 2 {
+			t.Errorf("its former data: %+v, %v", former, err)
+		}
+		want := expectOwnBackups(t, old)
+
+		c := restored(t, want, testcluster.Config{})
+		if _, data, err := recoverUnchanged(t, c.Dir("n1")); err != nil || !bytes.Equal(data, want) {
+			t.Errorf("a restored folder gives another backup: %v", err)
+		}
+		startAll(c)
+		expectAllBookings(t, c, last)
+		expectOwnBackups(t, c)
+	})
+}
+
+// survivorFolder returns a folder with two snapshots and a log tail, and its backup. Most records of
+// Montreal lie before the newest snapshot, all of Toronto after it.
+func survivorFolder(t *testing.T) (dir string, want []byte) {
+	dir = t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		compact := func(config *node.Config) { config.TrailingLogs = 1 }
+		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: compact})
+		c.OpenSession(session)
+		for number := 1; number <= 10; number++ {
+			c.Propose(batch(number, addEvent("MTL", 500), book("MTL", number)))
+			if number < 9 {
+				continue
+			}
+			if err := c.Node("n1").Raft().Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		keyed := book("MTL", 77)
+		keyed.Key = "in-the-tail"
+		c.Propose(batch(11, addEvent("TOR", 5), book("TOR", 1), keyed))
+		want = expectOwnBackups(t, c)
+		if err := os.CopyFS(dir, os.DirFS(c.Dir("n1"))); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return dir, want
+}
+
+// TestRecoverNamesDamage expects the name of the file in every case: in a note beside the whole backup
+// if the damage does no harm, else in the error.
+func TestRecoverNamesDamage(t *testing.T) {
+	t.Parallel()
+	source, want := survivorFolder(t)
+	snapshots, err := fs.Glob(os.DirFS(source), "snapshots/*")
+	if err != nil || len(snapshots) != 2 {
+		t.Fatal(snapshots, err)
+	}
+	older, err := os.ReadFile(filepath.Join(source, snapshots[0], "state.bin"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, meta := snapshots[1]+"/state.bin", snapshots[1]+"/meta.json"
+
+	edit := func(change func([]byte) []byte) func(string) error {
+		return func(path string) error {
+			data, err := os.ReadFile(path)
+			if err != nil {
+				return err
+			}
+			return os.WriteFile(path, change(data), 0o600)
+		}
+	}
+	replace := func(from, to string) func(string) error {
+		return edit(func(data []byte) []byte { return bytes.ReplaceAll(data, []byte(from), []byte(to)) })
+	}
+	halve := edit(func(data []byte) []byte { return data[:len(data)/2] })
+	cut := func(size int) func(string) error { return edit(func(data []byte) []byte { return data[:size] }) }
+
+	for _, test := range []struct {
+		file, how string
+		damage    func(path string) error
+		harmless  bool
+	}{
+		{"node.json", "missing", os.Remove, false},
+		{"node.json", "cut", halve, false},
+		{"node.json", "newer", replace(`"format": 1`, `"format": 99`), false},
+		{"node.json", "no cities", replace("MTL=", "?"), false},
+		{"raft.db", "missing", os.Remove, false},
+		{"raft.db", "empty", cut(0), false},
+		{"raft.db", "cut", cut(2 * os.Getpagesize()), false},
+		{"raft.db", "changed", replace("in-the-tail", "in-the-tale"), false},
+		{"snapshots", "missing", os.RemoveAll, false},
+		{state, "missing", os.Remove, false},
+		{state, "cut", halve, false},
+		{state, "older", edit(func([]byte) []byte { return older }), false},
+		{meta, "missing", os.Remove, true},
+		{meta, "cut", halve, true},
+		{"logs/MTL.log", "missing", os.Remove, false},
+		{"logs/MTL.log", "cut", halve, false},
+		{"logs/MTL.log", "changed", replace("MTLC0003", "MTLC0004"), false},
+		{"logs/MTL.log", "zeroed", edit(func([]byte) []byte { return make([]byte, 1<<17) }), false},
+		{"logs/MTL.log", "torn", edit(func(data []byte) []byte { return data[:len(data)-9] }), true},
+		{"logs/MTL.log", "ahead", edit(func(data []byte) []byte { return append(data, data...) }), true},
+		{"logs/TOR.log", "missing", os.Remove, true},
+		{"logs/TOR.log", "behind", cut(0), true},
+		{"logs/TOR.log", "changed", replace("TORM0001", "TORM0002"), true},
+	} {
+		t.Run(filepath.Base(test.file)+" "+test.how, func(t *testing.T) {
+			dir := t.TempDir()
+			path := filepath.Join(dir, test.file)
+			unfinished := filepath.Join(dir, "snapshots", "9-99-1.tmp") // a starting node would delete it
+			err := errors.Join(os.CopyFS(dir, os.DirFS(source)), os.Mkdir(unfinished, 0o700), test.damage(path))
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			got, data, err := recoverUnchanged(t, dir)
+			said := fmt.Sprint(got.Notes, err)
+			switch {
+			case !strings.Contains(said, path) || strings.Contains(said, storage.ErrReplace.Error()):
+				t.Errorf("said %s", said)
+			case test.harmless && (err != nil || !bytes.Equal(data, want)):
+				t.Errorf("not the whole backup: %s", said)
+			case !test.harmless && (err == nil || len(data) > 0):
+				t.Errorf("wrote %d bytes: %s", len(data), said)
+			}
+		})
+	}
+
+	t.Run("the older snapshot serves instead", func(t *testing.T) {
+		if err := os.RemoveAll(filepath.Join(source, snapshots[1])); err != nil {
+			t.Fatal(err)
+		}
+		if _, data, err := recoverUnchanged(t, source); err != nil || !bytes.Equal(data, want) {
+			t.Errorf("not the whole backup: %v", err)
+		}
+	})
+}
