@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/internal/commandline"
+	"dems/internal/input"
 	"dems/node"
 	"dems/node/storage"
 )
@@ -66,7 +67,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		parsed = err == nil
 		return err
 	}
-	root.SetArgs(args)
+	root.SetArgs(input.Arguments(args))
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -48,7 +48,7 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 	var cities dems.Cities
 	var err error
 	if wanted != "" {
-		if cities, err = dems.ParseCities(wanted); err != nil {
+		if cities, err = parseCities(wanted); err != nil {
 			return usageError{fmt.Errorf("--cities: %w", err)}
 		}
 	}
