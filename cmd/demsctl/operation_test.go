@@ -55,7 +55,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 		for _, command := range commands {
 			for example := range strings.Lines(command.Example) {
 				output, logged := runExample(t, splitWords(example)[1:])
-				for op := dems.Op(1); op.Valid(); op++ {
+				for _, op := range dems.Ops() {
 					if strings.Contains(logged, fmt.Sprintf(`"op":%q`, op)) {
 						outputs[op] += output
 					}
@@ -66,7 +66,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 	}
 	visit(new(program).operations())
 
-	for op := dems.Op(1); op.Valid(); op++ {
+	for _, op := range dems.Ops() {
 		output, done := outputs[op]
 		switch {
 		case !done:
