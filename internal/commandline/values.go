@@ -48,6 +48,9 @@ var leadingZeros = regexp.MustCompile(`^0+(\d+)$`)
 
 func (v *value) Set(text string) error {
 	text = v.clean(text)
+	if input.HasStrayCR(text) {
+		return errors.New("it contains a carriage return; save the script or env file with LF line ends")
+	}
 
 	switch v.Type() {
 	case "bool":

@@ -28,6 +28,7 @@ func commandWithEveryKindOfFlag() *cobra.Command {
 func TestValues(t *testing.T) {
 	for _, test := range []struct{ flag, given, want, refusal string }{
 		{flag: "text", given: "\"a b\"\r", want: "a b"},
+		{flag: "text", given: "data\r/n1\r", refusal: "carriage return"},
 		{flag: "key", given: "\"a\"\r", want: `"a"`},
 		{flag: "switch", given: "Yes\r", want: "true"},
 		{flag: "switch", given: "OFF", want: "false"},

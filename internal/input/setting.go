@@ -28,6 +28,19 @@ func Setting(value string) string {
 	return clean
 }
 
+// HasStrayCR reports whether a setting contains a CR that belongs neither to a CRLF nor to the name of an
+// existing file or folder. It comes from $BASE/n1 in a script with CRLF, or from an env file whose lines
+// end with CR alone.
+func HasStrayCR(value string) bool {
+	end := strings.LastIndexByte(value, '\r') + 1
+	if end == 0 || strings.HasPrefix(value[end:], "\n") {
+		return false
+	}
+
+	restOfName, _, _ := strings.Cut(value[end:], "/")
+	return !exists(value[:end] + restOfName)
+}
+
 // Arguments trims the arguments of a program. In a script with CRLF, the last one ends with CR, or is
 // a CR of its own. Names of existing files stay as they are, and --flag=value is left to the flag.
 func Arguments(given []string) []string {

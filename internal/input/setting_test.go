@@ -28,6 +28,14 @@ func TestSettingsAndArguments(t *testing.T) {
 		}
 	}
 
+	for value, want := range map[string]bool{
+		"new\r/n1": true, "old\rDEMSD_ID=n1": true, "old\r/n1": false, "old\r": false, "a=1\r\nb=2": false,
+	} {
+		if got := HasStrayCR(value); got != want {
+			t.Errorf("HasStrayCR(%q) = %t", value, got)
+		}
+	}
+
 	got := Arguments([]string{"status\r", "--auth\r", "", "\r", `"key"`, "old\r", "--dir=old\r", "\r"})
 	want := []string{"status", "--auth", "", "", `"key"`, "old\r", "--dir=old\r"}
 	if !slices.Equal(got, want) {
