@@ -184,7 +184,7 @@ func TestEntryRefusesWhatEncodersNeverWrite(t *testing.T) {
 		"endless varint":        {batch("\x01" + strings.Repeat("\xff", 11)), "bad varint"},
 		"varint beyond 64 bits": {batch("\x01" + strings.Repeat("\xff", 9) + "\x02"), "bad varint"},
 		"operation 0":           {batch("\x01\x01\x01\x01", change(schedule, 0, 0)), "unknown operation"},
-		"operation 12":          {batch("\x01\x01\x01\x01", change(schedule, 0, 12)), "unknown operation"},
+		"the next operation":    {batch("\x01\x01\x01\x01", change(schedule, 0, byte(len(dems.Ops())+1))), "unknown operation"},
 		"time beyond 47 bits":   {batch("\x01\x01\x01\x01", change(schedule, 1, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20)), "time"},
 		"key of 129 bytes":      {batch("\x01\x01\x01\x01", change(schedule, 8, append([]byte{0x81, 1}, bytes.Repeat([]byte("k"), 129)...)...)), "too large"},
 		"key beyond the end":    {batch("\x01\x01\x01\x01", change(schedule, 8, 100)), "truncated"},

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode"
@@ -89,16 +90,15 @@ func checkRecord(t *testing.T, read map[string]any, command *dems.Command, resul
 	}
 	// The parameters, read as a request, are the command again.
 	text := func(name string) string {
+		if number, found := read[name].(float64); found {
+			return strconv.FormatFloat(number, 'f', -1, 64)
+		}
 		value, _ := read[name].(string)
 		return value
 	}
-	request := dems.Request{
-		Op: text("op"), By: text("by"), CustomerID: text("customerID"), EventID: text("eventID"), EventType: text("eventType"),
-		NewEventID: text("newEventID"), NewEventType: text("newEventType"), OldEventID: text("oldEventID"),
-		OldEventType: text("oldEventType"), Bookings: text("bookings"), Key: text("key"), KeyGiven: read["key"] != nil,
-	}
-	if capacity, found := read["capacity"].(float64); found {
-		request.Capacity = json.Number(string(appendCapacity(nil, capacity))).String()
+	request := dems.Request{Op: text("op"), By: text("by"), Key: text("key"), KeyGiven: read["key"] != nil}
+	for p := range command.Op.Parameters().All() {
+		*request.Field(p) = text(p.String())
 	}
 	parsed, err := dems.DefaultCities().Parse(request)
 	if err != nil {
@@ -108,14 +108,6 @@ func checkRecord(t *testing.T, read map[string]any, command *dems.Command, resul
 	if parsed != recorded(command) {
 		t.Fatalf("%v\nreads as %+v\nof       %+v", read, parsed, *command)
 	}
-}
-
-func appendCapacity(dst []byte, capacity float64) []byte {
-	text, err := json.Marshal(uint32(capacity))
-	if err != nil {
-		panic(err)
-	}
-	return append(dst, text...)
 }
 
 // recorded returns a command without the parts that its operation does not have.
