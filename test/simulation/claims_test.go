@@ -18,7 +18,7 @@ import (
 	"dems/test/testcluster"
 )
 
-// This file checks the time limits of docs/reliability.md in virtual time. Only timers and messages
+// This file checks the time limits of docs/internals/testing.md in virtual time. Only timers and messages
 // take time there, so a busy machine changes nothing.
 
 // timed is a cluster with the timeouts of production, a client that writes and one that reads.

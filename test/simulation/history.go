@@ -24,6 +24,9 @@ type history struct {
 	highest  uint64                       // sequence of an answer
 	wrong    map[cluster.Incarnation]bool // incarnations with an injected fault
 	removals []removal
+	gone     map[cluster.Incarnation]bool // incarnations that were emptied
+	copies   map[cluster.NodeID]logCopy
+	closed   bool               // the cluster has ended
 	healthy  cluster.NodeStatus // of a node, when all were last healthy and equal
 	problem  error              // the first one found during the run
 }
@@ -57,21 +60,29 @@ type removal struct {
 }
 
 func newHistory() *history {
-	return &history{start: time.Now(), entries: make(map[uint64]*entry), wrong: make(map[cluster.Incarnation]bool)}
+	return &history{
+		start: time.Now(), entries: make(map[uint64]*entry), wrong: make(map[cluster.Incarnation]bool),
+		gone: make(map[cluster.Incarnation]bool), copies: make(map[cluster.NodeID]logCopy),
+	}
 }
 
 // applied records that a node has applied an entry.
 func (h *history) applied(id cluster.NodeID, got node.AppliedEntry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.closed {
+		return
+	}
 	known := h.entries[got.Index]
 	if known == nil {
 		known = &entry{AppliedEntry: got, at: time.Now(), states: make(map[state]bool)}
 		h.entries[got.Index] = known
 		h.last = max(h.last, got.Index)
 	}
-	if h.problem == nil && (!bytes.Equal(known.Data, got.Data) || !slices.Equal(known.Members, got.Members) ||
-		!known.Appended.Equal(got.Appended)) {
+	isSame := bytes.Equal(known.Data, got.Data) && slices.Equal(known.Members, got.Members) &&
+		known.Appended.Equal(got.Appended)
+	h.copiedLocked(id, got.Index, isSame)
+	if h.problem == nil && !isSame {
 		h.problem = h.errorf(time.Now(), "%s has applied another entry at %d than others", id, got.Index)
 	}
 	known.states[state{cluster.Incarnation{Node: id, Number: got.Incarnation}, got.State}] = true
@@ -111,10 +122,12 @@ func (h *history) wasWrong(incarnation cluster.Incarnation) bool {
 func (h *history) emptied(replaced *node.Replaced) {
 	emptied := cluster.Incarnation{Node: replaced.Removal.ID, Number: replaced.Removal.Incarnation}
 	h.mu.Lock()
-	again := slices.ContainsFunc(h.removals, func(r removal) bool { return r.incarnation == emptied })
+	again := h.gone[emptied]
+	h.gone[emptied] = true
 	if again && h.problem == nil {
 		h.problem = h.errorf(time.Now(), "%v is emptied twice", emptied)
 	}
+	h.deletedLocked(emptied.Node)
 	h.removals = append(h.removals, removal{emptied, h.last})
 	h.mu.Unlock()
 	if again {
@@ -156,7 +169,9 @@ func (h *history) lastBatch() cluster.Batch {
 func (h *history) settled(status cluster.NodeStatus) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.healthy = status
+	if !h.closed {
+		h.healthy = status
+	}
 }
 
 // errorf returns an error of a check, with its virtual time.

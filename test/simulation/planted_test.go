@@ -30,6 +30,9 @@ var findings = map[planted.Bug]struct {
 	planted.Unproven:    {Options{Seed: 4}, `was never made wrong and has state|ready false`},
 	planted.Stranded:    {Options{Seed: 3}, `fe2 does not answer`},
 	planted.Unforgiving: {Options{Seed: 0, Nodes: 3, Wrong: 2}, `after all faults were over: n\d\.\d is convicted`},
+
+	planted.MajorityFounding: {Options{Seed: 0}, `deletes the last copy|has applied another entry|has founded a cluster`},
+	planted.SnapshotGap:      {Options{Seed: 0}, `were called healthy|not all nodes are healthy|after all faults were over`},
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It begins with

@@ -1,7 +1,8 @@
 // Package simulation runs whole clusters from seeds: the nodes and front ends that ship, with their
 // consensus, storage and transport, on a network in memory and in the time of a testing/synctest
 // bubble. During a run nodes crash, are cut off and become wrong, and leaders change. After the
-// last fault the cluster has RecoveryTime to become healthy again.
+// last fault the cluster has RecoveryTime to become healthy again. Then it may lose folders, or
+// answers around a snapshot, or large packets. Last, a node is killed while all are called healthy.
 //
 // Every node reports the entries that it applies. After a run they are applied to a reference
 // machine. It checks every answer to a client, every node's state at every index, every conviction
@@ -80,6 +81,8 @@ type simulation struct {
 	token     string // of an operator
 	down      map[cluster.NodeID]bool
 	lying     map[cluster.NodeID]bool
+	clients   int // started so far
+	probes    int // sent so far
 }
 
 // Run runs a simulation in its own bubble.
@@ -127,6 +130,9 @@ func (s *simulation) configure(config *node.Config) {
 	config.HeartbeatTimeout, config.LeaderLease = standard.HeartbeatTimeout, standard.LeaderLease
 	config.SnapshotInterval = 500 * time.Millisecond
 	config.SnapshotThreshold, config.TrailingLogs = snapshotThreshold, snapshotThreshold/2
+	if random := s.stream(settingsStream); random.IntN(3) == 0 {
+		config.TrailingLogs = random.Uint64N(4)
+	}
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
 	config.Applied = func(entry node.AppliedEntry) { s.history.applied(id, entry) }
@@ -150,18 +156,11 @@ func tokens(t *testing.T) (*access.Verifier, string) {
 
 // play runs the cluster, its clients and the faults, and returns how long the recovery took.
 func (s *simulation) play(ctx context.Context) (time.Duration, error) {
-	for _, id := range s.IDs() {
-		s.StartNode(id)
-	}
+	s.found()
 	if err := s.awaitHealth(ctx, startTimeout); err != nil {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
 	}
-	asking, stop := context.WithCancel(ctx)
-	var clients sync.WaitGroup
-	for number := range 3 {
-		client := newClient(s, number)
-		clients.Go(func() { client.run(asking) })
-	}
+	stopClients := s.startClients(ctx)
 	if s.options.Wrong > 0 {
 		s.makeManyWrong(ctx)
 	} else {
@@ -170,12 +169,31 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	s.endFaults(ctx)
 	healed := time.Now()
 	time.Sleep(time.Duration(s.random.IntN(1000)) * time.Millisecond)
-	stop()
-	clients.Wait()
+	stopClients()
 	if err := s.awaitHealth(ctx, RecoveryTime-time.Since(healed)); err != nil {
 		return 0, fmt.Errorf("%v after all faults were over: %w", RecoveryTime, err)
 	}
-	return time.Since(healed), s.probe(ctx)
+	recovery := time.Since(healed)
+	if err := s.probe(ctx); err != nil {
+		return 0, err
+	}
+	return recovery, s.playMishap(ctx)
+}
+
+// startClients starts three clients. Stop ends them and waits for them.
+func (s *simulation) startClients(ctx context.Context) (stop func()) {
+	asking, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for range 3 {
+		client := newClient(s, s.clients)
+		s.clients++
+		running.Go(func() { client.run(asking) })
+	}
+
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // awaitHealth waits until the cluster is healthy. Meanwhile it restarts nodes that have ended by
@@ -235,7 +253,8 @@ func (s *simulation) probe(ctx context.Context) error {
 	defer cancel()
 	for number := range s.frontEnds {
 		probing := newClient(s, 10+number)
-		event, key := testEvent(0), fmt.Sprintf("probe-%d", number)
+		s.probes++
+		event, key := testEvent(0), fmt.Sprintf("probe-%d", s.probes)
 		for _, command := range []dems.Command{
 			{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: key},
 			{Op: dems.GetEvent, By: managerOf(event), Event: event},

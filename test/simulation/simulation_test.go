@@ -51,6 +51,7 @@ func playOne(t *testing.T) {
 var events = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node is released", "a node lies", "a front end accuses",
+	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost", "the MTU falls",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
