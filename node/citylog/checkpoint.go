@@ -82,8 +82,8 @@ func lastOf(checkpoints []checkpoint) checkpoint {
 	return checkpoints[len(checkpoints)-1]
 }
 
-// before returns the last checkpoint at or before a record.
-func before(checkpoints []checkpoint, first uint64) checkpoint {
+// around returns the last checkpoint at or before a record, and those after it.
+func around(checkpoints []checkpoint, first uint64) (before checkpoint, ahead []checkpoint) {
 	after := sort.Search(len(checkpoints), func(i int) bool { return checkpoints[i].records > first })
-	return lastOf(checkpoints[:after])
+	return lastOf(checkpoints[:after]), checkpoints[after:]
 }

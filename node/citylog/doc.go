@@ -11,7 +11,11 @@
 // records are fetched from the peers, and appended only if their chain digest is the one in the
 // replicated state.
 //
+// Every second and before a snapshot, each file is compared with what was written by its identity,
+// size and time. It is read whole after the start and when there is doubt. A damaged log is rebuilt
+// from the part of the open file that matches its checkpoints; the rest is fetched.
+//
 // The package never decides what a record says and never applies commands. Run is one goroutine
-// that writes the logs, and starts another one for reads. While a log has a gap, a third one
-// fetches what is missing. Run waits for them before it returns.
+// that writes the logs, and starts one for reads and one that verifies files. While a log has a gap,
+// another one repairs it. Run waits for them before it returns.
 package citylog

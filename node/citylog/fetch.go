@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	fetchTimeout  = 5 * time.Second // for one page
-	wholeAttempts = 20              // between two comparisons with one peer's whole log
-	fetchPauseMin = 50 * time.Millisecond
-	fetchPauseMax = 5 * time.Second
+	fetchTimeout    = 5 * time.Second // for one page
+	wholeAttempts   = 20              // between two comparisons with one peer's whole log
+	lastingAttempts = 5               // after which a gap counts as lasting: some seconds
+	fetchPauseMin   = 50 * time.Millisecond
+	fetchPauseMax   = 5 * time.Second
 )
 
 // Source is a peer, which has the same ordered records.
@@ -32,44 +33,65 @@ type Source interface {
 // replicated state.
 var errMismatch = errors.New("fetched records have another chain digest")
 
+// errNotFetched means that no peer has supplied the missing records.
+var errNotFetched = errors.New("no peer has supplied the records")
+
 // fetch appends the records to a log that the replicated state counts and the log does not have. It
-// asks one peer after another until one has all of them with the right chain digest, or ctx ends.
-//
-// If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
-// replaces the local one if it matches the replicated state.
-func (l *Logs) fetch(ctx context.Context, writer *writer) error {
+// tries until it has them or ctx ends. It needs no peer if a file of this node reaches the wanted
+// position; the caller then compares the two.
+func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) error {
 	pause := fetchPauseMin
 	nextWhole := make([]int, len(l.config.Sources)) // by source: the first attempt that may compare its whole log
 	for attempt := 0; ; attempt++ {
-		var target position
-		target.records, target.chain = l.config.State.CityLog(writer.city)
-		var problems error
-		for i := range l.config.Sources {
-			number := (attempt + i) % len(l.config.Sources) // another one is first each time
-			source := l.config.Sources[number]
-			records, err := l.fetchFile(ctx, source, writer.city, writer.end.position, target)
-			if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextWhole[number] {
-				nextWhole[number] = attempt + wholeAttempts
-				if records, err = l.fetchFile(ctx, source, writer.city, position{}, target); err == nil {
-					if err := l.setAside(writer); err != nil {
-						return errors.Join(err, records.Close())
-					}
-				}
-			}
-			if err == nil {
-				return writer.appendFile(ctx, records)
-			}
-			problems = errors.Join(problems, err)
+		err := writer.repair(ctx)
+		if err == nil && (wanted == nil || writer.end.records < wanted.records) {
+			err = l.fetchOnce(ctx, writer, attempt, nextWhole)
 		}
+		if !errors.Is(err, errNotFetched) && !errors.Is(err, errNotRebuilt) {
+			return err
+		}
+
 		if attempt%20 == 1 { // at once would complain of peers that are just starting
 			l.config.Logger.Warn("city log history cannot be fetched; until it is, no snapshot is taken",
-				"city", writer.city, "from", writer.end.records, "to", target.records, "error", problems)
+				"city", writer.city, "path", writer.path, "from", writer.end.records, "error", err)
+		}
+		if attempt == lastingAttempts {
+			writer.showGap(true)
 		}
 		if !wait.For(ctx, pause) {
 			return nil
 		}
 		pause = min(2*pause, fetchPauseMax)
 	}
+}
+
+// fetchOnce asks one peer after another until one has all missing records with the right chain digest.
+//
+// If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
+// replaces the local one if it matches the replicated state.
+func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextWhole []int) error {
+	var target position
+	target.records, target.chain = l.config.State.CityLog(writer.city)
+
+	problems := errNotFetched
+	for i := range l.config.Sources {
+		number := (attempt + i) % len(l.config.Sources) // another one is first each time
+		source := l.config.Sources[number]
+		records, err := l.fetchFile(ctx, source, writer.city, writer.end.position, target)
+		if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextWhole[number] {
+			nextWhole[number] = attempt + wholeAttempts
+			if records, err = l.fetchFile(ctx, source, writer.city, position{}, target); err == nil {
+				if err := l.setAside(writer, 0); err != nil {
+					return errors.Join(err, records.Close())
+				}
+			}
+		}
+		if err == nil {
+			return writer.appendFile(ctx, records)
+		}
+		problems = errors.Join(problems, err)
+	}
+	return problems
 }
 
 // fetchFile fetches the records from one position to another into a file without a name, which a

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
@@ -12,7 +13,7 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/durable"
+	"dems/internal/planted"
 )
 
 const (
@@ -24,17 +25,20 @@ const (
 type log struct {
 	*readable
 	writer    *writer      // nil while another goroutine has it, which appends records that are missing
-	replayed  *position    // how far Raft has replayed what the log has already; nil: nothing to compare
-	restored  *position    // of a snapshot that was installed while records were missing; nil: none
+	replay    *scanner     // how far Raft has replayed what the log has already; nil: nothing to compare
+	restored  *position    // to compare the log with once its gap is closed; nil: none
 	held      []fsm.Record // that come after the missing ones
 	heldBytes int
 }
 
 // readable is what every goroutine may use of a log.
 type readable struct {
-	city  dems.City
-	path  string
-	shown atomic.Pointer[view]
+	city    dems.City
+	path    string
+	shown   atomic.Pointer[view]
+	gap     atomic.Pointer[Gap] // nil: no record is missing
+	doubted atomic.Bool         // verify is to read the file
+	garbled atomic.Bool         // verify has found other lines than were written
 }
 
 // writer appends to the files of a log. It belongs to the goroutine that has it.
@@ -44,12 +48,17 @@ type writer struct {
 	buffer      []byte       // lines that are not yet written
 	end         checkpoint   // of all lines, buffer included
 	checkpoints []checkpoint // all in the index
+	opened      fs.FileInfo  // identifies file
+	seen        fs.FileInfo  // the file at the last inspection
+	shortened   bool         // the index knew of more records than the file had when it was opened
+	damaged     bool         // the file is to be salvaged
 }
 
 // view is the part of a log that readers see: the written lines.
 type view struct {
 	end         checkpoint
 	checkpoints []checkpoint
+	opened      fs.FileInfo
 }
 
 func openLog(dir string, city dems.City) (*log, error) {
@@ -63,8 +72,7 @@ func (w *writer) open() (err error) {
 	if w.file, err = os.OpenFile(w.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600); err != nil {
 		return err
 	}
-	index := w.path[:len(w.path)-len("log")] + "index"
-	if w.index, err = os.OpenFile(index, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600); err != nil {
+	if w.index, err = os.OpenFile(w.indexPath(), os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600); err != nil {
 		return errors.Join(err, w.file.Close())
 	}
 	if err := w.recover(); err != nil {
@@ -72,6 +80,8 @@ func (w *writer) open() (err error) {
 	}
 	return nil
 }
+
+func (w *writer) indexPath() string { return w.path[:len(w.path)-len("log")] + "index" }
 
 func (w *writer) close() error { return errors.Join(w.file.Close(), w.index.Close()) }
 
@@ -112,6 +122,8 @@ func (w *writer) recoverIndex() error {
 		return err
 	}
 	w.checkpoints, _ = parseIndex(data, w.city)
+	w.opened, w.seen = info, info
+	w.shortened = lastOf(w.checkpoints).offset > info.Size()
 	for lastOf(w.checkpoints).offset > info.Size() {
 		w.checkpoints = w.checkpoints[:len(w.checkpoints)-1]
 	}
@@ -182,8 +194,10 @@ func (w *writer) save() error {
 	if err := w.flush(); err != nil || w.end.offset == lastOf(w.checkpoints).offset {
 		return err
 	}
-	if err := w.file.Sync(); err != nil {
-		return err
+	if !planted.Has(planted.UnsyncedCityLog) {
+		if err := w.file.Sync(); err != nil {
+			return err
+		}
 	}
 	if _, err := w.index.Write(w.end.appendLine(nil)); err != nil {
 		return err
@@ -202,16 +216,7 @@ func (w *writer) sync() error {
 }
 
 // show lets readers see what is written.
-func (w *writer) show() { w.shown.Store(&view{w.end, w.checkpoints}) }
-
-// setAside begins the log anew, and renames the old one for people to examine.
-func (w *writer) setAside() error {
-	if err := errors.Join(w.close(), os.Rename(w.path, w.path+".damaged")); err != nil {
-		return err
-	}
-	w.shown.Store(new(view))
-	return errors.Join(w.open(), durable.SyncFolder(filepath.Dir(w.path)))
-}
+func (w *writer) show() { w.shown.Store(&view{w.end, w.checkpoints, w.opened}) }
 
 // hold keeps a record until those before it are there. At the limit it drops all records that it
 // keeps: they are fetched like those before them.

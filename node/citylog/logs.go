@@ -13,6 +13,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/durable"
+	"dems/internal/wait"
 )
 
 const (
@@ -57,6 +58,7 @@ type Logs struct {
 	queue   chan message
 	fetched chan fetched
 	reads   chan []Read
+	doubts  wait.Signal    // for verify
 	done    chan struct{}  // closed when Run has ended
 	group   sync.WaitGroup // the goroutines that Run starts
 	held    int            // heldBytes
@@ -89,7 +91,7 @@ type fetched struct {
 func Open(config Config) (*Logs, error) {
 	l := &Logs{
 		config: config, queue: make(chan message, queueLimit), fetched: make(chan fetched, len(config.Cities)),
-		reads: make(chan []Read, queueLimit), done: make(chan struct{}), held: heldBytes,
+		reads: make(chan []Read, queueLimit), done: make(chan struct{}), held: heldBytes, doubts: wait.NewSignal(),
 	}
 	err := errors.Join(os.MkdirAll(config.Dir, 0o700), durable.SyncFolder(filepath.Dir(config.Dir)))
 	for _, named := range config.Cities {

@@ -1,9 +1,8 @@
 package citylog
 
 import (
-	"bufio"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 
@@ -25,6 +24,9 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 	shown := log.shown.Load()
 	page := cluster.CityLogPage{First: first, Total: shown.end.records}
 	end = min(end, page.Total)
+	if first >= page.Total && log.gap.Load() != nil { // an empty page would say that the log ends here
+		return cluster.CityLogPage{}, fmt.Errorf("%s: %w", log.path, ErrGap)
+	}
 	if first >= end {
 		return page, nil
 	}
@@ -33,10 +35,12 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 		return cluster.CityLogPage{}, err
 	}
 	defer file.Close() // only read
-	from := before(shown.checkpoints, first)
-	reader := bufio.NewReaderSize(io.NewSectionReader(file, from.offset, shown.end.offset-from.offset), maxLineBytes)
-	for number := from.records; number < end; number++ {
-		line, err := reader.ReadSlice('\n')
+	for lines := shown.scan(file, first); lines.records < end; {
+		number := lines.records
+		line, err := lines.next()
+		if errors.Is(err, errGarbled) {
+			l.doubt(log)
+		}
 		if err != nil {
 			return cluster.CityLogPage{}, fmt.Errorf("city log %s: record %d: %w", log.path, number, err)
 		}

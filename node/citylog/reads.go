@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"dems"
 )
@@ -29,7 +30,8 @@ type readLog struct {
 	path    string
 	file    *os.File // nil until it is needed
 	size    int64
-	waiting []byte // lines that are not yet written
+	waiting []byte    // lines that are not yet written
+	looked  time.Time // when file was last compared with the one at path
 }
 
 // writeReads writes the records of reads until ctx ends, and then what is left. It never makes them
@@ -62,9 +64,25 @@ func (l *Logs) writeReads(ctx context.Context) {
 	}
 }
 
+// wasRotated reports whether the file was deleted, renamed or truncated. It looks once in an
+// inspectInterval.
+func (r *readLog) wasRotated() bool {
+	if time.Since(r.looked) < inspectInterval {
+		return false
+	}
+	r.looked = time.Now()
+
+	info, err := os.Stat(r.path)
+	return err != nil || info.Size() != r.size
+}
+
 // write writes the lines that wait. A file that would be too large is renamed first, in place of
 // the one before.
 func (r *readLog) write() (err error) {
+	if r.file != nil && r.wasRotated() {
+		err = r.file.Close()
+		r.file = nil
+	}
 	if r.file != nil && r.size+int64(len(r.waiting)) > readsBytes {
 		err = errors.Join(r.file.Close(), os.Rename(r.path, r.path+".old"))
 		r.file = nil

@@ -1,8 +1,11 @@
 package citylog
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"dems/fsm"
 )
@@ -13,6 +16,7 @@ import (
 func (l *Logs) Run(ctx context.Context) (err error) {
 	working, stop := context.WithCancel(context.Background())
 	l.group.Go(func() { l.writeReads(working) })
+	l.group.Go(func() { l.verify(working) })
 	defer func() {
 		stop()
 		close(l.done)
@@ -23,9 +27,21 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, l.Close())
 	}()
+	for _, log := range l.logs {
+		if log.writer.shortened {
+			l.config.Logger.Error("a city log was truncated or deleted and is being repaired; never rotate these files",
+				"path", log.path, "records", log.writer.end.records)
+		}
+	}
 	if err := l.compareAll(working, l.start); err != nil {
 		return err
 	}
+	for _, log := range l.logs {
+		l.doubt(log) // Open has read only what follows the last checkpoint
+	}
+
+	inspections := time.NewTicker(inspectInterval)
+	defer inspections.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -33,6 +49,8 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 			err = l.handle(working, m)
 		case f := <-l.fetched:
 			err = l.resume(working, f)
+		case <-inspections.C:
+			err = l.inspect(working)
 		}
 		if err == nil && len(l.queue) == 0 {
 			err = l.each((*writer).flush)
@@ -48,6 +66,9 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 		if err := l.handle(working, <-l.queue); err != nil {
 			return err
 		}
+	}
+	if err := l.inspect(working); err != nil { // a file that was deleted is lost once it is closed
+		return err
 	}
 	return l.each((*writer).sync)
 }
@@ -78,26 +99,37 @@ func (l *Logs) record(ctx context.Context, record fsm.Record) error {
 	case log.writer != nil && record.Number < log.writer.end.records:
 		return l.confirm(ctx, log, record)
 	case log.writer != nil && record.Number == log.writer.end.records:
+		log.replay = nil
 		return log.writer.append(record.Line)
 	}
 	log.hold(record, l.held)
-	return l.startFetching(ctx, log)
+	return l.startFetching(ctx, log, nil)
 }
 
-// confirm compares records that Raft replays with the log. When the replay has reached the end of
-// the log, both must have the same chain digest.
+// confirm compares a record that Raft replays with the log. If they differ, the log is written anew
+// from there.
 func (l *Logs) confirm(ctx context.Context, log *log, record fsm.Record) error {
-	at := log.replayed
-	if at == nil || record.Number != at.records {
+	replay := log.replay
+	if replay == nil || record.Number != replay.records {
 		return nil
 	}
-	at.records++
-	at.chain = fsm.ChainRecord(at.chain, record.Line)
-	if at.records < log.writer.end.records {
+
+	confirmed := replay.checkpoint
+	line, err := replay.next()
+	if err != nil && !errors.Is(err, errGarbled) {
+		return err
+	}
+	if bytes.Equal(line, record.Line) {
 		return nil
 	}
-	log.replayed = nil
-	return l.compare(ctx, log, *at)
+
+	if err := l.setAside(log.writer, confirmed.offset); err != nil {
+		return err
+	}
+	if err := l.compare(ctx, log, confirmed.position); err != nil { // what was kept may be damaged, too
+		return err
+	}
+	return l.record(ctx, record)
 }
 
 // compareAll compares the logs with the replicated state, after the start or after a snapshot was
@@ -114,31 +146,47 @@ func (l *Logs) compareAll(ctx context.Context, state []position) (err error) {
 // compare compares a log with the replicated state. While records are being fetched, it leaves that
 // to resume: they may lead to an older state.
 func (l *Logs) compare(ctx context.Context, log *log, state position) error {
+	w := log.writer
+	log.replay = nil
 	switch {
-	case log.writer == nil:
+	case w == nil:
 		log.restored = &state
-	case state.records > log.writer.end.records:
-		return l.startFetching(ctx, log)
-	case state.records < log.writer.end.records:
-		log.replayed = &state
-	case state.chain != log.writer.end.chain:
-		if err := l.setAside(log.writer); err != nil {
-			return err
-		}
-		return l.startFetching(ctx, log)
+		return nil
+	case state.records > w.end.records:
+		return l.startFetching(ctx, log, &state)
+	case state == w.end.position:
+		return nil
 	}
-	return nil
+
+	err := w.flush()
+	lines := w.shown.Load().scan(w.file, state.records)
+	for err == nil && lines.records < state.records {
+		_, err = lines.next()
+	}
+	switch {
+	case err == nil && lines.position == state:
+		log.replay = lines
+		return nil
+	case err != nil && !errors.Is(err, errGarbled):
+		return err
+	}
+
+	if err := l.setAside(w, 0); err != nil {
+		return err
+	}
+	return l.startFetching(ctx, log, &state)
 }
 
-func (l *Logs) setAside(writer *writer) error {
-	l.config.Logger.Error("a city log is not what the cluster recorded: it is set aside and fetched from peers",
+// setAside renames a log for people to examine, and begins it anew with its first bytes.
+func (l *Logs) setAside(writer *writer, keep int64) error {
+	l.config.Logger.Error("a city log is not what the cluster recorded: it is set aside and repaired",
 		"path", writer.path, "records", writer.end.records)
-	return writer.setAside()
+	return writer.rebuild(keep)
 }
 
 // startFetching starts the goroutine that appends what is missing after the end of a log, unless it
-// runs.
-func (l *Logs) startFetching(ctx context.Context, log *log) error {
+// runs. Wanted is the position from which records are held, nil if it is not known.
+func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) error {
 	writer := log.writer
 	if writer == nil {
 		return nil
@@ -146,9 +194,10 @@ func (l *Logs) startFetching(ctx context.Context, log *log) error {
 	if err := writer.flush(); err != nil {
 		return err
 	}
-	log.writer, log.replayed = nil, nil
-	l.config.Logger.Info("fetching city log history", "city", log.city, "from", writer.end.records)
-	l.group.Go(func() { l.fetched <- fetched{log, writer, l.fetch(ctx, writer)} })
+	log.writer, log.replay, log.restored = nil, nil, wanted
+	log.showGap(false)
+	l.config.Logger.Info("fetching city log history", "city", log.city, "path", log.path, "from", writer.end.records)
+	l.group.Go(func() { l.fetched <- fetched{log, writer, l.fetch(ctx, writer, wanted)} })
 	return nil
 }
 
@@ -165,17 +214,27 @@ func (l *Logs) resume(ctx context.Context, f fetched) error {
 			return err
 		}
 	}
-	return l.handle(ctx, message{records: held})
+	err := l.handle(ctx, message{records: held})
+	if f.log.writer != nil {
+		err = errors.Join(err, f.log.writer.flush())
+		f.log.gap.Store(nil)
+	}
+	return err
 }
 
 // sync makes the logs durable. They must be complete up to a state.
 func (l *Logs) sync(ctx context.Context, state State) error {
+	// After a snapshot, Raft no longer has the records that a damaged file has lost.
+	if err := l.inspect(ctx); err != nil {
+		return err
+	}
+
 	for _, log := range l.logs {
 		if records, _ := state.CityLog(log.city); log.writer == nil || log.writer.end.records < records {
-			if err := l.startFetching(ctx, log); err != nil {
+			if err := l.startFetching(ctx, log, nil); err != nil {
 				return err
 			}
-			return ErrGap
+			return fmt.Errorf("%s: %w", log.path, ErrGap)
 		}
 		if err := log.writer.sync(); err != nil {
 			return err

@@ -1,0 +1,170 @@
+package citylog
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// mishaps are what people and programs do to the file of a log.
+var mishaps = []struct {
+	name string
+	kept bool // an open file keeps the records
+	do   func(path string, data []byte) error
+}{
+	{"truncated", false, func(path string, _ []byte) error { return os.Truncate(path, 0) }},
+	{"cut within a line", false, func(path string, data []byte) error { return os.Truncate(path, int64(len(data)/2+9)) }},
+	{"deleted", true, func(path string, _ []byte) error { return os.Remove(path) }},
+	{"folder deleted", true, func(path string, _ []byte) error { return os.RemoveAll(filepath.Dir(path)) }},
+	{"renamed", true, func(path string, _ []byte) error { return os.Rename(path, path+".1") }},
+	{"replaced by a copy", true, func(path string, data []byte) error {
+		return errors.Join(os.Remove(path), os.WriteFile(path, data, 0o600))
+	}},
+	{"extended", true, func(path string, data []byte) error {
+		return os.WriteFile(path, append(data, "a note\n"...), 0o600)
+	}},
+	{"overwritten by a longer log", false, func(path string, _ []byte) error {
+		return os.WriteFile(path, bytes.Join(newState(200).lines[100:], nil), 0o600)
+	}},
+	{"edited", false, func(path string, data []byte) error {
+		edited := bytes.Replace(data, []byte("MTLM0003"), []byte("MTLM0004"), 1)
+		return errors.Join(os.WriteFile(path, edited, 0o600), os.Chtimes(path, time.Now(), time.Now()))
+	}},
+}
+
+// withLog runs body in synthetic time, with a log that has 20 of the state's 30 records.
+func withLog(t *testing.T, name string, hasPeer bool, body func(t *testing.T, logs *running, state *state)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			state := newState(30)
+			peer := &source{state: newState(0)}
+			if hasPeer {
+				peer.state = state
+			}
+
+			logs := run(t, filepath.Join(t.TempDir(), "logs"), state.at(0), peer)
+			logs.Append(state.records(0, 20))
+			logs.synced(state.at(20))
+			synctest.Wait()
+			body(t, logs, state)
+		})
+	})
+}
+
+func (r *running) suffer(mishap func(path string, data []byte) error) {
+	r.t.Helper()
+	if err := mishap(r.logs[0].path, readFile(r.t, r.config.Dir, "MTL.log")); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// expectRepaired checks that the file gets whole although nobody asks for it, and takes the rest.
+func (r *running) expectRepaired(state *state, records int) {
+	r.t.Helper()
+	time.Sleep(2 * fetchPauseMax)
+	file := readFile(r.t, r.config.Dir, "MTL.log")
+	if !bytes.Equal(file, bytes.Join(state.lines[:records], nil)) || r.Gaps() != nil {
+		r.t.Fatalf("gaps %v, and the file is\n%s", r.Gaps(), file)
+	}
+
+	r.Append(state.at(30).records(records, 30))
+	r.synced(state)
+	r.expect(state.lines)
+}
+
+func TestDamageIsRepaired(t *testing.T) {
+	for _, mishap := range mishaps {
+		withLog(t, mishap.name+" while running", !mishap.kept, func(_ *testing.T, logs *running, state *state) {
+			logs.suffer(mishap.do)
+			logs.expectRepaired(state, 20)
+		})
+		withLog(t, mishap.name+" after a snapshot", true, func(t *testing.T, logs *running, state *state) {
+			logs.end(nil)
+			logs.suffer(mishap.do)
+			run(t, logs.config.Dir, state, logs.config.Sources...).expectRepaired(state, 20)
+		})
+		withLog(t, mishap.name+" before a replay", false, func(t *testing.T, logs *running, state *state) {
+			logs.end(nil)
+			logs.suffer(mishap.do)
+			again := run(t, logs.config.Dir, state.at(0))
+			again.Append(state.at(20).records(0, 20))
+			again.expectRepaired(state, 20)
+		})
+		if mishap.kept {
+			withLog(t, mishap.name+" just before the end", false, func(t *testing.T, logs *running, state *state) {
+				logs.suffer(mishap.do)
+				logs.end(nil)
+				run(t, logs.config.Dir, state).expectRepaired(state, 20)
+			})
+		}
+	}
+}
+
+// Later writes hide an edit that keeps the size.
+func TestEditIsFoundByReading(t *testing.T) {
+	withLog(t, "page", true, func(t *testing.T, logs *running, state *state) {
+		logs.suffer(mishaps[len(mishaps)-1].do)
+		logs.Append(state.at(25).records(20, 25))
+		synctest.Wait()
+
+		if _, err := logs.Page(mtl, 0, 25, MaxPageBytes); !errors.Is(err, errGarbled) {
+			t.Errorf("the page is served: %v", err)
+		}
+		logs.expectRepaired(state, 25)
+	})
+}
+
+func TestNobodyHasTheRecords(t *testing.T) {
+	withLog(t, "until a copy is put back", false, func(t *testing.T, logs *running, state *state) {
+		copied := readFile(t, logs.config.Dir, "MTL.log")
+		writeFile(t, logs.config.Dir, "MTL.log", []byte{})
+		if err := logs.Sync(t.Context(), state); !errors.Is(err, ErrGap) {
+			t.Fatalf("a snapshot may be taken: %v", err)
+		}
+
+		logs.Append(state.at(25).records(20, 25))
+		time.Sleep(time.Minute)
+		if gaps := logs.Gaps(); !slices.Equal(gaps, []Gap{{File: "MTL.log", Lasting: true}}) {
+			t.Errorf("gaps %v", gaps)
+		}
+
+		writeFile(t, logs.config.Dir, "MTL.log", copied)
+		logs.expectRepaired(state, 25)
+	})
+}
+
+func TestDamagedFilesAreKept(t *testing.T) {
+	withLog(t, "twice", true, func(t *testing.T, logs *running, state *state) {
+		names := []string{"MTL.log.damaged", "MTL.log.damaged.2"}
+		for _, name := range names {
+			writeFile(t, logs.config.Dir, "MTL.log", []byte(name))
+			logs.synced(state)
+		}
+		for _, name := range names {
+			if got := readFile(t, logs.config.Dir, name); string(got) != name {
+				t.Errorf("%s has %q", name, got)
+			}
+		}
+	})
+}
+
+func TestReadsMayBeRotated(t *testing.T) {
+	withLog(t, "renamed", false, func(t *testing.T, logs *running, _ *state) {
+		path := filepath.Join(logs.config.Dir, "MTL.reads.log")
+		for number := range 2 {
+			err := logs.AppendReads(t.Context(), read(number))
+			time.Sleep(inspectInterval)
+			if err := errors.Join(err, os.Rename(path, path+".1")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := readFile(t, logs.config.Dir, "MTL.reads.log.1"); !bytes.Equal(got, read(1)[0].Line) {
+			t.Errorf("the second file has %s", got)
+		}
+	})
+}
