@@ -207,6 +207,7 @@ type NodeView struct {
 	Applied     uint64    `json:"applied"` // log index
 	Digest      Digest    `json:"digest"`  // of the state at Applied
 	Strikes     int       `json:"strikes"`
+	Problems    Problems  `json:"problems"` // a healthy node can have some, too
 }
 
 // CityLogPage is consecutive ordered records of one city's log.

@@ -90,7 +90,8 @@ func (r *batchRun) judgeChange(v *view, index uint64) {
 	evidence := quorum.Evidence{Index: index, Expected: "the batch that it was given", Answered: "another batch"}
 	for _, voter := range v.incarnations {
 		if r.attempt.target.node.is(voter.Node) {
-			r.proposer.judge.wrong(voter.Node, voter.Number, evidence)
+			judge := r.proposer.judge
+			judge.turns.take(voter.Node, func() { judge.wrong(voter.Node, voter.Number, evidence) })
 		}
 	}
 }

@@ -71,6 +71,7 @@ type Reply struct {
 
 // Check is one check of /readyz.
 type Check struct {
-	Name string
-	Err  error // nil: passed
+	Name    string
+	Err     error  // nil: passed
+	Warning string // what is wrong although the check has passed; "" if nothing is
 }

@@ -80,6 +80,7 @@ type Core struct {
 	judge    *judge
 	proposer *proposer
 	reader   *reader
+	writes   writeOutcomes
 
 	lastBackup atomic.Pointer[node]        // the node that gave the last backup, or a part of it
 	cities     atomic.Pointer[dems.Cities] // nil: not known yet
@@ -101,6 +102,9 @@ func NewCore(config Config) (*Core, error) {
 	c.members = newMembers(&config, c.metrics, c.judge)
 	c.proposer = newProposer(common, c.judge)
 	c.reader = newReader(common, c.proposer)
+	if config.Metrics != nil {
+		config.Metrics.MustRegister(healthMetrics{c})
+	}
 	if config.Revoked != nil {
 		config.Revoked(nil)
 	}
@@ -149,7 +153,7 @@ func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
 		return Reply{}, dems.Errorf(dems.Unavailable,
 			"The nodes have nearly no %s left, so nothing can be added; ask an operator, or remove something.", short)
 	}
-	return c.proposer.submit(ctx, command, false)
+	return c.write(ctx, command, false)
 }
 
 // adds reports whether a command can make the state grow. An event that exists only gets another

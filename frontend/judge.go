@@ -28,6 +28,7 @@ type judge struct {
 	*common
 	reporter *reporter
 	slots    chan struct{} // for compareLimit
+	turns    turns
 
 	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
 
@@ -40,6 +41,13 @@ func newJudge(c *common) *judge {
 	return &judge{
 		common: c, reporter: newReporter(c), slots: make(chan struct{}, compareLimit),
 		rechecking: map[cluster.NodeID]bool{},
+	}
+}
+
+// rightInTurn counts a right answer of a node after its earlier answers.
+func (j *judge) rightInTurn(id cluster.NodeID, incarnation uint64) {
+	if j.turns.busy.Load() || j.struck.Load() { // in this order: a turn ends after its strike
+		j.turns.take(id, func() { j.right(id, incarnation) })
 	}
 }
 
@@ -101,30 +109,46 @@ func (j *judge) ballot(b *batch, ballot *quorum.Ballot) {
 	switch judgment {
 	case quorum.Right:
 		if !b.recheck {
-			j.right(ballot.Node, ballot.Incarnation)
+			j.rightInTurn(ballot.Node, ballot.Incarnation)
 		}
 	case quorum.Wrong:
-		expected, answered := b.decision.Load().State.String(), ballot.State.String()
-		if ballot.Contradicted {
-			expected, answered = "results that match its vote", "other results"
-		}
-		for range b.decision.Load().commands {
-			j.wrongVote(b, ballot, "state "+expected, "state "+answered)
-		}
+		vote := *ballot
+		j.turns.take(vote.Node, func() { j.wrongState(b, &vote) })
 	case quorum.Different:
-		if ballot.Bytes != nil {
-			j.compare(b, ballot, ballot.Bytes)
-			return
+		j.different(b, view.find(ballot.Node), *ballot)
+	}
+}
+
+// wrongState counts every command of a batch as answered wrongly.
+func (j *judge) wrongState(b *batch, ballot *quorum.Ballot) {
+	expected, answered := b.decision.Load().State.String(), ballot.State.String()
+	if ballot.Contradicted {
+		expected, answered = "results that match its vote", "other results"
+	}
+	for range b.decision.Load().commands {
+		j.wrongVote(b, ballot, "state "+expected, "state "+answered)
+	}
+}
+
+// different judges a vote for other results than the majority's. It asks the node for the results
+// unless they came with the vote.
+func (j *judge) different(b *batch, n *node, vote quorum.Ballot) {
+	fill := j.turns.reserve(vote.Node)
+	if vote.Bytes != nil {
+		fill(func() { j.compare(b, &vote, vote.Bytes) })
+		return
+	}
+
+	asks := j.workers.startLimited(j.slots, func(ctx context.Context) {
+		reply, err := askResults(ctx, n, b)
+		if err != nil || cluster.DigestOf(reply.Results) != vote.Results {
+			j.logger.Debug("no results for a wrong vote", "node", vote.Node, "batch", b.number, "error", err)
+			reply.Results = nil
 		}
-		n, vote := view.find(ballot.Node), *ballot
-		j.workers.startLimited(j.slots, func(ctx context.Context) {
-			reply, err := askResults(ctx, n, b)
-			if err != nil || cluster.DigestOf(reply.Results) != vote.Results {
-				j.logger.Debug("no results for a wrong vote", "node", vote.Node, "batch", b.number, "error", err)
-				reply.Results = nil
-			}
-			j.compare(b, &vote, reply.Results)
-		})
+		fill(func() { j.compare(b, &vote, reply.Results) })
+	})
+	if !asks {
+		fill(func() {})
 	}
 }
 
@@ -155,9 +179,8 @@ func (j *judge) wrongVote(b *batch, ballot *quorum.Ballot, expected, answered st
 // through the log as a recheck. The nodes vote on the result and keep a record of the votes.
 func (j *judge) wrongRead(p *proposer, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte) {
 	id := voter.Node
-	j.wrong(id, voter.Number, quorum.Evidence{
-		Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered),
-	})
+	evidence := quorum.Evidence{Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered)}
+	j.turns.take(id, func() { j.wrong(id, voter.Number, evidence) })
 	if query.Kind != cluster.OperationQuery {
 		return
 	}

@@ -45,6 +45,7 @@ type members struct {
 
 	mu        sync.Mutex              // held while current is replaced
 	convicted map[cluster.NodeID]bool // as a majority last reported it
+	progress  quorum.Progress
 }
 
 func newMembers(config *Config, metrics *coreMetrics, judge *judge) *members {
@@ -166,6 +167,13 @@ func (m *members) update(n *node, status cluster.NodeStatus, err error) {
 	m.reconsiderLocked()
 }
 
+// assess returns the health of each of the peers.
+func (m *members) assess(v *view, peers []quorum.Peer, reports map[cluster.NodeID]cluster.Health) []quorum.Assessment {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return quorum.Assess(&v.configuration, peers, &m.progress, reports, time.Now())
+}
+
 // fail records that a node did not do a leader's work.
 func (m *members) fail(n *node) {
 	m.mu.Lock()
@@ -188,6 +196,7 @@ func (m *members) reconsiderLocked() {
 	leader, term := next.configuration.Leader(peers, time.Now())
 	next.leader, next.term, next.short = next.find(leader), term, next.configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
+	m.progress.Observe(&next.configuration, peers, time.Now())
 	if next.leader == current.leader && next.term == current.term && next.short == current.short &&
 		next.configuration.Index == current.configuration.Index &&
 		len(next.configuration.Members) == len(current.configuration.Members) {
@@ -206,7 +215,7 @@ func (m *members) noteLapsesLocked(v *view, peers []quorum.Peer) {
 	for _, n := range v.voters {
 		condition := v.configuration.Condition(peers, n.name())
 		if m.convicted[n.name()] && condition == cluster.Correct {
-			m.judge.right(n.name(), n.peer().Status.Incarnation)
+			m.judge.rightInTurn(n.name(), n.peer().Status.Incarnation)
 		}
 		m.convicted[n.name()] = condition == cluster.Convicted
 	}

@@ -25,7 +25,7 @@ const (
 // request is a command that is to be ordered through the log.
 type request struct {
 	command      dems.Command
-	recheck      bool // it is evidence against a node; see judge.wrongRead
+	recheck      bool // it gives evidence but no strikes; see judge.wrongRead and Core.startProbe
 	state        atomic.Int32
 	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
 	done         chan answer // holds one

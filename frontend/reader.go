@@ -142,7 +142,7 @@ func (r *reader) judge(query *cluster.Query, right *cluster.Answer, got *quorum.
 	case got.Version != right.Version:
 	case !r.members.view().incarnations.Counts(name, incarnation):
 	case bytes.Equal(answered, right.Result):
-		r.proposer.judge.right(name, incarnation)
+		r.proposer.judge.rightInTurn(name, incarnation)
 	default:
 		r.proposer.judge.wrongRead(r.proposer, got.Voter, query, right.Result, answered)
 	}

@@ -2,11 +2,13 @@ package frontend
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
-	"fmt"
-	"slices"
+	"sync"
+	"time"
 
 	"dems/cluster"
+	"dems/quorum"
 )
 
 // Status implements Cluster.
@@ -17,57 +19,87 @@ func (c *Core) Status(ctx context.Context) cluster.Status {
 
 // status asks all nodes for their status. It also returns how many voters answer and are ready.
 func (c *Core) status(ctx context.Context) (status cluster.Status, ready int) {
-	nodes := c.members.view().distinct()
-	status.Nodes = make([]cluster.NodeView, len(nodes))
-	for n, got := range askNodes(ctx, c.workers, nodes, askStatus) {
+	failures := map[*node]error{}
+	for n, got := range askNodes(ctx, c.workers, c.members.view().distinct(), askStatusAndHealth) {
+		failures[n] = got.err
 		if got.err == nil {
 			c.members.update(n, got.value, nil)
 		}
-		answers := got.err == nil && n.is(got.value.ID)
-		node := c.nodeView(n, answers)
-		status.Nodes[slices.Index(nodes, n)] = node
-		if answers && got.value.Ready && node.Suffrage == cluster.Voter {
-			ready++
+	}
+
+	view := c.members.view()
+	nodes := view.distinct()
+	peers, reports := make([]quorum.Peer, len(nodes)), map[cluster.NodeID]cluster.Health{}
+	for i, n := range nodes {
+		peers[i] = n.peer()
+		peers[i].Answers = peers[i].Answers && failures[n] == nil
+		if health := n.health.Load(); health != nil {
+			reports[peers[i].ID] = *health
 		}
 	}
-	view := c.members.view()
+
+	for i, health := range c.members.assess(view, peers, reports) {
+		if !peers[i].Answers {
+			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]]))
+		}
+		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
+	}
+
 	status.Term = view.term
 	if view.leader != nil {
 		status.Leader = view.leader.name()
 	}
+	if view.hasVoters() {
+		ready = view.configuration.Ready(peers)
+	}
 	return status, ready
 }
 
-// nodeView describes a node by its last status.
-func (c *Core) nodeView(n *node, answers bool) cluster.NodeView {
-	view, peer := c.members.view(), n.peer()
-	last, strikes := peer.Status, c.judge.strikesOf(peer.ID, peer.Status.Incarnation)
-	return cluster.NodeView{
-		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: view.suffrage(n), Applied: last.Applied,
-		Digest: last.Digest, Strikes: strikes,
-		State: cluster.StateOf(answers && last.Ready, view.configuration.Condition(view.peers(), peer.ID), strikes),
+// askStatusAndHealth returns a node's status, and keeps its report of health. Polls do not ask for
+// the report, so it costs nothing while nobody looks.
+func askStatusAndHealth(ctx context.Context, n *node) (cluster.NodeStatus, error) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+
+	if reporter, ok := n.replica.(cluster.HealthReporter); ok {
+		asking.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+			defer cancel()
+
+			health, err := reporter.Health(ctx)
+			switch {
+			case err == nil:
+				n.health.Store(&health)
+			case cluster.KindOf(err) == cluster.BadRequest: // an older version; after other errors the last one stays
+				n.health.Store(nil)
+			}
+		})
 	}
+	return askStatus(ctx, n)
 }
 
-// Checks implements Cluster. A convicted voter that answers counts as available: the others outvote
-// it, and the service goes on.
-func (c *Core) Checks(ctx context.Context) []Check {
-	_, ready := c.status(ctx)
-	view := c.members.view()
-	unless := func(passed bool, problem string) error {
-		if passed {
-			return nil
-		}
-		return errors.New(problem)
+// whyNoAnswer returns the problem of a node that has not given its status. The error may be nil.
+func whyNoAnswer(err error) cluster.Problem {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	if ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter) {
+		return cluster.Problemf(cluster.CertificateExpired, "Its certificate expired at %s, so it cannot be reached.",
+			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 	}
-	return []Check{
-		{"majority", unless(view.hasVoters() && ready >= view.majority(),
-			fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.voters)))},
-		{"leader", unless(view.hasLeader(), "no leader is known")},
-		{"session", unless(c.proposer.session.Load() != nil,
-			"the nodes have not opened a session for this front end yet")},
-		{"cities", unless(c.cities.Load() != nil, "the registry has not been read yet")},
-		{"revocations", unless(c.config.Revoked == nil || c.knowsVoid.Load(),
-			"no majority has said yet which tokens are void")},
+
+	if cluster.KindOf(err) == cluster.NotReady {
+		_, reason := refusal(err)
+		return cluster.Problemf(cluster.Unreachable, "It gives no status: %.200q.", reason)
+	}
+	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end.")
+}
+
+// nodeView describes a node by its last status.
+func (c *Core) nodeView(v *view, n *node, peer *quorum.Peer, health quorum.Assessment) cluster.NodeView {
+	last := &peer.Status
+	strikes := c.judge.strikesOf(peer.ID, last.Incarnation)
+	return cluster.NodeView{
+		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: v.suffrage(n), Applied: last.Applied,
+		Digest: last.Digest, Strikes: strikes, Problems: cluster.NewProblems(health.Problems...),
+		State: cluster.StateOf(health.Carries, v.configuration.Condition(v.peers(), peer.ID), strikes),
 	}
 }

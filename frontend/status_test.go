@@ -103,7 +103,7 @@ func TestChecks(t *testing.T) {
 		equal(t, "", h.failed())
 		h.w.set(h.node(2), hanging)
 		equal(t, "", h.failed())
-		h.w.change(func() { h.node(1).unready = true })
+		h.w.change(func() { h.node(1).unready, h.node(1).lagging = true, true })
 		equal(t, "majority", h.failed())
 	})
 }
@@ -136,11 +136,12 @@ func TestMetricsAreRegistered(t *testing.T) {
 				family.Metric[0].GetHistogram().GetSampleCount() != 1 {
 				t.Errorf("%s: %v", name, family.Metric)
 			}
-			if labels := family.Metric[0].GetLabel(); len(labels) > 0 && len(family.Metric) != 3 { // nodes; kinds of reports
+			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())} // nodes or kinds of reports; nodes and codes
+			if len(family.Metric) != byLabels[len(family.Metric[0].GetLabel())] {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 12 {
+		if len(families) != 15 {
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })

@@ -17,6 +17,7 @@ type node struct {
 	replica cluster.Replica
 	pollNow wait.Signal
 	id      atomic.Pointer[cluster.NodeID]
+	health  atomic.Pointer[cluster.Health] // its last report; nil: none
 
 	mu   sync.Mutex
 	last quorum.Peer // what polls and proposals have shown; its ID is not used

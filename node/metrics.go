@@ -33,7 +33,7 @@ func newMetrics() *metrics {
 		Buckets: latencies,
 	})
 	m.incidents = m.factory.NewCounterVec(prometheus.CounterOpts{
-		Name: "dems_node_incidents_total", Help: "Incidents that this node has applied since it started.",
+		Name: "dems_node_incidents_total", Help: "New incidents since the node started, by kind.",
 	}, []string{"kind"})
 	for _, kind := range cluster.IncidentKinds() {
 		m.incidents.WithLabelValues(kind.String())
@@ -61,6 +61,12 @@ func (m *metrics) watch(s *server) error {
 	for _, named := range s.config.Cities {
 		gauge("city_log_bytes", "Size of a city log.", prometheus.Labels{"city": named.City.String()},
 			func() float64 { return float64(s.state.logs.Size(named.City)) })
+	}
+	for _, code := range cluster.ProblemCodes() {
+		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
+			gauge("problem", "1 while the node has a problem, by code.", prometheus.Labels{"code": string(code)},
+				func() float64 { return oneIf(s.problems().Has(code)) })
+		}
 	}
 	if s.config.Metrics == nil {
 		return nil

@@ -19,10 +19,4 @@ func TestIsScarce(t *testing.T) {
 			t.Errorf("%d of %d units of %d: %v", c.left, c.all, c.unit, got)
 		}
 	}
-	if short := shortOf(t.TempDir()); short != "" {
-		t.Logf("this machine is short of %s", short)
-	}
-	if total := readNumber("/proc/meminfo", "MemTotal:"); total == 0 {
-		t.Log("this system does not say how much memory it has")
-	}
 }

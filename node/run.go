@@ -37,6 +37,7 @@ func (n *Node) Run(ctx context.Context) error {
 		case <-n.work.Done():
 		}
 	})
+	background.Go(func() { n.watchHealth(n.work) })
 	n.config.Endpoint.Serve(serve(n.server))
 	if err := n.start(&background); err != nil && n.work.Err() == nil {
 		n.fail(err)
@@ -90,7 +91,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	n.manager.Start(background)
 	background.Go(func() { n.state.auditAgain(n.work) })
 	background.Go(func() { n.state.voteAgain(n.work) })
-	background.Go(func() { n.watchResources(n.work) })
+	background.Go(func() { n.expireReplaced(n.work) })
 	background.Go(func() { j.catchUp(n.work, goal) })
 	background.Go(func() {
 		if err := j.register(n.work); err != nil {

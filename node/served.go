@@ -24,6 +24,7 @@ type served struct {
 // open is what every server with a certificate may call.
 type open interface {
 	Status(ctx context.Context) (cluster.NodeStatus, error)
+	Health(ctx context.Context) (cluster.Health, error)
 	ReadIndex(ctx context.Context) (uint64, error)
 	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
 	Report(ctx context.Context, report cluster.Report) error

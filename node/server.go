@@ -26,6 +26,8 @@ type server struct {
 	queries chan struct{} // one token for each query call
 	backups chan struct{} // one token for each backup that is being sent
 	founded atomic.Bool   // all founders have registered
+
+	observed atomic.Pointer[[]cluster.Problem] // what watchHealth has found last
 }
 
 func newServer(r *replica) *server {

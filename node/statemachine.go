@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -45,6 +46,8 @@ type stateMachine struct {
 	configurations configurations
 	// applied is the last entry whose votes can be read and whose records the city logs were given.
 	applied appliedIndex
+	// snapshotFailure is why the last snapshot was not kept; nil if it was.
+	snapshotFailure atomic.Pointer[error]
 
 	mu       sync.RWMutex
 	machine  *fsm.Machine
@@ -135,7 +138,9 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 // notify counts incidents, applies revocations and wakes the replica manager.
 func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	for i := range applied.Incidents {
-		s.metrics.incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
+		if !s.isReplayed(entry) {
+			s.metrics.incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
+		}
 	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
@@ -143,6 +148,14 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	if entry.Type == raft.LogConfiguration || applied.Kind != cluster.BatchEntry {
 		s.membersChanged()
 	}
+}
+
+// isReplayed reports whether an entry belongs to the past: it was in the log at the start, or this
+// incarnation replaces another one and is still catching up.
+func (s *stateMachine) isReplayed(entry *raft.Log) bool {
+	// An entry of a later term may have taken the place of one that was never committed.
+	wasLogged := entry.Index <= s.folder.Extent.LastCommand && entry.Term <= s.folder.Extent.Term
+	return wasLogged || s.node.Number > 1 && !s.isVoter()
 }
 
 // applyOne applies an entry. After an error the state is undefined, so the node has failed before
@@ -243,6 +256,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.mu.Unlock()
 	s.history.restored(machine.Index(), machine.Digest())
 	s.logs.Restored(machine)
+	s.snapshotFailure.Store(nil)
 	s.revoke()
 	s.applied.advance(machine.Index())
 	s.config.Logger.Info("installed a snapshot from the leader", "index", machine.Index(), "digest", machine.Digest())
@@ -273,6 +287,16 @@ const (
 // It refuses a snapshot whose state does not fit its digest or is not what a majority of the voters
 // had. So a wrong state does not spread. The node goes on until its peers have judged it.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
+	if err := s.persist(sink); err != nil {
+		s.of.snapshotFailure.Store(&err)
+		return err
+	}
+
+	s.of.snapshotFailure.Store(nil)
+	return nil
+}
+
+func (s *snapshot) persist(sink raft.SnapshotSink) error {
 	ctx := context.Background()
 	if err := s.check(ctx); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"dems/cluster"
 )
 
-// The messages of the RPC, each with its fields in order. docs/formats.md describes them.
+// The messages of the RPC, each with its fields in order. docs/internals/formats.md describes them.
 
 // nothing is an empty message.
 type nothing struct{}

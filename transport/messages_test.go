@@ -78,6 +78,7 @@ var allMessages = []func(*testing.T, []byte){
 	strict((*cluster.Codec).Node), strict((*cluster.Codec).AnyNode), strict(votesFields), strict(batchReplyFields), strict(batchIDFields),
 	strict(queriesFields), strict(answersFields), strict(statusFields), strict(pageRequestFields), strict(pageFields),
 	strict(reportFields), strict(suspicionFields), strict(opinionFields), strict(faultFields), strict(backupPartFields),
+	strict(healthFields),
 	func(_ *testing.T, data []byte) { read(data, failureFields) },
 	func(t *testing.T, data []byte) {
 		if frame, err := readFrame(bytes.NewReader(data), 1<<10); err == nil && len(frame) > len(data) {
@@ -91,6 +92,7 @@ func FuzzMessages(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(write(f, votesFrom(3, 2), votesFields))
 	f.Add(write(f, testQueries, queriesFields))
+	f.Add(write(f, testHealth, healthFields))
 	f.Add(write(f, testStatus, statusFields))
 	f.Add(write(f, cluster.QueryReply{Answers: []cluster.Answer{{Version: 1, Result: []byte("x")}, {}}}, answersFields))
 	f.Add(write(f, cluster.Report{Kind: 2, Node: "n2", Indexes: []uint64{1, 2}, Expected: "a", Answered: "b"}, reportFields))

@@ -39,7 +39,7 @@ func (p *program) clusterCommand() *cobra.Command {
 	}
 	command.AddCommand(&cobra.Command{
 		Use:     "status",
-		Short:   "Show the leader and the state of each node",
+		Short:   "Show the leader and the state and problems of each node",
 		Example: "  demsctl cluster status",
 		RunE:    show(p, (*client.Client).ClusterStatus, writeCluster),
 	}, &cobra.Command{
@@ -64,5 +64,14 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 	for _, node := range view.Nodes {
 		fmt.Fprintf(page, "%s\t%d\t%s\t%s\t%d\t%.12s\t%d\n", node.ID, node.Incarnation, node.State, node.Suffrage,
 			node.Applied, node.Digest, node.Strikes)
+	}
+
+	heading := "\nProblems:\n"
+	for _, node := range view.Nodes {
+		for _, problem := range node.Problems.All() {
+			head := fmt.Sprintf("  %s: %s: ", cmp.Or(node.ID, "?"), problem.Code)
+			fmt.Fprintln(page, heading+fold(head, problem.Detail))
+			heading = ""
+		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"dems/frontend"
+	"dems/internal/input"
 	"dems/transport"
 )
 
@@ -35,6 +37,7 @@ type certificate interface {
 // followed is a certificate that is read again when it changes.
 type followed struct {
 	certificate
+	towards  string
 	logger   *slog.Logger
 	problem  string    // why it could not be read the last time
 	reminded time.Time // when the problem, or the coming end, was last logged
@@ -61,7 +64,26 @@ func (c *certificates) add(towards string, one certificate) {
 		Name: "dems_certificate_expiry_timestamp_seconds", Help: "When the certificate ends, in Unix time.",
 		ConstLabels: prometheus.Labels{"towards": towards},
 	}, func() float64 { return float64(one.NotAfter().Unix()) }))
-	c.all = append(c.all, &followed{certificate: one, logger: c.logger.With("towards", towards)})
+	c.all = append(c.all, &followed{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
+}
+
+// checks returns the lines of /readyz that say when the certificates end. One that has expired is only
+// a warning: open connections outlive it, and writes go on over them.
+func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
+	for _, each := range c.all {
+		name, ends := "certificate", each.NotAfter().UTC()
+		if each.towards != "servers" {
+			name += " for " + each.towards
+		}
+
+		check := frontend.Check{Name: name + " until " + ends.Format(time.DateOnly)}
+		if now.After(ends) {
+			check.Name = name
+			check.Warning = "it has expired (" + ends.Format(time.RFC3339) + "), so no new connection succeeds"
+		}
+		checks = append(checks, check)
+	}
+	return checks
 }
 
 // run reads the certificates again until ctx ends.
@@ -98,6 +120,9 @@ func (f *followed) check(now time.Time) {
 	case problem != "" && (problem != f.problem || due):
 		f.reminded = now
 		f.logger.Error("the certificate cannot be read again; the one before stays", "error", problem)
+	case now.After(f.NotAfter()) && (due || !f.reminded.After(f.NotAfter())):
+		f.reminded = now
+		f.logger.Error("the certificate has expired; no new connection succeeds", "expired", f.NotAfter())
 	case problem == "" && due && f.NotAfter().Sub(now) < transport.RenewalPeriod:
 		f.reminded = now
 		f.logger.Warn("the certificate ends soon; afterwards no new connection succeeds", "expires", f.NotAfter())
@@ -114,11 +139,11 @@ type webCertificate struct {
 
 // Reload implements certificate.
 func (w *webCertificate) Reload() (changed bool, err error) {
-	certificate, err := os.ReadFile(w.certFile)
+	certificate, err := input.ReadFile(w.certFile)
 	if err != nil {
 		return false, err
 	}
-	key, err := os.ReadFile(w.keyFile)
+	key, err := input.ReadFile(w.keyFile)
 	if err != nil {
 		return false, err
 	}

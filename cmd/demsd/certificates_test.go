@@ -10,12 +10,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"dems/frontend"
 	"dems/transport"
 )
 
@@ -60,6 +62,10 @@ func TestCertificateLog(t *testing.T) {
 		{43*day + 3, false, errors.New("half a key"), "half a key"},
 		{43*day + 4, true, nil, "INFO certificates have changed"},
 		{44 * day, false, nil, ""},
+		{700*day - 1, false, nil, "WARN the certificate ends soon"},
+		{700*day + 1, false, nil, "ERROR the certificate has expired"},
+		{700*day + 2, false, nil, ""},
+		{701*day + 1, false, nil, "ERROR the certificate has expired"},
 	} {
 		log.Reset()
 		certificate.changed, certificate.err = step.changed, step.err
@@ -71,6 +77,21 @@ func TestCertificateLog(t *testing.T) {
 		if !strings.Contains(said, step.said) || (said == "") != (step.said == "") {
 			t.Errorf("after %v: said %q, want %q", step.at, said, step.said)
 		}
+	}
+}
+
+func TestChecksSayThatACertificateHasExpired(t *testing.T) {
+	end := time.Date(2030, 5, 1, 0, 0, 0, 0, time.UTC)
+	certificates := newCertificates(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	certificates.add("servers", &plannedCertificate{expires: end})
+	certificates.add("clients", &plannedCertificate{expires: end.AddDate(0, 0, 1)})
+
+	want := []frontend.Check{
+		{Name: "certificate", Warning: "it has expired (2030-05-01T00:00:00Z), so no new connection succeeds"},
+		{Name: "certificate for clients until 2030-05-02"},
+	}
+	if got := certificates.checks(end.Add(time.Second)); !slices.Equal(got, want) {
+		t.Errorf("got %+v", got)
 	}
 }
 

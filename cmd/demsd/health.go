@@ -70,7 +70,7 @@ not asked: see demsctl cluster status.`,
 		Use:   "frontend",
 		Short: "Check whether a front end is ready",
 		Long: `frontend asks the front end for /readyz. It is well when a majority of the nodes
-answers it.`,
+answers it and its writes do not keep failing.`,
 		Example: "  demsd health frontend --listen 127.0.0.1:8080 --wait 1m",
 		RunE: func(command *cobra.Command, _ []string) error {
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {

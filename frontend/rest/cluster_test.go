@@ -42,13 +42,14 @@ func TestRegistry(t *testing.T) {
 func TestCluster(t *testing.T) {
 	digest := cluster.Digest{0x00, 0x11, 0x22, 0xff}
 	h := newRESTTest(&restFake{status: cluster.Status{Leader: "n2", Term: 7, Nodes: []cluster.NodeView{
-		{ID: "n1", Incarnation: 1, State: "down", Suffrage: cluster.Voter},
+		{ID: "n1", Incarnation: 1, State: "down", Suffrage: cluster.Voter,
+			Problems: cluster.NewProblems(cluster.Problemf(cluster.NoProgress, "It stands still."))},
 		{ID: "n2", Incarnation: 3, State: "healthy", Suffrage: cluster.Voter, Applied: 812, Digest: digest, Strikes: 1},
 	}}})
 	_, body := send(t, h, validCalls["getCluster"])
 	want := `{"leader":"n2","term":7,"nodes":[` +
-		`{"id":"n1","incarnation":1,"state":"down","suffrage":"voter","applied":0,"digest":"00000000000000000000000000000000","strikes":0},` +
-		`{"id":"n2","incarnation":3,"state":"healthy","suffrage":"voter","applied":812,"digest":"001122ff000000000000000000000000","strikes":1}]}`
+		`{"id":"n1","incarnation":1,"state":"down","suffrage":"voter","applied":0,"digest":"00000000000000000000000000000000","strikes":0,"problems":[{"code":"no_progress","detail":"It stands still."}]},` +
+		`{"id":"n2","incarnation":3,"state":"healthy","suffrage":"voter","applied":812,"digest":"001122ff000000000000000000000000","strikes":1,"problems":[]}]}`
 	if body != want {
 		t.Errorf("got  %s\nwant %s", body, want)
 	}
@@ -118,6 +119,9 @@ func TestHealth(t *testing.T) {
 		{"/readyz", []frontend.Check{passed}, 200, "ok"},
 		{"/readyz", nil, 200, "ok"},
 		{"/readyz?verbose", []frontend.Check{passed, passed}, 200, "[+]cities ok\n[+]cities ok\nreadyz check passed\n"},
+		{"/readyz", []frontend.Check{{Name: "node n2", Warning: "slow"}}, 200, "ok"},
+		{"/readyz?verbose", []frontend.Check{{Name: "node n2", Warning: "a\nb"}}, 200, "[!]node n2: a b\nreadyz check passed\n"},
+		{"/readyz?verbose=True", []frontend.Check{passed}, 200, "[+]cities ok\nreadyz check passed\n"},
 		{"/readyz?verbose=true", []frontend.Check{passed}, 200, "[+]cities ok\nreadyz check passed\n"},
 		{"/readyz?verbose=1", nil, 200, "readyz check passed\n"},
 		{"/readyz", []frontend.Check{passed, failed}, 503, "[+]cities ok\n[-]majority failed: 1 of 3 nodes answers\nreadyz check failed\n"},

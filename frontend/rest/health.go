@@ -54,21 +54,23 @@ func (h *Handler) check(ctx context.Context) []frontend.Check {
 	return h.checks.results
 }
 
-// ready reports whether a majority answers. The checks are listed when it does not, or on request.
+// ready reports whether the front end can write. The checks are listed when it cannot, or on request.
 func (h *Handler) ready(ctx context.Context, x *exchange) error {
 	verbose := x.query.Has("verbose")
-	if value := x.query.Get("verbose"); value != "" && value != "true" && value != "1" {
+	if value := x.query.Get("verbose"); value != "" && !strings.EqualFold(value, "true") && value != "1" {
 		return malformed("verbose takes no value, or true.")
 	}
 	failed := false
 	for _, check := range h.check(ctx) {
-		if check.Err == nil {
-			x.output = append(x.output, "[+]"+check.Name+" ok\n"...)
-			continue
+		line := "[+]" + check.Name + " ok"
+		switch {
+		case check.Err != nil:
+			failed = true
+			line = "[-]" + check.Name + " failed: " + check.Err.Error()
+		case check.Warning != "":
+			line = "[!]" + check.Name + ": " + check.Warning
 		}
-		failed = true
-		problem := strings.Join(strings.Fields(check.Err.Error()), " ") // on one line
-		x.output = append(x.output, "[-]"+check.Name+" failed: "+problem+"\n"...)
+		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")
 	switch {

@@ -112,7 +112,9 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // answers in a row, of those that missed any
 	for wait.For(ctx, healthInterval) {
-		statuses, members := m.statuses(ctx), m.config.Node.Roster().Members
+		statuses := m.statuses(ctx)
+		m.hear(statuses)
+		members := m.config.Node.Roster().Members
 		m.compareClocks(statuses, members)
 		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
 			clear(missed)

@@ -65,6 +65,7 @@ type Manager struct {
 	verdictDue     wait.Signal
 	notes          chan note
 	behind         atomic.Int64 // how far this node's clock is behind, a time.Duration
+	heard          heard
 
 	mu       sync.Mutex
 	suspects *quorum.Suspects
@@ -77,6 +78,7 @@ func New(config Config) *Manager {
 		config: &config, logger: config.Logger, notes: make(chan note, maxNotes),
 		replacementDue: wait.NewSignal(), removalDue: wait.NewSignal(), verdictDue: wait.NewSignal(),
 		suspects: quorum.NewSuspects(), noted: make(map[string]time.Time),
+		heard: heard{statuses: map[cluster.NodeID]cluster.NodeStatus{}, missed: map[cluster.NodeID]int{}},
 	}
 }
 

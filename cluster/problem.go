@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+)
+
+// ProblemCode names a kind of problem of a node. Later versions may add codes.
+type ProblemCode string
+
+// Problems that keep a node from carrying the cluster.
+const (
+	Unreachable        ProblemCode = "unreachable"         // it does not answer
+	Waiting            ProblemCode = "waiting"             // it waits to found or join a cluster
+	CatchingUp         ProblemCode = "catching_up"         // it has not applied what the others have
+	NoProgress         ProblemCode = "no_progress"         // it applies nothing while the others do
+	NoLeader           ProblemCode = "no_leader"           // it follows no leader
+	NoVote             ProblemCode = "no_vote"             // its incarnation is no voter
+	CutOff             ProblemCode = "cut_off"             // without the leader it would reach no majority
+	CertificateExpired ProblemCode = "certificate_expired" // it can make no new connection
+)
+
+// Problems with which a node stays healthy.
+const (
+	HistoryMissing   ProblemCode = "history_missing"   // a city log lacks records
+	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
+	LowDisk          ProblemCode = "low_disk"
+	LowMemory        ProblemCode = "low_memory"
+)
+
+// ProblemCodes returns the codes that this version knows.
+func ProblemCodes() []ProblemCode {
+	return []ProblemCode{
+		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory,
+	}
+}
+
+// Problem is something that is wrong with a node.
+type Problem struct {
+	Code ProblemCode `json:"code"`
+	// Detail is for people. /readyz shows it to anybody, so it names no address and no path above the
+	// data folder.
+	Detail string `json:"detail"`
+}
+
+// Problemf returns a problem with a formatted detail.
+func Problemf(code ProblemCode, format string, arguments ...any) Problem {
+	return Problem{Code: code, Detail: fmt.Sprintf(format, arguments...)}
+}
+
+// Problems is a list of problems that never changes. It is no slice, so that it and NodeView can be
+// compared with ==. The zero value is the empty list. In JSON it is an array.
+type Problems struct{ encoded string }
+
+// NewProblems returns a list of problems.
+func NewProblems(all ...Problem) Problems {
+	if len(all) == 0 {
+		return Problems{}
+	}
+	return Problems{string(Append(nil, &all, problemsFields))}
+}
+
+func problemsFields(c *Codec, all *[]Problem) {
+	List(c, all, math.MaxInt32, 1, func(c *Codec, problem *Problem) {
+		Text(c, &problem.Code, math.MaxInt32)
+		Text(c, &problem.Detail, math.MaxInt32)
+	})
+}
+
+// All returns the problems in their order, nil if there are none.
+func (p Problems) All() (all []Problem) {
+	if p.encoded != "" {
+		problemsFields(NewReader([]byte(p.encoded)), &all)
+	}
+	return all
+}
+
+// Has reports whether one of the problems has a code.
+func (p Problems) Has(code ProblemCode) bool {
+	return slices.ContainsFunc(p.All(), func(problem Problem) bool { return problem.Code == code })
+}
+
+// Equal reports whether two lists are the same.
+func (p Problems) Equal(other Problems) bool { return p == other }
+
+// String returns the codes and details on one line.
+func (p Problems) String() string {
+	var parts []string
+	for _, problem := range p.All() {
+		parts = append(parts, string(problem.Code)+": "+problem.Detail)
+	}
+	return strings.Join(parts, " ")
+}
+
+// MarshalJSON implements json.Marshaler.
+func (p Problems) MarshalJSON() ([]byte, error) { return json.Marshal(p.All()) }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (p *Problems) UnmarshalJSON(data []byte) error {
+	var all []Problem
+	if err := json.Unmarshal(data, &all); err != nil {
+		return err
+	}
+
+	*p = NewProblems(all...)
+	return nil
+}
+
+// Health is what a node knows about itself beyond its NodeStatus.
+type Health struct {
+	Problems []Problem // those that do not follow from the nodes' statuses
+	Silent   []NodeID  // peers that have not answered it for some seconds
+}
+
+// HealthReporter is a Replica that reports its health.
+type HealthReporter interface {
+	// Health returns the node's report. A node of an older version answers BadRequest.
+	Health(ctx context.Context) (Health, error)
+}

@@ -1,0 +1,163 @@
+package frontend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// probeTimeout bounds a write by which the front end finds out whether it can write.
+	probeTimeout = 5 * time.Second
+	// probeWait is how long after its start checks wait for a probe. Later checks get its outcome.
+	probeWait = time.Second
+	// leastPatience is how long a client has to wait until its leaving counts as a failed write.
+	leastPatience = time.Second
+)
+
+// Checks implements Cluster. A convicted voter that answers counts as available: the others outvote
+// it, and the service goes on. The problems of nodes are warnings.
+func (c *Core) Checks(ctx context.Context) []Check {
+	status, ready := c.status(ctx)
+	checks := c.readiness(ctx, ready)
+
+	for _, node := range status.Nodes {
+		for _, problem := range node.Problems.All() {
+			if node.ID != "" { // the check of the majority covers nodes that never answered
+				name := fmt.Sprintf("node %s %s", node.ID, problem.Code)
+				checks = append(checks, Check{Name: name, Warning: problem.Detail})
+			}
+		}
+	}
+	return checks
+}
+
+// readiness returns the checks that can fail, given how many voters are ready.
+func (c *Core) readiness(ctx context.Context, ready int) []Check {
+	view := c.members.view()
+	hasMajority := view.hasVoters() && ready >= view.majority()
+
+	writes := c.writes.update(func(w *quorum.Writes) { w.Polled(hasMajority && view.hasLeader()) })
+	if writes.ProbeDue(time.Now()) && (hasMajority || view.hasLeader()) {
+		probe := c.startProbe()
+		if probe != nil && !writes.OutweighPolls(time.Now()) {
+			probe.done.Wait(ctx, probeWait-time.Since(probe.started))
+			writes = c.writes.current()
+		}
+	}
+
+	check := func(name string, passed bool, problem string) Check {
+		if passed {
+			return Check{Name: name}
+		}
+		return Check{Name: name, Err: errors.New(problem)}
+	}
+	polled := func(name string, passed bool, problem string) Check {
+		if !passed && writes.OutweighPolls(time.Now()) {
+			return Check{Name: name, Warning: problem + ", but writes succeed"}
+		}
+		return check(name, passed, problem)
+	}
+	return []Check{
+		polled("majority", hasMajority, fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.voters))),
+		polled("leader", view.hasLeader(), "no leader is known"),
+		check("session", c.proposer.session.Load() != nil,
+			"the nodes have not opened a session for this front end yet"),
+		check("cities", c.cities.Load() != nil, "the registry has not been read yet"),
+		check("revocations", c.config.Revoked == nil || c.knowsVoid.Load(),
+			"no majority has said yet which tokens are void"),
+		check("writes", !writes.KeepFailing(), "no majority has answered the last writes"),
+	}
+}
+
+// writeOutcomes is quorum.Writes for concurrent use, with the probe that is under way.
+type writeOutcomes struct {
+	inDoubt atomic.Bool // otherwise a success takes no lock
+	probe   atomic.Pointer[probe]
+
+	mu     sync.Mutex
+	writes quorum.Writes
+}
+
+// probe is a write of the front end itself.
+type probe struct {
+	started time.Time
+	done    wait.Signal // closed when its outcome is noted
+}
+
+func (o *writeOutcomes) update(change func(*quorum.Writes)) quorum.Writes {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	change(&o.writes)
+	o.inDoubt.Store(o.writes.InDoubt())
+	return o.writes
+}
+
+func (o *writeOutcomes) current() quorum.Writes {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.writes
+}
+
+// write submits a command and notes the outcome.
+func (c *Core) write(ctx context.Context, command dems.Command, recheck bool) (Reply, error) {
+	started, acknowledged := time.Now(), c.proposer.acknowledged.Load()
+	reply, err := c.proposer.submit(ctx, command, recheck)
+
+	switch {
+	case err == nil:
+		if c.writes.inDoubt.Load() {
+			c.writes.update(func(w *quorum.Writes) { w.Succeeded(time.Now()) })
+		}
+	case c.proposer.acknowledged.Load() != acknowledged:
+		// Other writes have succeeded meanwhile: the front end is only busy.
+	case dems.CodeOf(err) == dems.NoMajority, errors.Is(ctx.Err(), context.DeadlineExceeded),
+		time.Since(started) >= leastPatience:
+		c.writes.update(func(w *quorum.Writes) { w.Failed(time.Now()) })
+	}
+	return reply, err
+}
+
+// startProbe returns the probe that is under way, and starts one if there is none. It returns nil if
+// the front end cannot write yet. A load balancer sends no writes to a front end that is not ready,
+// so without probes it would never be ready again.
+//
+// A probe is a read that is ordered through the log. It takes the whole path of a write, on nodes of
+// every version, and changes no event and no city log. As a recheck it costs no node a strike.
+func (c *Core) startProbe() *probe {
+	cities := c.cities.Load()
+	if cities == nil || c.proposer.session.Load() == nil {
+		return nil
+	}
+
+	p := &probe{started: time.Now(), done: wait.NewSignal()}
+	if !c.writes.probe.CompareAndSwap(nil, p) {
+		return c.writes.probe.Load()
+	}
+
+	city := (*cities)[0].City
+	event := dems.EventID{City: city, Slot: dems.Morning, Date: dems.Date{Month: 1, Day: 1}}
+	command := dems.Command{
+		Op: dems.GetEvent, Time: p.started.UTC().Truncate(time.Millisecond),
+		By: dems.UserID{City: city, Role: dems.Manager}, Event: dems.EventKey{Type: dems.Seminar, ID: event},
+	}
+	c.workers.start(func(ctx context.Context) {
+		defer close(p.done)
+		defer c.writes.probe.Store(nil)
+
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		if _, err := c.write(ctx, command, true); err != nil {
+			c.logger.Warn("the front end cannot write", "error", err)
+		}
+	})
+	return p
+}

@@ -1,0 +1,135 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/node/citylog"
+	"dems/node/storage"
+	"dems/quorum"
+)
+
+var _ cluster.HealthReporter = served{}
+
+// Health implements cluster.HealthReporter.
+func (s *server) Health(context.Context) (cluster.Health, error) {
+	if err := s.gone(); err != nil {
+		return cluster.Health{}, err
+	}
+
+	problems := s.localProblems()
+	if s.isAwaitedFounder() {
+		problems = append(problems, cluster.Problemf(cluster.Waiting, "It has not registered in the new cluster yet."))
+	}
+
+	_, silent := s.manager.Heard()
+	return cluster.Health{Problems: problems, Silent: silent}, nil
+}
+
+// isAwaitedFounder reports whether this node has founded the cluster and has yet to register. If it
+// died now, the others would take no write.
+func (s *server) isAwaitedFounder() bool {
+	if s.founded.Load() || !s.ready.Load() || s.knowsNothing() {
+		return false
+	}
+
+	_, awaited := s.awaitedFounders()
+	return slices.Contains(awaited, s.config.ID)
+}
+
+// localProblems returns the problems that no other server can see in this node's status.
+func (s *server) localProblems() []cluster.Problem {
+	var problems []cluster.Problem
+	add := func(code cluster.ProblemCode, format string, arguments ...any) {
+		problems = append(problems, cluster.Problemf(code, format, arguments...))
+	}
+
+	if expiry := s.config.Endpoint.CertificateExpiry(); time.Now().After(expiry) {
+		add(cluster.CertificateExpired, "Its certificate expired at %s, so no new connection succeeds; "+
+			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
+	}
+
+	gaps := s.state.logs.Gaps()
+	for _, gap := range gaps {
+		file := path.Join(storage.CityLogFolder, gap.File)
+		if gap.Lasting {
+			add(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node takes no "+
+				"snapshot and gives no backup; put a copy of the file back.", file)
+		} else {
+			add(cluster.HistoryMissing, "%s lacks records and is being repaired.", file)
+		}
+	}
+
+	// Raft tries again only after a while, but a gap that is closed hinders no snapshot any more.
+	failure := s.state.snapshotFailure.Load()
+	if failure != nil && (len(gaps) > 0 || !errors.Is(*failure, citylog.ErrGap)) {
+		add(cluster.SnapshotsFailing, "Its last snapshot failed, so its Raft log grows; the node's log says why.")
+	}
+	return problems
+}
+
+// problems returns all problems that this node knows of itself.
+func (s *server) problems() cluster.Problems {
+	var observed []cluster.Problem
+	if last := s.observed.Load(); last != nil {
+		observed = *last
+	}
+	return cluster.NewProblems(slices.Concat(observed, s.localProblems())...)
+}
+
+// watchHealth follows this node's problems, and logs when one begins or ends, until ctx ends.
+func (s *server) watchHealth(ctx context.Context) {
+	var progress quorum.Progress
+	var before cluster.Problems
+
+	s.noteResources()
+	for wait.For(ctx, resourcesInterval) {
+		s.noteResources()
+		s.observed.Store(new(s.observe(&progress)))
+
+		now := s.problems()
+		for _, problem := range now.All() {
+			if !before.Has(problem.Code) {
+				s.config.Logger.Warn("the node has a problem", "code", problem.Code, "detail", problem.Detail)
+			}
+		}
+		for _, code := range cluster.ProblemCodes() {
+			if before.Has(code) && !now.Has(code) {
+				s.config.Logger.Info("a problem has ended", "code", code)
+			}
+		}
+		before = now
+	}
+}
+
+// observe judges this node as a front end does, by the statuses that the replica manager asks for
+// anyway. It does not wait for the state machine, which may be the part that hangs.
+func (s *server) observe(progress *quorum.Progress) []cluster.Problem {
+	peers := []quorum.Peer{{ID: s.config.ID, Polled: true, Answers: true, Status: cluster.NodeStatus{
+		Incarnation: s.state.node.Number, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: s.raft().Leader(),
+		Applied: s.state.applied.get(), Short: *s.short.Load(),
+	}}}
+
+	// A silent peer is taken to be as far as any other. It may be the leader, from which this node is cut off.
+	statuses, silent := s.manager.Heard()
+	var furthest uint64
+	for _, status := range statuses {
+		furthest = max(furthest, status.Applied)
+	}
+	for id := range s.peers {
+		peer := quorum.Peer{ID: id, Polled: true, Status: statuses[id]}
+		if slices.Contains(silent, id) {
+			peer.Status.Applied = furthest
+		}
+		peers = append(peers, peer)
+	}
+
+	configuration, now := s.state.configuration(), time.Now()
+	progress.Observe(&configuration, peers, now)
+	return progress.Problems(&configuration, peers, &peers[0], now)
+}

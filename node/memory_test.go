@@ -1,0 +1,75 @@
+package node
+
+import (
+	"maps"
+	"testing"
+	"testing/fstest"
+)
+
+func TestMemoryIsScarce(t *testing.T) {
+	type files = map[string]string
+	const (
+		limit, nearly, none = "1000000000\n", "990000000\n", "9223372036854771712\n"
+
+		top   = "sys/fs/cgroup/"
+		slice = top + "system.slice/"
+		unit  = slice + "dems.service/"
+	)
+	v2 := files{
+		"proc/self/cgroup":      "0::/system.slice/dems.service\n",
+		"proc/self/mountinfo":   "30 23 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw\n",
+		unit + "memory.max":     "max\n",
+		unit + "memory.current": nearly,
+	}
+	v1 := files{
+		"proc/self/cgroup": "5:cpu,cpuacct:/\n4:memory:/docker/abc/dems\n0::/other\n",
+		"proc/self/mountinfo": "30 23 0:26 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw\n" +
+			"31 23 0:27 /docker/abc /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n",
+		top + "memory/dems/memory.stat":           "hierarchical_memory_limit " + none,
+		top + "memory/dems/memory.usage_in_bytes": nearly,
+	}
+
+	for _, test := range []struct {
+		name         string
+		system, more files
+		want         bool
+	}{
+		{"no Linux", nil, files{"proc/meminfo": ""}, false},
+		{"machine", nil, files{"proc/meminfo": "MemTotal:  8000000 kB\nMemAvailable:  9000 kB\n"}, true},
+		{"no limit", v2, nil, false},
+		{"MemoryMax", v2, files{unit + "memory.max": limit}, true},
+		{"parent", v2, files{slice + "memory.max": limit, slice + "memory.current": nearly}, true},
+		{"container", v2, files{
+			"proc/self/cgroup": "0::/\n", top + "memory.max": limit, top + "memory.current": nearly,
+		}, true},
+		{"page cache", v2, files{
+			unit + "memory.max": limit, unit + "memory.stat": "inactive_file 0\nactive_file 500000000\n",
+		}, false},
+		{"cache grew between two reads", v2, files{
+			unit + "memory.max": limit, unit + "memory.stat": "inactive_file 995000000\n",
+		}, false},
+		{"tmpfs", v2, files{
+			unit + "memory.max": limit, unit + "memory.stat": "file 500000000\nshmem 500000000\nactive_file 0\n",
+		}, true},
+		{"v1 without a limit", v1, nil, false},
+		{"v1", v1, files{top + "memory/dems/memory.stat": "hierarchical_memory_limit " + limit}, true},
+		{"v1 parent", v1, files{
+			top + "memory/memory.limit_in_bytes": limit, top + "memory/memory.usage_in_bytes": nearly,
+		}, true},
+		{"v1 page cache", v1, files{
+			top + "memory/dems/memory.stat": "hierarchical_memory_limit " + limit + "total_active_file 500000000\n",
+		}, false},
+	} {
+		all := files{"proc/meminfo": "MemTotal:  8000000 kB\nMemFree:  1 kB\nMemAvailable:  4000000 kB\n"}
+		maps.Copy(all, test.system)
+		maps.Copy(all, test.more)
+		root := fstest.MapFS{}
+		for name, text := range all {
+			root[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+
+		if got := findMemory(root).isScarce(); got != test.want {
+			t.Errorf("%s: scarce is %v", test.name, got)
+		}
+	}
+}

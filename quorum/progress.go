@@ -1,0 +1,145 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"dems/cluster"
+)
+
+const (
+	// StallLimit is how long a node may take to apply what a majority has applied.
+	StallLimit = 10 * time.Second
+	// catchUpLimit takes its place for a node that has started, come back or stalled. It leaves time
+	// for two polls.
+	catchUpLimit = 3 * time.Second
+	// electionLimit is how long a node that had a leader may be without one.
+	electionLimit = 2 * time.Second
+)
+
+// Progress follows whether the nodes keep up with the majority. It needs only their statuses, so it
+// works for nodes of every version. The zero Progress is ready to use.
+type Progress struct {
+	paces map[cluster.NodeID]*pace // of the nodes that answer
+}
+
+// pace is the progress of one node since it began to answer.
+//
+// Under load no two statuses have the same index, and in an idle cluster no index moves. So a node
+// is measured by the time that it takes to reach an index that a majority had: its goal.
+type pace struct {
+	applied uint64
+	moved   time.Time // when applied last changed
+	goal    uint64
+	since   time.Time // when the goal was set
+	keepsUp bool
+	led     time.Time // when it last named a leader; zero if never
+}
+
+// Applied returns the highest index that a majority of the voters has reported as applied. No single
+// node can raise it.
+func (c *Configuration) Applied(peers []Peer) uint64 {
+	var indexes []uint64
+	for _, p := range c.electorate(peers) {
+		indexes = append(indexes, p.Status.Applied)
+	}
+	if len(indexes) == 0 {
+		return 0
+	}
+
+	slices.Sort(indexes)
+	return indexes[len(indexes)-Majority(len(indexes))]
+}
+
+// Observe takes the last statuses of all nodes. Callers poll each node about once a second.
+func (p *Progress) Observe(c *Configuration, peers []Peer, now time.Time) {
+	if slices.ContainsFunc(peers, func(peer Peer) bool { return !peer.Polled }) {
+		return // the majority may be further than the first answers show
+	}
+	if p.paces == nil {
+		p.paces = map[cluster.NodeID]*pace{}
+	}
+
+	majority := c.Applied(peers)
+	for i := range peers {
+		peer := &peers[i]
+		if !peer.Answers {
+			delete(p.paces, peer.ID)
+			continue
+		}
+
+		known := p.paces[peer.ID]
+		if known == nil || peer.Status.Applied < known.applied { // an index falls only by a restart
+			known = &pace{goal: majority, since: now, moved: now}
+			p.paces[peer.ID] = known
+		}
+		known.observe(&peer.Status, majority, now)
+	}
+}
+
+func (p *pace) observe(status *cluster.NodeStatus, majority uint64, now time.Time) {
+	if status.Applied != p.applied {
+		p.applied, p.moved = status.Applied, now
+	}
+	if status.Leader != "" {
+		p.led = now
+	}
+
+	took := now.Sub(p.since)
+	switch {
+	case p.applied >= majority, p.applied >= p.goal && took <= catchUpLimit:
+		p.keepsUp = true
+	case p.applied < p.goal && took >= StallLimit:
+		p.keepsUp = false
+	}
+	p.keepsUp = p.keepsUp && status.Ready
+
+	if p.applied >= min(p.goal, majority) {
+		p.goal, p.since = majority, now
+	}
+}
+
+// isStalled reports whether the node has stood still before its goal for StallLimit.
+func (p *pace) isStalled(now time.Time) bool {
+	return !p.keepsUp && p.applied < p.goal && min(now.Sub(p.since), now.Sub(p.moved)) >= StallLimit
+}
+
+// Problems returns the problems that follow from the statuses for a node that answers.
+func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.Time) []cluster.Problem {
+	status, known := &of.Status, p.paces[of.ID]
+	if known == nil { // not observed yet
+		known = &pace{keepsUp: status.Applied >= c.Applied(peers)}
+	}
+
+	var problems []cluster.Problem
+	add := func(code cluster.ProblemCode, format string, arguments ...any) {
+		problems = append(problems, cluster.Problemf(code, format, arguments...))
+	}
+
+	switch {
+	case status.Fresh:
+		add(cluster.Waiting, "It is new or empty, and waits to found or join the cluster.")
+	case known.isStalled(now):
+		add(cluster.NoProgress, "It has made no progress for %v or more: it has applied entry %d, a majority %d.",
+			StallLimit, status.Applied, c.Applied(peers))
+	case !status.Ready:
+		add(cluster.CatchingUp, "It has not caught up since its start: it has applied entry %d.", status.Applied)
+	case !known.keepsUp:
+		add(cluster.CatchingUp, "It has applied entry %d, a majority %d.", status.Applied, c.Applied(peers))
+	}
+
+	if !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit {
+		add(cluster.NoLeader, "It follows no leader.")
+	}
+	if !status.Fresh && !c.Current(of) {
+		add(cluster.NoVote, "Its incarnation %d is no voter.", status.Incarnation)
+	}
+
+	switch status.Short {
+	case "disk", cluster.LogDisk:
+		add(cluster.LowDisk, "It has nearly no %s left.", status.Short)
+	case "memory":
+		add(cluster.LowMemory, "It has nearly no memory left.")
+	}
+	return problems
+}

@@ -1,0 +1,129 @@
+package health_test
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/node"
+)
+
+func (h *harness) cityLog(id cluster.NodeID) string {
+	return filepath.Join(h.Dir(id), "logs", "TOR.log")
+}
+
+func frequentSnapshots(config *node.Config) {
+	config.SnapshotInterval, config.SnapshotThreshold = 200*time.Millisecond, 2
+}
+
+// startWithSnapshots starts nodes that have records which Raft does not replay.
+func (h *harness) startWithSnapshots() {
+	h.start()
+	h.write(10)
+	time.Sleep(time.Second)
+}
+
+// wantWhole checks that every node's file has every record, and that a backup succeeds.
+func (h *harness) wantWhole() {
+	h.t.Helper()
+	time.Sleep(2100 * time.Millisecond) // two inspections
+	h.awaitStates(allHealthy)
+
+	for _, id := range h.IDs() {
+		log := h.read(h.cityLog(id))
+		if strings.Count(log, "\n") != int(h.writes) || log != h.read(h.cityLog("n1")) {
+			h.t.Fatalf("after %d writes %s has\n%s", h.writes, id, log)
+		}
+	}
+	if status, body := get(h.handler, "/v1/snapshot"); status != http.StatusOK {
+		h.t.Errorf("no backup: %s", body)
+	}
+}
+
+func TestCityLogIsRepairedFromAPeer(t *testing.T) {
+	simulate(t, frequentSnapshots, func(h *harness) {
+		h.startWithSnapshots()
+		h.must(os.Truncate(h.cityLog("n1"), 0))
+		h.write(3)
+		h.wantWhole()
+		h.wantLine(h.read(h.logs, "n1"), "level=ERROR", h.cityLog("n1"), "truncated")
+
+		h.StopNode("n2")
+		h.must(os.Remove(h.cityLog("n2")))
+		h.StartNode("n2")
+		h.wantWhole()
+		h.wantLine(h.read(h.logs, "n2"), "level=ERROR", h.cityLog("n2"), "deleted")
+	})
+}
+
+func TestCityLogRotatedOnAllRunningNodesComesBack(t *testing.T) {
+	simulate(t, frequentSnapshots, func(h *harness) {
+		h.startWithSnapshots()
+		for _, id := range h.IDs() {
+			path := h.cityLog(id)
+			h.must(errors.Join(os.Rename(path, path+".1"), os.WriteFile(path, nil, 0o600)))
+		}
+		h.write(3)
+		h.wantWhole()
+	})
+}
+
+// The way out is that of docs/operating/monitoring.md.
+func TestCityLogTruncatedOnAllNodes(t *testing.T) {
+	const lacking = "healthy history_missing snapshots_failing"
+	simulate(t, frequentSnapshots, func(h *harness) {
+		h.startWithSnapshots()
+		copied := h.read(h.cityLog("n2"))
+		h.write(1) // between copying and truncating
+		for _, id := range h.IDs() {
+			h.must(os.Truncate(h.cityLog(id), 0))
+		}
+
+		h.write(5)
+		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
+		h.wantShown("n1", "history_missing", "logs/TOR.log")
+		h.wantShown("n2", "snapshots_failing", "snapshot")
+		if status, body := get(h.handler, "/v1/logs/TOR"); status != http.StatusServiceUnavailable {
+			h.t.Errorf("a lost log is served: %d %q", status, body)
+		}
+
+		for _, id := range h.IDs() {
+			h.StopNode(id)
+		}
+		for _, id := range h.IDs() {
+			h.StartNode(id)
+		}
+		h.write(5)
+		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
+
+		h.StopNode("n2")
+		h.must(os.WriteFile(h.cityLog("n2"), []byte(copied), 0o600))
+		h.StartNode("n2")
+		h.write(1)
+		h.wantWhole()
+	})
+}
+
+func TestCityLogComesBackFromABackup(t *testing.T) {
+	simulate(t, frequentSnapshots, func(h *harness) {
+		h.startWithSnapshots()
+		_, backup := get(h.handler, "/v1/snapshot")
+		for _, id := range h.IDs() {
+			h.must(os.Truncate(h.cityLog(id), 0))
+		}
+		h.write(5)
+
+		scratch := h.t.TempDir()
+		_, err := node.Restore(h.t.Context(), strings.NewReader(backup), nil, scratch)
+		h.must(err)
+		h.StopNode("n2")
+		h.must(os.Rename(filepath.Join(scratch, "logs", "TOR.log"), h.cityLog("n2")))
+		h.StartNode("n2")
+		h.wantWhole()
+	})
+}

@@ -1,0 +1,180 @@
+// Package health_test checks what operators are told about a whole cluster, in synthetic time. It looks
+// only at what they see: the REST interface, metrics, logs and files.
+package health_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/frontend/rest"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+type harness struct {
+	*testcluster.Cluster
+	t       *testing.T
+	core    *frontend.Core
+	handler http.Handler
+	logs    string // the folder with the log of each server
+	metrics map[cluster.NodeID]*prometheus.Registry
+	writes  uint32
+}
+
+// simulate runs body with three nodes that are not started yet.
+func simulate(t *testing.T, change func(*node.Config), body func(h *harness)) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &harness{t: t, logs: t.TempDir(), metrics: map[cluster.NodeID]*prometheus.Registry{}}
+		h.Cluster = testcluster.New(t, testcluster.Config{
+			Logger: func(name string) slog.Handler {
+				file, err := os.OpenFile(filepath.Join(h.logs, name), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+				h.must(err)
+				t.Cleanup(func() { file.Close() })
+				return slog.NewTextHandler(file, nil)
+			},
+			Change: func(config *node.Config) {
+				h.metrics[config.ID] = prometheus.NewRegistry()
+				config.Metrics, config.EnableFaults = h.metrics[config.ID], true
+				config.ShortOf = func() string { return "" }
+				if change != nil {
+					change(config)
+				}
+			},
+		})
+		h.core = h.Core("fe1")
+		h.handler = rest.NewHandler(h.core, rest.Config{})
+		body(h)
+	})
+}
+
+// start starts all nodes, and waits until they are healthy and n1 leads.
+func (h *harness) start() {
+	h.t.Helper()
+	for _, id := range h.IDs() {
+		h.StartNode(id)
+	}
+	h.awaitStates(allHealthy)
+	h.write(1)
+	h.must(h.core.Transfer(h.t.Context(), "n1"))
+	h.awaitStates(allHealthy)
+}
+
+func (h *harness) must(err error) {
+	h.t.Helper()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// write adds records to the log of Toronto.
+func (h *harness) write(records int) {
+	h.t.Helper()
+	by, _ := dems.ParseUserID("TORM0001")
+	event, _ := dems.ParseEventID("TORM100530")
+
+	for range records {
+		h.writes++
+		ctx, cancel := context.WithTimeout(h.t.Context(), 10*time.Second)
+		_, err := h.core.Do(ctx, dems.Command{
+			Op: dems.AddEvent, Time: time.Now(), By: by, Event: dems.EventKey{Type: dems.Seminar, ID: event},
+			Capacity: h.writes,
+		})
+		cancel()
+		h.must(err)
+	}
+}
+
+func get(handler http.Handler, path string) (status int, body string) {
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil))
+	return response.Code, response.Body.String()
+}
+
+const allHealthy = "healthy, healthy, healthy"
+
+// states returns the state and the codes of the problems of each node.
+func (h *harness) states() string {
+	var status struct {
+		Nodes []struct {
+			State    string
+			Problems []struct{ Code string }
+		}
+	}
+	_, body := get(h.handler, "/v1/cluster")
+	h.must(json.Unmarshal([]byte(body), &status))
+
+	var states []string
+	for _, n := range status.Nodes {
+		for _, problem := range n.Problems {
+			n.State += " " + problem.Code
+		}
+		states = append(states, n.State)
+	}
+	return strings.Join(states, ", ")
+}
+
+func (h *harness) awaitStates(want string) {
+	h.t.Helper()
+	for deadline := time.Now().Add(15 * time.Second); h.states() != want; time.Sleep(200 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			h.t.Fatalf("the nodes are %q, want %q", h.states(), want)
+		}
+	}
+}
+
+func (h *harness) read(path ...string) string {
+	h.t.Helper()
+	data, err := os.ReadFile(filepath.Join(path...))
+	h.must(err)
+	return string(data)
+}
+
+// wantLine checks that a text has a line with all the parts.
+func (h *harness) wantLine(text string, parts ...string) {
+	h.t.Helper()
+	for line := range strings.Lines(text) {
+		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) }) {
+			return
+		}
+	}
+	h.t.Errorf("no line with %q in\n%s", parts, text)
+}
+
+func (h *harness) wantMetric(id cluster.NodeID, line string) {
+	h.t.Helper()
+	_, metrics := get(promhttp.HandlerFor(h.metrics[id], promhttp.HandlerOpts{}), "/metrics")
+	h.wantLine(metrics, line+"\n")
+}
+
+// wantShown checks that /readyz, which passes, and a node's log and metrics show a problem.
+func (h *harness) wantShown(id cluster.NodeID, code, detail string) {
+	h.t.Helper()
+	time.Sleep(6 * time.Second) // a node learns later than a front end that its peers are silent
+
+	_, checks := get(h.handler, "/readyz?verbose")
+	h.wantLine(checks, "readyz check passed")
+	h.wantLine(checks, fmt.Sprintf("[!]node %s %s: ", id, code), detail)
+	if strings.Contains(checks, h.Dir(id)) {
+		h.t.Errorf("anybody learns where the data folder is:\n%s", checks)
+	}
+
+	h.wantLine(h.read(h.logs, string(id)), "level=WARN", "code="+code, detail)
+	h.wantMetric(id, fmt.Sprintf("dems_node_problem{code=%q} 1", code))
+}

@@ -1,0 +1,65 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"dems"
+	"dems/cluster"
+)
+
+const (
+	// maxProblems is how many problems a node may report: one for each city log, and some more.
+	maxProblems = dems.MaxCities + 32
+	// maxDetailBytes bounds the detail of a problem. The node cuts a longer one.
+	maxDetailBytes = 1024
+)
+
+var _ cluster.HealthReporter = (*Replica)(nil)
+
+var healthRPC = unary("health", nothingFields, healthFields,
+	func(handler cluster.Replica, ctx context.Context, _ nothing) (cluster.Health, error) {
+		reporter, ok := handler.(cluster.HealthReporter)
+		if !ok {
+			return cluster.Health{}, badRequest("this node does not report its health")
+		}
+
+		health, err := reporter.Health(ctx)
+		health.Problems = slices.Clone(health.Problems)
+		for i, problem := range health.Problems {
+			health.Problems[i].Detail = oneLine(problem.Detail)
+		}
+		return health, err
+	})
+
+// Health implements cluster.HealthReporter.
+func (r *Replica) Health(ctx context.Context) (cluster.Health, error) {
+	return healthRPC.ask(ctx, r, nothing{})
+}
+
+func healthFields(c *cluster.Codec, health *cluster.Health) {
+	cluster.List(c, &health.Problems, maxProblems, 1, func(c *cluster.Codec, problem *cluster.Problem) {
+		cluster.Text(c, &problem.Code, cluster.MaxNameBytes)
+		cluster.Text(c, &problem.Detail, maxDetailBytes)
+		c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
+	})
+	cluster.List(c, &health.Silent, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
+}
+
+// isLine reports whether a text is safe in JSON, in logs and on terminals.
+func isLine(text string) bool {
+	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
+}
+
+// oneLine returns a text that meets isLine and maxDetailBytes.
+func oneLine(text string) string {
+	text = strings.ToValidUTF8(text[:min(len(text), maxDetailBytes)], "")
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+// CertificateExpiry returns when the certificate expires that the endpoint shows to new connections.
+func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }
