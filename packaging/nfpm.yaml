@@ -22,5 +22,6 @@ contents:
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/dems.conf, file_info: {mode: 0644}}
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
+  - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
   - {src: docs/, dst: /usr/share/doc/dems/, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

@@ -1,0 +1,80 @@
+# Alert rules for Prometheus; see docs/operating/monitoring.md. They keep all labels of the targets, so one
+# Prometheus can watch several clusters.
+groups:
+  - name: dems
+    rules:
+      - alert: DemsServerDown
+        expr: up == 0 and on (job, instance) max_over_time(dems_build_info[7d])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+
+      - alert: DemsFrontEndNotReady
+        expr: dems_frontend_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write; see /readyz?verbose."
+
+      - alert: DemsRequestsFail
+        expr: >-
+          sum without (code)
+          (rate(dems_frontend_problems_total{code=~"unavailable|indeterminate|no_majority"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} keep failing."
+
+      - alert: DemsNodeNotHealthy
+        expr: min without (instance) (dems_frontend_node_healthy) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} could not carry the cluster; see demsctl cluster status."
+
+      - alert: DemsNodeProblem
+        expr: max without (instance) (dems_frontend_node_problem) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
+
+      - alert: DemsIncident
+        expr: >-
+          max without (instance)
+          (increase(dems_node_incidents_total{kind=~"conviction|quarantine|no-majority"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "There was an incident of the kind {{ $labels.kind }}; see demsctl incidents."
+
+      - alert: DemsLeaderChangesOften
+        expr: max without (instance, kind) (increase(dems_node_incidents_total{kind="leader-change"}[15m])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader changes often; check disks and network."
+
+      - alert: DemsDiskSlow
+        expr: histogram_quantile(0.99, rate(dems_node_store_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow."
+
+      - alert: DemsCertificateExpiresSoon
+        expr: dems_certificate_expiry_timestamp_seconds - time() < 21 * 86400 > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} for {{ $labels.towards }} expires within 21 days."
+
+      - alert: DemsCertificateExpired
+        expr: dems_certificate_expiry_timestamp_seconds <= time()
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} for {{ $labels.towards }} has expired."
+
+      - alert: DemsAuditLinesLost
+        expr: increase(dems_frontend_audit_lost_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The log of {{ $labels.instance }} is too slow, and audit lines are lost."

@@ -1,0 +1,135 @@
+# promtool test rules packaging/alerts_test.yml
+# Each series has one value a minute. The fault begins in minute 10.
+rule_files: [alerts.yml]
+
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="a"}', values: 1x9 0x30}
+      - {series: 'dems_build_info{instance="a"}', values: 1x9}
+      - {series: 'up{instance="not-dems"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DemsServerDown, eval_time: 11m, exp_alerts: []}
+      - alertname: DemsServerDown
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a does not answer Prometheus."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_ready{instance="a"}', values: 1x9 0x30}
+    alert_rule_test:
+      - {alertname: DemsFrontEndNotReady, eval_time: 10m, exp_alerts: []}
+      - alertname: DemsFrontEndNotReady
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "a cannot write; see /readyz?verbose."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_problems_total{instance="a",code="indeterminate"}', values: 0 0 1x7 2+1x30}
+      - {series: 'dems_frontend_problems_total{instance="a",code="event_full"}', values: 0+9x40}
+    alert_rule_test:
+      - {alertname: DemsRequestsFail, eval_time: 8m, exp_alerts: []}
+      - alertname: DemsRequestsFail
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "Requests to a keep failing."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_node_healthy{instance="a",node="n2"}', values: 1x9 0x30}
+      - {series: 'dems_frontend_node_healthy{instance="b",node="n2"}', values: 1x9 0x30}
+      - {series: 'dems_frontend_node_healthy{instance="a",node="n1"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: DemsNodeNotHealthy, eval_time: 11m, exp_alerts: []}
+      - alertname: DemsNodeNotHealthy
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n2}
+            exp_annotations: {summary: "n2 could not carry the cluster; see demsctl cluster status."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_missing"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="low_disk"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DemsNodeProblem, eval_time: 14m, exp_alerts: []}
+      - alertname: DemsNodeProblem
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, node: n2, code: history_missing}
+            exp_annotations: {summary: "n2 has the problem history_missing; see demsctl cluster status."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_node_incidents_total{instance="a",kind="conviction"}', values: 3x4 0x4 1x30}
+      - {series: 'dems_node_incidents_total{instance="a",kind="recovery"}', values: 0+1x40}
+    alert_rule_test:
+      - {alertname: DemsIncident, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsIncident
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: conviction}
+            exp_annotations: {summary: "There was an incident of the kind conviction; see demsctl incidents."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_node_incidents_total{instance="a",kind="leader-change"}', values: 0 1 2 3x6 4+1x30}
+    alert_rule_test:
+      - {alertname: DemsLeaderChangesOften, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsLeaderChangesOften
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "The leader changes often; check disks and network."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_node_store_seconds_bucket{instance="a",le="0.16384"}', values: 0+100x9 900x30}
+      - {series: 'dems_node_store_seconds_bucket{instance="a",le="0.65536"}', values: 0+100x40}
+      - {series: 'dems_node_store_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x40}
+    alert_rule_test:
+      - {alertname: DemsDiskSlow, eval_time: 15m, exp_alerts: []}
+      - alertname: DemsDiskSlow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "The disk of a is slow."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_certificate_expiry_timestamp_seconds{instance="a",towards="servers"}', values: 1815000x40}
+      - {series: 'dems_certificate_expiry_timestamp_seconds{instance="b",towards="servers"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: DemsCertificateExpiresSoon, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsCertificateExpiresSoon
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, towards: servers}
+            exp_annotations: {summary: "The certificate of a for servers expires within 21 days."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_certificate_expiry_timestamp_seconds{instance="a",towards="servers"}', values: 600x40}
+    alert_rule_test:
+      - {alertname: DemsCertificateExpired, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsCertificateExpired
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, towards: servers}
+            exp_annotations: {summary: "The certificate of a for servers has expired."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_audit_lost_total{instance="a"}', values: 0x9 4x30}
+    alert_rule_test:
+      - {alertname: DemsAuditLinesLost, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsAuditLinesLost
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "The log of a is too slow, and audit lines are lost."}
