@@ -156,32 +156,32 @@ func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	return c.write(ctx, command, false)
 }
 
-// adds reports whether a command can make the state grow. An event that exists only gets another
-// capacity.
+// adds reports whether a command can make the state grow. An effect that is not known counts as growth.
 func (c *Core) adds(ctx context.Context, command dems.Command) bool {
-	if command.Op != dems.AddEvent {
-		return command.Op == dems.BookEvent
+	switch command.Op.Describe().Effect {
+	case dems.Reads, dems.Changes, dems.Removes:
+		return false
+	case dems.AddsOrChanges:
+		// A user who may not look may not add either, and gets that refusal from the nodes.
+		reply, err := c.Read(ctx, command.Lookup())
+		return err != nil || reply.Result.Code != dems.OK && reply.Result.Code != dems.ForbiddenRole
 	}
-	reply, err := c.Read(ctx, dems.Command{Op: dems.GetEvent, By: command.By, Event: command.Event, Time: command.Time})
-	return err != nil || reply.Result.Code == dems.EventNotFound
+	return true
 }
 
 // removes reports whether a command takes something out of the state.
 func (c *Core) removes(ctx context.Context, command dems.Command) bool {
-	question := dems.Command{Op: dems.GetEvent, By: command.By, Event: command.Event, Time: command.Time}
-	switch command.Op {
-	case dems.RemoveEvent:
-		reply, err := c.Read(ctx, question)
-		return err == nil && reply.Result.Code == dems.OK &&
-			(command.Bookings != dems.Refuse || reply.Result.Event.Booked == 0)
-	case dems.CancelEvent:
-		question.Op, question.Event, question.Customer = dems.GetBookingSchedule, dems.EventKey{}, command.Customer
-		reply, err := c.Read(ctx, question)
-		return err == nil && slices.ContainsFunc(reply.Result.Bookings, func(booked dems.EventKey) bool {
-			return booked.ID == command.Event.ID && (command.Event.Type == 0 || command.Event.Type == booked.Type)
-		})
+	if command.Op.Describe().Effect != dems.Removes {
+		return false
 	}
-	return false
+
+	reply, err := c.Read(ctx, command.Lookup())
+	if err != nil {
+		return false
+	}
+
+	found := reply.Result.Code == dems.OK || reply.Result.Code == dems.AmbiguousEventType
+	return found && (command.Bookings != dems.Refuse || reply.Result.Event.Booked == 0)
 }
 
 // Read implements Cluster. If the data changes so fast that no majority answers for the same
