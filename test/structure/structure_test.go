@@ -43,7 +43,7 @@ var imports = map[string][]string{
 	"node":        {".", "access", "cluster", "quorum", "fsm", "backup", "transport"},
 	"client":      {".", "access", "cluster", "backup"},
 	"cmd/demsctl": {".", "access", "cluster", "client", "drill"},
-	"cmd/demsd":   {".", "access", "client", "cluster", "quorum", "frontend", "node", "transport"},
+	"cmd/demsd":   {".", "access", "backup", "client", "cluster", "quorum", "frontend", "node", "transport"},
 	"drill":       {".", "access", "cluster", "client"},
 	// Code for tests. Nothing that ships may import it.
 	"test":             {everythingOfTheModule},
