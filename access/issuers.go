@@ -198,16 +198,27 @@ func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 	if err := json.Unmarshal(data, &set); err != nil {
 		return nil, err
 	}
+
+	// A set may have keys of kinds that nobody knows yet, so one good key is enough.
 	var keys []jose.JSONWebKey
-	for _, text := range set.Keys {
+	cause := errors.New(`the list "keys" is missing or empty`)
+	for i, text := range set.Keys {
 		var key jose.JSONWebKey
-		// A set may have keys of kinds that nobody knows yet.
-		if err := json.Unmarshal(text, &key); err == nil && key.IsPublic() && key.Valid() && key.Use != "enc" {
+		err := key.UnmarshalJSON(text)
+		switch {
+		case err != nil:
+			cause = fmt.Errorf("key %d: %w", i+1, err)
+		case !key.IsPublic() || !key.Valid():
+			cause = fmt.Errorf("key %d is private, a shared secret, or incomplete", i+1)
+		case key.Use == "enc":
+			cause = fmt.Errorf("key %d is for encryption", i+1)
+		default:
 			keys = append(keys, key)
 		}
 	}
+
 	if len(keys) == 0 {
-		return nil, errors.New("there is no public key that checks signatures")
+		return nil, fmt.Errorf("there is no public key that checks signatures: %w", cause)
 	}
 	return keys, nil
 }

@@ -238,3 +238,18 @@ func TestScopeAndAudienceOfSignIn(t *testing.T) {
 		}
 	})
 }
+
+func TestUnusableKeySets(t *testing.T) {
+	public := `"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"`
+	for text, cause := range map[string]string{
+		`{` + public + `}`:                        `"keys" is missing`,
+		`{"keys":[{` + public + `,"use":"enc"}]}`: "key 1 is for encryption",
+		`{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`: "a shared secret",
+		`{"keys":[null,{"kty":"okp"}]}`:           "key 2: ",
+	} {
+		_, err := parseKeys([]byte(text))
+		if err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%s: %v, want %q", text, err, cause)
+		}
+	}
+}
