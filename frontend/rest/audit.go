@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -43,7 +44,8 @@ func newAuditTrail(config Config) *auditTrail {
 
 // note adds a finished request to the trail if it belongs there.
 func (t *auditTrail) note(x *exchange) {
-	refused := x.token != "" && (x.code == dems.Unauthenticated || x.code == dems.ForbiddenRole)
+	unchecked := x.code == dems.Unavailable && x.who.Role == access.Nobody // the keys of its issuer are missing
+	refused := x.token != "" && (x.code == dems.Unauthenticated || x.code == dems.ForbiddenRole || unchecked)
 	if !refused && (x.route == nil || !x.route.audited) {
 		return
 	}
@@ -55,6 +57,10 @@ func (t *auditTrail) note(x *exchange) {
 	line := []any{"who", who, "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
 		"method", x.request.Method, "path", path, "status", x.status, "code", x.code.String(),
 		"sequence", x.header.Get("Dems-Sequence")}
+	if refused {
+		line = append(line, "reason", cmp.Or(access.Reason(x.failure), x.code.Advice()))
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.lines) == maxAuditLines {

@@ -19,7 +19,7 @@ func (h *Handler) identify(x *exchange) error {
 		return malformed("Say once who is asking: there are %d headers Dems-User and %d Authorization.", len(users),
 			len(tokens))
 	}
-	user := strings.TrimSpace(x.request.Header.Get("Dems-User"))
+	user := strings.TrimSpace(headerText(x.request.Header.Get("Dems-User")))
 	if h.config.Verify == nil {
 		x.by = user
 		if x.route.op != 0 && user == "" {
@@ -49,19 +49,23 @@ func (h *Handler) identify(x *exchange) error {
 	return nil
 }
 
-// startTimeout is how long a request waits for a front end that has just started to learn which
-// tokens are void. That takes moments, unless no majority of the nodes answers.
+// startTimeout is how long a request waits for the front end to learn which tokens are void, or the
+// keys of an identity provider. That takes moments, unless the nodes or the provider do not answer.
 const startTimeout = 2 * time.Second
 
 // verify checks the token of a request.
-func (h *Handler) verify(x *exchange) error {
-	return wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() (err error) {
+func (h *Handler) verify(x *exchange) (err error) {
+	_ = wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() error {
 		x.who, err = h.config.Verify(x.token)
+		if errors.Is(err, access.ErrKeysNotFetched) {
+			return nil // there is no fetch to wait for; err is the answer
+		}
 		if errors.Is(err, dems.Unavailable) && readers.has(x.who.Role) && !x.route.large {
-			return nil // operators repair without a majority; nodes check their tokens again
+			err = nil // operators repair without a majority; nodes check their tokens again
 		}
 		return err
 	})
+	return err
 }
 
 // identityBody is the answer of GET /v1/identity.

@@ -220,3 +220,34 @@ func TestTokensAreForwardedButNotLogged(t *testing.T) {
 		}
 	})
 }
+
+// TestKeysNotFetched shows that a request does not wait for a fetch that will not happen.
+func TestKeysNotFetched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		h := newRESTTest(new(restFake), func(c *Config) {
+			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			c.Verify = func(string) (access.Identity, error) { return access.Identity{}, access.ErrKeysNotFetched }
+		})
+
+		start := time.Now()
+		response, _ := send(t, h, validCalls["bookEvent"].bearing("token"))
+		if response.StatusCode != http.StatusServiceUnavailable || time.Since(start) > 0 {
+			t.Errorf("status %d after %v", response.StatusCode, time.Since(start))
+		}
+
+		h.Flush()
+		if !strings.Contains(log.String(), `reason="The token's key is unknown`) {
+			t.Errorf("the log says %s", &log)
+		}
+	})
+}
+
+// TestUserHeaderInLatin1 sends a pasted no-break space as browsers do.
+func TestUserHeaderInLatin1(t *testing.T) {
+	request := validCalls["bookEvent"].bearing("customer-token").with(func(c *call) { c.user = "MTLC0001\xa0" })
+	response, body := send(t, newRESTTest(new(restFake), withTokens), request)
+	if response.StatusCode != http.StatusCreated {
+		t.Errorf("status %d: %s", response.StatusCode, body)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/input"
 )
 
 // revocationBody is the body of POST /v1/revocations.
@@ -20,12 +21,13 @@ func (h *Handler) revocations(ctx context.Context, x *exchange) error {
 	return x.answer(map[string][]cluster.Revocation{"revocations": revocations}, err)
 }
 
-// revoke declares void everything that was issued to a subject before now. Tokens issued afterwards
-// are valid, even within the same millisecond.
+// revoke declares void everything that was issued to a subject before now. Tokens that the cluster's
+// key signs afterwards are valid, even within the same millisecond.
 func (h *Handler) revoke(ctx context.Context, x *exchange) error {
-	subject, ok := access.ParseSubject(x.body.(*revocationBody).Subject)
+	subject, ok := access.ParseSubject(input.Trim(x.body.(*revocationBody).Subject))
 	if !ok {
-		return malformed("The subject is a user ID, or as operator/alice, auditor/backup, frontend/fe2, node/n4.")
+		return malformed("The subject is a user ID, or as operator/alice, auditor/backup, frontend/fe2, node/n4. " +
+			"A name has up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @.")
 	}
 	now := h.config.Now().UTC()
 	revocation := cluster.Revocation{Subject: subject, Before: now.Add(time.Millisecond - 1).Truncate(time.Millisecond)}
