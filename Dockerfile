@@ -1,17 +1,6 @@
-# The image of DEMS: demsd, demsctl and nothing else. Two ways lead to the same image:
+# The image of DEMS: demsd, demsctl and the public CA roots, which identity providers need. Two ways lead to it:
 #   docker build .   compiles in a container; needs nothing but Docker and the internet
-#   make image       compiles on this machine; needs Go and no registry
-
-# Common to both images: no shell, no user but an unnamed one, and servers that end by SIGTERM.
-FROM scratch AS base
-USER 65532:65532
-STOPSIGNAL SIGTERM
-ENTRYPOINT ["demsd"]
-
-# Comes before the stage that compiles, because builders other than BuildKit run every stage up to the one asked for.
-FROM base AS prebuilt
-COPY programs/ /usr/bin/
-COPY --chown=65532:65532 volumes/ /
+#   make image       compiles on this machine; needs Go and no registry: packaging/Dockerfile.prebuilt
 
 FROM golang:1.26 AS build
 WORKDIR /src
@@ -24,6 +13,11 @@ RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/
     /image/volumes/servers/n1 /image/volumes/servers/n2 /image/volumes/servers/n3 \
     /image/volumes/servers/fe1 /image/volumes/servers/fe2
 
-FROM base
+# No shell, no user but an unnamed one, and servers that end by SIGTERM.
+FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /image/programs/ /usr/bin/
 COPY --from=build --chown=65532:65532 /image/volumes/ /
+USER 65532:65532
+STOPSIGNAL SIGTERM
+ENTRYPOINT ["demsd"]
