@@ -184,7 +184,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		return usageError{err}
 	}
 	logger.Info("front end", "url", flags.address(listener), "nodes", flags.nodes)
-	return flags.serveClients(ctx, certified{core, credentials}, listener, shown, append(background, core.Run))
+	return flags.serveClients(ctx, certified{core, certificates}, listener, shown, append(background, core.Run))
 }
 
 // serveClients serves REST until ctx ends and the last request in progress has its answer. The
@@ -238,16 +238,15 @@ func (f *frontEndFlags) address(listener net.Listener) string {
 	return cmp.Or(input.URL(f.url), scheme+listener.Addr().String())
 }
 
-// certified is a cluster whose checks tell when the front end's certificate ends.
+// certified is a cluster whose checks tell when the front end's certificates end.
 type certified struct {
 	*frontend.Core
-	credentials *transport.Credentials
+	certificates *certificates
 }
 
 // Checks implements frontend.Cluster.
 func (c certified) Checks(ctx context.Context) []frontend.Check {
-	ends := c.credentials.NotAfter().UTC().Format(time.DateOnly)
-	return append(c.Core.Checks(ctx), frontend.Check{Name: "certificate until " + ends})
+	return append(c.Core.Checks(ctx), c.certificates.checks(time.Now())...)
 }
 
 // startAll runs each task in a goroutine. The returned function ends them and waits.
