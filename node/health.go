@@ -14,6 +14,9 @@ import (
 	"dems/quorum"
 )
 
+// startGrace is how long a node that has started may wait for peers and a leader without a warning.
+const startGrace = 3 * time.Second
+
 var _ cluster.HealthReporter = served{}
 
 // Health implements cluster.HealthReporter.
@@ -87,10 +90,14 @@ func (s *server) watchHealth(ctx context.Context) {
 	var progress quorum.Progress
 	var before cluster.Problems
 
+	started := time.Now()
 	s.noteResources()
 	for wait.For(ctx, resourcesInterval) {
 		s.noteResources()
-		s.observed.Store(new(s.observe(&progress)))
+		observed := s.observe(&progress)
+		if time.Since(started) >= startGrace {
+			s.observed.Store(&observed)
+		}
 
 		now := s.problems()
 		for _, problem := range now.All() {

@@ -46,7 +46,7 @@ func TestIdleClusterRaisesNoAlarm(t *testing.T) {
 func TestEmptyNodeThatWaitsIsNotHealthy(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.StartNode("n1")
-		time.Sleep(2 * time.Second)
+		time.Sleep(4 * time.Second)
 
 		h.awaitStates("down waiting, down unreachable, down unreachable")
 		h.wantMetric("n1", `dems_node_problem{code="waiting"} 1`)
