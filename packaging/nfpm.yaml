@@ -23,5 +23,5 @@ contents:
   - {src: packaging/node.conf, dst: /etc/dems/node.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
-  - {src: docs/, dst: /usr/share/doc/dems/, file_info: {mode: 0644}}
+  - {src: docs/, dst: /usr/share/doc/dems, file_info: {mode: 0644}} # a final slash would flatten the tree
   - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

@@ -54,6 +54,10 @@ func startUnit(t *testing.T, root, unit string, changes ...string) {
 		switch key, value, _ := strings.Cut(strings.TrimSpace(line), "="); key {
 		case "ExecStart":
 			command = strings.Fields(value)
+		case "Documentation":
+			if _, err := os.Stat(root + strings.TrimPrefix(value, "file:")); err != nil {
+				t.Errorf("%s: %v", unit, err)
+			}
 		case "Environment":
 			environment = append(environment, strings.Fields(value)...)
 		case "EnvironmentFile":
@@ -77,6 +81,11 @@ func startUnit(t *testing.T, root, unit string, changes ...string) {
 func TestDebianPackage(t *testing.T) {
 	t.Parallel()
 	file := makePackage(t)
+	depends := runProgram(t, "dpkg-deb", "--field", file, "Depends")
+	if !strings.Contains(depends.stdout, "ca-certificates") {
+		t.Errorf("the package brings no CA roots for identity providers: %v", depends)
+	}
+
 	c := newCluster(t, t.TempDir(), 3)
 	t.Cleanup(func() {
 		if t.Failed() {
