@@ -4,6 +4,7 @@ package test
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -178,7 +179,7 @@ func TestCompose(t *testing.T) {
 		{"image and containers are closed", checkClosed}, {"a second up changes nothing", checkSecondUp},
 		{"health checks pass", checkHealth}, {"second front end", checkSecondFrontEnd},
 		{"leader killed", checkKilled}, {"leader paused", checkPaused}, {"leader disconnected", checkDisconnected},
-		{"down and up", checkDownAndUp},
+		{"down and up", checkDownAndUp}, {"the image has CA roots", checkRoots},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			within := *c
@@ -212,6 +213,16 @@ func checkClosed(t *testing.T, c *composeCluster) {
 	_, port, err := net.SplitHostPort(strings.TrimPrefix(c.url, "http://"))
 	if err != nil || !strings.HasPrefix(c.url, "http://127.0.0.1:") || port == "0" {
 		t.Errorf("the front end is at %s", c.url)
+	}
+}
+
+func checkRoots(t *testing.T, c *composeCluster) {
+	copied := filepath.Join(t.TempDir(), "roots.crt")
+	c.run("docker", "cp", c.container("fe1")+":/etc/ssl/certs/ca-certificates.crt", copied)
+
+	roots, err := os.ReadFile(copied)
+	if err != nil || !x509.NewCertPool().AppendCertsFromPEM(roots) {
+		t.Errorf("no certificate in %d bytes: %v", len(roots), err)
 	}
 }
 
@@ -298,4 +309,39 @@ func checkDownAndUp(t *testing.T, c *composeCluster) {
 		t.Errorf("the last change is gone:\n%s", seats)
 	}
 	c.waitEqual(readyDeadline)
+}
+
+// TestComposeBuildsOnce starts the cluster while its image is missing. A small Dockerfile stands in
+// for the real one, which needs a registry.
+func TestComposeBuildsOnce(t *testing.T) {
+	t.Parallel()
+	c := newComposeCluster(t)
+
+	// Compose 2 pulls, and then builds all services at once, unless the file says otherwise.
+	config := c.compose("config")
+	if strings.Count(config, " build:") != 1 || strings.Count(config, " pull_policy: never") != strings.Count(config, " image:") {
+		t.Fatalf("one service has to build, and none may pull:\n%s", config)
+	}
+
+	c.makeImage()
+	base := c.image
+	t.Cleanup(func() { c.run("docker", "image", "rm", base) })
+
+	folder := t.TempDir()
+	dockerfile := "FROM " + base + "\n"
+	if err := os.WriteFile(filepath.Join(folder, "Dockerfile"), []byte(dockerfile), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.command = append(c.command, "--file", "docker-compose.yml", "--project-directory", folder)
+	c.image = freeAddress(t) + "/" + c.project // a pull would fail without leaving this machine
+	c.environment = append(c.environment, "DEMS_IMAGE="+c.image)
+	t.Cleanup(c.remove)
+
+	c.up()
+	built := c.inspect("pki", "{{.Image}}")
+	for _, service := range c.processes() {
+		if image := c.inspect(service, "{{.Image}}"); image != built {
+			t.Errorf("%s has the image %s, want %s", service, image, built)
+		}
+	}
 }
