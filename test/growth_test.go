@@ -77,6 +77,8 @@ func (g *growth) measure(steady []string) {
 				return err
 			case entry.IsDir() && filepath.Dir(path) == folder && entry.Name() == "logs":
 				return fs.SkipDir
+			case path == filepath.Join(folder, "replaced"): // appears once, with city logs, and does not grow
+				return fs.SkipDir
 			case entry.IsDir() && filepath.Base(filepath.Dir(path)) == "snapshots" && !strings.HasSuffix(path, ".tmp"):
 				g.mu.Lock()
 				g.seen[filepath.Join(name, entry.Name())] = true
