@@ -2,7 +2,9 @@ package dems
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+	"unicode"
 )
 
 // explain returns the error for a parameter whose text is not valid. Its detail names the cause.
@@ -36,9 +38,24 @@ func (c Cities) explainUser(text string) *Error {
 // code's advice.
 func invalid(code Code, value, why string) *Error {
 	if why == "" {
-		why = ". " + code.Advice()
+		why = misspelling(code, value) + ". " + code.Advice()
 	}
 	return newError(code, fmt.Sprintf("%.40q is not valid%s", value, why))
+}
+
+// misspelling returns why a value that may look right is refused, or "".
+func misspelling(code Code, value string) string {
+	for _, r := range strings.TrimFunc(value, isBlank) {
+		if r > unicode.MaxASCII {
+			return fmt.Sprintf(": its character %U is not ASCII", r)
+		}
+	}
+
+	_, err := strconv.ParseFloat(value, 64)
+	if code == InvalidCapacity && err == nil && strings.ContainsAny(value, ".eE") {
+		return ": it has a decimal point or an exponent"
+	}
+	return ""
 }
 
 // judge reports whether a value is wrong, and why, if more is wrong than its form. Without cities

@@ -65,6 +65,8 @@ func TestSpellingsOfTheCharset(t *testing.T) {
 }
 
 func TestInvisibleSpaceAroundValues(t *testing.T) {
+	wantSame(t, "bookEvent", func(c *call) { c.user += "\xa0" }) // a no-break space in Latin-1
+
 	for _, space := range []string{"\u00a0", "\u202f", "\u3000", "\u200b", "\u200e", "\u2060", "\ufeff", " \u00ad"} {
 		wantSame(t, "bookEvent", func(c *call) {
 			c.user = space + c.user + space
@@ -118,6 +120,7 @@ func TestSpellingsOfFilters(t *testing.T) {
 
 func TestRefusalsNameTheCause(t *testing.T) {
 	get := func(target string) call { return call{method: "GET", target: target} }
+	add := func(body string) call { return validCalls["addEvent"].with(func(c *call) { c.body = body }) }
 	book := func(body, contentType string) call {
 		return validCalls["bookEvent"].with(func(c *call) { c.body, c.contentType = body, contentType })
 	}
@@ -138,6 +141,8 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		{book(`{"eventType":null}`, ""), dems.MalformedRequest, `\"eventType\" is null; it must be a JSON string`},
 		{book(`{"eventID":"TORM100519"}`, ""), dems.InvalidEventType, "eventType is missing"},
 		{book(`{"eventID":"TORM\u200b100519"}`, ""), dems.InvalidEventID, `TORM\\u200b100519`},
+		{book(`{"eventID":"TOR\u041c100519"}`, ""), dems.InvalidEventID, "U+041C is not ASCII"},
+		{add(`{"capacity":30.0}`), dems.InvalidCapacity, "decimal point"},
 		{book("{\x00}\x00", ""), dems.MalformedRequest, "UTF-16 without a byte order mark"},
 		{book("{\x00}\x00", jsonType+";charset=utf-16le"), dems.UnsupportedMediaType, "byte order mark"},
 		{book("{}", jsonType+";charset=latin1"), dems.UnsupportedMediaType, `charset \"latin1\"`},
