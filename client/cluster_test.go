@@ -41,6 +41,7 @@ func TestClusterStatus(t *testing.T) {
 		t.Fatalf("%+v", view)
 	}
 	want := cluster.NodeView{ID: "n3", Incarnation: 2, State: "down", Suffrage: cluster.Voter, Strikes: 1}
+	want.Problems = cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "It does not answer this front end."))
 	check(t, err, want, view.Nodes[2])
 }
 
