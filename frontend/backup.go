@@ -58,9 +58,7 @@ func (c *Core) latestIndex(ctx context.Context) (uint64, error) {
 	if !known {
 		return 0, &dems.Error{Code: dems.Unavailable}
 	}
-	anybody := dems.UserID{City: cities[0].City, Role: dems.Customer}
-	reply, err := c.readInOrder(ctx, dems.Command{Op: dems.GetBookingSchedule, By: anybody, Customer: anybody,
-		Time: time.Now()})
+	reply, err := c.readInOrder(ctx, anyRead(cities))
 	return reply.Sequence, err
 }
 

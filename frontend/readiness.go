@@ -143,21 +143,24 @@ func (c *Core) startProbe() *probe {
 		return c.writes.probe.Load()
 	}
 
-	city := (*cities)[0].City
-	event := dems.EventID{City: city, Slot: dems.Morning, Date: dems.Date{Month: 1, Day: 1}}
-	command := dems.Command{
-		Op: dems.GetEvent, Time: p.started.UTC().Truncate(time.Millisecond),
-		By: dems.UserID{City: city, Role: dems.Manager}, Event: dems.EventKey{Type: dems.Seminar, ID: event},
-	}
-	c.workers.start(func(ctx context.Context) {
+	started := c.workers.start(func(ctx context.Context) {
 		defer close(p.done)
 		defer c.writes.probe.Store(nil)
 
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		if _, err := c.write(ctx, command, true); err != nil {
+		if _, err := c.write(ctx, anyRead(*cities), true); err != nil {
 			c.logger.Warn("the front end cannot write", "error", err)
 		}
 	})
+	if !started { // the front end stops
+		close(p.done)
+	}
 	return p
+}
+
+// anyRead returns a read for callers that only need something ordered through the log.
+func anyRead(cities dems.Cities) dems.Command {
+	anybody := dems.UserID{City: cities[0].City, Role: dems.Customer}
+	return dems.Command{Op: dems.GetBookingSchedule, By: anybody, Customer: anybody, Time: time.Now()}
 }

@@ -467,7 +467,7 @@ func TestRegistry(t *testing.T) {
 			return nil
 		})
 		families, err := metrics.Gather()
-		if err != nil || len(families) != 11 {
+		if err != nil || len(families) != 12 {
 			t.Fatalf("%d metrics, %v", len(families), err)
 		}
 		c.StopNode("n1")

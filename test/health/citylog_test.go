@@ -88,6 +88,8 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
 		h.wantShown("n1", "history_missing", "logs/TOR.log")
 		h.wantShown("n2", "snapshots_failing", "snapshot")
+		_, refusal := get(h.handler, "/v1/snapshot")
+		h.wantLine(refusal, "unavailable", "logs/TOR.log")
 		if status, body := get(h.handler, "/v1/logs/TOR"); status != http.StatusServiceUnavailable {
 			h.t.Errorf("a lost log is served: %d %q", status, body)
 		}
