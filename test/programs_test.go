@@ -101,3 +101,10 @@ func eventually(t *testing.T, within time.Duration, what string, condition func(
 		}
 	}
 }
+
+func mustSucceed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

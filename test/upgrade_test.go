@@ -4,7 +4,6 @@ package test
 
 import (
 	"errors"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -21,30 +20,6 @@ const (
 	// buildDeadline bounds compiling one program.
 	buildDeadline = 5 * time.Minute
 )
-
-// previousSource writes the source of the previous commit to a folder.
-func previousSource(t *testing.T) string {
-	t.Helper()
-	folder := t.TempDir()
-	top := runTool(t, "", "git", "rev-parse", "--show-toplevel")
-	// With uncommitted changes, the last commit is the previous version.
-	commit := "HEAD"
-	if runTool(t, top, "git", "status", "--porcelain", "--untracked-files=no") == "" {
-		commit = "HEAD^"
-	}
-	if err := exec.Command("git", "-C", top, "rev-parse", "--verify", "--quiet", commit+"^{commit}").Run(); err != nil {
-		t.Fatalf("the commit before this one is not here, so there is no version to upgrade from: clone it whole, or with --depth 2 (%v)", err)
-	}
-	archive := filepath.Join(folder, "source.tar")
-	runTool(t, top, "git", "archive", "--output", archive, commit)
-	source := filepath.Join(folder, "source")
-	if err := os.Mkdir(source, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	runTool(t, "", "tar", "-x", "-f", archive, "-C", source)
-	t.Logf("the version before is %s", runTool(t, top, "git", "log", "-1", "--format=%h %s", commit))
-	return source
-}
 
 // buildDemsd builds demsd from a source folder and returns the program. It uses the build flags of
 // the other programs here, so that the libraries come from the build cache.
@@ -85,29 +60,27 @@ func (c *members) versions() (map[string]string, error) {
 	return versions, nil
 }
 
-// upgrade stops a process with SIGTERM and starts this source's version in its place.
-func (c *processCluster) upgrade(name string) {
+// switchTo stops a process with SIGTERM and starts another demsd in its place.
+func (c *processCluster) switchTo(program, name string) {
 	c.t.Helper()
-	delete(c.programs, name)
+	c.programs[name] = program
 	c.restart(name)
-	if name != "fe1" {
-		c.waitHealthy(readyDeadline)
-	}
-	eventually(c.t, readyDeadline, name+" is registered as upgraded", func() error {
+	c.waitHealthy(readyDeadline)
+	eventually(c.t, readyDeadline, name+" is registered with its version", func() error {
 		versions, err := c.versions()
-		if err == nil && versions[name] == oldVersion {
-			err = errors.New("still the version before")
+		if err == nil && (versions[name] == oldVersion) == (program == demsd()) {
+			err = errors.New("still " + versions[name])
 		}
 		return err
 	})
 }
 
-// TestRollingUpgrade runs a cluster of the previous commit and replaces its processes by this
-// version, one after the other, under load through a front end of either version. The data folders
-// stay, with the snapshots and logs of the previous version. No request fails.
+// TestRollingUpgrade runs a cluster of the release, replaces its nodes by this version one after the
+// other, and goes back, under load through a front end of either version. The data folders stay.
+// No request fails.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	old := buildDemsd(t, previousSource(t), "-ldflags", "-X main.version="+oldVersion)
+	old := filepath.Join(releasedPrograms(t), "demsd")
 	environment := []string{"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100"}
 	c := &processCluster{members: newCluster(t, t.TempDir(), 3), environment: environment, programs: map[string]string{"fe1": old}}
 	for _, name := range c.nodes {
@@ -125,21 +98,47 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Fatalf("%v, %v: no mixture of versions", versions, err)
 	}
 	for _, name := range append([]string{c.follower()}, c.nodes...) { // one of them twice: the second time it starts from files of the new version
-		c.upgrade(name)
+		c.switchTo(demsd(), name)
 		before.waitFor(300)
 		after.waitFor(300)
 	}
+
+	// On the way back, a node of each version is replaced by two nodes of the other version.
+	replace := func(name string) {
+		since := c.sequence()
+		c.replace(name)
+		c.waitIncident("readdition", name, since, readyDeadline)
+		c.waitHealthy(readyDeadline)
+	}
+	c.switchTo(old, "n1")
+	replace("n1")
+	c.switchTo(old, "n2")
+	replace("n3")
+	c.switchTo(old, "n3")
+	before.waitFor(300)
+	after.waitFor(300)
+
 	for _, tr := range []*traffic{before, after} {
 		tr.finish()
 		tr.verify()
 		tr.expectClean()
 	}
-	c.upgrade("fe1") // alone: its clients use the other front end meanwhile
+	c.switchTo(demsd(), "fe1") // alone: its clients use the other front end meanwhile
 	newer.waitEqual(20 * time.Second)
 	before.verify()
 	before.expectClean()
-	c.expectNoAccusations()
 	c.expectSnapshots()
+
+	all, err := c.incidents(0)
+	mustSucceed(t, err)
+	var got []string
+	for _, i := range accusations(all) {
+		got = append(got, i.Kind+" "+i.Node)
+	}
+	want := []string{"conviction n1", "removal n1", "readdition n1", "conviction n3", "removal n3", "readdition n3"}
+	if !slices.Equal(got, want) {
+		t.Errorf("incidents %q, want only those of the two replacements", got)
+	}
 	t.Logf("%d answers, from the start on to the last process", before.done.Load()+after.done.Load())
 }
 
@@ -159,7 +158,7 @@ func (c *processCluster) expectSnapshots() {
 // until it is quarantined; its results never enter the state. Then the upgrade is reverted.
 func TestWrongVersionIsVotedOut(t *testing.T) {
 	t.Parallel()
-	wrong := buildDemsd(t, "..", "-tags", "planted")
+	wrong := plantedDemsd(t)
 	c := startProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // which ordinary programs ignore
 	tr := newTraffic(t, trafficWriters, c.rest())
 	tr.start()

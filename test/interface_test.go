@@ -1,0 +1,288 @@
+//go:build linux
+
+package test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
+const apidiffTool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
+
+// TestReleasedInterface checks that this version only adds to the release: exported Go names and
+// signatures, commands, flags, routes, JSON fields and metrics.
+func TestReleasedInterface(t *testing.T) {
+	t.Parallel()
+	tools, source := t.TempDir(), releasedSource(t)
+	apidiff, exported := filepath.Join(tools, "apidiff"), filepath.Join(tools, "exported")
+	runTool(t, tools, "env", "GOBIN="+tools, "go", "install", apidiffTool)
+	runTool(t, source, apidiff, "-m", "-w", exported, "dems")
+	promised := interfaceOf(t, source, releasedPrograms(t))
+
+	broken := func(t *testing.T, source, programs string) string {
+		report := runTool(t, source, apidiff, "-m", "-incompatible", exported, "dems")
+		offered := interfaceOf(t, source, programs)
+		for _, promise := range slices.Sorted(maps.Keys(promised)) {
+			if !offered[promise] {
+				report += "\n- " + promise
+			}
+		}
+		return report
+	}
+
+	t.Run("is kept", func(t *testing.T) {
+		if report := broken(t, "..", programs); report != "" {
+			t.Errorf("removed or changed since %s:\n%s", release, report)
+		}
+	})
+
+	t.Run("breaks are found", func(t *testing.T) {
+		for _, change := range breakingChanges {
+			file := filepath.Join(source, change.file)
+			text, err := os.ReadFile(file)
+			mustSucceed(t, err)
+			mustSucceed(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), change.from, change.to)), 0o644))
+		}
+		changed := t.TempDir()
+		runTool(t, source, "go", "build", "-o", changed, "./cmd/...")
+
+		report := broken(t, source, changed)
+		for _, change := range breakingChanges {
+			if !strings.Contains(report, change.reported) {
+				t.Errorf("%q is not in the report:\n%s", change.reported, report)
+			}
+		}
+	})
+}
+
+// breakingChanges are edits of the released source, one for each kind of promise.
+var breakingChanges = []struct{ file, from, to, reported string }{
+	{"test/race/off.go", "Slowdown", "slowdown", "Slowdown: removed"},
+	{"frontend/rest/config.go", "Config) *http.Server", "Config, _ ...int) *http.Server", "NewServer: changed"},
+	{"cmd/demsctl/replace.go", `"wait-timeout"`, `"patience"`, "flag demsctl cluster replace --wait-timeout"},
+	{"cmd/demsd/pki.go", `"renew"`, `"refresh"`, "command demsd pki renew"},
+	{"cmd/demsctl/snapshot.go", `json:"votes`, `json:"voices`, "JSON field votes in cmd/demsctl"},
+	{"client/userlog.go", `json:"response`, `json:"answer`, "user log of addEvent: response"},
+	{"frontend/rest/routes.go", `"/v1/votes"`, `"/v1/voices"`, `route="/v1/votes"`},
+	{"frontend/rest/openapi.json", `"strikes"`, `"misses"`, "properties nodes items properties strikes"},
+	{"frontend/rest/metrics.go", "_problems_total", "_errors_total", "metric dems_frontend_problems_total"},
+}
+
+// promises is a set of lines, each of which names something that users may rely on.
+type promises map[string]bool
+
+// interfaceOf asks the programs of a version for what they offer, and reads its source.
+func interfaceOf(t *testing.T, source, programs string) promises {
+	p := promises{}
+	p.addCommand(t, programs, "demsd")
+	p.addCommand(t, programs, "demsctl")
+	p.addJSONFields(t, source)
+
+	program, metrics := filepath.Join(programs, "demsd"), freeAddress(t)
+	c := &processCluster{
+		members:     newCluster(t, t.TempDir(), 1),
+		programs:    map[string]string{"n1": program, "fe1": program},
+		environment: []string{"DEMSD_METRICS_LISTEN=" + metrics},
+	}
+	c.startAll()
+	defer c.close()
+
+	p.addMetrics(t, &c.members)
+	p.addMetrics(t, &members{url: "http://" + metrics, client: c.client})
+
+	var document map[string]any
+	mustSucceed(t, c.decode("/openapi.json", &document))
+	p.addRoutes(document)
+	p.addUserLog(t, programs, &c.members)
+	return p
+}
+
+var (
+	commandsInHelp = regexp.MustCompile(`(?s)Available Commands:\n(.*?)\n\n`)
+	flagInHelp     = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S+)?  `)
+)
+
+// addCommand adds a command, its flags and its subcommands.
+func (p promises) addCommand(t *testing.T, programs, command string) {
+	words := strings.Fields(command)
+	help := runTool(t, "", filepath.Join(programs, words[0]), append(words[1:], "--help")...)
+	p["command "+command] = true
+
+	_, flags, _ := strings.Cut(help, "\nFlags:\n")
+	for _, match := range flagInHelp.FindAllStringSubmatch(flags, -1) {
+		short, flag := match[1], "flag "+command+" "+match[2]
+		if match[3] != "" {
+			flag += " VALUE"
+		}
+		p[flag] = true
+		if short != "" {
+			p[flag+" as "+short] = true
+		}
+	}
+
+	if list := commandsInHelp.FindStringSubmatch(help); list != nil {
+		for line := range strings.Lines(list[1]) {
+			p.addCommand(t, programs, command+" "+strings.Fields(line)[0])
+		}
+	}
+}
+
+// addJSONFields adds the names in the struct tags of each package. They cover the JSON that OpenAPI
+// does not describe: files, and the output of demsctl.
+func (p promises) addJSONFields(t *testing.T, source string) {
+	mustSucceed(t, fs.WalkDir(os.DirFS(source), ".", func(name string, _ fs.DirEntry, err error) error {
+		if name == "test" {
+			return fs.SkipDir
+		}
+		if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(source, name), nil, 0)
+		if err != nil {
+			return err
+		}
+		for node := range ast.Preorder(file) {
+			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
+				p.addTags(defined, path.Dir(name)+"."+defined.Name.Name)
+			}
+		}
+		// The JSON of these two is that of addRoutes and addUserLog, with or without structs.
+		if folder := path.Dir(name); folder != "client" && folder != "frontend/rest" {
+			p.addTags(file, folder)
+		}
+		return nil
+	}))
+}
+
+func (p promises) addTags(within ast.Node, place string) {
+	for node := range ast.Preorder(within) {
+		field, ok := node.(*ast.Field)
+		if !ok || field.Tag == nil {
+			continue
+		}
+		name, _, _ := strings.Cut(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("json"), ",")
+		if name != "" && name != "-" {
+			p["JSON field "+name+" in "+place] = true
+		}
+	}
+}
+
+// addUserLog runs the operations of demsctl and adds the fields of their records in the user log.
+func (p promises) addUserLog(t *testing.T, programs string, c *members) {
+	logs := t.TempDir()
+	demsctl := []string{
+		"DEMS_KEY=" + c.tokenKey(), filepath.Join(programs, "demsctl"),
+		"--endpoint", c.url, "--timeout", "1m", "--log-dir", logs, "--user", "TORM0001",
+	}
+	for _, command := range []string{
+		"event add seminar/TORM100530 --capacity 1",
+		"event add seminar/TORA100530 --capacity 1",
+		"event list seminar",
+		"event list --city TOR --from 2030-05-01 --until 2030-05-31 --available",
+		"book seminar/TORM100530 --customer MTLC0001",
+		"swap --from seminar/TORM100530 --to seminar/TORA100530 --customer MTLC0001",
+		"schedule --customer MTLC0001",
+		"cancel seminar/TORA100530 --customer MTLC0001",
+		"event remove seminar/TORM100530 --bookings cancel",
+	} {
+		runTool(t, "", "env", slices.Concat(demsctl, strings.Fields(command))...)
+	}
+
+	log, err := os.ReadFile(filepath.Join(logs, "TORM0001.log"))
+	mustSucceed(t, err)
+	for line := range bytes.Lines(log) {
+		var record map[string]any
+		mustSucceed(t, json.Unmarshal(line, &record))
+		for name, value := range record {
+			p[fmt.Sprintf("user log of %s: %s, a %T", record["op"], name, value)] = true
+		}
+	}
+}
+
+var versionLabel = regexp.MustCompile(`version="[^"]*"`)
+
+// addMetrics adds the type and the series of each metric. A front end has a series for each route
+// that it really serves.
+func (p promises) addMetrics(t *testing.T, server *members) {
+	status, body, err := server.get("/metrics")
+	if err != nil || status != http.StatusOK {
+		t.Fatalf("%s/metrics: status %d, %v", server.url, status, err)
+	}
+
+	for line := range strings.SplitSeq(string(body), "\n") {
+		if declaration, found := strings.CutPrefix(line, "# TYPE "); found {
+			p["metric "+declaration] = true
+		} else if strings.HasPrefix(line, "dems_") {
+			series := line[:strings.LastIndexByte(line, ' ')]
+			p["series "+versionLabel.ReplaceAllString(series, "version")] = true
+		}
+	}
+}
+
+// addRoutes adds the parameters, statuses, headers and fields of every route of an OpenAPI document.
+func (p promises) addRoutes(document map[string]any) {
+	for route, value := range document["paths"].(map[string]any) {
+		methods := value.(map[string]any)
+		for method, operation := range methods {
+			if method != "parameters" {
+				at := "route " + method + " " + route
+				p.addOpenAPI(document, at, operation)
+				p.addOpenAPI(document, at+" parameters", methods["parameters"])
+			}
+		}
+	}
+}
+
+// addOpenAPI adds the path to every value below a part of the document. It follows references and
+// ignores prose and the order of lists.
+func (p promises) addOpenAPI(document map[string]any, at string, part any) {
+	switch part := part.(type) {
+	case nil:
+	case []any:
+		for _, element := range part {
+			p.addOpenAPI(document, at, element)
+		}
+	case map[string]any:
+		if name, isParameter := part["name"].(string); isParameter {
+			at += " " + name
+		}
+		p[at] = true
+
+		for key, value := range part {
+			switch key {
+			case "description", "summary", "example", "examples", "tags":
+			case "pattern", "minLength", "maxLength": // accepting more breaks nobody
+			case "security": // frozen.TestLog and the tests of rest hold the permissions themselves
+			case "$ref":
+				var target any = document
+				for _, name := range strings.Split(value.(string), "/")[1:] {
+					target = target.(map[string]any)[name]
+				}
+				p.addOpenAPI(document, at, target)
+			case "allOf":
+				p.addOpenAPI(document, at, value)
+			default:
+				p.addOpenAPI(document, at+" "+key, value)
+			}
+		}
+	default:
+		p[fmt.Sprint(at, " ", part)] = true
+	}
+}
