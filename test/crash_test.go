@@ -27,9 +27,9 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// TestPowerLoss kills every process at once under load, twice, and starts the cluster again on the
+// TestAllKilled kills every process at once under load, twice, and starts the cluster again on the
 // same folder: nothing acknowledged is lost, and no repeated request takes effect twice.
-func TestPowerLoss(t *testing.T) {
+func TestAllKilled(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
 	c := startDev(t, dataDir)

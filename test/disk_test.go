@@ -3,14 +3,19 @@
 package test
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,12 +27,17 @@ const (
 	// ioctl numbers of linux/fs.h.
 	freezeFileSystem = 0xc0045877
 	thawFileSystem   = 0xc0045878
+	// EXT4_IOC_SHUTDOWN, and its argument for writing neither data nor journal.
+	shutDownFileSystem = 0x8004587d
+	withoutFlush       = 2
 )
 
 // onDisk are shell commands that mount $0 at $1 and then run the following program in their place.
 // They run in their own mount namespace: the mount disappears when the program ends, even if it is
-// killed.
-var onDisk = []string{"unshare", "--mount", "sh", "-c", `mount -o loop "$0" "$1" && shift && exec "$@"`}
+// killed. The options keep ext4 from making up for a missing sync.
+var onDisk = []string{
+	"unshare", "--mount", "sh", "-c", `mount -o loop,noauto_da_alloc,commit=600 "$0" "$1" && shift && exec "$@"`,
+}
 
 // canMount reports whether the tests can mount disks on this machine. They need to be root, outside
 // most containers.
@@ -56,11 +66,136 @@ func makeDisk(image string) error {
 	return exec.Command("mkfs.ext4", "-q", image).Run()
 }
 
+// mountPoint is the data folder of a running node, as that node sees it.
+func (c *processCluster) mountPoint(name string) string {
+	return filepath.Join("/proc", strconv.Itoa(c.child(name).command.Process.Pid), "root", c.dataDir, name)
+}
+
+// loopDevice returns the folder in /sys of the device that has a node's image, "" if none has.
+func (c *processCluster) loopDevice(name string) string {
+	image, _ := os.Stat(c.image(name))
+	devices, _ := filepath.Glob("/sys/block/loop*")
+	for _, device := range devices {
+		path, _ := os.ReadFile(filepath.Join(device, "loop", "backing_file")) // an unused device has none
+		backing, err := os.Stat(strings.TrimSpace(string(path)))
+		if err == nil && os.SameFile(image, backing) {
+			return device
+		}
+	}
+	return ""
+}
+
+// mountedDisk opens the file system in a node's image, and no other. Until the node has mounted it,
+// the same path leads to a file system of the machine, which must never be frozen or shut down.
+func (c *processCluster) mountedDisk(name string) (*os.File, error) {
+	device := c.loopDevice(name)
+	if device == "" {
+		return nil, errors.New("no loop device has the image")
+	}
+	want, err := os.ReadFile(filepath.Join(device, "dev"))
+	if err != nil {
+		return nil, err
+	}
+
+	disk, err := os.Open(c.mountPoint(name))
+	if err != nil {
+		return nil, err
+	}
+	var status unix.Stat_t
+	err = unix.Fstat(int(disk.Fd()), &status)
+	got := fmt.Sprintf("%d:%d\n", unix.Major(status.Dev), unix.Minor(status.Dev))
+	if err != nil || got != string(want) {
+		return nil, errors.Join(fmt.Errorf("%s is not on %s", disk.Name(), device), err, disk.Close())
+	}
+	return disk, nil
+}
+
+// openDisk waits for mountedDisk.
+func (c *processCluster) openDisk(name string) (disk *os.File) {
+	c.t.Helper()
+	var err error
+	watchClosely(readyDeadline, func() bool {
+		disk, err = c.mountedDisk(name)
+		return err == nil || c.child(name).hasEnded()
+	})
+	if err != nil {
+		c.t.Fatalf("disk of %s: %v", name, err)
+	}
+	return disk
+}
+
+// watchClosely reports whether a condition became true in time. It looks every millisecond.
+func watchClosely(within time.Duration, condition func() bool) bool {
+	deadline, tick := time.Now().Add(within), time.Tick(time.Millisecond)
+	for {
+		late := time.Now().After(deadline)
+		if met := condition(); met || late {
+			return met
+		}
+		<-tick
+	}
+}
+
+// waitFlushes chooses a moment among a node's writes: it returns when the disk has been flushed that
+// many more times, or after two seconds.
+func (c *processCluster) waitFlushes(name string, more int) {
+	c.t.Helper()
+	mustSucceed(c.t, c.openDisk(name).Close())
+	statistics := filepath.Join(c.loopDevice(name), "stat")
+	flushes := func() int {
+		const column = 15 // see Documentation/block/stat.rst of Linux
+		line, err := os.ReadFile(statistics)
+		mustSucceed(c.t, err)
+		count, err := strconv.Atoi(strings.Fields(string(line))[column])
+		mustSucceed(c.t, err)
+		return count
+	}
+
+	before := flushes()
+	watchClosely(2*time.Second, func() bool { return flushes() >= before+more })
+	c.t.Logf("%s has flushed %d times, %d wanted", name, flushes()-before, more)
+}
+
+// cutPower ends processes at one moment. Their disks lose all that the kernel has not written yet.
+func (c *processCluster) cutPower(names ...string) {
+	c.t.Helper()
+	disks, attachments := map[string]*os.File{}, map[string]string{}
+	for _, name := range names {
+		if _, isNode := c.addresses[name]; isNode {
+			disks[name] = c.openDisk(name)
+			attachments[name] = filepath.Join(c.loopDevice(name), "loop", "backing_file")
+		}
+	}
+
+	// The open disks keep the file systems mounted. Unmounting them now would sync them.
+	for _, name := range names {
+		mustSucceed(c.t, c.child(name).command.Process.Kill())
+	}
+	for _, disk := range disks {
+		mustSucceed(c.t, unix.IoctlSetPointerInt(int(disk.Fd()), shutDownFileSystem, withoutFlush))
+	}
+	for _, name := range names {
+		c.kill(name)
+	}
+
+	// As long as the device exists, mount would use it again, with its cache.
+	for name, disk := range disks {
+		mustSucceed(c.t, disk.Close())
+		detached := func() bool {
+			// Without the node's namespace, the path lacks the mount point of the image's file system.
+			path, err := os.ReadFile(attachments[name])
+			return err != nil || !strings.HasSuffix(c.image(name)+"\n", string(path))
+		}
+		if !watchClosely(stopDeadline, detached) {
+			c.t.Fatalf("the disk of %s is still in use", name)
+		}
+	}
+}
+
 // freeze makes every write to a node's disk wait, until thaw is called or longestFreeze has passed.
 func (c *processCluster) freeze(name string) (thaw func()) {
 	c.t.Helper()
-	root := filepath.Join("/proc", strconv.Itoa(c.child(name).command.Process.Pid), "root")
-	disk, err := os.Open(filepath.Join(root, c.dataDir, name))
+	disk, err := c.mountedDisk(name)
 	if err != nil {
 		c.t.Errorf("disk of %s: %v", name, err)
 		return func() {}

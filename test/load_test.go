@@ -66,8 +66,14 @@ func loadEvent(number int) string {
 	return fmt.Sprintf("TOR%c%02d06%02d", "MAE"[number%3], 1+number/3%28, 27+number/84)
 }
 
+// loaded is a cluster that can be put under load.
+type loaded interface {
+	rest() conformance.REST
+	must(as string, operation conformance.Operation) map[string]any
+}
+
 // newLoad adds the events and returns a load that has not started.
-func newLoad(c *devCluster) *load {
+func newLoad(c loaded) *load {
 	l := &load{run: rand.Text()}
 	l.use(c)
 	for i := range loadEvents {
@@ -80,7 +86,7 @@ func newLoad(c *devCluster) *load {
 }
 
 // use sends later requests to a cluster.
-func (l *load) use(c *devCluster) { l.target = c.rest() }
+func (l *load) use(c loaded) { l.target = c.rest() }
 
 // start starts or resumes the load. Each worker ends by itself when a request is not acknowledged.
 func (l *load) start(t *testing.T) {

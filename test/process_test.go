@@ -61,6 +61,15 @@ func startChild(t *testing.T, folder string, environment []string, arguments ...
 	return p
 }
 
+func (p *child) hasEnded() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // end sends a signal and waits until the process has ended.
 func (p *child) end(signal syscall.Signal) error {
 	_ = p.command.Process.Signal(syscall.SIGCONT) // it may be stopped; it may have ended
@@ -100,11 +109,6 @@ func startProcesses(t *testing.T, size int, environment ...string) *processClust
 func startOnDisks(t *testing.T, size int, environment ...string) *processCluster {
 	t.Helper()
 	c := &processCluster{members: newCluster(t, t.TempDir(), size), environment: environment, disks: true}
-	for _, name := range c.nodes {
-		if err := makeDisk(c.image(name)); err != nil {
-			t.Fatal(err)
-		}
-	}
 	c.startAll()
 	return c
 }
@@ -113,6 +117,16 @@ func startOnDisks(t *testing.T, size int, environment ...string) *processCluster
 func (c *processCluster) image(name string) string { return filepath.Join(c.dataDir, name+".image") }
 
 func (c *processCluster) startAll() {
+	c.t.Helper()
+	c.prepare()
+	for _, name := range c.processes() {
+		c.start(name)
+	}
+	c.waitHealthy(readyDeadline)
+}
+
+// prepare makes addresses, certificates and disks. It starts no process.
+func (c *processCluster) prepare() {
 	t := c.t
 	t.Helper()
 	c.children, c.addresses = map[string]*child{}, map[string]string{}
@@ -125,12 +139,12 @@ func (c *processCluster) startAll() {
 	t.Cleanup(c.close)
 	for _, name := range c.nodes {
 		c.issue(transport.RoleNode, name)
-		c.start(name)
+		if c.disks {
+			mustSucceed(t, makeDisk(c.image(name)))
+		}
 	}
 	c.issue(transport.RoleFrontEnd, "fe1")
 	c.url = "http://" + freeAddress(t)
-	c.start("fe1")
-	c.waitHealthy(readyDeadline)
 }
 
 // triedPorts counts the ports that freeAddress has tried.
