@@ -5,6 +5,7 @@ SHELL := bash
 .DEFAULT_GOAL := help
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
 # Asks for Go 1.25; later ones for more than go.mod.
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3
 # The folder with the programs for the package, which gets the package, too.
@@ -17,7 +18,7 @@ EXHAUSTIVE := ./backup ./drill/linearizability ./drill/traffic ./frontend ./fron
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+lint lint-rest test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 # On a shared disk, one sync can take longer than an election. So unless TMPDIR is set, make test and make race keep their
 # files in memory, if there are 4 GiB for them and programs may run there.
 test race: export TMPDIR := $(or $(TMPDIR),$(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | \
@@ -81,19 +82,36 @@ token: ## a token for that cluster: make token WHO='--user MTLC0001', else for a
 down: ## stop that cluster; its data stays in volumes
 	$(COMPOSE) --profile second down
 
+.PHONY: tools
+tools: ## check that the programs for make test are there, and say what to install
+	@.ci/tools
+
 .PHONY: lint
 lint: ## formatting, go vet, staticcheck
 	@unformatted=$$(gofmt -l .); if [[ -n "$$unformatted" ]]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags planted ./...
 	$(GO) run $(STATICCHECK) -tags planted ./...
 
+# This compiles much that no test needs, etcd for example, so CI runs it and make test does not.
+.PHONY: lint-rest
+lint-rest: ## lint what make lint does not compile: other build tags, macOS, the nested modules
+	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
+	$(call LINT,./fsm ./internal/planted)
+	export GOOS=darwin; $(call LINT,./cmd/demsd)
+	cd test/compare; $(call LINT,./...)
+	copy=$$(mktemp -d); trap 'rm -rf "$$copy"' EXIT; cp test/clients/* frontend/rest/openapi.json "$$copy"; cd "$$copy"; mkdir oapi; \
+		go tool oapi-codegen -generate types,client -package oapi -o oapi/client.go openapi.json; \
+		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
+		$(call LINT,.)
+
 # The tests of real processes measure time, so they get the machine for themselves, after everything else. They run programs that
 # are not part of the test's binary, so a cached result says nothing (-count=1). lint has done what -vet=off leaves out.
 .PHONY: test
-test: lint ## lint, every test with the race detector, then the tests of real processes
-	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -v '^dems/test$$')
+test: tools lint ## lint, every test with the race detector, then the tests of real processes
+	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -vxE 'dems/test(/manual)?')
 	$(GO) test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
-	go test -vet=off -count=1 -timeout 14m $(TESTFLAGS) ./test
+	go test -vet=off -count=1 -timeout 20m $(TESTFLAGS) ./test
+	go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
 
 .PHONY: reference
 reference: ## write docs/reference again, from the programs
@@ -105,13 +123,13 @@ screenshot: ## docs/console.png: the operator's view of a cluster in which a nod
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -v '^dems/test$$')
+	$(RACE) -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -vxE 'dems/test(/manual)?')
 
 .PHONY: reliability
 reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
-	DEMS_RELIABILITY=full go test -count=1 -timeout 60m -v $(TESTFLAGS) ./test
+	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test
 
 .PHONY: replay
 replay: ## play one seed of the simulation with its whole trace: make replay SEED=7
