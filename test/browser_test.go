@@ -81,13 +81,20 @@ type window struct {
 // to the other hosts.
 func openWindow(t *testing.T, browser context.Context, url string, width int64, others ...string) *window {
 	t.Helper()
-	w := &window{t: t, hosts: append(others, url)}
+	w := blankWindow(t, browser, append(others, url))
+	w.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(url))
+	return w
+}
+
+// blankWindow opens a window without a page. Its pages may send requests to the hosts.
+func blankWindow(t *testing.T, browser context.Context, hosts []string) *window {
+	t.Helper()
+	w := &window{t: t, hosts: hosts}
 	w.page, _ = chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	if err := chromedp.Listen(w.page, w.watch); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.close)
-	w.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(url))
 	return w
 }
 
@@ -112,7 +119,7 @@ func (w *window) watch(event any) {
 
 func (w *window) close() {
 	if w.t.Failed() {
-		w.t.Logf("the page shows:\n%s", evaluate[string](w, `document.body.innerText`))
+		w.t.Logf("the page shows:\n%.3000s", evaluate[string](w, `document.body.innerText`))
 	}
 	_ = chromedp.Cancel(w.page)
 	w.mu.Lock()
@@ -167,7 +174,49 @@ func (w *window) shows(text string) {
 // click presses the button or link with a name.
 func (w *window) click(name string) {
 	w.t.Helper()
-	w.do(chromedp.Click(fmt.Sprintf(`//*[self::button or self::a or self::label][@aria-label=%[1]q or normalize-space()=%[1]q]`, name)))
+	const control = `//*[self::button or self::a or self::label][not(@aria-disabled or @disabled)]`
+	w.do(chromedp.Click(control + fmt.Sprintf(`[@aria-label=%[1]q or normalize-space()=%[1]q]`, name)))
+}
+
+// lacks checks that the page does not have a text now.
+func (w *window) lacks(text string) {
+	w.t.Helper()
+	if evaluate[bool](w, fmt.Sprintf(`document.body.innerText.includes(%q)`, text)) {
+		w.t.Errorf("the page says %q", text)
+	}
+}
+
+// has waits until a number of elements match a selector.
+func (w *window) has(number int, selector string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`document.querySelectorAll(%q).length === %d`, selector, number))
+}
+
+// hasOnScreen waits until the first element that matches a selector can be seen without scrolling.
+func (w *window) hasOnScreen(selector string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`((element) => {
+	  const {x, y, width, height} = element.getBoundingClientRect();
+	  return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+	})(document.querySelector(%q))`, selector))
+}
+
+// fill sets the value of a field.
+func (w *window) fill(selector, value string) {
+	w.t.Helper()
+	w.do(chromedp.SetValue(chromedp.CSS(selector), value))
+}
+
+// doubleClick clicks an element, and then whatever is in its place.
+func (w *window) doubleClick(selector string) {
+	w.t.Helper()
+	w.has(1, selector)
+	at := evaluate[struct{ X, Y float64 }](w, fmt.Sprintf(`((element) => {
+	  element.scrollIntoView({block: 'center'});
+	  const {x, y, width, height} = element.getBoundingClientRect();
+	  return {x: x + width / 2, y: y + height / 2};
+	})(document.querySelector(%q))`, selector))
+	w.do(chromedp.MouseClickXY(at.X, at.Y), chromedp.MouseClickXY(at.X, at.Y, chromedp.ClickCount(2)))
 }
 
 // tabTo presses Tab until the control with a name has the focus. The control may appear later. Each
@@ -191,6 +240,7 @@ func (w *window) tabTo(name string) {
 func (w *window) press(name string) {
 	w.t.Helper()
 	w.tabTo(name)
+	w.until(`!document.activeElement.hasAttribute('aria-disabled')`)
 	w.do(chromedp.KeyEvent(kb.Enter))
 }
 

@@ -96,6 +96,7 @@ func testManager(t *testing.T, c *devCluster, w *window) {
 	w.shows("→ Tue 11 Jan, afternoon")
 	w.expectUsable("city")
 	w.press("Remove it, move 2, cancel 0")
+	w.press("Remove it with 2 bookings")
 	w.shows("2 bookings moved, 0 cancelled.")
 }
 
@@ -116,6 +117,7 @@ func testOperator(t *testing.T, c *devCluster, w *window) {
 	w.until(`[...document.querySelectorAll('.story button')].some((step) => step.innerText === 'Convicted' && !step.disabled)`)
 	w.click("Convicted") // the page keeps showing this step
 	w.shows(node + " is convicted.")
+	w.expectOddPattern(node)
 	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
 		if err := os.WriteFile(file, w.screenshot(), 0o644); err != nil {
 			t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,10 +25,19 @@ import (
 // identityProvider is an identity provider that signs every visitor in as the same customer.
 type identityProvider struct {
 	*httptest.Server
-	t          *testing.T
-	key        jose.JSONWebKey
-	challenges map[string]string // by code
+	t   *testing.T
+	key jose.JSONWebKey
+
+	mu           sync.Mutex
+	challenges   map[string]string // by code
+	accessTokens []string          // those that have not expired
+	refreshToken string            // the only one that works
+	refreshes    int
+	failsWith    int // the status of the token endpoint; 0 while it works
 }
+
+// providerScope is the scope that the provider demands.
+const providerScope = "openid offline_access api://dems/book"
 
 func startIdentityProvider(t *testing.T) *identityProvider {
 	t.Helper()
@@ -64,20 +74,44 @@ func (p *identityProvider) authorize(w http.ResponseWriter, r *http.Request) {
 	if asked.Get("response_type") != "code" || asked.Get("code_challenge_method") != "S256" || asked.Get("client_id") != "console" {
 		p.t.Errorf("the console asks for %v", asked)
 	}
+	if asked.Get("scope") != providerScope || asked.Get("audience") != "dems" {
+		p.t.Errorf("the console asks for the scope %q and the audience %q", asked.Get("scope"), asked.Get("audience"))
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	code := rand.Text()
 	p.challenges[code] = asked.Get("code_challenge")
 	back := url.Values{"code": {code}, "state": {asked.Get("state")}, "iss": {p.URL}}
 	http.Redirect(w, r, asked.Get("redirect_uri")+"?"+back.Encode(), http.StatusFound)
 }
 
-// token returns a token for a code and the secret that belongs to the code's challenge.
+// token returns a token for a code and the secret that belongs to the code's challenge, or for the newest
+// refresh token.
 func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failsWith != 0 {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.WriteHeader(p.failsWith)
+		return
+	}
+
 	sum := sha256.Sum256([]byte(r.FormValue("code_verifier")))
-	if challenge := p.challenges[r.FormValue("code")]; challenge != base64.RawURLEncoding.EncodeToString(sum[:]) {
+	challenge := p.challenges[r.FormValue("code")]
+	if r.FormValue("grant_type") == "refresh_token" {
+		p.refreshes++
+		if r.FormValue("refresh_token") != p.refreshToken || r.FormValue("client_id") != "console" {
+			p.t.Errorf("the console refreshes with %v; the newest refresh token is %s", r.Form, p.refreshToken)
+		}
+	} else if challenge != base64.RawURLEncoding.EncodeToString(sum[:]) {
 		p.t.Errorf("the verifier %q does not fit the challenge %q", r.FormValue("code_verifier"), challenge)
 	}
+
 	now := time.Now().Unix()
-	payload, _ := json.Marshal(map[string]any{"iss": p.URL, "aud": "dems", "user": "MTLC0007", "iat": now, "exp": now + 300}) // always works
+	payload, _ := json.Marshal(map[string]any{ // always works
+		"iss": p.URL, "aud": "dems", "user": "MTLC0007", "iat": now, "exp": now + 300, "jti": rand.Text(),
+	})
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: p.key}, nil)
 	if err != nil {
 		p.t.Error(err)
@@ -92,7 +126,12 @@ func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		p.t.Error(err)
 	}
-	p.answer(w, map[string]any{"access_token": token, "token_type": "Bearer"})
+
+	p.accessTokens = append(p.accessTokens, token)
+	p.refreshToken = rand.Text()
+	p.answer(w, map[string]any{
+		"access_token": token, "token_type": "Bearer", "expires_in": 300, "refresh_token": p.refreshToken,
+	})
 }
 
 // TestConsoleSignIn signs in to the console through an identity provider, and with pasted tokens.
@@ -102,7 +141,9 @@ func TestConsoleSignIn(t *testing.T) {
 	provider := startIdentityProvider(t)
 	folder := t.TempDir()
 	issuers, authority := filepath.Join(folder, "issuers.json"), filepath.Join(folder, "ca.pem")
-	entries, _ := json.Marshal([]map[string]string{{"issuer": provider.URL, "audience": "dems", "user": "user", "client": "console"}})
+	entries, _ := json.Marshal([]map[string]string{
+		{"issuer": provider.URL, "audience": "dems", "user": "user", "client": "console", "scope": providerScope},
+	})
 	for file, content := range map[string][]byte{
 		issuers:   entries,
 		authority: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}),
@@ -140,7 +181,7 @@ func TestConsoleSignIn(t *testing.T) {
 	c.start("fe1")
 	w.shows("n1 is alone.")
 	w.click("tests operator")
-	paste(c.newUserClient("OTWC0007", 1).token)
+	paste(`"Bearer ` + c.newUserClient("OTWC0007", 1).token + `"`)
 	w.shows("Your bookings")
 	c.mustSend(http.MethodPost, "/v1/revocations", map[string]any{"subject": "OTWC0007"})
 	w.shows("Your token has expired, or was declared void.")

@@ -1,103 +1,108 @@
-// The REST interface, which is all that the console knows of the cluster.
+// The REST interface, which is all that the console knows of the cluster. Views use it through Action and Load.
 
-import {changed} from './markup.js';
+import {Failure} from './failure.js';
+import {deadline, either} from './time.js';
 
-// After these, the same request is sent again under the same key: it has its effect once.
-const passing = new Set(['offline', 'unavailable', 'indeterminate', 'no_majority', 'rate_limited']);
-const retryTimeout = 60_000;
-const longest = 15_000; // a front end that works has answered by then
-
-/** credentials are the headers that identify the user. */
-export const credentials = {headers: {}};
-
-/** Refusal is an answer that is no success. Its code says what to do, its title and message are for people. */
-export class Refusal extends Error {
-  constructor({code = 'internal', detail = 'The front end gave an answer that this page does not understand.'}) {
-    super(detail);
-    this.code = code;
-    this.title = passing.has(code) ? 'Nobody knows whether that was done.' : 'That was refused, and nothing has changed.';
-  }
-}
-
-function offline() {
-  throw new Refusal({code: 'offline', detail: 'This front end does not answer.'});
-}
-
-/** ask sends a request and returns the answer as json, text or blob. It throws a Refusal if that is no success. */
-export async function ask(method, path, {body, headers, signal, as = 'json'} = {}) {
-  const signals = [signal, as === 'json' && AbortSignal.timeout(longest)].filter(Boolean);
-  const options = {method, signal: AbortSignal.any(signals), cache: 'no-store', headers: {...credentials.headers, ...headers}};
-  if (body) {
-    options.headers['Content-Type'] = 'application/json';
-    options.body = JSON.stringify(body);
-  }
-  const response = await fetch(path, options).catch(offline);
-  if (response.ok) {
-    return as === 'stream' ? response.body : response[as]().catch(offline);
-  }
-  if (response.status === 401 && !path.startsWith('/v1/identity')) {
-    dispatchEvent(new Event('signedout'));
-  }
-  throw new Refusal(await response.json().catch(() => ({})));
-}
-
-/** get returns what an address answers. Parameters without a value are left out. */
-export function get(path, parameters = {}, signal = undefined) {
-  const given = Object.entries(parameters).filter(([, value]) => value);
-  return ask('GET', `${path}?${new URLSearchParams(given)}`, {signal});
-}
+/** root is the address of the front end. A proxy may serve it under any path. */
+const root = new URL('../', import.meta.url);
 
 /**
- * change sends a request that changes something, again and again until its outcome is
- * certain. Meanwhile, waiting is called.
+ * @typedef {object} Options
+ * @property {object} [body]
+ * @property {Record<string, string>} [headers]
+ * @property {AbortSignal} [signal]
+ * @property {'json' | 'text' | 'blob' | 'stream'} [as] how the answer is read; default json
  */
-export async function change(method, path, body, waiting = () => {}) {
-  const headers = {'Idempotency-Key': crypto.getRandomValues(new Uint32Array(4)).join('-')};
-  const deadline = Date.now() + retryTimeout;
-  for (;;) {
-    try {
-      return await ask(method, path, {body, headers});
-    } catch (refusal) {
-      if (!passing.has(refusal.code) || Date.now() > deadline) {
-        throw refusal;
+
+/** Api sends the requests of one user, and none after that user's session has ended. */
+export class Api {
+  /**
+   * @param {import('./credentials.js').Credentials} credentials
+   * @param {AbortSignal} ended
+   * @param {(failure: Failure) => void} rejected is called when the credentials are no longer accepted
+   */
+  constructor(credentials, ended, rejected) {
+    this.credentials = credentials;
+    this.ended = ended;
+    this.rejected = rejected;
+  }
+
+  /**
+   * ask returns the answer to a request, or throws a Failure.
+   * @param {string} method
+   * @param {string} path
+   * @param {Options} options
+   * @returns {Promise<any>}
+   */
+  async ask(method, path, options = {}) {
+    const proof = await this.credentials.current();
+    let response = await this.#send(method, path, proof, options);
+    if (response.status === 401) {
+      const renewed = await this.credentials.replace(proof);
+      if (renewed) {
+        response = await this.#send(method, path, renewed, options);
       }
     }
-    waiting();
-    await pause(1000);
-  }
-}
 
-/** lines yields the objects of a stream, each of which stands in a line. */
-export async function* lines(path, signal) {
-  const stream = await ask('GET', path, {signal, as: 'stream'});
-  const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = '';
-  try {
-    for (let {value, done} = await reader.read(); !done; {value, done} = await reader.read()) {
-      const complete = (rest + value).split('\n');
-      rest = complete.pop();
-      yield* complete.filter(Boolean).map((line) => JSON.parse(line));
+    if (!response.ok) {
+      const failure = await failureOf(response);
+      if (response.status === 401 && !this.ended.aborted) {
+        this.rejected(failure);
+      }
+      throw failure;
     }
-  } finally {
-    reader.cancel().catch(() => {}); // it may have ended by itself
-  }
-}
 
-/** pause waits for some milliseconds. */
-export function pause(milliseconds) {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
-}
-
-/**
- * repeat calls a task at an interval until the signal ends, and has the page drawn each time. It
- * rests while nobody can see the page.
- */
-export async function repeat(interval, signal, task) {
-  while (!signal.aborted) {
-    if (document.hidden) {
-      await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, {once: true}));
-      continue;
+    const {as = 'json'} = options;
+    if (response.headers.get('Content-Type')?.startsWith('text/html')) {
+      throw new Failure('A web page answers in place of the front end.');
     }
-    await Promise.all([task().then(changed), pause(interval)]);
+    try {
+      return as === 'stream' ? response.body : await response[as]();
+    } catch {
+      throw new Failure('The answer of the front end is incomplete.');
+    }
   }
+
+  /**
+   * get returns what an address answers. Parameters without a value are left out.
+   * @param {string} path
+   * @param {Record<string, string | number | undefined>} parameters
+   * @param {AbortSignal} [signal]
+   */
+  get(path, parameters = {}, signal = undefined) {
+    const given = Object.entries(parameters).filter(([, value]) => value);
+    const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
+    return this.ask('GET', `${path}?${query}`, {signal});
+  }
+
+  /**
+   * @param {string} method
+   * @param {string} path
+   * @param {Record<string, string>} proof
+   * @param {Options} options
+   */
+  async #send(method, path, proof, {body, headers, signal, as}) {
+    const takesLong = as === 'blob' || as === 'stream';
+    try {
+      return await fetch(new URL(`.${path}`, root), {
+        method,
+        headers: {...proof, ...headers, ...(body && {'Content-Type': 'application/json'})},
+        body: body && JSON.stringify(body),
+        cache: 'no-store',
+        signal: either(this.ended, signal, takesLong ? undefined : deadline()),
+      });
+    } catch {
+      throw new Failure('This front end does not answer.');
+    }
+  }
+}
+
+/** @param {Response} response */
+async function failureOf(response) {
+  const {status} = response;
+  const problem = await response.json().catch(() => undefined);
+  if (typeof problem?.code === 'string') {
+    return new Failure(problem.detail ?? `The answer has the status ${status}.`, status, problem.code);
+  }
+  return new Failure(`A server on the way to the cluster answers with the status ${status}.`, status);
 }

@@ -1,5 +1,9 @@
 // Package console holds the page for people that every front end serves: static files that are
 // embedded as they are. The page is a client of the REST interface and of nothing else.
+//
+// console.js makes a Session (session.js) and its views for each user. A view reads through Load (load.js), writes
+// through Action (action.js), and shows the states of both with parts.js. All addresses are relative, so a proxy may
+// serve the page under any path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
 package console
 
 import (

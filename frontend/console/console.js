@@ -1,84 +1,136 @@
 // The frame of the console: which view is shown, and to whom.
 
-import {city} from './city.js';
-import {cluster, mark} from './cluster.js';
-import {events} from './events.js';
+import {CityView} from './city.js';
+import {ClusterView} from './cluster.js';
+import {Credentials, bearer} from './credentials.js';
+import {EventsView} from './events.js';
+import {Failure, asFailure} from './failure.js';
+import {listen} from './input.js';
+import {mark} from './loom.js';
 import {changed, html, render} from './markup.js';
-import {cityName, enter, homeCity, isKnown, runsCluster, session, start} from './session.js';
-import {who} from './who.js';
+import {finishSignIn} from './provider.js';
+import {Session} from './session.js';
+import {WhoView} from './who.js';
 
-const views = {cluster, events, city, who};
-const top = document.getElementById('top');
-const main = document.getElementById('main');
+const header = /** @type {HTMLElement} */ (document.getElementById('top'));
+const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
-let shown = who;
-let leave = new AbortController();
+/** Frame holds a session and its views. */
+class Frame {
+  /** @type {import('./types.js').View | undefined} */
+  shown = undefined;
+  #left = new AbortController();
 
-/** tabs returns the views that the user may see, with their titles. */
-function tabs() {
-  return {
-    ...(session.role === 'manager' && {city: cityName(homeCity())}),
-    ...(isKnown() && {events: 'Events'}),
-    ...(runsCluster() && {cluster: 'Cluster'}),
-  };
-}
+  /**
+   * @param {Credentials} credentials
+   * @param {string} problem why nobody is signed in
+   */
+  constructor(credentials, problem) {
+    this.session = new Session(credentials, (failure) => this.#reject(failure));
+    this.cluster = new ClusterView(this.session);
+    /** @type {Record<string, import('./types.js').View>} */
+    this.views = {
+      city: new CityView(this.session),
+      events: new EventsView(this.session),
+      cluster: this.cluster,
+      who: new WhoView(this.session, enter, problem),
+    };
+  }
 
-/** home is the default view. */
-function home() {
-  return {customer: 'events', manager: 'city'}[session.role] ?? (runsCluster() ? 'cluster' : 'who');
-}
+  end() {
+    this.#left.abort();
+    this.session.end();
+  }
 
-function frame() {
-  const current = (view) => views[view] === shown && html`aria-current="page"`;
-  return html`
-    <a class="brand" href="#${home()}" aria-label="DEMS">${mark()} DEMS</a>
-    <nav aria-label="Main">${Object.entries(tabs()).map(([view, title]) => html`<a data-key="${view}" href="#${view}" ${current(view)}>${title}</a>`)}</nav>
-    <a class="me" href="#who" ${current('who')}>${session.role ? html`<b>${session.user || session.name}</b> <span class="soft">${session.role}</span>` : html`<b>Who are you?</b>`}</a>`;
-}
-
-function draw() {
-  document.title = `${shown.title} · DEMS`;
-  render(top, frame());
-  render(main, shown.render());
-}
-
-/** go shows the view that the address names, if the user may see it. */
-function go() {
-  const asked = location.hash.slice(1);
-  const name = asked === 'who' || asked in tabs() ? asked : home();
-  history.replaceState(null, '', `#${name}`);
-  leave.abort();
-  leave = new AbortController();
-  shown = views[name];
-  render(main, html``);
-  main.className = `view ${name}`;
-  scrollTo(0, 0);
-  shown.start?.(leave.signal);
-  draw();
-}
-
-/** listen has the shown view handle what people do with elements that name an action. */
-function listen(type, attribute) {
-  document.addEventListener(type, async (event) => {
-    const element = event.target.closest(`[${attribute}]`);
-    const action = shown.actions?.[element?.getAttribute(attribute)];
-    if (action) {
-      event.preventDefault();
-      await action(element);
-      changed();
+  /** draw shows the view that the address names, if the user may see it. */
+  draw() {
+    const asked = location.hash.slice(1);
+    const name = asked === 'who' || this.#tabs().includes(asked) ? asked : this.#home();
+    if (name !== asked && this.session.identity.value) { // until the user is known, the address keeps the wish
+      history.replaceState(null, '', `#${name}`);
     }
-  });
+
+    const view = this.views[name];
+    if (view !== this.shown) {
+      this.#left.abort();
+      this.#left = new AbortController();
+      this.shown = view;
+      render(main, html``); // fields keep what was typed, so no view gets the elements of another
+      main.className = `view ${name}`;
+      scrollTo(0, 0);
+      view.start?.(this.#left.signal);
+    }
+
+    document.title = `${view.title} · DEMS`;
+    render(header, this.#header());
+    render(main, view.render());
+  }
+
+  /** @param {Failure} failure */
+  #reject(failure) {
+    if (!this.session.credentials.areEmpty) {
+      const expired = 'Your token has expired, or was declared void. Use a new one.';
+      enter(new Credentials(), this.session.role ? expired : failure.message);
+    }
+  }
+
+  /** tabs returns the names of the views that the user may see. */
+  #tabs() {
+    const {role, isKnown, seesCluster} = this.session;
+    const allowed = {city: role === 'manager', events: isKnown, cluster: seesCluster};
+    return Object.entries(allowed).filter(([, may]) => may).map(([name]) => name);
+  }
+
+  /** home returns the name of the default view. */
+  #home() {
+    const {role, seesCluster} = this.session;
+    return {customer: 'events', manager: 'city'}[role] ?? (seesCluster ? 'cluster' : 'who');
+  }
+
+  #header() {
+    const {user, role, identity} = this.session;
+    const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
+    return html`
+      <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(this.cluster.columns())} DEMS</a>
+      <nav aria-label="Main">${this.#tabs().map((name) => html`
+        <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
+      ${identity.value && html`
+        <a class="me" href="#who" ${current('who')}>
+          ${role ? html`<b>${user}</b> <span class="soft">${role}</span>` : html`<b>Who are you?</b>`}
+        </a>`}`;
+  }
 }
 
-who.problem = await start().catch((refusal) => refusal);
-listen('click', 'data-do');
-listen('change', 'data-change');
-listen('submit', 'data-submit');
-addEventListener('hashchange', go);
-addEventListener('draw', draw);
-addEventListener('signedout', async () => {
-  who.problem = {message: 'Your token has expired, or was declared void. Use a new one.'};
-  await enter({}).catch(() => {});
-  location.hash = 'who';
+/** @type {Frame | undefined} */
+let frame;
+
+/**
+ * enter ends the session and begins the next. Signing out needs no server.
+ * @param {Credentials} credentials
+ * @param {string} problem why nobody is signed in
+ */
+function enter(credentials, problem = '') {
+  if (frame) {
+    frame.end();
+    history.replaceState(null, '', credentials.areEmpty ? '#who' : '#');
+  }
+
+  frame = new Frame(credentials, problem);
+  frame.session.start();
+  changed();
+}
+
+listen(() => frame?.shown?.handlers ?? {});
+addEventListener('draw', () => frame?.draw());
+addEventListener('hashchange', changed);
+document.querySelector('.skip')?.addEventListener('click', (event) => {
+  event.preventDefault(); // the address names the view
+  main.focus();
 });
-go();
+
+const grant = await finishSignIn().catch(asFailure);
+if (grant instanceof Failure) {
+  enter(Credentials.stored(), grant.message);
+} else {
+  enter(grant ? new Credentials(bearer(grant.accessToken), grant) : Credentials.stored());
+}

@@ -1,7 +1,10 @@
 // Pages are functions that return markup. render makes an element look like it and keeps every part
 // that stays the same, so focus, scrolling and transitions survive.
 
-class Markup {
+// @ts-nocheck
+/* eslint-disable */
+
+export class Markup {
   constructor(text) {
     this.text = text;
   }
@@ -47,12 +50,16 @@ const keyOf = (node) => node.dataset?.key;
 function matchChildren(have, want) {
   const wanted = new Set(Array.from(want.children, keyOf));
   const kept = new Map();
+  const before = have.childElementCount;
   for (const child of [...have.children].filter(keyOf)) {
     if (wanted.has(keyOf(child))) {
       kept.set(keyOf(child), child);
     } else {
       child.remove();
     }
+  }
+  if (have.childElementCount < before) {
+    have.normalize(); // else the text around a removed child puts its siblings out of step
   }
   let next = have.firstChild;
   for (const node of [...want.childNodes]) {
@@ -92,5 +99,9 @@ function match(have, want) {
       have.setAttribute(name, value);
     }
   }
+  const chosen = want.selectedIndex;
   matchChildren(have, want);
+  if (have.selectedIndex !== chosen) { // a select chooses anew when its options come and go
+    have.selectedIndex = chosen;
+  }
 }

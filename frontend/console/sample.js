@@ -1,55 +1,87 @@
 // Sample customers for development clusters, so that there is something to vote on. They book seats
 // and give them back.
 
-import {ask, pause} from './api.js';
-import {session} from './session.js';
+import {asFailure} from './failure.js';
+import {pause} from './time.js';
 import {eventID, today, types} from './words.js';
 
-export const sample = {
-  running: false,
+/** @typedef {import('./types.js').EventKey} EventKey */
 
-  /** possible reports whether everybody is believed, so that samples can have names. */
-  possible: () => session.authentication === 'off' && session.faults,
+export class Sample {
+  /** @type {AbortController | undefined} */
+  #run = undefined;
+
+  /** @param {import('./session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+  }
+
+  /** isPossible reports whether everybody is believed, so that samples can have names. */
+  get isPossible() {
+    return this.session.isBelieved && this.session.runsDrills;
+  }
+
+  get isRunning() {
+    return this.#run?.signal.aborted === false;
+  }
 
   start() {
-    if (!sample.running && sample.possible()) {
-      sample.running = true;
-      visit().catch(sample.stop);
+    if (!this.isRunning && this.isPossible) {
+      const run = new AbortController();
+      this.#run = run;
+      this.#visit(run.signal).catch(asFailure).finally(() => run.abort());
     }
-  },
+  }
 
   stop() {
-    sample.running = false;
-  },
-};
+    this.#run?.abort();
+  }
 
-/** visit has one customer after the other book a seat and give it back. */
-async function visit() {
-  const events = await freeEvents();
-  for (let turn = 0; sample.running; turn++) {
-    const event = events[turn % events.length];
-    const user = `${event.eventID.slice(0, 3)}C${9000 + turn % 100}`;
-    const path = `/v1/customers/${user}/bookings`;
-    const headers = {'Dems-User': user};
-    await ask('POST', path, {body: event, headers}).catch(() => {});
-    await pause(250);
-    await ask('DELETE', `${path}/${event.eventID}?eventType=${event.eventType}`, {headers}).catch(() => {});
-    await pause(250);
-    sample.running &&= !document.hidden;
-  }
-}
+  /**
+   * visit has one customer after the other book a seat and give it back.
+   * @param {AbortSignal} stopped
+   */
+  async #visit(stopped) {
+    const {api} = this.session;
+    const events = await this.#freeEvents();
+    for (let turn = 0; !stopped.aborted && !api.ended.aborted && !document.hidden; turn++) {
+      const event = events[turn % events.length];
+      const user = `${event.eventID.slice(0, 3)}C${9000 + turn % 100}`;
+      const path = `/v1/customers/${user}/bookings`;
+      const headers = {'Dems-User': user};
 
-/** freeEvents returns some events with free seats. Where there are none, it adds a few in every city. */
-async function freeEvents() {
-  const {events} = await ask('GET', `/v1/events?available=true&limit=20&from=${today()}`);
-  if (events.length) {
-    return events.map(({eventID: id, eventType}) => ({eventID: id, eventType}));
+      await api.ask('POST', path, {body: event, headers}).catch(asFailure);
+      await pause(250);
+      await api.ask('DELETE', `${path}/${event.eventID}?eventType=${event.eventType}`, {headers}).catch(asFailure);
+      await pause(250);
+    }
   }
-  const cities = Object.keys(session.cities);
-  for (let index = 0; index < 12; index++) {
-    const date = new Date(Date.now() + (1 + 2 * index) * 86_400_000).toISOString().slice(0, 10);
-    const [city, type] = [cities[index % cities.length], Object.keys(types)[Math.floor(index / 4)]];
-    await ask('PUT', `/v1/events/${type}/${eventID(city, date, index % 3)}`, {body: {capacity: 12 + 9 * index}, headers: {'Dems-User': `${city}M0001`}});
+
+  /**
+   * freeEvents returns some events with free seats. Where none is to come, it adds a few in every city. Events that
+   * are there stay as they are, even if all are full: refusals are voted on, too.
+   * @returns {Promise<EventKey[]>}
+   */
+  async #freeEvents() {
+    const {api} = this.session;
+    for (const available of ['true', '']) {
+      /** @type {{events: EventKey[]}} */
+      const {events} = await api.get('/v1/events', {available, limit: 20, from: today()});
+      if (events.length > 0) {
+        return events.map((event) => ({eventID: event.eventID, eventType: event.eventType}));
+      }
+    }
+
+    const {cities} = await api.get('/v1/registry');
+    const added = [];
+    for (let index = 0; index < 12; index++) {
+      const date = new Date(Date.now() + (1 + 2 * index) * 86_400_000).toISOString().slice(0, 10);
+      const {city} = cities[index % cities.length];
+      const event = {eventID: eventID(city, date, index % 3), eventType: Object.keys(types)[Math.floor(index / 4)]};
+      const options = {body: {capacity: 12 + 9 * index}, headers: {'Dems-User': `${city}M0001`}};
+      await api.ask('PUT', `/v1/events/${event.eventType}/${event.eventID}`, options);
+      added.push(event);
+    }
+    return added;
   }
-  return freeEvents();
 }

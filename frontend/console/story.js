@@ -4,12 +4,32 @@
 const beat = 1500;
 const farewell = 6000; // how long the end stays
 
-/** steps are the five parts of the story, with a sentence for somebody who has never seen it. */
+/** @typedef {import('./types.js').Incident} Incident */
+/** @typedef {(cast: {node: string, incarnation: number, others: string}) => string} Line */
+
+/**
+ * @typedef {object} Story What happened to one incarnation of a node, or an incident that stands alone.
+ * @property {string} key
+ * @property {string} node
+ * @property {number} incarnation
+ * @property {Incident[]} incidents
+ * @property {number[]} times when each step happened, in milliseconds
+ * @property {number} end the last step
+ */
+
+/** stepOf names the steps. */
+export const stepOf = {lie: 0, outvoted: 1, convicted: 2, emptied: 3, back: 4};
+
+/**
+ * steps are the five parts of the story, with a sentence for somebody who has never seen it.
+ * @type {{name: string, look: string, say: Line, why: Line}[]}
+ */
 export const steps = [
   {
     name: 'It lies', look: 'odd',
     say: ({node}) => `${node} gives a wrong answer.`,
-    why: ({others}) => `${others} say something else, and they say the same. A majority counts, so the client got the right answer.`,
+    why: ({others}) => `${others} say something else, and they say the same. ` +
+      'A majority counts, so the client got the right answer.',
   },
   {
     name: 'Outvoted', look: 'odd',
@@ -33,52 +53,89 @@ export const steps = [
   },
 ];
 
-const reaches = {accusation: 1, verdict: 1, conviction: 2, removal: 3, readdition: 4, quarantine: 3, recovery: 1};
+/** @type {Record<string, number>} the step that a kind of incident reaches */
+const reaches = {
+  accusation: stepOf.outvoted,
+  verdict: stepOf.outvoted,
+  conviction: stepOf.convicted,
+  recovery: stepOf.convicted,
+  removal: stepOf.emptied,
+  quarantine: stepOf.emptied,
+  readdition: stepOf.back,
+};
 
 /**
- * tell groups incidents into stories, newest first. A story is about one incarnation of a node: its
- * incidents, times, when each step happened, and end, the last step. Other incidents stand alone.
+ * tell groups incidents into stories. The one that began last comes first.
+ * @param {Incident[]} incidents
  */
 export function tell(incidents) {
+  /** @type {Map<string, Story>} */
   const stories = new Map();
   for (const incident of incidents) {
-    const {kind, node, time} = incident;
-    const incarnation = incident.incarnation - (kind === 'readdition');
-    const key = kind in reaches ? `${node}/${incarnation}` : `${incident.sequence}/${kind}/${node}`;
-    const story = stories.get(key) ?? {key, node, incarnation, incidents: [], times: []};
-    story.incidents.push(incident);
-    story.times[reaches[kind] ?? 0] ??= new Date(time);
-    story.end = kind === 'quarantine' ? 3 : 4;
-    stories.delete(key); // the newest incident says where a story stands
+    const {kind, node, time, sequence} = incident;
+    const incarnation = incident.incarnation - (kind === 'readdition' ? 1 : 0);
+
+    // A recovery with evidence ends a conviction. One without says only that a silent node answers again.
+    const isPart = kind === 'recovery' ? Boolean(incident.expected) : kind in reaches;
+    const key = isPart ? `${node}/${incarnation}` : `${sequence}/${kind}/${node}`;
+    const story = stories.get(key) ?? {key, node, incarnation, incidents: [], times: [], end: stepOf.back};
     stories.set(key, story);
+
+    story.incidents.push(incident);
+    if (isPart) {
+      story.times[reaches[kind]] ??= Date.parse(time);
+      story.end = kind === 'quarantine' || kind === 'recovery' ? reaches[kind] : stepOf.back;
+    }
   }
-  return [...stories.values()].reverse();
+
+  const began = (/** @type {Story} */ story) => Date.parse(story.incidents[0].time);
+  return [...stories.values()].reverse().sort((a, b) => began(b) - began(a));
 }
 
-/** player shows a story step by step. */
-export const player = {
-  story: undefined,
-  step: -1, // what is shown of it; -1: nothing
-  since: 0,
-  held: false, // somebody looks at a step
+/** Player shows a story step by step. */
+export class Player {
+  /** @type {Story | undefined} */
+  story = undefined;
+  /** step is what is shown of the story; -1 is nothing. */
+  step = -1;
+  /** held is true while somebody looks at a step. */
+  held = false;
+  #since = 0;
 
-  /** shows reports whether a story is on the screen, of a node if one is given. */
-  shows: (node = player.story?.node) => player.step >= 0 && player.story.node === node,
+  /** shown is the story that is on the screen. */
+  get shown() {
+    return this.step >= 0 ? this.story : undefined;
+  }
 
-  /** follow goes on with a story, or begins a new one. */
+  /**
+   * follow goes on with a story, or begins a new one.
+   * @param {Story} story
+   * @param {number} now
+   */
   follow(story, now) {
-    if (player.story?.key !== story.key) {
-      Object.assign(player, {step: 0, since: now, held: false});
+    if (this.story?.key !== story.key) {
+      this.step = stepOf.lie;
+      this.held = false;
+      this.#since = now;
     }
-    player.story = story;
-  },
+    this.story = story;
+  }
 
-  /** advance goes on by a step if it is time and the step has happened. */
+  /**
+   * advance goes on by a step if it is time and the step has happened.
+   * @param {number} now
+   */
   advance(now) {
-    const last = player.step === player.story?.end;
-    if (player.step >= 0 && !player.held && now - player.since >= (last ? farewell : beat) && (last || player.step + 1 < player.story.times.length)) {
-      player.step = last ? -1 : player.step + 1;
-      player.since = now;
+    if (!this.shown || this.held) {
+      return;
     }
-  },
-};
+
+    const isLast = this.step >= this.shown.end;
+    if (isLast && now - this.#since >= farewell) {
+      this.step = -1;
+    } else if (!isLast && now - this.#since >= beat && this.step + 1 < this.shown.times.length) {
+      this.step++;
+      this.#since = now;
+    }
+  }
+}

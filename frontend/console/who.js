@@ -1,62 +1,115 @@
 // The view in which people say who they are.
 
+import {Credentials, bearer} from './credentials.js';
+import {asFailure} from './failure.js';
 import {html} from './markup.js';
-import {enter, session, signIn} from './session.js';
+import {choices, loaded, note} from './parts.js';
+import {beginSignIn} from './provider.js';
 
-const chosen = {role: 'C', city: ''};
+export class WhoView {
+  title = 'Who are you?';
+  /** @type {Record<string, string>} */
+  chosen = {role: 'C', city: ''};
 
-export const who = {
-  problem: undefined, // why nobody is signed in
-  title: 'Who are you?',
+  /** @type {import('./types.js').Handlers} */
+  handlers = {
+    choose: (input) => {
+      this.chosen[input.name] = input.value;
+    },
+    pick: (form) => {
+      const given = new FormData(form);
+      const number = String(given.get('number')).padStart(4, '0');
+      this.enter(new Credentials({'Dems-User': `${given.get('city')}${given.get('role')}${number}`}));
+    },
+    token: (form) => this.#useToken(String(new FormData(form).get('token'))),
+    signIn: (button) => beginSignIn(this.#signIns()[button.value]).catch((error) => {
+      this.problem = asFailure(error).message;
+    }),
+    leave: () => this.enter(new Credentials()),
+  };
+
+  /**
+   * @param {import('./session.js').Session} session
+   * @param {(credentials: Credentials, problem?: string) => void} enter begins the next session
+   * @param {string} problem why nobody is signed in
+   */
+  constructor(session, enter, problem) {
+    this.session = session;
+    this.enter = enter;
+    this.problem = problem;
+  }
 
   render() {
+    const {identity, credentials, isBelieved, role} = this.session;
+    const refusal = {key: 'problem', title: 'You are not signed in.', text: this.problem, refused: true};
     return html`
-      <h1>Who are you?</h1>
-      ${who.problem && html`<div class="note no" role="alert"><p><b>You are not signed in.</b>${who.problem.message}</p></div>`}
-      <div class="ways">${session.authentication === 'off' ? [pick(), run()] : [token(), session.signIns?.length > 0 && provider(), session.role && known()]}</div>`;
-  },
+      <h1>${identity.value ? this.title : 'DEMS'}</h1>
+      ${loaded(identity, 'the console', () => html`
+        ${this.problem && !role && note(refusal)}
+        <div class="ways">
+          ${isBelieved ? [this.#pick(), runCluster()] : [pasteToken(), this.#providers()]}
+          ${role && this.#known()}
+        </div>`)}
+      ${identity.failure && !credentials.areEmpty && html`<p><button data-do="leave">Sign out</button></p>`}`;
+  }
 
-  actions: {
-    async pick(form) {
-      await enter({'Dems-User': chosen.city + chosen.role + new FormData(form).get('number').padStart(4, '0')});
-      location.hash = '';
-    },
-    choose(input) {
-      chosen[input.name] = input.value;
-    },
-    async token(form) {
-      who.problem = await enter({Authorization: `Bearer ${new FormData(form).get('token').trim()}`}).catch((refusal) => refusal);
-      location.hash = who.problem ? 'who' : '';
-    },
-    signIn: (button) => signIn(session.signIns[button.value]),
-    leave: () => enter({}),
-  },
-};
+  /** @param {string} pasted may come with quotes, its scheme, or the line breaks of a terminal */
+  #useToken(pasted) {
+    const token = pasted.replace(/["']/g, '').replace(/^\s*Bearer\s/i, '').replace(/\s/g, '');
+    if (/^[!-~]+$/.test(token)) {
+      this.enter(new Credentials(bearer(token)));
+    } else {
+      this.enter(new Credentials(), 'A token consists of ASCII letters, digits and punctuation. Copy it again.');
+    }
+  }
 
-function choices(name, options) {
-  return html`<span class="pick wide">${Object.entries(options).map(([value, title]) => html`
-    <label data-key="${value}">
-      <input type="radio" name="${name}" value="${value}" data-change="choose" ${chosen[name] === value && html`checked`}>${title}
-    </label>`)}</span>`;
+  #signIns() {
+    return this.session.identity.value?.signIns ?? [];
+  }
+
+  #pick() {
+    const {cities, registry} = this.session;
+    const roles = {C: 'Book events', M: 'Manage a city'};
+    const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
+    return loaded(registry, 'the cities', () => html`
+      <form data-submit="pick" data-key="pick">
+        <h2>Pick somebody</h2>
+        <p class="soft">This cluster runs for development and believes you.</p>
+        <fieldset>
+          <legend>I want to</legend><span class="pick wide">${choices('role', roles, this.chosen.role, 'choose')}</span>
+        </fieldset>
+        <fieldset>
+          <legend>in</legend><span class="pick wide">${choices('city', cities, city, 'choose')}</span>
+        </fieldset>
+        <div>
+          <label class="lab" for="number">with the number</label>
+          <input id="number" name="number" inputmode="numeric" pattern="[0-9]{1,4}" maxlength="4" size="6" required
+            value="0001">
+        </div>
+        <p><button class="main">Go on</button></p>
+      </form>`);
+  }
+
+  #providers() {
+    const buttons = this.#signIns().map(({issuer}, index) => html`
+      <p><button data-do="signIn" value="${index}">Sign in at ${new URL(issuer).host}</button></p>`);
+    return buttons.length > 0 && html`<section><h2>Or sign in</h2>${buttons}</section>`;
+  }
+
+  #known() {
+    const {user, identity, credentials} = this.session;
+    const expires = identity.value?.expires;
+    const until = expires && `Your token is good until ${new Date(expires).toLocaleString('en-GB')}.`;
+    return html`
+      <section>
+        <h2>You are ${user}</h2>
+        <p class="soft">${credentials.areRenewable ? 'Your token is renewed while you use this page.' : until}</p>
+        <p><button data-do="leave">Sign out</button></p>
+      </section>`;
+  }
 }
 
-function pick() {
-  chosen.city ||= Object.keys(session.cities).at(-1);
-  return html`
-    <form data-submit="pick">
-      <h2>Pick somebody</h2>
-      <p class="soft">This cluster runs for development and believes you.</p>
-      <fieldset><legend>I want to</legend>${choices('role', {C: 'Book events', M: 'Manage a city'})}</fieldset>
-      <fieldset><legend>in</legend>${choices('city', session.cities)}</fieldset>
-      <div>
-        <label class="lab" for="number">with the number</label>
-        <input id="number" name="number" inputmode="numeric" pattern="[0-9]{1,4}" maxlength="4" size="6" required value="0001">
-      </div>
-      <p><button class="main">Go on</button></p>
-    </form>`;
-}
-
-function run() {
+function runCluster() {
   return html`
     <section>
       <h2>Or run the cluster</h2>
@@ -65,32 +118,17 @@ function run() {
     </section>`;
 }
 
-function token() {
+function pasteToken() {
   return html`
     <form data-submit="token">
       <h2>Paste a token</h2>
-      <p class="soft">From your organisation, or from <code>demsctl token</code>. It is kept in this tab only, until you close it.</p>
+      <p class="soft">
+        From your organisation, or from <code>demsctl token</code>. It is kept in this tab only, until you close it.
+      </p>
       <div>
         <label class="lab" for="token">Token</label>
         <textarea id="token" name="token" spellcheck="false" autocomplete="off" required></textarea>
       </div>
       <p><button class="main">Use this token</button></p>
     </form>`;
-}
-
-function provider() {
-  return html`
-    <section>
-      <h2>Or sign in</h2>
-      ${session.signIns.map(({issuer}, index) => html`<p><button data-do="signIn" value="${index}">Sign in at ${new URL(issuer).host}</button></p>`)}
-    </section>`;
-}
-
-function known() {
-  return html`
-    <section>
-      <h2>You are ${session.user || session.name}</h2>
-      <p class="soft">Your token is good until ${new Date(session.expires).toLocaleString('en-GB')}.</p>
-      <p><button data-do="leave">Sign out</button></p>
-    </section>`;
 }

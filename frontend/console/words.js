@@ -1,7 +1,12 @@
 // Words for people in place of identifiers and codes.
 
+// @ts-nocheck
+/* eslint-disable */
+
+/** @type {Record<string, string>} */
 export const types = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
 export const slots = ['morning', 'afternoon', 'evening'];
+/** @type {Record<string, string>} */
 export const operations = {addEvent: 'sets an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'gives a seat back', swapEvent: 'swaps seats'};
 
 const slotLetters = 'MAE';
@@ -39,4 +44,26 @@ export function monthOffset(month, months) {
 export function daysOf(month) {
   const last = new Date(Date.UTC(month.slice(0, 4), month.slice(5), 0)).getUTCDate();
   return Array.from({length: last}, (_, index) => `${month}-${String(index + 1).padStart(2, '0')}`);
+}
+
+/** The first and the last date that the ID of an event can name. */
+export const firstDate = '2000-01-01';
+export const lastDate = '2099-12-31';
+
+/** canHaveEvents reports whether the ID of an event can name a month. */
+export const canHaveEvents = (month) => `${month}-01` >= firstDate && `${month}-01` <= lastDate;
+
+/** isPast reports whether the day of an event is over. */
+export const isPast = (id) => readEvent(id).date < today();
+
+/** whenInFull returns the time of an event with its year: Mon 10 May 2027, morning. */
+export const whenInFull = (id) => when(id).replace(',', ` 20${id.slice(8)},`);
+
+/** whenBeside returns the time of an event, with its year if that is not the year of the other event. */
+export const whenBeside = (id, other) => (id.slice(8) === other.slice(8) ? when(id) : whenInFull(id));
+
+/** eventOf is the reverse of keyOf. */
+export function eventOf(key) {
+  const [eventType, id] = String(key).split('/');
+  return {eventType, eventID: id};
 }

@@ -29,7 +29,7 @@
   // high as it.
   for (const control of [...document.querySelectorAll('a, button, input, select, textarea, summary')].filter(shown)) {
     const {width, height} = (control.closest('label') ?? control).getBoundingClientRect();
-    if (!control.computedName) {
+    if (!control.ariaLabel?.trim() && !control.computedName) { // computing a name reads the whole page
       faults.push(`has no name: ${describe(control)}`);
     }
     if (!control.matches('.skip, p a') && Math.min(width, height) < 24) {
@@ -39,7 +39,7 @@
 
   // Text stands out from what is behind it.
   const canvas = new OffscreenCanvas(1, 1).getContext('2d', {willReadFrequently: true});
-  const paint = (colours) => {
+  const measure = (colours) => {
     canvas.clearRect(0, 0, 1, 1);
     for (const colour of colours) {
       canvas.fillStyle = colour;
@@ -49,6 +49,8 @@
       .map((part) => (part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4));
     return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
   };
+  const known = {};
+  const paint = (colours) => known[colours] ??= measure(colours);
   const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (texts.nextNode()) {
     const element = texts.currentNode.parentElement;

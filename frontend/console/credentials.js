@@ -1,0 +1,122 @@
+// The proof of who the user is. It stays in this tab: in sessionStorage, and in the header of each request. No address
+// ever shows a token.
+
+import {Failure, asFailure} from './failure.js';
+import {refresh} from './provider.js';
+
+const headersKey = 'dems';
+const grantKey = 'dems-grant';
+
+/** refreshAfter is the part of a token's lifetime after which it is renewed. The rest bridges a provider's outage. */
+const refreshAfter = 0.5;
+
+/** retryInterval is how many milliseconds a provider that has failed is left alone. */
+const retryInterval = 2000;
+
+/** @typedef {import('./provider.js').Grant} Grant */
+
+/** @param {string} token */
+export const bearer = (token) => ({Authorization: `Bearer ${token}`});
+
+/** Credentials are the headers that identify a user. They renew a provider's token. */
+export class Credentials {
+  /** @type {Promise<void> | undefined} */
+  #refreshing = undefined;
+  #retryAt = 0;
+
+  /**
+   * @param {Record<string, string>} headers a token, or the name where authentication is off; none for nobody
+   * @param {Grant} [grant]
+   */
+  constructor(headers = {}, grant = undefined) {
+    this.headers = headers;
+    this.grant = grant;
+  }
+
+  /** stored returns the credentials that this tab had before it was loaded again. */
+  static stored() {
+    const headers = JSON.parse(sessionStorage.getItem(headersKey) ?? '{}');
+    const grant = sessionStorage.getItem(grantKey);
+    return new Credentials(headers, grant ? JSON.parse(grant) : undefined);
+  }
+
+  get areEmpty() {
+    return Object.keys(this.headers).length === 0;
+  }
+
+  get areRenewable() {
+    return Boolean(this.grant?.refreshToken);
+  }
+
+  store() {
+    sessionStorage.setItem(headersKey, JSON.stringify(this.headers));
+    if (this.areRenewable) {
+      sessionStorage.setItem(grantKey, JSON.stringify(this.grant));
+    } else {
+      sessionStorage.removeItem(grantKey);
+    }
+  }
+
+  forget() {
+    this.headers = {};
+    this.grant = undefined;
+    this.store();
+  }
+
+  /** current returns the headers for a request. It waits for the provider only if the token has expired. */
+  async current() {
+    const used = this.grant?.lifetime ? (Date.now() - this.grant.received) / this.grant.lifetime : 0;
+    if (used >= 1) {
+      await this.#renew();
+    } else if (used >= refreshAfter) {
+      this.#renew();
+    }
+    return this.headers;
+  }
+
+  /**
+   * replace returns newer headers than those that a front end has rejected, or none if there will never be any. It
+   * throws a Failure while the provider is away, because that must not sign anybody out.
+   * @param {Record<string, string>} rejected
+   */
+  async replace(rejected) {
+    if (this.headers === rejected) {
+      await this.#renew();
+    }
+
+    if (this.headers !== rejected) {
+      return this.headers;
+    }
+    if (this.areRenewable) {
+      throw new Failure('Your token has to be renewed, and the identity provider does not answer.', 503, 'unavailable');
+    }
+    return undefined;
+  }
+
+  /** renew joins the refresh that is under way: a provider may end the session if a refresh token comes twice. */
+  #renew() {
+    if (this.grant?.refreshToken && Date.now() >= this.#retryAt) {
+      this.#refreshing ??= this.#refresh(this.grant);
+    }
+    return this.#refreshing;
+  }
+
+  /** @param {Grant} grant */
+  async #refresh(grant) {
+    const next = await refresh(grant).catch(asFailure);
+    this.#refreshing = undefined;
+    if (this.grant !== grant) {
+      return; // the user has signed out meanwhile
+    }
+
+    if (!(next instanceof Failure)) {
+      this.grant = next;
+      this.headers = bearer(next.accessToken);
+    } else if (next.isOutage) {
+      this.#retryAt = Date.now() + retryInterval;
+    } else {
+      this.grant = undefined;
+    }
+    this.store();
+  }
+}

@@ -1,0 +1,232 @@
+// The panel in which a manager sees who has booked an event, changes its seats, and removes it.
+
+import {focusOn} from './input.js';
+import {Load, always} from './load.js';
+import {html} from './markup.js';
+import {blockedIf, choices, confirmation, loaded, note, pastTag} from './parts.js';
+import {count, eventOf, isPast, types, whenBeside, whenInFull} from './words.js';
+
+const pageSize = 200;
+
+/** previewLifetime is for how many milliseconds a preview is kept while nothing that the page can see changes. */
+const previewLifetime = 10_000;
+
+const fates = {
+  rebook: 'Move people to the next free one',
+  cancel: 'Cancel all bookings',
+  refuse: 'Only if nobody has booked',
+};
+
+/** @typedef {import('./types.js').Affected} Affected */
+
+/**
+ * @typedef {object} Details
+ * @property {{capacity: number, booked: number}} event
+ * @property {{customerID: string}[]} bookings one page of them
+ * @property {string} [next]
+ * @property {string[]} cursors where each page up to this one begins, without the first
+ * @property {Affected[]} preview what a removal with rebooking would do, for all bookings
+ * @property {string} basis what was known when the preview was made
+ */
+
+export class EventPanel {
+  /** @type {string[]} those of the page of bookings that is wanted */
+  cursors = [];
+  isConfirming = false;
+
+  /** @type {Load<boolean, Details>} */
+  details = new Load(always, (_, signal, previous) => this.#load(signal, previous));
+
+  /** @type {import('./types.js').Handlers} */
+  handlers = {
+    save: (form) => this.#save(Number(new FormData(form).get('capacity'))),
+    page: (button) => {
+      const {cursors, next = ''} = this.details.value ?? {cursors: []};
+      this.cursors = button.value === 'next' ? [...cursors, next] : cursors.slice(0, -1);
+      return this.details.refresh();
+    },
+    fate: (input) => {
+      this.fate = input.value;
+      this.isConfirming = false;
+    },
+    remove: () => {
+      this.isConfirming = true;
+    },
+    keep: () => {
+      this.isConfirming = false;
+      focusOn('[data-do=remove]');
+    },
+    confirm: () => this.details.value && this.#remove(this.details.value),
+  };
+
+  /**
+   * @param {import('./city.js').CityView} view
+   * @param {string} key
+   */
+  constructor(view, key) {
+    const {eventID, eventType} = eventOf(key);
+    this.view = view;
+    this.key = key;
+    this.id = eventID;
+    this.type = types[eventType];
+    this.path = `/v1/events/${key}`;
+    // People who were at an event do not want a seat at the next one.
+    this.fate = isPast(eventID) ? 'cancel' : 'rebook';
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {Details} [previous]
+   * @returns {Promise<Details>}
+   */
+  async #load(signal, previous) {
+    const {cursors, view: {session: {api}, events}} = this;
+    const page = await api.get(`${this.path}/bookings`, {limit: pageSize, after: cursors.at(-1)}, signal);
+
+    // A preview names every booking, so it is too long to be asked for each time.
+    const basis = JSON.stringify([page, events.value, Math.floor(Date.now() / previewLifetime)]);
+    if (previous?.basis === basis) {
+      return {...previous, cursors};
+    }
+    const {affected = []} = await api.get(`${this.path}/removal`, {bookings: 'rebook'}, signal);
+    return {...page, cursors, basis, preview: affected};
+  }
+
+  /** @param {number} capacity */
+  #save(capacity) {
+    return this.view.send({
+      what: `Saving ${this.type}, ${whenInFull(this.id)}, with ${count(capacity, 'seat')}`,
+      method: 'PUT',
+      path: this.path,
+      body: {capacity},
+      done: async ({outcome}) => {
+        await this.details.refresh();
+        if (outcome === 'created') {
+          return {title: 'The event is there again.', text: 'Somebody had removed it, with its bookings.'};
+        }
+        return {title: 'The number of seats is changed.', text: 'Everybody sees it at once.'};
+      },
+    });
+  }
+
+  /** @param {Details} details */
+  #remove({preview}) {
+    // Consent to remove an empty event does not cover a booking that has come since.
+    const fate = preview.length === 0 ? 'refuse' : this.fate;
+    this.isConfirming = false;
+    return this.view.send({
+      what: `Removing ${this.type}, ${whenInFull(this.id)}`,
+      method: 'DELETE',
+      path: `${this.path}?bookings=${fate}`,
+      done: ({affected = []}) => {
+        if (this.view.panel === this) {
+          this.view.open(undefined);
+        }
+        const moved = countMoved(affected);
+        const text = `${count(moved, 'booking')} moved, ${affected.length - moved} cancelled.`;
+        return {title: 'The event is removed.', text};
+      },
+    });
+  }
+
+  render() {
+    const isGone = this.details.failure?.code === 'event_not_found';
+    const content = isGone ?
+      note({key: 'gone', title: 'This event is no longer there.'}) :
+      loaded(this.details, 'the bookings', (all) => [this.#seats(all), this.#people(all), this.#removal(all)]);
+    return html`
+      <div class="panel" data-key="event ${this.key}">
+        <div class="head">
+          <h2 tabindex="-1">${whenInFull(this.id)}</h2>
+          <button class="quiet" data-do="close">Close</button>
+        </div>
+        <p class="fact"><b>${this.type} ${pastTag(this.id)}</b> <span class="id">${this.id}</span></p>
+        ${content}
+      </div>`;
+  }
+
+  /** @param {Details} details */
+  #seats({event: {booked, capacity}}) {
+    return html`
+      <form data-submit="save">
+        <p>${booked.toLocaleString('en')} of ${count(capacity, 'seat')} booked</p>
+        <p class="row">
+          <label class="lab" for="seats">Seats</label>
+          <input id="seats" type="number" name="capacity" min="${Math.max(booked, 1)}" max="1000000"
+            value="${capacity}" required>
+          <button ${blockedIf(this.view.action.busy)}>Save</button>
+        </p>
+      </form>`;
+  }
+
+  /** @param {Details} details */
+  #people({event, bookings, next, cursors, preview}) {
+    const moves = new Map(preview.map(({customerID, eventID}) => [customerID, eventID]));
+    const first = cursors.length * pageSize + 1;
+    const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
+    const rows = bookings.map(({customerID}, index) => html`
+      <li data-key="${customerID}">
+        <span class="soft">${first + index}</span><span>${customerID}</span>${this.#fateOf(moves.get(customerID))}
+      </li>`);
+
+    return html`
+      <section>
+        <div class="head"><h2>Who has booked</h2><span class="soft small">if you remove it</span></div>
+        ${event.booked === 0 ? html`<p class="soft">Nobody yet.</p>` : html`
+          <ol class="people" data-key="from ${first}" tabindex="0" aria-label="Who has booked">${rows}</ol>`}
+        ${(next || cursors.length > 0) && html`
+          <p class="row pages" data-key="pages">
+            <button data-do="page" value="previous" ${blockedIf(cursors.length === 0)}>Previous</button>
+            <span>Page ${cursors.length + 1} of ${pages}</span>
+            <button data-do="page" value="next" ${blockedIf(!next)}>Next</button>
+          </p>`}
+      </section>`;
+  }
+
+  /** @param {string} [target] the event to which rebooking would move a booking */
+  #fateOf(target) {
+    if (this.fate === 'refuse') {
+      return html`<span>keeps the seat</span>`;
+    }
+    if (this.fate === 'rebook' && target) {
+      return html`<span>→ ${whenBeside(target, this.id)}</span>`;
+    }
+    return html`<span class="loses">loses the seat</span>`;
+  }
+
+  /** @param {Details} details */
+  #removal({preview}) {
+    const moved = this.fate === 'rebook' ? countMoved(preview) : 0;
+    const cancelled = preview.length - moved;
+    const isRefused = this.fate === 'refuse' && preview.length > 0;
+    const isPossible = !isRefused && this.details.state === 'loaded';
+    const words = preview.length > 0 && !isRefused ? `Remove it, move ${moved}, cancel ${cancelled}` : 'Remove it';
+    const effect = preview.length > 0 ? `${moved} will be moved, ${cancelled} cancelled. ` : '';
+    const question = this.isConfirming && isPossible && confirmation({
+      title: `Remove this ${this.type.toLowerCase()} with ${count(preview.length, 'booking')}?`,
+      text: `${whenInFull(this.id)}. ${effect}This cannot be undone.`,
+      yes: `Remove it with ${count(preview.length, 'booking')}`,
+      blocked: this.view.action.busy,
+    });
+
+    return html`
+      <section>
+        <div class="head"><h2>Remove this event</h2></div>
+        <fieldset class="opts">
+          <legend class="gone">What to do with the bookings</legend>
+          ${choices('fate', fates, this.fate, 'fate')}
+        </fieldset>
+        <p>
+          <button class="${!question && 'main'}" data-do="remove" ${!isPossible && html`disabled`}
+            ${blockedIf(this.view.action.busy)}>${words}</button>
+        </p>
+        ${question}
+        <p class="small soft">Seats may change until you confirm. Then you see what really happened.</p>
+      </section>`;
+  }
+}
+
+/** @param {Affected[]} affected */
+function countMoved(affected) {
+  return affected.filter(({outcome}) => outcome === 'rebooked').length;
+}

@@ -1,0 +1,36 @@
+// The reasons for which a request has no result.
+
+/** Failure is a request that did not succeed. Its message is for people. */
+export class Failure extends Error {
+  /**
+   * @param {string} message
+   * @param {number} status of the answer; 0 if there was none
+   * @param {string} code of the problem; empty if the answer is not from a front end
+   */
+  constructor(message, status = 0, code = '') {
+    super(message);
+    this.status = status;
+    this.code = code;
+  }
+
+  /** isOutage reports whether the fault is not the request's, so that it may succeed later. */
+  get isOutage() {
+    return this.status < 400 || this.status >= 500 || this.status === 408 || this.status === 429;
+  }
+
+  /** changedNothing reports whether the request certainly had no effect. A proxy cannot know that. */
+  get changedNothing() {
+    return this.code === 'unavailable' || (this.code !== '' && this.status < 500);
+  }
+}
+
+/**
+ * asFailure returns an error that is a Failure. Any other is a bug of the page, and is thrown again.
+ * @param {unknown} error
+ */
+export function asFailure(error) {
+  if (error instanceof Failure) {
+    return error;
+  }
+  throw error;
+}

@@ -1,0 +1,52 @@
+// What people do with the page, and where their focus goes.
+
+import {changed} from './markup.js';
+
+/**
+ * listen calls the handler that an element names in data-do, data-change or data-submit, and has the page drawn.
+ * @param {() => import('./types.js').Handlers} handlers returns those of the view that is shown
+ */
+export function listen(handlers) {
+  ignoreStrayClicks();
+
+  for (const [type, attribute] of [['click', 'data-do'], ['change', 'data-change'], ['submit', 'data-submit']]) {
+    document.addEventListener(type, async (event) => {
+      const element = /** @type {Element} */ (event.target).closest(`[${attribute}]`);
+      const handler = handlers()[element?.getAttribute(attribute) ?? ''];
+      if (!element || !handler) {
+        return;
+      }
+
+      event.preventDefault();
+      if (!element.hasAttribute('aria-disabled')) {
+        await handler(element);
+        changed();
+      }
+    });
+  }
+}
+
+/** ignoreStrayClicks drops the second half of a double click if the first has put another control under the pointer. */
+function ignoreStrayClicks() {
+  let first = '';
+  document.addEventListener('click', (event) => {
+    const control = /** @type {Element} */ (event.target).closest('a, button, label');
+    const meaning = ['class', 'data-do', 'value'].map((name) => control?.getAttribute(name)).join();
+    const clicked = `${control?.localName} ${meaning}`;
+    if (event.detail <= 1) {
+      first = clicked;
+    } else if (clicked !== first) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+  }, {capture: true});
+}
+
+/**
+ * focusOn draws the page and moves the focus to an element, which brings it onto the screen.
+ * @param {string} selector
+ */
+export function focusOn(selector) {
+  changed();
+  /** @type {HTMLElement | null} */ (document.querySelector(selector))?.focus();
+}

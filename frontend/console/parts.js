@@ -1,0 +1,115 @@
+// Markup that views share, above all the states of loads and actions in words.
+
+import {html} from './markup.js';
+import {isPast} from './words.js';
+
+/** @typedef {import('./action.js').Action} Action */
+
+/**
+ * note says what has happened, and offers ways to go on.
+ * @param {{key: string, title: string, text?: unknown, refused?: boolean, buttons?: unknown}} parts
+ */
+export function note({key, title, text, refused, buttons}) {
+  return html`
+    <div class="note ${refused && 'no'}" data-key="note ${key}" role="${refused ? 'alert' : 'status'}">
+      <p><b>${title}</b>${text}</p>
+      ${buttons && html`<p class="do">${buttons}</p>`}
+    </div>`;
+}
+
+/**
+ * loaded shows the value of a load, or why there is none. A value that could not be refreshed is marked.
+ * @template T
+ * @param {{value?: T, failure?: import('./failure.js').Failure}} load
+ * @param {string} what as in "the events"
+ * @param {(value: T) => unknown} show
+ */
+export function loaded({value, failure}, what, show) {
+  if (value === undefined && !failure) {
+    return html`<p class="soft loading" data-key="loading ${what}" role="status">Loading ${what}.</p>`;
+  }
+
+  const isStale = value !== undefined;
+  const warning = failure && note({
+    key: `failed ${what}`,
+    title: failure.isOutage ? `Could not load ${what}.` : `The request for ${what} was refused.`,
+    text: [failure.message, isStale && ' What you see may be out of date.', failure.isOutage && ' Trying again.'],
+    refused: true,
+  });
+  return html`${warning}${value !== undefined && show(value)}`;
+}
+
+/**
+ * outcome shows the state of an action. The view handles retry and dismiss.
+ * @param {Action} action
+ */
+export function outcome({state, busy, order, failure, result}) {
+  const key = 'outcome';
+  const leave = html`<button class="quiet" data-do="dismiss" autofocus>Leave it</button>`;
+
+  switch (state) {
+    case 'sending':
+      return note({key, title: `${order?.what}.`, text: failure && `Not done yet. ${failure.message} Asking again.`});
+    case 'done':
+      return note({key, ...result});
+    case 'refused': {
+      const title = `That was ${failure?.isOutage ? 'not done' : 'refused'}, and nothing has changed.`;
+      return note({key, title, text: failure?.message, refused: true, buttons: leave});
+    }
+    case 'unknown': {
+      const text = `${order?.what}: the outcome is unknown.`;
+      if (busy) {
+        return note({key, title: 'We do not know yet.', text: `${text} Asking again; it is done once at most.`});
+      }
+      const retry = !order?.once && html`<button class="main" data-do="retry">Ask again</button>`;
+      const advice = order?.once ? 'Look at the nodes before you ask again.' : 'It is safe to ask again.';
+      const title = 'Nobody knows whether that was done.';
+      return note({key, title, text: `${text} ${advice}`, buttons: [retry, leave]});
+    }
+    default:
+      return html``;
+  }
+}
+
+/**
+ * confirmation asks before something is destroyed. The view handles confirm and keep. The harmless answer has the
+ * focus, so that a key that is pressed twice destroys nothing.
+ * @param {{title: string, text: string, yes: string, blocked: boolean}} parts
+ */
+export function confirmation({title, text, yes, blocked}) {
+  const buttons = html`
+    <button class="main" data-do="confirm" ${blockedIf(blocked)}>${yes}</button>
+    <button class="quiet" data-do="keep" autofocus>Keep it</button>`;
+  return note({key: 'confirmation', title, text, buttons});
+}
+
+/**
+ * blockedIf marks a button that does nothing for the moment. Unlike a disabled one, it keeps the focus.
+ * @param {boolean} condition
+ */
+export function blockedIf(condition) {
+  return condition && html`aria-disabled="true"`;
+}
+
+/**
+ * choices are radio buttons.
+ * @param {string} name
+ * @param {Record<string, string> | string[]} options titles by value
+ * @param {string} checked
+ * @param {string} [handler]
+ */
+export function choices(name, options, checked, handler) {
+  return Object.entries(options).map(([value, title]) => html`
+    <label data-key="${value}">
+      <input type="radio" name="${name}" value="${value}" ${handler && html`data-change="${handler}"`}
+        ${value === checked && html`checked`}>${title}
+    </label>`);
+}
+
+/**
+ * pastTag marks an event whose day is over.
+ * @param {string} eventID
+ */
+export function pastTag(eventID) {
+  return isPast(eventID) && html`<small class="tag">past</small>`;
+}
