@@ -25,6 +25,7 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.has(130, ".people li")
 	w.click(event)
 	w.lacks("Nobody yet")
+	w.hasOnScreen("[data-do=remove]")
 
 	w.doubleClick("[data-do=remove]")
 	w.shows("Remove this seminar with 130 bookings?")
@@ -94,6 +95,10 @@ func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
 
 	w.click("Change it to 30 seats")
 	w.shows("2 of 30 seats booked")
+
+	w.fill("#seats", "40")
+	w.click("Save")
+	w.shows("2 of 40 seats booked")
 }
 
 func testPageWrongYear(_ *testing.T, p *consoleProxy) {
