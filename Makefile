@@ -86,11 +86,14 @@ down: ## stop that cluster; its data stays in volumes
 tools: ## check that the programs for make test are there, and say what to install
 	@.ci/tools
 
+# Only Debian's own Node.js finds Debian's modules without NODE_PATH. ESLint's default format needs node-chalk, which may be absent.
 .PHONY: lint
-lint: ## formatting, go vet, staticcheck
+lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
 	@unformatted=$$(gofmt -l .); if [[ -n "$$unformatted" ]]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags planted ./...
 	$(GO) run $(STATICCHECK) -tags planted ./...
+	tsc -p frontend/console
+	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
 
 # This compiles much that no test needs, etcd for example, so CI runs it and make test does not.
 .PHONY: lint-rest
