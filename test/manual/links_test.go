@@ -1,0 +1,115 @@
+//go:build linux
+
+package manual
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+var (
+	link        = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading     = regexp.MustCompile(`^#+ (.+)`)
+	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// anchor returns the anchor that forges give a heading.
+func anchor(heading string) string {
+	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+}
+
+// follow checks that a path from the root exists, and that it has the anchor, if there is one.
+func follow(t *testing.T, target string) error {
+	name, wanted, hasAnchor := strings.Cut(target, "#")
+	_, err := os.Stat(filepath.Join(root, name))
+	if err != nil || !hasAnchor {
+		return err
+	}
+
+	for _, line := range readPage(t, name).prose {
+		match := heading.FindStringSubmatch(line)
+		if match != nil && anchor(match[1]) == wanted {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s has no heading for #%s", name, wanted)
+}
+
+// links returns the targets of a page's links within the checkout, as paths from the root.
+func (p page) links() []string {
+	var targets []string
+	for _, match := range link.FindAllStringSubmatch(strings.Join(p.prose, "\n"), -1) {
+		target := match[1]
+		switch {
+		case strings.HasPrefix(target, "#"):
+			targets = append(targets, p.path+target)
+		case !strings.Contains(target, "://"):
+			targets = append(targets, path.Join(path.Dir(p.path), target))
+		}
+	}
+	return targets
+}
+
+func TestLinks(t *testing.T) {
+	for _, name := range pagePaths(t) {
+		for _, target := range readPage(t, name).links() {
+			err := follow(t, target)
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+}
+
+// TestPathsOfPages follows the pages that comments, help texts, alert rules and packaging name.
+func TestPathsOfPages(t *testing.T) {
+	mention := regexp.MustCompile(`\b(?:docs|/share/doc/dems(?:/docs)?)/([a-z][\w/-]*\.(?:md|png)(?:#[\w-]+)?)`)
+
+	for _, name := range sourceFiles(t) {
+		text := read(t, name)
+		if !utf8.ValidString(text) {
+			continue // a picture or a program
+		}
+		for _, match := range mention.FindAllStringSubmatch(text, -1) {
+			err := follow(t, "docs/"+match[1])
+			if err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+}
+
+func TestReadmeListsEveryPage(t *testing.T) {
+	listed := readPage(t, "README.md").links()
+	for _, name := range pagePaths(t) {
+		found := slices.Contains(listed, name) || slices.Contains(listed, path.Dir(name))
+		if strings.HasPrefix(name, "docs/") && !found {
+			t.Errorf("README.md has no link to %s", name)
+		}
+	}
+}
+
+// TestNamedTestsExist checks the blocks that leave their testing to another test.
+func TestNamedTestsExist(t *testing.T) {
+	var tests strings.Builder
+	for _, name := range sourceFiles(t) {
+		if strings.HasSuffix(name, "_test.go") {
+			tests.WriteString(read(t, name))
+		}
+	}
+
+	for _, name := range pagePaths(t) {
+		for _, b := range readPage(t, name).blocks {
+			if b.mark == "tested-by" && !strings.Contains(tests.String(), "\nfunc "+b.value+"(") {
+				t.Errorf("%s:%d: there is no test %s", name, b.line, b.value)
+			}
+		}
+	}
+}

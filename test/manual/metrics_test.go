@@ -1,0 +1,61 @@
+//go:build linux
+
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	metricHead  = regexp.MustCompile(`(?m)^# HELP (dems_\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)`)
+	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
+	metricName  = regexp.MustCompile(`"(dems_(?:node|frontend)_\w*[a-z])"`)
+)
+
+// writeMetrics writes the metrics that the servers of a running cluster serve.
+func writeMetrics(t *testing.T, d *document) {
+	s := newShell(t)
+	err := s.run(`start_cluster --metrics-listen 127.0.0.1:9001
+		curl -sS -H @header http://127.0.0.1:8080/metrics >"$SCRATCH/frontend"
+		curl -sS http://127.0.0.1:9001/metrics >"$SCRATCH/node"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	d.paragraph("# Metrics")
+	d.paragraph("[Monitoring](../operating/monitoring.md) shows how to scrape them and what to alert on.",
+		"Servers also have the usual `go_` and `process_` metrics.")
+	d.paragraph("## Front end")
+	writeScrape(d, s.file("frontend"))
+	d.paragraph("## Node")
+	writeScrape(d, s.file("node"))
+
+	// A metric with labels is not served before it has a value, so a scrape can miss it.
+	for _, name := range sourceFiles(t) {
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		for _, match := range metricName.FindAllStringSubmatch(read(t, name), -1) {
+			if !strings.Contains(d.String(), code(match[1])) {
+				t.Errorf("%s: a new cluster does not serve %s; give it a value from the start", name, match[1])
+			}
+		}
+	}
+}
+
+func writeScrape(d *document, scrape string) {
+	d.table("metric", "type", "labels", "meaning")
+	for _, match := range metricHead.FindAllStringSubmatch(scrape, -1) {
+		name, help, kind, sample := match[1], match[2], match[3], match[4]
+
+		var labels []string
+		for _, label := range metricLabel.FindAllStringSubmatch(sample, -1) {
+			labels = append(labels, label[1])
+		}
+		labels = slices.DeleteFunc(labels, func(label string) bool { return label == "le" }) // every histogram has it
+		d.row(code(name), kind, code(labels...), help)
+	}
+}

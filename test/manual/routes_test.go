@@ -1,0 +1,161 @@
+//go:build linux
+
+package manual
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"dems"
+)
+
+// writeRoutes writes the routes, headers and bodies of the OpenAPI document.
+func writeRoutes(t *testing.T, d *document) {
+	a := readAPI(t)
+	d.paragraph("# Routes")
+	d.paragraph("[REST](../coding/rest.md) is the introduction. Every front end serves this page's source at `/openapi.json`.")
+
+	d.table("route", "purpose", "roles")
+	for _, r := range a.routes() {
+		d.row(linkTo(r.title), r.Summary, r.roles())
+	}
+	d.paragraph(a.Info.Description)
+	for _, r := range a.routes() {
+		a.writeRoute(t, d, r)
+	}
+
+	d.paragraph("## Response headers")
+	d.table("header", "meaning")
+	for _, name := range sortedKeys(a.Components.Headers) {
+		d.row(code(name), a.Components.Headers[name].Description)
+	}
+
+	d.paragraph("## Bodies")
+	for _, name := range sortedKeys(a.Components.Schemas) {
+		s := a.Components.Schemas[name]
+		if s.isObject() {
+			d.paragraph("### " + name)
+			d.paragraph(s.Description)
+			d.table("field", "value", "meaning")
+			a.writeFields(d, "", s)
+		}
+	}
+}
+
+func (a api) writeRoute(t *testing.T, d *document, r route) {
+	d.paragraph("## " + r.title)
+	d.paragraph("**" + r.Summary + "** (" + r.roles() + ")")
+	d.paragraph(r.Description)
+
+	if len(r.Parameters) > 0 {
+		d.table("parameter", "in", "value", "meaning")
+	}
+	for _, p := range r.Parameters {
+		d.row(code(p.Name), p.In, a.value(p.Schema), cmp.Or(p.Description, a.meaning(p.Schema)))
+	}
+
+	if len(r.RequestBody.Content) > 0 {
+		a.writeMessage(t, d, "Request", r.RequestBody)
+	}
+	var codes []string
+	for _, status := range sortedKeys(r.Responses) {
+		response := r.Responses[status]
+		codes = append(codes, response.codes()...)
+		if len(response.codes()) == 0 {
+			a.writeMessage(t, d, "Status "+status, response)
+		}
+	}
+	if len(codes) > 0 {
+		d.paragraph("[Errors](errors.md): " + code(codes...) + ".")
+	}
+}
+
+func (a api) writeMessage(t *testing.T, d *document, title string, m message) {
+	for _, mediaType := range sortedKeys(m.Content) {
+		if mediaType == "application/json" {
+			title += ", " + a.value(m.Content[mediaType].Schema)
+		} else {
+			title += ", " + code(mediaType)
+		}
+	}
+	d.paragraph(strings.TrimSpace(title + ". " + m.Description))
+
+	example := m.Content["application/json"].Example.Clone()
+	if len(example) > 0 {
+		err := example.Compact()
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.fenced("json", example.String())
+	}
+}
+
+// writeFields writes a row for each field of an object, and of the unnamed objects within it.
+func (a api) writeFields(d *document, prefix string, s schema) {
+	for _, part := range s.AllOf {
+		a.writeFields(d, prefix, resolve(part, part.Ref, a.Components.Schemas))
+	}
+
+	for _, name := range sortedKeys(s.Properties) {
+		field := s.Properties[name]
+		value := a.value(field)
+		if !slices.Contains(s.Required, name) {
+			value += "; optional"
+		}
+		d.row(code(prefix+name), value, a.meaning(field))
+
+		a.writeFields(d, prefix+name+".", field)
+		if field.Items != nil {
+			a.writeFields(d, prefix+name+"[].", *field.Items)
+		}
+	}
+}
+
+func (s schema) isObject() bool { return len(s.Properties) > 0 || len(s.AllOf) > 0 }
+
+func (a api) meaning(s schema) string {
+	return cmp.Or(s.Description, resolve(s, s.Ref, a.Components.Schemas).Description)
+}
+
+// value describes the values that a schema allows.
+func (a api) value(given schema) string {
+	s := resolve(given, given.Ref, a.Components.Schemas)
+
+	text := s.Type
+	switch {
+	case given.Ref != "" && s.isObject():
+		text = linkTo(path.Base(given.Ref))
+	case s.Items != nil:
+		text = "list of " + a.value(*s.Items)
+	case len(s.Enum) > 0:
+		text = code(s.Enum...)
+	case s.Const != nil:
+		text = code(strings.Trim(s.Const.String(), `"`))
+	case s.Minimum != nil && s.Maximum != nil:
+		text = fmt.Sprintf("%s to %s", s.Minimum, s.Maximum)
+	}
+
+	if s.Default != nil {
+		text += "; default " + code(strings.Trim(s.Default.String(), `"`))
+	}
+	return text
+}
+
+// roles lists the roles that can use a route.
+func (r route) roles() string {
+	// OpenAPI cannot express this restriction.
+	op, isOperation := dems.ParseOp(r.OperationID)
+	if isOperation && op.ForOwnCity() {
+		return "manager of the event's city"
+	}
+
+	var roles []string
+	for _, alternative := range r.Security {
+		roles = append(roles, alternative["Token"]...)
+	}
+	return cmp.Or(strings.Join(roles, ", "), "no token needed")
+}

@@ -1,0 +1,165 @@
+//go:build linux
+
+package manual
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// scriptDeadline only ends scripts that hang. Most take seconds.
+const scriptDeadline = 4 * time.Minute
+
+// programs is the folder that buildPrograms fills.
+var programs string
+
+func TestMain(m *testing.M) {
+	var err error
+	programs, err = os.MkdirTemp("", "dems-manual-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(programs)
+
+	m.Run()
+}
+
+var buildPrograms = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "build", "-o", programs, "dems/cmd/demsd", "dems/cmd/demsctl").CombinedOutput()
+})
+
+func needPrograms(t *testing.T) {
+	t.Helper()
+	output, err := buildPrograms()
+	if err != nil {
+		t.Fatalf("go build: %v\n%s", err, output)
+	}
+}
+
+// cleanEnvironment returns the environment without the developer's own settings for DEMS, which
+// could lead an example to a real cluster.
+func cleanEnvironment() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "DEMS") })
+}
+
+// shell runs one script in an empty folder, with the functions of testdata/helpers.sh.
+type shell struct {
+	t       *testing.T
+	scratch string            // $SCRATCH: a folder for the test's own files
+	ports   map[string]string // from the ports of the manual to free ones
+}
+
+func newShell(t *testing.T) *shell {
+	needPrograms(t)
+	return &shell{t: t, scratch: t.TempDir(), ports: map[string]string{}}
+}
+
+// run returns when the script and its servers have ended.
+func (s *shell) run(script string) error {
+	checkout, err := filepath.Abs(root)
+	if err != nil {
+		return err
+	}
+	helpers := s.write("helpers.sh", read(s.t, "test/manual/testdata/helpers.sh"))
+
+	ctx, cancel := context.WithTimeout(s.t.Context(), scriptDeadline)
+	defer cancel()
+	bash := exec.CommandContext(ctx, "bash", "-c", `source "$0"; source "$1"`, helpers, s.write("page.sh", script))
+	bash.Dir = s.t.TempDir()
+	bash.Env = append(cleanEnvironment(), "SCRATCH="+s.scratch, "CHECKOUT="+checkout,
+		"PATH="+programs+":"+os.Getenv("PATH"))
+	bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	bash.Cancel = func() error { return syscall.Kill(-bash.Process.Pid, syscall.SIGKILL) }
+
+	err = bash.Run()
+	if err != nil {
+		return fmt.Errorf("%w\n%s", errors.Join(err, ctx.Err()), s.transcript())
+	}
+	return nil
+}
+
+// write stores a script, with free ports, and returns its path.
+func (s *shell) write(name, script string) string {
+	name = filepath.Join(s.scratch, name)
+	err := os.WriteFile(name, []byte(s.withFreePorts(script)), 0o600)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return name
+}
+
+// file returns a file that the script has left in $SCRATCH.
+func (s *shell) file(name string) string {
+	data, err := os.ReadFile(filepath.Join(s.scratch, name))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return string(data)
+}
+
+// transcript returns the end of every output of the script.
+func (s *shell) transcript() string {
+	var all strings.Builder
+	names, _ := filepath.Glob(filepath.Join(s.scratch, "*.out")) // the pattern is valid
+	for _, name := range names {
+		text := s.file(filepath.Base(name))
+		if text != "" {
+			fmt.Fprintf(&all, "--- %s\n%s\n", filepath.Base(name), text[max(0, len(text)-2000):])
+		}
+	}
+	return all.String()
+}
+
+var loopbackAddress = regexp.MustCompile(`(127\.0\.0\.1|localhost):[1-9]\d*`)
+
+// withFreePorts replaces the ports of loopback addresses. Equal ports stay equal.
+func (s *shell) withFreePorts(text string) string {
+	return loopbackAddress.ReplaceAllStringFunc(text, func(address string) string {
+		host, port, _ := strings.Cut(address, ":")
+		if s.ports[port] == "" {
+			s.ports[port] = freePort(s.t)
+		}
+		return host + ":" + s.ports[port]
+	})
+}
+
+var triedPorts atomic.Int64
+
+// freePort returns a port that is free for TCP and UDP. It lies below the ports that the kernel
+// hands out and above those of package test, so it stays free while a server restarts.
+func freePort(t *testing.T) string {
+	const first, count = 20_000, 10_000
+	offset := int64(os.Getpid()) * 617 // another run of the tests begins elsewhere
+
+	for range count {
+		port := strconv.FormatInt(first+(offset+triedPorts.Add(1))%count, 10)
+		socket, err := net.ListenPacket("udp", "127.0.0.1:"+port)
+		if err != nil {
+			continue
+		}
+		socket.Close()
+
+		listener, err := net.Listen("tcp", "127.0.0.1:"+port)
+		if err == nil {
+			listener.Close()
+			return port
+		}
+	}
+	t.Fatal("no free port")
+	return ""
+}
