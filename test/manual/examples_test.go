@@ -116,14 +116,15 @@ func TestExamples(t *testing.T) {
 
 func TestWrongExamplesFail(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"unknown flag":     {"# Title\n\n```sh\ndemsctl version --long\ntrue\n```\n", "line 4 failed"},
-		"pipeline":         {"```sh\nfalse | cat\n```\n", "line 2 failed"},
-		"list":             {"```sh\nfalse && true\n```\n```sh\ntrue\n```\n", "line 3 failed"},
-		"hidden step":      {"<!-- test: false -->\n", "line 1 failed"},
-		"no refusal":       {"```sh fails\ntrue\n```\n", "should have failed"},
-		"other output":     {"```sh\necho 30 seats\n```\n```text output\n3 seats\n```\n", `no line "3 seats"`},
-		"other order":      {"```sh\necho a; echo b\n```\n```text output\nb\na\n```\n", `no line "a"`},
-		"does not compile": {"```go\npackage main\nfunc main() { book() }\n```\n", "undefined: book"},
+		"unknown flag":      {"# Title\n\n```sh\ndemsctl version --long\ntrue\n```\n", "line 4 failed"},
+		"pipeline":          {"```sh\nfalse | cat\n```\n", "line 2 failed"},
+		"list":              {"```sh\nfalse && true\n```\n```sh\ntrue\n```\n", "line 3 failed"},
+		"hidden step":       {"<!-- test: false -->\n", "line 1 failed"},
+		"within a function": {"\n<!-- test: curl --no-such-option -->\n", "line 2 failed"},
+		"no refusal":        {"```sh fails\ntrue\n```\n", "should have failed"},
+		"other output":      {"```sh\necho 30 seats\n```\n```text output\n3 seats\n```\n", `no line "3 seats"`},
+		"other order":       {"```sh\necho a; echo b\n```\n```text output\nb\na\n```\n", `no line "a"`},
+		"does not compile":  {"```go\npackage main\nfunc main() { book() }\n```\n", "undefined: book"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, err := parsePage(name, c.text)

@@ -1,9 +1,9 @@
 # The setting in which the examples of a page run, and functions for their hidden steps.
 # The test replaces the ports here as it does in the page.
 
-set -e -o pipefail
+set -eE -o pipefail
 exec &>"$SCRATCH/begin.out"
-trap 'echo "line $LINENO failed: $BASH_COMMAND" >>"$SCRATCH/status.out"' ERR
+trap report_failure ERR
 trap stop_servers EXIT
 
 # The programs' default addresses must get free ports, too.
@@ -11,6 +11,11 @@ export DEMSD_LISTEN=127.0.0.1:8080 DEMS_ENDPOINTS=http://127.0.0.1:8080
 export DEMS_LOG_DIR=$SCRATCH/user-logs no_proxy=127.0.0.1,localhost${no_proxy:+,$no_proxy}
 # A machine that stalls must not fail an example.
 export DEMSCTL_TIMEOUT=1m
+
+# report_failure names the line of the page, also for a failure within a function.
+report_failure() {
+	echo "line ${BASH_LINENO[-2]} failed: $BASH_COMMAND" >>"$SCRATCH/status.out"
+}
 
 # curl fails on an HTTP error, so that a missing token is noticed. It refuses two such options.
 curl() {
