@@ -42,6 +42,9 @@ const (
 	Indeterminate
 	Internal
 	ForbiddenOrigin
+	UpgradeBlocked
+	UpgradeRequired
+	UnsafeChange
 	codeCount
 )
 
@@ -110,6 +113,12 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"Something went wrong in the front end; its log has the details."},
 	ForbiddenOrigin: {"forbidden_origin", "Foreign web page",
 		"A web page of another origin may not do this; an operator can name the origin with --cors-origins."},
+	UpgradeBlocked: {"upgrade_blocked", "Upgrade blocked",
+		"A server does not say that it knows the level; run the new version on every node and front end."},
+	UpgradeRequired: {"upgrade_required", "Upgrade required",
+		"This needs a higher level of the cluster; an operator raises it with demsctl cluster upgrade --yes."},
+	UnsafeChange: {"unsafe_change", "Unsafe change",
+		"The change would endanger the cluster, and nothing was changed; look at GET /v1/cluster."},
 }
 
 // Valid reports whether the code exists.

@@ -20,10 +20,12 @@ var ErrMalformed = errors.New("malformed")
 // After an error it reads only zeros, so callers check once, at the end. Values that are read have
 // to be zero before.
 type Codec struct {
-	Sender  NodeID // of what is read, as its certificate says
-	data    []byte // written so far, or left to read
-	reading bool
-	err     error // the first one
+	Sender NodeID // of what is read, as its certificate says
+	// Extended says that both ends of a connection know level 2, so replies have its fields.
+	Extended bool
+	data     []byte // written so far, or left to read
+	reading  bool
+	err      error // the first one
 }
 
 // NewWriter returns a codec that appends to dst.

@@ -69,6 +69,8 @@ func entryFields(c *Codec, entry *Entry) {
 		c.Check(entry.Backup.Index > 0, "a backup of nothing")
 	case RevocationEntry:
 		RevocationFields(c, &entry.Revocation)
+	case ChangeEntry:
+		ChangeFields(c, &entry.Change)
 	default:
 		c.Check(false, "unknown kind of entry")
 	}

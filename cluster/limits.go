@@ -19,6 +19,8 @@ const (
 	// MaxRegistrations is how many nodes, and how many front ends, the registry holds. A new one
 	// replaces the oldest.
 	MaxRegistrations = 256
+	// MaxNodes is how many nodes a cluster can grow to. Every node sends its votes to every other.
+	MaxNodes = 15
 	// MaxEntryBytes is the largest log entry, in bytes: MaxBatchCommands of the largest commands
 	// fit.
 	MaxEntryBytes = 512 << 10

@@ -38,6 +38,7 @@ const (
 	ReplacementEntry      EntryKind = 6
 	RestoreEntry          EntryKind = 7 // first entry of a restored cluster; never proposed
 	RevocationEntry       EntryKind = 8
+	ChangeEntry           EntryKind = 9 // level 2, and the raise to it
 )
 
 // Entry is one entry of the replicated log. Only the field for its kind is used.
@@ -49,6 +50,7 @@ type Entry struct {
 	Incident     Incident
 	Replacement  Replacement
 	Revocation   Revocation
+	Change       Change
 	Backup       BackupID // RestoreEntry: the backup
 }
 
@@ -67,10 +69,14 @@ type Registration struct {
 	Version     string    `json:"version"`
 	Time        time.Time `json:"registered"`           // UTC, to the millisecond
 	Incarnation uint64    `json:"incarnation,omitzero"` // nodes only
-	Session     uint64    `json:"-"`                    // front ends only
+	Session     uint64    `json:"-"`                    // of a front end; a node has its FoundingLevel here
 	// nodes only: what the node was configured with, as Cities.String
 	Cities string `json:"-"`
 }
+
+// FoundingLevel returns the level at which a node wants its new cluster to begin, 0 if it has no wish.
+// The registration is applied at level 1, where no field can be added, and a node has no session.
+func (r *Registration) FoundingLevel() Level { return Level(min(r.Session, uint64(MaxLevel))) }
 
 // Registry is the cities of a cluster and the addresses of its servers.
 type Registry struct {
@@ -89,6 +95,7 @@ type Vote struct {
 	Batch       uint64
 	Results     Digest // of the encoded results
 	State       Digest // of the state after the entry; zero if the node no longer knows it
+	Topology    uint64 // index of the topology at the entry, or of a later one
 }
 
 // BatchReply is one node's results for one batch, with its vote.
@@ -143,6 +150,7 @@ type QueryReply struct {
 	Node        NodeID
 	Incarnation uint64
 	Applied     uint64 // index at which every answer holds
+	Topology    uint64 // index of the topology then
 	Answers     []Answer
 }
 
@@ -178,13 +186,20 @@ type NodeStatus struct {
 	Term           uint64
 	Applied        uint64
 	Digest         Digest // of the state at Applied
-	Configuration  uint64 // index of the configuration
+	Configuration  uint64 // index of the configuration; from level 2 on, of the topology that goes with it
 	Members        []Member
 	MemberStatuses []MemberStatus // as of Applied, in the order of the nodes' IDs
 	Backup         BackupID       // the backup that its cluster is restored from
 	Time           time.Time      // its clock
 	Short          string         // "disk", "memory" or LogDisk while that is nearly used up; else ""
 	Revocations    uint64         // log index of the newest revocation, 0 if there is none
+
+	// A node that knows only level 1 leaves the rest zero.
+
+	MaxLevel Level    // the highest level that it knows
+	Topology Topology // the newest that it knows, which it may not have applied again yet
+	Outdated []string // front ends that are connected to it and know only level 1
+	Gaps     []string // files of its history that lack records
 }
 
 // LogDisk means that so little disk is left that even refused commands, which only make the city
@@ -195,6 +210,8 @@ const LogDisk = "disk for logs"
 type Status struct {
 	Leader NodeID     `json:"leader"` // "" where none is known
 	Term   uint64     `json:"term"`
+	Level  Level      `json:"level,omitzero"` // 0 while no majority has reported it
+	ID     ID         `json:"id,omitzero"`
 	Nodes  []NodeView `json:"nodes"`
 }
 
@@ -207,7 +224,10 @@ type NodeView struct {
 	Applied     uint64    `json:"applied"` // log index
 	Digest      Digest    `json:"digest"`  // of the state at Applied
 	Strikes     int       `json:"strikes"`
-	Problems    Problems  `json:"problems"` // a healthy node can have some, too
+	MaxLevel    Level     `json:"maxLevel,omitzero"` // 0 if it has never answered
+	Address     string    `json:"address,omitzero"`
+	Phase       Phase     `json:"phase,omitzero"` // from level 2 on
+	Problems    Problems  `json:"problems"`       // a healthy node can have some, too
 }
 
 // CityLogPage is consecutive ordered records of one city's log.
@@ -228,10 +248,11 @@ const (
 	BadRequest                              // not applied, and it never will be
 	NotReady                                // not answered: the node has to catch up first
 	Unauthenticated                         // not applied: the token that came along is not valid here
+	OtherCluster                            // not applied: the node belongs to another cluster
 )
 
 var replicaErrorNames = [...]string{"outcome unknown", "not the leader", "not applied", "bad request",
-	"not ready", "unauthenticated"}
+	"not ready", "unauthenticated", "refused"}
 
 // ReplicaError is the error of a request to a node.
 type ReplicaError struct {

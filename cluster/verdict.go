@@ -58,12 +58,13 @@ const (
 	RecoveryIncident                             // it answers again, or is right again
 	LeaderChangeIncident                         // it has become the leader
 	NoMajorityIncident                           // no answer had a majority
+	ChangeIncident                               // the level, a node or a city was changed; level 2
 	incidentKindCount
 )
 
 var incidentNames = [incidentKindCount]string{
 	"unknown", "accusation", "verdict", "conviction", "removal", "readdition", "quarantine", "suspicion", "recovery",
-	"leader-change", "no-majority",
+	"leader-change", "no-majority", "change",
 }
 
 // String returns the kind as clients see it.

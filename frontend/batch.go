@@ -69,6 +69,7 @@ func (b *batch) silent(v *view) []*node {
 func (b *batch) tally(v *view) quorum.Count {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.votes.Configuration = v.configuration.Index
 	return b.votes.Count(v.incarnations)
 }
 

@@ -26,7 +26,8 @@ type Config struct {
 	// Version is the program's version in the registry.
 	Version string
 	// Nodes are the addresses of the cluster's nodes, HOST:PORT. Required. Name all of them: the
-	// front end answers nothing until a majority of them has reported the cluster's configuration.
+	// front end answers nothing until a majority has reported the cluster's configuration. It follows
+	// later changes by itself.
 	Nodes []string
 	// Dial returns the node at an address. It must not block. Required. The core closes replicas
 	// that are io.Closers when it stops.
@@ -126,9 +127,12 @@ func (c *Core) Run(ctx context.Context) {
 	c.members.stop() // last, because it closes the connections that the workers use
 }
 
-// Cities implements Cluster. Cities never change, so the registry is read only once.
+// Cities implements Cluster. The registry is read only once: cities change with the topology.
 func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
 	if cities := c.cities.Load(); cities != nil {
+		if newest := c.members.view().cities; newest != nil {
+			return newest, true
+		}
 		return *cities, true
 	}
 	ctx, cancel := c.workers.bind(ctx)
@@ -225,7 +229,7 @@ func decodeResult(data []byte) (dems.Result, error) {
 func (c *Core) readInOrder(ctx context.Context, command dems.Command) (Reply, error) {
 	reply, err := c.proposer.submit(ctx, command, false)
 	if dems.CodeOf(err) == dems.Indeterminate { // a read changes nothing, so its outcome does not matter
-		err = &dems.Error{Code: dems.Unavailable}
+		err = c.members.unavailable()
 	}
 	return reply, err
 }
@@ -258,7 +262,7 @@ func readAgain[T any](
 	encoded, reply, err := c.reader.read(ctx, query)
 	for errors.Is(err, errUndecided) {
 		if !wait.For(ctx, 10*retryPause) {
-			return value, reply, &dems.Error{Code: dems.Unavailable}
+			return value, reply, c.members.unavailable()
 		}
 		encoded, reply, err = c.reader.read(ctx, query)
 	}

@@ -3,13 +3,13 @@ package frontend
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -79,11 +79,7 @@ func (m *members) start() {
 func (m *members) stop() {
 	m.pollers.stop()
 	for _, n := range m.view().nodes {
-		if closer, ok := n.replica.(io.Closer); ok {
-			if err := closer.Close(); err != nil {
-				m.logger.Debug("close connection", "node", n.address, "error", err)
-			}
-		}
+		m.drop(n)
 	}
 }
 
@@ -91,7 +87,7 @@ func (m *members) startPolling(n *node) {
 	m.pollers.start(func(ctx context.Context) {
 		for {
 			status, err := askStatus(ctx, n)
-			if ctx.Err() != nil {
+			if ctx.Err() != nil || n.dropped.Load() {
 				return
 			}
 			m.update(n, status, err)
@@ -189,16 +185,22 @@ func (m *members) reconsiderLocked() {
 	next.replaced = make(chan struct{})
 	if newer, found := next.configuration.Newer(next.peers()); found {
 		next.configuration, next.incarnations = newer, quorum.VotersOf(newer.Members)
-		next.voters = m.votersLocked(next)
-		m.logger.Info("configuration", "index", newer.Index, "voters", len(next.voters))
+		next.cities, _ = dems.ParseCities(newer.Topology.Cities) // none at level 1
+		m.logger.Info("configuration", "index", newer.Index, "voters", len(next.incarnations))
+		for _, member := range newer.Members {
+			m.metrics.begin(member.ID)
+		}
 	}
+	m.arrangeLocked(next, current)
+	next.voters = m.votersLocked(next)
 	peers := next.peers()
 	leader, term := next.configuration.Leader(peers, time.Now())
 	next.leader, next.term, next.short = next.find(leader), term, next.configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
 	m.progress.Observe(&next.configuration, peers, time.Now())
 	if next.leader == current.leader && next.term == current.term && next.short == current.short &&
-		next.configuration.Index == current.configuration.Index &&
+		next.configuration.Index == current.configuration.Index && slices.Equal(next.nodes, current.nodes) &&
+		slices.Equal(next.voters, current.voters) &&
 		len(next.configuration.Members) == len(current.configuration.Members) {
 		return
 	}
@@ -225,17 +227,9 @@ func (m *members) noteLapsesLocked(v *view, peers []quorum.Peer) {
 // are not known yet to the view and starts to poll them.
 func (m *members) votersLocked(next *view) (voters []*node) {
 	for _, member := range next.configuration.Members {
-		m.metrics.begin(member.ID)
 		n := next.find(member.ID)
 		if n == nil {
-			isMember := func(n *node) bool { return n.name() == "" && n.address == member.Address }
-			if at := slices.IndexFunc(next.nodes, isMember); at >= 0 {
-				n = next.nodes[at]
-			} else {
-				n = m.newNode(member.Address)
-				next.nodes = append(slices.Clone(next.nodes), n)
-				m.startPolling(n)
-			}
+			n = m.contactLocked(next, cluster.Site{Node: member.ID, Address: member.Address})
 			n.id.Store(&member.ID)
 		}
 		if member.Suffrage == cluster.Voter {

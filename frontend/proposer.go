@@ -62,8 +62,8 @@ func (p *proposer) submit(ctx context.Context, command dems.Command, recheck boo
 		return got.reply, got.err
 	default:
 	}
-	if last == isWaiting {
-		return Reply{}, r.unproposed()
+	if last == isWaiting && !r.maybeApplied.Load() {
+		return Reply{}, p.members.unavailable()
 	}
 	return Reply{}, &dems.Error{Code: dems.Indeterminate}
 }

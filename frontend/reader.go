@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dems"
@@ -61,12 +62,25 @@ var errUndecided = errors.New("no majority gave the same answer for the same ver
 
 // read returns what a majority answers to a query, and the log index at which that holds.
 func (r *reader) read(ctx context.Context, query cluster.Query) (result []byte, reply Reply, err error) {
-	view, err := r.awaitVoters(ctx)
-	if err != nil {
-		return nil, Reply{}, err
+	for {
+		view, err := r.awaitVoters(ctx)
+		if err != nil {
+			return nil, Reply{}, err
+		}
+		result, reply, err = r.readUnder(ctx, view, query)
+		if !errors.Is(err, errOtherVoters) {
+			return result, reply, err
+		}
+		query.Log = false // the nodes have recorded it
 	}
+}
+
+var errOtherVoters = errors.New("the voters have changed")
+
+// readUnder is read with the voters of one view. Answers of different configurations make no majority.
+func (r *reader) readUnder(ctx context.Context, view *view, query cluster.Query) ([]byte, Reply, error) {
 	q := &reading{
-		query: query, enough: view.majority(), answered: wait.NewSignal(),
+		query: query, view: view, enough: view.majority(), answered: wait.NewSignal(),
 		answers: make(quorum.ReadTally, 0, len(view.voters)),
 	}
 	if planted.Has(planted.StaleRead) {
@@ -82,8 +96,13 @@ func (r *reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 		timeout.Stop()
 	}
 	var retrying context.Context // ends with the read
-	for rounds := 0; ; {
+	for rounds, latest := 0, view; ; {
 		select {
+		case <-latest.replaced:
+			latest = r.members.view()
+			if latest.configuration.Index != view.configuration.Index || !slices.Equal(latest.voters, view.voters) {
+				return nil, Reply{}, errOtherVoters
+			}
 		case <-q.answered:
 			if right, reply, ok := q.tally(view); ok {
 				raise(&r.proposer.acknowledged, reply.Sequence)
@@ -113,7 +132,7 @@ func (r *reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 		case <-timeout.C:
 			return nil, Reply{}, errUndecided
 		case <-ctx.Done():
-			return nil, Reply{}, &dems.Error{Code: dems.Unavailable}
+			return nil, Reply{}, r.members.unavailable()
 		case <-r.workers.ctx.Done():
 			return nil, Reply{}, &dems.Error{Code: dems.Unavailable}
 		}
@@ -129,7 +148,7 @@ func (r *reader) awaitVoters(ctx context.Context) (*view, error) {
 	defer cancel()
 	view, ok := r.members.await(ctx, (*view).hasVoters)
 	if !ok {
-		return nil, &dems.Error{Code: dems.Unavailable}
+		return nil, r.members.unavailable()
 	}
 	return view, nil
 }
@@ -165,6 +184,7 @@ func (r *reader) ask(ctx context.Context, n *node, readings []*reading) {
 	batch := cluster.QueryBatch{MinIndex: r.proposer.acknowledged.Load(), Queries: make([]cluster.Query, len(readings))}
 	for i, q := range readings {
 		batch.Queries[i] = q.query
+		batch.MinIndex = max(batch.MinIndex, q.view.configuration.Topology.Index) // covers what former voters answered
 	}
 	if planted.Has(planted.StaleRead) {
 		batch.MinIndex = 0
@@ -201,6 +221,11 @@ func (r *reader) receive(n *node, reply *cluster.QueryReply, readings []*reading
 	}
 	voter := cluster.Incarnation{Node: reply.Node, Number: reply.Incarnation}
 	for i, q := range readings {
+		if quorum.Outdates(reply.Topology, q.view.configuration.Index) ||
+			!q.view.counts(n, reply.Node, reply.Incarnation) {
+			r.members.refresh() // the read begins again under the next view
+			continue
+		}
 		got := quorum.ReadAnswer{Answer: reply.Answers[i], Voter: voter, Applied: reply.Applied}
 		if right := q.add(got); right != nil {
 			r.judge(&q.query, right, &got)

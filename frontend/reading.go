@@ -17,6 +17,7 @@ const keptBytes = 1 << 10
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
+	view     *view       // its voters decide
 	enough   int         // equal answers that decide: a majority
 	answered wait.Signal // an answer has come, and there are enough to decide
 

@@ -129,7 +129,7 @@ func (s *session) listen(ctx context.Context) {
 }
 
 func (s *session) listenTo(ctx context.Context, n *node) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !n.dropped.Load() {
 		err := n.replica.Votes(ctx, s.id, func(votes []cluster.Vote) error {
 			s.receive(n, votes)
 			return nil
@@ -144,8 +144,9 @@ func (s *session) listenTo(ctx context.Context, n *node) {
 
 // receive adds a node's votes to their batches.
 func (s *session) receive(n *node, votes []cluster.Vote) {
+	known := s.proposer.members.view().configuration.Index
 	for i := range votes {
-		if votes[i].Session == 0 { // the entry was no batch, so the voters may have changed
+		if votes[i].Session == 0 || quorum.Outdates(votes[i].Topology, known) { // the voters may have changed
 			s.proposer.members.refresh()
 		}
 		if votes[i].Session != s.id {

@@ -1,9 +1,11 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,11 +47,16 @@ func (c *Core) status(ctx context.Context) (status cluster.Status, ready int) {
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
 
-	status.Term = view.term
+	if !view.configuration.Topology.Cluster.IsZero() {
+		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
+	}
+
+	status.Term, status.ID = view.term, view.configuration.Topology.Cluster
 	if view.leader != nil {
 		status.Leader = view.leader.name()
 	}
 	if view.hasVoters() {
+		status.Level = max(view.configuration.Topology.Level, cluster.Level1)
 		ready = view.configuration.Ready(peers)
 	}
 	return status, ready
@@ -86,7 +93,7 @@ func whyNoAnswer(err error) cluster.Problem {
 			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 
-	if cluster.KindOf(err) == cluster.NotReady {
+	if kind := cluster.KindOf(err); kind == cluster.NotReady || kind == cluster.OtherCluster {
 		_, reason := refusal(err)
 		return cluster.Problemf(cluster.Unreachable, "It gives no status: %.200q.", reason)
 	}
@@ -97,7 +104,13 @@ func whyNoAnswer(err error) cluster.Problem {
 func (c *Core) nodeView(v *view, n *node, peer *quorum.Peer, health quorum.Assessment) cluster.NodeView {
 	last := &peer.Status
 	strikes := c.judge.strikesOf(peer.ID, last.Incarnation)
+	site, maxLevel := v.configuration.Topology.Site(peer.ID), last.MaxLevel
+	if last.ID != "" {
+		maxLevel = max(maxLevel, cluster.Level1)
+	}
+
 	return cluster.NodeView{
+		MaxLevel: maxLevel, Address: cmp.Or(site.Address, n.address), Phase: site.Phase,
 		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: v.suffrage(n), Applied: last.Applied,
 		Digest: last.Digest, Strikes: strikes, Problems: cluster.NewProblems(health.Problems...),
 		State: cluster.StateOf(health.Carries, v.configuration.Condition(v.peers(), peer.ID), strikes),

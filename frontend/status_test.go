@@ -26,7 +26,7 @@ func TestStatus(t *testing.T) {
 			want := cluster.NodeView{
 				ID: h.w.nodes[i].id, Incarnation: 1, State: "healthy", Suffrage: cluster.Voter,
 				Applied: uint64(h.w.length()),
-				Digest:  h.w.nodes[i].machine.Digest(),
+				Digest:  h.w.nodes[i].machine.Digest(), MaxLevel: cluster.Level1, Address: h.w.nodes[i].address,
 			}
 			equal(t, want, node)
 		}

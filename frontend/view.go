@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -16,6 +17,7 @@ type node struct {
 	address string
 	replica cluster.Replica
 	pollNow wait.Signal
+	dropped atomic.Bool // no later view has it
 	id      atomic.Pointer[cluster.NodeID]
 	health  atomic.Pointer[cluster.Health] // its last report; nil: none
 
@@ -56,6 +58,7 @@ func (n *node) learn(change func(peer *quorum.Peer)) {
 type view struct {
 	nodes         []*node
 	configuration quorum.Configuration // has no members until a majority has reported them
+	cities        dems.Cities          // of its topology; nil at level 1
 	voters        []*node
 	incarnations  quorum.Voters // the voters and the incarnations whose answers count
 	leader        *node         // nil: unknown
@@ -73,9 +76,15 @@ func (v *view) majority() int { return quorum.Majority(len(v.voters)) }
 func (v *view) hasLeader() bool { return v.leader != nil }
 func (v *view) hasVoters() bool { return len(v.voters) > 0 }
 
-// distinct returns the nodes, each once, although some may have several addresses.
+// distinct returns the nodes, each once, although some may have several addresses. From level 2 on it
+// leaves out addresses at which no node has ever answered, because the topology names all nodes.
 func (v *view) distinct() []*node {
-	isAlias := func(n *node) bool { return n.name() != "" && v.find(n.name()) != n }
+	isAlias := func(n *node) bool {
+		if n.name() == "" {
+			return !v.configuration.Topology.Cluster.IsZero() || n.peer().Hearsay
+		}
+		return v.find(n.name()) != n
+	}
 	return slices.DeleteFunc(slices.Clone(v.nodes), isAlias)
 }
 
@@ -114,6 +123,17 @@ func (v *view) named(ids []cluster.NodeID) []*node {
 // as a voter's.
 func (v *view) counts(n *node, id cluster.NodeID, incarnation uint64) bool {
 	return n.is(id) && v.incarnations.Counts(id, incarnation)
+}
+
+// isInTouch reports whether a majority of the voters answers, and none of it knows later voters.
+func (v *view) isInTouch() bool {
+	current := 0
+	for _, n := range v.voters {
+		if peer := n.peer(); peer.Answers && peer.Status.Topology.Index <= v.configuration.Index {
+			current++
+		}
+	}
+	return current >= v.majority()
 }
 
 // suffrage returns whether a node votes.

@@ -130,7 +130,8 @@ var places = [...]int{clusterShare: 2, verdictShare: 4, reportShare: 4}
 
 func shareOf(kind cluster.IncidentKind) share {
 	switch kind {
-	case cluster.ConvictionIncident, cluster.RemovalIncident, cluster.ReadditionIncident, cluster.QuarantineIncident:
+	case cluster.ConvictionIncident, cluster.RemovalIncident, cluster.ReadditionIncident, cluster.QuarantineIncident,
+		cluster.ChangeIncident:
 		return clusterShare
 	case cluster.VerdictIncident:
 		return verdictShare
@@ -168,7 +169,7 @@ func (m *Machine) forgetIncident(at int) {
 // nodes stay apart. A conviction by the cluster and one by an operator do, too, so the evidence is
 // kept.
 func repeats(incident, earlier *cluster.Incident) bool {
-	return incident.Kind == earlier.Kind &&
+	return incident.Kind == earlier.Kind && incident.Kind != cluster.ChangeIncident &&
 		incident.Node == earlier.Node && incident.Incarnation == earlier.Incarnation &&
 		(incident.By == "") == (earlier.By == "") &&
 		(incident.Kind != cluster.VerdictIncident || incident.By == earlier.By) &&

@@ -28,7 +28,7 @@ func TestMembershipAgainstModel(t *testing.T) {
 			for range entries / 4 {
 				c.step()
 			}
-			for _, kind := range cluster.IncidentKinds() {
+			for _, kind := range cluster.IncidentKinds()[:cluster.NoMajorityIncident] { // those of level 1
 				if c.incidents[kind.String()] < entries/4/2000 {
 					t.Errorf("%s happened only %d times", kind, c.incidents[kind.String()])
 				}
@@ -108,7 +108,7 @@ func (c *clusterComparison) step() {
 		c.compare(applied, c.model.replacement(r))
 	case roll < 85:
 		if c.random.IntN(2) == 0 { // else the last one again
-			kinds := cluster.IncidentKinds()
+			kinds := cluster.IncidentKinds()[:cluster.NoMajorityIncident]
 			c.reported = cluster.Incident{Kind: kinds[c.random.IntN(len(kinds))], Node: c.node(), Incarnation: 1}
 		}
 		c.reported.Time, c.reported.By = c.now, []string{"n1", "fe1", ""}[c.random.IntN(3)]

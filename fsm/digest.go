@@ -64,6 +64,7 @@ const (
 	verdictSeed
 	incidentSeed
 	revocationSeed
+	topologySeed
 )
 
 // hashOf hashes at most ten numbers without allocating.
@@ -150,6 +151,7 @@ func (s *state) sums() (cities []sum, common sum) {
 	common.addSum(s.keys.recompute())
 	common.addSum(s.cluster.recompute())
 	common.addSum(s.revocations.recompute())
+	common.addSum(s.topologySum())
 	return cities, common
 }
 

@@ -1,13 +1,17 @@
 package fsm
 
-import "errors"
+import (
+	"errors"
+
+	"dems/cluster"
+)
 
 // errOtherBackup means that a log begins with another backup than this state.
 var errOtherBackup = errors.New("restored from another backup")
 
 // startFromBackup begins a new cluster with the restored state. It removes what belonged to the
 // nodes and front ends of the old one: members, their status, verdicts, registrations and sessions.
-// Events, bookings, idempotency keys, city logs and incidents stay.
+// Events, bookings, idempotency keys, city logs, incidents and the level stay. The ID does not.
 func (m *Machine) startFromBackup() {
 	c := &m.cluster
 	m.replaceMembers(nil)
@@ -15,6 +19,9 @@ func (m *Machine) startFromBackup() {
 	c.statuses = nil
 	m.common.removeSum(m.registry.recompute())
 	m.registry = registry{version: m.index}
+	if m.Level() >= cluster.Level2 {
+		m.setTopology(cluster.Topology{Level: m.Level()})
+	}
 	for len(m.sessions.open) > 0 {
 		m.forgetSession("")
 	}

@@ -35,6 +35,9 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkSessions(); err != nil {
 		return err
 	}
+	if err := m.checkTopology(); err != nil {
+		return err
+	}
 	return m.checkCluster()
 }
 

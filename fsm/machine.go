@@ -32,6 +32,7 @@ type Applied struct {
 	Results        []byte             // BatchEntry only: its results, as cluster.AppendExecuted encodes them
 	ResultDigest   cluster.Digest     // cluster.DigestOf(Results)
 	StateDigest    cluster.Digest     // of the whole state after the entry
+	Topology       uint64             // index of the topology after the entry
 	Records        []Record           // city log records that the entry produced, in order
 	Refused        string             // all but batches: why the entry was refused; "" if it was accepted
 	Incidents      []cluster.Incident // that the entry caused, in order
@@ -47,12 +48,17 @@ type Record struct {
 // New returns the state before the first entry. All nodes of a cluster must have the same cities.
 func New(cities dems.Cities) *Machine {
 	m := &Machine{limits: defaultLimits()}
+	m.beginWith(cities)
+	return m
+}
+
+// beginWith gives a machine without events its cities.
+func (m *Machine) beginWith(cities dems.Cities) {
 	m.cities, m.states = slices.Clone(cities), make([]cityState, len(cities))
 	for i := range m.states {
 		m.states[i].city = cities[i].City
 		m.states[i].seal()
 	}
-	return m
 }
 
 // errOutOfOrder means that Apply was given an index that is not above the last one.
@@ -81,6 +87,9 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 		return Applied{}, fmt.Errorf("index %d: %w: the log begins with %s, and this state is %s",
 			index, errOtherBackup, entry.Backup, m.BackupID())
 	}
+	if entry.Change.Level > cluster.MaxLevel {
+		return Applied{}, fmt.Errorf("index %d raises the level to %d: %w", index, entry.Change.Level, cluster.ErrNewer)
+	}
 	m.index = index
 	applied := Applied{Kind: entry.Kind}
 	switch entry.Kind {
@@ -96,6 +105,8 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 		m.startFromBackup()
 	case cluster.RevocationEntry:
 		applied.Refused = m.applyRevocation(entry.Revocation)
+	case cluster.ChangeEntry:
+		applied.Refused = m.applyChange(&entry.Change, &applied)
 	default:
 		applied.Refused = m.register(entry.Kind, &entry.Registration)
 	}
@@ -123,7 +134,7 @@ func (m *Machine) finish(applied Applied) (Applied, error) {
 			m.states[i].seal()
 		}
 	}
-	applied.StateDigest = m.Digest()
+	applied.StateDigest, applied.Topology = m.Digest(), m.topology.Index
 	return applied, nil
 }
 

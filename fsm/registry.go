@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,11 +25,16 @@ type registration struct {
 // Registry returns the registered nodes and front ends, each in the order of their IDs, and the
 // cities. It leaves out the sessions of front ends, which are secret.
 func (m *Machine) Registry() cluster.Registry {
-	return cluster.Registry{
+	registry := cluster.Registry{
 		Cities:    m.cities,
 		Nodes:     registrations(m.registry.nodes),
 		FrontEnds: registrations(m.registry.frontEnds),
 	}
+	for i := range registry.Nodes {
+		node := &registry.Nodes[i]
+		node.Address = cmp.Or(m.topology.Site(cluster.NodeID(node.ID)).Address, node.Address)
+	}
+	return registry
 }
 
 func registrations(list []registration) []cluster.Registration {
@@ -44,7 +50,10 @@ func registrations(list []registration) []cluster.Registration {
 // session of a front end. It returns why the entry was refused, or "".
 func (m *Machine) register(kind cluster.EntryKind, r *cluster.Registration) string {
 	if kind == cluster.RegisterNodeEntry {
-		if ours := m.cities.String(); r.Cities != ours {
+		if !m.topology.Cluster.IsZero() && m.cluster.status(cluster.NodeID(r.ID)) == nil {
+			return fmt.Sprintf("%s is no node of the cluster", r.ID)
+		}
+		if ours := cmp.Or(m.topology.FirstCities, m.cities.String()); r.Cities != ours {
 			return fmt.Sprintf("the cities of %s are %q, those of the cluster %q", r.ID, r.Cities, ours)
 		}
 		if newest := m.newestIncarnation(r.ID); r.Incarnation < newest {

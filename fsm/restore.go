@@ -21,7 +21,8 @@ var ErrSnapshot = errors.New("bad snapshot")
 // Restore reads a snapshot that WriteTo wrote, to its end, and returns a new machine with that
 // state. It checks the version, the checksums, the cities, each record, the invariants, and that
 // the records have the digest that the snapshot carries. It allocates memory only for what it has
-// read. The error wraps ErrSnapshot, or is the reader's.
+// read. The error wraps ErrSnapshot, or is the reader's. From level 2 on, a snapshot brings its
+// own cities.
 func Restore(r io.Reader, cities dems.Cities) (*Machine, error) {
 	in := newSnapshotReader(r, cities)
 	digest, err := in.readAll()
@@ -40,13 +41,14 @@ type snapshotReader struct {
 	hasher  *xxh3.Hasher // of everything read
 	payload bytes.Buffer // of the block that is being read
 	machine *Machine
-	take    [revocationBlock + 1]func(*cluster.Codec) error // reads one record of a kind
+	take    [topologyBlock + 1]func(*cluster.Codec) error // reads one record of a kind
 
-	kind     blockKind // of the last block
-	cities   int       // read so far
-	event    *event    // the last one
-	bookings uint64    // of it, still to come
-	number   uint64    // of its last booking
+	level    cluster.Level // by the version
+	kind     blockKind     // of the last block
+	cities   int           // read so far
+	event    *event        // the last one
+	bookings uint64        // of it, still to come
+	number   uint64        // of its last booking
 
 	lastCustomer uint64 // UserID.Order of the last customer
 }
@@ -54,10 +56,11 @@ type snapshotReader struct {
 func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 	m := New(cities)
 	in := &snapshotReader{from: r, hasher: xxh3.New(), machine: m}
-	in.take = [revocationBlock + 1]func(*cluster.Codec) error{
+	in.take = [topologyBlock + 1]func(*cluster.Codec) error{
 		headBlock: in.takeHead, cityBlock: in.takeCity,
 		eventBlock: in.takeEventOrBooking, customerBlock: in.takeCustomer,
 		keyBlock: in.takeKey, batchBlock: in.takeBatch, revocationBlock: in.takeRevocation,
+		topologyBlock: in.takeTopology,
 		sessionBlock:  takeInto(&m.sessions.open, m.limits.sessions, sessionFields),
 		nodeBlock:     takeInto(&m.registry.nodes, m.limits.registrations, registrationFields),
 		frontEndBlock: takeInto(&m.registry.frontEnds, m.limits.registrations, registrationFields),
@@ -68,6 +71,15 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 	}
 	return in
 }
+
+// newerError says that a snapshot has a level that this program does not know.
+type newerError struct{ level cluster.Level }
+
+func (e newerError) Error() string {
+	return fmt.Sprintf("the snapshot is of level %d: %v", e.level, cluster.ErrNewer)
+}
+
+func (e newerError) Unwrap() []error { return []error{ErrSnapshot, cluster.ErrNewer} }
 
 func bad(format string, arguments ...any) error {
 	return fmt.Errorf("%w: %s", ErrSnapshot, fmt.Sprintf(format, arguments...))
@@ -82,7 +94,11 @@ func (in *snapshotReader) readAll() (cluster.Digest, error) {
 	if string(head[:len(snapshotMagic)]) != snapshotMagic {
 		return cluster.Digest{}, bad("this is no snapshot")
 	}
-	if version := head[len(snapshotMagic)]; version != snapshotVersion {
+	in.level = LevelOfSnapshot(head)
+	if in.level > cluster.MaxLevel {
+		return cluster.Digest{}, newerError{in.level}
+	}
+	if version := head[len(snapshotMagic)]; in.level == 0 {
 		return cluster.Digest{}, bad("it has version %d, and this program reads version %d", version, snapshotVersion)
 	}
 	for {
@@ -125,7 +141,7 @@ func (in *snapshotReader) readBlock() (blockKind, error) {
 	if kind == trailerKind {
 		return kind, nil
 	}
-	if kind < headBlock || kind > revocationBlock || kind < in.kind {
+	if kind < headBlock || kind > topologyBlock || kind < in.kind {
 		return 0, bad("a block of kind %d after one of kind %d", kind, in.kind)
 	}
 	if err := in.read(head[1:]); err != nil {
@@ -194,7 +210,7 @@ func (in *snapshotReader) readTrailer() (digest cluster.Digest, err error) {
 	} else if !errors.Is(err, io.EOF) {
 		return digest, fmt.Errorf("read snapshot: %w", err)
 	}
-	if in.kind == 0 || in.cities != len(in.machine.states) || in.bookings != 0 {
+	if in.kind == 0 || in.cities != len(in.machine.states) || in.bookings != 0 || in.level != in.machine.Level() {
 		return digest, bad("records are missing")
 	}
 	return digest, nil

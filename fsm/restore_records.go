@@ -26,6 +26,9 @@ func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func
 func (in *snapshotReader) takeHead(c *cluster.Codec) error {
 	m, text := in.machine, ""
 	headFields(c, &m.state, &text)
+	if own, err := dems.ParseCities(text); err == nil && in.level >= cluster.Level2 {
+		m.beginWith(own)
+	}
 	switch ours := m.cities.String(); {
 	case len(c.Data()) > 0:
 		return bad("more than one head")
@@ -170,5 +173,18 @@ func (in *snapshotReader) takeRevocation(c *cluster.Codec) error {
 	}
 	held.Load(r.Subject, r)
 	m.revocations.newest = max(m.revocations.newest, r.index)
+	return nil
+}
+
+func (in *snapshotReader) takeTopology(c *cluster.Codec) error {
+	m := in.machine
+	if m.topology.Level != 0 {
+		return bad("more than one topology")
+	}
+
+	cluster.TopologyFields(c, &m.topology)
+	if m.topology.Level < cluster.Level2 {
+		return bad("a topology of level %d", m.topology.Level)
+	}
 	return nil
 }

@@ -49,13 +49,24 @@ func copyEvents(events *[typeCount]btree.Map[uint64, *event]) (copied [typeCount
 // The form of a snapshot is drawn in docs/internals/formats.md: a head, blocks of records, and a trailer.
 const (
 	snapshotMagic   = "DEMSSNAP"
-	snapshotVersion = 2
+	snapshotVersion = 2         // of level 1; each level has the next one
 	blockBytes      = 256 << 10 // a block ends with the record that reaches this size
 	maxBlockBytes   = 1 << 30
 	blockHeadBytes  = 5 // kind, length
 	checksumBytes   = 4
 	trailerBytes    = 1 + 16 + 16 // kind, state digest, checksum of everything before
 )
+
+// SnapshotHeadBytes is how much of a snapshot LevelOfSnapshot needs.
+const SnapshotHeadBytes = len(snapshotMagic) + 1
+
+// LevelOfSnapshot returns the level of the snapshot that begins with some bytes, 0 if they begin none.
+func LevelOfSnapshot(head []byte) cluster.Level {
+	if len(head) < SnapshotHeadBytes || string(head[:len(snapshotMagic)]) != snapshotMagic {
+		return 0
+	}
+	return cluster.Level(max(0, int(head[len(snapshotMagic)])-snapshotVersion+1))
+}
 
 // blockKind says which records a block has. Blocks are in the order of their kinds. The trailer is
 // no block and comes last.
@@ -76,7 +87,8 @@ const (
 	verdictBlock
 	incidentBlock
 	trailerKind
-	revocationBlock // the last ones before the trailer
+	revocationBlock
+	topologyBlock // level 2; the last one before the trailer
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -86,7 +98,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	block := cluster.NewWriter(make([]byte, 0, blockBytes+blockBytes/4))
 	out := &snapshotWriter{to: w, hasher: xxh3.New(), block: *block}
-	out.write(append([]byte(snapshotMagic), snapshotVersion))
+	out.write(append([]byte(snapshotMagic), snapshotVersion+byte(s.Level()-cluster.Level1)))
 	m := &s.state
 	out.writeHead(m)
 	out.writeEvents(m)
@@ -97,6 +109,9 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		return out.err == nil
 	})
 	out.writeLists(m)
+	if s.Level() >= cluster.Level2 {
+		out.record(topologyBlock, func(c *cluster.Codec) { cluster.TopologyFields(c, &m.topology) })
+	}
 	out.closeBlock()
 	digest := s.Digest()
 	out.write(append([]byte{byte(trailerKind)}, digest[:]...))

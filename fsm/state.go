@@ -22,7 +22,8 @@ type state struct {
 	keys         keyTable
 	cluster      membership
 	revocations  revocations
-	common       sum // of the records that belong to no city: registry, sessions, keys, cluster, revocations
+	topology     cluster.Topology
+	common       sum // of the records that belong to no city
 }
 
 // Index returns the index of the last applied entry, 0 before the first.

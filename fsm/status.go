@@ -41,7 +41,13 @@ func (m *Machine) ApplyConfiguration(index uint64, appended time.Time, members [
 	var applied Applied
 	m.replaceMembers(sorted)
 	for _, id := range m.everyone() {
-		m.follow(id, appended, &applied)
+		if m.topology.Site(id).Phase != cluster.Leaving || m.cluster.member(id) != nil { // else it does not return
+			m.follow(id, appended, &applied)
+		}
+		m.followSite(id, appended, &applied)
+	}
+	if m.Level() >= cluster.Level2 {
+		m.setTopology(m.topology) // its index tells front ends that the members have changed
 	}
 	return m.finish(applied)
 }

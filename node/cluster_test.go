@@ -426,8 +426,11 @@ func TestStoppedLeaderHandsOver(t *testing.T) {
 func TestNodeWithOtherCitiesIsRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		isCorrected := false
 		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) {
-			if config.ID == "n3" {
+			if config.ID == "n3" && isCorrected {
+				config.DataDir = t.TempDir()
+			} else if config.ID == "n3" {
 				config.Cities = dems.Cities{{City: dems.City{'M', 'T', 'L'}, Name: "Montréal"}}
 			}
 		}})
@@ -441,6 +444,8 @@ func TestNodeWithOtherCitiesIsRefused(t *testing.T) {
 		c.WaitReady("n1")
 		c.WaitReady("n2")
 		_ = c.DropNode("n3")
+		isCorrected = true
+		c.StartNode("n3")
 		c.OpenSession(session)
 	})
 }

@@ -11,7 +11,6 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/node/election"
-	"dems/quorum"
 	"dems/transport"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,8 +20,10 @@ import (
 type Config struct {
 	ID      cluster.NodeID
 	DataDir string                    // made if it is not there; no other process may use it
-	Peers   map[cluster.NodeID]string // every node of the cluster and its HOST:PORT (UDP), this one included
-	Cities  dems.Cities               // the same on every node, forever
+	Peers   map[cluster.NodeID]string // founders or first contacts, and this node, each with its HOST:PORT (UDP)
+	Cities  dems.Cities               // of a new cluster; the same on all its founders
+	// Level is the highest level at which a cluster that this node founds begins. Default: cluster.MaxLevel.
+	Level cluster.Level
 	// Endpoint is the node's socket. Run serves it. The caller closes it after Run has returned.
 	Endpoint *transport.Endpoint
 	Version  string                // of the program, to register
@@ -102,6 +103,8 @@ func (c *Config) Validate() error {
 		return errors.New("a data folder is needed")
 	case len(c.Cities) == 0 || len(c.Cities) > dems.MaxCities:
 		return fmt.Errorf("%d cities: at least 1, at most %d", len(c.Cities), dems.MaxCities)
+	case c.Level > cluster.MaxLevel:
+		return fmt.Errorf("level %d: this version knows the levels 1 to %d", c.Level, cluster.MaxLevel)
 	case c.Endpoint == nil:
 		return errors.New("an endpoint is needed")
 	case len(c.Version) > cluster.MaxNameBytes:
@@ -124,5 +127,3 @@ func (c *Config) peers() []cluster.NodeID {
 	slices.Sort(ids)
 	return ids
 }
-
-func (c *Config) majority() int { return quorum.Majority(len(c.Peers)) }

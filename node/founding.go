@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ const (
 	foundersTimeout = time.Second
 
 	recoverHint = "if most nodes have lost their folders, keep the remaining ones and see demsd recover --help"
+	foldersHint = "start the other nodes with their data folders; " + recoverHint
 )
 
 var (
@@ -35,8 +37,7 @@ var (
 	// logs could have the same entries while their states differ.
 	errOtherBackup = errors.New("the nodes of a cluster are all restored from the same backup, or none is")
 
-	errPeerUnready = errors.New("it holds data of a cluster and is not ready: start the other nodes with their " +
-		"data folders; " + recoverHint)
+	errPeerUnready = errors.New("it holds data of a cluster and is not ready: " + foldersHint)
 )
 
 // founders returns the sorted IDs of all configured nodes.
@@ -48,6 +49,13 @@ func (c *Config) founders() []cluster.NodeID { return slices.Sorted(maps.Keys(c.
 func (j joiner) found(ctx context.Context) (goal uint64, err error) {
 	if err := j.awaitConsent(ctx); err != nil {
 		return 0, err
+	}
+
+	// A restored cluster keeps the level of its backup.
+	if j.folder.Newest == nil {
+		if err := j.folder.WishLevel(cmp.Or(j.config.Level, cluster.MaxLevel)); err != nil {
+			return 0, err
+		}
 	}
 
 	configuration := election.FirstConfiguration(j.config.founders())
@@ -109,7 +117,8 @@ func (j joiner) objections(ctx context.Context) (map[cluster.NodeID]error, error
 
 	objections := make(map[cluster.NodeID]error)
 	for id, objection := range ask.All(ctx, j.config.peers(), j.askConsent) {
-		if errors.Is(objection, ErrLostData) || errors.Is(objection, errOtherBackup) {
+		if errors.Is(objection, ErrLostData) || errors.Is(objection, errOtherBackup) ||
+			errors.Is(objection, errRunning) {
 			return nil, objection
 		}
 		if objection != nil {
@@ -121,7 +130,7 @@ func (j joiner) objections(ctx context.Context) (map[cluster.NodeID]error, error
 
 // askConsent returns nil if a peer consents that this node founds the cluster.
 func (j joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
-	status, err := j.peers[id].Status(ctx)
+	status, err := j.statusAt(ctx, id, "")
 	if err != nil {
 		return fmt.Errorf("it does not answer: start it, and let UDP pass to its address (%w)", err)
 	}
@@ -131,27 +140,27 @@ func (j joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 		return nil
 	case quorum.PeerFounded:
 		return j.checkUnregistered(ctx, id, status.Leader)
+	case quorum.PeerRunning:
+		return errRunning
 	case quorum.PeerOtherBackup:
 		return j.otherBackup(id, status.Backup)
 	case quorum.PeerRemovedNode:
 		return j.lostData(id, "it has been replaced or removed since the cluster was founded")
 	case quorum.PeerOtherCluster:
 		members := quorum.Roster{Members: status.Members}
-		return fmt.Errorf("it belongs to a cluster of %v, but --peers names %v: %s", members.Nodes(),
-			j.config.founders(), resizeHint)
+		return fmt.Errorf("it belongs to a cluster of %v, but --peers names %v; to add this node, run: "+
+			"demsctl cluster upgrade --yes && %s", members.Nodes(), j.config.founders(), j.addCommand())
 	default:
 		return errPeerUnready
 	}
 }
-
-const resizeHint = "--peers does not change the nodes of a cluster; to change them, save a backup and restore it"
 
 // checkUnregistered returns nil if a peer has never registered this node. If the peer knows a
 // leader, its registry has to cover everything acknowledged.
 func (j joiner) checkUnregistered(ctx context.Context, id, leader cluster.NodeID) error {
 	var index uint64
 	var err error
-	if peer := j.peers[leader]; peer != nil {
+	if peer := j.peers.Peer(leader); peer != nil {
 		index, err = peer.ReadIndex(ctx)
 	}
 	if err != nil {
@@ -186,7 +195,7 @@ func (r *replica) otherBackup(nodes any, theirs cluster.BackupID) error {
 }
 
 // awaitFounders returns nil once an entry of a kind may be ordered. Entries from front ends wait
-// until all founders have registered.
+// until all founders have registered and the cluster has its level.
 func (s *server) awaitFounders(ctx context.Context, kind cluster.EntryKind) error {
 	isFromFrontEnd := kind == cluster.BatchEntry || kind == cluster.RegisterFrontEndEntry ||
 		kind == cluster.RevocationEntry
@@ -197,8 +206,8 @@ func (s *server) awaitFounders(ctx context.Context, kind cluster.EntryKind) erro
 	ctx, cancel := context.WithTimeout(ctx, foundersTimeout)
 	defer cancel()
 	for {
-		index, awaited := s.awaitedFounders()
-		if len(awaited) == 0 {
+		index, awaited, level := s.foundingState()
+		if len(awaited) == 0 && level == 0 {
 			s.founded.Store(true)
 			return nil
 		}
@@ -210,16 +219,18 @@ func (s *server) awaitFounders(ctx context.Context, kind cluster.EntryKind) erro
 	}
 }
 
-// awaitedFounders returns the index of the state, and the founders that have not registered in it.
-func (s *server) awaitedFounders() (index uint64, awaited []cluster.NodeID) {
+// foundingState returns the index of the state, the founders that have not registered in it, and the
+// level that is still to be ordered, 0 if none.
+func (s *server) foundingState() (index uint64, awaited []cluster.NodeID, level cluster.Level) {
 	s.state.view(func(machine *fsm.Machine) {
 		index = machine.Index()
 		members, registry := machine.Members(), machine.Registry()
-		if len(members) == 0 || index <= s.folder.Marker.Backup.Index { // before this cluster's first configuration
+		switch {
+		case len(members) == 0 || index <= s.folder.Marker.Backup.Index: // before the first configuration
 			awaited = s.config.founders()
-		} else {
-			awaited = quorum.AwaitedFounders(members, &registry)
+		case machine.Topology().Cluster.IsZero():
+			awaited, level = quorum.AwaitedFounders(members, &registry), machine.FoundingLevel()
 		}
 	})
-	return index, awaited
+	return index, awaited, level
 }

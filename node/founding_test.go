@@ -147,7 +147,7 @@ func TestMorePeersFoundNothing(t *testing.T) {
 		time.Sleep(20 * time.Second)
 
 		expectUnfounded(t, c, "n2", "n3")
-		log.expect(t, "on=n2", "peer=n1", "a cluster of [n1]")
+		log.expect(t, "on=n2", "peer=n1", "demsctl cluster add n2 n2:7000")
 		log.expect(t, "on=n1", "--peers does not change the nodes")
 
 		c.StopNode("n1")

@@ -41,7 +41,7 @@ func (s *server) isAwaitedFounder() bool {
 		return false
 	}
 
-	_, awaited := s.awaitedFounders()
+	_, awaited, _ := s.foundingState()
 	return slices.Contains(awaited, s.config.ID)
 }
 
@@ -128,7 +128,7 @@ func (s *server) observe(progress *quorum.Progress) []cluster.Problem {
 	for _, status := range statuses {
 		furthest = max(furthest, status.Applied)
 	}
-	for id := range s.peers {
+	for _, id := range s.peers.all() {
 		peer := quorum.Peer{ID: id, Polled: true, Status: statuses[id]}
 		if slices.Contains(silent, id) {
 			peer.Status.Applied = furthest

@@ -32,22 +32,35 @@ func (j joiner) ask(id cluster.NodeID) cluster.Replica {
 	if id == j.config.ID {
 		return j.server
 	}
-	if peer := j.peers[id]; peer != nil {
-		return peer
-	}
-	return nil
+	return j.peers.Peer(id)
 }
 
 // join prepares the data folder for Raft. It returns the index of the last entry in the log that
 // the state machine sees.
 //
 // A node without a past first makes sure that it has none, and then writes the first configuration.
-// The next incarnation of a removed node writes nothing: it waits until the leader adds it.
+// An added node and the next incarnation of a removed one write nothing: they wait for the leader.
 func (j joiner) join(ctx context.Context) (goal uint64, err error) {
-	if !j.folder.Fresh() || j.folder.Marker.Incarnation > 1 {
-		return j.folder.Extent.LastCommand, nil
+	marker, extent := &j.folder.Marker, &j.folder.Extent
+	hasCluster := !j.folder.Topology.Cluster.IsZero()
+	if !j.folder.Fresh() || marker.Incarnation > 1 || marker.Added && hasCluster {
+		if hasCluster { // a node that has applied a change of the voters must not answer as before it
+			return max(extent.LastCommand, extent.ConfigurationIndex), nil
+		}
+		return extent.LastCommand, nil
 	}
+
+	if marker.Added || hasCluster { // a crash has interrupted its admission
+		return 0, j.awaitAdmission(ctx, false)
+	}
+
 	goal, err = j.found(ctx)
+	for errors.Is(err, errRunning) {
+		if err := j.awaitAdmission(ctx, true); err != nil {
+			return 0, err
+		}
+		goal, err = j.found(ctx)
+	}
 	isEmpty := j.folder.Marker.Backup == cluster.BackupID{}
 	if (errors.Is(err, ErrLostData) || errors.Is(err, errOtherBackup) && isEmpty) && j.manager.AwaitReplacement(ctx) {
 		return 0, context.Cause(j.failed)
@@ -67,7 +80,7 @@ func (j joiner) catchUp(ctx context.Context, goal uint64) {
 	defer group.Wait()
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	isJoining := j.folder.Fresh() && j.folder.Marker.Incarnation > 1 // its own log is not enough
+	isJoining := j.folder.Fresh() && !j.folder.Marker.IsFounder() // its own log is not enough
 	if !isJoining {
 		group.Go(func() {
 			if j.state.applied.wait(waiting, goal) == nil {

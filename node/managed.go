@@ -13,12 +13,8 @@ import (
 type managed struct{ *server }
 
 func newManager(s *server) *repair.Manager {
-	peers := make(map[cluster.NodeID]repair.Peer, len(s.peers))
-	for id, peer := range s.peers {
-		peers[id] = peer
-	}
 	return repair.New(repair.Config{
-		ID: s.config.ID, Incarnation: s.folder.Marker.Incarnation, Node: managed{s}, Peers: peers,
+		ID: s.config.ID, Incarnation: s.folder.Marker.Incarnation, Node: managed{s}, Directory: s.peers,
 		Logger: s.config.Logger, Work: s.work, Now: s.config.Now, Failpoint: s.config.Failpoint,
 	})
 }
@@ -36,13 +32,15 @@ func (m managed) Stop(reason error)      { m.fail(reason) }
 // not connect to those nodes, but people should learn why the node does not take part.
 func (m managed) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error {
 	said := make(map[cluster.BackupID][]cluster.NodeID)
-	for _, id := range m.config.peers() {
+	topology := m.peers.Topology()
+	electorate := quorum.Electorate(m.config.ID, m.config.peers(), &topology)
+	for _, id := range electorate {
 		if status, found := statuses[id]; found && status.Backup != m.folder.Marker.Backup {
 			said[status.Backup] = append(said[status.Backup], id)
 		}
 	}
 	for theirs, nodes := range said {
-		if len(nodes) >= m.config.majority() {
+		if len(nodes) >= quorum.Majority(len(electorate)) {
 			return m.otherBackup(nodes, theirs)
 		}
 	}

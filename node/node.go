@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dems"
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/wait"
@@ -18,7 +19,6 @@ import (
 	"dems/node/election"
 	"dems/node/repair"
 	"dems/node/storage"
-	"dems/transport"
 
 	"github.com/hashicorp/raft"
 )
@@ -42,10 +42,10 @@ type replica struct {
 	folder  *storage.Folder
 	state   *stateMachine
 	manager *repair.Manager
-	peers   map[cluster.NodeID]*transport.Replica // without this node
-	member  atomic.Pointer[election.Member]       // nil until Raft has started
-	begin   uint64                                // the index of the state at the start
-	short   atomic.Pointer[string]                // what ShortOf has returned last
+	peers   *directory
+	member  atomic.Pointer[election.Member] // nil until Raft has started
+	begin   uint64                          // the index of the state at the start
+	short   atomic.Pointer[string]          // what ShortOf has returned last
 }
 
 func (c *Config) storageConfig() storage.Config {
@@ -79,7 +79,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	r := &replica{lifecycle: newLifecycle(), config: config, peers: make(map[cluster.NodeID]*transport.Replica)}
+	r := &replica{lifecycle: newLifecycle(), config: config}
 	r.short.Store(new(string))
 	measured := newMetrics()
 	settings := config.storageConfig()
@@ -90,14 +90,16 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		r.stop()
 		return nil, err
 	}
-	for _, id := range config.peers() {
-		r.peers[id] = config.Endpoint.Peer(id)
+	if err := r.adoptFolder(); err != nil {
+		r.stop()
+		return nil, errors.Join(err, r.folder.Close())
 	}
+	r.peers = newDirectory(&r.config, r.folder)
 	s := newServer(r)
 	r.manager = newManager(s)
 	if err := r.openState(measured); err != nil {
 		r.stop()
-		return nil, errors.Join(err, r.closePeers(), r.folder.Close())
+		return nil, errors.Join(err, r.peers.close(), r.folder.Close())
 	}
 	n := &Node{server: s, metrics: measured}
 	if err := measured.watch(s); err != nil {
@@ -107,6 +109,21 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	return n, nil
 }
 
+// adoptFolder takes what the data folder knows better than the configuration.
+func (r *replica) adoptFolder() (err error) {
+	if r.folder.Topology.Site(r.config.ID).Phase == cluster.Removed {
+		return r.removedError()
+	}
+
+	if stored := r.folder.Marker.Cities; stored != r.config.Cities.String() {
+		r.config.Logger.Info("the cluster has its own cities; --cities only founds a cluster")
+		if r.config.Cities, err = dems.ParseCities(stored); err != nil {
+			return fmt.Errorf("the cities of data folder %s: %w", r.config.DataDir, err)
+		}
+	}
+	return nil
+}
+
 func (r *replica) openState(measured *metrics) error {
 	marker := r.folder.Marker
 	r.state = &stateMachine{
@@ -114,7 +131,7 @@ func (r *replica) openState(measured *metrics) error {
 		node:   cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation},
 		recent: newRecentVotes(), history: newHistory(historyStates), machine: fsm.New(r.config.Cities),
 		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
-		applied: appliedIndex{advanced: wait.NewSignal()},
+		applied: appliedIndex{advanced: wait.NewSignal()}, keepTopology: r.peers.keep,
 	}
 	r.state.faults = newFaults(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
 	if meta := r.folder.Newest; meta != nil {
@@ -134,17 +151,14 @@ func (r *replica) openState(measured *metrics) error {
 		r.state.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 	}
 	r.state.revoke()
+	r.state.followTopology()
 	if extent := r.folder.Extent; extent.ConfigurationIndex > 0 {
 		r.state.configurations.logged.set(extent.ConfigurationIndex, extent.Configuration)
-	}
-	var sources []citylog.Source
-	for _, id := range r.config.peers() {
-		sources = append(sources, r.peers[id])
 	}
 	var err error
 	r.state.logs, err = citylog.Open(citylog.Config{
 		Dir: filepath.Join(r.config.DataDir, storage.CityLogFolder), Cities: r.config.Cities, State: r.state,
-		Sources: sources, Logger: r.config.Logger,
+		Directory: r.peers, Logger: r.config.Logger,
 	})
 	return err
 }
@@ -176,16 +190,9 @@ func (n *Node) Close() error {
 		if !n.ran.Load() {
 			n.closeErr = n.state.logs.Close()
 		}
-		n.closeErr = errors.Join(n.closeErr, n.closePeers(), n.folder.Close())
+		n.closeErr = errors.Join(n.closeErr, n.peers.close(), n.folder.Close())
 	})
 	return n.closeErr
-}
-
-func (r *replica) closePeers() (err error) {
-	for _, peer := range r.peers {
-		err = errors.Join(err, peer.Close())
-	}
-	return err
 }
 
 // Kill makes Run end as a crash would: nothing is flushed, and leadership is not handed over. Run

@@ -75,7 +75,7 @@ func (s *server) order(
 
 // relay has the leader append an entry for a front end, and returns what this node got for it.
 func (s *server) relay(
-	ctx context.Context, leader cluster.NodeID, entry []byte, decoded *cluster.Entry,
+	ctx context.Context, leader cluster.Replica, entry []byte, decoded *cluster.Entry,
 ) (cluster.BatchReply, error) {
 	release, err := take(s.relays)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *server) relay(
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	defer context.AfterFunc(s.work, cancel)()
-	reply, err := s.peers[leader].Propose(ctx, entry)
+	reply, err := leader.Propose(ctx, entry)
 	if err != nil {
 		return cluster.BatchReply{}, err
 	}

@@ -163,7 +163,7 @@ func TestRecoverNamesDamage(t *testing.T) {
 	}{
 		{"node.json", "missing", os.Remove, false},
 		{"node.json", "cut", halve, false},
-		{"node.json", "newer", replace(`"format": 1`, `"format": 99`), false},
+		{"node.json", "newer", replace(`"format": 2`, `"format": 99`), false},
 		{"node.json", "no cities", replace("MTL=", "?"), false},
 		{"raft.db", "missing", os.Remove, false},
 		{"raft.db", "empty", cut(0), false},

@@ -23,17 +23,17 @@ func (j joiner) register(ctx context.Context) error {
 		registration := cluster.Registration{
 			ID: string(j.config.ID), Address: j.config.Peers[j.config.ID], Version: j.config.Version,
 			Cities: j.config.Cities.String(), Time: time.Now().UTC().Truncate(time.Millisecond),
-			Incarnation: j.state.node.Number,
+			Incarnation: j.state.node.Number, Session: uint64(j.folder.FoundingLevel()),
 		}
 		err := j.proposeRegistration(ctx, registration)
 		if err == nil {
 			j.config.Logger.Info("registered", "address", registration.Address)
-			if nodes := j.clusterNodes(); len(nodes) < len(j.config.Peers) {
-				j.config.Logger.Warn(resizeHint, "nodes", nodes, "peers", j.config.founders())
-			}
+			j.compareFlags()
 			return nil
 		}
-		if errors.Is(err, errRefused) && ctx.Err() == nil && !j.manager.HasSuccessor(ctx) {
+		topology := j.peers.Topology()
+		isLeaving := slices.Contains(topology.Nodes(cluster.Leaving, cluster.Removed), j.config.ID)
+		if errors.Is(err, errRefused) && !isLeaving && ctx.Err() == nil && !j.manager.HasSuccessor(ctx) {
 			return err
 		}
 		j.config.Logger.Debug("registration", "error", err)
@@ -80,8 +80,28 @@ func (j joiner) proposeRegistration(ctx context.Context, registration cluster.Re
 		"start every node with the same --cities", errRefused, refusing, len(nodes), j.config.Cities)
 }
 
-// clusterNodes returns the configured nodes, without those that are known not to be the cluster's.
+// compareFlags warns of flags that an operator may have edited in order to change the cluster.
+func (j joiner) compareFlags() {
+	topology, nodes := j.peers.Topology(), j.clusterNodes()
+	for _, id := range j.config.founders() {
+		site, address := topology.Site(id), j.config.Peers[id]
+		switch {
+		case site.Phase == "" && !slices.Contains(nodes, id):
+			j.config.Logger.Warn("--peers does not change the nodes of a cluster; demsctl cluster add does", "peer", id)
+		case id == j.config.ID && site.Phase != "" && address != site.Address && address != site.First:
+			j.config.Logger.Warn("the cluster has another address for this node; demsctl cluster move changes it",
+				"has", site.Address, "flag", address)
+		}
+	}
+}
+
+// clusterNodes returns the nodes of the topology. At level 1 it returns the configured ones, without
+// those that are known not to be the cluster's.
 func (j joiner) clusterNodes() []cluster.NodeID {
+	if topology := j.peers.Topology(); !topology.Cluster.IsZero() {
+		return topology.Nodes(cluster.Joined, cluster.Leaving)
+	}
+
 	roster := j.state.roster()
 	known := roster.Nodes()
 	if len(known) == 0 || roster.Index <= j.folder.Marker.Backup.Index {
@@ -124,7 +144,11 @@ func (j joiner) countRegistered(
 func (j joiner) registryOf(ctx context.Context, id cluster.NodeID, index uint64) (cluster.Registry, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	reply, err := j.ask(id).Query(ctx, cluster.QueryBatch{
+	peer := j.ask(id)
+	if peer == nil {
+		return cluster.Registry{}, fmt.Errorf("%s is no node of the cluster", id)
+	}
+	reply, err := peer.Query(ctx, cluster.QueryBatch{
 		MinIndex: index, Queries: []cluster.Query{{Kind: cluster.RegistryQuery}},
 	})
 	if err != nil {

@@ -223,7 +223,7 @@ func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 		}
 		c.WaitLeader()
 		lost := c.StartNode("n1")
-		if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "restored from the same backup") {
+		if err := lost.Err(); !errors.Is(err, node.ErrLostData) {
 			t.Fatalf("without its data: %v", err)
 		}
 		c.DropNode("n1")
@@ -404,7 +404,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 	t.Run("members of both", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			testMembersOfDifferentClusters(t, data, other, refusal)
+			testMembersOfDifferentClusters(t, data, other, "belong to another cluster")
 		})
 	})
 }

@@ -18,8 +18,8 @@ import (
 // work, makes the city logs durable, and closes the data folder.
 //
 // It returns nil or why the node failed, for example a failed write, an entry that could not be
-// applied, or a registration that was refused. The process should exit then. Run may be called
-// once.
+// applied, or a registration that was refused. The process should exit then, except after Replaced
+// and ErrAdmitted. Run may be called once.
 func (n *Node) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, n.stop)()
 	n.ran.Store(true)
@@ -69,6 +69,10 @@ func (n *Node) logFailure() (abandoned bool) {
 	if reason == nil {
 		return false
 	}
+	if errors.Is(reason, ErrAdmitted) || errors.Is(reason, ErrRemoved) {
+		n.config.Logger.Info(reason.Error())
+		return false
+	}
 	level := slog.LevelError
 	_, replaced := errors.AsType[*Replaced](reason)
 	if replaced {
@@ -92,6 +96,8 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.state.auditAgain(n.work) })
 	background.Go(func() { n.state.voteAgain(n.work) })
 	background.Go(func() { n.expireReplaced(n.work) })
+	background.Go(func() { n.keepContact(n.work) })
+	background.Go(func() { n.finishFounding(n.work) })
 	background.Go(func() { j.catchUp(n.work, goal) })
 	background.Go(func() {
 		if err := j.register(n.work); err != nil {
@@ -108,12 +114,8 @@ func (n *Node) startRaft() error {
 		return errors.Join(fmt.Errorf("the endpoint's certificate is for %s, not for node %s", name, n.config.ID),
 			streams.Close())
 	}
-	peers := make(map[cluster.NodeID]election.Peer, len(n.peers))
-	for id, peer := range n.peers {
-		peers[id] = peer
-	}
 	member, err := election.Start(election.Config{
-		Settings: n.config.Settings, Node: n.state.node, Peers: peers, MaxCalls: n.config.MaxProposals,
+		Settings: n.config.Settings, Node: n.state.node, Directory: n.peers, MaxCalls: n.config.MaxProposals,
 		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.advanced,
 		IsConvicted: func(id cluster.NodeID) bool {
 			roster := n.state.roster()
@@ -128,7 +130,7 @@ func (n *Node) startRaft() error {
 // handOver hands over leadership, so that nobody has to wait for an election. A node that has
 // failed asks Raft for nothing any more.
 func (n *Node) handOver(member *election.Member) {
-	if n.hasFailed() || !member.IsLeader() || len(n.peers) == 0 {
+	if n.hasFailed() || !member.IsLeader() || len(n.peers.all()) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 4*n.config.HeartbeatTimeout)

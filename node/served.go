@@ -109,8 +109,8 @@ func (s served) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, 
 			return cluster.BatchReply{}, err
 		}
 	}
-	leader := member.Leader()
-	if role == transport.RoleFrontEnd && !member.IsLeader() && s.server.peers[leader] != nil {
+	leader := s.server.peers.Peer(member.Leader())
+	if role == transport.RoleFrontEnd && !member.IsLeader() && leader != nil {
 		return s.server.relay(ctx, leader, entry, &decoded)
 	}
 	return s.server.order(ctx, member, entry, &decoded)

@@ -25,6 +25,7 @@ type server struct {
 	relays  chan struct{} // one token for each entry on its way to the leader for a front end
 	queries chan struct{} // one token for each query call
 	backups chan struct{} // one token for each backup that is being sent
+	changes chan struct{} // full while a change is checked and ordered
 	founded atomic.Bool   // all founders have registered
 
 	observed atomic.Pointer[[]cluster.Problem] // what watchHealth has found last
@@ -34,6 +35,7 @@ func newServer(r *replica) *server {
 	return &server{
 		replica: r, relays: make(chan struct{}, r.config.MaxProposals),
 		queries: make(chan struct{}, r.config.MaxQueries), backups: make(chan struct{}, maxBackups),
+		changes: make(chan struct{}, 1),
 	}
 }
 
@@ -100,7 +102,7 @@ func (s *server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 // entries that follow.
 func (s *server) answer(ctx context.Context, batch *cluster.QueryBatch, reply *cluster.QueryReply) {
 	answerShort := func(machine *fsm.Machine) {
-		reply.Applied = machine.Index()
+		reply.Applied, reply.Topology = machine.Index(), machine.Topology().Index
 		for i := range batch.Queries {
 			if q := &batch.Queries[i]; q.Kind != cluster.BrowseQuery && !q.IsList() {
 				reply.Answers[i] = machine.Query(q)
@@ -209,6 +211,7 @@ func (s *server) Results(_ context.Context, session, number uint64) (cluster.Bat
 	var found bool
 	err := s.state.viewForAnswer(func(machine *fsm.Machine) {
 		reply.Vote.Index, reply.Results, reply.Vote.Results, found = machine.Batch(session, number)
+		reply.Vote.Topology = machine.Topology().Index
 	})
 	if err != nil {
 		return cluster.BatchReply{}, err
@@ -228,52 +231,6 @@ func (s *server) StateAt(_ context.Context, index uint64) (cluster.Digest, error
 		return cluster.Digest{}, cluster.NewReplicaError(cluster.NotReady, errNotApplied)
 	}
 	return digest, nil
-}
-
-func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
-	member := s.raft()
-	if err := member.Stalled(); err != nil {
-		return cluster.NodeStatus{}, cluster.NewReplicaError(cluster.NotReady, err)
-	}
-	status := cluster.NodeStatus{
-		ID: s.state.node.Node, Incarnation: s.state.node.Number, Address: s.config.Peers[s.config.ID],
-		Version: s.config.Version, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: member.Leader(),
-		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: *s.short.Load(), Time: s.config.Now(),
-	}
-	err := s.state.viewForAnswer(func(machine *fsm.Machine) {
-		status.Applied, status.Digest = machine.Index(), machine.Digest()
-		status.MemberStatuses = machine.MemberStatuses()
-		status.Revocations = machine.NewestRevocation()
-	})
-	if err != nil {
-		return cluster.NodeStatus{}, err
-	}
-	known := s.state.configuration()
-	status.Configuration = known.Index
-	for _, m := range known.Members {
-		m.Address = s.config.Peers[m.ID]
-		status.Members = append(status.Members, m)
-	}
-	return status, nil
-}
-
-// knowsNothing reports whether this node has learned nothing of a cluster yet. A node that was
-// restored from a backup knows an old cluster, and of the new one only the two entries that it has
-// written itself.
-func (r *replica) knowsNothing() bool {
-	member, marker := r.raft(), r.folder.Marker
-	if r.state.applied.get() != r.begin || member.Leader() != "" {
-		return false
-	}
-	if r.folder.Fresh() && (member == nil || marker.Incarnation > 1) {
-		return true
-	}
-	restored := marker.Backup != cluster.BackupID{} && marker.Incarnation == 1 && r.begin == marker.Backup.Index
-	last := r.folder.Extent.Last
-	if member != nil {
-		last = member.LastIndex()
-	}
-	return restored && last <= marker.Backup.Index+2
 }
 
 func (s *server) CityLog(_ context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error) {

@@ -49,7 +49,7 @@ func (s *server) leaderIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	member := s.raft()
-	if leader := s.peers[member.Leader()]; !member.IsLeader() && leader != nil {
+	if leader := s.peers.Peer(member.Leader()); !member.IsLeader() && leader != nil {
 		return leader.ReadIndex(ctx)
 	}
 	return s.ReadIndex(ctx)

@@ -36,6 +36,8 @@ type stateMachine struct {
 	metrics *metrics
 	// membersChanged is called after entries that may concern the cluster's members.
 	membersChanged func()
+	// keepTopology is called with every new topology.
+	keepTopology func(cluster.Topology) error
 	// revoked is called with everything that is void, as access.IsVoid takes it.
 	revoked func(map[string]time.Time)
 	// confirm asks voters for their state at an index. It returns an error if a majority of them
@@ -89,7 +91,7 @@ func (s *stateMachine) roster() quorum.Roster {
 	var r quorum.Roster
 	s.view(func(machine *fsm.Machine) {
 		r = quorum.Roster{MemberStatuses: machine.MemberStatuses(), Members: machine.Members(), Index: machine.Index()}
-		r.Configuration = s.configurations.applied.get().Index
+		r.Configuration, r.Topology = s.configurations.applied.get().Index, s.topologyOf(machine)
 	})
 	return r
 }
@@ -142,6 +144,9 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 			s.metrics.incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
 		}
 	}
+	if applied.Topology == entry.Index {
+		s.followTopology()
+	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
 	}
@@ -155,7 +160,7 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 func (s *stateMachine) isReplayed(entry *raft.Log) bool {
 	// An entry of a later term may have taken the place of one that was never committed.
 	wasLogged := entry.Index <= s.folder.Extent.LastCommand && entry.Term <= s.folder.Extent.Term
-	return wasLogged || s.node.Number > 1 && !s.isVoter()
+	return wasLogged || !s.folder.Marker.IsFounder() && !s.isVoter()
 }
 
 // applyOne applies an entry. After an error the state is undefined, so the node has failed before
@@ -194,7 +199,7 @@ func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 func (s *stateMachine) ballot(entry *raft.Log, applied *fsm.Applied) ballot {
 	b := ballot{results: applied.Results, vote: cluster.Vote{
 		Node: s.node.Node, Incarnation: s.node.Number, Index: entry.Index, Session: applied.Session,
-		Batch: applied.Batch, Results: applied.ResultDigest, State: applied.StateDigest,
+		Batch: applied.Batch, Results: applied.ResultDigest, State: applied.StateDigest, Topology: applied.Topology,
 	}}
 	s.history.add(entry.Index, applied.StateDigest)
 	if applied.Kind == cluster.BatchEntry {
@@ -255,6 +260,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.configurations.applied.set(received.ConfigurationIndex, received.Configuration)
 	s.mu.Unlock()
 	s.history.restored(machine.Index(), machine.Digest())
+	s.followTopology()
 	s.logs.Restored(machine)
 	s.snapshotFailure.Store(nil)
 	s.revoke()

@@ -20,20 +20,22 @@ type Peer struct {
 	Answers bool               // it answered the last time it was asked
 	Proven  bool               // its last proposal was applied by a majority
 	Failed  time.Time          // when it last failed to lead; zero if never
+	Hearsay bool               // only another node has named its address
 }
 
 // Configuration is the members of the cluster, as a majority reports them.
 type Configuration struct {
-	Index   uint64 // of its log entry
-	Members []cluster.Member
+	Index    uint64 // of its log entry
+	Members  []cluster.Member
+	Topology cluster.Topology
 }
 
-// electorate returns the peers that count: the voters or, before any are known, all peers.
+// electorate returns the peers that count: the voters or, before any are known, the configured ones.
 func (c *Configuration) electorate(peers []Peer) []*Peer {
 	voters := VotersOf(c.Members)
 	var electorate []*Peer
 	for i := range peers {
-		if len(voters) == 0 || voters.Has(peers[i].ID) {
+		if len(voters) == 0 && !peers[i].Hearsay || voters.Has(peers[i].ID) {
 			electorate = append(electorate, &peers[i])
 		}
 	}
@@ -43,30 +45,61 @@ func (c *Configuration) electorate(peers []Peer) []*Peer {
 // Current reports whether the last answer of a peer comes from the incarnation that is a voter.
 func (c *Configuration) Current(p *Peer) bool {
 	voters := VotersOf(c.Members)
-	return p.Answers && (len(voters) == 0 || voters.Counts(p.ID, p.Status.Incarnation))
+	return p.Answers && c.isOwn(p) && (len(voters) == 0 || voters.Counts(p.ID, p.Status.Incarnation))
 }
 
-// Newer returns the newest configuration that a majority reports: of the known voters or, before
-// any are known, of all peers. Raft changes one server at a time, so majorities of successive
-// configurations overlap.
+// isOwn reports whether a peer belongs to the configuration's cluster, as far as that has an ID.
+func (c *Configuration) isOwn(p *Peer) bool {
+	return c.Topology.Cluster.IsZero() || p.Status.Topology.Cluster == c.Topology.Cluster
+}
+
+// Newer returns a newer configuration that enough peers report. It never takes the word of one node
+// against others.
 func (c *Configuration) Newer(peers []Peer) (Configuration, bool) {
-	electorate := c.electorate(peers)
-	for _, p := range electorate {
-		if !c.isNewerBy(p) {
-			continue
-		}
-		reporting := 0
-		for _, other := range electorate {
-			if c.isNewerBy(other) && other.Status.Configuration == p.Status.Configuration &&
-				slices.Equal(other.Status.Members, p.Status.Members) {
-				reporting++
-			}
-		}
-		if reporting >= Majority(len(electorate)) {
-			return Configuration{Index: p.Status.Configuration, Members: p.Status.Members}, true
+	for i := range peers {
+		status := &peers[i].Status
+		reported := Configuration{Index: status.Configuration, Members: status.Members, Topology: status.Topology}
+		if c.isNewerBy(&peers[i]) && (c.isHandedOver(peers, &reported) || c.isWitnessed(peers, &reported)) {
+			return reported, true
 		}
 	}
 	return Configuration{}, false
+}
+
+// isHandedOver reports whether a majority of the electorate reports a newer configuration. Raft
+// changes one server at a time, so majorities of successive configurations overlap. Of two voters,
+// one that has said that it is leaving agrees with its removal: it stops, and cannot say so.
+func (c *Configuration) isHandedOver(peers []Peer, next *Configuration) bool {
+	electorate, agreeing := c.electorate(peers), 0
+	for _, p := range electorate {
+		own := p.Status.Topology.Site(p.ID).Phase
+		hasLeft := len(electorate) == 2 && (own == cluster.Leaving || own == cluster.Removed) &&
+			next.Topology.Site(p.ID).Phase == cluster.Removed
+		if hasLeft || c.reports(p, next) {
+			agreeing++
+		}
+	}
+	return agreeing >= Majority(len(electorate))
+}
+
+// isWitnessed reports whether a majority of a newer configuration's own voters reports it, and more
+// nodes than the electorate could have wrong ones. So a server follows whose voters have mostly left.
+func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
+	voters, witnesses := VotersOf(next.Members), 0
+	for i := range peers {
+		if voters.Has(peers[i].ID) && c.reports(&peers[i], next) {
+			witnesses++
+		}
+	}
+
+	mayBeWrong := (len(c.electorate(peers)) - 1) / 2
+	return !next.Topology.Cluster.IsZero() && witnesses >= max(voters.Majority(), mayBeWrong+1, leastWitnesses)
+}
+
+// reports reports whether a peer reports a newer configuration.
+func (c *Configuration) reports(p *Peer, next *Configuration) bool {
+	return c.isNewerBy(p) && p.Status.Configuration == next.Index && slices.Equal(p.Status.Members, next.Members) &&
+		p.Status.Topology.Equal(&next.Topology)
 }
 
 // isNewerBy reports whether a peer reports a newer configuration. Its incarnation does not matter:
@@ -74,6 +107,9 @@ func (c *Configuration) Newer(peers []Peer) (Configuration, bool) {
 func (c *Configuration) isNewerBy(p *Peer) bool {
 	if planted.Has(planted.Stranded) && !c.Current(p) {
 		return false
+	}
+	if t := &p.Status.Topology; !c.isOwn(p) || t.Level != 0 && (!p.Status.Ready || t.Index != p.Status.Configuration) {
+		return false // while a node applies its log again, members and topology are of different times
 	}
 	return p.Answers && len(p.Status.Members) > 0 && (len(c.Members) == 0 || p.Status.Configuration > c.Index)
 }

@@ -18,6 +18,7 @@ const (
 	PeerRemovedNode                  // its cluster has removed the node's first incarnation
 	PeerOtherCluster                 // it belongs to a cluster of other nodes
 	PeerOtherBackup                  // it comes from another backup, or only one of the two does
+	PeerRunning                      // its cluster has an ID: a node gets in only if an operator adds it
 )
 
 // StandingOf returns the standing of a peer towards a node that wants to found a cluster of some
@@ -25,6 +26,9 @@ const (
 func StandingOf(
 	peer *cluster.NodeStatus, id cluster.NodeID, founders []cluster.NodeID, backup cluster.BackupID,
 ) Standing {
+	if !peer.Topology.Cluster.IsZero() && (backup == cluster.BackupID{} || backup == peer.Backup) {
+		return PeerRunning
+	}
 	if peer.Backup != backup {
 		return PeerOtherBackup
 	}

@@ -40,14 +40,15 @@ type Step struct {
 type View struct {
 	Roster
 	Self         cluster.NodeID                        // the leader
+	Own          cluster.NodeStatus                    // its status
 	Statuses     map[cluster.NodeID]cluster.NodeStatus // of the members that answered, without the leader
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
 }
 
-// Plan returns the next step. Replacements run one at a time: the one that has begun ends first,
+// planReplacement returns the next step of a replacement. They run one at a time: the one begun ends first,
 // and none begins while the other voters are not healthy enough to do without the node. A convicted
 // leader transfers leadership; if no other node can lead, it plans like any leader.
-func Plan(v *View) Step {
+func planReplacement(v *View) Step {
 	if own, _ := v.Of(v.Self); own.Condition == cluster.Convicted {
 		if successor := v.Successor(); successor != "" {
 			return Step{Action: HandOver, Node: own.Node, Incarnation: own.Incarnation, To: successor}
@@ -75,11 +76,15 @@ func Plan(v *View) Step {
 }
 
 // Successor returns the voter to which the leader transfers leadership: of those that answer and
-// are not convicted, the one that has applied most. It returns "" if there is none.
+// are neither convicted nor leaving, the one that has applied most.
+// It returns "" if there is none.
 func (v *View) Successor() cluster.NodeID {
 	var best cluster.NodeID
 	for _, member := range v.Members {
 		if member.Suffrage != cluster.Voter || member.ID == v.Self || v.IsConvicted(member.ID) || !v.answers(&member) {
+			continue
+		}
+		if v.Topology.Site(member.ID).Phase == cluster.Leaving {
 			continue
 		}
 		if best == "" || v.Statuses[member.ID].Applied > v.Statuses[best].Applied {

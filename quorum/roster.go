@@ -12,6 +12,7 @@ type Roster struct {
 	Members        []cluster.Member
 	Configuration  uint64 // index of the configuration that names the members
 	Index          uint64 // of the state
+	Topology       cluster.Topology
 }
 
 // Of returns the status of a node, or false if it was never a member.

@@ -12,6 +12,7 @@ type Ballot struct {
 	Node         cluster.NodeID
 	Incarnation  uint64
 	Index        uint64         // of the entry
+	Topology     uint64         // index of the topology under which the node voted
 	Results      cluster.Digest // of the encoded results
 	State        cluster.Digest // of the state after the entry; zero where the node no longer knows it
 	Bytes        []byte         // the encoded results; nil while only their digest is known
@@ -22,7 +23,7 @@ type Ballot struct {
 // digest is computed from the results; if the vote has another one, the ballot contradicts itself.
 func NewBallot(vote *cluster.Vote, results []byte) Ballot {
 	b := Ballot{
-		Node: vote.Node, Incarnation: vote.Incarnation, Index: vote.Index,
+		Node: vote.Node, Incarnation: vote.Incarnation, Index: vote.Index, Topology: vote.Topology,
 		Results: vote.Results, State: vote.State, Bytes: results,
 	}
 	if results != nil {
@@ -61,6 +62,10 @@ const maxBallots = 8
 // log. Ballots are compared only with others at the same index, because the state differs. The zero
 // Tally is ready to use.
 type Tally struct {
+	// Configuration is the index of the configuration that the voters are taken from. Ballots that
+	// outdate it do not count.
+	Configuration uint64
+
 	ballots []Ballot
 }
 
@@ -127,8 +132,8 @@ func (t *Tally) Count(voters Voters) Count {
 // counting appends the ballots of voters to dst.
 func (t *Tally) counting(voters Voters, dst []*Ballot) []*Ballot {
 	for i := range t.ballots {
-		if voters.Counts(t.ballots[i].Node, t.ballots[i].Incarnation) {
-			dst = append(dst, &t.ballots[i])
+		if b := &t.ballots[i]; voters.Counts(b.Node, b.Incarnation) && !Outdates(b.Topology, t.Configuration) {
+			dst = append(dst, b)
 		}
 	}
 	if planted.Has(planted.DoubleVote) && len(dst) > 0 {

@@ -9,9 +9,10 @@ import (
 
 // caller is the server that dialled a connection, as its certificate says.
 type caller struct {
-	role   Role
-	name   string
-	issued time.Time // the certificate
+	role     Role
+	name     string
+	issued   time.Time // the certificate
+	extended bool      // it knows level 2
 }
 
 // subject returns the name under which certificates are revoked.
@@ -33,5 +34,6 @@ func callerOf(connection *quic.Conn) (who caller) {
 		who.role, who.name, _ = identity(certificates[0])
 		who.issued = issued(certificates[0])
 	}
+	who.extended = isExtended(connection)
 	return who
 }

@@ -31,7 +31,7 @@ func (a *callRecorder) note(ctx context.Context) {
 	if !ok {
 		role = "nobody"
 	}
-	a.callers = append(a.callers, caller{role, name, callerIssued(ctx)})
+	a.callers = append(a.callers, caller{role: role, name: name, issued: callerIssued(ctx)})
 }
 
 func (a *callRecorder) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
@@ -63,7 +63,7 @@ func TestHandlersKnowTheirCaller(t *testing.T) {
 	for _, name := range []string{"fe1", "n2", "n1"} {
 		certificate := readCertificate(t, filepath.Join(authority, name+".crt"))
 		role, name, _ := identity(certificate)
-		want = append(want, caller{role, name, issued(certificate)})
+		want = append(want, caller{role: role, name: name, issued: issued(certificate)})
 	}
 	if len(handler.callers) != 9 {
 		t.Fatalf("got %v", handler.callers)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,10 +21,11 @@ var errClosed = errors.New("closed")
 // connection is a connection to a node, or the attempt to make one. Its other fields may be read
 // once done is closed.
 type connection struct {
-	done chan struct{}
-	quic *quic.Conn
-	node cluster.NodeID // from the certificate
-	err  error          // why there is none
+	done     chan struct{}
+	quic     *quic.Conn
+	node     cluster.NodeID // from the certificate
+	extended bool           // the node knows level 2
+	err      error          // why there is none
 	// shown is the certificate with which this server dialled.
 	shown *identification
 }
@@ -43,7 +45,7 @@ func (c *connection) dead() bool {
 type connector struct {
 	endpoint *Endpoint
 	node     cluster.NodeID // "" = any node
-	address  func() (string, error)
+	address  func() ([]string, error)
 	ctx      context.Context // the connection ends with it
 	cancel   context.CancelFunc
 
@@ -52,7 +54,7 @@ type connector struct {
 }
 
 func newConnector(
-	ctx context.Context, endpoint *Endpoint, node cluster.NodeID, address func() (string, error),
+	ctx context.Context, endpoint *Endpoint, node cluster.NodeID, address func() ([]string, error),
 ) *connector {
 	c := &connector{endpoint: endpoint, node: node, address: address}
 	c.ctx, c.cancel = context.WithCancel(ctx)
@@ -108,6 +110,7 @@ func (c *connector) dial(next *connection) {
 	if next.err == nil {
 		_, name, err := identity(next.quic.ConnectionState().TLS.PeerCertificates[0])
 		next.node, next.err = cluster.NodeID(name), err
+		next.extended = isExtended(next.quic)
 	}
 	close(next.done)
 	if next.err == nil {
@@ -167,11 +170,12 @@ func (c *connector) connect() (*quic.Conn, error) {
 // certificate: the first call, or Raft stream, finds out if the node refuses it.
 func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 	config := &c.endpoint.config
-	address, err := c.address()
+	addresses, err := c.address()
 	if err != nil {
 		return nil, err
 	}
-	remotes, err := resolveAll(ctx, config.PacketConn, address)
+	address := strings.Join(addresses, " or ")
+	remotes, err := resolveAny(ctx, config.PacketConn, addresses)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
@@ -187,6 +191,20 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
 	return dialled, nil
+}
+
+// resolveAny returns all that a node's addresses stand for. It fails only if none can be looked up.
+func resolveAny(ctx context.Context, socket net.PacketConn, addresses []string) (all []net.Addr, err error) {
+	for _, address := range addresses {
+		var found []net.Addr
+		found, err = resolveAll(ctx, socket, address)
+		all = append(all, found...)
+	}
+
+	if len(all) > 0 {
+		return all, nil
+	}
+	return nil, err
 }
 
 // dialAny returns a connection to the first of a node's addresses that answers. It dials all at

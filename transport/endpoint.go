@@ -24,11 +24,12 @@ import (
 // many fields because both kinds of connections share the socket, its limits and its end. It is
 // safe for concurrent use.
 type Endpoint struct {
-	config    Config
-	transport *quic.Transport
-	listener  *quic.Listener // nil for front ends: nobody dials them
-	handler   atomic.Pointer[cluster.Replica]
-	network   *faulty.Network // nil: it has no faults
+	config     Config
+	transport  *quic.Transport
+	listener   *quic.Listener // nil for front ends: nobody dials them
+	handler    atomic.Pointer[cluster.Replica]
+	membership atomic.Pointer[membership]
+	network    *faulty.Network // nil: it has no faults
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -53,6 +54,7 @@ func Listen(config Config) (*Endpoint, error) {
 		failed:      make(chan struct{}),
 		connections: make(map[*quic.Conn]caller),
 	}
+	e.membership.Store(&membership{})
 	if config.Faulty {
 		e.network = faulty.New(config.PacketConn)
 		e.transport.Conn = e.network.Conn()
@@ -100,21 +102,13 @@ func (e *Endpoint) RaftLayer(incarnation uint64, backup cluster.BackupID) raft.S
 
 // Replica returns a client of the node at HOST:PORT, whichever it is. The caller closes it.
 func (e *Endpoint) Replica(address string) *Replica {
-	return newReplica(e, "", func() (string, error) { return address, nil })
+	return newReplica(e, "", func() ([]string, error) { return []string{address}, nil })
 }
 
 // Peer returns a client of the node with that ID. It asks Config.Resolve for the address whenever
 // it connects. The caller closes it.
 func (e *Endpoint) Peer(id cluster.NodeID) *Replica {
-	return newReplica(e, id, func() (string, error) { return e.resolve(id) })
-}
-
-func (e *Endpoint) resolve(id cluster.NodeID) (string, error) {
-	address, ok := e.config.Resolve(id)
-	if !ok {
-		return "", fmt.Errorf("no address is known for node %q", id)
-	}
-	return address, nil
+	return newReplica(e, id, func() ([]string, error) { return e.resolve(id) })
 }
 
 // Close ends every connection, and with it the contexts of handlers, closes the socket, and waits
@@ -214,7 +208,8 @@ func (e *Endpoint) review() {
 }
 
 // check ends a connection, with a code, if the certificate at its other end is void or if this
-// server does not trust the authority any more that has signed it.
+// server does not trust the authority any more that has signed it, or if the other end does not know
+// the level.
 func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) error {
 	e.mu.Lock()
 	void := e.void
@@ -226,6 +221,10 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 	}
 	if err != nil {
 		err = fmt.Errorf("issue a new certificate for %s: %w", who.subject(), err)
+	} else if !who.extended && !e.clusterID().IsZero() {
+		err = fmt.Errorf("upgrade %s: %w", who.subject(), errOutdated)
+	}
+	if err != nil {
 		connection.CloseWithError(code, err.Error())
 	}
 	return err

@@ -27,19 +27,19 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 		switch {
 		case peer == e.config.Credentials.name:
 			return fmt.Errorf("%s is the node itself: name those that it is to be cut off from", peer)
-		case peer != cluster.FrontEnds && !slices.Contains(e.config.Nodes, cluster.NodeID(peer)):
+		case peer != cluster.FrontEnds && !slices.Contains(e.nodes(), cluster.NodeID(peer)):
 			return fmt.Errorf("there is no node %s: peers are nodes of the cluster, and %s", peer, cluster.FrontEnds)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	addressesOf := func(ctx context.Context, node cluster.NodeID) (found []net.Addr) {
-		if address, err := e.resolve(node); err == nil {
-			found, _ = resolveAll(ctx, e.config.PacketConn, address) // none: the node does not run
+		if addresses, err := e.resolve(node); err == nil {
+			found, _ = resolveAny(ctx, e.config.PacketConn, addresses) // none: the node does not run
 		}
 		return found
 	}
-	nodes := maps.Collect(ask.All(ctx, e.config.Nodes, addressesOf))
+	nodes := maps.Collect(ask.All(ctx, e.nodes(), addressesOf))
 	e.network.Inject(fault, nodes)
 	return nil
 }

@@ -21,15 +21,17 @@ type call struct {
 	procedure string
 	timeout   time.Duration // how long the client waits; 0: until it cancels the call
 	bearer    string        // the token of the person who asks, "" for none; secret
+	cluster   cluster.ID    // of the caller; servers that know only level 1 take it for padding
 	// padding makes the shortest request large enough for a stateless reset to answer it: a client
 	// learns at once that the node was restarted.
-	padding [keepAliveBytes]byte
+	padding [keepAliveBytes - len(cluster.ID{})]byte
 }
 
 func callFields(c *cluster.Codec, value *call) {
 	cluster.Text(c, &value.procedure, cluster.MaxNameBytes)
 	milliseconds(c, &value.timeout)
 	cluster.Text(c, &value.bearer, maxBearerBytes)
+	c.Fixed(value.cluster[:])
 	c.Fixed(value.padding[:])
 }
 
@@ -56,7 +58,7 @@ func failureFields(c *cluster.Codec, value *cluster.ReplicaError) {
 	if !c.Reading() {
 		return
 	}
-	if kind <= uint64(cluster.Unauthenticated) {
+	if kind <= uint64(cluster.OtherCluster) {
 		value.Kind = cluster.ReplicaErrorKind(kind)
 	}
 	if value.Kind != cluster.NotLeader || !cluster.ValidName(string(value.Leader)) {
@@ -79,6 +81,9 @@ func voteFields(c *cluster.Codec, vote *cluster.Vote) {
 	c.Uints(&vote.Incarnation, &vote.Index, &vote.Session, &vote.Batch)
 	c.Fixed(vote.Results[:])
 	c.Fixed(vote.State[:])
+	if c.Extended {
+		c.Uint(&vote.Topology)
+	}
 }
 
 func votesFields(c *cluster.Codec, votes *[]cluster.Vote) {
@@ -136,6 +141,9 @@ func browseFields(c *cluster.Codec, browse *dems.Browse) {
 func answersFields(c *cluster.Codec, reply *cluster.QueryReply) {
 	c.From(&reply.Node)
 	c.Uints(&reply.Incarnation, &reply.Applied)
+	if c.Extended {
+		c.Uint(&reply.Topology)
+	}
 	cluster.List(c, &reply.Answers, cluster.MaxQueries, 1, func(c *cluster.Codec, answer *cluster.Answer) {
 		c.Uint(&answer.Version)
 		c.Bytes(&answer.Result, maxReplyBytes)
@@ -159,7 +167,15 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 	c.Uint(&status.Revocations)
 	c.Time(&status.Time)
 	cluster.Text(c, &status.Short, cluster.MaxNameBytes)
+	if c.Extended {
+		cluster.Byte(c, &status.MaxLevel)
+		cluster.TopologyFields(c, &status.Topology)
+		cluster.List(c, &status.Outdated, cluster.MaxRegistrations, 1, nameFields)
+		cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
+	}
 }
+
+func nameFields(c *cluster.Codec, name *string) { cluster.Text(c, name, cluster.MaxNameBytes) }
 
 func memberFields(c *cluster.Codec, member *cluster.Member) {
 	c.Node(&member.ID)

@@ -169,7 +169,7 @@ func TestMalformedStatusIsRefused(t *testing.T) {
 func TestAnUnknownKindOfErrorIsAnUnknownOutcome(t *testing.T) {
 	for sent, want := range map[cluster.ReplicaErrorKind]cluster.ReplicaErrorKind{
 		cluster.NotLeader: cluster.NotLeader, cluster.Unauthenticated: cluster.Unauthenticated,
-		cluster.Unauthenticated + 1: cluster.UnknownOutcome,
+		cluster.OtherCluster + 1: cluster.UnknownOutcome,
 	} {
 		got, err := read(write(t, cluster.ReplicaError{Kind: sent, Err: errEnough}, failureFields), failureFields)
 		if err != nil || got.Kind != want || got.Err.Error() != errEnough.Error() {

@@ -88,7 +88,8 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	if !ok {
 		return nil, fmt.Errorf("raft address %q is not a node's ID and an incarnation", address)
 	}
-	frame, err := newRequest(call{procedure: raftProcedure}, raftTarget{to.Number, l.self.backup}, raftTargetFields)
+	called := call{procedure: raftProcedure, cluster: l.endpoint.clusterID()}
+	frame, err := newRequest(called, raftTarget{to.Number, l.self.backup}, raftTargetFields)
 	if err != nil {
 		return nil, err
 	}
@@ -107,24 +108,26 @@ func (l *raftLayer) connector(id cluster.NodeID) *connector {
 	defer l.mu.Unlock()
 	found := l.connectors[id]
 	if found == nil {
-		found = newConnector(l.ctx, l.endpoint, id, func() (string, error) { return l.endpoint.resolve(id) })
+		found = newConnector(l.ctx, l.endpoint, id, func() ([]string, error) { return l.endpoint.resolve(id) })
 		l.connectors[id] = found
 	}
 	return found
 }
 
 // acceptRaft hands a peer's stream to the Raft layer that it is meant for, or refuses it. A
-// certificate is not enough, because Raft streams can change the log: Config.Resolve has to know
-// the node as well.
-func (e *Endpoint) acceptRaft(who caller, connection *quic.Conn, stream *quic.Stream, request *cluster.Codec) {
+// certificate is not enough, because Raft streams can change the log: the node has to be one of
+// the cluster's as well.
+func (e *Endpoint) acceptRaft(
+	who caller, called *call, connection *quic.Conn, stream *quic.Stream, request *cluster.Codec,
+) {
 	var target raftTarget
 	raftTargetFields(request, &target)
 	e.mu.Lock()
 	layer := e.raft
 	e.mu.Unlock()
-	_, listed := e.config.Resolve(cluster.NodeID(who.name))
-	if who.role != RoleNode || !listed || request.Finish() != nil || layer == nil || layer.ctx.Err() != nil ||
-		layer.self != target {
+	_, unlisted := e.resolve(cluster.NodeID(who.name))
+	if who.role != RoleNode || unlisted != nil || request.Finish() != nil || layer == nil || layer.ctx.Err() != nil ||
+		layer.self != target || e.admit(who, called) != nil {
 		stream.CancelRead(streamRefused)
 		stream.CancelWrite(streamRefused)
 		return

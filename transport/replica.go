@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"dems"
 	"dems/cluster"
@@ -16,11 +17,12 @@ import (
 type Replica struct {
 	endpoint  *Endpoint
 	connector *connector
+	expected  atomic.Pointer[cluster.ID] // see Expect
 }
 
 var _ cluster.Replica = (*Replica)(nil)
 
-func newReplica(endpoint *Endpoint, node cluster.NodeID, address func() (string, error)) *Replica {
+func newReplica(endpoint *Endpoint, node cluster.NodeID, address func() ([]string, error)) *Replica {
 	return &Replica{endpoint: endpoint, connector: newConnector(endpoint.ctx, endpoint, node, address)}
 }
 

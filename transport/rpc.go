@@ -68,6 +68,7 @@ func streaming[Q, A any](
 		}
 		return handle(handler, ctx, asked, func(answer A) error {
 			frame := newFrame(replyFrame)
+			frame.Extended = message.Extended
 			reply(frame, &answer)
 			return send(frame)
 		})
@@ -149,9 +150,10 @@ func (e *Endpoint) serve(connection *quic.Conn, who caller) {
 func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream) {
 	frame, err := readFrame(stream, maxRequestBytes)
 	request, called := cluster.NewReader(frame), call{}
+	request.Extended = who.extended
 	callFields(request, &called)
 	if called.procedure == raftProcedure {
-		e.acceptRaft(who, connection, stream, request)
+		e.acceptRaft(who, &called, connection, stream, request)
 		return
 	}
 	defer stream.Close()
@@ -170,6 +172,9 @@ func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream
 	if err != nil {
 		err = badRequest("request: %w", err)
 	} else {
+		err = e.admit(who, &called)
+	}
+	if err == nil {
 		ctx := context.WithValue(stream.Context(), callerKey{}, who)
 		err = e.perform(access.WithBearer(ctx, called.bearer), called, request, send)
 	}
@@ -249,7 +254,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(time.Until(deadline), 0) + time.Millisecond // the client gives up first
 	}
-	called := call{procedure: p.name, timeout: min(timeout, maxTimeout)}
+	called := call{procedure: p.name, timeout: min(timeout, maxTimeout), cluster: r.clusterID()}
 	if p.bearing {
 		called.bearer = access.Bearer(ctx)
 	}
@@ -277,6 +282,10 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 		return callError(ctx, cluster.NotApplied, err)
 	}
 	stream.Close()
+	replyFields := func(c *cluster.Codec, reply *A) {
+		c.Extended = connection.extended
+		p.reply(c, reply)
+	}
 	for {
 		frame, err := readFrame(stream, maxReplyBytes)
 		if err == io.EOF {
@@ -286,7 +295,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 			return callError(ctx, cluster.UnknownOutcome, err)
 		}
 		var reply A
-		if err := readReply(frame, connection.node, &reply, p.reply); err != nil {
+		if err := readReply(frame, connection.node, &reply, replyFields); err != nil {
 			if connection.shown != r.endpoint.config.Credentials.current.Load() {
 				closeConnection(connection.quic) // perhaps it was refused for a certificate that is void by now
 			}

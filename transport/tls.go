@@ -9,8 +9,12 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// protocol is the name of the protocol between servers, for ALPN.
-const protocol = "dems/1"
+// The names of the protocol between servers, for ALPN. A server offers one for each level that it
+// knows. Replies have the fields of the highest one that both ends offer.
+const (
+	protocol         = "dems/1"
+	extendedProtocol = "dems/2"
+)
 
 // Why a connection is closed, or a stream reset.
 const (
@@ -34,7 +38,7 @@ func refused(err error) bool {
 // serverTLS accepts servers that the cluster's authority certified.
 func (c *Credentials) serverTLS() *tls.Config {
 	return &tls.Config{
-		NextProtos: []string{protocol},
+		NextProtos: []string{extendedProtocol, protocol},
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			config := c.newTLS()
 			config.ClientAuth = tls.RequireAndVerifyClientCert
@@ -58,7 +62,7 @@ func (c *Credentials) newTLS() *tls.Config {
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{current.certificate},
 		RootCAs:      current.authorities,
-		NextProtos:   []string{protocol},
+		NextProtos:   []string{extendedProtocol, protocol},
 		// Every connection shows its certificate again: nothing outlives it by more than the
 		// connection.
 		SessionTicketsDisabled: true,

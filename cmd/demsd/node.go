@@ -222,10 +222,15 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 	for {
 		err := n.Run(ctx)
 		replaced, ok := errors.AsType[*node.Replaced](err)
-		if !ok {
+		switch {
+		case ok:
+			err = node.Empty(ctx, config, replaced)
+		case errors.Is(err, node.ErrAdmitted):
+			err = nil
+		default:
 			return err
 		}
-		if err = node.Empty(ctx, config, replaced); err == nil {
+		if err == nil {
 			n, err = node.Open(ctx, config)
 		}
 		if ctx.Err() != nil && err != nil {

@@ -48,6 +48,8 @@ const (
 	MajorityFounding Bug = "majority-founding"
 	// SnapshotGap makes followers refuse entries that follow one in their snapshot.
 	SnapshotGap Bug = "snapshot-gap"
+	// FormerMembers makes a front end that has missed a change count majorities by the former voters.
+	FormerMembers Bug = "former-members"
 )
 
 // Bugs returns all of them.
@@ -55,6 +57,6 @@ func Bugs() []Bug {
 	return []Bug{
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
-		MajorityFounding, SnapshotGap,
+		MajorityFounding, SnapshotGap, FormerMembers,
 	}
 }

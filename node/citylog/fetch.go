@@ -29,6 +29,22 @@ type Source interface {
 	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
 }
 
+// sources returns the present peers.
+func (l *Logs) sources() []Source {
+	if l.config.Directory == nil {
+		return l.config.Sources
+	}
+
+	var sources []Source
+	ids, _ := l.config.Directory.Peers()
+	for _, id := range ids {
+		if peer := l.config.Directory.Peer(id); peer != nil {
+			sources = append(sources, peer)
+		}
+	}
+	return sources
+}
+
 // errMismatch means that fetched records do not lead from the end of this node's log to the
 // replicated state.
 var errMismatch = errors.New("fetched records have another chain digest")
@@ -41,7 +57,7 @@ var errNotFetched = errors.New("no peer has supplied the records")
 // position; the caller then compares the two.
 func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) error {
 	pause := fetchPauseMin
-	nextWhole := make([]int, len(l.config.Sources)) // by source: the first attempt that may compare its whole log
+	nextWhole := make(map[int]int) // by source: the first attempt that may compare its whole log
 	for attempt := 0; ; attempt++ {
 		err := writer.repair(ctx)
 		if err == nil && (wanted == nil || writer.end.records < wanted.records) {
@@ -69,14 +85,14 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 //
 // If a peer's records do not follow this node's log, either may be wrong. The peer's whole log
 // replaces the local one if it matches the replicated state.
-func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextWhole []int) error {
+func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextWhole map[int]int) error {
 	var target position
 	target.records, target.chain = l.config.State.CityLog(writer.city)
 
-	problems := errNotFetched
-	for i := range l.config.Sources {
-		number := (attempt + i) % len(l.config.Sources) // another one is first each time
-		source := l.config.Sources[number]
+	problems, sources := errNotFetched, l.sources()
+	for i := range sources {
+		number := (attempt + i) % len(sources) // another one is first each time
+		source := sources[number]
 		records, err := l.fetchFile(ctx, source, writer.city, writer.end.position, target)
 		if errors.Is(err, errMismatch) && writer.end.records > 0 && attempt >= nextWhole[number] {
 			nextWhole[number] = attempt + wholeAttempts

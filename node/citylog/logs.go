@@ -41,7 +41,9 @@ type Config struct {
 	// State is the replicated state. Its method is called concurrently with everything.
 	State   State
 	Sources []Source // the peers
-	Logger  *slog.Logger
+	// Directory replaces Sources, unless it is nil.
+	Directory cluster.Directory
+	Logger    *slog.Logger
 }
 
 // State is the replicated state, which knows what the city logs have to hold.

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"context"
 	"sync"
 
 	"dems/cluster"
@@ -18,12 +19,12 @@ import (
 // late or repeated messages do no harm. A follower that does not have the entry yet refuses and
 // gets it from Raft. Unlike a barrier, an announcement writes to no disk.
 type announcer struct {
-	config    *Config
-	raft      *raft.Raft
-	network   *raft.NetworkTransport
-	mailboxes map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
+	config  *Config
+	raft    *raft.Raft
+	network *raft.NetworkTransport
 
 	mu          sync.Mutex
+	mailboxes   map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
 	inFlight    int
 	unannounced notice
 }
@@ -32,18 +33,22 @@ type announcer struct {
 type notice struct{ index, term uint64 }
 
 func newAnnouncer(config *Config, r *raft.Raft, network *raft.NetworkTransport) *announcer {
-	a := &announcer{config: config, raft: r, network: network, mailboxes: make(map[cluster.NodeID]chan notice)}
-	for id := range config.Peers {
-		a.mailboxes[id] = make(chan notice, 1)
-	}
-	return a
+	return &announcer{config: config, raft: r, network: network, mailboxes: make(map[cluster.NodeID]chan notice)}
 }
 
 // start starts a goroutine for each peer. They end when the node is to stop.
 func (a *announcer) start(group *sync.WaitGroup) {
-	for peer, mailbox := range a.mailboxes {
-		group.Go(func() { a.announceTo(peer, mailbox) })
+	group.Go(func() { a.config.peers().Follow(a.config.Work, a.announceTo) })
+}
+
+// mailbox returns the mailbox of a peer, which gets all notices from now on.
+func (a *announcer) mailbox(peer cluster.NodeID) <-chan notice {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.mailboxes[peer] == nil {
+		a.mailboxes[peer] = make(chan notice, 1)
 	}
+	return a.mailboxes[peer]
 }
 
 // begin notes that a proposal is on its way. The end of it has to follow.
@@ -74,13 +79,14 @@ func (a *announcer) end(committed notice) {
 	a.unannounced = notice{}
 }
 
-// announceTo sends notices to one peer until the node is to stop.
-func (a *announcer) announceTo(peer cluster.NodeID, mailbox <-chan notice) {
+// announceTo sends notices to one peer until ctx ends.
+func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
+	mailbox := a.mailbox(peer)
 	leader := []byte(a.config.Node.Node) // as raftTransport.EncodePeer has it
 	for {
 		var committed notice
 		select {
-		case <-a.config.Work.Done():
+		case <-ctx.Done():
 			return
 		case committed = <-mailbox:
 		}

@@ -8,6 +8,8 @@ import (
 
 func TestOnlyLastProposalIsAnnounced(t *testing.T) {
 	a := newAnnouncer(&Config{Peers: map[cluster.NodeID]Peer{"n2": nil, "n3": nil}}, nil, nil)
+	a.mailbox("n2")
+	a.mailbox("n3")
 	sent := func(id cluster.NodeID) uint64 {
 		select {
 		case n := <-a.mailboxes[id]:

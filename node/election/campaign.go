@@ -174,7 +174,7 @@ func (e *election) ask(
 	ctx context.Context, s cluster.Suspicion, ids []cluster.NodeID,
 ) iter.Seq2[cluster.NodeID, cluster.Opinion] {
 	return ask.All(ctx, ids, func(ctx context.Context, id cluster.NodeID) (opinion cluster.Opinion) {
-		if peer := e.config.Peers[id]; peer != nil {
+		if peer := e.config.peers().Get(id); peer != nil {
 			opinion, _ = peer.Suspect(ctx, s)
 		}
 		return opinion

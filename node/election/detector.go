@@ -165,7 +165,7 @@ func (d *failureDetector) probe() {
 	p, timeout := d.begin(of)
 	var took time.Duration
 	defer func() { d.end(took) }()
-	leader := d.config.Peers[of.Leader]
+	leader := d.config.peers().Get(of.Leader)
 	if leader == nil { // none is known, or it is this node
 		p.decide(false)
 		return

@@ -3,9 +3,7 @@ package election
 import (
 	"context"
 	"errors"
-	"maps"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -117,7 +115,7 @@ func (e *election) watchDisk() {
 		}
 		stalled = true
 		ctx, cancel := context.WithTimeout(e.config.Work, agreementTimeout)
-		peers := slices.Collect(maps.Keys(e.config.Peers))
+		peers := e.config.peers().IDs()
 		for range e.ask(ctx, cluster.Suspicion{Leader: e.config.Node.Node, Term: term}, peers) {
 			// Peers that agree act on their own.
 		}

@@ -23,7 +23,14 @@ func (m *Manager) hear(statuses map[cluster.NodeID]cluster.NodeStatus) {
 	m.heard.mu.Lock()
 	defer m.heard.mu.Unlock()
 
-	for id := range m.config.Peers {
+	ids := m.peers().IDs()
+	for id := range m.heard.missed {
+		if !slices.Contains(ids, id) {
+			delete(m.heard.missed, id)
+			delete(m.heard.statuses, id)
+		}
+	}
+	for _, id := range ids {
 		m.heard.missed[id]++
 	}
 	for id, status := range statuses {

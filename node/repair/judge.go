@@ -20,7 +20,12 @@ const (
 // watchVotes reads the votes of one node until ctx ends.
 func (m *Manager) watchVotes(ctx context.Context, id cluster.NodeID) {
 	for ctx.Err() == nil {
-		err := m.peer(id).Votes(ctx, 0, func(votes []cluster.Vote) error {
+		peer := m.peer(id)
+		if peer == nil { // ctx is about to end
+			wait.For(ctx, votesPause)
+			continue
+		}
+		err := peer.Votes(ctx, 0, func(votes []cluster.Vote) error {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if m.suspects.Add(id, votes, m.config.Node.Applied()+quorum.Window) {

@@ -49,6 +49,7 @@ type Config struct {
 	Incarnation uint64
 	Node        Node
 	Peers       map[cluster.NodeID]Peer // every other node
+	Directory   cluster.Directory       // replaces Peers, unless it is nil
 	Logger      *slog.Logger
 	Work        context.Context   // ends when the node is to stop
 	Now         func() time.Time  // the node's clock
@@ -85,9 +86,7 @@ func New(config Config) *Manager {
 // Start starts the manager's goroutines in a group.
 func (m *Manager) Start(group *sync.WaitGroup) {
 	work := m.config.Work
-	for id := range m.config.Peers {
-		group.Go(func() { m.watchVotes(work, id) })
-	}
+	group.Go(func() { m.peers().Follow(work, m.watchVotes) })
 	group.Go(func() { m.watchVotes(work, m.config.ID) })
 	group.Go(func() { m.judge(work) })
 	group.Go(func() { m.replace(work) })
@@ -100,21 +99,30 @@ func (m *Manager) Start(group *sync.WaitGroup) {
 func (m *Manager) MembersChanged() {
 	m.replacementDue.Set()
 	m.removalDue.Set()
+	m.verdictDue.Set()
 }
 
 // view asks the peers for their status, and returns the view for quorum.Plan.
 func (m *Manager) view(ctx context.Context, r *quorum.Roster) *quorum.View {
 	statuses := m.statuses(ctx)
+	own, _ := m.config.Node.Status(ctx) // a leader without a status orders nothing
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return &quorum.View{Roster: *r, Self: m.config.ID, Statuses: statuses, Contradicted: m.suspects.Contradicted()}
+	return &quorum.View{
+		Roster: *r, Self: m.config.ID, Own: own, Statuses: statuses, Contradicted: m.suspects.Contradicted(),
+	}
+}
+
+// View returns the cluster as this node finds it now.
+func (m *Manager) View(ctx context.Context) *quorum.View {
+	roster := m.config.Node.Roster()
+	return m.view(ctx, &roster)
 }
 
 // Successor returns the node that leads next when this one hands over, "" if no node can keep the
 // lead.
 func (m *Manager) Successor(ctx context.Context) cluster.NodeID {
-	roster := m.config.Node.Roster()
-	return m.view(ctx, &roster).Successor()
+	return m.View(ctx).Successor()
 }
 
 // failpoint tells tests of a step.

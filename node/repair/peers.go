@@ -3,12 +3,12 @@ package repair
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/ask"
+	"dems/node/internal/peers"
+	"dems/quorum"
 )
 
 const (
@@ -25,19 +25,35 @@ func (m *Manager) peer(id cluster.NodeID) Peer {
 	if id == m.config.ID {
 		return m.config.Node
 	}
-	return m.config.Peers[id]
+	return m.peers().Get(id)
+}
+
+func (m *Manager) peers() peers.Set[Peer] {
+	return peers.Set[Peer]{Directory: m.config.Directory, Fixed: m.config.Peers}
+}
+
+// electorate returns the nodes that decide whether this incarnation was removed, this one included.
+// This node may have missed changes, so it takes the newest topology that the statuses confirm.
+func (m *Manager) electorate(statuses map[cluster.NodeID]cluster.NodeStatus) []cluster.NodeID {
+	var topology cluster.Topology
+	if m.config.Directory != nil {
+		topology = quorum.Confirmed(m.config.Directory.Topology(), statuses)
+	}
+	return quorum.Electorate(m.config.ID, m.peers().IDs(), &topology)
 }
 
 // statuses asks all other nodes for their status at once, and returns those that answered.
 func (m *Manager) statuses(ctx context.Context) map[cluster.NodeID]cluster.NodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	statuses := make(map[cluster.NodeID]cluster.NodeStatus, len(m.config.Peers))
-	statusOf := func(ctx context.Context, id cluster.NodeID) cluster.NodeStatus {
-		status, _ := m.config.Peers[id].Status(ctx) // without an ID where the node does not answer
+	statuses := make(map[cluster.NodeID]cluster.NodeStatus)
+	statusOf := func(ctx context.Context, id cluster.NodeID) (status cluster.NodeStatus) {
+		if peer := m.peer(id); peer != nil {
+			status, _ = peer.Status(ctx) // without an ID where the node does not answer
+		}
 		return status
 	}
-	for id, status := range ask.All(ctx, slices.Collect(maps.Keys(m.config.Peers)), statusOf) {
+	for id, status := range ask.All(ctx, m.peers().IDs(), statusOf) {
 		if status.ID == id {
 			statuses[id] = status
 		}

@@ -82,7 +82,11 @@ func (m *Manager) AwaitReplacement(ctx context.Context) bool {
 			m.config.Node.Stop(&Replaced{proof})
 			return true
 		}
-		replacing, denied := quorum.BeingReplaced(m.config.ID, len(m.config.Peers), statuses)
+		nodes := m.electorate(statuses)
+		maps.DeleteFunc(statuses, func(id cluster.NodeID, _ cluster.NodeStatus) bool {
+			return !slices.Contains(nodes, id)
+		})
+		replacing, denied := quorum.BeingReplaced(m.config.ID, len(nodes)-1, statuses)
 		if replacing {
 			heard = time.Now()
 		} else if denied || time.Since(heard) > silenceTimeout {
@@ -107,6 +111,6 @@ func (m *Manager) HasSuccessor(ctx context.Context) bool {
 
 // proofIn returns what the peers' statuses prove.
 func (m *Manager) proofIn(statuses map[cluster.NodeID]cluster.NodeStatus) (*quorum.Removal, error) {
-	nodes := append(slices.Collect(maps.Keys(m.config.Peers)), m.config.ID)
+	nodes := m.electorate(statuses)
 	return quorum.ProveRemoval(m.config.ID, m.config.Incarnation, nodes, statuses)
 }

@@ -34,14 +34,14 @@ const (
 	compareTimeout = 2 * time.Second
 )
 
-// replace takes replacements from step to step while this node leads, until ctx ends. It remembers
-// nothing between steps: the next one follows from replicated state.
+// replace takes replacements, additions and removals from step to step while this node leads, until
+// ctx ends. It remembers nothing between steps: the next one follows from replicated state.
 func (m *Manager) replace(ctx context.Context) {
 	reason, node := "", m.config.Node
 	var stubborn quorum.StubbornLeader
 	for {
 		interval := idleInterval
-		if roster := node.Roster(); !roster.Settled() {
+		if roster := node.Roster(); !roster.Settled() || node.IsLeader() && len(roster.Changing()) > 0 {
 			interval = busyInterval
 			leader, term := node.Leader(), node.Term()
 			if stubborn.Due(&roster, leader, m.config.ID, term, time.Now()) {
@@ -51,7 +51,7 @@ func (m *Manager) replace(ctx context.Context) {
 			if node.IsLeader() && node.IsReady() {
 				step := quorum.Plan(m.view(ctx, &roster))
 				if step.Action == quorum.Wait && step.Reason != reason {
-					m.logger.Info("the replacement waits", "of", step.Node, "because", step.Reason)
+					m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
 				}
 				reason = step.Reason
 				if err := m.act(ctx, &step, &roster); err != nil && ctx.Err() == nil {
@@ -69,7 +69,11 @@ func (m *Manager) act(ctx context.Context, step *quorum.Step, roster *quorum.Ros
 	switch step.Action {
 	case quorum.HandOver:
 		m.failpoint("hand-over")
-		m.logger.Warn("this node was convicted; handing leadership over", "to", step.To)
+		why := "this node is being removed"
+		if roster.IsConvicted(m.config.ID) {
+			why = "this node was convicted"
+		}
+		m.logger.Warn(why+"; handing leadership over", "to", step.To)
 		return m.config.Node.HandOver(ctx, step.To)
 	case quorum.Remove:
 		return m.change(ctx, step, roster, "remove", "removed")
@@ -111,7 +115,7 @@ func (m *Manager) change(ctx context.Context, step *quorum.Step, roster *quorum.
 func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum.Roster) (equal bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	peer := m.config.Peers[step.Node]
+	peer := m.peer(step.Node)
 	if peer == nil {
 		return false, fmt.Errorf("%s: %w", step.Node, errNotConfigured)
 	}

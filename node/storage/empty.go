@@ -148,6 +148,13 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 			Format: markerFormat, ID: config.ID, Incarnation: removal.Next, Cities: config.Cities.String(),
 			Backup: removal.Backup,
 		}
+		former, marked, err := readMarker(config.Dir)
+		if err != nil {
+			return nil, err
+		}
+		if marked {
+			marker.Format, marker.Cities = former.Format, former.Cities
+		}
 		if planted.Has(planted.OldIncarnation) {
 			marker.Incarnation = removal.Incarnation
 		}

@@ -43,12 +43,14 @@ type Config struct {
 
 // Folder is an open data folder. No other process has it open.
 type Folder struct {
-	Marker    Marker
+	Marker    Marker           // when the folder was opened
+	Topology  cluster.Topology // as it was stored then
 	Log       *Log
 	Snapshots *Snapshots
 	Extent    Extent             // of the log when the folder was opened
 	Newest    *raft.SnapshotMeta // the newest snapshot then, nil if there was none
-	lock      *os.File           // the folder itself
+	marking   *marking
+	lock      *os.File // the folder itself
 }
 
 // Fresh reports whether this incarnation has never been part of a cluster: the folder has neither
@@ -99,14 +101,17 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if !marked {
 		marker = Marker{Format: markerFormat, ID: config.ID, Incarnation: 1, Cities: config.Cities.String()}
 		if restored != nil {
-			marker.Cities, marker.Backup = restored.Cities, restored.Backup
+			marker.Format, marker.Cities, marker.Backup = restored.Format, restored.Cities, restored.Backup
 		}
 	}
 	if err := marker.check(&config); err != nil {
 		return nil, err
 	}
-	folder := &Folder{Marker: marker}
+	folder := &Folder{Marker: marker, marking: &marking{dir: config.Dir, marker: marker}}
 	if err := folder.check(ctx, &config, marked); err != nil {
+		return nil, err
+	}
+	if folder.Topology, err = readTopology(config.Dir, marked); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(config.Dir, logFile)
@@ -115,6 +120,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		return nil, err
 	}
 	folder.Log = &Log{bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe}
+	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
 	if err = folder.begin(&config, marked, restored); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
@@ -133,7 +139,7 @@ func (f *Folder) begin(config *Config, marked bool, restored *restoration) (err 
 	if restored != nil && err == nil {
 		err = restored.adopt(config.Dir, &marker)
 	}
-	if err == nil && marker.Incarnation == 1 && f.Fresh() && !f.isSeed() && f.Extent.Term > 0 {
+	if err == nil && marker.IsFounder() && f.Fresh() && !f.isSeed() && f.Extent.Term > 0 {
 		err = election.UndoBootstrap(f.Log)
 	}
 	if err == nil && f.Extent.stale {
@@ -278,7 +284,7 @@ func (f *Folder) checkWhole(path string, after uint64, marked bool) error {
 	case f.Newest != nil && extent.Term < f.Newest.Term && marked: // a restored folder gets the term first
 		return fmt.Errorf("raft log %s knows term %d, but the newest snapshot is of term %d: "+
 			"it is not this node's log: %w", path, extent.Term, f.Newest.Term, ErrReplace)
-	case f.Marker.Incarnation == 1 && f.Fresh() && (extent.Term > 1 || extent.voted):
+	case f.Marker.IsFounder() && f.Fresh() && (extent.Term > 1 || extent.voted):
 		return fmt.Errorf("raft log %s is empty, but this node has taken part in term %d: "+
 			"its log is lost: %w", path, extent.Term, ErrReplace)
 	}

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"time"
 
+	"dems/cluster"
 	"dems/node/election"
 
 	"github.com/hashicorp/raft"
@@ -24,6 +25,7 @@ type Log struct {
 	dir     string
 	fail    func(error)
 	observe func(time.Duration)
+	marking *marking
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -96,6 +98,11 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	copies := make([]raft.Log, len(entries))
 	sealed := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
+		if entry.Type == raft.LogCommand {
+			if err := l.marking.raise(cluster.LevelOfEntry(entry.Data)); err != nil {
+				return l.report(err)
+			}
+		}
 		copies[i] = *entry
 		copies[i].Extensions = checksum(entry)
 		sealed[i] = &copies[i]

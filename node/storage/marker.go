@@ -16,10 +16,10 @@ import (
 
 const (
 	markerFile   = "node.json"
-	markerFormat = 1
+	markerFormat = 1 // of a new folder; from then on the highest level of which it has held data
 )
 
-// Marker is the content of node.json: it says whose data folder this is. It is written once for
+// Marker is the content of node.json: it says whose data folder this is. It is first written for
 // each incarnation, after an empty raft.db and before Raft's first write.
 type Marker struct {
 	Format      int            `json:"format"`
@@ -28,6 +28,27 @@ type Marker struct {
 	Cities      string         `json:"cities"`      // as dems.Cities.String; the state cannot be read with others
 	// Backup is what the cluster was restored from. Nodes with different ones do not connect.
 	Backup cluster.BackupID `json:"backup,omitzero"`
+	// FoundingLevel is the level at which the node wants the cluster to begin that it has founded.
+	FoundingLevel cluster.Level `json:"foundingLevel,omitzero"`
+	Added         bool          `json:"added,omitzero"` // an operator has added the node to a running cluster
+}
+
+// IsFounder reports whether the incarnation writes the first entries of its log itself. Others get
+// them from a leader.
+func (m *Marker) IsFounder() bool { return m.Incarnation == 1 && !m.Added }
+
+// checkFormat returns an error unless this program can read what a marker belongs to.
+func (m *Marker) checkFormat(what string) error {
+	if m.Format >= markerFormat && m.Format <= int(cluster.MaxLevel) {
+		return nil
+	}
+
+	newer := ""
+	if m.Format > markerFormat {
+		newer = "it is newer than this program; "
+	}
+	return fmt.Errorf("%s has format %d and this program knows formats %d to %d: %suse the program that wrote it",
+		what, m.Format, markerFormat, cluster.MaxLevel, newer)
 }
 
 // readMarker returns the marker of a data folder; found is false if there is none.
@@ -44,18 +65,19 @@ func readMarker(dir string) (marker Marker, found bool, err error) {
 
 // check compares the marker with how the node was started.
 func (m *Marker) check(config *Config) error {
+	if err := m.checkFormat("data folder " + config.Dir); err != nil {
+		return err
+	}
 	switch {
-	case m.Format != markerFormat:
-		return fmt.Errorf("data folder %s has format %d and this program knows format %d: "+
-			"use the program that wrote it", config.Dir, m.Format, markerFormat)
 	case m.ID != config.ID:
 		return fmt.Errorf("data folder %s belongs to node %s, not to %s: give every node a data folder of its own",
 			config.Dir, m.ID, config.ID)
 	case m.Incarnation == 0:
 		return fmt.Errorf("%s is damaged (no incarnation): %w", filepath.Join(config.Dir, markerFile), ErrReplace)
-	case m.Cities != config.Cities.String():
+	case m.Cities != config.Cities.String() && m.Format == markerFormat: // later the flag only founds
 		return fmt.Errorf("data folder %s was made for the cities %s, but the node was started with %s: "+
-			"the cities of a cluster do not change", config.Dir, m.Cities, config.Cities)
+			"the cities of a cluster do not change with --cities; see demsctl city add",
+			config.Dir, m.Cities, config.Cities)
 	}
 	return nil
 }

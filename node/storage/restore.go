@@ -199,7 +199,7 @@ func (r *restoration) adopt(dir string, marker *Marker) error {
 // isSeed reports whether the folder has only what was restored from a backup: the incarnation has
 // no log yet.
 func (f *Folder) isSeed() bool {
-	return f.Marker.Backup != cluster.BackupID{} && f.Marker.Incarnation == 1 && f.Extent.Last == 0 &&
+	return f.Marker.Backup != cluster.BackupID{} && f.Marker.IsFounder() && f.Extent.Last == 0 &&
 		f.Newest != nil && f.Newest.Index == f.Marker.Backup.Index
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"dems/fsm"
 	"dems/internal/durable"
 	"dems/node/election"
 
@@ -22,10 +23,11 @@ const (
 
 // Snapshots keeps the snapshots in DIR/snapshots. It implements raft.SnapshotStore.
 type Snapshots struct {
-	store *raft.FileSnapshotStore
-	dir   string // of the node
-	fail  func(error)
-	turn  chan struct{} // full while a snapshot gets its name
+	store   *raft.FileSnapshotStore
+	dir     string // of the node
+	fail    func(error)
+	marking *marking
+	turn    chan struct{} // full while a snapshot gets its name
 }
 
 func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshots, error) {
@@ -50,7 +52,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 		s.fail(WriteError("snapshot", s.dir, err))
 		return nil, err
 	}
-	return &snapshotSink{sink, s}, nil
+	return &snapshotSink{SnapshotSink: sink, snapshots: s}, nil
 }
 
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) { return s.store.List() }
@@ -77,14 +79,22 @@ func (s *Snapshots) Remove(id string) error {
 type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
+	head      []byte // the first bytes, which name the level
 }
 
 func (s *snapshotSink) Write(data []byte) (int, error) {
+	s.head = append(s.head, data[:min(len(data), fsm.SnapshotHeadBytes-len(s.head))]...)
 	n, err := s.SnapshotSink.Write(data)
 	return n, s.report(err)
 }
 
-func (s *snapshotSink) Close() error { return s.report(s.SnapshotSink.Close()) }
+// Close marks the folder with the snapshot's level before the snapshot gets its name.
+func (s *snapshotSink) Close() error {
+	if err := s.snapshots.marking.raise(fsm.LevelOfSnapshot(s.head)); err != nil {
+		return errors.Join(s.report(err), s.Cancel())
+	}
+	return s.report(s.SnapshotSink.Close())
+}
 
 func (s *snapshotSink) report(err error) error {
 	if err != nil {

@@ -98,9 +98,8 @@ func (s *Stopped) readCities() (marked bool, err error) {
 	}
 
 	path, cities := filepath.Join(s.dir, markerFile), marker.Cities
-	if marked && marker.Format != markerFormat {
-		return false, fmt.Errorf("%s has format %d and this program knows format %d: use the program that wrote it",
-			path, marker.Format, markerFormat)
+	if err := marker.checkFormat(path); marked && err != nil {
+		return false, err
 	}
 	if !marked {
 		restored, err := readRestoration(s.dir)

@@ -50,7 +50,8 @@ type Cluster struct {
 	dir     string
 	Network *faultnet.Network // nil with UDP
 	peers   map[cluster.NodeID]string
-	sockets map[string]net.PacketConn // by the name of their server
+	flags   map[cluster.NodeID]map[cluster.NodeID]string // the peers with which each node is always started
+	sockets map[string]net.PacketConn                    // by the name of their server
 	members map[cluster.NodeID]*process
 	front   *transport.Endpoint
 	clients map[cluster.NodeID]*transport.Replica
@@ -90,6 +91,7 @@ func New(t testing.TB, config Config) *Cluster {
 		t: t, config: config, dir: t.TempDir(), peers: make(map[cluster.NodeID]string),
 		sockets: make(map[string]net.PacketConn), members: make(map[cluster.NodeID]*process),
 		clients: make(map[cluster.NodeID]*transport.Replica),
+		flags:   make(map[cluster.NodeID]map[cluster.NodeID]string),
 	}
 	if !config.UDP {
 		c.Network = faultnet.New(config.Seed)
@@ -108,7 +110,7 @@ func New(t testing.TB, config Config) *Cluster {
 	}
 	c.front = c.Endpoint(transport.RoleFrontEnd, "fe1")
 	for id := range c.peers {
-		c.clients[id] = c.front.Peer(id)
+		c.clients[id], c.flags[id] = c.front.Peer(id), c.peers
 	}
 	t.Cleanup(c.close)
 	return c
@@ -166,16 +168,17 @@ func (c *Cluster) Endpoint(role transport.Role, name string) *transport.Endpoint
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	address := name + ":7000"
+	address := cmp.Or(c.peers[cluster.NodeID(name)], name+":7000")
 	if c.config.UDP {
 		address = cmp.Or(c.peers[cluster.NodeID(name)], "127.0.0.1:0")
 	}
 	c.sockets[name] = c.listen(address)
+	peers := c.peers
 	endpoint, err := transport.Listen(transport.Config{
 		Credentials: credentials, PacketConn: c.sockets[name], Logger: c.logger(name),
 		Faulty: role == transport.RoleNode, Nodes: c.IDs(),
 		Resolve: func(id cluster.NodeID) (string, bool) {
-			address, ok := c.peers[id]
+			address, ok := peers[id]
 			return address, ok
 		},
 	})
@@ -195,7 +198,7 @@ func (c *Cluster) logger(name string) *slog.Logger {
 // NodeConfig returns the configuration of a node, without an endpoint.
 func (c *Cluster) NodeConfig(id cluster.NodeID) node.Config {
 	config := node.DefaultConfig()
-	config.ID, config.DataDir, config.Peers, config.Cities = id, c.Dir(id), c.peers, dems.DefaultCities()
+	config.ID, config.DataDir, config.Peers, config.Cities = id, c.Dir(id), c.flags[id], dems.DefaultCities()
 	config.Version, config.Logger = "test", c.logger(string(id))
 	// Short enough for tests of elections, long enough for the race detector on a busy machine.
 	config.HeartbeatTimeout, config.LeaderLease = 250*time.Millisecond, 250*time.Millisecond
@@ -240,14 +243,16 @@ func (p *process) run(ctx context.Context, config node.Config, removed func(*nod
 	for {
 		err := p.current.Load().Run(ctx)
 		replaced, ok := errors.AsType[*node.Replaced](err)
-		if !ok || p.killed.Load() {
+		if !ok && !errors.Is(err, node.ErrAdmitted) || p.killed.Load() {
 			return err
 		}
-		if removed != nil {
+		if ok && removed != nil {
 			removed(replaced)
 		}
-		if err := node.Empty(ctx, config, replaced); err != nil {
-			return err
+		if ok {
+			if err := node.Empty(ctx, config, replaced); err != nil {
+				return err
+			}
 		}
 		n, err := node.Open(ctx, config)
 		if err != nil {

@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems"
+)
+
+// ErrNewer means that data was written at a level that this program does not know.
+var ErrNewer = errors.New("a newer version of DEMS has written it: use that version")
+
+// ChangeKind says what a Change does.
+type ChangeKind uint8
+
+// The kinds of change. Their numbers are part of the format of entries: append, never renumber.
+const (
+	Raise      ChangeKind = 1 // raises the level, and gives the cluster an ID if it has none
+	PutNode    ChangeKind = 2 // adds a node, or gives it another address
+	RemoveNode ChangeKind = 3
+	PutCity    ChangeKind = 4 // adds a city, or renames it
+)
+
+// Change is an operator's change of the topology. Repeating it has no further effect.
+type Change struct {
+	Kind    ChangeKind
+	Node    NodeID         // PutNode, RemoveNode
+	Address string         // PutNode
+	City    dems.NamedCity // PutCity
+
+	// The leader fills in the rest.
+
+	By      string // "" if the cluster is being founded
+	Time    time.Time
+	Level   Level  // Raise
+	Cluster ID     // Raise
+	Sites   []Site // Raise: the nodes with the addresses that the leader knows
+}
+
+// Changed is the leader's answer to a change.
+type Changed struct {
+	Index   uint64    // of a topology that has the change
+	Created bool      // the node or the city is new
+	Code    dems.Code // why the change was refused; OK if it was made
+	Detail  string    // of a refusal, for people
+}
+
+// Refusef returns the answer to a change that is refused.
+func Refusef(code dems.Code, format string, arguments ...any) Changed {
+	return Changed{Code: code, Detail: fmt.Sprintf(format, arguments...)}
+}
+
+// Changer is a Replica that changes the topology.
+type Changer interface {
+	// Change checks a change and orders it. It returns before a node has joined or left. Leader
+	// only. A node of an older version answers BadRequest.
+	Change(ctx context.Context, change Change) (Changed, error)
+}
+
+// Check returns an error for people if the parameters of a change are malformed.
+func (c *Change) Check() error {
+	if (c.Kind == PutNode || c.Kind == RemoveNode) && !ValidName(string(c.Node)) {
+		return fmt.Errorf("node ID %.64q: use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter", c.Node)
+	}
+
+	switch c.Kind {
+	case Raise, RemoveNode:
+		return nil
+	case PutNode:
+		return checkAddress(c.Address)
+	case PutCity:
+		return checkCity(c.City)
+	}
+	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
+}
+
+// hostAndPort matches a name, an IPv4 address or an IPv6 address in brackets, and a port.
+var hostAndPort = regexp.MustCompile(`^([\w.-]+|\[[\w:.%-]+\]):(\w+)$`)
+
+// checkAddress returns an error unless other servers could dial an address.
+func checkAddress(address string) error {
+	parts := hostAndPort.FindStringSubmatch(address)
+	if parts == nil || len(address) > MaxNameBytes {
+		return fmt.Errorf("address %.64q: write HOST:PORT, as in n4.example.org:7000", address)
+	}
+
+	host, port := strings.Trim(parts[1], "[]"), parts[2]
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || number == 0 {
+		return fmt.Errorf("address %q: a port is a number from 1 to 65535", address)
+	}
+
+	ip, err := netip.ParseAddr(host)
+	if err == nil && (ip.IsUnspecified() || ip.IsMulticast()) {
+		return fmt.Errorf("address %q: name the address at which other servers reach the node", address)
+	}
+	return nil
+}
+
+func checkCity(city dems.NamedCity) error {
+	if strings.Contains(city.Name, ",") {
+		return fmt.Errorf("city name %.64q: a name has no comma", city.Name)
+	}
+	if city.Name == "" || city.Name != strings.TrimSpace(city.Name) || !city.City.Valid() {
+		return errors.New("a city has three capitals and a name, as in VAN Vancouver")
+	}
+
+	_, err := dems.ParseCities(dems.Cities{city}.String())
+	return err
+}
+
+// ChangeFields are those of a change, in entries and requests.
+func ChangeFields(c *Codec, change *Change) {
+	Byte(c, &change.Kind)
+	Text(c, &change.By, MaxNameBytes)
+	c.Time(&change.Time)
+
+	switch change.Kind {
+	case Raise:
+		Byte(c, &change.Level)
+		c.Fixed(change.Cluster[:])
+		List(c, &change.Sites, MaxRegistrations, 1, siteFields)
+	case PutNode:
+		c.Node(&change.Node)
+		Text(c, &change.Address, MaxNameBytes)
+	case RemoveNode:
+		c.Node(&change.Node)
+	case PutCity:
+		c.Fixed(change.City.City[:])
+		Text(c, &change.City.Name, dems.MaxCityNameBytes)
+	default:
+		c.Check(false, "unknown kind of change")
+	}
+}
+
+// LevelOfEntry returns the level that a program has to know to decode an entry.
+func LevelOfEntry(data []byte) Level {
+	if len(data) > 1 && EntryKind(data[1]) == ChangeEntry {
+		return Level2
+	}
+	return Level1
+}

@@ -1,0 +1,89 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+
+	"dems"
+	"dems/cluster"
+	"dems/quorum"
+)
+
+// Changer is a Cluster whose level, nodes and cities can change. Core implements it.
+type Changer interface {
+	// Change has the leader order a change, and returns when a majority confirms it. A node joins or
+	// leaves afterwards, as Status shows. Repeating a change does no harm. Errors are MalformedRequest,
+	// UpgradeBlocked, UpgradeRequired, UnsafeChange, NotFound, Unauthenticated, Unavailable and
+	// Indeterminate.
+	Change(ctx context.Context, change cluster.Change) (cluster.Changed, error)
+	// FreshCities is Cities with every city that was added before the call, through any front end.
+	// It costs a read.
+	FreshCities(ctx context.Context) (dems.Cities, error)
+}
+
+var _ Changer = (*Core)(nil)
+
+// Change implements Changer.
+func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	if err := change.Check(); err != nil {
+		return cluster.Changed{}, dems.Errorf(dems.MalformedRequest, "%v.", err)
+	}
+
+	var changed cluster.Changed
+	mayBeMade := false
+	err := c.askLeader(ctx, func(ctx context.Context, leader *node) (final, retry error) {
+		changed, retry = askChange(ctx, leader, &change)
+		mayBeMade = mayBeMade || retry != nil && cluster.KindOf(retry) == cluster.UnknownOutcome
+		if changed.Code != dems.OK {
+			return dems.Errorf(changed.Code, "%s", changed.Detail), nil
+		}
+		return nil, retry
+	})
+	if err != nil && (!mayBeMade || dems.CodeOf(err) != dems.Unavailable) {
+		return cluster.Changed{}, err
+	}
+
+	if err == nil && c.awaitTopology(ctx, changed.Index) {
+		return changed, nil
+	}
+	return cluster.Changed{}, dems.Errorf(dems.Indeterminate, "The change may have been made; it is safe to repeat it.")
+}
+
+// askChange asks the leader for a change. A refusal is no error.
+func askChange(ctx context.Context, leader *node, change *cluster.Change) (cluster.Changed, error) {
+	status, err := askStatus(ctx, leader) // it may have been upgraded since the last poll
+	if err != nil {
+		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, err)
+	}
+
+	changer, ok := leader.replica.(cluster.Changer)
+	switch {
+	case ok && status.MaxLevel >= cluster.Level2:
+	case change.Kind == cluster.Raise:
+		return quorum.UpgradeBlocked(fmt.Sprintf("node %s runs version %.64q", status.ID, status.Version)), nil
+	default:
+		return quorum.UpgradeRequired(), nil
+	}
+
+	changed, err := changer.Change(ctx, *change)
+	if cluster.KindOf(err) == cluster.BadRequest {
+		_, reason := refusal(err)
+		return cluster.Refusef(dems.UnsafeChange, "The nodes refuse the change: %s.", reason), nil
+	}
+	return changed, err
+}
+
+// awaitTopology reports whether a majority confirms the topology of an index, or a later one, in time.
+func (c *Core) awaitTopology(ctx context.Context, index uint64) bool {
+	ctx, cancel := c.workers.bind(ctx)
+	defer cancel()
+
+	_, ok := c.members.await(ctx, func(v *view) bool { return v.configuration.Topology.Index >= index })
+	return ok
+}
+
+// FreshCities implements Changer.
+func (c *Core) FreshCities(ctx context.Context) (dems.Cities, error) {
+	registry, err := c.Registry(ctx)
+	return registry.Cities, err
+}

@@ -1,0 +1,161 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// Level returns the level at which the next entry is applied.
+func (s *state) Level() cluster.Level { return max(s.topology.Level, cluster.Level1) }
+
+// Topology returns the topology, the zero one at level 1. The caller must not change its sites.
+func (s *state) Topology() cluster.Topology { return s.topology }
+
+// FoundingLevel returns the level at which a new or restored cluster begins, once all its founders
+// have registered: the highest that all of them ask for. It returns 0 if the cluster has begun, or
+// stays at level 1.
+func (s *state) FoundingLevel() cluster.Level {
+	if !s.topology.Cluster.IsZero() || len(s.registry.frontEnds) > 0 || len(s.registry.nodes) == 0 {
+		return 0
+	}
+
+	level := cluster.MaxLevel
+	for i := range s.registry.nodes {
+		level = min(level, s.registry.nodes[i].FoundingLevel())
+	}
+	level = max(level, s.Level())
+	if level == cluster.Level1 {
+		return 0
+	}
+	return level
+}
+
+// topologySum returns the topology's share of the digest. At level 1 it has none.
+func (s *state) topologySum() (total sum) {
+	if s.topology.Level != 0 {
+		total.add(hashFields(topologySeed, &s.topology, cluster.TopologyFields))
+	}
+	return total
+}
+
+// setTopology replaces the topology. The registry shows its cities and addresses.
+func (m *Machine) setTopology(next cluster.Topology) {
+	next.Index, next.Cities = m.index, m.cities.String()
+
+	m.common.removeSum(m.topologySum())
+	m.topology = next
+	m.common.addSum(m.topologySum())
+	m.registry.version = m.index
+}
+
+// applyChange changes the topology. It returns why the entry was refused, or "". The leader has
+// checked that the change is safe; these checks keep the state consistent whatever it proposes.
+func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
+	if change.Kind != cluster.Raise && m.topology.Cluster.IsZero() {
+		return "the cluster has not begun level 2"
+	}
+
+	var done, refused string
+	switch change.Kind {
+	case cluster.Raise:
+		done, refused = m.raise(change)
+	case cluster.PutNode:
+		done, refused = m.putNode(change.Node, change.Address)
+	case cluster.RemoveNode:
+		done, refused = m.removeNode(change.Node)
+	case cluster.PutCity:
+		done, refused = m.putCity(change.City)
+	}
+
+	if done != "" && change.By != "" {
+		m.noteChange(applied, change.Time, change.Node, change.By, done)
+	}
+	return refused
+}
+
+func (m *Machine) noteChange(applied *Applied, at time.Time, node cluster.NodeID, by, detail string) {
+	m.note(applied, cluster.Incident{
+		Time: time.UnixMilli(at.UnixMilli()).UTC(), Kind: cluster.ChangeIncident, Node: node, By: by,
+		Detail: detail[:min(len(detail), cluster.MaxEvidenceBytes)], // only addresses are long, and they are ASCII
+	})
+}
+
+// raise begins level 2, or gives a restored cluster its ID. Like the other changes, it returns a
+// sentence on what it did, "" if nothing, or why it refuses.
+func (m *Machine) raise(change *cluster.Change) (done, refused string) {
+	if change.Level != cluster.Level2 || change.Cluster.IsZero() {
+		return "", "a raise names level 2 and a cluster ID"
+	}
+	if !m.topology.Cluster.IsZero() {
+		return "", ""
+	}
+
+	given := cluster.Topology{Sites: change.Sites}
+	next := cluster.Topology{Level: change.Level, Cluster: change.Cluster, FirstCities: m.cities.String()}
+	for _, id := range m.everyone() {
+		address := given.Site(id).Address
+		if address == "" {
+			return "", fmt.Sprintf("the leader knows no address of %s", id)
+		}
+		next.Sites = append(next.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: address, First: address})
+	}
+
+	m.setTopology(next)
+	return fmt.Sprintf("The level is raised to %d.", next.Level), ""
+}
+
+func (m *Machine) putCity(city dems.NamedCity) (done, refused string) {
+	at, found := search(m.cities, city.City.String(), func(c dems.NamedCity) string { return c.City.String() })
+	cities := slices.Clone(m.cities) // snapshots and pictures share the list
+	if found {
+		cities[at] = city
+	} else {
+		cities = slices.Insert(cities, at, city)
+	}
+
+	// Snapshots hold the cities as text.
+	parsed, err := dems.ParseCities(cities.String())
+	if err != nil || !slices.Equal(parsed, cities) {
+		return "", fmt.Sprintf("the city is malformed, or there are %d cities already", dems.MaxCities)
+	}
+	if slices.Equal(cities, m.cities) {
+		return "", ""
+	}
+
+	m.cities = cities
+	m.setTopology(m.topology)
+	if found {
+		return fmt.Sprintf("City %s is renamed to %s.", city.City, city.Name), ""
+	}
+
+	m.states = slices.Insert(m.states, at, cityState{city: city.City, changed: true})
+	return fmt.Sprintf("City %s is added as %s.", city.City, city.Name), ""
+}
+
+// checkTopology checks the topology against the cities and the members.
+func (m *Machine) checkTopology() error {
+	t := &m.topology
+	if t.Level == 0 {
+		return nil
+	}
+	if t.Level != cluster.Level2 || t.Index == 0 || t.Index > m.index || t.Cities != m.cities.String() {
+		return broken("an impossible topology of level %d at index %d", t.Level, t.Index)
+	}
+
+	for i, site := range t.Sites {
+		if i > 0 && t.Sites[i-1].Node >= site.Node {
+			return broken("the site of %s is out of order", site.Node)
+		}
+	}
+	for _, id := range m.everyone() {
+		phase := t.Site(id).Phase
+		if !t.Cluster.IsZero() && (phase == "" || phase == cluster.Removed) {
+			return broken("%s has a status and is no node of the cluster", id)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+
+	"dems"
+	"dems/access"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/quorum"
+	"dems/transport"
+)
+
+var _ cluster.Changer = served{}
+
+// Change implements cluster.Changer, for operators.
+func (s served) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	who, err := s.server.authorize(ctx, "change the cluster", access.Operator)
+	if err != nil {
+		return cluster.Changed{}, err
+	}
+
+	change.By = via(ctx, who)
+	return s.server.Change(ctx, change)
+}
+
+// Change implements cluster.Changer. Changes are checked one at a time, each against a state that
+// has all earlier ones.
+func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	if err := change.Check(); err != nil {
+		return cluster.Refusef(dems.MalformedRequest, "%v", err), nil
+	}
+
+	select {
+	case s.changes <- struct{}{}:
+		defer func() { <-s.changes }()
+	case <-ctx.Done():
+		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, cluster.ErrBusy)
+	}
+	if _, err := s.ReadIndex(ctx); err != nil {
+		return cluster.Changed{}, err
+	}
+	if err := s.awaitFounders(ctx, cluster.BatchEntry); err != nil {
+		return cluster.Changed{}, err
+	}
+
+	var found quorum.Sighting
+	var looking sync.WaitGroup
+	if change.Kind == cluster.PutNode {
+		looking.Go(func() { found = s.lookAt(ctx, change.Address) })
+	}
+	view := s.manager.View(ctx)
+	looking.Wait()
+
+	changed := quorum.CheckChange(view, &change, &found)
+	if changed.Code != dems.OK {
+		return changed, nil
+	}
+
+	change.Level = cluster.MaxLevel
+	if err := s.orderChange(ctx, change); err != nil {
+		return cluster.Changed{}, err
+	}
+	changed.Index = s.peers.Topology().Index
+	return changed, nil
+}
+
+func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+
+	status, err := s.statusAt(ctx, "", address)
+	return quorum.Sighting{Status: status, Stranger: transport.Stranger(err)}
+}
+
+// orderChange completes a change and has it appended. A raise gets a new ID, which only counts if
+// the cluster has none, and the addresses of this node's flags.
+func (s *server) orderChange(ctx context.Context, change cluster.Change) error {
+	change.Time = s.manager.Now()
+	_, _ = rand.Read(change.Cluster[:]) // never fails
+	change.Sites = nil
+	for _, id := range s.config.founders() {
+		change.Sites = append(change.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: s.config.Peers[id]})
+	}
+
+	_, err := s.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
+	return err
+}
+
+// finishFounding has the first leader of a new or restored cluster order its level and its ID, once
+// all founders have registered. It returns when that is done or not needed, or ctx ends.
+func (s *server) finishFounding(ctx context.Context) {
+	for ctx.Err() == nil {
+		index, awaited, level := s.foundingState()
+		if len(awaited) == 0 && level == 0 {
+			return
+		}
+
+		attempt, cancel := context.WithTimeout(ctx, contactInterval)
+		if len(awaited) == 0 && s.raft().IsLeader() && s.ready.Load() {
+			if err := s.orderChange(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
+				s.config.Logger.Info("the cluster's level is not ordered yet", "error", err)
+				<-attempt.Done()
+			}
+		}
+		_ = s.state.applied.wait(attempt, index+1) // the timeout covers a change of the leader
+		cancel()
+	}
+}
+
+// topologyOf returns the topology of a state, or the zero one while the state is that of a backup:
+// it describes the cluster that the backup comes from.
+func (s *stateMachine) topologyOf(machine *fsm.Machine) cluster.Topology {
+	if machine.Index() <= s.folder.Marker.Backup.Index {
+		return cluster.Topology{}
+	}
+	return machine.Topology()
+}
+
+// followTopology passes the topology of the state on, before any other server can learn of the state.
+func (s *stateMachine) followTopology() {
+	var topology cluster.Topology
+	s.view(func(machine *fsm.Machine) { topology = s.topologyOf(machine) })
+
+	if topology.Level == 0 {
+		return
+	}
+	if err := s.keepTopology(topology); err != nil {
+		s.fail(err)
+	}
+}

@@ -1,0 +1,116 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"dems/cluster"
+
+	"github.com/go-json-experiment/json"
+)
+
+// topologyFile has the newest topology that the node knows, from level 2 on. A node needs it to
+// reach its peers before it has applied its log again. It stays when the folder is emptied.
+const topologyFile = "topology.json"
+
+// marking keeps node.json of an open folder up to date. It is safe for concurrent use.
+type marking struct {
+	dir string
+
+	mu     sync.Mutex
+	marker Marker
+}
+
+func (m *marking) update(change func(*Marker)) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	next := m.marker
+	change(&next)
+	if next == m.marker {
+		return nil
+	}
+	if err := writeMarker(m.dir, next); err != nil {
+		return err
+	}
+	m.marker = next
+	return nil
+}
+
+// raise marks the folder before it gets data of a level. An older program then names the format,
+// and does not take the data for damage.
+func (m *marking) raise(level cluster.Level) error {
+	if level <= cluster.Level1 || level > cluster.MaxLevel { // the node keeps nothing that it cannot read
+		return nil
+	}
+	return m.update(func(marker *Marker) { marker.Format = max(marker.Format, int(level)) })
+}
+
+// WishLevel records the level at which the cluster that this node founds is to begin.
+func (f *Folder) WishLevel(level cluster.Level) error {
+	return f.marking.update(func(marker *Marker) { marker.FoundingLevel = level })
+}
+
+// FoundingLevel returns what WishLevel has recorded, now or before a restart.
+func (f *Folder) FoundingLevel() cluster.Level {
+	f.marking.mu.Lock()
+	defer f.marking.mu.Unlock()
+	return f.marking.marker.FoundingLevel
+}
+
+// KeepTopology stores a topology. Calls must not overlap.
+func (f *Folder) KeepTopology(topology *cluster.Topology) error {
+	if err := f.marking.raise(topology.Level); err != nil {
+		return err
+	}
+	return replaceFile(f.marking.dir, topologyFile, encodeJSON(topology))
+}
+
+// Enter gives an empty folder to a running cluster: to a node that an operator has added, or else
+// to one that is about to be replaced. The folder has to be opened again afterwards.
+func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, added bool) error {
+	if !f.Fresh() || f.isSeed() {
+		return fmt.Errorf("data folder %s is not empty: a node enters a running cluster with an empty one", f.marking.dir)
+	}
+
+	err := f.marking.update(func(marker *Marker) {
+		marker.Format, marker.Cities = int(topology.Level), topology.FirstCities
+		if added {
+			marker.Backup, marker.Added = backup, true
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return f.KeepTopology(topology)
+}
+
+// readTopology returns the stored topology, or the zero one. In a folder without node.json, the
+// file is a leftover and is deleted.
+func readTopology(dir string, marked bool) (topology cluster.Topology, err error) {
+	path := filepath.Join(dir, topologyFile)
+	if !marked {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return topology, err
+		}
+	}
+
+	data, err := readFile(dir, topologyFile)
+	if data == nil {
+		return topology, err
+	}
+
+	err = json.Unmarshal(data, &topology)
+	if err == nil { // the node sends it to others
+		_, err = cluster.Decode(cluster.Append(nil, &topology, cluster.TopologyFields), "topology", cluster.TopologyFields)
+	}
+	if err != nil {
+		return topology, fmt.Errorf("%s is damaged (%w): delete it, and start the node with the present members "+
+			"in --peers", path, err)
+	}
+	return topology, nil
+}

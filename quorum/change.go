@@ -1,0 +1,181 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/cluster"
+)
+
+// Sighting is what the leader finds at the address that a change names.
+type Sighting struct {
+	Status   cluster.NodeStatus // without an ID if no node answers
+	Stranger string             // why a server at the address is none of this cluster, or ""
+}
+
+// CheckChange decides whether the leader orders an operator's change. The answer has a code if not.
+func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Changed {
+	switch {
+	case change.Kind == cluster.Raise:
+		return v.checkRaise()
+	case v.Topology.Cluster.IsZero():
+		return UpgradeRequired()
+	case change.Kind == cluster.PutNode:
+		return v.checkPutNode(change.Node, change.Address, found)
+	case change.Kind == cluster.RemoveNode:
+		return v.checkRemoveNode(change.Node)
+	}
+
+	cities, _ := dems.ParseCities(v.Topology.Cities) // the state machine wrote them
+	isNew := !cities.Has(change.City.City)
+	if isNew && len(cities) >= dems.MaxCities {
+		return unsafe("A cluster has at most %d cities.", dems.MaxCities)
+	}
+	return cluster.Changed{Created: isNew}
+}
+
+// UpgradeRequired returns the answer to a change of nodes or cities at level 1.
+func UpgradeRequired() cluster.Changed {
+	return cluster.Refusef(dems.UpgradeRequired,
+		"Nodes and cities change from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
+}
+
+// UpgradeBlocked returns the answer to a raise that some servers block, each with its reason.
+func UpgradeBlocked(reasons ...string) cluster.Changed {
+	return cluster.Refusef(dems.UpgradeBlocked,
+		"The level cannot be raised to %d: %s. Every node and front end has to run a version that knows it.",
+		cluster.MaxLevel, strings.Join(reasons, "; "))
+}
+
+func unsafe(format string, arguments ...any) cluster.Changed {
+	return cluster.Refusef(dems.UnsafeChange, format, arguments...)
+}
+
+// checkRaise demands that every node, and every front end connected to one, says now that it knows
+// the level. The registry is no evidence: a server may have gone back to an older version.
+func (v *View) checkRaise() cluster.Changed {
+	if v.Topology.Level >= cluster.MaxLevel && !v.Topology.Cluster.IsZero() {
+		return cluster.Changed{}
+	}
+
+	var reasons, frontEnds []string
+	for _, id := range v.Nodes() {
+		status, answers := v.Statuses[id]
+		if id == v.Self {
+			status, answers = v.Own, true
+		}
+
+		isMember := v.member(id).ID != ""
+		switch {
+		case answers && status.MaxLevel < cluster.MaxLevel:
+			reasons = append(reasons, fmt.Sprintf("node %s runs version %.64q", id, status.Version))
+		case isMember && !answers:
+			reasons = append(reasons, fmt.Sprintf("node %s does not answer", id))
+		case isMember && status.Fresh:
+			reasons = append(reasons, fmt.Sprintf("node %s has an empty data folder", id))
+		}
+		frontEnds = append(frontEnds, status.Outdated...)
+	}
+
+	slices.Sort(frontEnds)
+	for _, name := range slices.Compact(frontEnds) {
+		reasons = append(reasons, fmt.Sprintf("front end %s runs an older version", name))
+	}
+	if len(reasons) > 0 {
+		return UpgradeBlocked(reasons...)
+	}
+	return cluster.Changed{}
+}
+
+func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) cluster.Changed {
+	site := v.Topology.Site(id)
+	if site.Phase == cluster.Removed {
+		return unsafe("The ID %s is taken: that node was removed for good. Give the new node another ID.", id)
+	}
+	if site.Address == address {
+		return cluster.Changed{}
+	}
+	if reason := v.checkAddress(id, address, found); reason != "" {
+		return unsafe("Node %s cannot have the address %s: %s.", id, address, reason)
+	}
+
+	if site.Phase != "" {
+		// A node that does not answer is lost to the cluster anyway, and a move may end that.
+		_, answers := v.Statuses[id]
+		if (answers || id == v.Self) && found.Status.Topology.Cluster != v.Topology.Cluster {
+			return unsafe("The ID %s is taken by the node that answers at %s. To move that node, stop it and start "+
+				"it with its data folder at %s. To add a node, give it another ID.", id, site.Address, address)
+		}
+		return cluster.Changed{}
+	}
+
+	if reason := v.busyWith(id); reason != "" {
+		return unsafe("Node %s cannot be added now: %s.", id, reason)
+	}
+	if len(v.Topology.Nodes(cluster.Joined)) >= cluster.MaxNodes {
+		return unsafe("A cluster has at most %d nodes.", cluster.MaxNodes)
+	}
+	return cluster.Changed{Created: true} // it votes only once that is safe
+}
+
+// checkAddress returns why a node cannot have an address, or "". Nobody has to answer there yet.
+func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) string {
+	status := &found.Status
+	isEmpty := status.Fresh && status.Incarnation == 1 && status.Backup == cluster.BackupID{}
+	switch {
+	case found.Stranger != "":
+		return found.Stranger
+	case status.ID != "" && status.ID != id:
+		return fmt.Sprintf("node %s answers there", status.ID)
+	case status.ID != "" && status.Topology.Cluster != v.Topology.Cluster && !isEmpty && v.member(id).ID == "":
+		return "the node there holds data of another cluster; start it with an empty data folder"
+	}
+
+	for _, site := range v.Topology.Sites {
+		if site.Address == address && status.ID == "" {
+			return fmt.Sprintf("it is the address of %s", site.Node)
+		}
+	}
+	return ""
+}
+
+func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
+	phase := v.Topology.Site(id).Phase
+	switch {
+	case phase == "":
+		return cluster.Refusef(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
+	case phase == cluster.Leaving || !VotersOf(v.Members).Has(id):
+		return cluster.Changed{}
+	case len(v.votersBesides(id)) == 0:
+		return unsafe("Node %s is the last node and cannot be removed; add another one first.", id)
+	}
+
+	for _, reason := range []string{v.busyWith(id), v.cannotLose(id)} {
+		if reason != "" {
+			return unsafe("Node %s cannot be removed now: %s.", id, reason)
+		}
+	}
+	return cluster.Changed{}
+}
+
+// busyWith returns the change or replacement of another node that is under way, or "".
+func (v *View) busyWith(besides cluster.NodeID) string {
+	for _, id := range v.Changing() {
+		switch {
+		case id == besides:
+		case v.Topology.Site(id).Phase == cluster.Joining:
+			return fmt.Sprintf("%s is being added; wait until it votes, or remove it", id)
+		default:
+			return fmt.Sprintf("%s is being removed; wait until it is gone", id)
+		}
+	}
+
+	for _, status := range v.inOrder(cluster.Convicted, cluster.Expelled, cluster.Rejoining) {
+		if status.Node != besides && (status.Condition != cluster.Convicted || status.ByHand) {
+			return fmt.Sprintf("%s is being replaced; wait until it is back, or remove it", status.Node)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,171 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+
+	"dems/cluster"
+)
+
+// Changing returns the nodes that are being added or removed.
+func (r *Roster) Changing() []cluster.NodeID {
+	return r.Topology.Nodes(cluster.Joining, cluster.Leaving)
+}
+
+// member returns a node as a member, or the zero Member.
+func (r *Roster) member(id cluster.NodeID) cluster.Member {
+	for _, member := range r.Members {
+		if member.ID == id {
+			return member
+		}
+	}
+	return cluster.Member{}
+}
+
+// Plan returns the leader's next step. A removal comes first, then replacements, then an addition.
+// A step that has to wait does not hold up the others, so a node that never comes blocks no healing.
+func Plan(v *View) Step {
+	var waiting Step
+	for _, step := range []Step{v.planRemoval(), planReplacement(v), v.planAddition()} {
+		if step.Action == Remove && !v.isKnownToMajority() {
+			step.Action, step.Reason = Wait, "a majority has not applied the last change yet"
+		}
+		if step.Action != Wait {
+			return step
+		}
+		if waiting.Reason == "" {
+			waiting = step
+		}
+	}
+	return waiting
+}
+
+// isKnownToMajority reports whether a majority of the voters has applied the topology. Only then may
+// the voters change again. So every majority of former voters has a node that knows of a change,
+// and a front end that has missed two changes gets no majority (see Outdates).
+func (v *View) isKnownToMajority() bool {
+	voters, knowing := VotersOf(v.Members), 0
+	for _, voter := range voters {
+		if voter.Node == v.Self || v.Statuses[voter.Node].Applied >= v.Topology.Index {
+			knowing++
+		}
+	}
+	return knowing >= voters.Majority()
+}
+
+func (v *View) planRemoval() Step {
+	var step Step
+	for _, id := range v.Topology.Nodes(cluster.Leaving) {
+		step = Step{Node: id, Incarnation: v.member(id).Incarnation, Reason: v.cannotLose(id)}
+		switch {
+		case step.Reason != "":
+			continue
+		case id == v.Self: // a healthy voter remains, so there is a successor
+			step.Action, step.To = HandOver, v.Successor()
+		default:
+			step.Action = Remove
+		}
+		return step
+	}
+	return step
+}
+
+func (v *View) planAddition() Step {
+	joining := v.Topology.Nodes(cluster.Joining)
+	if len(joining) == 0 || !v.Settled() {
+		return Step{}
+	}
+
+	id := joining[0]
+	member := v.member(id)
+	step := Step{Node: id, Incarnation: max(member.Incarnation, 1)}
+	status, answers := v.Statuses[id]
+	_, wasMember := v.Of(id)
+	switch {
+	case !answers || status.Topology.Cluster != v.Topology.Cluster || status.Incarnation != step.Incarnation:
+		step.Reason = fmt.Sprintf("%s does not answer as a new node of this cluster", id)
+	case !wasMember:
+		step.Action = AddNonvoter
+	case !v.isHealthy(id) || !v.isKnownToMajority():
+		step.Reason = fmt.Sprintf("%s has not caught up", id)
+	default:
+		step.Reason = v.cannotCarry(append(v.votersBesides(id), id))
+		if step.Reason == "" {
+			step.Action = Compare
+		}
+	}
+	return step
+}
+
+// cannotLose returns why a node cannot leave now, or "". A node without a vote always can.
+func (v *View) cannotLose(id cluster.NodeID) string {
+	if !VotersOf(v.Members).Has(id) {
+		return ""
+	}
+	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
+		return fmt.Sprintf("%s is being replaced", begun[0].Node)
+	}
+	return v.cannotCarry(v.votersBesides(id))
+}
+
+func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
+	var ids []cluster.NodeID
+	for _, voter := range VotersOf(v.Members) {
+		if voter.Node != id {
+			ids = append(ids, voter.Node)
+		}
+	}
+	return ids
+}
+
+// cannotCarry returns why some nodes could not be the voters, or "". A majority of them has to be
+// healthy, with all history.
+func (v *View) cannotCarry(voters []cluster.NodeID) string {
+	needed := Majority(len(voters))
+	healthy := v.healthyOf(voters)
+	if len(healthy) < needed {
+		return fmt.Sprintf("of the voters %v only %v would be healthy, and %d are needed", voters, healthy, needed)
+	}
+
+	whole := slices.DeleteFunc(healthy, v.lacksHistory)
+	if len(whole) < needed {
+		return fmt.Sprintf("of the voters %v only %v would have all history, and %d are needed", voters, whole, needed)
+	}
+	return ""
+}
+
+func (v *View) healthyOf(ids []cluster.NodeID) []cluster.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id cluster.NodeID) bool { return !v.isHealthy(id) })
+}
+
+// isHealthy reports whether a node is a correct member that follows this leader and has applied the
+// topology.
+func (v *View) isHealthy(id cluster.NodeID) bool {
+	member := v.member(id)
+	own, _ := v.Of(id)
+	if member.ID == "" || own.Condition != cluster.Correct || v.Contradicted[id] || !v.answers(&member) {
+		return false
+	}
+
+	status := v.Statuses[id]
+	return id == v.Self || status.Leader == v.Self && status.Applied >= v.Topology.Index
+}
+
+// lacksHistory reports whether a node lacks a log that another member has whole.
+func (v *View) lacksHistory(id cluster.NodeID) bool {
+	for _, gap := range v.gapsOf(id) {
+		for _, other := range v.Members {
+			if v.answers(&other) && !slices.Contains(v.gapsOf(other.ID), gap) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (v *View) gapsOf(id cluster.NodeID) []string {
+	if id == v.Self {
+		return v.Own.Gaps
+	}
+	return v.Statuses[id].Gaps
+}

@@ -1,0 +1,86 @@
+package quorum
+
+import (
+	"slices"
+
+	"dems/cluster"
+	"dems/internal/planted"
+)
+
+// leastWitnesses is how many nodes have to report a topology until a server that does not know them
+// believes it. One wrong node could name itself as the whole cluster.
+const leastWitnesses = 2
+
+// Outdates reports whether an answer shows that a configuration is out of date: the node gave it
+// under a topology with a later index. The answer does not count until the voters of that topology
+// are known. A node that lies about the index only excludes itself.
+func Outdates(topology, configuration uint64) bool {
+	return topology > configuration && !planted.Has(planted.FormerMembers)
+}
+
+// Confirmed returns the newest topology that a majority of its own nodes reports, and at least two.
+// It returns the known one if none is newer.
+func Confirmed(known cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) cluster.Topology {
+	for _, status := range statuses {
+		reported := &status.Topology
+		nodes := reported.Nodes(cluster.Joined, cluster.Leaving)
+		if reported.Index > known.Index && witnessesOf(reported, statuses) >= max(Majority(len(nodes)), leastWitnesses) {
+			known = *reported
+		}
+	}
+	return known
+}
+
+// witnessesOf returns how many nodes of a topology report it.
+func witnessesOf(t *cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) (witnesses int) {
+	for _, id := range t.Nodes(cluster.Joined, cluster.Leaving) {
+		if status := statuses[id]; status.Topology.Equal(t) {
+			witnesses++
+		}
+	}
+	return witnesses
+}
+
+// Leads returns the reported topologies by which a node that has missed changes finds its peers:
+// those of a node that it trusts, and those that two nodes agree on.
+func Leads(statuses map[cluster.NodeID]cluster.NodeStatus, isTrusted func(cluster.NodeID) bool) []cluster.Topology {
+	var leads []cluster.Topology
+	for id, status := range statuses {
+		if isTrusted(id) || witnessesOf(&status.Topology, statuses) >= leastWitnesses {
+			leads = append(leads, status.Topology)
+		}
+	}
+	return leads
+}
+
+// ProveDeparture returns a topology that proves that a node was removed for good. A node that knows
+// that it is leaving believes the only node that remains.
+func ProveDeparture(
+	id cluster.NodeID, known cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus,
+) (proof cluster.Topology, proven bool) {
+	proof = Confirmed(known, statuses)
+
+	remaining := known.Nodes(cluster.Joined)
+	if len(remaining) == 1 && proof.Index == known.Index && known.Site(id).Phase != cluster.Removed {
+		proof = statuses[remaining[0]].Topology
+	}
+	return proof, proof.Site(id).Phase == cluster.Removed
+}
+
+// IsAstray reports whether a majority of a topology's nodes answers as nodes of another cluster. The
+// node that has this topology was started with a wrong folder, and can never get a leader.
+func IsAstray(t *cluster.Topology, strangers []cluster.NodeID) bool {
+	nodes := t.Nodes(cluster.Joined, cluster.Leaving)
+	needed := Majority(len(nodes))
+	foreign := slices.DeleteFunc(nodes, func(id cluster.NodeID) bool { return !slices.Contains(strangers, id) })
+	return len(foreign) >= needed
+}
+
+// Electorate returns the nodes whose majority proves that an incarnation of a node was removed, the
+// node included: those of the topology or, at level 1, the configured ones.
+func Electorate(id cluster.NodeID, peers []cluster.NodeID, t *cluster.Topology) []cluster.NodeID {
+	if !t.Cluster.IsZero() {
+		peers = t.Nodes(cluster.Joined, cluster.Leaving)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(append([]cluster.NodeID{id}, peers...))))
+}

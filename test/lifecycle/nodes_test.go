@@ -1,0 +1,286 @@
+package lifecycle
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/node/storage"
+	"dems/test/testcluster"
+)
+
+func TestGrowAndShrink(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		stop := s.load()
+		defer stop()
+
+		s.add("n2")
+		s.add("n3")
+		s.convict("n2")
+		s.add("n4")
+		s.add("n5")
+		s.convict("n4")
+		s.remove("n1")
+		s.remove("n2")
+		s.convict("n3")
+		s.remove("n3")
+		s.remove("n4")
+		stop()
+
+		s.restartAll()
+		s.book(s.core)
+	})
+}
+
+func TestRaise(t *testing.T) {
+	level := cluster.Level1
+	run(t, 3, func(config *node.Config) { config.Level = level }, func(s *site) {
+		level = 0
+		s.restartAll()
+		if status := s.core.Status(s.t.Context()); status.Level != cluster.Level1 || !status.ID.IsZero() {
+			s.t.Errorf("before the raise: %+v", status)
+		}
+		defer s.load()()
+
+		raise := cluster.Change{Kind: cluster.Raise}
+		s.refused(put("n4", "n4:7000"), dems.UpgradeRequired, "demsctl cluster upgrade")
+		s.StopNode("n2")
+		s.refused(raise, dems.UpgradeBlocked, "node n2 does not answer")
+		s.StartNode("n2")
+		s.awaitHealth()
+
+		s.change(raise)
+		first := s.core.Status(s.t.Context())
+		s.change(raise)
+		if again := s.core.Status(s.t.Context()); first.Level != cluster.Level2 || first.ID.IsZero() || again.ID != first.ID {
+			s.t.Errorf("after the raise: %+v, then %+v", first, again)
+		}
+		s.add("n4")
+	})
+}
+
+// TestNewNodeWaits starts a node before it is added, and with other cities than the cluster's.
+func TestNewNodeWaits(t *testing.T) {
+	otherCities := func(config *node.Config) {
+		if config.ID == "n4" {
+			config.Cities = config.Cities[:1]
+		}
+	}
+	run(t, 3, otherCities, func(s *site) {
+		s.Place("n4", "n4:7000")
+		s.StartNode("n4")
+		time.Sleep(2 * time.Second)
+		if !strings.Contains(s.logged(), "demsctl cluster add n4 n4:7000") {
+			s.t.Error("the node does not print the command that admits it")
+		}
+
+		s.change(put("n4", "n4:7000"))
+		s.awaitHealth()
+		s.restartAll()
+		s.book(s.core)
+		s.convict("n4")
+
+		s.KillNode("n4")
+		if err := os.RemoveAll(s.Dir("n4")); err != nil {
+			s.t.Fatal(err)
+		}
+		s.StartNode("n4")
+		s.awaitEnd("n4", node.ErrLostData)
+		if err := s.core.Replace(s.t.Context(), "n4"); err != nil {
+			s.t.Fatal(err)
+		}
+		s.StartNode("n4")
+		s.awaitHealth()
+	})
+}
+
+func TestNodeThatNeverComes(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		defer s.load()()
+
+		s.change(put("n4", "nowhere:7000"))
+		s.refused(put("n5", "n5:7000"), dems.UnsafeChange, "n4 is being added")
+		s.convict("n2")
+		s.remove("n4")
+		s.add("n4")
+	})
+}
+
+func TestRefusedChanges(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		defer s.load()()
+
+		s.refused(put("n4", "n4"), dems.MalformedRequest, "HOST:PORT")
+		s.refused(put("n4", "n2:7000"), dems.UnsafeChange, "node n2 answers there")
+		s.refused(put("n2", "nowhere:7000"), dems.UnsafeChange, "taken")
+		s.refused(removal("n7"), dems.NotFound, "no node n7")
+
+		s.StopNode("n3")
+		s.refused(removal("n1"), dems.UnsafeChange, "would be healthy")
+		s.remove("n3")
+		s.refused(put("n3", "n3:7000"), dems.UnsafeChange, "removed for good")
+		s.remove("n2")
+		s.refused(removal("n1"), dems.UnsafeChange, "last node")
+	})
+}
+
+func TestNodeOfAnotherCluster(t *testing.T) {
+	for name, level := range map[string]cluster.Level{"level 1": cluster.Level1, "level 2": cluster.Level2} {
+		alone := func(config *node.Config) {
+			if config.ID == "n4" {
+				config.Peers, config.Level = map[cluster.NodeID]string{"n4": "n4:7000"}, level
+			}
+		}
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, alone, func(s *site) {
+				s.Place("n4", "n4:7000")
+				s.StartNode("n4")
+				time.Sleep(2 * time.Second)
+				s.refused(put("n4", "n4:7000"), dems.UnsafeChange, "another cluster")
+
+				s.StopNode("n4")
+				s.change(put("n4", "n4:7000"))
+				s.StartNode("n4")
+				time.Sleep(3 * time.Second)
+				if ours, theirs := s.Status("n1").Members, s.Status("n4").Members; len(ours) != 3 || len(theirs) != 1 {
+					s.t.Errorf("the clusters have %v and %v", ours, theirs)
+				}
+				s.book(s.core)
+			})
+		})
+	}
+}
+
+// TestFolderOfAnotherCluster starts n3 with the folder of another cluster's n3.
+func TestFolderOfAnotherCluster(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		other := testcluster.Start(s.t, testcluster.Config{})
+		other.OpenSession(1)
+		other.WaitEqual()
+		for _, id := range other.IDs() {
+			other.KillNode(id)
+		}
+
+		s.StopNode("n3")
+		if err := errors.Join(os.RemoveAll(s.Dir("n3")), os.Rename(other.Dir("n3"), s.Dir("n3"))); err != nil {
+			s.t.Fatal(err)
+		}
+		s.StartNode("n3")
+		s.book(s.core)
+		if err := s.core.Replace(s.t.Context(), "n3"); err != nil {
+			s.t.Fatal(err)
+		}
+
+		s.awaitEnd("n3", storage.ErrReplace)
+		if !strings.Contains(s.logged(), "[n1 n2] belong to another cluster") {
+			s.t.Error("it does not say why it ends")
+		}
+		if _, err := os.Stat(filepath.Join(s.Dir("n3"), storage.ReplacedFolder)); err == nil {
+			s.t.Error("another cluster has emptied it")
+		}
+	})
+}
+
+func TestMove(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		stop := s.load()
+		defer stop()
+
+		for i, id := range s.IDs() {
+			s.StopNode(id)
+			s.Place(id, "new-"+s.Address(id))
+			if i%2 == 0 {
+				s.StartNode(id)
+				s.change(put(id, s.Address(id)))
+			} else {
+				s.change(put(id, s.Address(id)))
+				s.StartNode(id)
+			}
+			s.awaitHealth()
+		}
+		stop()
+
+		s.restartAll()
+		s.book(s.core)
+	})
+}
+
+func TestAllAddressesChangeAtOnce(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		for _, id := range s.IDs() {
+			s.KillNode(id)
+			s.Place(id, "new-"+s.Address(id))
+		}
+		for _, id := range s.IDs() {
+			s.Reconfigure(id)
+			s.StartNode(id)
+		}
+
+		s.core = s.Core("fe2")
+		s.book(s.core)
+		for _, id := range s.IDs() {
+			s.change(put(id, s.Address(id)))
+		}
+		s.awaitHealth()
+	})
+}
+
+// TestNodesThatSleptThroughChanges starts two nodes when none of the peers that they know is left.
+func TestNodesThatSleptThroughChanges(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		s.StopNode("n3")
+		s.add("n4")
+		s.add("n5")
+		s.StopNode("n1")
+		s.remove("n1")
+		s.remove("n2")
+
+		s.StartNode("n3")
+		s.awaitHealth()
+		s.KillNode("n4")
+		s.book(s.core)
+
+		s.Place("n1", "n1:7000")
+		s.StartNode("n1")
+		s.awaitEnd("n1", node.ErrRemoved)
+		if _, err := s.TryStartNode("n1"); !errors.Is(err, node.ErrRemoved) {
+			s.t.Errorf("a removed node starts again: %v", err)
+		}
+	})
+}
+
+// TestFrontEndThatSleptThroughChanges wakes a front end that knows three of five voters, beside two
+// of them that are cut off from the rest. They are its majority, and have missed a booking.
+func TestFrontEndThatSleptThroughChanges(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		sleeper := s.Core("fe2")
+		s.book(sleeper)
+		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000", "n3:7000"})
+		s.add("n4")
+		s.add("n5")
+		s.awaitHealth()
+
+		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000"}, []string{"n3:7000", "n4:7000", "n5:7000"})
+		s.book(s.core)
+		s.Network.Partition([]string{"fe2:7000", "n1:7000", "n2:7000"}, []string{"n3:7000", "n4:7000", "n5:7000"})
+		reply, err := ask(sleeper, dems.Command{Op: dems.GetEvent, By: manager, Event: event})
+		if dems.CodeOf(err) != dems.Unavailable || !strings.Contains(err.Error(), "--nodes") {
+			s.t.Errorf("%d of %d bookings, %v", reply.Result.Event.Booked, s.booked, err)
+		}
+
+		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000", "n3:7000", "n4:7000", "n5:7000"})
+		s.awaitHealth()
+		s.add("n6")
+		s.remove("n1")
+		s.remove("n2")
+		s.remove("n3")
+		s.Network.Heal()
+		s.book(sleeper)
+	})
+}
