@@ -16,12 +16,19 @@ const (
 	lineBytes  = 64 << 10       // a record of a city log is shorter
 )
 
-// ErrDamaged means that the data is not a whole backup as it was written.
+// ErrDamaged means that the data is not a whole backup as it was written, unless the error
+// also wraps cluster.ErrNewer.
 var ErrDamaged = errors.New("damaged backup")
 
 func damaged(format string, arguments ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, arguments...))
 }
+
+// newerError says that a backup is too new for this program. It wraps ErrDamaged, too, by which
+// callers tell a backup that they cannot use from a source that has failed.
+type newerError struct{ error }
+
+func (e newerError) Unwrap() []error { return []error{e.error, ErrDamaged} }
 
 // Head describes the content of a backup.
 type Head struct {

@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -39,6 +40,9 @@ func NewReader(from io.Reader) (*Reader, error) {
 		return nil, r.err
 	case string(start[:len(name)]) != name:
 		return nil, damaged("this is no backup")
+	case start[len(name)] > magic[len(name)]:
+		return nil, newerError{fmt.Errorf("the backup has version %d of the format: %w", start[len(name)],
+			cluster.ErrNewer)}
 	case string(start) != magic:
 		return nil, damaged("it has version %d of the format, and this program reads only version %d", start[len(name)],
 			magic[len(name)])
@@ -175,6 +179,17 @@ func (r *Reader) take(data []byte, err error) {
 	}
 }
 
+// skipRest reads to the end. It returns nil if everything was right.
+func (r *Reader) skipRest() (err error) {
+	for err == nil {
+		_, _, err = r.Records()
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
 // Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
 // and the size in bytes. It takes as much memory as the state.
 func Verify(from io.Reader) (Head, int64, error) {
@@ -183,19 +198,25 @@ func Verify(from io.Reader) (Head, int64, error) {
 		return Head{}, 0, err
 	}
 	machine, err := fsm.Restore(r.State(), r.head.Cities)
+	if err == nil && machine.Cities().String() != r.head.Cities.String() { // from level 2 on, it has its own
+		err = damaged("its head and its state differ about the cities")
+	}
 	if err == nil {
 		err = r.head.Describes(machine.BackupID(), machine.Logs())
 	}
 	switch {
 	case r.err != nil:
 		err = r.err // the more precise error
+	case errors.Is(err, cluster.ErrNewer):
+		// Only the checksum tells a newer state from one whose version is damaged.
+		err = cmp.Or(r.skipRest(), error(newerError{fmt.Errorf("the state in the backup: %w", cluster.ErrNewer)}))
 	case errors.Is(err, fsm.ErrSnapshot):
 		err = damaged("its state: %v", err)
 	}
-	for err == nil {
-		_, _, err = r.Records()
+	if err == nil {
+		err = r.skipRest()
 	}
-	if !errors.Is(err, io.EOF) {
+	if err != nil {
 		return Head{}, 0, err
 	}
 	return r.head, r.size, nil

@@ -17,7 +17,8 @@ const readBuffer = 1 << 20
 
 // Restore fills the data folder of a node of a new cluster from a backup, and returns the backup's
 // head. The folder must be empty or not exist. After an error, a node can start with all of it or
-// with nothing. If there are cities, they must be those of the backup.
+// with nothing. If there are cities, they must be those of the backup. The cluster keeps the
+// level of the backup.
 //
 // Restore reads the backup twice: it checks everything, as a starting node does, before it writes
 // anything. It takes as much memory as the state.
@@ -28,8 +29,8 @@ func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir st
 	}
 	head, _, err := backup.Verify(source)
 	if err == nil && len(cities) > 0 && cities.String() != head.Cities.String() {
-		err = fmt.Errorf("the backup is of a cluster with the cities %s, not %s: the cities of a cluster do not change",
-			head.Cities, cities)
+		err = fmt.Errorf("the backup is of a cluster with the cities %s, not %s: "+
+			"the cities of a cluster do not change in a restore", head.Cities, cities)
 	}
 	if err != nil {
 		return backup.Head{}, err

@@ -1,5 +1,7 @@
 package storage
 
+import "dems/cluster"
+
 // StoredCities returns the cities that a data folder was made or restored for, as dems.Cities.String
 // has them. It returns "" for a new folder, and changes nothing.
 func StoredCities(dir string) (string, error) {
@@ -13,4 +15,19 @@ func StoredCities(dir string) (string, error) {
 		return "", err
 	}
 	return restored.Cities, nil
+}
+
+// StoredLevel returns the highest level of which a data folder has held data. From level 2 on, a node
+// takes its cities from the folder. It returns 0 for a new folder, and changes nothing.
+func StoredLevel(dir string) (cluster.Level, error) {
+	marker, found, err := readMarker(dir)
+	if found || err != nil {
+		return cluster.Level(marker.Format), err
+	}
+
+	restored, err := readRestoration(dir)
+	if restored == nil {
+		return 0, err
+	}
+	return cluster.Level(restored.Format), nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"dems/cluster"
 	"dems/internal/durable"
 	"dems/internal/planted"
 	"dems/quorum"
@@ -125,6 +126,9 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 	path := filepath.Join(config.Dir, removalFile)
 	data, err := readFile(config.Dir, removalFile)
 	if data == nil {
+		return nil, err
+	}
+	if _, _, err := readMarker(config.Dir); errors.Is(err, cluster.ErrNewer) { // so is the proof, then
 		return nil, err
 	}
 	removal, err := decodeRemoval(data)

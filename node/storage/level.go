@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"dems/cluster"
+	"dems/fsm"
 
 	"github.com/go-json-experiment/json"
 )
@@ -49,6 +50,16 @@ func (m *marking) raise(level cluster.Level) error {
 	}
 	return m.update(func(marker *Marker) { marker.Format = max(marker.Format, int(level)) })
 }
+
+// snapshotHead is a writer that keeps the first bytes of a snapshot, which name its level.
+type snapshotHead []byte
+
+func (h *snapshotHead) Write(data []byte) (int, error) {
+	*h = append(*h, data[:min(len(data), fsm.SnapshotHeadBytes-len(*h))]...)
+	return len(data), nil
+}
+
+func (h *snapshotHead) level() cluster.Level { return fsm.LevelOfSnapshot(*h) }
 
 // WishLevel records the level at which the cluster that this node founds is to begin.
 func (f *Folder) WishLevel(level cluster.Level) error {

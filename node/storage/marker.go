@@ -25,7 +25,7 @@ type Marker struct {
 	Format      int            `json:"format"`
 	ID          cluster.NodeID `json:"id"`
 	Incarnation uint64         `json:"incarnation"` // grows each time the node is emptied and added again
-	Cities      string         `json:"cities"`      // as dems.Cities.String; the state cannot be read with others
+	Cities      string         `json:"cities"`      // as dems.Cities.String; a log without a snapshot begins with them
 	// Backup is what the cluster was restored from. Nodes with different ones do not connect.
 	Backup cluster.BackupID `json:"backup,omitzero"`
 	// FoundingLevel is the level at which the node wants the cluster to begin that it has founded.
@@ -42,19 +42,47 @@ func (m *Marker) checkFormat(what string) error {
 	if m.Format >= markerFormat && m.Format <= int(cluster.MaxLevel) {
 		return nil
 	}
+	return formatError{what, m.Format}
+}
 
+// formatError says that a file has a format that this program does not know.
+type formatError struct {
+	what   string
+	format int
+}
+
+func (e formatError) Error() string {
 	newer := ""
-	if m.Format > markerFormat {
+	if e.Is(cluster.ErrNewer) {
 		newer = "it is newer than this program; "
 	}
-	return fmt.Errorf("%s has format %d and this program knows formats %d to %d: %suse the program that wrote it",
-		what, m.Format, markerFormat, cluster.MaxLevel, newer)
+	return fmt.Sprintf("%s has format %d and this program knows formats %d to %d: %suse the program that wrote it",
+		e.what, e.format, markerFormat, cluster.MaxLevel, newer)
+}
+
+func (e formatError) Is(target error) bool {
+	return target == cluster.ErrNewer && e.format > int(cluster.MaxLevel)
+}
+
+// checkNotNewer returns an error if a JSON file has a newer format. It reads no other member: their
+// types may have changed.
+func checkNotNewer(path string, data []byte) error {
+	var file struct {
+		Format int `json:"format"`
+	}
+	if json.Unmarshal(data, &file) == nil && file.Format > int(cluster.MaxLevel) {
+		return formatError{path, file.Format}
+	}
+	return nil
 }
 
 // readMarker returns the marker of a data folder; found is false if there is none.
 func readMarker(dir string) (marker Marker, found bool, err error) {
 	data, err := readFile(dir, markerFile)
 	if data == nil {
+		return Marker{}, false, err
+	}
+	if err := checkNotNewer(filepath.Join(dir, markerFile), data); err != nil {
 		return Marker{}, false, err
 	}
 	if err := json.Unmarshal(data, &marker); err != nil {

@@ -26,13 +26,13 @@ import (
 const (
 	restoringFile     = "restoring.json"
 	restoredFile      = "restored.json"
-	restorationFormat = 1
+	restorationFormat = 1 // of a backup of level 1
 	restoredTerm      = 1 // in which a restored log begins, as a new one does
 )
 
 // restoration is the content of restored.json.
 type restoration struct {
-	Format int              `json:"format"`
+	Format int              `json:"format"` // the level of the state; it becomes the format of node.json
 	Backup cluster.BackupID `json:"backup"`
 	Cities string           `json:"cities"`
 }
@@ -48,10 +48,13 @@ func readRestoration(dir string) (*restoration, error) {
 		return nil, err
 	}
 	path, r := filepath.Join(dir, restoredFile), new(restoration)
+	if err := checkNotNewer(path, data); err != nil {
+		return nil, err
+	}
 	if err := json.Unmarshal(data, r); err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w): empty the folder and restore the backup again", path, err)
 	}
-	if !bytes.Equal(encodeJSON(r), data) || r.Format != restorationFormat || r.Backup.Index == 0 {
+	if !bytes.Equal(encodeJSON(r), data) || r.Format < restorationFormat || r.Backup.Index == 0 {
 		return nil, fmt.Errorf("%s is damaged, or another version wrote it: empty the folder and restore the backup "+
 			"again", path)
 	}
@@ -63,6 +66,7 @@ func readRestoration(dir string) (*restoration, error) {
 type Restoration struct {
 	dir    string
 	backup cluster.BackupID
+	cities dems.Cities
 	store  *raft.FileSnapshotStore
 	lock   *os.File
 }
@@ -78,9 +82,9 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 	if err != nil {
 		return nil, err
 	}
-	r := &Restoration{dir: dir, backup: backup, lock: lock}
+	r := &Restoration{dir: dir, backup: backup, cities: cities, lock: lock}
 	if err = checkEmpty(dir); err == nil {
-		err = r.begin(cities)
+		err = r.begin()
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -89,8 +93,8 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 }
 
 // begin marks the folder, and deletes what an interrupted restoration has left.
-func (r *Restoration) begin(cities dems.Cities) error {
-	err := replaceFile(r.dir, restoringFile, encodeJSON(restoration{restorationFormat, r.backup, cities.String()}))
+func (r *Restoration) begin() error {
+	err := r.mark(cluster.Level1)
 	if err == nil {
 		err = errors.Join(r.deleteContent(), os.Mkdir(filepath.Join(r.dir, CityLogFolder), 0o700))
 	}
@@ -101,6 +105,11 @@ func (r *Restoration) begin(cities dems.Cities) error {
 		return fmt.Errorf("restore into data folder %s: %w", r.dir, err)
 	}
 	return nil
+}
+
+// mark writes restoring.json for a state of a level.
+func (r *Restoration) mark(level cluster.Level) error {
+	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(level), r.backup, r.cities.String()}))
 }
 
 // checkEmpty makes sure that a folder holds nothing but what an interrupted restoration has left.
@@ -130,15 +139,19 @@ func (r *Restoration) deleteContent() error {
 		os.RemoveAll(filepath.Join(r.dir, CityLogFolder)))
 }
 
-// State writes the state that write returns.
+// State writes the state that write returns, and marks the folder with its level.
 func (r *Restoration) State(write func(io.Writer) error) error {
+	var head snapshotHead
 	sink, err := r.store.Create(raft.SnapshotVersionMax, r.backup.Index, restoredTerm, raft.Configuration{}, 0, nil)
 	if err == nil {
-		if err = write(sink); err == nil {
+		if err = write(io.MultiWriter(sink, &head)); err == nil {
 			err = sink.Close()
 		} else {
 			err = errors.Join(err, sink.Cancel())
 		}
+	}
+	if err == nil && head.level() > cluster.Level1 {
+		err = r.mark(head.level())
 	}
 	if err != nil {
 		return fmt.Errorf("restore into data folder %s: %w", r.dir, err)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"dems/fsm"
 	"dems/internal/durable"
 	"dems/node/election"
 
@@ -79,18 +78,18 @@ func (s *Snapshots) Remove(id string) error {
 type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
-	head      []byte // the first bytes, which name the level
+	head      snapshotHead
 }
 
 func (s *snapshotSink) Write(data []byte) (int, error) {
-	s.head = append(s.head, data[:min(len(data), fsm.SnapshotHeadBytes-len(s.head))]...)
+	_, _ = s.head.Write(data) // never fails
 	n, err := s.SnapshotSink.Write(data)
 	return n, s.report(err)
 }
 
 // Close marks the folder with the snapshot's level before the snapshot gets its name.
 func (s *snapshotSink) Close() error {
-	if err := s.snapshots.marking.raise(fsm.LevelOfSnapshot(s.head)); err != nil {
+	if err := s.snapshots.marking.raise(s.head.level()); err != nil {
 		return errors.Join(s.report(err), s.Cancel())
 	}
 	return s.report(s.SnapshotSink.Close())

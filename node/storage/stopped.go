@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/cluster"
 	"dems/node/election"
 
 	"github.com/hashicorp/raft"
@@ -22,8 +23,8 @@ var ErrNoData = errors.New("holds no data")
 // Stopped is the data folder of a stopped node, open for reading only. Its errors name the file. They
 // never advise to replace the node, because the folder may be the last copy.
 type Stopped struct {
-	Cities dems.Cities
-	Notes  []string // about damage that does no harm, and entries that are left out
+	Cities dems.Cities // with which a log without a snapshot begins
+	Notes  []string    // about damage that does no harm, and entries that are left out
 
 	dir    string
 	lock   *os.File
@@ -165,6 +166,9 @@ func (s *Stopped) ReadSnapshot(restore func(io.Reader) (index uint64, err error)
 
 	hash := election.NewSnapshotHash()
 	index, err := restore(io.TeeReader(state, hash))
+	if errors.Is(err, cluster.ErrNewer) {
+		return fmt.Errorf("%s: %w", state.Name(), err)
+	}
 	if err != nil {
 		return fmt.Errorf("%s is damaged, or not of the cities in %s: %w", state.Name(), markerFile, err)
 	}
