@@ -58,10 +58,7 @@ func (m *metrics) watch(s *server) error {
 	gauge("queries_waiting", "Query calls being served.", nil, func() float64 { return float64(len(s.queries)) })
 	gauge("recent_votes_bytes", "Results kept for recent votes.", nil,
 		func() float64 { return float64(s.state.recent.size()) })
-	for _, named := range s.config.Cities {
-		gauge("city_log_bytes", "Size of a city log.", prometheus.Labels{"city": named.City.String()},
-			func() float64 { return float64(s.state.logs.Size(named.City)) })
-	}
+	m.MustRegister(cityLogSizes(s.state))
 	for _, code := range cluster.ProblemCodes() {
 		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
 			gauge("problem", "1 while the node has a problem, by code.", prometheus.Labels{"code": string(code)},
@@ -75,6 +72,18 @@ func (m *metrics) watch(s *server) error {
 		return fmt.Errorf("node metrics: %w", err)
 	}
 	return nil
+}
+
+// cityLogSizes has a gauge for each city that the state has when the metrics are read.
+func cityLogSizes(state *stateMachine) prometheus.CollectorFunc {
+	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of a city log.", []string{"city"}, nil)
+
+	return func(gauges chan<- prometheus.Metric) {
+		for _, named := range state.cities() {
+			size := float64(state.logs.Size(named.City))
+			gauges <- prometheus.MustNewConstMetric(description, prometheus.GaugeValue, size, named.City.String())
+		}
+	}
 }
 
 func oneIf(condition bool) float64 {

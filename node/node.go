@@ -136,6 +136,9 @@ func (r *replica) openState(measured *metrics) error {
 	r.state.faults = newFaults(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
 	if meta := r.folder.Newest; meta != nil {
 		machine, err := r.restore(meta)
+		if errors.Is(err, cluster.ErrNewer) {
+			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, r.config.DataDir, err)
+		}
 		if err != nil {
 			return fmt.Errorf("snapshot %s in %s cannot be restored: %w: %w", meta.ID,
 				r.config.DataDir, err, storage.ErrReplace)
@@ -157,7 +160,7 @@ func (r *replica) openState(measured *metrics) error {
 	}
 	var err error
 	r.state.logs, err = citylog.Open(citylog.Config{
-		Dir: filepath.Join(r.config.DataDir, storage.CityLogFolder), Cities: r.config.Cities, State: r.state,
+		Dir: filepath.Join(r.config.DataDir, storage.CityLogFolder), Cities: r.state.cities(), State: r.state,
 		Directory: r.peers, Logger: r.config.Logger,
 	})
 	return err

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"slices"
 	"time"
 
 	"dems/backup"
+	"dems/cluster"
 	"dems/fsm"
 	"dems/node/election"
 	"dems/node/storage"
@@ -19,7 +21,8 @@ type Recovered struct {
 	Head             backup.Head
 	LastOperation    time.Time // the latest time of any ordered operation; zero if there was none
 	Events, Bookings int
-	Notes            []string // for the operator: what was rebuilt or left out, each with its file
+	Notes            []string      // for the operator: what was rebuilt or left out, each with its file
+	Level            cluster.Level // that a restored cluster has
 }
 
 // Recover writes a backup of the data folder of a stopped node: its newest snapshot and the entries
@@ -36,24 +39,21 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	}
 	defer folder.Close() // only read
 
-	r := recovery{machine: fsm.New(folder.Cities)}
+	r := recovery{dir: dir, machine: fsm.New(folder.Cities)}
+	defer r.close()
 	if err := folder.ReadSnapshot(r.restore); err != nil {
 		return Recovered{}, err
 	}
-	for _, log := range r.machine.Logs() {
-		file, err := openRecordFile(ctx, dir, log)
-		if err != nil {
-			return Recovered{}, err
-		}
-		defer file.close()
-		r.logs = append(r.logs, file)
+	if err := r.openLogs(ctx); err != nil {
+		return Recovered{}, err
 	}
-	if err := folder.ReadEntries(ctx, r.apply); err != nil {
+	err = folder.ReadEntries(ctx, func(entry *raft.Log) error { return r.apply(ctx, entry) })
+	if err != nil {
 		return Recovered{}, err
 	}
 
 	state := r.machine.Snapshot()
-	recovered := Recovered{Head: backup.HeadOf(state), Notes: folder.Notes}
+	recovered := Recovered{Head: backup.HeadOf(state), Notes: folder.Notes, Level: state.Level()}
 	recovered.Events, recovered.Bookings = state.Counts()
 	if state.Clock() > 0 {
 		recovered.LastOperation = time.UnixMilli(int64(state.Clock())).UTC()
@@ -72,8 +72,31 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 
 // recovery is a state and its city logs while they are read from a data folder.
 type recovery struct {
+	dir     string
 	machine *fsm.Machine
 	logs    []*recordFile // in the order of the cities
+}
+
+// openLogs opens the logs of the cities that are new in the state.
+func (r *recovery) openLogs(ctx context.Context) error {
+	for i, log := range r.machine.Logs() {
+		if i < len(r.logs) && r.logs[i].city == log.City {
+			continue
+		}
+
+		file, err := openRecordFile(ctx, r.dir, log)
+		if err != nil {
+			return err
+		}
+		r.logs = slices.Insert(r.logs, i, file)
+	}
+	return nil
+}
+
+func (r *recovery) close() {
+	for _, file := range r.logs {
+		file.close()
+	}
 }
 
 func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
@@ -86,7 +109,7 @@ func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
 }
 
 // apply applies the two types of entries that Raft gives to the state machine of a running node.
-func (r *recovery) apply(entry *raft.Log) (err error) {
+func (r *recovery) apply(ctx context.Context, entry *raft.Log) (err error) {
 	var applied fsm.Applied
 	switch entry.Type {
 	case raft.LogCommand:
@@ -97,6 +120,9 @@ func (r *recovery) apply(entry *raft.Log) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if applied.Kind == cluster.ChangeEntry {
+		return r.openLogs(ctx)
 	}
 
 	for _, record := range applied.Records {

@@ -91,18 +91,19 @@ func (s *server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 	reply := cluster.QueryReply{
 		Node: s.state.node.Node, Incarnation: s.state.node.Number, Answers: make([]cluster.Answer, len(batch.Queries)),
 	}
-	s.answer(ctx, &batch, &reply)
+	cities := s.answer(ctx, &batch, &reply)
 	if err := s.gone(); err != nil { // perhaps while it was being answered
 		return cluster.QueryReply{}, err
 	}
-	return reply, s.record(ctx, batch.Queries, &reply)
+	return reply, s.record(ctx, cities, batch.Queries, &reply)
 }
 
 // answer answers queries. Long answers come from pictures of the events, so they do not hold up the
-// entries that follow.
-func (s *server) answer(ctx context.Context, batch *cluster.QueryBatch, reply *cluster.QueryReply) {
+// entries that follow. It returns the cities of the state that has answered.
+func (s *server) answer(ctx context.Context, batch *cluster.QueryBatch, reply *cluster.QueryReply) (cities dems.Cities) {
 	answerShort := func(machine *fsm.Machine) {
 		reply.Applied, reply.Topology = machine.Index(), machine.Topology().Index
+		cities = machine.Cities()
 		for i := range batch.Queries {
 			if q := &batch.Queries[i]; q.Kind != cluster.BrowseQuery && !q.IsList() {
 				reply.Answers[i] = machine.Query(q)
@@ -129,6 +130,7 @@ func (s *server) answer(ctx context.Context, batch *cluster.QueryBatch, reply *c
 			reply.Answers[i] = present.List(q)
 		}
 	}
+	return cities
 }
 
 // mayAnswer returns an error unless front ends may see the node's state.
@@ -163,7 +165,9 @@ func checkQueries(queries []cluster.Query) error {
 
 // record writes reads into the cities' logs of reads. Each record has the index at which its answer
 // holds.
-func (r *replica) record(ctx context.Context, queries []cluster.Query, reply *cluster.QueryReply) error {
+func (r *replica) record(
+	ctx context.Context, cities dems.Cities, queries []cluster.Query, reply *cluster.QueryReply,
+) error {
 	var reads []citylog.Read
 	for i := range queries {
 		q := &queries[i]
@@ -176,7 +180,7 @@ func (r *replica) record(ctx context.Context, queries []cluster.Query, reply *cl
 		}
 		results[0].Sequence = reply.Applied
 		line := fsm.AppendRecord(nil, &q.Command, &results[0])
-		for _, city := range fsm.RecordCities(nil, r.config.Cities, &q.Command, results[0].Code) {
+		for _, city := range fsm.RecordCities(nil, cities, &q.Command, results[0].Code) {
 			reads = append(reads, citylog.Read{City: city, Line: line})
 		}
 	}
@@ -237,7 +241,7 @@ func (s *server) CityLog(_ context.Context, city dems.City, first uint64, maxByt
 	if err := s.gone(); err != nil {
 		return cluster.CityLogPage{}, err
 	}
-	if !s.config.Cities.Has(city) {
+	if !s.state.cities().Has(city) {
 		return cluster.CityLogPage{}, cluster.NewReplicaError(cluster.BadRequest,
 			fmt.Errorf("there is no city %q", city))
 	}

@@ -71,6 +71,13 @@ func (s *stateMachine) CityLog(city dems.City) (records uint64, chain cluster.Di
 	return s.machine.CityLog(city)
 }
 
+// cities returns the cities of the state. The caller must not change them.
+func (s *stateMachine) cities() dems.Cities {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.machine.Cities()
+}
+
 // view calls look with the state. The state does not change until look returns, and must not be
 // kept.
 func (s *stateMachine) view(look func(*fsm.Machine)) {
@@ -137,7 +144,7 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 	return responses
 }
 
-// notify counts incidents, applies revocations and wakes the replica manager.
+// notify counts incidents, follows the topology, applies revocations and wakes the replica manager.
 func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	for i := range applied.Incidents {
 		if !s.isReplayed(entry) {
@@ -146,6 +153,7 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	}
 	if applied.Topology == entry.Index {
 		s.followTopology()
+		s.logs.Add(s.cities())
 	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
@@ -261,6 +269,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.mu.Unlock()
 	s.history.restored(machine.Index(), machine.Digest())
 	s.followTopology()
+	s.logs.Add(machine.Cities())
 	s.logs.Restored(machine)
 	s.snapshotFailure.Store(nil)
 	s.revoke()

@@ -23,7 +23,7 @@ type Gap struct {
 
 // Gaps returns the logs that lack records. It is safe for concurrent use.
 func (l *Logs) Gaps() (gaps []Gap) {
-	for _, log := range l.logs {
+	for _, log := range l.all() {
 		if gap := log.gap.Load(); gap != nil {
 			gaps = append(gaps, *gap)
 		}
@@ -37,7 +37,7 @@ func (r *readable) showGap(lasting bool) {
 
 // inspect starts the repair of every log whose file is not as it was written.
 func (l *Logs) inspect(ctx context.Context) error {
-	for _, log := range l.logs {
+	for _, log := range l.all() {
 		w := log.writer
 		if w == nil {
 			continue
@@ -104,7 +104,7 @@ func (l *Logs) verify(ctx context.Context) {
 		case <-l.doubts:
 		}
 
-		for _, log := range l.logs {
+		for _, log := range l.all() {
 			if log.doubted.Swap(false) && log.isGarbled(ctx) {
 				log.garbled.Store(true)
 			}

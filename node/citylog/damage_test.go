@@ -58,7 +58,7 @@ func withLog(t *testing.T, name string, hasPeer bool, body func(t *testing.T, lo
 
 func (r *running) suffer(mishap func(path string, data []byte) error) {
 	r.t.Helper()
-	if err := mishap(r.logs[0].path, readFile(r.t, r.config.Dir, "MTL.log")); err != nil {
+	if err := mishap(r.find(mtl).path, readFile(r.t, r.config.Dir, "MTL.log")); err != nil {
 		r.t.Fatal(err)
 	}
 }

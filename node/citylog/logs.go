@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/durable"
 	"dems/internal/wait"
 )
 
@@ -36,8 +34,8 @@ var (
 
 // Config says where the logs are and what they are compared with.
 type Config struct {
-	Dir    string // made if it is not there
-	Cities dems.Cities
+	Dir    string      // made if it is not there
+	Cities dems.Cities // of the state when the logs are opened; Add adds others
 	// State is the replicated state. Its method is called concurrently with everything.
 	State   State
 	Sources []Source // the peers
@@ -55,8 +53,8 @@ type State interface {
 // Logs are the city logs of one node.
 type Logs struct {
 	config  Config
-	logs    []*log     // in the order of the cities
-	start   []position // of the state when the logs were opened
+	logs    atomic.Pointer[[]*log] // only grows, so that positions keep their places
+	start   []position             // of the state when the logs were opened
 	queue   chan message
 	fetched chan fetched
 	reads   chan []Read
@@ -67,11 +65,12 @@ type Logs struct {
 }
 
 // message is records to append, the state of a snapshot that was installed, or a request to make
-// records durable.
+// records durable or to add cities.
 type message struct {
 	records  []fsm.Record
-	restored []position // by city
+	restored []position // by log
 	sync     *syncRequest
+	add      *addRequest
 }
 
 type syncRequest struct {
@@ -92,23 +91,11 @@ type fetched struct {
 // the files.
 func Open(config Config) (*Logs, error) {
 	l := &Logs{
-		config: config, queue: make(chan message, queueLimit), fetched: make(chan fetched, len(config.Cities)),
+		config: config, queue: make(chan message, queueLimit), fetched: make(chan fetched, dems.MaxCities),
 		reads: make(chan []Read, queueLimit), done: make(chan struct{}), held: heldBytes, doubts: wait.NewSignal(),
 	}
-	err := errors.Join(os.MkdirAll(config.Dir, 0o700), durable.SyncFolder(filepath.Dir(config.Dir)))
-	for _, named := range config.Cities {
-		if err != nil {
-			break
-		}
-		var log *log
-		if log, err = openLog(config.Dir, named.City); err == nil {
-			l.logs = append(l.logs, log)
-		}
-	}
-	if err == nil {
-		err = durable.SyncFolder(config.Dir)
-	}
-	if err != nil {
+	l.logs.Store(new([]*log))
+	if err := l.open(config.Cities); err != nil {
 		return nil, errors.Join(fmt.Errorf("city logs: %w", err), l.Close())
 	}
 	l.start = l.positions(config.State)
@@ -120,7 +107,7 @@ func (l *Logs) Close() error { return l.each((*writer).close) }
 
 // each calls do for every log that is not being fetched, and joins the errors.
 func (l *Logs) each(do func(*writer) error) (err error) {
-	for _, log := range l.logs {
+	for _, log := range l.all() {
 		if log.writer != nil {
 			err = errors.Join(err, do(log.writer))
 		}
@@ -128,15 +115,14 @@ func (l *Logs) each(do func(*writer) error) (err error) {
 	return err
 }
 
-func (l *Logs) find(city dems.City) *log {
-	if i := l.config.Cities.Index(city); i >= 0 {
-		return l.logs[i]
-	}
-	return nil
-}
-
 // Size returns how many bytes of a city's log have been written.
-func (l *Logs) Size(city dems.City) int64 { return l.find(city).shown.Load().end.offset }
+func (l *Logs) Size(city dems.City) int64 {
+	log := l.find(city)
+	if log == nil {
+		return 0
+	}
+	return log.shown.Load().end.offset
+}
 
 // Append adds ordered records in the order in which they were applied. It skips records that a log
 // already has, and waits while the queue is full. It must be called by one goroutine. The records
@@ -154,8 +140,8 @@ func (l *Logs) Restored(state State) {
 }
 
 func (l *Logs) positions(state State) []position {
-	all := make([]position, len(l.logs))
-	for i, log := range l.logs {
+	all := make([]position, len(l.all()))
+	for i, log := range l.all() {
 		all[i].records, all[i].chain = state.CityLog(log.city)
 	}
 	return all

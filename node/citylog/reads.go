@@ -37,23 +37,32 @@ type readLog struct {
 // writeReads writes the records of reads until ctx ends, and then what is left. It never makes them
 // durable. Nobody depends on them, so a failed write costs no more than the records.
 func (l *Logs) writeReads(ctx context.Context) {
-	logs := make([]readLog, len(l.logs))
-	for i, log := range l.logs {
-		logs[i].path = filepath.Join(l.config.Dir, log.city.String()+".reads.log")
-		defer func() { _ = logs[i].file.Close() }() // an error for one that was never opened
-	}
+	logs := make(map[dems.City]*readLog)
+	defer func() {
+		for _, log := range logs {
+			_ = log.file.Close() // an error for one that was never opened
+		}
+	}()
+
 	for failed := false; ctx.Err() == nil || len(l.reads) > 0; {
 		select {
 		case <-ctx.Done():
 		case reads := <-l.reads:
 			for _, read := range reads {
-				if i := l.config.Cities.Index(read.City); i >= 0 {
-					logs[i].waiting = append(logs[i].waiting, read.Line...)
+				if !read.City.Valid() { // it becomes the name of a file
+					continue
 				}
+
+				log := logs[read.City]
+				if log == nil {
+					log = &readLog{path: filepath.Join(l.config.Dir, read.City.String()+".reads.log")}
+					logs[read.City] = log
+				}
+				log.waiting = append(log.waiting, read.Line...)
 			}
 		}
-		for i := range logs {
-			if log := &logs[i]; len(log.waiting) > 0 && (len(l.reads) == 0 || len(log.waiting) >= bufferBytes) {
+		for _, log := range logs {
+			if len(log.waiting) > 0 && (len(l.reads) == 0 || len(log.waiting) >= bufferBytes) {
 				err := log.write()
 				if err != nil && !failed {
 					l.config.Logger.Warn("reads are not recorded", "error", err)

@@ -27,17 +27,10 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, l.Close())
 	}()
-	for _, log := range l.logs {
-		if log.writer.shortened {
-			l.config.Logger.Error("a city log was truncated or deleted and is being repaired; never rotate these files",
-				"path", log.path, "records", log.writer.end.records)
+	for i, log := range l.all() {
+		if err := l.begin(working, log, l.start[i]); err != nil {
+			return err
 		}
-	}
-	if err := l.compareAll(working, l.start); err != nil {
-		return err
-	}
-	for _, log := range l.logs {
-		l.doubt(log) // Open has read only what follows the last checkpoint
 	}
 
 	inspections := time.NewTicker(inspectInterval)
@@ -78,6 +71,9 @@ func (l *Logs) handle(ctx context.Context, m message) error {
 		if err := l.record(ctx, record); err != nil {
 			return err
 		}
+	}
+	if m.add != nil {
+		return l.add(ctx, m.add)
 	}
 	if m.restored != nil {
 		return l.compareAll(ctx, m.restored)
@@ -132,10 +128,9 @@ func (l *Logs) confirm(ctx context.Context, log *log, record fsm.Record) error {
 	return l.record(ctx, record)
 }
 
-// compareAll compares the logs with the replicated state, after the start or after a snapshot was
-// installed.
+// compareAll compares the logs with the replicated state after a snapshot was installed.
 func (l *Logs) compareAll(ctx context.Context, state []position) (err error) {
-	for i, log := range l.logs {
+	for i, log := range l.all() {
 		if err == nil {
 			err = l.compare(ctx, log, state[i])
 		}
@@ -229,7 +224,7 @@ func (l *Logs) sync(ctx context.Context, state State) error {
 		return err
 	}
 
-	for _, log := range l.logs {
+	for _, log := range l.all() {
 		if records, _ := state.CityLog(log.city); log.writer == nil || log.writer.end.records < records {
 			if err := l.startFetching(ctx, log, nil); err != nil {
 				return err

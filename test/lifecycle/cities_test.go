@@ -1,0 +1,204 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/node/storage"
+	"dems/test/testcluster"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Calgary sorts before the first cities, and Vancouver after them.
+var (
+	calgary   = dems.NamedCity{City: dems.City{'C', 'A', 'L'}, Name: "Calgary"}
+	vancouver = dems.NamedCity{City: dems.City{'V', 'A', 'N'}, Name: "Vancouver"}
+)
+
+func withoutSnapshots(config *node.Config) { config.SnapshotThreshold = 1 << 30 }
+
+// branch is a city that was added, with one event.
+type branch struct {
+	dems.NamedCity
+	event   dems.EventKey
+	manager dems.UserID
+	booked  int
+}
+
+func (s *site) openBranch(city dems.NamedCity) *branch {
+	s.t.Helper()
+	b := &branch{NamedCity: city, event: event, manager: manager}
+	b.event.ID.City, b.manager.City = city.City, city.City
+
+	s.change(cluster.Change{Kind: cluster.PutCity, City: city})
+	reply, err := ask(s.core, dems.Command{Op: dems.AddEvent, By: b.manager, Event: b.event, Capacity: 1000})
+	if err != nil || reply.Result.Code != dems.OK {
+		s.t.Fatalf("the first event of %s: %v, %v", city.City, reply.Result.Code, err)
+	}
+	s.bookAt(b, 3)
+	return b
+}
+
+// bookAt books seats in a branch, and reads that they are there.
+func (s *site) bookAt(b *branch, seats int) {
+	s.t.Helper()
+	for range seats {
+		b.booked++
+		customer := dems.UserID{City: b.City, Role: dems.Customer, Number: uint16(b.booked)}
+		reply, err := ask(s.core, dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: b.event})
+		if err != nil || reply.Result.Outcome != dems.Booked {
+			s.t.Fatalf("booking %d in %s: %v, %v", b.booked, b.City, reply.Result.Code, err)
+		}
+	}
+
+	reply, err := ask(s.core, dems.Command{Op: dems.GetEvent, By: b.manager, Event: b.event})
+	if err != nil || int(reply.Result.Event.Booked) != b.booked {
+		s.t.Fatalf("after booking %d in %s: %+v, %v", b.booked, b.City, reply.Result.Event, err)
+	}
+}
+
+func (s *site) cityFile(id cluster.NodeID, name string) string {
+	return filepath.Join(s.Dir(id), storage.CityLogFolder, name)
+}
+
+// awaitBranches books once more, and waits until every node has each booking once in its file and serves it.
+func (s *site) awaitBranches(branches ...*branch) {
+	s.t.Helper()
+	cities, err := s.core.FreshCities(s.t.Context())
+	for _, b := range branches {
+		if !slices.Contains(cities, b.NamedCity) {
+			s.t.Errorf("%v is not among %v: %v", b.NamedCity, cities, err)
+		}
+
+		s.bookAt(b, 1)
+		for _, id := range s.IDs() {
+			s.Eventually(fmt.Sprintf("%s has the log of %s", id, b.City), func(ctx context.Context) error {
+				return s.checkBranchLog(ctx, id, b)
+			})
+		}
+	}
+}
+
+func (s *site) checkBranchLog(ctx context.Context, id cluster.NodeID, b *branch) error {
+	served, err := testcluster.CityLog(ctx, s.Node(id), b.City)
+	if err != nil {
+		return err
+	}
+
+	stored, err := os.ReadFile(s.cityFile(id, b.City.String()+".log"))
+	bookings := bytes.Count(stored, []byte(`"bookEvent"`))
+	if err != nil || bookings != b.booked || !bytes.Equal(served, stored) {
+		return fmt.Errorf("%d of %d bookings, %d of %d bytes served: %v", bookings, b.booked, len(served), len(stored), err)
+	}
+	return nil
+}
+
+func TestCitiesReachEveryNode(t *testing.T) {
+	for name, change := range map[string]func(*node.Config){"by snapshots": nil, "by the log": withoutSnapshots} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, change, func(s *site) {
+				stop := s.load()
+				defer stop()
+
+				van := s.openBranch(vancouver)
+				s.awaitBranches(van)
+
+				s.KillNode("n3")
+				cal := s.openBranch(calgary)
+				van.Name = "Greater Vancouver"
+				s.change(cluster.Change{Kind: cluster.PutCity, City: van.NamedCity})
+				s.bookAt(cal, 50)
+				time.Sleep(time.Second) // snapshots are due
+				s.StartNode("n3")
+				s.awaitHealth()
+				s.awaitBranches(van, cal)
+				if installed := strings.Contains(s.logged(), "installed a snapshot"); installed != (change == nil) {
+					s.t.Errorf("a snapshot was installed: %t", installed)
+				}
+
+				s.convict("n2")
+				s.add("n4")
+				s.awaitBranches(van, cal)
+				stop()
+
+				s.restartAll()
+				s.awaitBranches(van, cal)
+				if strings.Contains(s.logged(), "set aside") {
+					s.t.Error("a right city log was set aside")
+				}
+			})
+		})
+	}
+}
+
+func TestReplayRepairsTheLogOfANewCity(t *testing.T) {
+	run(t, 1, withoutSnapshots, func(s *site) {
+		van := s.openBranch(vancouver)
+		s.StopNode("n1")
+
+		path := s.cityFile("n1", "VAN.log")
+		right, err := os.ReadFile(path)
+		if err == nil {
+			err = os.WriteFile(path, bytes.Replace(right, []byte("bookEvent"), []byte("lookEvent"), 1), 0o600)
+		}
+		if err == nil {
+			err = os.Remove(s.cityFile("n1", "VAN.index")) // only the replayed records show the damage
+		}
+		if err != nil {
+			s.t.Fatal(err)
+		}
+
+		s.StartNode("n1")
+		s.awaitHealth()
+		s.awaitBranches(van)
+	})
+}
+
+func TestNewCityHasReadsAndAMetric(t *testing.T) {
+	registry := prometheus.NewPedanticRegistry()
+	run(t, 1, func(config *node.Config) { config.Metrics = registry }, func(s *site) {
+		van := s.openBranch(vancouver)
+		read := cluster.Query{Kind: cluster.OperationQuery, Log: true, Command: dems.Command{
+			Op: dems.ListEventAvailability, By: van.manager, Event: dems.EventKey{Type: dems.Seminar}, Time: time.Now(),
+		}}
+		if _, err := s.Node("n1").Query(s.t.Context(), cluster.QueryBatch{Queries: []cluster.Query{read}}); err != nil {
+			s.t.Fatal(err)
+		}
+
+		s.restartAll() // the node unregisters its metrics, which have more cities than at first
+		s.awaitBranches(van)
+
+		reads, err := os.ReadFile(s.cityFile("n1", "VAN.reads.log"))
+		if !bytes.Contains(reads, []byte("listEventAvailability")) {
+			s.t.Errorf("the reads: %q, %v", reads, err)
+		}
+
+		families, err := registry.Gather()
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		sizes := make(map[string]int)
+		for _, family := range families {
+			if family.GetName() == "dems_node_city_log_bytes" {
+				for _, metric := range family.GetMetric() {
+					sizes[metric.GetLabel()[0].GetValue()] = int(metric.GetGauge().GetValue())
+				}
+			}
+		}
+		stored, err := os.ReadFile(s.cityFile("n1", "VAN.log"))
+		if err != nil || len(sizes) != 4 || sizes["VAN"] != len(stored) {
+			s.t.Errorf("sizes %v, and VAN.log has %d bytes: %v", sizes, len(stored), err)
+		}
+	})
+}
