@@ -19,10 +19,7 @@ func (p *program) registryCommand() *cobra.Command {
 		Short:   "Show the cities, the nodes and the front ends that are registered",
 		Example: "  demsctl registry",
 		RunE: show(p, (*client.Client).Registry, func(page io.Writer, view *client.RegistryView) {
-			fmt.Fprintln(page, "CITY\tNAME")
-			for _, city := range view.Cities {
-				fmt.Fprintf(page, "%s\t%s\n", city.City, city.Name)
-			}
+			writeCities(page, view.Cities)
 			fmt.Fprintln(page, "\nSERVER\tADDRESS\tVERSION")
 			for _, server := range append(view.Nodes, view.FrontEnds...) {
 				fmt.Fprintf(page, "%s\t%s\t%s\n", server.ID, server.Address, server.Version)
@@ -34,12 +31,12 @@ func (p *program) registryCommand() *cobra.Command {
 func (p *program) clusterCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:     "cluster",
-		Short:   "Look at the cluster, hand leadership over, replace a node",
+		Short:   "Look at the cluster, upgrade it, hand leadership over, change its nodes",
 		Example: "  demsctl cluster status",
 	}
 	command.AddCommand(&cobra.Command{
 		Use:     "status",
-		Short:   "Show the leader and the state and problems of each node",
+		Short:   "Show the leader, the level, and the state and problems of each node",
 		Example: "  demsctl cluster status",
 		RunE:    show(p, (*client.Client).ClusterStatus, writeCluster),
 	}, &cobra.Command{
@@ -55,6 +52,8 @@ func (p *program) clusterCommand() *cobra.Command {
 			})(command, nil)
 		},
 	}, p.clusterReplaceCommand())
+	command.AddCommand(p.clusterUpgradeCommand(), p.clusterAddCommand(), p.clusterMoveCommand(),
+		p.clusterRemoveCommand())
 	return command
 }
 
@@ -72,6 +71,13 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 			head := fmt.Sprintf("  %s: %s: ", cmp.Or(node.ID, "?"), problem.Code)
 			fmt.Fprintln(page, heading+fold(head, problem.Detail))
 			heading = ""
+		}
+	}
+
+	writeLevel(page, view)
+	for _, node := range view.Nodes {
+		if node.Phase != "" {
+			fmt.Fprintf(page, "  %s:\t%s\tat %s\n", node.ID, node.Phase, node.Address)
 		}
 	}
 }

@@ -29,18 +29,17 @@ that, by --wait-timeout or a signal, the exit status is 4, and the replacement g
 		Example: `  demsctl cluster replace n2
   demsctl cluster replace n2 --wait=false`,
 	}
-	wait := command.Flags().Bool("wait", true, "wait until the node votes again")
-	limit := command.Flags().Duration("wait-timeout", 2*time.Minute, "how long to wait")
+	patience := addPatience(command, "wait until the node votes again")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		if *limit <= 0 {
-			return fmt.Errorf("--wait-timeout %v: write a time above zero, as in 2m", *limit)
+		if err := patience.check(); err != nil {
+			return err
 		}
 		api, err := p.connect()
 		if err != nil {
 			return err
 		}
 		id := cluster.NodeID(arguments[0])
-		if !*wait {
+		if !patience.wait {
 			replacing, err := api.ReplaceNode(command.Context(), id)
 			if err != nil {
 				return err
@@ -49,7 +48,7 @@ that, by --wait-timeout or a signal, the exit status is 4, and the replacement g
 				fmt.Fprintf(page, "Accepted: %s is being replaced\n", id)
 			})
 		}
-		node, err := p.replace(command.Context(), api, id, *limit)
+		node, err := p.replace(command.Context(), api, id, patience.limit)
 		if err != nil {
 			return err
 		}

@@ -89,11 +89,11 @@ func (h *Handler) cityLog(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	cities, known := h.cluster.Cities(ctx)
-	if !known {
-		return &dems.Error{Code: dems.Unavailable}
-	}
 	city, ok := dems.ParseCity(x.variables["city"])
+	cities, err := h.cities(ctx, city)
+	if err != nil {
+		return err
+	}
 	if !ok || !cities.Has(city) {
 		return &dems.Error{Code: dems.NotFound,
 			Detail: "The cluster has no such city; GET /v1/registry lists the cities."}

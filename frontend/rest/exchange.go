@@ -32,6 +32,7 @@ type exchange struct {
 	body      any        // nil where the route takes no body
 	query     url.Values // of the parameters that the route has
 	failure   error      // why the request failed, for the audit trail; may be nil
+	asked     []any      // what a change asks for beyond its path, as keys and values for the audit trail
 }
 
 // read reads and checks the body and the query.

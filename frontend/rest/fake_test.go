@@ -30,13 +30,14 @@ type restFake struct {
 	end      func(context.Context) error
 	backup   func(context.Context, func(frontend.Backup) (io.Writer, error)) error
 	votes    func(context.Context, func(frontend.Votes) error) error
+	change   func(cluster.Change) (cluster.Changed, error)
 	checks   []frontend.Check
 	void     []cluster.Revocation
 	answer   func(context.Context, dems.Command) (frontend.Reply, error)
 
 	mu       sync.Mutex
 	commands []dems.Command // that reached Do or Read
-	calls    []string       // methods that were called, except Cities
+	calls    []string       // methods that were called, except Cities and FreshCities
 }
 
 func (f *restFake) called(method string) {
@@ -136,6 +137,18 @@ func (f *restFake) Replace(ctx context.Context, id cluster.NodeID) error {
 		return f.replace(ctx, id)
 	}
 	return nil
+}
+
+func (f *restFake) Change(_ context.Context, change cluster.Change) (cluster.Changed, error) {
+	f.called("Change")
+	if f.change != nil {
+		return f.change(change)
+	}
+	return cluster.Changed{Index: 812}, nil
+}
+
+func (f *restFake) FreshCities(context.Context) (dems.Cities, error) {
+	return dems.DefaultCities(), nil
 }
 
 func (f *restFake) Revocations(context.Context) ([]cluster.Revocation, error) {
@@ -302,6 +315,10 @@ var validCalls = map[string]call{
 	"getCluster":         {method: "GET", target: "/v1/cluster"},
 	"transferLeadership": {method: "POST", target: "/v1/cluster/leader", body: `{"to":"n2"}`},
 	"replaceNode":        {method: "POST", target: "/v1/cluster/nodes/n2/replace"},
+	"upgradeCluster":     {method: "POST", target: "/v1/cluster/upgrade"},
+	"putNode":            {method: "PUT", target: "/v1/cluster/nodes/n2", body: `{"address":"n2.example:7000"}`},
+	"removeNode":         {method: "DELETE", target: "/v1/cluster/nodes/n2"},
+	"putCity":            {method: "PUT", target: "/v1/cities/TOR", body: `{"name":"Old York"}`},
 	"getIncidents":       {method: "GET", target: "/v1/incidents?from=7"},
 	"getRevocations":     {method: "GET", target: "/v1/revocations"},
 	"revoke":             {method: "POST", target: "/v1/revocations", body: `{"subject":"MTLC0001"}`},

@@ -35,6 +35,7 @@ type Handler struct {
 
 	pages     *pages
 	checks    checks
+	cityReads cityReads
 	places    *places
 	large     *slots
 	snapshots *slots
@@ -53,6 +54,7 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 		places: &places{of: map[string]share{}},
 		large:  newSlots(maxLarge), snapshots: newSlots(maxSnapshots), watchers: make(chan struct{}, maxWatchers),
 	}
+	h.cityReads.turn = make(chan struct{}, 1)
 	h.running, h.stop = context.WithCancel(context.Background())
 	h.origins, _ = newOrigins(config.Origins) // Validate has returned the error
 	h.audit = newAuditTrail(h.config)
@@ -247,7 +249,7 @@ func (h *Handler) fail(x *exchange, err error) {
 		h.config.Logger.Error("request failed", "method", x.request.Method, "path", x.request.URL.Path, "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
-	x.problem(failure.Code, failure.Detail, 0)
+	x.problem(failure.Code, h.detailOf(failure), 0)
 }
 
 // finish writes the response, also after a panic, and counts it. The request's place is free only

@@ -72,6 +72,10 @@ func (h *Handler) ready(ctx context.Context, x *exchange) error {
 		}
 		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
+	if failed && !h.standing().InTouch {
+		x.output = append(x.output, "[!]members: No majority confirms them. "+frontend.NodesHint+"\n"...)
+	}
+
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")
 	switch {
 	case failed:

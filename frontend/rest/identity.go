@@ -65,6 +65,10 @@ func (h *Handler) verify(x *exchange) (err error) {
 		}
 		return err
 	})
+
+	if dems.CodeOf(err) == dems.Unauthenticated && people.has(x.who.Role) {
+		return h.verifyNewcomer(x)
+	}
 	return err
 }
 

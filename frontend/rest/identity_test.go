@@ -59,6 +59,7 @@ var roleTable = map[string]string{
 	"listBookings": "-✓✓--", "previewRemoval": "-✓✓--", "getBooking": "-✓✓--",
 	"getCityLog": "--✓✓✓",
 	"getCluster": "---✓✓", "watchVotes": "---✓✓", "getIncidents": "---✓✓", "metrics": "---✓✓", "saveSnapshot": "---✓✓",
+	"upgradeCluster": "----✓", "putNode": "----✓", "removeNode": "----✓", "putCity": "----✓",
 	"getRevocations": "----✓", "revoke": "----✓",
 	"transferLeadership": "----✓", "replaceNode": "----✓", "injectFault": "----✓", "endFaults": "----✓",
 }

@@ -214,7 +214,14 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		add(field.name+" as a number", put(`"`+field.name+`":3`), dems.MalformedRequest)
+		if field.name == "name" { // nearly any text is one
+			for _, value := range []string{"", " ", "A,B", `A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 33)} {
+				add("name "+value, put(`"name":"`+value+`"`), dems.MalformedRequest)
+			}
+			continue
+		}
 		want := map[string]dems.Code{"to": dems.NotFound, "node": dems.NotFound, "kind": dems.MalformedRequest,
+			"address": dems.MalformedRequest,
 			"subject": dems.MalformedRequest, "peers": dems.MalformedRequest, "direction": dems.MalformedRequest}[field.name]
 		if want == dems.OK {
 			want = dems.InvalidEventType
@@ -277,12 +284,19 @@ func TestBadVariables(t *testing.T) {
 				if variable == "id" && cluster.ValidName(value) {
 					continue // a valid node ID
 				}
+				if strings.HasSuffix(r.path, "{id}") && cluster.ValidName(strings.ToLower(value)) ||
+					name == "putCity" && value == "NYC" {
+					continue // a new node or city
+				}
 				c := validCalls[name].with(func(c *call) { c.target = strings.Replace(c.target, good, url.PathEscape(value), 1) })
 				if variable == "eventID" && r.op == dems.CancelEvent {
 					c.target, _, _ = strings.Cut(c.target, "?")
 				}
 				response, body := send(t, h, c)
 				want := codes[variable]
+				if name == "putNode" || name == "putCity" {
+					want = dems.MalformedRequest
+				}
 				if response.StatusCode != statusOf(want) || !strings.Contains(body, want.String()) || len(fake.seen()) != 0 {
 					t.Errorf("%s with %s %.20q: %d %s, want %s; cluster %v", name, variable, value, response.StatusCode, body, want, fake.seen())
 				}
@@ -326,8 +340,8 @@ func TestWrongMethods(t *testing.T) {
 // TestUnknownPaths tries paths that do not exist. Later versions may add some of them.
 func TestUnknownPaths(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	for _, target := range []string{"/v1", "/v1/", "/v1/batch", "/v1/incidents/7", "/v1/changes?from=1", "/v1/faults/n1", "/v1/cluster/nodes", "/v1/cluster/nodes/n1",
-		"/v1/cluster/nodes/replace", "/v1/cluster/nodes//replace",
+	for _, target := range []string{"/v1", "/v1/", "/v1/batch", "/v1/incidents/7", "/v1/changes?from=1", "/v1/faults/n1", "/v1/cluster/nodes", "/v1/cities",
+		"/v1/cluster/nodes/n1/remove", "/v1/cluster/nodes//replace",
 		"/v1/customers", "/v1/customers/MTLC0001", "/v1/customers/MTLC0001/swaps/1", "/v2/registry", "/favicon.ico", "/readyz/verbose",
 		"/v1/registry/..", "/v1/cluster/../registry", "/livez%2F", "/v1/events/seminar/TORM100519/more", "/v1/customers/MTLC0001/bookings/TORM100519/x"} {
 		for _, method := range []string{"GET", "POST", "DELETE"} {

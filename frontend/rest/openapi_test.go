@@ -250,6 +250,13 @@ func codesOf(r *route) []dems.Code {
 		codes = append(codes, dems.ForbiddenCity, dems.NotFound)
 	case "/v1/cluster/leader", "/v1/cluster/nodes/{id}/replace", "/v1/faults":
 		codes = append(codes, dems.NotFound, dems.Indeterminate)
+	case "/v1/cluster/upgrade":
+		codes = append(codes, dems.UpgradeBlocked, dems.UnsafeChange, dems.Indeterminate)
+	case "/v1/cluster/nodes/{id}", "/v1/cities/{city}":
+		codes = append(codes, dems.UpgradeRequired, dems.UnsafeChange, dems.Indeterminate)
+		if r.method == http.MethodDelete {
+			codes = append(codes, dems.NotFound)
+		}
 	case "/v1/revocations":
 		if r.body != nil {
 			codes = append(codes, dems.Indeterminate)

@@ -13,11 +13,7 @@ import (
 // operate checks the syntax of an operation, has the cluster do it, and makes its answer the
 // response.
 func (h *Handler) operate(ctx context.Context, x *exchange) error {
-	cities, known := h.cluster.Cities(ctx)
-	if !known {
-		return &dems.Error{Code: dems.Unavailable}
-	}
-	command, err := cities.Parse(x.operation())
+	command, err := h.parse(ctx, x)
 	if err != nil {
 		return err
 	}

@@ -73,9 +73,10 @@ func (h *Handler) browse(ctx context.Context, x *exchange) error {
 	if _, ok := dems.ParseUserID(x.by); h.config.Verify == nil && x.by != "" && !ok {
 		return &dems.Error{Code: dems.InvalidUserID}
 	}
-	cities, known := h.cluster.Cities(ctx)
-	if !known {
-		return &dems.Error{Code: dems.Unavailable}
+	city, _ := dems.ParseCity(x.parameter("city")) // ParseBrowse refuses a malformed one
+	cities, err := h.cities(ctx, city)
+	if err != nil {
+		return err
 	}
 	browse, err := cities.ParseBrowse(dems.Request{
 		City: x.parameter("city"), EventType: x.parameter("eventType"),

@@ -1,0 +1,94 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"unicode/utf8"
+
+	"dems"
+	"dems/cluster"
+)
+
+// Upgraded is the result of UpgradeCluster.
+type Upgraded struct {
+	Reply
+	Outcome string        `json:"outcome"` // upgraded
+	Level   cluster.Level `json:"level"`
+}
+
+// NodeChange is the result of PutNode and RemoveNode.
+type NodeChange struct {
+	Reply
+	Outcome string         `json:"outcome"` // accepted
+	Node    cluster.NodeID `json:"node"`
+	Address string         `json:"address,omitzero"` // of PutNode
+}
+
+// CityChange is the result of PutCity.
+type CityChange struct {
+	Reply
+	Outcome string `json:"outcome"` // created or updated
+	dems.NamedCity
+}
+
+// UpgradeCluster raises the cluster's level, which cannot be undone. The error is UpgradeBlocked
+// unless every node and front end says that it knows the level. Like PutNode, RemoveNode and PutCity
+// it is for operators, and safe to repeat.
+func (c *Client) UpgradeCluster(ctx context.Context) (*Upgraded, error) {
+	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/upgrade"})
+	return upgraded, explainOlder(err, dems.UpgradeBlocked)
+}
+
+// PutNode adds a node at HOST:PORT, or gives a member that address. It returns when that is decided;
+// a new node has joined once ClusterStatus shows the phase cluster.Joined. Refusals are
+// UpgradeRequired and UnsafeChange.
+func (c *Client) PutNode(ctx context.Context, id cluster.NodeID, address string) (*NodeChange, error) {
+	return c.changeNode(ctx, http.MethodPut, id, map[string]string{"address": address})
+}
+
+// RemoveNode removes a node for good. It returns when that is decided; the node has left once
+// ClusterStatus no longer lists it. Refusals are UpgradeRequired, UnsafeChange and NotFound.
+func (c *Client) RemoveNode(ctx context.Context, id cluster.NodeID) (*NodeChange, error) {
+	return c.changeNode(ctx, http.MethodDelete, id, nil)
+}
+
+func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeID, body any) (*NodeChange, error) {
+	if !cluster.ValidName(string(id)) { // it must not become a part of an address
+		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+			"%.40q is no node ID; use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter.", string(id))}
+	}
+
+	r := &request{method: method, path: "/v1/cluster/nodes/" + string(id), body: body}
+	changed, err := fetch[NodeChange](ctx, c, r)
+	return changed, explainOlder(err, dems.UpgradeRequired)
+}
+
+// PutCity adds a city, or renames it. Every front end serves it when PutCity has returned. Refusals
+// are UpgradeRequired, and UnsafeChange if the cluster has dems.MaxCities.
+func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*CityChange, error) {
+	if !city.Valid() {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city is three letters, as in VAN."}
+	}
+	if !utf8.ValidString(name) { // the encoder would replace its bytes without a word
+		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The name %.64q is not UTF-8.", name)}
+	}
+
+	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: map[string]string{"name": name}}
+	changed, err := fetch[CityChange](ctx, c, r)
+	return changed, explainOlder(err, dems.UpgradeRequired)
+}
+
+// explainOlder replaces the answer of a front end that lacks the route of a change by a refusal with
+// a code. Such an answer has no detail of its own.
+func explainOlder(err error, code dems.Code) error {
+	failed, ok := errors.AsType[*Error](err)
+	if !ok || failed.Code != dems.NotFound || failed.Detail != dems.NotFound.Advice() {
+		return err
+	}
+
+	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Detail: fmt.Sprintf(
+		"The front end at %s does not know this request. Run the new version on every node and front end, "+
+			"then demsctl cluster upgrade --yes.", failed.Endpoint)}
+}

@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+)
+
+func (p *program) clusterAddCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "add ID HOST:PORT",
+		Short: "Add a node",
+		Long: `Add a node. Start it before or after this command, with an empty data folder, and with itself and
+the members in --peers. HOST:PORT is the UDP address at which the other servers reach it.
+
+The node joins as a nonvoter, has its state checked, and then votes. The command waits for that and
+shows the progress on standard error. If it ends earlier, by --wait-timeout or a signal, the exit
+status is 4 and the addition stays open: repeat the command, or withdraw it with cluster remove.`,
+		Example: `  demsctl cluster add n4 10.0.0.4:7000
+  demsctl cluster add n4 10.0.0.4:7000 --wait=false`,
+	}
+	patience := addPatience(command, "wait until the node votes")
+
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		if err := patience.check(); err != nil {
+			return err
+		}
+
+		id := nodeID(arguments[0])
+		api, accepted, err := p.putNode(command.Context(), id, arguments[1], checkAdd)
+		if err != nil {
+			return err
+		}
+		if !patience.wait {
+			return p.emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being added\n", id) })
+		}
+
+		ctx, cancel := context.WithTimeout(command.Context(), patience.limit)
+		defer cancel()
+		node, err := p.awaitJoined(ctx, api, accepted)
+		if err != nil {
+			return err
+		}
+		return p.emitValue(node, func(page io.Writer) { fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node)) })
+	}
+	return command
+}
+
+func (p *program) clusterMoveCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "move NODE HOST:PORT",
+		Short: "Give a node another address",
+		Long: `Give a node another address. Stop the node first. Start it with its data folder at the new address,
+before or after this command. The other nodes and the front ends follow by themselves.`,
+		Example: "  demsctl cluster move n2 10.0.1.2:7000",
+		RunE: func(command *cobra.Command, arguments []string) error {
+			_, moved, err := p.putNode(command.Context(), nodeID(arguments[0]), arguments[1], checkMove)
+			if err != nil {
+				return err
+			}
+
+			return p.emit(moved.Body, func(page io.Writer) {
+				fmt.Fprintf(page, "Moved: %s has the address %s\n", moved.Node, moved.Address)
+			})
+		},
+	}
+}
+
+func nodeID(argument string) cluster.NodeID { return cluster.NodeID(strings.ToLower(argument)) }
+
+// putNode gives a node an address. One route adds and moves, so check makes sure that a mistyped ID
+// does not turn the one into the other. It gets the node that has the ID now, or nil.
+func (p *program) putNode(ctx context.Context, id cluster.NodeID, address string,
+	check func(*cluster.Change, *cluster.NodeView) error) (*client.Client, *client.NodeChange, error) {
+	change := cluster.Change{Kind: cluster.PutNode, Node: id, Address: address}
+	if err := change.Check(); err != nil {
+		return nil, nil, err
+	}
+	api, err := p.connect()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// After a read, the front end knows the present members.
+	if _, err := api.Registry(ctx); err != nil {
+		return nil, nil, err
+	}
+	view, err := api.ClusterStatus(ctx)
+	if err == nil && view.Level >= cluster.Level2 { // else the refusal names the upgrade
+		err = check(&change, nodeOf(view, id))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	accepted, err := api.PutNode(ctx, id, address)
+	return api, accepted, err
+}
+
+// checkAdd allows a new node, a repetition, and another address for a node that has not come.
+func checkAdd(change *cluster.Change, node *cluster.NodeView) error {
+	if node == nil || node.Address == change.Address || node.Phase == cluster.Joining && node.Suffrage == cluster.None {
+		return nil
+	}
+	return failuref(dems.UnsafeChange, "The ID %s is taken by the member at %s. Give the new node another ID, or "+
+		"move that member with demsctl cluster move %s %s.", node.ID, node.Address, node.ID, change.Address)
+}
+
+func checkMove(change *cluster.Change, node *cluster.NodeView) error {
+	if node != nil {
+		return nil
+	}
+	return failuref(dems.NotFound,
+		"There is no node %s; demsctl cluster status lists the nodes, and demsctl cluster add adds one.", change.Node)
+}
+
+// awaitJoined waits until an added node votes, and returns its state then.
+func (p *program) awaitJoined(ctx context.Context, api *client.Client,
+	added *client.NodeChange) (*cluster.NodeView, error) {
+	id, progress := added.Node, p.newProgress()
+	wayOut := fmt.Sprintf("Start %s at %s with an empty data folder, a certificate of this cluster and the members in "+
+		"--peers, or withdraw the addition with demsctl cluster remove %s --yes.", id, added.Address, id)
+
+	for node, err := range watchNode(ctx, api, id) {
+		switch {
+		case err != nil:
+			return nil, err
+		case node == nil || node.Phase == cluster.Leaving:
+			return nil, failuref(dems.NotFound, "%s was removed meanwhile; demsctl incidents shows by whom.", id)
+		case node.Phase == cluster.Joined && node.State == cluster.Healthy:
+			return node, nil
+		case isOfAnotherCluster(node):
+			return nil, failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s", node.Address, wayOut)
+		case node.Suffrage != cluster.None:
+			wayOut = "That goes on by itself: look at demsctl cluster status."
+		}
+		progress.show(describeProgress(node))
+	}
+	return nil, failuref(dems.Indeterminate, "%s is no healthy voter yet. %s %s", id, progress.last, wayOut)
+}
+
+func isOfAnotherCluster(node *cluster.NodeView) bool {
+	return slices.ContainsFunc(node.Problems.All(), func(problem cluster.Problem) bool {
+		return problem.Code == cluster.Unreachable && strings.Contains(problem.Detail, "another cluster")
+	})
+}
+
+// failuref returns a failure that demsctl finds itself, with the exit status of its code.
+func failuref(code dems.Code, format string, arguments ...any) error {
+	return &client.Error{Code: code, Detail: fmt.Sprintf(format, arguments...)}
+}

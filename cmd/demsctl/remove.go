@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// removalInterval is the pause before a refused removal is asked for again. Every attempt is a line
+	// of the audit trail.
+	removalInterval = time.Second
+	// unexplainedRefusals is how often a removal is asked for again although the status shows no
+	// obstacle. The nodes may have caught up between the refusal and the status.
+	unexplainedRefusals = 3
+)
+
+func (p *program) clusterRemoveCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "remove NODE --yes",
+		Short: "Remove a node for good",
+		Long: `Remove a node for good. A leader hands over first. The node stops and keeps its data folder, and
+its ID is never used again. For a node that has never come, it withdraws the addition.
+
+It is refused if no healthy majority with all history would remain. While the other nodes only catch
+up or fetch history, the command waits for them; after --wait-timeout the exit status is 1. Then it
+waits until the node is gone. If it ends before that, the exit status is 4, and the removal goes on.`,
+		Example: "  demsctl cluster remove n1 --yes",
+	}
+	yes := command.Flags().Bool("yes", false, "confirm that the node is removed for good")
+	patience := addPatience(command, "wait until the removal is safe, and until the node is gone")
+
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		id := nodeID(arguments[0])
+		if !*yes {
+			return fmt.Errorf("nothing was changed: confirm with --yes that %.40q is removed for good", id)
+		}
+		if err := patience.check(); err != nil {
+			return err
+		}
+		api, err := p.connect()
+		if err != nil {
+			return err
+		}
+		if patience.wait {
+			return p.remove(command.Context(), api, id, patience.limit)
+		}
+
+		accepted, err := api.RemoveNode(command.Context(), id)
+		if err != nil {
+			return err
+		}
+		return p.emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being removed\n", id) })
+	}
+	return command
+}
+
+// remove has a node removed as soon as that is safe, and waits until it is gone.
+func (p *program) remove(ctx context.Context, api *client.Client, id cluster.NodeID, limit time.Duration) error {
+	// The limit ends the waiting but no request for the removal, whose outcome would be unknown then.
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	progress := p.newProgress()
+
+	_, err := api.RemoveNode(ctx, id)
+	for unexplained := 0; dems.CodeOf(err) == dems.UnsafeChange; {
+		view, failed := api.ClusterStatus(waiting)
+		if failed != nil {
+			return err
+		}
+
+		awaited, helps := awaitedForRemoval(view, id)
+		if len(awaited) == 0 {
+			unexplained++
+		} else if helps {
+			progress.show(fmt.Sprintf("waiting for %s to catch up and have all history.", strings.Join(awaited, ", ")))
+		}
+		if !helps || unexplained > unexplainedRefusals || !wait.For(waiting, removalInterval) {
+			return err
+		}
+		_, err = api.RemoveNode(ctx, id)
+	}
+	if err != nil {
+		return err
+	}
+
+	for node, err := range watchNode(waiting, api, id) {
+		switch {
+		case err != nil:
+			return err
+		case node == nil:
+			return p.emitValue(client.NodeChange{Outcome: "removed", Node: id}, func(page io.Writer) {
+				fmt.Fprintf(page, "Removed: %s\n", id)
+			})
+		}
+		progress.show(describeProgress(node))
+	}
+	return failuref(dems.Indeterminate,
+		"%s is not gone yet. %s A removal goes on by itself: look at demsctl cluster status.", id, progress.last)
+}
+
+// awaitedForRemoval returns the other voters that catch up or fetch history. It reports whether
+// waiting helps: no other change is under way, and a majority is healthy when they are done.
+func awaitedForRemoval(view *client.ClusterView, id cluster.NodeID) (awaited []string, helps bool) {
+	voters, fit := 0, 0
+	for _, node := range view.Nodes {
+		if node.ID == id {
+			continue
+		}
+		if node.Phase != cluster.Joined || node.State == cluster.Replacing {
+			return nil, false
+		}
+		if node.Suffrage != cluster.Voter {
+			continue
+		}
+
+		voters++
+		switch {
+		case node.State != cluster.Incorrect && isCatchingUp(&node):
+			awaited = append(awaited, string(node.ID))
+			fit++
+		case node.State == cluster.Healthy:
+			fit++
+		}
+	}
+	return awaited, fit >= quorum.Majority(voters)
+}
+
+// isCatchingUp reports whether a node lacks entries or history, and nothing keeps it from getting them.
+func isCatchingUp(node *cluster.NodeView) bool {
+	has := func(codes ...cluster.ProblemCode) bool {
+		return slices.ContainsFunc(node.Problems.All(), func(p cluster.Problem) bool {
+			return slices.Contains(codes, p.Code)
+		})
+	}
+	return has(cluster.CatchingUp, cluster.HistoryMissing, cluster.NoLeader) &&
+		!has(cluster.Unreachable, cluster.NoProgress, cluster.CutOff, cluster.CertificateExpired)
+}

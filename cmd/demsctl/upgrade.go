@@ -1,0 +1,74 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems/client"
+	"dems/cluster"
+)
+
+// upgradeCaveats is what an operator has to know of a raise.
+const upgradeCaveats = `This is one way: servers of version 0.1.0 cannot run in the cluster afterwards.
+REST clients keep working, with two exceptions:
+  An old demsctl snapshot save cannot verify a level-2 backup.
+  Old Go clients show new error codes as internal.`
+
+func (p *program) clusterUpgradeCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "upgrade --yes",
+		Short: "Raise the cluster's level, once every server runs the new version",
+		Long: `Raise the cluster's level. From level 2 on, nodes and cities can change. It is refused, with the
+name of the server, unless every node and every front end says now that it knows the level.
+
+` + upgradeCaveats,
+		Example: "  demsctl cluster upgrade --yes",
+	}
+	yes := command.Flags().Bool("yes", false, "confirm that there is no way back")
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if !*yes {
+			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats)
+		}
+
+		return show(p, (*client.Client).UpgradeCluster, func(page io.Writer, upgraded *client.Upgraded) {
+			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats)
+		})(command, nil)
+	}
+	return command
+}
+
+// writeLevel prints the level, and whether it can be raised.
+func writeLevel(page io.Writer, view *client.ClusterView) {
+	if view.Level == 0 { // no majority has reported it, or the front end is older
+		return
+	}
+
+	fmt.Fprintf(page, "\nLevel: %d", view.Level)
+	if !view.ID.IsZero() {
+		fmt.Fprintf(page, ", cluster ID %s", view.ID)
+	}
+	fmt.Fprintln(page)
+
+	var highest cluster.Level
+	var behind []string
+	for _, node := range view.Nodes {
+		highest = max(highest, node.MaxLevel)
+		if node.MaxLevel <= view.Level {
+			behind = append(behind, cmp.Or(string(node.ID), node.Address))
+		}
+	}
+
+	switch {
+	case highest <= view.Level:
+	case len(behind) == 0:
+		fmt.Fprintf(page, "An upgrade to level %d is due: demsctl cluster upgrade --yes\n", highest)
+	default:
+		fmt.Fprintf(page, "Level %d needs the new version on %s.\n", highest, strings.Join(behind, ", "))
+	}
+}

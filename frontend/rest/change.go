@@ -1,0 +1,123 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+	"unicode"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/input"
+)
+
+// nodeBody is the body of PUT /v1/cluster/nodes/{id}.
+type nodeBody struct {
+	Address string `json:"address"`
+}
+
+// cityBody is the body of PUT /v1/cities/{city}.
+type cityBody struct {
+	Name string `json:"name"`
+}
+
+// upgrade raises the cluster's level.
+func (h *Handler) upgrade(ctx context.Context, x *exchange) error {
+	x.asked = []any{"clusterLevel", int(cluster.MaxLevel)} // every line of a log has a level of its own
+
+	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.Raise})
+	return x.answer(struct {
+		Outcome string        `json:"outcome"`
+		Level   cluster.Level `json:"level"`
+	}{"upgraded", cluster.MaxLevel}, err)
+}
+
+// putNode adds a node or gives it another address. It answers before a new node has joined.
+func (h *Handler) putNode(ctx context.Context, x *exchange) error {
+	id, address := x.node(), input.Trim(x.body.(*nodeBody).Address)
+	x.asked = []any{"nodeAddress", address[:min(len(address), cluster.MaxNameBytes)]}
+
+	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.PutNode, Node: id, Address: address})
+	x.status = http.StatusAccepted
+	return x.answer(struct {
+		outcome
+		Address string `json:"address"`
+	}{outcome{"accepted", id}, address}, err)
+}
+
+// removeNode has a node removed for good. It answers before the node has left.
+func (h *Handler) removeNode(ctx context.Context, x *exchange) error {
+	id := x.node()
+	if !cluster.ValidName(string(id)) {
+		return noSuchNode(id)
+	}
+
+	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.RemoveNode, Node: id})
+	x.status = http.StatusAccepted
+	return x.answer(outcome{"accepted", id}, err)
+}
+
+// node returns the ID in the path, which people may write in any case.
+func (x *exchange) node() cluster.NodeID {
+	return cluster.NodeID(strings.ToLower(input.Trim(x.variables["id"])))
+}
+
+// putCity adds or renames a city.
+func (h *Handler) putCity(ctx context.Context, x *exchange) error {
+	name := strings.Join(strings.FieldsFunc(input.Trim(x.body.(*cityBody).Name), isBlank), " ")
+	x.asked = []any{"cityName", name[:min(len(name), dems.MaxCityNameBytes)]}
+
+	code, ok := dems.ParseCity(x.variables["city"])
+	if !ok {
+		return malformed("%s is no city; write three letters, as in VAN.", shown(x.variables["city"]))
+	}
+
+	city := dems.NamedCity{City: code, Name: name}
+	changed, err := h.change(ctx, x, cluster.Change{Kind: cluster.PutCity, City: city})
+	done := "updated"
+	if changed.Created {
+		done, x.status = "created", http.StatusCreated
+	}
+	return x.answer(struct {
+		Outcome string `json:"outcome"`
+		dems.NamedCity
+	}{done, city}, err)
+}
+
+// isBlank reports whether a character is a space of any width. Line ends are none.
+func isBlank(r rune) bool { return unicode.Is(unicode.Zs, r) }
+
+// change has the cluster order a change.
+func (h *Handler) change(ctx context.Context, x *exchange, change cluster.Change) (cluster.Changed, error) {
+	if err := change.Check(); err != nil {
+		return cluster.Changed{}, malformed("The change is not valid: %v.", err)
+	}
+
+	changer, ok := h.cluster.(frontend.Changer)
+	if !ok {
+		return cluster.Changed{}, dems.Errorf(dems.Unavailable, "This front end cannot change the cluster; ask another.")
+	}
+
+	changed, err := changer.Change(ctx, change)
+	x.describe(&frontend.Reply{Sequence: changed.Index})
+	return changed, err
+}
+
+// standing returns what the front end knows of its cluster. One that does not say never changes.
+func (h *Handler) standing() frontend.Standing {
+	if core, ok := h.cluster.(interface{ Standing() frontend.Standing }); ok {
+		return core.Standing()
+	}
+	return frontend.Standing{Level: cluster.Level1, InTouch: true}
+}
+
+// detailOf returns the detail of a failure. A 503 names --nodes while the members are not confirmed,
+// whatever the request was waiting for.
+func (h *Handler) detailOf(failure *dems.Error) string {
+	if failure.Code != dems.Unavailable || h.standing().InTouch || strings.Contains(failure.Detail, frontend.NodesHint) {
+		return failure.Detail
+	}
+	return cmp.Or(failure.Detail, failure.Code.Advice()) + " " + frontend.NodesHint
+}
