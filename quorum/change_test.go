@@ -1,0 +1,147 @@
+package quorum
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+)
+
+// wantRefusal checks that a change is refused with a code and a text or, without a text, accepted.
+func wantRefusal(t *testing.T, name string, got cluster.Changed, code dems.Code, text string) {
+	t.Helper()
+	if text == "" {
+		code = dems.OK
+	}
+	if got.Code != code || !strings.Contains(got.Detail, text) {
+		t.Errorf("%s: got %+v, want %v with %q", name, got, code, text)
+	}
+}
+
+func levelOneView(facts ...string) *View {
+	v := leaderView("1 2 3", facts...)
+	v.Topology = cluster.Topology{}
+	return v
+}
+
+func TestCheckRaise(t *testing.T) {
+	for name, test := range map[string]struct {
+		view    *View
+		refusal string
+	}{
+		"all know the level":     {levelOneView(), ""},
+		"raised already":         {leaderView("1 2 3", "n2 silent"), ""},
+		"an old node":            {levelOneView("n2 old"), `node n2 runs version "0.1.0"`},
+		"two reasons":            {levelOneView("n2 silent", "n3 empty"), "n2 does not answer; node n3 has an empty"},
+		"a silent former member": {levelOneView("n3 expelled", "n3 silent"), ""},
+		"an old former member":   {levelOneView("n3 expelled", "n3 old"), "node n3 runs"},
+		"the leader's front end": {levelOneView("n1 serves an old front end"), "front end fe1"},
+		"a front end is named once": {
+			levelOneView("n2 serves an old front end", "n3 serves an old front end"),
+			": front end fe1 runs an older version.",
+		},
+	} {
+		got := CheckChange(test.view, &cluster.Change{Kind: cluster.Raise}, &Sighting{})
+		wantRefusal(t, name, got, dems.UpgradeBlocked, test.refusal)
+	}
+}
+
+func TestChangesNeedLevel2(t *testing.T) {
+	for _, kind := range []cluster.ChangeKind{cluster.PutNode, cluster.RemoveNode, cluster.PutCity} {
+		got := CheckChange(levelOneView(), &cluster.Change{Kind: kind, Node: "n2"}, &Sighting{})
+		wantRefusal(t, fmt.Sprint("kind ", kind), got, dems.UpgradeRequired, "demsctl cluster upgrade --yes")
+	}
+}
+
+func TestCheckPutNode(t *testing.T) {
+	three, full := leaderView("1 2 3"), ""
+	for number := range cluster.MaxNodes {
+		full += fmt.Sprint(" ", number+1)
+	}
+
+	var nobody Sighting
+	empty := Sighting{Status: cluster.NodeStatus{ID: "n4", Fresh: true, Incarnation: 1}}
+	used := Sighting{Status: cluster.NodeStatus{ID: "n4", Incarnation: 1}}
+	n2 := Sighting{Status: three.Statuses["n2"]}
+
+	for name, test := range map[string]struct {
+		view    *View
+		put     string
+		found   Sighting
+		created bool
+		refusal string
+	}{
+		"before its start":      {three, "n4 new:1", nobody, true, ""},
+		"after its start":       {three, "n4 new:1", empty, true, ""},
+		"again":                 {leaderView("1 2 3 4+"), "n4 n4:7000", nobody, false, ""},
+		"with data":             {three, "n4 new:1", used, false, "data of another cluster"},
+		"a stranger":            {three, "n4 new:1", Sighting{Stranger: "it is foreign"}, false, "it is foreign"},
+		"another node answers":  {three, "n4 new:1", n2, false, "node n2 answers there"},
+		"another's address":     {three, "n4 n2:7000", nobody, false, "the address of n2"},
+		"a removed ID":          {leaderView("1 2 3x"), "n3 new:1", nobody, false, "removed for good"},
+		"during an addition":    {leaderView("1 2 3+"), "n4 new:1", nobody, false, "n3 is being added"},
+		"during a removal":      {leaderView("1 2 3-"), "n4 new:1", nobody, false, "n3 is being removed"},
+		"during a replacement":  {leaderView("1 2 3", "n3 expelled"), "n4 new:1", nobody, false, "n3 is being replaced"},
+		"too many":              {leaderView(full), "n99 new:1", nobody, false, "at most"},
+		"a stopped node moves":  {leaderView("1 2 3 4+", "n2 silent"), "n2 new:1", nobody, false, ""},
+		"a node has moved":      {three, "n2 new:1", n2, false, ""},
+		"a running node's ID":   {three, "n2 new:1", nobody, false, "taken"},
+		"the leader's ID":       {three, "n1 new:1", nobody, false, "taken"},
+		"a running node's twin": {leaderView("1 2 3 4"), "n4 new:1", empty, false, "taken"},
+	} {
+		node, address, _ := strings.Cut(test.put, " ")
+		change := cluster.Change{Kind: cluster.PutNode, Node: cluster.NodeID(node), Address: address}
+
+		got := CheckChange(test.view, &change, &test.found)
+		wantRefusal(t, name, got, dems.UnsafeChange, test.refusal)
+		if got.Created != test.created {
+			t.Errorf("%s: created is %v", name, got.Created)
+		}
+	}
+}
+
+func TestCheckRemoveNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		view    *View
+		node    cluster.NodeID
+		refusal string
+	}{
+		"the leader":           {leaderView("1 2 3"), "n1", ""},
+		"a dead node":          {leaderView("1 2 3", "n3 silent"), "n3", ""},
+		"it never came":        {leaderView("1 2 3 4+", "n3 silent", "n4 silent"), "n4", ""},
+		"it is being replaced": {leaderView("1 2 3", "n3 expelled"), "n3", ""},
+		"it is leaving":        {leaderView("1 2 3-", "n2 silent"), "n3", ""},
+		"it is removed":        {leaderView("1 2 3x"), "n3", ""},
+		"the last voter":       {leaderView("1 2+"), "n1", "last node"},
+		"beside a dead node":   {leaderView("1 2 3", "n2 silent"), "n3", "only [n1] would be healthy"},
+		"beside a wrong node":  {leaderView("1 2 3", "n2 convicted"), "n3", "only [n1] would be healthy"},
+		"too little history":   {leaderView("1 2 3", "n2 lacks history"), "n3", "only [n1] would have all history"},
+		"during an addition":   {leaderView("1 2 3 4+"), "n3", "n4 is being added"},
+		"during a removal":     {leaderView("1 2 3 4-"), "n3", "n4 is being removed"},
+		"during a replacement": {leaderView("1 2 3 4", "n4 expelled"), "n3", "n4 is being replaced"},
+	} {
+		got := CheckChange(test.view, &cluster.Change{Kind: cluster.RemoveNode, Node: test.node}, &Sighting{})
+		wantRefusal(t, name, got, dems.UnsafeChange, test.refusal)
+	}
+
+	got := CheckChange(leaderView("1 2 3"), &cluster.Change{Kind: cluster.RemoveNode, Node: "n9"}, &Sighting{})
+	wantRefusal(t, "an unknown node", got, dems.NotFound, "no node n9")
+}
+
+func TestCheckPutCity(t *testing.T) {
+	var cities dems.Cities
+	for i := range byte(dems.MaxCities + 1) {
+		cities = append(cities, dems.NamedCity{City: dems.City{'A', 'A' + i/26, 'A' + i%26}, Name: "Town"})
+	}
+	put := func(present, city int) cluster.Changed {
+		v := leaderView("1 2 3")
+		v.Topology.Cities = cities[:present].String()
+		return CheckChange(v, &cluster.Change{Kind: cluster.PutCity, City: cities[city]}, &Sighting{})
+	}
+
+	equal(t, cluster.Changed{Created: true}, put(dems.MaxCities-1, dems.MaxCities))
+	equal(t, cluster.Changed{}, put(dems.MaxCities, 0))
+	wantRefusal(t, "one too many", put(dems.MaxCities, dems.MaxCities), dems.UnsafeChange, "at most")
+}

@@ -1,0 +1,107 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+)
+
+// leaderView returns the view of n1 on a healthy cluster with sites as topologyAt takes them. Each
+// fact, as in "n2 silent", changes one node.
+func leaderView(sites string, facts ...string) *View {
+	topology := topologyAt(10, sites)
+	own := statusUnder("n1", topology)
+	v := &View{
+		Roster: Roster{Members: own.Members, MemberStatuses: own.MemberStatuses, Topology: topology}, Self: "n1",
+		Statuses: map[cluster.NodeID]cluster.NodeStatus{}, Contradicted: map[cluster.NodeID]bool{},
+	}
+	for _, node := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {
+		v.Statuses[node] = statusUnder(node, topology)
+	}
+
+	for _, fact := range facts {
+		node, what, _ := strings.Cut(fact, " ")
+		addFact(v, cluster.NodeID(node), what)
+	}
+	v.Own = v.Statuses["n1"]
+	delete(v.Statuses, "n1")
+	return v
+}
+
+func addFact(v *View, node cluster.NodeID, what string) {
+	status := v.Statuses[node]
+	at := slices.IndexFunc(v.MemberStatuses, func(s cluster.MemberStatus) bool { return s.Node == node })
+
+	switch what {
+	case "silent":
+		delete(v.Statuses, node)
+		return
+	case "behind":
+		status.Applied--
+	case "leaderless":
+		status.Leader = ""
+	case "lacks history":
+		status.Gaps = []string{"MTL.log"}
+	case "empty":
+		status.Fresh, status.Topology = true, cluster.Topology{}
+	case "old":
+		status.MaxLevel, status.Version = 0, "0.1.0"
+	case "serves an old front end":
+		status.Outdated = []string{"fe1"}
+	case "contradicted":
+		v.Contradicted[node] = true
+	case "nonvoter":
+		v.Members = append(v.Members, cluster.Member{ID: node, Incarnation: 1, Suffrage: cluster.Nonvoter})
+		v.MemberStatuses = append(v.MemberStatuses, cluster.MemberStatus{Node: node, Incarnation: 1})
+	case "convicted":
+		v.MemberStatuses[at].Condition = cluster.Convicted
+	case "expelled":
+		v.MemberStatuses[at].Condition, v.MemberStatuses[at].Incarnation = cluster.Expelled, 2
+		v.Members = slices.DeleteFunc(v.Members, func(m cluster.Member) bool { return m.ID == node })
+	default:
+		panic("unknown fact: " + what)
+	}
+	v.Statuses[node] = status
+}
+
+func TestPlanOfChanges(t *testing.T) {
+	for name, test := range map[string]struct {
+		view         *View
+		step, reason string
+	}{
+		"no change": {leaderView("1 2 3 4x"), "wait", ""},
+
+		"a new node answers":      {leaderView("1 2 3 4+"), "add nonvoter n4", ""},
+		"it never comes":          {leaderView("1 2 3 4+", "n4 silent"), "wait n4", "does not answer"},
+		"it has not entered":      {leaderView("1 2 3 4+", "n4 empty"), "wait n4", "does not answer"},
+		"it is behind":            {leaderView("1 2 3 4+", "n4 nonvoter", "n4 behind"), "wait n4", "caught up"},
+		"it has caught up":        {leaderView("1 2 3 4+", "n4 nonvoter"), "compare n4", ""},
+		"it joins two of three":   {leaderView("1 2 3 4+", "n4 nonvoter", "n3 silent"), "compare n4", ""},
+		"its history is needed":   {leaderView("1 2+", "n2 nonvoter", "n2 lacks history"), "wait n2", "history"},
+		"its history is not":      {leaderView("1 2 3+", "n3 nonvoter", "n3 lacks history"), "compare n3", ""},
+		"the voters are behind":   {leaderView("1 2 3+", "n3 nonvoter", "n2 behind"), "wait n3", "caught up"},
+		"it blocks no healing":    {leaderView("1 2 3 4+", "n4 silent", "n2 convicted"), "remove n2", ""},
+		"it awaits a replacement": {leaderView("1 2 3 4+", "n2 expelled"), "wait n2", "not emptied"},
+
+		"a follower leaves":       {leaderView("1 2 3-"), "remove n3", ""},
+		"a dead node leaves":      {leaderView("1 2 3-", "n3 silent"), "remove n3", ""},
+		"the leader leaves":       {leaderView("1- 2 3"), "hand over n1 n2", ""},
+		"another is silent":       {leaderView("1 2 3-", "n2 silent"), "wait n3", "healthy"},
+		"another has no leader":   {leaderView("1 2 3-", "n2 leaderless"), "wait n3", "healthy"},
+		"another is contradicted": {leaderView("1 2 3-", "n2 contradicted"), "wait n3", "healthy"},
+		"another is convicted":    {leaderView("1 2 3-", "n2 convicted"), "remove n2", ""},
+		"another is replaced":     {leaderView("1 2 3 4 5-", "n2 expelled"), "wait n5", "n2 is being replaced"},
+		"it has the only history": {leaderView("1 2-", "n1 lacks history"), "wait n2", "history"},
+		"nobody has the history":  {leaderView("1 2-", "n1 lacks history", "n2 lacks history"), "remove n2", ""},
+		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
+	} {
+		step := Plan(test.view)
+		got := strings.TrimSpace(fmt.Sprintf("%s %s %s", step.Action, step.Node, step.To))
+		if got != test.step || !strings.Contains(step.Reason, test.reason) {
+			t.Errorf("%s: got %+v, want %s with %q", name, step, test.step, test.reason)
+		}
+	}
+}

@@ -1,0 +1,310 @@
+package transport
+
+import (
+	"bytes"
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/access"
+	"dems/cluster"
+
+	"github.com/quic-go/quic-go"
+)
+
+var (
+	ourCluster, theirCluster = cluster.ID{1}, cluster.ID{15: 1}
+
+	testSites   = []cluster.Site{{Node: "n1", Phase: cluster.Leaving, Address: "b:2", First: "a:1"}}
+	testChanges = []cluster.Change{
+		{Kind: cluster.Raise, Time: testStatus.Time, Level: cluster.Level2, Cluster: ourCluster, Sites: testSites},
+		{Kind: cluster.PutNode, Time: testStatus.Time, Node: "n4", Address: "n4:7000"},
+		{Kind: cluster.RemoveNode, Time: testStatus.Time, Node: "n4", By: "alice"},
+		{Kind: cluster.PutCity, Time: testStatus.Time, City: dems.NamedCity{City: dems.City{'V', 'A', 'N'}, Name: "Van"}},
+	}
+	extendedVotes   = []cluster.Vote{{Node: "n1", Index: 9, Topology: 7}}
+	extendedAnswers = cluster.QueryReply{Node: "n1", Topology: 7, Answers: []cluster.Answer{{Result: []byte("x")}}}
+	registryQuery   = cluster.QueryBatch{Queries: []cluster.Query{{Kind: cluster.RegistryQuery}}}
+)
+
+func extendedStatus() cluster.NodeStatus {
+	status := testStatus
+	status.ID, status.MaxLevel = "n1", cluster.Level2
+	status.Outdated, status.Gaps = []string{"fe2"}, []string{"MTL.log"}
+	status.Topology = cluster.Topology{
+		Level: cluster.Level2, Cluster: ourCluster, Index: 7, Sites: testSites, Cities: "now", FirstCities: "then",
+	}
+	return status
+}
+
+// extendedStub answers with all fields of level 2.
+func extendedStub() *stub {
+	return &stub{
+		status: func(context.Context) (cluster.NodeStatus, error) { return extendedStatus(), nil },
+		query:  func(context.Context, cluster.QueryBatch) (cluster.QueryReply, error) { return extendedAnswers, nil },
+		votes:  func(_ context.Context, _ uint64, send func([]cluster.Vote) error) error { return send(extendedVotes) },
+	}
+}
+
+// startIn starts a node of a cluster, served by extendedStub.
+func (l *lab) startIn(name string, id cluster.ID) *Endpoint {
+	node := l.start(name, Config{})
+	node.SetCluster(id, nil)
+	node.Serve(extendedStub())
+	return node
+}
+
+func TestCallsOfAnotherClusterAreRefused(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		lab.startIn("n1", ourCluster)
+		n2 := lab.start("n2", Config{})
+		ofNode, ofFrontEnd := n2.Peer("n1"), lab.start("fe1", Config{}).Replica("n1")
+
+		for _, id := range []cluster.ID{{}, theirCluster, ourCluster} {
+			n2.SetCluster(id, nil)
+			ofFrontEnd.Expect(id)
+
+			for _, replica := range []*Replica{ofNode, ofFrontEnd} {
+				_, err := replica.Status(t.Context())
+				isRefused := id == theirCluster
+				if (err != nil) != isRefused || strings.Contains(Stranger(err), "another cluster") != isRefused {
+					t.Errorf("from cluster %s: %v", id, err)
+				}
+			}
+		}
+	})
+}
+
+func TestNodeWithoutAClusterAnswersNoReadOfOne(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		lab.startIn("n1", cluster.ID{})
+		replica := lab.start("fe1", Config{}).Replica("n1")
+		replica.Expect(ourCluster)
+
+		_, err := replica.Query(t.Context(), registryQuery)
+		kind(t, err, cluster.NotReady)
+		if _, err := replica.Status(t.Context()); err != nil {
+			t.Errorf("its status: %v", err)
+		}
+	})
+}
+
+func TestRaftStreamsStayInTheCluster(t *testing.T) {
+	for name, test := range map[string]struct {
+		from, to cluster.ID
+		listed   cluster.NodeID
+		want     bool
+	}{
+		"the same cluster":          {ourCluster, ourCluster, "n2", true},
+		"another cluster":           {theirCluster, ourCluster, "n2", false},
+		"to a node before a raise":  {ourCluster, cluster.ID{}, "n2", true},
+		"a node of the flags alone": {ourCluster, ourCluster, "n3", false},
+	} {
+		inLab(t, func(t *testing.T, lab *lab) {
+			n1 := lab.start("n1", Config{})
+			n1.SetCluster(test.to, map[cluster.NodeID][]string{test.listed: {string(test.listed)}})
+			layer := n1.RaftLayer(1, cluster.BackupID{})
+			go func() {
+				if accepted, err := layer.Accept(); err == nil {
+					accepted.Write([]byte("x"))
+				}
+			}()
+
+			dialled := dialRaft(t, lab.startIn("n2", test.from).RaftLayer(1, cluster.BackupID{}), "n1.1")
+			defer dialled.Close()
+			if _, err := dialled.Read(make([]byte, 1)); (err == nil) != test.want {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+func TestPeerIsDialledAtAllItsAddresses(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		n1, n2 := lab.startIn("n1", ourCluster), lab.start("n2", Config{})
+		lab.startIn("n3", ourCluster)
+		n2.SetCluster(ourCluster, map[cluster.NodeID][]string{"n1": {"nowhere", "n3", "n1"}})
+
+		if status, err := n2.Peer("n1").Status(t.Context()); err != nil || status.ID != "n1" {
+			t.Errorf("%q answers, %v", status.ID, err)
+		}
+		if calling := n1.CallingNodes(); len(calling) != 1 || calling["n2"] != "n2" {
+			t.Errorf("n1 is called by %v", calling)
+		}
+	})
+}
+
+// dialAtLevel1 connects as a server that knows only level 1.
+func dialAtLevel1(t *testing.T, from, to *Endpoint) *quic.Conn {
+	t.Helper()
+	config := from.config.Credentials.clientTLS("")
+	config.NextProtos = []string{"dems/1"}
+
+	connection, err := from.transport.Dial(t.Context(), to.Addr(), config, from.config.quicConfig(true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return connection
+}
+
+// firstReply sends a request and returns the first frame of the answer.
+func firstReply(connection *quic.Conn, request []byte) ([]byte, error) {
+	stream, err := connection.OpenStream()
+	if err != nil {
+		return nil, err
+	}
+	defer stream.CancelRead(streamClosed)
+
+	stream.Write(request)
+	stream.Close()
+	return readFrame(stream, maxReplyBytes)
+}
+
+func TestOldServerGetsNoFieldOfLevel2(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		old := dialAtLevel1(t, lab.start("fe1", Config{}), lab.startIn("n1", cluster.ID{}))
+		for name, test := range map[string]struct{ request, want []byte }{
+			"status": {rawRequest("status", nothing{}, nothingFields), write(t, testStatus, statusFields)},
+			"query": {
+				rawRequest("query", registryQuery, queriesFields),
+				write(t, cluster.QueryReply{Answers: extendedAnswers.Answers}, answersFields),
+			},
+			"votes": {
+				rawRequest("votes", uint64(1), (*cluster.Codec).Uint), write(t, []cluster.Vote{{Index: 9}}, votesFields),
+			},
+		} {
+			got, err := firstReply(old, test.request)
+			if err != nil || !bytes.Equal(got, append([]byte{replyFrame}, test.want...)) {
+				t.Errorf("%s: got %x, %v; want %x", name, got, err, test.want)
+			}
+		}
+	})
+}
+
+func TestRaiseShutsOldServersOut(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		n1, fe1 := lab.startIn("n1", cluster.ID{}), lab.start("fe1", Config{})
+		request := rawRequest("status", nothing{}, nothingFields)
+		current := fe1.Replica("n1")
+		if _, err := current.Status(t.Context()); err != nil || n1.OutdatedFrontEnds() != nil {
+			t.Fatalf("outdated are %v; %v", n1.OutdatedFrontEnds(), err)
+		}
+
+		n2 := lab.start("n2", Config{})
+		old := []*quic.Conn{dialAtLevel1(t, fe1, n1), dialAtLevel1(t, fe1, n1), dialAtLevel1(t, n2, n1)}
+		for _, connection := range old {
+			if _, err := firstReply(connection, request); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := n1.OutdatedFrontEnds(); !slices.Equal(got, []string{"fe1"}) {
+			t.Errorf("outdated are %v", got)
+		}
+
+		n1.SetCluster(ourCluster, nil)
+		for _, connection := range old {
+			select {
+			case <-connection.Context().Done():
+			case <-time.After(time.Second):
+				t.Fatal("an old server stays connected")
+			}
+			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), errOutdated.Error()) {
+				t.Errorf("it learns %v", cause)
+			}
+		}
+
+		if _, err := firstReply(dialAtLevel1(t, fe1, n1), request); !refused(err) {
+			t.Errorf("a new connection: %v", err)
+		}
+		if _, err := current.Status(t.Context()); err != nil {
+			t.Errorf("a current front end: %v", err)
+		}
+	})
+}
+
+func TestExtendedRepliesRoundTrip(t *testing.T) {
+	_, replica := pair(t, extendedStub())
+
+	status, err := replica.Status(t.Context())
+	if err != nil || !reflect.DeepEqual(status, extendedStatus()) {
+		t.Errorf("status %+v, %v", status, err)
+	}
+
+	answers, err := replica.Query(t.Context(), registryQuery)
+	if err != nil || !reflect.DeepEqual(answers, extendedAnswers) {
+		t.Errorf("answers %+v, %v", answers, err)
+	}
+
+	var votes []cluster.Vote
+	err = replica.Votes(t.Context(), 1, func(got []cluster.Vote) error {
+		votes = append(votes, got...)
+		return nil
+	})
+	if !slices.Equal(votes, extendedVotes) {
+		t.Errorf("votes %+v, %v", votes, err)
+	}
+}
+
+// changingStub passes changes on, and answers with the caller's token and a second line.
+type changingStub struct {
+	stub
+	changes chan cluster.Change
+}
+
+func (s *changingStub) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	s.changes <- change
+	return cluster.Changed{Index: 7, Created: true, Code: dems.UnsafeChange, Detail: access.Bearer(ctx) + "\nmore"}, nil
+}
+
+func TestChangeRoundTrip(t *testing.T) {
+	node, replica := pair(t, &stub{})
+	_, err := replica.Change(t.Context(), testChanges[0])
+	kind(t, err, cluster.BadRequest)
+
+	handler := &changingStub{changes: make(chan cluster.Change, 1)}
+	node.Serve(handler)
+	want := cluster.Changed{Index: 7, Created: true, Code: dems.UnsafeChange, Detail: oneLine("token\nmore")}
+	for _, change := range testChanges {
+		changed, err := replica.Change(access.WithBearer(t.Context(), "token"), change)
+		if err != nil || changed != want {
+			t.Fatalf("got %+v, %v", changed, err)
+		}
+		if got := <-handler.changes; !reflect.DeepEqual(got, change) {
+			t.Errorf("%+v became %+v", change, got)
+		}
+	}
+}
+
+// atLevel2 returns the fields of a message between servers that know level 2.
+func atLevel2[T any](fields func(*cluster.Codec, *T)) func(*cluster.Codec, *T) {
+	return func(c *cluster.Codec, value *T) {
+		c.Extended = true
+		fields(c, value)
+	}
+}
+
+// FuzzExtendedMessages reads its input as every message that level 2 adds or extends.
+func FuzzExtendedMessages(f *testing.F) {
+	f.Add(write(f, extendedStatus(), atLevel2(statusFields)))
+	f.Add(write(f, extendedVotes, atLevel2(votesFields)))
+	f.Add(write(f, extendedAnswers, atLevel2(answersFields)))
+	f.Add(write(f, cluster.BatchReply{Vote: extendedVotes[0]}, atLevel2(batchReplyFields)))
+	f.Add(write(f, cluster.Refusef(dems.UnsafeChange, "no"), changedFields))
+	for _, change := range testChanges {
+		f.Add(write(f, change, cluster.ChangeFields))
+	}
+
+	checks := []func(*testing.T, []byte){
+		strict(atLevel2(statusFields)), strict(atLevel2(votesFields)), strict(atLevel2(answersFields)),
+		strict(atLevel2(batchReplyFields)), strict(changedFields), strict(cluster.ChangeFields),
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for _, check := range checks {
+			check(t, data)
+		}
+	})
+}
