@@ -11,6 +11,8 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /image/programs/ ./cmd/
 # Volumes get owner and mode of the folders that they are mounted over.
 RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/pki \
     /image/volumes/servers/n1 /image/volumes/servers/n2 /image/volumes/servers/n3 \
+    /image/volumes/servers/n4 /image/volumes/servers/n5 /image/volumes/servers/n6 \
+    /image/volumes/servers/n7 /image/volumes/servers/n8 /image/volumes/servers/n9 \
     /image/volumes/servers/fe1 /image/volumes/servers/fe2
 
 # No shell, no user but an unnamed one, and servers that end by SIGTERM.

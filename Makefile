@@ -59,7 +59,7 @@ deb: build ## a Debian package in bin/, with units for systemd
 image: ## the container image dems, from programs compiled on this machine
 	@rm -rf bin/image/volumes
 	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
-	@mkdir -p -m 700 bin/image/volumes/{authority,data,pki,servers/{n1,n2,n3,fe1,fe2}} && chmod 755 bin/image/programs/*
+	@mkdir -p -m 700 bin/image/volumes/{authority,data,pki,servers/{n1,n2,n3,n4,n5,n6,n7,n8,n9,fe1,fe2}} && chmod 755 bin/image/programs/*
 	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
 		bin/image/ca-certificates.crt
 	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
@@ -80,7 +80,7 @@ token: ## a token for that cluster: make token WHO='--user MTLC0001', else for a
 
 .PHONY: down
 down: ## stop that cluster; its data stays in volumes
-	$(COMPOSE) --profile second down
+	$(COMPOSE) --profile second --profile n4 --profile n5 down
 
 .PHONY: tools
 tools: ## check that the programs for make test are there, and say what to install

@@ -1,6 +1,7 @@
 # Three nodes and a front end in containers: `make up`, or without Go on this machine `docker compose up -d`.
 # Works with docker-compose 1.29 and with docker compose 2. docs/operating/deploy.md says more.
 # DEMS_PORT is the front end's port on this machine (8080); profile "second" adds front end fe2 on DEMS_PORT_2 (8081).
+# Profiles "n4" and "n5" each start a node for demsctl cluster add.
 # For drills: DEMSD_ENABLE_FAULTS=true. Never where data matters.
 
 x-server: &server
@@ -38,6 +39,7 @@ x-node: &node
 x-node-environment: &node-environment
   DEMSD_LISTEN: :7000
   DEMSD_PEERS: n1=n1:7000,n2=n2:7000,n3=n3:7000
+  DEMSD_IDLE_WHEN_REMOVED: "true" # the engine would restart a removed node for ever
   DEMSD_DATA_DIR: /data
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
@@ -54,7 +56,7 @@ x-front-end: &front-end
 x-front-end-environment: &front-end-environment
   DEMSD_LISTEN: :8080
   DEMSD_PLAIN_HTTP: "true" # inside the container; outside, the port is open on loopback only
-  DEMSD_NODES: n1:7000,n2:7000,n3:7000
+  DEMSD_NODES: ${DEMS_NODES:-n1:7000,n2:7000,n3:7000}
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
   GOMEMLIMIT: 900MiB
@@ -65,7 +67,7 @@ services:
   pki:
     <<: *server
     build: . # for all services: builds of one tag at the same time collide
-    command: [pki, all, --apart, --authority-dir, /authority, --dir, /servers, --nodes, "n1,n2,n3", --frontends, "fe1,fe2"]
+    command: [pki, all, --apart, --authority-dir, /authority, --dir, /servers, --nodes, "n1,n2,n3,n4,n5", --frontends, "fe1,fe2"]
     restart: "no"
     network_mode: none
     depends_on: []
@@ -74,6 +76,8 @@ services:
       - pki-n1:/servers/n1
       - pki-n2:/servers/n2
       - pki-n3:/servers/n3
+      - pki-n4:/servers/n4
+      - pki-n5:/servers/n5
       - pki-fe1:/servers/fe1
       - pki-fe2:/servers/fe2
 
@@ -89,6 +93,16 @@ services:
     <<: *node
     environment: {<<: *node-environment, DEMSD_ID: n3}
     volumes: ["n3:/data", "pki-n3:/pki:ro"]
+  n4:
+    <<: *node
+    environment: {<<: *node-environment, DEMSD_ID: n4, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000"}
+    volumes: ["n4:/data", "pki-n4:/pki:ro"]
+    profiles: [n4]
+  n5:
+    <<: *node
+    environment: {<<: *node-environment, DEMSD_ID: n5, DEMSD_PEERS: "n1=n1:7000,n2=n2:7000,n3=n3:7000,n4=n4:7000,n5=n5:7000"}
+    volumes: ["n5:/data", "pki-n5:/pki:ro"]
+    profiles: [n5]
 
   fe1:
     <<: *front-end
@@ -111,8 +125,12 @@ volumes:
   pki-n1: {}
   pki-n2: {}
   pki-n3: {}
+  pki-n4: {}
+  pki-n5: {}
   pki-fe1: {}
   pki-fe2: {}
   n1: {}
   n2: {}
   n3: {}
+  n4: {}
+  n5: {}

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/internal/commandline"
 	"dems/internal/durable"
 	"dems/internal/input"
@@ -38,6 +40,7 @@ type dev struct {
 	auth                    bool   // clients need tokens
 	citiesGiven             bool   // else the cities of an existing folder replace the default
 	level                   string // of the logs
+	foundingLevel           int
 	stdout, stderr          io.Writer
 }
 
@@ -50,7 +53,10 @@ func newDevCommand() *cobra.Command {
 makes their certificates, prints "ready: URL" once everything answers, starts a process again when it dies, and keeps
 its data: the next start with the same folder continues where the last one ended. A majority of the nodes is enough:
 where another one does not start, dev says why and how to mend it. Nodes can be made to misbehave, for drills: see
-demsctl fault.`,
+demsctl fault.
+
+After the cluster's nodes have changed, dev starts each member that has a folder of its name in --data-dir, unless
+another process uses that folder. It never starts a removed node.`,
 		Example: `  demsd dev
   demsd dev --frontends 2
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
@@ -69,10 +75,11 @@ demsctl fault.`,
 		"HOST:PORT to serve REST on; further front ends take the next ports; port 0 takes free ones")
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the folder that keeps the cluster's data")
 	set.BoolVar(&d.auth, "auth", false, "demand tokens of clients; pki/tokens.key in --data-dir signs them")
-	set.IntVar(&d.nodes, "nodes", 3, "how many nodes, 1 to 9; the same for every start with one folder")
+	set.IntVar(&d.nodes, "nodes", 3, "how many nodes found the cluster, 1 to 9; the same for every start with one folder")
 	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored folder has its own")
+	addLevelFlag(command, &d.foundingLevel)
 	return command
 }
 
@@ -96,25 +103,51 @@ func (d *dev) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	peers, err := d.nodeAddresses()
+	l, err := d.arrange(ctx)
 	if err != nil {
+		return err
+	}
+	if err := d.listNodes(l); err != nil {
 		return err
 	}
 	executable, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}}, frontEnds, peers)
+	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}}, frontEnds, l)
+}
+
+// listNodes writes the file dev.nodes, from which drills learn which nodes dev restarts. It names the
+// other nodes on standard error.
+func (d *dev) listNodes(l *layout) error {
+	var own []byte
+	for _, id := range slices.Sorted(maps.Keys(l.addresses)) {
+		if slices.Contains(l.own, id) {
+			own = fmt.Appendln(own, id)
+			continue
+		}
+
+		_, err := fmt.Fprintf(d.stderr, "dev does not run %s, the member at %s: %s is missing or in use.\n",
+			id, l.addresses[id], d.nodeDir(id))
+		if err != nil {
+			return err
+		}
+	}
+
+	if err := durable.Write(filepath.Join(d.dataDir, "dev.nodes"), 0o644, own); err != nil {
+		return fmt.Errorf("data folder: %w", err)
+	}
+	return nil
 }
 
 // supervise starts every process, prints the ready line, and ends everything in order: front ends
 // first, then nodes. It returns why the cluster could not start, or nil when the context has ended.
-func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds, peers []string) error {
+func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, l *layout) error {
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	nodesRunning, stopNodes := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopNodes()
-	start := newStartup(d, frontEnds)
+	start := newStartup(d, l, frontEnds)
 	if d.auth {
 		signer, err := access.LoadSigner(d.tokenKey())
 		if err != nil {
@@ -130,12 +163,17 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds, peers []s
 		}
 	}
 	var nodes, others sync.WaitGroup
-	for i := range d.nodes {
-		p := d.nodeProcess(i, peers)
-		nodes.Go(func() { failIf(s.keep(nodesRunning, running, p, start.nodeFailed)) })
+	for _, id := range l.own {
+		nodes.Go(func() {
+			err := s.keep(nodesRunning, running, d.nodeProcess(id, l), start.nodeFailed)
+			if errors.Is(err, errLeft) {
+				err = start.nodeLeft(id)
+			}
+			failIf(err)
+		})
 	}
 	for i, listen := range frontEnds {
-		p := d.frontEndProcess(i, listen, peers)
+		p := d.frontEndProcess(i, listen, l)
 		others.Go(func() { failIf(s.keep(running, running, p, start.frontEndFailed)) })
 	}
 	others.Go(func() { failIf(start.announce(running)) })
@@ -155,6 +193,9 @@ func (d *dev) check() error {
 	}
 	if d.frontEnds < 1 || d.frontEnds > 9 {
 		return fmt.Errorf("--frontends %d: use 1 to 9", d.frontEnds)
+	}
+	if err := checkLevel(d.foundingLevel); err != nil {
+		return err
 	}
 	if d.dataDir == "" {
 		return errors.New("--data-dir is required")
@@ -212,12 +253,13 @@ func (d *dev) checkMarker() error {
 			return usageError{fmt.Errorf("--cities: %w", err)}
 		}
 		have.Cities = d.cities
-	case !d.citiesGiven:
+	case !d.citiesGiven || d.cities == d.storedTopology().Cities:
 		d.cities = have.Cities
 	}
 
 	if have != d.marker() {
-		return fmt.Errorf("%s was made for %d nodes and the cities %s; start with these or with another --data-dir",
+		return fmt.Errorf("%s was made for %d nodes and the cities %s; start with these or with another --data-dir "+
+			"(demsctl cluster add and demsctl city add change a running cluster)",
 			d.dataDir, have.Nodes, have.Cities)
 	}
 	if have == marked {
@@ -258,6 +300,8 @@ func (d *dev) readMarker(file string) (devMarker, error) {
 	return marker, nil
 }
 
+func (d *dev) nodeDir(id cluster.NodeID) string { return filepath.Join(d.dataDir, string(id)) }
+
 func (d *dev) pkiDir() string { return filepath.Join(d.dataDir, "pki") }
 
 func (d *dev) tokenKey() string { return filepath.Join(d.pkiDir(), defaultTokenKey+".key") }
@@ -271,8 +315,9 @@ func (d *dev) makeCertificates() error {
 	for i := range d.frontEnds {
 		wanted = append(wanted, identity{transport.RoleFrontEnd, d.frontEndID(i)})
 	}
-	for i := range d.nodes {
-		wanted = append(wanted, identity{transport.RoleNode, d.nodeID(i)})
+	topology := d.storedTopology()
+	for _, id := range topology.Nodes(cluster.Joining, cluster.Joined, cluster.Leaving) {
+		wanted = append(wanted, identity{transport.RoleNode, string(id)})
 	}
 	return certificateStore{authorityDir: d.pkiDir(), dir: d.pkiDir()}.complete(io.Discard, wanted)
 }
@@ -304,42 +349,45 @@ func freeAddresses(ctx context.Context, listen string, count int) ([]string, err
 	return addresses, nil
 }
 
-// nodeAddresses takes a free UDP port for each node. They are below those that the kernel gives to
-// clients, so that none is taken while a node is down. Addresses are not part of the replicated
-// state, so they may differ from start to start.
-func (d *dev) nodeAddresses() (addresses []string, err error) {
-	for tries := 0; len(addresses) < d.nodes && tries < 1000; tries++ {
-		var socket net.PacketConn
-		if socket, err = net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", 20_000+rand.N(12_000))); err == nil {
-			defer socket.Close() // after the loop: every port is a different one
-			addresses = append(addresses, socket.LocalAddr().String())
+// nodeProcess returns the process of a node. After a move, its next start has the new address.
+func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
+	args := func() []string {
+		now := d.storedTopology()
+		var peers []string
+		for _, peer := range slices.Sorted(maps.Keys(l.addresses)) {
+			peers = append(peers, string(peer)+"="+l.addressIn(&now, peer))
+		}
+
+		listen := l.addressIn(&now, id)
+		if near, _ := isLoopback(listen); !near { // a development cluster is for this machine
+			listen = l.addresses[id]
+		}
+		return []string{
+			"node", "--id", string(id), "--data-dir", d.nodeDir(id), "--listen", listen,
+			"--peers", strings.Join(peers, ","), "--pki-dir", d.pkiDir(), "--cities", d.cities,
+			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--enable-faults",
+			"--literal-cities", // checkMarker has checked them
 		}
 	}
-	if len(addresses) < d.nodes {
-		return nil, fmt.Errorf("find a free UDP port: %w", err)
-	}
-	return addresses, nil
+	return process{name: string(id), dir: d.nodeDir(id), args: args}
 }
 
-func (d *dev) nodeProcess(i int, addresses []string) process {
-	peers := make([]string, len(addresses))
-	for j, address := range addresses {
-		peers[j] = d.nodeID(j) + "=" + address
-	}
-	dir := filepath.Join(d.dataDir, d.nodeID(i))
-	return process{name: d.nodeID(i), dir: dir, args: []string{
-		"node", "--id", d.nodeID(i), "--data-dir", dir, "--listen", addresses[i], "--peers", strings.Join(peers, ","),
-		"--pki-dir", d.pkiDir(), "--cities", d.cities, "--log-level", d.level, "--enable-faults",
-		"--literal-cities", // checkMarker has checked them
-	}}
-}
-
-func (d *dev) frontEndProcess(i int, listen string, nodes []string) process {
+// frontEndProcess returns the process of a front end. Each start has the nodes of that moment.
+func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 	dir := filepath.Join(d.dataDir, d.frontEndID(i))
-	args := []string{"frontend", "--id", d.frontEndID(i), "--listen", listen, "--nodes", strings.Join(nodes, ","),
-		"--pki-dir", d.pkiDir(), "--pid-dir", dir, "--log-level", d.level, "--enable-faults"}
-	if !d.auth {
-		args = append(args, "--no-authentication")
+	args := func() []string {
+		now := d.storedTopology()
+		var nodes []string
+		for _, id := range now.Nodes(cluster.Joined, cluster.Leaving) {
+			nodes = append(nodes, l.addressIn(&now, id))
+		}
+
+		args := []string{"frontend", "--id", d.frontEndID(i), "--listen", listen, "--nodes", strings.Join(nodes, ","),
+			"--pki-dir", d.pkiDir(), "--pid-dir", dir, "--log-level", d.level, "--enable-faults"}
+		if !d.auth {
+			args = append(args, "--no-authentication")
+		}
+		return args
 	}
 	return process{name: d.frontEndID(i), dir: dir, args: args}
 }

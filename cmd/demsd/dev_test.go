@@ -20,11 +20,21 @@ import (
 
 func newTestDev(t *testing.T) *dev {
 	t.Helper()
-	d := &dev{listen: "127.0.0.1:0", dataDir: t.TempDir(), nodes: 3, frontEnds: 2, cities: dems.DefaultCities().String()}
+	d := &dev{listen: "127.0.0.1:0", dataDir: t.TempDir(), nodes: 3, frontEnds: 2, foundingLevel: 2,
+		cities: dems.DefaultCities().String()}
 	if err := d.check(); err != nil {
 		t.Fatal(err)
 	}
 	return d
+}
+
+func arrange(t *testing.T, d *dev) *layout {
+	t.Helper()
+	l, err := d.arrange(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
 }
 
 func prepare(t *testing.T, d *dev) {
@@ -171,9 +181,10 @@ func TestPortInUse(t *testing.T) {
 
 func TestFaultsAreEnabledInDevelopmentOnly(t *testing.T) {
 	d := newTestDev(t)
-	for _, p := range []process{d.nodeProcess(0, []string{"127.0.0.1:1"}), d.frontEndProcess(1, "127.0.0.1:2", []string{"127.0.0.1:1"})} {
-		if !slices.Contains(p.args, "--enable-faults") {
-			t.Errorf("%s is started without --enable-faults: %v", p.name, p.args)
+	l := arrange(t, d)
+	for _, p := range []process{d.nodeProcess("n1", l), d.frontEndProcess(1, "127.0.0.1:2", l)} {
+		if !slices.Contains(p.args(), "--enable-faults") {
+			t.Errorf("%s is started without --enable-faults: %v", p.name, p.args())
 		}
 	}
 	for _, command := range []*cobra.Command{newNodeCommand(), newFrontEndCommand()} {

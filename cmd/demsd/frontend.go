@@ -47,7 +47,8 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 	set := command.Flags()
 	set.StringVar(&flags.id, "id", "fe1", "the front end's ID; different for every front end of a cluster")
 	set.StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT to serve REST on (TCP)")
-	set.StringSliceVar(&flags.nodes, "nodes", nil, "every node of the cluster as HOST:PORT,… (required)")
+	set.StringSliceVar(&flags.nodes, "nodes", nil,
+		"the cluster's nodes as HOST:PORT,…, for first contact; the front end follows later changes (required)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
 	set.StringVar(&flags.issuers, "issuers", "",
 		"a JSON file with the identity providers whose tokens count, too (default: none)")

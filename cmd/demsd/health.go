@@ -45,7 +45,7 @@ container that has no shell.`,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
 	var flags healthFlags
-	var id, pkiDir, tlsCert string
+	var id, pkiDir, dataDir, tlsCert string
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Check whether a node answers and has caught up",
@@ -58,6 +58,9 @@ not asked: see demsctl cluster status.`,
 			if err := checkID(id); err != nil {
 				return usageError{err}
 			}
+			if dataDir != "" && wasRemoved(dataDir, cluster.NodeID(id)) {
+				return fmt.Errorf("%s was removed from the cluster, and never answers again", id)
+			}
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
 				return askNode(ctx, pkiDir, cluster.NodeID(id), address)
 			})
@@ -66,6 +69,7 @@ not asked: see demsctl cluster status.`,
 	node.Flags().StringVar(&id, "id", "", "the node's ID (required)")
 	node.Flags().StringVar(&flags.listen, "listen", "", "HOST:PORT that the node listens on (required)")
 	node.Flags().StringVar(&pkiDir, "pki-dir", defaultPKIDir, "the folder with the node's certificate")
+	node.Flags().StringVar(&dataDir, "data-dir", "", "the node's data folder, which shows whether it was removed")
 	frontEnd := &cobra.Command{
 		Use:   "frontend",
 		Short: "Check whether a front end is ready",
@@ -135,32 +139,47 @@ func reachable(listen string) (string, error) {
 }
 
 // askNode returns a description of a node that is well. Otherwise the error says why it is not.
-func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address string) (said string, err error) {
+func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address string) (string, error) {
+	status, err := nodeStatus(ctx, pkiDir, id, address)
+	switch {
+	case err != nil:
+		return "", err
+	case !status.Ready && status.Fresh && status.Incarnation == 1:
+		return "", fmt.Errorf("%s has not caught up yet: it waits for the other founders or for demsctl cluster add; "+
+			"its log says which", id)
+	case !status.Ready:
+		return "", fmt.Errorf("%s has not caught up yet: it has applied log entry %d", id, status.Applied)
+	}
+	return fmt.Sprintf("%s is well: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
+}
+
+// nodeStatus asks a node for its status, with the node's own certificate.
+func nodeStatus(
+	ctx context.Context, pkiDir string, id cluster.NodeID, address string,
+) (status cluster.NodeStatus, err error) {
 	credentials, err := transport.LoadCredentials(pkiDir, transport.RoleNode, string(id))
 	if err != nil {
-		return "", err
+		return status, err
 	}
 	endpoint, err := openEndpoint(transport.Config{
 		Credentials: credentials,
 		Resolve:     func(cluster.NodeID) (string, bool) { return address, true },
 	})
 	if err != nil {
-		return "", err
+		return status, err
 	}
 	defer func() { err = errors.Join(err, endpoint.Close()) }()
+
 	node := endpoint.Peer(id)
 	defer func() { err = errors.Join(err, node.Close()) }()
-	status, err := node.Status(ctx)
+	status, err = node.Status(ctx)
 	if err != nil {
-		return "", fmt.Errorf("%s does not answer: %w", id, err)
+		return status, fmt.Errorf("%s does not answer: %w", id, err)
 	}
-	if !status.Ready {
-		return "", fmt.Errorf("%s has not caught up yet: it has applied log entry %d", id, status.Applied)
-	}
-	return fmt.Sprintf("%s is well: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
+	return status, nil
 }
 
-// askFrontEnd does the same for a front end.
+// askFrontEnd is askNode for a front end.
 func askFrontEnd(ctx context.Context, url string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
 	if err != nil {

@@ -49,6 +49,9 @@ const (
 	// A node that ends with one of these has to be replaced.
 	statusDamaged  = 3 // its data folder cannot be used
 	statusLostData = 4 // its data folder is empty, though it was a member
+
+	// statusRemoved refuses the start of a node that was removed. The removal itself ends it with statusDone.
+	statusRemoved = 5
 )
 
 // usageError marks errors in the command line.
@@ -81,6 +84,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return statusUsage
 	}
 	switch {
+	case errors.Is(err, node.ErrRemoved):
+		return statusRemoved
 	case errors.Is(err, node.ErrLostData):
 		return statusLostData
 	case errors.Is(err, storage.ErrReplace):

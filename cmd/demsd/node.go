@@ -30,6 +30,7 @@ import (
 	"dems/internal/durable"
 	"dems/internal/input"
 	"dems/node"
+	"dems/node/storage"
 	"dems/transport"
 )
 
@@ -44,7 +45,8 @@ const garbagePercent = 50
 type nodeFlags struct {
 	node.Config
 	listen, peers, pkiDir, cities, metricsListen string
-	literalCities                                bool
+	literalCities, idleWhenRemoved               bool
+	level                                        int
 }
 
 func newNodeCommand() *cobra.Command {
@@ -53,22 +55,29 @@ func newNodeCommand() *cobra.Command {
 		Use:   "node",
 		Short: "Run one node of a cluster",
 		Long: `node runs one node: it keeps the replicated log and the state, executes every request
-and votes. It needs a certificate of the cluster; see demsd pki. Start every node with the same
---peers.`,
+and votes. It needs a certificate of the cluster; see demsd pki. Start all founders with the same
+--peers. A later node has itself and the members there, and waits for demsctl cluster add.
+
+After demsctl cluster remove, the node ends with status 0 and keeps its folder. Another start ends
+with status 5.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd node --id n1 --data-dir data/n1 --listen 127.0.0.1:7001 \
     --peers n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003`,
 		PreRunE: required("id", "data-dir", "listen", "peers"),
-		RunE:    func(command *cobra.Command, _ []string) error { return runNode(command.Context(), flags) },
+		RunE:    func(command *cobra.Command, _ []string) error { return runOrIdle(command.Context(), flags) },
 	}
 	set := command.Flags()
 	set.StringVar((*string)(&flags.ID), "id", "", "the node's ID, for example n1 (required)")
 	set.StringVar(&flags.DataDir, "data-dir", "", "the folder that keeps the node's data (required)")
 	set.StringVar(&flags.listen, "listen", "", "HOST:PORT to listen on (UDP; required)")
-	set.StringVar(&flags.peers, "peers", "", "every node of the cluster, this one too, as ID=HOST:PORT,… (required)")
+	set.StringVar(&flags.peers, "peers", "",
+		"this node and the other founders, or the members that it joins, as ID=HOST:PORT,… (required)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates")
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
-		"the cluster's cities; the same for every node, forever")
+		"the cities of a new cluster, the same for every founder; later, use demsctl city add")
+	addLevelFlag(command, &flags.level)
+	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
+		"once removed, close port and folder but do not exit: for containers that are always restarted")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
 		"let an empty folder join a cluster that has a city with an equals sign in its name")
 	set.StringVar(&flags.metricsListen, "metrics-listen", "", "HOST:PORT to serve /metrics on (TCP; default: nowhere)")
@@ -136,6 +145,10 @@ func (f *nodeFlags) parse() (err error) {
 	if _, err := isLoopback(f.listen); err != nil {
 		return err
 	}
+	if err := checkLevel(f.level); err != nil {
+		return err
+	}
+	f.Level = cluster.Level(f.level)
 	if f.Peers, err = parsePeers(f.peers); err != nil {
 		return err
 	}
@@ -146,6 +159,23 @@ func (f *nodeFlags) parse() (err error) {
 		return fmt.Errorf("--cities: %w", err)
 	}
 	return f.checkNewCities()
+}
+
+// errLeft is the error of a node that was removed while it ran. Unlike a later start, that is no failure.
+var errLeft = fmt.Errorf("%w just now", node.ErrRemoved)
+
+// runOrIdle runs a node, and decides how the process of a removed one ends.
+func runOrIdle(ctx context.Context, flags nodeFlags) error {
+	err := runNode(ctx, flags)
+	switch {
+	case errors.Is(err, node.ErrRemoved) && flags.idleWhenRemoved:
+		slog.Warn("this process idles until it is stopped", "node", flags.ID, "why", err)
+		<-ctx.Done()
+		return nil
+	case errors.Is(err, errLeft):
+		return nil
+	}
+	return err
 }
 
 func runNode(ctx context.Context, flags nodeFlags) (err error) {
@@ -227,6 +257,8 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 			err = node.Empty(ctx, config, replaced)
 		case errors.Is(err, node.ErrAdmitted):
 			err = nil
+		case errors.Is(err, node.ErrRemoved) && wasRemoved(config.DataDir, config.ID):
+			return errLeft // an empty folder under a removed ID has no such record, and is refused
 		default:
 			return err
 		}
@@ -240,6 +272,12 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 			return err
 		}
 	}
+}
+
+// wasRemoved reports whether a data folder records the removal of its node.
+func wasRemoved(dir string, id cluster.NodeID) bool {
+	topology, err := storage.StoredTopology(dir)
+	return err == nil && topology.Site(id).Phase == cluster.Removed
 }
 
 func newRegistry() *prometheus.Registry {

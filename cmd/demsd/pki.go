@@ -74,6 +74,8 @@ func newPKIIssueCommand(flags *certificateStore) *cobra.Command {
 	issue := &cobra.Command{
 		Use:   "issue",
 		Short: "Make or renew a certificate for a node or a front end",
+		Long: `issue makes the certificate of one server, for example of a node that is to be added. The files of
+other servers stay as they are, and none of them has to be restarted.`,
 		Example: `  demsd pki issue --dir dems-pki --role node --id n1
   demsd pki issue --dir dems-pki --role frontend --id fe1`,
 		PreRunE: required("id"),

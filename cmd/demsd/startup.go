@@ -36,18 +36,22 @@ const (
 // healthy, or when a majority is and the others have failed. It prints why those failed and how to
 // mend them, also later, while the cluster runs.
 type startup struct {
-	dev   *dev
-	urls  []string // of the front ends
-	token string   // an operator's, "" if clients need none
+	dev    *dev
+	layout *layout
+	urls   []string // of the front ends
+	token  string   // an operator's, "" if clients need none
 
 	mu      sync.Mutex
 	ready   bool
-	fails   map[string]failure // why nodes do not start, by name
-	advised map[string]string  // the last advice for each of them
+	left    map[cluster.NodeID]bool // removed since the start
+	fails   map[string]failure      // why nodes do not start, by name
+	advised map[string]string       // the last advice for each of them
 }
 
-func newStartup(d *dev, frontEnds []string) *startup {
-	s := &startup{dev: d, fails: map[string]failure{}, advised: map[string]string{}}
+func newStartup(d *dev, l *layout, frontEnds []string) *startup {
+	s := &startup{
+		dev: d, layout: l, left: map[cluster.NodeID]bool{}, fails: map[string]failure{}, advised: map[string]string{},
+	}
 	for _, address := range frontEnds {
 		s.urls = append(s.urls, "http://"+address)
 	}
@@ -75,7 +79,8 @@ func (s *startup) nodeFailed(f failure) error {
 		return nil
 	}
 	s.fails[f.process] = f
-	if !s.ready && len(s.fails) > s.dev.nodes-s.majority() {
+	nodes := len(s.layout.addresses)
+	if !s.ready && len(s.fails) > nodes-quorum.Majority(nodes) {
 		return s.noMajorityLocked("no majority of the nodes starts")
 	}
 	if s.ready {
@@ -84,7 +89,17 @@ func (s *startup) nodeFailed(f failure) error {
 	return nil
 }
 
-func (s *startup) majority() int { return quorum.Majority(s.dev.nodes) }
+// nodeLeft records and says that a node was removed from the cluster.
+func (s *startup) nodeLeft(id cluster.NodeID) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.left[id] = true
+	delete(s.fails, string(id))
+	_, err := fmt.Fprintf(s.dev.stderr, "%s was removed from the cluster and is not started again; %s is kept.\n",
+		id, s.dev.nodeDir(id))
+	return err
+}
 
 // noMajorityLocked returns the error that there is no cluster, with the reasons and what to do.
 func (s *startup) noMajorityLocked(what string) error {
@@ -112,8 +127,8 @@ func (s *startup) announce(ctx context.Context) error {
 	defer api.Close()
 	var majority time.Time // since when there is one
 	for began := time.Now(); ; {
-		healthy, states := s.states(ctx, api)
-		if healthy < s.majority() {
+		status := s.status(ctx, api)
+		if !hasHealthyMajority(status) {
 			majority = time.Time{}
 		} else if majority.IsZero() {
 			majority = time.Now()
@@ -124,7 +139,7 @@ func (s *startup) announce(ctx context.Context) error {
 			defer s.mu.Unlock()
 			return s.noMajorityLocked(fmt.Sprintf("no majority of the nodes is healthy after %v", readyTimeout))
 		case !majority.IsZero():
-			if ready, err := s.begin(states, time.Since(majority) > lateTimeout); ready || err != nil {
+			if ready, err := s.begin(status, time.Since(majority) > lateTimeout); ready || err != nil {
 				return err
 			}
 		}
@@ -134,38 +149,53 @@ func (s *startup) announce(ctx context.Context) error {
 	}
 }
 
-// states returns the states of the nodes by name, and how many are healthy. While a front end is
-// not ready, it knows none.
-func (s *startup) states(ctx context.Context, api *client.Client) (healthy int, states map[string]cluster.NodeState) {
+// status returns the status of the cluster. It is empty until every front end is ready, the level is
+// known, and the cluster has the addresses of dev's nodes.
+func (s *startup) status(ctx context.Context, api *client.Client) cluster.Status {
 	for _, url := range s.urls {
 		if _, err := askFrontEnd(ctx, url); err != nil {
-			return 0, nil
+			return cluster.Status{}
 		}
 	}
+
 	view, err := api.ClusterStatus(ctx)
-	if err != nil {
-		return 0, nil
+	if err != nil || view.Level == 0 {
+		return cluster.Status{}
 	}
-	states = map[string]cluster.NodeState{}
-	for _, n := range view.Nodes {
-		if states[string(n.ID)] = n.State; n.State == cluster.Healthy {
+	return view.Status
+}
+
+func hasHealthyMajority(status cluster.Status) bool {
+	voters, healthy := 0, 0
+	for _, n := range status.Nodes {
+		if n.Phase == cluster.Joining {
+			continue
+		}
+
+		voters++
+		if n.State == cluster.Healthy {
 			healthy++
 		}
 	}
-	return healthy, states
+	return healthy >= quorum.Majority(voters)
 }
 
 // begin prints the ready line if every node is healthy or has failed. If late, the missing nodes
 // have failed.
-func (s *startup) begin(states map[string]cluster.NodeState, late bool) (ready bool, err error) {
+func (s *startup) begin(status cluster.Status, late bool) (ready bool, err error) {
+	states := map[string]cluster.NodeState{}
+	for _, n := range status.Nodes {
+		states[string(n.ID)] = n.State
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range s.dev.nodes {
-		name := s.dev.nodeID(i)
+	for _, id := range s.layout.own {
+		name := string(id)
 		switch {
 		case states[name] == cluster.Healthy:
 			delete(s.fails, name)
-		case s.fails[name].said != "":
+		case s.fails[name].said != "" || s.left[id]:
 		case !late:
 			return false, nil
 		default:
@@ -188,6 +218,9 @@ func (s *startup) begin(states map[string]cluster.NodeState, late bool) (ready b
 	}
 	if settings != "" {
 		_, err = fmt.Fprintf(s.dev.stderr, "For demsctl, in another terminal:\n  export%s\n", settings)
+	}
+	if err == nil {
+		_, err = fmt.Fprint(s.dev.stderr, upgradeAdvice(status.Level, s.urls[0]))
 	}
 	if err == nil {
 		_, err = fmt.Fprintf(s.dev.stdout, "ready: %s\n", s.urls[0])

@@ -16,7 +16,7 @@ func newTestStartup(t *testing.T) (s *startup, stdout, stderr *bytes.Buffer) {
 	d := newTestDev(t)
 	stdout, stderr = &bytes.Buffer{}, &bytes.Buffer{}
 	d.stdout, d.stderr = stdout, stderr
-	return newStartup(d, []string{defaultListen}), stdout, stderr
+	return newStartup(d, arrange(t, d), []string{defaultListen}), stdout, stderr
 }
 
 // fail reports several failures of a node in a row, and returns the last result.
@@ -27,8 +27,9 @@ func (s *startup) fail(name, said string, times int) (err error) {
 	return err
 }
 
-func states(n1, n2, n3 cluster.NodeState) map[string]cluster.NodeState {
-	return map[string]cluster.NodeState{"n1": n1, "n2": n2, "n3": n3}
+func states(n1, n2, n3 cluster.NodeState) cluster.Status {
+	nodes := []cluster.NodeView{{ID: "n1", State: n1}, {ID: "n2", State: n2}, {ID: "n3", State: n3}}
+	return cluster.Status{Level: cluster.MaxLevel, Nodes: nodes}
 }
 
 // TestReadyWaitsForTheWholeCluster shows that a majority is enough only if the other nodes have

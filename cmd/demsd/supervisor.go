@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"dems/cluster"
 	"dems/internal/wait"
 )
 
@@ -37,8 +38,8 @@ const lifelineVariable = "DEMSD_LIFELINE"
 // process is a process that a supervisor keeps running.
 type process struct {
 	name string
-	dir  string // gets its log, as a file named log
-	args []string
+	dir  string          // gets its log, as a file named log
+	args func() []string // for the next start
 }
 
 // supervisor starts processes of this program again when they die.
@@ -58,6 +59,7 @@ type failure struct {
 
 // keep runs a process until ctx ends, and then ends it: SIGTERM first. A process that dies is
 // started again until starting ends. After a failure keep calls failed, and returns its error.
+// It returns errLeft for a node that was removed from its cluster.
 func (s *supervisor) keep(ctx, starting context.Context, p process, failed func(failure) error) error {
 	var r restarts
 	for starting.Err() == nil {
@@ -66,6 +68,10 @@ func (s *supervisor) keep(ctx, starting context.Context, p process, failed func(
 		if ctx.Err() != nil {
 			return nil
 		}
+		if exitStatus(err) == statusRemoved || wasRemoved(p.dir, cluster.NodeID(p.name)) {
+			return errLeft
+		}
+
 		r.ended(time.Since(started), isFailure(err))
 		now := failure{p.name, cmp.Or(said, fmt.Sprint(err)), exitStatus(err), r.failures}
 		if isFailure(err) {
@@ -147,7 +153,7 @@ func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err e
 // the supervisor holds open. The kernel closes it however the supervisor dies. Waiting for the command
 // closes it, too.
 func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd, lifeline io.Closer, err error) {
-	command = exec.CommandContext(ctx, s.executable, p.args...)
+	command = exec.CommandContext(ctx, s.executable, p.args()...)
 	command.Cancel = func() error { return command.Process.Signal(syscall.SIGTERM) }
 	command.WaitDelay = stopTimeout
 	command.SysProcAttr = childAttributes()

@@ -36,13 +36,11 @@ func TestServersEndWithTheirSupervisor(t *testing.T) {
 	d.level = "info"
 	prepare(t, d)
 
-	peers, err := d.nodeAddresses()
-	if err != nil {
-		t.Fatal(err)
-	}
+	d.nodes = 1
+	l := arrange(t, d)
 	s := &supervisor{executable: "demsd"}
 
-	for _, p := range []process{d.nodeProcess(0, peers[:1]), d.frontEndProcess(0, "127.0.0.1:0", peers[:1])} {
+	for _, p := range []process{d.nodeProcess("n1", l), d.frontEndProcess(0, "127.0.0.1:0", l)} {
 		command, lifeline, err := s.command(ctx, p)
 		if err != nil {
 			t.Fatal(err)
