@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/drill/target"
 	"dems/internal/wait"
 )
 
@@ -19,8 +20,8 @@ const startAdvice = "demsd dev starts its nodes and front end for drills; others
 
 // check makes sure that the cluster is the target's, whole, and can be broken as scenarios need.
 func (d *drill) check(ctx context.Context) error {
-	if nodes := len(d.Target.Nodes()); nodes < 3 {
-		return fmt.Errorf("a drill needs a cluster of at least 3 nodes, and %s has %d", d.Target.Description(), nodes)
+	if err := d.checkSize(); err != nil {
+		return err
 	}
 	if err := d.Target.Serves(d.Endpoints); err != nil {
 		return err
@@ -38,6 +39,34 @@ func (d *drill) check(ctx context.Context) error {
 	return d.readPast(ctx)
 }
 
+func (d *drill) checkSize() error {
+	if nodes := len(d.Target.Nodes()); nodes < 3 {
+		return fmt.Errorf("a drill needs a cluster of at least 3 nodes, and %s has %d", d.Target.Description(), nodes)
+	}
+	return nil
+}
+
+// followMembers narrows the target to the cluster's nodes, which change from level 2 on.
+func (d *drill) followMembers() error {
+	var status cluster.Status
+	d.watch.read(func(o *observation) { status = o.view.Status })
+	if status.Level < cluster.Level2 {
+		return nil
+	}
+
+	var ids []cluster.NodeID
+	for _, node := range status.Nodes {
+		ids = append(ids, node.ID)
+	}
+	members, err := target.Members(d.Target, ids)
+	if err != nil {
+		return err
+	}
+
+	d.Target = members
+	return d.checkSize()
+}
+
 // checkWhole ends the faults of earlier drills, and waits for a cluster that has only just started.
 func (d *drill) checkWhole(ctx context.Context) error {
 	for {
@@ -46,6 +75,10 @@ func (d *drill) checkWhole(ctx context.Context) error {
 		looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		err = errors.Join(err, d.watch.readStatus(looking))
 		cancel()
+		if err := d.followMembers(); err != nil {
+			return err
+		}
+
 		problem := ""
 		d.watch.read(func(o *observation) { problem = o.unwell(d.Target.Nodes(), 0, 0) })
 		code := dems.CodeOf(err)

@@ -43,6 +43,16 @@ func OpenDev(dataDir string) (*Dev, error) {
 		return nil, err
 	}
 	d := &Dev{folder: folder, system: runtime.GOOS}
+
+	// demsd dev lists the nodes that it restarts. Version 0.1.0 has no list, and no other nodes than n1 to n9.
+	listed, _ := os.ReadFile(filepath.Join(folder, "dev.nodes"))
+	for _, name := range strings.Fields(string(listed)) {
+		d.nodes = append(d.nodes, cluster.NodeID(name))
+	}
+	if len(d.nodes) > 0 {
+		return d, nil
+	}
+
 	files, err := fs.Glob(os.DirFS(folder), "n[1-9]/pid")
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("%s is not the data folder of a demsd dev; name that of the one that runs with "+
