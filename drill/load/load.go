@@ -57,6 +57,8 @@ type Config struct {
 	Seed      uint64         // decides which dates, events and customers are taken; 0: a random one
 	Progress  func(Progress) // called every second; nil: it is not
 	RootCAs   *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
+
+	WithoutKeys bool // changes are sent without idempotency keys
 }
 
 // Defaults is a load for front ends that are still to be named.

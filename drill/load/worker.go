@@ -134,7 +134,7 @@ func (w *worker) request(c *dems.Command) (*http.Request, error) {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if c.Op.Mutates() {
+	if c.Op.Mutates() && !w.WithoutKeys {
 		w.sent++
 		request.Header.Set("Idempotency-Key", fmt.Sprint(w.keys, w.sent))
 	}
