@@ -83,7 +83,7 @@ func TestCheckPutNode(t *testing.T) {
 		"a removed ID":          {leaderView("1 2 3x"), "n3 new:1", nobody, false, "removed for good"},
 		"during an addition":    {leaderView("1 2 3+"), "n4 new:1", nobody, false, "n3 is being added"},
 		"during a removal":      {leaderView("1 2 3-"), "n4 new:1", nobody, false, "n3 is being removed"},
-		"during a replacement":  {leaderView("1 2 3", "n3 expelled"), "n4 new:1", nobody, false, "n3 is being replaced"},
+		"during a replacement":  {leaderView("1 2 3", "n3 expelled"), "n4 new:1", nobody, false, "being replaced"},
 		"too many":              {leaderView(full), "n99 new:1", nobody, false, "at most"},
 		"a stopped node moves":  {leaderView("1 2 3 4+", "n2 silent"), "n2 new:1", nobody, false, ""},
 		"a node has moved":      {three, "n2 new:1", n2, false, ""},

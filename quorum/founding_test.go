@@ -18,13 +18,15 @@ func TestStandingOf(t *testing.T) {
 		own  cluster.BackupID
 		want Standing
 	}{
-		"empty":                   {status{Fresh: true, Incarnation: 1}, none, PeerEmpty},
-		"emptied by its cluster":  {status{Fresh: true, Incarnation: 2}, none, PeerUnready},
-		"not ready":               {status{Members: voters(3)}, none, PeerUnready},
-		"has founded":             {status{Ready: true, Members: voters(3)}, none, PeerFounded},
-		"has fewer nodes":         {status{Ready: true, Members: voters(2)}, none, PeerOtherCluster},
-		"has more nodes":          {status{Ready: true, Members: voters(4)}, none, PeerOtherCluster},
-		"has expelled the node":   {status{Ready: true, Members: voters(2), MemberStatuses: expelled}, none, PeerRemovedNode},
+		"empty":                  {status{Fresh: true, Incarnation: 1}, none, PeerEmpty},
+		"emptied by its cluster": {status{Fresh: true, Incarnation: 2}, none, PeerUnready},
+		"not ready":              {status{Members: voters(3)}, none, PeerUnready},
+		"has founded":            {status{Ready: true, Members: voters(3)}, none, PeerFounded},
+		"has fewer nodes":        {status{Ready: true, Members: voters(2)}, none, PeerOtherCluster},
+		"has more nodes":         {status{Ready: true, Members: voters(4)}, none, PeerOtherCluster},
+		"has expelled the node": {
+			status{Ready: true, Members: voters(2), MemberStatuses: expelled}, none, PeerRemovedNode,
+		},
 		"has an ID":               {status{Topology: running}, none, PeerRunning},
 		"empty, with an ID":       {status{Fresh: true, Incarnation: 1, Topology: running}, none, PeerRunning},
 		"restored, with an ID":    {status{Topology: running, Backup: backup}, none, PeerRunning},
@@ -45,7 +47,9 @@ func TestStandingOf(t *testing.T) {
 			backup, PeerEmpty,
 		},
 	} {
-		t.Run(name, func(t *testing.T) { equal(t, test.want, StandingOf(&test.peer, "n3", nodeIDs("3 1 2"), test.own)) })
+		t.Run(name, func(t *testing.T) {
+			equal(t, test.want, StandingOf(&test.peer, "n3", nodeIDs("3 1 2"), test.own))
+		})
 	}
 }
 

@@ -174,9 +174,11 @@ func TestNewerTopology(t *testing.T) {
 		"the other of two leaves":   {"1 2", testimony{"1": alone, "2": topologyAt(15, "1 2-")}, nil, true},
 		"the other of two does not": {"1 2", testimony{"1": alone, "2": topologyAt(10, "1 2")}, nil, false},
 		"a former answer":           {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Answers = false }, false},
-		"a node that is not ready":  {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Ready = false }, false},
-		"members of another time":   {"1", testimony{"1": grown}, func(p *Peer) { p.Status.Configuration-- }, false},
-		"a later incarnation":       {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Incarnation++ }, true},
+		"a node that is not ready": {
+			"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Ready = false }, false,
+		},
+		"members of another time": {"1", testimony{"1": grown}, func(p *Peer) { p.Status.Configuration-- }, false},
+		"a later incarnation":     {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Incarnation++ }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := statusUnder("n1", topologyAt(10, test.known))

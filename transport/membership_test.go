@@ -24,7 +24,7 @@ var (
 		{Kind: cluster.Raise, Time: testStatus.Time, Level: cluster.Level2, Cluster: ourCluster, Sites: testSites},
 		{Kind: cluster.PutNode, Time: testStatus.Time, Node: "n4", Address: "n4:7000"},
 		{Kind: cluster.RemoveNode, Time: testStatus.Time, Node: "n4", By: "alice"},
-		{Kind: cluster.PutCity, Time: testStatus.Time, City: dems.NamedCity{City: dems.City{'V', 'A', 'N'}, Name: "Van"}},
+		{Kind: cluster.PutCity, Time: testStatus.Time, City: dems.NamedCity{City: dems.City{'V', 'A', 'N'}, Name: "V"}},
 	}
 	extendedVotes   = []cluster.Vote{{Node: "n1", Index: 9, Topology: 7}}
 	extendedAnswers = cluster.QueryReply{Node: "n1", Topology: 7, Answers: []cluster.Answer{{Result: []byte("x")}}}
@@ -174,7 +174,8 @@ func TestOldServerGetsNoFieldOfLevel2(t *testing.T) {
 				write(t, cluster.QueryReply{Answers: extendedAnswers.Answers}, answersFields),
 			},
 			"votes": {
-				rawRequest("votes", uint64(1), (*cluster.Codec).Uint), write(t, []cluster.Vote{{Index: 9}}, votesFields),
+				rawRequest("votes", uint64(1), (*cluster.Codec).Uint),
+				write(t, []cluster.Vote{{Index: 9}}, votesFields),
 			},
 		} {
 			got, err := firstReply(old, test.request)
