@@ -85,7 +85,7 @@ func drawRegistry(t *rapid.T) cluster.Registry {
 func drawEntry(t *rapid.T) cluster.Entry {
 	kind := rapid.SampledFrom([]cluster.EntryKind{
 		cluster.BatchEntry, cluster.RegisterNodeEntry, cluster.RegisterFrontEndEntry, cluster.VerdictEntry, cluster.IncidentEntry, cluster.ReplacementEntry,
-		cluster.RestoreEntry, cluster.RevocationEntry,
+		cluster.RestoreEntry, cluster.RevocationEntry, cluster.ChangeEntry,
 	}).Draw(t, "kind")
 	switch kind {
 	case cluster.RegisterNodeEntry, cluster.RegisterFrontEndEntry:
@@ -98,6 +98,8 @@ func drawEntry(t *rapid.T) cluster.Entry {
 		return cluster.Entry{Kind: kind, Replacement: drawReplacement(t)}
 	case cluster.RevocationEntry:
 		return cluster.Entry{Kind: kind, Revocation: drawRevocation(t)}
+	case cluster.ChangeEntry:
+		return cluster.Entry{Kind: kind, Change: drawChange(t)}
 	case cluster.RestoreEntry:
 		return cluster.Entry{Kind: kind, Backup: drawBackupID(t)}
 	}
@@ -112,4 +114,44 @@ func drawBackupID(t *rapid.T) cluster.BackupID {
 	id := cluster.BackupID{Index: rapid.Uint64Min(1).Draw(t, "index of the backup")}
 	copy(id.Digest[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "digest of the backup"))
 	return id
+}
+
+func drawName(t *rapid.T) string { return rapid.StringN(0, -1, dems.MaxCityNameBytes).Draw(t, "name") }
+
+func drawClusterID(t *rapid.T) cluster.ID {
+	return cluster.ID(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "cluster ID"))
+}
+
+func drawSite(t *rapid.T) cluster.Site {
+	phases := []cluster.Phase{cluster.Joining, cluster.Joined, cluster.Leaving, cluster.Removed}
+	return cluster.Site{
+		Node: drawNode(t), Phase: rapid.SampledFrom(phases).Draw(t, "phase"), Address: drawName(t), First: drawName(t),
+	}
+}
+
+func drawTopology(t *rapid.T) cluster.Topology {
+	return cluster.Topology{
+		Level: cluster.Level(rapid.Byte().Draw(t, "level")), Cluster: drawClusterID(t),
+		Index: rapid.Uint64().Draw(t, "index"), Sites: draw.List(t, "sites", drawSite),
+		Cities: drawName(t), FirstCities: drawName(t),
+	}
+}
+
+func drawChange(t *rapid.T) cluster.Change {
+	kinds := []cluster.ChangeKind{cluster.Raise, cluster.PutNode, cluster.RemoveNode, cluster.PutCity}
+	change := cluster.Change{Kind: rapid.SampledFrom(kinds).Draw(t, "change"), By: drawName(t), Time: draw.Time(t)}
+
+	switch change.Kind {
+	case cluster.Raise:
+		topology := drawTopology(t)
+		change.Level, change.Cluster, change.Sites = topology.Level, topology.Cluster, topology.Sites
+	case cluster.PutNode:
+		change.Node, change.Address = drawNode(t), drawName(t)
+	case cluster.RemoveNode:
+		change.Node = drawNode(t)
+	case cluster.PutCity:
+		letters := rapid.SliceOfN(rapid.Byte(), 3, 3).Draw(t, "city")
+		change.City = dems.NamedCity{City: dems.City(letters), Name: drawName(t)}
+	}
+	return change
 }

@@ -17,6 +17,7 @@ import (
 func FuzzRestore(f *testing.F) {
 	whole := snapshotBytes(f, smallMachine(f).Snapshot())
 	f.Add(whole)
+	f.Add(snapshotBytes(f, raisedHarness(f).machine.Snapshot()))
 	f.Add(snapshotBytes(f, New(dems.DefaultCities()).Snapshot()))
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte(snapshotMagic))
@@ -77,6 +78,7 @@ func FuzzApply(f *testing.F) {
 	}}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: smallMachine(f).BackupID()}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}}))
+	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("n1 n2 n3 n4 n5")}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m := smallMachine(t)
 		index := m.Index()
@@ -85,7 +87,8 @@ func FuzzApply(f *testing.F) {
 			index++
 			applied, err := m.Apply(index, entry)
 			if err != nil {
-				if !errors.Is(err, cluster.ErrMalformed) && !errors.Is(err, errOtherBackup) || m.Digest() != before {
+				foreign := errors.Is(err, errOtherBackup) || errors.Is(err, cluster.ErrNewer)
+				if !errors.Is(err, cluster.ErrMalformed) && !foreign || m.Digest() != before {
 					t.Fatalf("refused with %v", err)
 				}
 				continue

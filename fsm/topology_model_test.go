@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"dems/cluster"
+)
+
+// topologyModel implements the rules of level 2 a second time, on top of the model of statuses. It
+// shares no code with the machine.
+type topologyModel struct {
+	*clusterModel
+	raised      bool
+	id          cluster.ID
+	sites       map[cluster.NodeID]cluster.Site
+	cities      map[string]string // names by letters
+	firstCities string
+}
+
+func newTopologyModel(statuses *clusterModel) *topologyModel {
+	return &topologyModel{
+		clusterModel: statuses, sites: map[cluster.NodeID]cluster.Site{},
+		cities: map[string]string{"MTL": "Montreal", "OTW": "Ottawa", "TOR": "Toronto"},
+	}
+}
+
+func (m *topologyModel) begun() bool { return m.id != cluster.ID{} }
+
+func (m *topologyModel) citiesText() string {
+	var parts []string
+	for _, city := range slices.Sorted(maps.Keys(m.cities)) {
+		parts = append(parts, fmt.Sprintf("%s=%s", city, m.cities[city]))
+	}
+	return strings.Join(parts, ",")
+}
+
+// topology returns the topology without its index.
+func (m *topologyModel) topology() cluster.Topology {
+	if !m.raised {
+		return cluster.Topology{}
+	}
+
+	t := cluster.Topology{Level: 2, Cluster: m.id, Cities: m.citiesText(), FirstCities: m.firstCities}
+	for _, id := range sortedNodes(m.sites) {
+		t.Sites = append(t.Sites, m.sites[id])
+	}
+	return t
+}
+
+// order applies a change and reports whether it is accepted.
+func (m *topologyModel) order(change cluster.Change) bool {
+	switch {
+	case change.Kind == cluster.Raise:
+		return m.raise(change)
+	case !m.begun():
+		return false
+	case change.Kind == cluster.PutNode:
+		return m.put(change.Node, change.Address)
+	case change.Kind == cluster.RemoveNode:
+		return m.dismiss(change.Node)
+	}
+
+	name := change.City.Name
+	if name == "" || strings.ContainsAny(name, ",\n") || strings.HasSuffix(name, " ") {
+		return false
+	}
+	m.cities[string(change.City.City[:])] = name
+	return true
+}
+
+func (m *topologyModel) raise(change cluster.Change) bool {
+	if change.Level != 2 || change.Cluster == (cluster.ID{}) {
+		return false
+	}
+	if m.begun() {
+		return true
+	}
+
+	sites := map[cluster.NodeID]cluster.Site{}
+	for _, given := range change.Sites {
+		if m.nodes[given.Node] != nil {
+			sites[given.Node] = cluster.Site{Node: given.Node, Phase: "joined", Address: given.Address, First: given.Address}
+		}
+	}
+	if len(sites) < len(m.nodes) {
+		return false
+	}
+
+	m.raised, m.id, m.sites, m.firstCities = true, change.Cluster, sites, m.citiesText()
+	return true
+}
+
+func (m *topologyModel) put(id cluster.NodeID, address string) bool {
+	site, known := m.sites[id]
+	switch {
+	case !known:
+		site = cluster.Site{Node: id, Phase: "joining", First: address}
+	case site.Phase == "removed":
+		return false
+	case site.Phase == "leaving" && m.members[id].Suffrage == "voter":
+		site.Phase = "joined"
+	case site.Phase == "leaving":
+		site.Phase = "joining"
+	}
+
+	site.Address = address
+	m.sites[id] = site
+	return true
+}
+
+func (m *topologyModel) dismiss(id cluster.NodeID) bool {
+	othersJoined := false
+	for other, site := range m.sites {
+		othersJoined = othersJoined || other != id && site.Phase == "joined"
+	}
+
+	_, isMember := m.members[id]
+	switch phase := m.sites[id].Phase; {
+	case phase == "joined" && !othersJoined:
+		return false
+	case isMember:
+		m.setPhase(id, "leaving")
+	case m.nodes[id] != nil:
+		m.retire(id)
+	case phase == "joining":
+		delete(m.sites, id)
+	}
+	return true
+}
+
+func (m *topologyModel) setPhase(id cluster.NodeID, phase cluster.Phase) {
+	site := m.sites[id]
+	site.Node, site.Phase = id, phase
+	m.sites[id] = site
+}
+
+func (m *topologyModel) retire(id cluster.NodeID) {
+	delete(m.nodes, id)
+	m.sites[id] = cluster.Site{Node: id, Phase: "removed"}
+}
+
+func (m *topologyModel) configure(members []cluster.Member) {
+	m.clusterModel.configure(members)
+	if !m.begun() {
+		return
+	}
+
+	for id := range m.nodes {
+		member, isMember := m.members[id]
+		switch phase := m.sites[id].Phase; {
+		case phase == "leaving" && !isMember:
+			m.retire(id)
+		case phase == "joining" && member.Suffrage == "voter":
+			m.setPhase(id, "joined")
+		case phase == "" || phase == "removed":
+			m.setPhase(id, "leaving")
+		}
+	}
+}
+
+// startFromBackup keeps the level and the cities.
+func (m *topologyModel) startFromBackup() {
+	clear(m.members)
+	clear(m.nodes)
+	clear(m.sites)
+	m.verdicts, m.id, m.firstCities = nil, cluster.ID{}, ""
+}
