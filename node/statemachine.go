@@ -193,9 +193,12 @@ func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 		s.pictures.follow(entry, s.machine)
 	}
 	s.metrics.apply.Observe(time.Since(start).Seconds())
-	if err != nil {
+	switch {
+	case errors.Is(err, cluster.ErrNewer):
+		s.fail(fmt.Errorf("apply log entry: %w", err))
+	case err != nil:
 		s.fail(fmt.Errorf("apply log entry: %w: this node is damaged, or runs another version than its peers", err))
-	} else if s.config.Applied != nil {
+	case s.config.Applied != nil:
 		observed.State = applied.StateDigest
 		s.config.Applied(observed)
 	}

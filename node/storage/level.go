@@ -116,6 +116,9 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 	}
 
 	err = json.Unmarshal(data, &topology)
+	if err == nil && (topology.Level < cluster.Level2 || topology.Cluster.IsZero() || len(topology.Sites) == 0) {
+		err = errors.New("it lacks the level, the cluster or the nodes")
+	}
 	if err == nil { // the node sends it to others
 		_, err = cluster.Decode(cluster.Append(nil, &topology, cluster.TopologyFields), "topology", cluster.TopologyFields)
 	}

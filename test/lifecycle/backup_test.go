@@ -1,0 +1,194 @@
+package lifecycle
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend"
+	"dems/node"
+	"dems/node/storage"
+	"dems/test/testcluster"
+
+	"github.com/hashicorp/raft"
+)
+
+func (s *site) save() []byte {
+	s.t.Helper()
+	var saved bytes.Buffer
+	if err := s.core.Backup(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }); err != nil {
+		s.t.Fatal(err)
+	}
+	return saved.Bytes()
+}
+
+// restore stops the cluster and starts another one from a backup, with the default cities and level. It
+// takes no snapshots, so a node that comes later gets the state of the backup, with the former members.
+func (s *site) restore(saved []byte, nodes int) *site {
+	s.t.Helper()
+	for _, id := range s.IDs() {
+		s.StopNode(id)
+	}
+
+	next := &site{t: s.t, booked: s.booked}
+	next.Cluster = testcluster.New(s.t, testcluster.Config{
+		Nodes: nodes, Logger: func(string) slog.Handler { return slog.NewTextHandler(s, nil) },
+		Change: func(config *node.Config) {
+			config.EnableFaults = true
+			withoutSnapshots(config)
+		},
+	})
+	for _, id := range next.IDs() {
+		if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved), nil, next.Dir(id)); err != nil {
+			s.t.Fatal(err)
+		}
+		next.StartNode(id)
+	}
+
+	next.WaitLeader()
+	next.core = next.Core("fe1")
+	next.book(next.core)
+	next.awaitHealth()
+	return next
+}
+
+func TestRestoreAtLevel2(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		van := s.openBranch(vancouver)
+		s.remove("n1") // in the next cluster, these IDs are a founder's and an added node's
+		s.remove("n3")
+		former := s.core.Status(s.t.Context()).ID
+
+		s = s.restore(s.save(), 2)
+		status := s.core.Status(s.t.Context())
+		if status.Level != cluster.Level2 || status.ID.IsZero() || status.ID == former {
+			s.t.Errorf("%+v, restored from %s", status, former)
+		}
+
+		stop := s.load()
+		defer stop()
+		cal := s.openBranch(calgary)
+		s.add("n3")
+		s.convict("n1")
+		s.awaitBranches(van, cal)
+		stop()
+
+		s.restartAll()
+		s.awaitBranches(van, cal)
+		if id := s.core.Status(s.t.Context()).ID; id != status.ID {
+			s.t.Errorf("the ID was %s before the restart, and is %s", status.ID, id)
+		}
+		s.restore(s.save(), 1).awaitBranches(van, cal)
+	})
+}
+
+func TestRestoreAtLevel1(t *testing.T) {
+	run(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *site) {
+		s = s.restore(s.save(), 3)
+		s.restartAll()
+		s.book(s.core)
+
+		status := s.core.Status(s.t.Context())
+		stored, err := storage.StoredLevel(s.Dir("n1"))
+		if status.Level != cluster.Level1 || !status.ID.IsZero() || stored != cluster.Level1 {
+			s.t.Errorf("%+v with a folder of level %d: %v", status, stored, err)
+		}
+
+		s.change(cluster.Change{Kind: cluster.Raise})
+		van := s.openBranch(vancouver)
+		s.add("n4")
+		s.awaitBranches(van)
+	})
+}
+
+func TestRecoverAtLevel2(t *testing.T) {
+	for name, change := range map[string]func(*node.Config){"with snapshots": nil, "without": withoutSnapshots} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, change, func(s *site) {
+				van := s.openBranch(vancouver)
+				s.bookAt(van, 50)
+				time.Sleep(time.Second) // snapshots are due
+				s.add("n4")
+				cal := s.openBranch(calgary)
+				s.awaitBranches(van, cal)
+
+				s.remove("n1")
+				if err := s.Node(s.WaitLeader()).Replace(s.t.Context(), "n2"); err != nil {
+					s.t.Fatal(err)
+				}
+				s.awaitNode("n2", "is replaced", func(n cluster.NodeView) bool { return n.Incarnation == 2 })
+				s.KillNode("n4")
+
+				var saved bytes.Buffer
+				for _, dir := range []string{s.Dir("n4"), filepath.Join(s.Dir("n2"), storage.ReplacedFolder), s.Dir("n1")} {
+					saved.Reset()
+					got, err := node.Recover(s.t.Context(), dir, &saved)
+					if err != nil || got.Level != cluster.Level2 || got.Bookings != van.booked+cal.booked || got.Notes != nil {
+						s.t.Fatalf("%s: %+v, %v", dir, got, err)
+					}
+				}
+				s.restore(saved.Bytes(), 1).awaitBranches(van, cal)
+			})
+		})
+	}
+}
+
+func TestNewerSnapshotIsCalledNewer(t *testing.T) {
+	run(t, 1, withoutSnapshots, func(s *site) {
+		status := s.Status("n1")
+		s.StopNode("n1")
+
+		store, err := raft.NewFileSnapshotStore(s.Dir("n1"), 1, io.Discard)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		sink, err := store.Create(1, status.Applied, status.Term, raft.Configuration{}, 1, nil)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		_, err = io.WriteString(sink, "DEMSSNAP\x09")
+		if err := errors.Join(err, sink.Close()); err != nil {
+			s.t.Fatal(err)
+		}
+
+		_, starting := s.TryStartNode("n1")
+		_, recovering := node.Recover(s.t.Context(), s.Dir("n1"), io.Discard)
+		for _, err := range []error{starting, recovering} {
+			if !errors.Is(err, cluster.ErrNewer) || errors.Is(err, storage.ErrReplace) ||
+				strings.Contains(err.Error(), "damaged") {
+				s.t.Error(err)
+			}
+		}
+	})
+}
+
+// TestTopologyFileIsRebuilt follows the advice for a damaged topology.json.
+func TestTopologyFileIsRebuilt(t *testing.T) {
+	run(t, 1, withoutSnapshots, func(s *site) {
+		s.add("n2")
+		s.add("n3")
+		for _, id := range []cluster.NodeID{"n1", "n3"} {
+			s.StopNode(id)
+			path := filepath.Join(s.Dir(id), "topology.json")
+			if err := os.Remove(path); err != nil {
+				s.t.Fatal(err)
+			}
+
+			s.Reconfigure(id)
+			s.StartNode(id)
+			s.book(s.core)
+			s.WaitEqual()
+			s.awaitHealth()
+			if text, err := os.ReadFile(path); bytes.Count(text, []byte(cluster.Joined)) != 3 {
+				s.t.Errorf("%s: %s, %v", id, text, err)
+			}
+		}
+	})
+}
