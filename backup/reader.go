@@ -29,11 +29,18 @@ type Reader struct {
 	records  bool   // the state is read
 	lines    []byte // returned last
 	err      error  // the first one; io.EOF after the end
+
+	converter *converter // nil unless the source is a backup of 0efb4f2
 }
 
-// NewReader reads the head.
+// NewReader reads the head. It converts a backup of commit 0efb4f2 to level 1, which changes the digest and
+// takes as much memory as the state.
 func NewReader(from io.Reader) (*Reader, error) {
 	r := &Reader{from: bufio.NewReaderSize(from, lineBytes), hasher: sha256.New()}
+	if err := r.convertLegacy(); err != nil {
+		return nil, err
+	}
+
 	start := r.read(len(magic))
 	switch name := magic[:len(magic)-1]; {
 	case r.err != nil:
@@ -219,5 +226,5 @@ func Verify(from io.Reader) (Head, int64, error) {
 	if err != nil {
 		return Head{}, 0, err
 	}
-	return r.head, r.size, nil
+	return r.head, r.sourceSize(), nil
 }

@@ -30,15 +30,25 @@ type recordFile struct {
 	city    dems.City
 	path    string
 	file    *os.File // nil if it is missing
+	filter  recordFilter
 	reader  *bufio.Reader
 	right   uint64   // how many records at the start of the file are known to be right
 	rebuilt [][]byte // the records after those
 }
 
+// recordFilter returns the ordered records of a file.
+type recordFilter func(file io.Reader) io.Reader
+
 // openRecordFile opens a city log of a data folder and checks that it begins with the records that a
 // state counts.
 func openRecordFile(ctx context.Context, dir string, state fsm.CityLog) (*recordFile, error) {
-	f := &recordFile{city: state.City, path: filepath.Join(dir, storage.CityLogFolder, state.City.String()+".log")}
+	return openFilteredFile(ctx, dir, state, func(file io.Reader) io.Reader { return file })
+}
+
+// openFilteredFile is openRecordFile for a file that has other lines between the records.
+func openFilteredFile(ctx context.Context, dir string, state fsm.CityLog, filter recordFilter) (*recordFile, error) {
+	path := filepath.Join(dir, storage.CityLogFolder, state.City.String()+".log")
+	f := &recordFile{city: state.City, path: path, filter: filter}
 	file, err := os.Open(f.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && state.Records == 0:
@@ -50,7 +60,7 @@ func openRecordFile(ctx context.Context, dir string, state fsm.CityLog) (*record
 	}
 
 	f.file = file
-	f.reader = bufio.NewReaderSize(&interruptible{ctx, file}, recordBuffer)
+	f.reader = bufio.NewReaderSize(filter(&interruptible{ctx, file}), recordBuffer)
 	if err := f.check(state); err != nil {
 		f.close()
 		return nil, fmt.Errorf("city log %s: %w", f.path, err)
@@ -124,7 +134,7 @@ func (f *recordFile) difference() string {
 // writeTo writes all records into a backup, which verifies their chain digest again.
 func (f *recordFile) writeTo(ctx context.Context, w *backup.Writer) error {
 	if f.file != nil {
-		f.reader.Reset(&interruptible{ctx, io.NewSectionReader(f.file, 0, math.MaxInt64)})
+		f.reader.Reset(f.filter(&interruptible{ctx, io.NewSectionReader(f.file, 0, math.MaxInt64)}))
 	}
 	for range f.right {
 		line, err := f.readLine()

@@ -33,6 +33,10 @@ type Recovered struct {
 // anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
 // and storage.ErrNoData if the folder is empty.
 func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
+	if storage.IsLegacy(dir) {
+		return recoverLegacy(ctx, dir, to)
+	}
+
 	folder, err := storage.OpenStopped(ctx, dir)
 	if err != nil {
 		return Recovered{}, err
@@ -51,9 +55,12 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, err
 	}
+	return r.finish(ctx, r.machine.Snapshot(), folder.Notes, to)
+}
 
-	state := r.machine.Snapshot()
-	recovered := Recovered{Head: backup.HeadOf(state), Notes: folder.Notes, Level: state.Level()}
+// finish writes the backup of a state and describes it.
+func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []string, to io.Writer) (Recovered, error) {
+	recovered := Recovered{Head: backup.HeadOf(state), Notes: notes, Level: state.Level()}
 	recovered.Events, recovered.Bookings = state.Counts()
 	if state.Clock() > 0 {
 		recovered.LastOperation = time.UnixMilli(int64(state.Clock())).UTC()

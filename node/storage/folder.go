@@ -63,6 +63,9 @@ func Open(ctx context.Context, config Config) (*Folder, error) {
 	if config.Observe == nil {
 		config.Observe = func(time.Duration) {}
 	}
+	if err := RefuseLegacy(config.Dir); err != nil {
+		return nil, err
+	}
 	if err := prepare(config.Dir); err != nil {
 		return nil, err
 	}

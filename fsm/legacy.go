@@ -1,0 +1,157 @@
+package fsm
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/legacy"
+)
+
+// Legacy converts a state of commit 0efb4f2 to level 1: its snapshot, if any, and then the entries that
+// continue it. The booking rules of both are the same. Incidents are merged and bounded as at level 1.
+type Legacy struct {
+	machine  *Machine
+	restored cluster.BackupID // of the snapshot, with the digest of 0efb4f2
+}
+
+// NewLegacy returns the state before the first entry.
+func NewLegacy(cities dems.Cities) *Legacy { return &Legacy{machine: New(cities)} }
+
+// Restore reads a snapshot of 0efb4f2 with all checks of the function Restore. It returns the index and
+// the verified digest that 0efb4f2 gave the state.
+func (l *Legacy) Restore(r io.Reader) (cluster.BackupID, error) {
+	in := newSnapshotReader(r, l.machine.cities)
+	m := in.machine
+	in.take[incidentBlock] = takeInto(&m.cluster.incidents, m.limits.incidents, legacy.IncidentFields)
+
+	carried, err := in.readAll()
+	if err != nil {
+		return cluster.BackupID{}, err
+	}
+	if in.kind > incidentBlock {
+		return cluster.BackupID{}, bad("%s has no block of kind %d", legacy.Version, in.kind)
+	}
+
+	for i := range m.cluster.incidents {
+		m.cluster.incidents[i].Count = 1
+	}
+	m.resum()
+	if computed := legacyDigest(m.state); computed != carried {
+		return cluster.BackupID{}, bad("its records have digest %s, but it was taken of a state with digest %s",
+			computed, carried)
+	}
+
+	l.machine, l.restored = m, cluster.BackupID{Index: m.index, Digest: carried}
+	l.boundIncidents()
+	if err := m.CheckInvariants(); err != nil {
+		return cluster.BackupID{}, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	}
+	return l.restored, nil
+}
+
+// legacyDigest returns the digest of 0efb4f2, which hashed incidents without a count.
+func legacyDigest(s state) cluster.Digest {
+	for i := range s.cluster.incidents {
+		incident := &s.cluster.incidents[i]
+		s.common.remove(incidentHash(incident))
+		s.common.add(hashFields(incidentSeed, incident, legacy.IncidentFields))
+	}
+	return s.Digest()
+}
+
+// boundIncidents forgets the oldest incidents of each share that has too many. 0efb4f2 had no shares.
+func (l *Legacy) boundIncidents() {
+	m := l.machine
+	for by, fraction := range places {
+		held, oldest := m.cluster.held(share(by))
+		for held > m.limits.incidents/fraction {
+			m.forgetIncident(oldest)
+			held, oldest = m.cluster.held(share(by))
+		}
+	}
+}
+
+// Logs returns the lengths and chain digests of the city logs.
+func (l *Legacy) Logs() []CityLog { return l.machine.Logs() }
+
+// Apply applies an entry of 0efb4f2, and returns the records that 0efb4f2 wrote for it.
+func (l *Legacy) Apply(index uint64, data []byte) ([]Record, error) {
+	m := l.machine
+	entry, err := legacy.DecodeEntry(data)
+	if err != nil {
+		return nil, fmt.Errorf("index %d: %w", index, err)
+	}
+
+	switch entry.Kind {
+	case cluster.RestoreEntry:
+		if entry.Backup != l.restored {
+			return nil, fmt.Errorf("index %d: %w: the log begins with %s, and this state is %s",
+				index, errOtherBackup, entry.Backup, l.restored)
+		}
+		entry.Backup = m.BackupID()
+	case cluster.RegisterFrontEndEntry:
+		l.openSession(&entry.Registration)
+	}
+
+	before := m.Logs()
+	applied, err := m.Apply(index, cluster.AppendEntry(nil, &entry))
+	if err != nil {
+		return nil, err
+	}
+	l.reword(applied.Records, before)
+	return applied.Records, nil
+}
+
+// openSession opens a session before the machine does. 0efb4f2 had no limit for one front end, so it
+// executed batches of sessions that level 1 would forget.
+func (l *Legacy) openSession(r *cluster.Registration) {
+	m, t := l.machine, &l.machine.sessions
+	if t.find(r.Session) != nil {
+		return
+	}
+	if len(t.open) >= m.limits.sessions {
+		m.forgetSession("")
+	}
+
+	at, _ := t.search(r.Session)
+	t.open = slices.Insert(t.open, at, session{id: r.Session, frontEnd: r.ID})
+	m.common.add(t.open[at].hash())
+}
+
+// reword gives the records of an entry the sentences of 0efb4f2, and chains them anew to the logs as they
+// were before it.
+func (l *Legacy) reword(records []Record, logs []CityLog) {
+	m := l.machine
+	for i := range records {
+		record := &records[i]
+		record.Line = legacy.Reword(record.Line)
+		log := &logs[m.cities.Index(record.City)]
+		log.Chain = ChainRecord(log.Chain, record.Line)
+	}
+
+	for i := range logs {
+		m.states[i].chain = logs[i].Chain
+		m.states[i].seal()
+	}
+}
+
+// ApplyConfiguration applies a configuration. Its incidents get the log time of 0efb4f2.
+func (l *Legacy) ApplyConfiguration(index uint64, members []cluster.Member) error {
+	m := l.machine
+	_, err := m.ApplyConfiguration(index, time.UnixMilli(int64(max(m.clock, m.cluster.time))), members)
+	return err
+}
+
+// Finish ends the conversion and returns the state at level 1. It has no sessions: their results have
+// another encoding, and a restored cluster begins without them. The results of idempotency keys need no
+// conversion, because only schedules have a flag that is encoded differently.
+func (l *Legacy) Finish() *Snapshot {
+	for len(l.machine.sessions.open) > 0 {
+		l.machine.forgetSession("")
+	}
+	return l.machine.Snapshot()
+}

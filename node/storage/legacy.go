@@ -1,0 +1,242 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/internal/legacy"
+	"dems/internal/quote"
+	"dems/node/election"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+// RefuseLegacy returns an error if commit 0efb4f2 wrote a data folder, and only then. The error has the
+// commands that convert the folder. RefuseLegacy writes nothing.
+func RefuseLegacy(dir string) error {
+	if !IsLegacy(dir) {
+		return nil
+	}
+	return fmt.Errorf(`data folder %s was written by DEMS %s and has an older format; nothing in it was changed.
+Stop all servers, and make a backup of each node's folder:
+  demsd recover --data-dir %s --to upgrade.backup
+Take the one with the highest index, and restore it for every node, into an empty folder:
+  demsd restore --from upgrade.backup --data-dir NEW-DIR
+Then start the nodes with the new folders`, dir, legacy.Version, quote.Shell(dir))
+}
+
+// IsLegacy reports whether commit 0efb4f2 wrote a data folder. It writes nothing.
+//
+// The format in node.json is the same as at level 1. The checksums of the entries tell the two apart. If no
+// entry can be read, the other files decide.
+func IsLegacy(dir string) bool {
+	marker, _, _ := readMarker(dir)
+	if marker.Format > markerFormat {
+		return false
+	}
+	if isLegacy, known := hasLegacyEntries(filepath.Join(dir, logFile)); known {
+		return isLegacy
+	}
+
+	for name, field := range map[string]string{markerFile: "origin", restoredFile: "origin", removalFile: "witnesses"} {
+		var fields map[string]any
+		data, _ := readFile(dir, name)
+		if json.Unmarshal(data, &fields) == nil && fields[field] != nil {
+			return true
+		}
+	}
+
+	logs := os.DirFS(filepath.Join(dir, CityLogFolder))
+	indexes, _ := fs.Glob(logs, "*.index")
+	return slices.ContainsFunc(indexes, func(name string) bool {
+		data, _ := fs.ReadFile(logs, name)
+		return bytes.HasPrefix(data, []byte(legacy.IndexHeader))
+	})
+}
+
+// hasLegacyEntries looks at both ends of a Raft log, because one may be damaged. Opening the folder reports
+// any damage.
+func hasLegacyEntries(path string) (isLegacy, known bool) {
+	_ = viewLog(path, func(log raft.LogStore, first, last uint64) error {
+		for _, index := range []uint64{last, first} {
+			current := checked{log}.GetLog(index, new(raft.Log)) == nil
+			if current || (legacyLog{log}).GetLog(index, new(raft.Log)) == nil {
+				isLegacy, known = !current, true
+				break
+			}
+		}
+		return nil
+	})
+	return isLegacy, known
+}
+
+// viewLog calls view with a Raft log that is open for reading. It does not wait for a running node.
+func viewLog(path string, view func(log raft.LogStore, first, last uint64) error) (err error) {
+	// Damage in a mapped file shows as a panic of bbolt or as a memory fault.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = corrupt(path, cause)
+		}
+	}()
+
+	info, err := os.Stat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("raft log %s is not a file", path)
+	}
+	switch err := checkMeta(path); {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("raft log: %w", err)
+	case err != nil:
+		return corrupt(path, err)
+	}
+
+	options := boltOptions(true)
+	options.Timeout = time.Nanosecond // 0 waits for ever
+	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: options})
+	if err != nil {
+		return openError(path, err)
+	}
+	defer store.Close() // only read
+
+	first, firstErr := store.FirstIndex()
+	last, lastErr := store.LastIndex()
+	if err := errors.Join(firstErr, lastErr); err != nil {
+		return corrupt(path, err)
+	}
+	return view(store, first, last)
+}
+
+// legacyLog is a log whose GetLog verifies the checksum of 0efb4f2.
+type legacyLog struct{ raft.LogStore }
+
+func (l legacyLog) GetLog(index uint64, entry *raft.Log) error {
+	if err := l.LogStore.GetLog(index, entry); err != nil {
+		return err
+	}
+
+	sum := legacy.EntryChecksum(index, entry.Term, byte(entry.Type), entry.Data)
+	if entry.Index != index || !bytes.Equal(entry.Extensions, sum) {
+		return errors.New("wrong checksum")
+	}
+	return nil
+}
+
+// Legacy is Stopped for a data folder of commit 0efb4f2.
+type Legacy struct {
+	Stopped
+	marked bool // else it was restored and never started, and has no log
+}
+
+// OpenLegacy locks a data folder of 0efb4f2, so that no node of either version starts with it. It writes
+// nothing.
+func OpenLegacy(ctx context.Context, dir string) (*Legacy, error) {
+	lock, err := Lock(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+
+	l := &Legacy{Stopped: Stopped{dir: dir, lock: lock}, marked: exists(filepath.Join(dir, markerFile))}
+	snapshots, _, err := election.ListSnapshots(dir)
+	if err == nil {
+		err = l.readCities()
+	}
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+
+	if len(snapshots) > 0 {
+		l.newest = snapshots[0]
+	}
+	return l, nil
+}
+
+func (l *Legacy) readCities() error {
+	name := restoredFile
+	if l.marked {
+		name = markerFile
+	}
+	data, err := readFile(l.dir, name)
+	if err != nil {
+		return err
+	}
+	if data == nil {
+		return explainUnmarked(l.dir)
+	}
+
+	var content struct {
+		Cities string `json:"cities"`
+	}
+	err = json.Unmarshal(data, &content)
+	if err == nil {
+		l.Cities, err = dems.ParseCities(content.Cities)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is damaged (%w)", filepath.Join(l.dir, name), err)
+	}
+	return nil
+}
+
+// ReadEntries is Stopped.ReadEntries. The error wraps ErrNoData if there is neither a snapshot nor an entry.
+func (l *Legacy) ReadEntries(ctx context.Context, apply func(*raft.Log) error) error {
+	path := filepath.Join(l.dir, logFile)
+	if l.marked {
+		err := viewLog(path, func(log raft.LogStore, first, last uint64) error {
+			l.extent.First, l.extent.Last = first, last
+			return l.replay(ctx, path, legacyLog{log}, apply)
+		})
+		if err != nil {
+			return withoutAdvice(err)
+		}
+	}
+
+	if l.newest.ID == "" && l.extent.Last == 0 {
+		return fmt.Errorf("data folder %s %w: no entry in %s, no snapshot in %s",
+			l.dir, ErrNoData, path, filepath.Join(l.dir, snapshotFolder))
+	}
+	return nil
+}
+
+func (l *Legacy) replay(ctx context.Context, path string, log raft.LogStore, apply func(*raft.Log) error) error {
+	if _, err := checkStructure(path); err != nil {
+		return err
+	}
+	if l.extent.First > l.newest.Index+1 {
+		return fmt.Errorf("raft log %s begins at index %d, and the snapshot before it is missing in %s",
+			path, l.extent.First, filepath.Join(l.dir, snapshotFolder))
+	}
+
+	term := l.newest.Term
+	stale, err := election.Contradicts(log, &raft.SnapshotMeta{Index: l.newest.Index, Term: term})
+	if err != nil {
+		return corruptAt(path, l.newest.Index, err)
+	}
+
+	for index := l.newest.Index + 1; index <= l.extent.Last && ctx.Err() == nil; index++ {
+		var entry raft.Log
+		if err := log.GetLog(index, &entry); err != nil {
+			return corruptAt(path, index, err)
+		}
+		if stale || entry.Term < term { // terms never fall within one history
+			l.noteStale(index)
+			return nil
+		}
+		term = entry.Term
+
+		if err := apply(&entry); err != nil {
+			return fmt.Errorf("raft log %s: %w", path, err)
+		}
+	}
+	return ctx.Err()
+}
