@@ -64,12 +64,13 @@ func (m *members) arrangeLocked(next, before *view) {
 }
 
 // rumouredSites returns the sites of the newer topologies that single nodes report. They are worth
-// asking, and nothing more.
+// asking, and nothing more. A removed node is not: its last report would keep it listed for ever.
 func (v *view) rumouredSites() (sites []cluster.Site) {
 	for _, n := range v.nodes {
 		reported := n.peer().Status.Topology
 		for _, site := range reported.Sites {
-			if reported.Index > v.configuration.Index && site.Address != "" {
+			isRemoved := v.configuration.Topology.Site(site.Node).Phase == cluster.Removed
+			if reported.Index > v.configuration.Index && site.Address != "" && !isRemoved {
 				sites = append(sites, site)
 			}
 		}

@@ -79,6 +79,9 @@ func (j joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.N
 	case phase == "":
 		return "this node is not added yet; run: " + j.addCommand(), nil
 
+	case !quorum.MayEnter(j.config.ID, topology, statuses):
+		return fmt.Sprintf("the leader %s calls this node %s, and too few nodes confirm that", leader.ID, phase), nil
+
 	case phase == cluster.Removed:
 		return "", j.removedError()
 

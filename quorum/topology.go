@@ -31,6 +31,23 @@ func Confirmed(known cluster.Topology, statuses map[cluster.NodeID]cluster.NodeS
 	return known
 }
 
+// MayEnter reports whether an empty node may act on the topology that the leader reports: a majority
+// of its nodes reports it, too. The empty node keeps it, so a false one would cut it off for good. A
+// leader that calls itself the only node is believed unless a node answers otherwise, but never about
+// a removal.
+func MayEnter(id cluster.NodeID, t *cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) bool {
+	if nodes := t.Nodes(cluster.Joined, cluster.Leaving); len(nodes) != 1 {
+		return witnessesOf(t, statuses) >= Majority(len(nodes))
+	}
+
+	for _, status := range statuses {
+		if status.Topology.Cluster == t.Cluster && !status.Topology.Equal(t) {
+			return false
+		}
+	}
+	return t.Site(id).Phase != cluster.Removed
+}
+
 // witnessesOf returns how many nodes of a topology report it.
 func witnessesOf(t *cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) (witnesses int) {
 	for _, id := range t.Nodes(cluster.Joined, cluster.Leaving) {
