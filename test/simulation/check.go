@@ -22,6 +22,9 @@ type replay struct {
 	reads   []read            // not checked yet, sorted by index
 	effects map[string][]byte // the results of requests, by key
 	given   map[string]bool   // the outcomes of everything that was ordered
+
+	electorates []electorate            // in the order of the log
+	removed     map[cluster.NodeID]bool // for good
 }
 
 // read is an answer that has to hold at an index.
@@ -37,7 +40,7 @@ func (h *history) check() error {
 	if h.problem != nil {
 		return h.problem
 	}
-	r := replay{history: h, machine: fsm.New(dems.DefaultCities())}
+	r := replay{history: h, machine: fsm.New(dems.DefaultCities()), removed: make(map[cluster.NodeID]bool)}
 	r.effects, r.given = make(map[string][]byte), make(map[string]bool)
 	for i := range h.answers {
 		if a := &h.answers[i]; a.reply.Result.Sequence == 0 { // answered without the log
@@ -57,7 +60,7 @@ func (h *history) check() error {
 		return err
 	}
 	for i := range h.answers {
-		if err := r.checkOrdered(&h.answers[i]); err != nil {
+		if err := cmp.Or(r.checkOrdered(&h.answers[i]), r.checkVotes(&h.answers[i])); err != nil {
 			return err
 		}
 	}
@@ -66,13 +69,8 @@ func (h *history) check() error {
 
 // apply applies an entry and checks its effects.
 func (r *replay) apply(e *entry) error {
-	var applied fsm.Applied
-	var err error
-	if e.Data == nil {
-		applied, err = r.machine.ApplyConfiguration(e.Index, e.Appended, e.Members)
-	} else {
-		applied, err = r.machine.Apply(e.Index, e.Data)
-	}
+	before := rosterOf(r.machine)
+	applied, err := e.applyTo(r.machine)
 	if err != nil {
 		return r.errorf(e.at, "the log cannot be replayed: %v", err)
 	}
@@ -96,7 +94,7 @@ func (r *replay) apply(e *entry) error {
 		return r.errorf(e.at, "all nodes end with state %s at %d instead of %s",
 			r.healthy.Digest, e.Index, applied.StateDigest)
 	}
-	return r.checkMembers(e, applied.Incidents)
+	return cmp.Or(r.checkMembers(e, applied.Incidents), r.checkChange(e, &before))
 }
 
 // checkEffects checks that a request has the same result each time it is ordered.

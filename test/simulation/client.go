@@ -67,7 +67,7 @@ func (c *client) ask(ctx context.Context, command *dems.Command, floor uint64) e
 		c.simulation.logger.Debug("no answer", "client", c.number, "operation", command.Op, "error", err)
 		return err
 	}
-	c.simulation.history.answered(answer{*command, reply, floor, time.Now()})
+	c.simulation.history.answered(answer{command: *command, reply: reply, floor: floor, at: time.Now()})
 	return nil
 }
 
@@ -100,6 +100,10 @@ func testEvent(number int) dems.EventKey {
 		City: dems.DefaultCities()[number%3].City, Slot: dems.Morning,
 		Date: dems.Date{Year: 27, Month: 5, Day: uint8(1 + number)},
 	}}
+}
+
+func getEvent(event dems.EventKey) dems.Command {
+	return dems.Command{Op: dems.GetEvent, By: managerOf(event), Event: event}
 }
 
 func managerOf(event dems.EventKey) dems.UserID {

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
+	"dems/node"
 	"dems/test/faultnet"
 )
 
@@ -30,11 +32,14 @@ func (s *simulation) injectFaults(ctx context.Context) {
 	if at := s.random.IntN(scenarioShare * len(scenarios)); at < len(scenarios) {
 		steps /= 3
 		scenarios[at](s, ctx)
+	} else if s.rebuild(ctx) {
+		steps /= 3
 	}
 	for step := range steps {
 		random := rand.New(rand.NewPCG(s.options.Seed, uint64(1000+step)))
 		time.Sleep(time.Duration(random.Int64N(int64(2 * faultInterval))))
 		s.supervise()
+		s.changeSomething(ctx, s.stream(changeStreams+uint64(step)))
 		id := s.IDs()[random.IntN(len(s.IDs()))]
 		if !s.down[id] {
 			s.hostile.attack(ctx, attackNames()[random.IntN(len(attackNames()))], id)
@@ -61,7 +66,7 @@ func (s *simulation) injectFaults(ctx context.Context) {
 			}
 		case 10:
 			if s.canSpare(ctx, id) {
-				s.lie(id)
+				s.lie(id, random)
 			}
 		default:
 			fault := cluster.Fault{Kind: cluster.WrongResults, Requests: random.IntN(2) * (1 + random.IntN(10))}
@@ -93,11 +98,24 @@ func (s *simulation) makeManyWrong(ctx context.Context) {
 	time.Sleep(time.Duration(s.random.IntN(1000)) * time.Millisecond)
 }
 
-// canSpare reports whether a node may become wrong or be replaced now: together with the nodes that
-// already are, it has to be a minority.
+// canSpare reports whether a node may become wrong, be replaced or move now: together with the nodes
+// that already do, it has to be a minority of those that stay.
 func (s *simulation) canSpare(ctx context.Context, id cluster.NodeID) bool {
-	spared := maps.Clone(s.lying)
+	spared := s.spared(ctx)
 	spared[id] = true
+	return !s.down[id] && len(spared) <= (len(s.staying())-1)/2
+}
+
+// spared returns the nodes that are wrong, are being replaced, or have moved without the cluster's knowledge.
+func (s *simulation) spared(ctx context.Context) map[cluster.NodeID]bool {
+	spared, topology := maps.Clone(s.lying), s.history.roster().Topology
+	for _, id := range s.IDs() {
+		known := topology.Site(id).Address
+		if s.isWrong(id) || known != "" && known != s.Address(id) {
+			spared[id] = true
+		}
+	}
+
 	for _, other := range s.running() {
 		status, _ := s.Node(other).Status(ctx) // empty if the node has ended
 		for _, member := range status.MemberStatuses {
@@ -107,7 +125,14 @@ func (s *simulation) canSpare(ctx context.Context, id cluster.NodeID) bool {
 			}
 		}
 	}
-	return !s.down[id] && len(spared) <= (len(s.IDs())-1)/2
+	return spared
+}
+
+// isWrong reports whether a node lies, or its present incarnation was made wrong.
+func (s *simulation) isWrong(id cluster.NodeID) bool {
+	roster := s.history.roster()
+	status, _ := roster.Of(id)
+	return s.lying[id] || s.history.wasWrong(cluster.Incarnation{Node: id, Number: max(status.Incarnation, 1)})
 }
 
 func (s *simulation) inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) {
@@ -151,6 +176,9 @@ func (s *simulation) start(id cluster.NodeID) {
 	_, err := s.TryStartNode(id)
 	s.down[id] = err != nil
 	s.logger.Info("a node is started", "node", id, "error", err)
+	if errors.Is(err, node.ErrRemoved) {
+		s.retire(id)
+	}
 }
 
 // startAll starts the nodes that are down.
@@ -162,12 +190,17 @@ func (s *simulation) startAll() {
 	}
 }
 
-// supervise restarts nodes that have ended by themselves.
+// supervise restarts nodes that have ended by themselves, unless they were removed.
 func (s *simulation) supervise() {
 	for _, id := range s.running() {
 		select {
 		case <-s.Node(id).Done():
-			s.logger.Warn("a node has failed", "node", id, "error", s.DropNode(id))
+			err := s.DropNode(id)
+			if errors.Is(err, node.ErrRemoved) {
+				s.retire(id)
+				continue
+			}
+			s.logger.Warn("a node has failed", "node", id, "error", err)
 			s.start(id)
 		default:
 		}
@@ -184,7 +217,7 @@ func (s *simulation) running() []cluster.NodeID {
 func (s *simulation) partition(random *rand.Rand) {
 	oneWay := random.IntN(3) == 0
 	var apart []string
-	for _, at := range random.Perm(len(s.IDs()))[:1+random.IntN((len(s.IDs())-1)/2)] {
+	for _, at := range random.Perm(len(s.IDs()))[:1+random.IntN(max(1, (len(s.IDs())-1)/2))] {
 		apart = append(apart, s.Address(s.IDs()[at]))
 	}
 	if random.IntN(3) == 0 {
@@ -196,6 +229,7 @@ func (s *simulation) partition(random *rand.Rand) {
 // cut cuts servers off from all others. If oneWay, only their outgoing packets are lost.
 func (s *simulation) cut(apart []string, oneWay bool) {
 	s.logger.Info("the network is cut", "apart", apart, "one way", oneWay)
+	s.apart, s.oneWay = apart, oneWay
 	others := []string{"fe1:7000", "fe2:7000"}
 	for _, id := range s.IDs() {
 		others = append(others, s.Address(id))
@@ -219,6 +253,7 @@ func (s *simulation) slow(link faultnet.Link) {
 
 func (s *simulation) heal() {
 	s.logger.Info("the network is healed")
+	s.apart = nil
 	s.Network.Heal()
 }
 

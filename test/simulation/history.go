@@ -3,6 +3,7 @@ package simulation
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -10,16 +11,20 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/fsm"
 	"dems/node"
+	"dems/quorum"
 )
 
 // history records a run: the entries that nodes applied, and the answers to clients.
 type history struct {
-	start time.Time
+	start  time.Time
+	logger *slog.Logger
 
 	mu       sync.Mutex
 	entries  map[uint64]*entry // by index
 	last     uint64            // the last index that any node has applied
+	present  *fsm.Machine      // the state at that index
 	answers  []answer
 	highest  uint64                       // sequence of an answer
 	wrong    map[cluster.Incarnation]bool // incarnations with an injected fault
@@ -45,11 +50,19 @@ type entry struct {
 	states map[state]bool
 }
 
+func (e *entry) applyTo(machine *fsm.Machine) (fsm.Applied, error) {
+	if e.Data == nil {
+		return machine.ApplyConfiguration(e.Index, e.Appended, e.Members)
+	}
+	return machine.Apply(e.Index, e.Data)
+}
+
 // answer is a definite answer to a client.
 type answer struct {
 	command dems.Command
 	reply   frontend.Reply
 	floor   uint64 // the highest index of an answer that arrived before the request was sent
+	applied uint64 // the last index that any node had applied when it arrived
 	at      time.Time
 }
 
@@ -59,10 +72,11 @@ type removal struct {
 	known       uint64 // the last index that any node had applied at that time
 }
 
-func newHistory() *history {
+func newHistory(logger *slog.Logger) *history {
 	return &history{
 		start: time.Now(), entries: make(map[uint64]*entry), wrong: make(map[cluster.Incarnation]bool),
 		gone: make(map[cluster.Incarnation]bool), copies: make(map[cluster.NodeID]logCopy),
+		present: fsm.New(dems.DefaultCities()), logger: logger,
 	}
 }
 
@@ -78,6 +92,7 @@ func (h *history) applied(id cluster.NodeID, got node.AppliedEntry) {
 		known = &entry{AppliedEntry: got, at: time.Now(), states: make(map[state]bool)}
 		h.entries[got.Index] = known
 		h.last = max(h.last, got.Index)
+		h.advanceLocked(known)
 	}
 	isSame := bytes.Equal(known.Data, got.Data) && slices.Equal(known.Members, got.Members) &&
 		known.Appended.Equal(got.Appended)
@@ -88,10 +103,32 @@ func (h *history) applied(id cluster.NodeID, got node.AppliedEntry) {
 	known.states[state{cluster.Incarnation{Node: id, Number: got.Incarnation}, got.State}] = true
 }
 
+// advanceLocked applies a new entry to the present state, and traces its changes.
+func (h *history) advanceLocked(e *entry) {
+	applied, _ := e.applyTo(h.present) // check reports the error
+	for _, incident := range applied.Incidents {
+		if incident.Kind == cluster.ChangeIncident {
+			h.logger.Info("the log has a change", "index", e.Index, "node", incident.Node, "detail", incident.Detail)
+		}
+	}
+}
+
+// roster returns the members and the topology after the last entry, or none once the cluster has ended.
+func (h *history) roster() quorum.Roster {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	if h.closed {
+		return quorum.Roster{}
+	}
+	return rosterOf(h.present)
+}
+
 // answered records a client's answer.
 func (h *history) answered(got answer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	got.applied = h.last
 	h.answers = append(h.answers, got)
 	h.highest = max(h.highest, got.reply.Sequence)
 }

@@ -76,12 +76,24 @@ func (h *hostile) attack(ctx context.Context, name string, id cluster.NodeID) {
 	if err != nil || h.lying[id] || h.lying[victim.Leader] {
 		return
 	}
+	h.findNodes()
 	h.accuse(ctx, &victim)
 	err = attacks[name](h, ctx, &victim)
 	h.logger.Info("a hostile server "+name, "to", id, "error", err)
 	if err == nil {
 		h.history.fail("a hostile server %s, and %s allows it", name, id)
 	}
+}
+
+// findNodes tells both endpoints where the nodes are now.
+func (h *hostile) findNodes() {
+	addresses := make(map[cluster.NodeID][]string)
+	for _, id := range h.IDs() {
+		addresses[id] = []string{h.Address(id)}
+	}
+
+	h.frontEnd.SetCluster(cluster.ID{}, addresses)
+	h.node.SetCluster(h.history.roster().Topology.Cluster, addresses)
 }
 
 // attackNames returns the sorted names of all attacks.

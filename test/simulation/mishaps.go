@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -31,6 +32,11 @@ const (
 	foundingStream = 2000 + iota
 	settingsStream
 	mishapStream
+	courseStream
+	rebuildStream
+	growthStream
+
+	changeStreams = 3000 // and the following ones, one for each step
 )
 
 func (s *simulation) stream(number uint64) *rand.Rand {
@@ -50,7 +56,7 @@ func (s *simulation) shuffled(random *rand.Rand) []cluster.NodeID {
 // found starts the nodes of a new cluster. Sometimes they start late, and crash in the middle.
 func (s *simulation) found() {
 	random := s.stream(foundingStream)
-	isRough := random.IntN(4) == 0
+	isRough := random.IntN(4) == 1
 	for _, id := range s.shuffled(random) {
 		if isRough {
 			time.Sleep(upTo(random, time.Second))
@@ -76,7 +82,7 @@ func (s *simulation) playMishap(ctx context.Context) error {
 	switch random.IntN(6) {
 	case 0, 1:
 		lost := s.shuffled(random)[:1+random.IntN(len(s.IDs()))]
-		if len(lost) >= quorum.Majority(len(s.IDs())) {
+		if len(s.IDs())-len(lost) < quorum.Majority(len(s.IDs())) {
 			return s.loseMostFolders(ctx, random, lost)
 		}
 		if err := s.loseSomeFolders(ctx, random, lost); err != nil {
@@ -102,7 +108,11 @@ func (s *simulation) loseFolders(ctx context.Context, random *rand.Rand, lost []
 	}
 	stopClients()
 
+	survivors := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return slices.Contains(lost, id) })
 	for _, id := range lost {
+		if !s.reachesAny(slices.Collect(maps.Values(s.NodeConfig(id).Peers)), survivors) {
+			s.Reconfigure(id) // an empty node knows only its flags
+		}
 		s.history.lost(id)
 		if err := os.RemoveAll(s.Dir(id)); err != nil {
 			return err
@@ -145,7 +155,7 @@ func (s *simulation) loseSomeFolders(ctx context.Context, random *rand.Rand, los
 	return nil
 }
 
-// loseMostFolders deletes the folders of a majority. The survivors have to keep all that they had.
+// loseMostFolders deletes the folders of half or more. The survivors have to keep all that they had.
 // If there are none, the nodes found a new cluster.
 func (s *simulation) loseMostFolders(ctx context.Context, random *rand.Rand, lost []cluster.NodeID) error {
 	s.logger.Info("most folders are lost", "nodes", lost)

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -35,16 +36,21 @@ func (s *simulation) leaveLeaderAlone(ctx context.Context) {
 
 // replaceUnseen replaces most of the voters while the second front end is cut off.
 func (s *simulation) replaceUnseen(ctx context.Context) {
-	if len(s.frontEnds) == 1 {
-		s.frontEnds = append(s.frontEnds, s.Core("fe2"))
-		time.Sleep(faultInterval) // it has to learn the voters first
-	}
-	s.cut([]string{"fe2:7000"}, false)
+	s.cutSecondFrontEnd()
 	for _, at := range s.random.Perm(len(s.IDs()))[:quorum.Majority(len(s.IDs()))] {
 		s.replace(ctx, s.IDs()[at])
 		_ = s.awaitHealth(ctx, 5*time.Second) // if it takes longer, the next replacement is refused
 	}
 	s.heal()
+}
+
+// cutSecondFrontEnd cuts fe2 off. It starts one if there is none.
+func (s *simulation) cutSecondFrontEnd() {
+	if len(s.frontEnds) == 1 {
+		s.frontEnds = append(s.frontEnds, s.Core("fe2"))
+		time.Sleep(faultInterval) // it has to learn the voters first
+	}
+	s.cut([]string{"fe2:7000"}, false)
 }
 
 // relapse makes a node wrong again after each replacement, until it is quarantined.
@@ -73,14 +79,27 @@ func (s *simulation) release(ctx context.Context) {
 }
 
 // lie makes a node report that all others were removed, until its process ends.
-func (s *simulation) lie(id cluster.NodeID) {
+func (s *simulation) lie(id cluster.NodeID, random *rand.Rand) {
 	s.lying[id] = true
-	s.logger.Info("a node lies about the others", "node", id)
-	s.Node(id).Serve(liar{s.Node(id).Node})
+	claim := []claim{expelled, departed, moved}[random.IntN(3)]
+	s.logger.Info("a node lies about the others", "node", id, "claim", claim)
+	s.Node(id).Serve(liar{s.Node(id).Node, claim})
 }
 
+// claim is what a liar's topology says of the other nodes.
+type claim string
+
+const (
+	expelled claim = "expelled" // only the members are false
+	departed claim = "departed" // they were removed for good
+	moved    claim = "moved"    // they are where nobody answers
+)
+
 // liar is a node that reports that all others were removed.
-type liar struct{ *node.Node }
+type liar struct {
+	*node.Node
+	claim claim
+}
 
 // Status implements cluster.Replica.
 func (l liar) Status(ctx context.Context) (cluster.NodeStatus, error) {
@@ -97,5 +116,23 @@ func (l liar) Status(ctx context.Context) (cluster.NodeStatus, error) {
 	}
 	status.Configuration += 1000
 	status.Leader, status.Term = status.ID, status.Term+1000
+	if !status.Topology.Cluster.IsZero() {
+		status.Topology.Index = status.Configuration
+		status.Topology.Sites = l.falsify(status.Topology.Sites, status.ID)
+	}
 	return status, err
+}
+
+func (l liar) falsify(sites []cluster.Site, own cluster.NodeID) []cluster.Site {
+	sites = slices.Clone(sites)
+	for i, site := range sites {
+		switch {
+		case site.Node == own || site.Phase == cluster.Removed:
+		case l.claim == departed:
+			sites[i] = cluster.Site{Node: site.Node, Phase: cluster.Removed}
+		case l.claim == moved:
+			sites[i].Address = "not-" + site.Address
+		}
+	}
+	return sites
 }

@@ -1,6 +1,7 @@
 // Package simulation runs whole clusters from seeds: the nodes and front ends that ship, with their
 // consensus, storage and transport, on a network in memory and in the time of a testing/synctest
-// bubble. During a run nodes crash, are cut off and become wrong, and leaders change. After the
+// bubble. During a run nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
+// operator raises the level, adds, moves and removes nodes, and adds and renames cities. After the
 // last fault the cluster has RecoveryTime to become healthy again. Then it may lose folders, or
 // answers around a snapshot, or large packets. Last, a node is killed while all are called healthy.
 //
@@ -81,8 +82,12 @@ type simulation struct {
 	token     string // of an operator
 	down      map[cluster.NodeID]bool
 	lying     map[cluster.NodeID]bool
-	clients   int // started so far
-	probes    int // sent so far
+	unwanted  map[cluster.NodeID]bool // their removal was asked for, and not refused
+	apart     []string                // the addresses that are cut off
+	oneWay    bool                    // only their outgoing packets are lost
+	installed int                     // machines so far, besides the founders'
+	clients   int                     // started so far
+	probes    int                     // sent so far
 }
 
 // Run runs a simulation in its own bubble.
@@ -108,8 +113,9 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 	random := rand.New(rand.NewPCG(options.Seed, 0))
 	nodes, frontEnds := cmp.Or(options.Nodes, 3+2*(random.IntN(4)/3)), 1+random.IntN(2)
 	s := &simulation{
-		options: options, random: random, logger: slog.New(handler), history: newHistory(),
+		options: options, random: random, logger: slog.New(handler), history: newHistory(slog.New(handler)),
 		down: make(map[cluster.NodeID]bool), lying: make(map[cluster.NodeID]bool),
+		unwanted: make(map[cluster.NodeID]bool),
 	}
 	s.Cluster = testcluster.New(t, testcluster.Config{
 		Nodes: nodes, Seed: options.Seed, Change: s.configure, Replaced: s.history.emptied,
@@ -119,12 +125,14 @@ func newSimulation(t *testing.T, options Options, handler slog.Handler) *simulat
 	s.hostile = newHostile(s)
 	t.Cleanup(s.hostile.close)
 	for number := range frontEnds {
-		s.frontEnds = append(s.frontEnds, s.Core(fmt.Sprintf("fe%d", number+1)))
+		s.frontEnds = append(s.frontEnds, s.Core(frontEndName(number)))
 	}
 	return s
 }
 
-// configure sets the timeouts of production, and a short log.
+func frontEndName(number int) string { return fmt.Sprint("fe", number+1) }
+
+// configure sets the timeouts of production, the first level, and a short log.
 func (s *simulation) configure(config *node.Config) {
 	standard := node.DefaultConfig()
 	config.HeartbeatTimeout, config.LeaderLease = standard.HeartbeatTimeout, standard.LeaderLease
@@ -132,6 +140,9 @@ func (s *simulation) configure(config *node.Config) {
 	config.SnapshotThreshold, config.TrailingLogs = snapshotThreshold, snapshotThreshold/2
 	if random := s.stream(settingsStream); random.IntN(3) == 0 {
 		config.TrailingLogs = random.Uint64N(4)
+	}
+	if s.course() != foundedHigh {
+		config.Level = cluster.Level1
 	}
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
@@ -156,6 +167,7 @@ func tokens(t *testing.T) (*access.Verifier, string) {
 
 // play runs the cluster, its clients and the faults, and returns how long the recovery took.
 func (s *simulation) play(ctx context.Context) (time.Duration, error) {
+	s.logger.Info("the cluster " + string(s.course()))
 	s.found()
 	if err := s.awaitHealth(ctx, startTimeout); err != nil {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
@@ -175,6 +187,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	}
 	recovery := time.Since(healed)
 	if err := s.probe(ctx); err != nil {
+		return 0, err
+	}
+	if err := s.regrow(ctx); err != nil {
 		return 0, err
 	}
 	return recovery, s.playMishap(ctx)
@@ -197,11 +212,12 @@ func (s *simulation) startClients(ctx context.Context) (stop func()) {
 }
 
 // awaitHealth waits until the cluster is healthy. Meanwhile it restarts nodes that have ended by
-// themselves.
+// themselves, and does what is left to the operator.
 func (s *simulation) awaitHealth(ctx context.Context, atMost time.Duration) error {
 	for deadline := time.Now().Add(atMost); ; time.Sleep(pollInterval) {
 		s.supervise()
-		problem := s.examine(ctx)
+		s.helpStranded(ctx)
+		problem := cmp.Or(s.unfinishedChange(), s.examine(ctx))
 		if problem == "" {
 			s.logger.Info("the cluster is healthy")
 			return nil
@@ -210,6 +226,7 @@ func (s *simulation) awaitHealth(ctx context.Context, atMost time.Duration) erro
 			return cmp.Or(err, errors.New(problem))
 		}
 		s.release(ctx)
+		s.finishChanges(ctx)
 	}
 }
 
@@ -257,7 +274,7 @@ func (s *simulation) probe(ctx context.Context) error {
 		event, key := testEvent(0), fmt.Sprintf("probe-%d", s.probes)
 		for _, command := range []dems.Command{
 			{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: key},
-			{Op: dems.GetEvent, By: managerOf(event), Event: event},
+			getEvent(event),
 		} {
 			if err := probing.ask(ctx, &command, s.history.acknowledged()); err != nil {
 				return fmt.Errorf("the cluster is healthy, but fe%d does not answer %v: %w", number+1, command.Op, err)

@@ -55,6 +55,7 @@ type Cluster struct {
 	members map[cluster.NodeID]*process
 	front   *transport.Endpoint
 	clients map[cluster.NodeID]*transport.Replica
+	cores   map[string]func() // each stops a front end
 }
 
 // Member is a node that runs or has run, and its process. Node is the incarnation at the time of
@@ -91,6 +92,7 @@ func New(t testing.TB, config Config) *Cluster {
 		t: t, config: config, dir: t.TempDir(), peers: make(map[cluster.NodeID]string),
 		sockets: make(map[string]net.PacketConn), members: make(map[cluster.NodeID]*process),
 		clients: make(map[cluster.NodeID]*transport.Replica),
+		cores:   make(map[string]func()),
 		flags:   make(map[cluster.NodeID]map[cluster.NodeID]string),
 	}
 	if !config.UDP {

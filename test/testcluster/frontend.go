@@ -19,7 +19,6 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	endpoint := c.front
 	if id != "fe1" {
 		endpoint = c.Endpoint(transport.RoleFrontEnd, id)
-		c.t.Cleanup(func() { _ = endpoint.Close() }) // always nil
 	}
 	var addresses []string
 	for _, id := range c.IDs() {
@@ -35,11 +34,22 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { core.Run(ctx) })
-	c.t.Cleanup(func() {
+	c.cores[id] = sync.OnceFunc(func() {
 		stop()
 		running.Wait()
+		if endpoint != c.front {
+			_ = endpoint.Close() // always nil
+		}
 	})
+	c.t.Cleanup(c.cores[id])
 	return core
+}
+
+// RestartCore stops a front end and starts it again over the present nodes.
+func (c *Cluster) RestartCore(id string) *frontend.Core {
+	c.t.Helper()
+	c.cores[id]()
+	return c.Core(id)
 }
 
 // FrontEnd starts the front end fe1 with its REST interface and waits until it answers. It is

@@ -150,7 +150,14 @@ func (c *Cluster) equalStates(context.Context) error {
 }
 
 func (c *Cluster) equalLogs(ctx context.Context) error {
-	for _, named := range dems.DefaultCities() {
+	cities := dems.DefaultCities()
+	for id := range c.members {
+		if present, err := dems.ParseCities(c.Status(id).Topology.Cities); err == nil { // none at level 1
+			cities = present
+		}
+	}
+
+	for _, named := range cities {
 		logs := make(map[string]cluster.NodeID)
 		for id := range c.members {
 			records, err := CityLog(ctx, c.Node(id), named.City)
