@@ -43,8 +43,8 @@ type value struct {
 	clean func(string) string
 }
 
-// leadingZeros would make pflag read a number as octal.
-var leadingZeros = regexp.MustCompile(`^0+(\d+)$`)
+// leadingZeros matches a padded number that cannot be octal, as 09. In others a leading zero means octal.
+var leadingZeros = regexp.MustCompile(`^0+(\d*[89]\d*)$`)
 
 func (v *value) Set(text string) error {
 	text = v.clean(text)
