@@ -47,6 +47,7 @@ The exit status is 0 if at least one operation was done.`,
 	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
+	acceptLegacyBenchFlags(command, &config)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		config.Endpoints, config.Timeout = p.endpoints, p.timeout
 		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))

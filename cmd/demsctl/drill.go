@@ -79,6 +79,7 @@ func (p *program) drillCommand() *cobra.Command {
 		defer stop()
 		return p.drill(ctx, config, more)
 	}
+	command.AddCommand(p.drillCheckCommand())
 	return command
 }
 

@@ -25,10 +25,7 @@ func Finish(root *cobra.Command, version string) {
 	root.SetFlagErrorFunc(explainFlag)
 	root.AddCommand(&cobra.Command{
 		Use: "version", Short: "Print the version", Example: "  " + root.Name() + " version",
-		RunE: func(command *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(command.OutOrStdout(), root.Name(), root.Version)
-			return err
-		},
+		RunE: printVersion,
 	})
 	finish(root)
 }
@@ -99,7 +96,11 @@ func explainFlag(command *cobra.Command, err error) error {
 	}
 
 	var names []string
-	command.Flags().VisitAll(func(flag *pflag.Flag) { names = append(names, "--"+flag.Name) })
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names = append(names, "--"+flag.Name)
+		}
+	})
 	return fmt.Errorf("%w%s", err, DidYouMean("--"+unknown.GetSpecifiedName(), names...))
 }
 

@@ -1,0 +1,34 @@
+package commandline
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// Deprecate hides a flag. If it is given, also in the environment, the command prints the advice on standard
+// error. With pflag's MarkDeprecated, cobra would print it on standard output.
+func Deprecate(command *cobra.Command, name, advice string) {
+	flag := command.Flags().Lookup(name)
+	flag.Hidden = true
+
+	Before(command, func() error {
+		if flag.Changed {
+			fmt.Fprintf(command.ErrOrStderr(), "%s: --%s is deprecated: %s\n", command.Root().Name(), name, advice)
+		}
+		return nil
+	})
+}
+
+// Before adds a step to the end of a command's PreRunE.
+func Before(command *cobra.Command, step func() error) {
+	earlier := command.PreRunE
+	command.PreRunE = func(command *cobra.Command, arguments []string) error {
+		if earlier != nil {
+			if err := earlier(command, arguments); err != nil {
+				return err
+			}
+		}
+		return step()
+	}
+}
