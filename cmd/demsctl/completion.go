@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,11 +70,35 @@ func (p *program) values(command *cobra.Command, name string) ([]string, cobra.S
 			known = append(known, city.City.String()+"\t"+city.Name)
 		}
 	case "NODE", "peers":
-		for _, node := range p.registered(command.Context()).Nodes {
-			known = append(known, node.ID)
-		}
+		known = p.nodeIDs(command.Context())
 	}
 	return known, cobra.ShellCompDirectiveNoFileComp
+}
+
+// nodeIDs returns the IDs of the nodes. Only the status has those that were added and have not come;
+// only the registry is there for every role.
+func (p *program) nodeIDs(ctx context.Context) (ids []string) {
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
+	defer cancel()
+	for _, node := range p.registered(ctx).Nodes {
+		ids = append(ids, node.ID)
+	}
+
+	api, err := p.connect()
+	if err != nil {
+		return ids
+	}
+	view, err := api.ClusterStatus(ctx)
+	if err != nil {
+		return ids
+	}
+
+	for _, node := range view.Nodes {
+		if node.ID != "" && !slices.Contains(ids, string(node.ID)) {
+			ids = append(ids, string(node.ID))
+		}
+	}
+	return ids
 }
 
 // registered returns the cluster's registry, an empty one if the cluster does not answer.

@@ -21,6 +21,7 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 
 	getenv := environment(t, newFrontEnd(t))
 	setup := []string{
+		"cluster upgrade --yes",
 		"--user TORM2345 event add TORM100519 seminar --capacity 3",
 		"--user MTLM0001 event add MTLA110519 conference --capacity 3",
 	}

@@ -108,7 +108,7 @@ func (c *Cluster) memberStatusLocked(id cluster.NodeID) (cluster.MemberStatus, e
 	return cluster.MemberStatus{}, dems.Errorf(dems.NotFound, "There is no node %s.", id)
 }
 
-// Status implements frontend.Cluster. Each call advances every replacement by one step.
+// Status implements frontend.Cluster. Each call advances every replacement and change by one step.
 func (c *Cluster) Status(context.Context) cluster.Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,6 +129,8 @@ func (c *Cluster) Status(context.Context) cluster.Status {
 		}
 		status.Nodes = append(status.Nodes, view)
 	}
+	c.showTopologyLocked(&status)
+
 	for _, member := range c.machine.MemberStatuses() {
 		if next := c.stepLocked(member, members); next != nil {
 			if err := c.configureLocked(next); err != nil {
@@ -137,6 +139,7 @@ func (c *Cluster) Status(context.Context) cluster.Status {
 			break
 		}
 	}
+	c.advanceChangesLocked()
 	return status
 }
 

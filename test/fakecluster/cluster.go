@@ -39,6 +39,7 @@ type Cluster struct {
 	applied   int             // mutating commands that reached the state machine, replays included
 	waiting   []chan struct{} // closed when the next one has been applied
 	faults    map[cluster.NodeID]cluster.Fault
+	problems  map[cluster.NodeID][]cluster.Problem
 	incidents int // number of reports
 }
 
@@ -46,7 +47,7 @@ type Cluster struct {
 func NewCluster() (*Cluster, error) {
 	c := &Cluster{
 		machine: fsm.New(dems.DefaultCities()), leader: "n1", records: make(map[dems.City][][]byte),
-		faults: make(map[cluster.NodeID]cluster.Fault),
+		faults: make(map[cluster.NodeID]cluster.Fault), problems: make(map[cluster.NodeID][]cluster.Problem),
 	}
 	members := []cluster.Member{
 		{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter},
@@ -138,7 +139,11 @@ func (c *Cluster) Check() error {
 	return c.machine.CheckInvariants()
 }
 
-func (c *Cluster) Cities(context.Context) (dems.Cities, bool) { return dems.DefaultCities(), true }
+func (c *Cluster) Cities(context.Context) (dems.Cities, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.machine.Cities(), true
+}
 
 func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, error) {
 	c.mu.Lock()

@@ -1,0 +1,65 @@
+package client_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/client"
+	"dems/test/fakecluster"
+)
+
+var vancouver = dems.City{'V', 'A', 'N'}
+
+func TestChangeIsRepeatedAfterALostAnswer(t *testing.T) {
+	s := start(t, "TORM0001", 1, nil)
+	if _, err := s.UpgradeCluster(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	s.frontEnds[0].Fault(fakecluster.CutAfter)
+	added, err := s.PutNode(t.Context(), "n4", "n4.example:7000")
+	if err != nil || added.Node != "n4" || added.Address != "n4.example:7000" || added.Sequence == 0 {
+		t.Errorf("%+v, %v", added, err)
+	}
+}
+
+func TestMalformedChangeIsNotSent(t *testing.T) {
+	s := start(t, "TORM0001", 1, nil)
+
+	_, err := s.RemoveNode(t.Context(), "../../faults")
+	wantError(t, err, dems.MalformedRequest)
+	_, err = s.PutCity(t.Context(), dems.City{}, "Nowhere")
+	wantError(t, err, dems.MalformedRequest)
+	_, err = s.PutCity(t.Context(), vancouver, "Qu\xe9bec")
+	wantError(t, err, dems.MalformedRequest)
+
+	check(t, nil, 0, len(s.frontEnds[0].Requests()))
+}
+
+func TestOlderFrontEndIsNamed(t *testing.T) {
+	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		const detail = "Nothing is served under this address; /openapi.json lists what is." // as 0.1.0 says
+		_ = json.NewEncoder(w).Encode(dems.NotFound.Problem(http.StatusNotFound, detail))
+	}))
+	defer older.Close()
+
+	config := client.DefaultConfig()
+	config.Endpoints = []string{older.URL}
+	api, err := client.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = api.UpgradeCluster(t.Context())
+	if dems.CodeOf(err) != dems.UpgradeBlocked || !strings.Contains(err.Error(), older.URL) {
+		t.Error(err)
+	}
+	_, err = api.PutCity(t.Context(), vancouver, "Vancouver")
+	wantError(t, err, dems.UpgradeRequired)
+}

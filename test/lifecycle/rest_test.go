@@ -1,0 +1,49 @@
+package lifecycle
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/rest"
+	"dems/node"
+)
+
+func TestOtherFrontEndServesANewCityAtOnce(t *testing.T) {
+	run(t, 3, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *site) {
+		other := s.Core("fe2")
+		s.book(other)
+		first, second := rest.NewHandler(s.core, rest.Config{}), rest.NewHandler(other, rest.Config{})
+
+		expect := func(want int, h http.Handler, method, path, body string) {
+			s.t.Helper()
+			request := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
+			request.Header.Set("Content-Type", "application/json")
+			request.Header.Set("Dems-User", "VANM0001")
+
+			answer := httptest.NewRecorder()
+			h.ServeHTTP(answer, request)
+			if answer.Code != want {
+				s.t.Fatalf("%s %s: %d %s, want %d", method, path, answer.Code, answer.Body, want)
+			}
+		}
+
+		expect(http.StatusBadRequest, second, "GET", "/v1/events/seminar", "")
+		expect(http.StatusOK, first, "POST", "/v1/cluster/upgrade", "")
+		expect(http.StatusCreated, first, "PUT", "/v1/cities/VAN", `{"name":"Vancouver"}`)
+		expect(http.StatusOK, second, "GET", "/v1/events?city=VAN", "")
+		expect(http.StatusOK, second, "GET", "/v1/logs/VAN", "")
+		expect(http.StatusCreated, second, "PUT", "/v1/events/seminar/VANM100519", `{"capacity":3}`)
+
+		// The verifier of tokens has only Cities, so that must not lag behind a read.
+		expect(http.StatusCreated, first, "PUT", "/v1/cities/HAL", `{"name":"Halifax"}`)
+		_, err := other.FreshCities(s.t.Context())
+		cities, _ := other.Cities(s.t.Context())
+		if err != nil || !cities.Has(dems.City{'H', 'A', 'L'}) {
+			s.t.Errorf("the cities after a read: %s, %v", cities, err)
+		}
+	})
+}
