@@ -227,6 +227,9 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"problems", testPageProblems},
 		{"replay", testPageReplay},
 		{"operator's actions", testPageOperatorActions},
+		{"changes of nodes", testPageChangesNodes},
+		{"changes of cities", testPageChangesCities},
+		{"count of members", testPageCountsMembers},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))

@@ -12,6 +12,7 @@ import {loaded} from './parts.js';
 import {Player, stepOf, steps, tell} from './story.js';
 import {Tape} from './tape.js';
 import {repeat} from './time.js';
+import {Topology} from './topology.js';
 import {list} from './words.js';
 
 /** @typedef {import('./compare.js').Status} Status */
@@ -43,10 +44,21 @@ export class ClusterView {
     this.session = session;
     this.tape = new Tape(session.api, () => this.player.held);
     this.controls = new Controls(session);
+    this.topology = new Topology(session, this.status);
+
+    // Both parts have a confirmation and an outcome. A button belongs to the part in which it stands.
+    const shared = (/** @type {string} */ name) => (/** @type {Element} */ button) => {
+      const part = button.closest('.topology') ? this.topology : this.controls;
+      return part.handlers[name](button);
+    };
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.controls.handlers,
+      ...this.topology.handlers,
+      confirm: shared('confirm'),
+      keep: shared('keep'),
+      dismiss: shared('dismiss'),
       step: (button) => {
         this.player.held = true;
         this.player.step = Number(button.value);
@@ -78,16 +90,15 @@ export class ClusterView {
    * @param {Status} [previous]
    */
   async #loadStatus(signal, previous) {
-    /** @type {{nodes?: NodeStatus[], leader: string}} */
-    const {nodes, leader} = await this.session.api.get('/v1/cluster', {}, signal);
+    /** @type {{nodes?: NodeStatus[], leader: string, level?: number}} */
+    const {nodes, leader, level} = await this.session.api.get('/v1/cluster', {}, signal);
     if (!nodes?.length) {
       throw new Failure('This front end has not reached any node yet.', 503, 'unavailable');
     }
 
-    const follower = nodes.find(({id, state}) => state === 'healthy' && id !== leader);
-    this.controls.chosen.node ||= (follower ?? nodes[0]).id;
+    this.controls.follow(nodes, leader);
     document.documentElement.style.setProperty('--nodes', String(nodes.length));
-    return {nodes, leader, abreast: abreast(nodes, previous?.abreast)};
+    return {nodes, leader, level, abreast: abreast(nodes, previous?.abreast)};
   }
 
   /**
@@ -126,7 +137,11 @@ export class ClusterView {
     return html`
       ${this.#headline(status.nodes, columns)}
       <div class="two">
-        <div>${this.#stage()}${problems(status.nodes)}${loom(columns, status.leader, this.tape)}</div>
+        <div>
+          <div>${this.#stage()}${problems(status.nodes)}${this.topology.reminder(status)}</div>
+          <div>${loom(columns, status.leader, this.tape)}</div>
+          ${this.topology.render(status)}
+        </div>
         <div class="side">
           ${this.#noticed(status.nodes)}
           <section>
@@ -179,7 +194,7 @@ export class ClusterView {
       ];
     }
     if (shown) {
-      const cast = {...shown, others: names(nodes.filter(({id}) => id !== shown.node))};
+      const cast = {...shown, others: names(membersOf(nodes).filter(({id}) => id !== shown.node))};
       return [steps[step].say(cast), steps[step].why(cast)];
     }
     return undefined;
@@ -227,7 +242,16 @@ function isAway(node) {
 
 /** @param {NodeStatus[]} nodes */
 function hasMajority(nodes) {
-  return nodes.filter(isAway).length * 2 < nodes.length;
+  const members = membersOf(nodes);
+  return members.filter(isAway).length * 2 < members.length;
+}
+
+/**
+ * membersOf leaves out the nodes that are being added, which count for no majority yet.
+ * @param {NodeStatus[]} nodes
+ */
+function membersOf(nodes) {
+  return nodes.filter(({phase}) => phase !== 'joining');
 }
 
 /**
@@ -238,7 +262,7 @@ function hasMajority(nodes) {
 function condition(nodes, columns) {
   const healthy = nodes.filter(({state}) => state === 'healthy');
   const goOn = `${names(healthy)} ${healthy.length === 1 ? 'goes' : 'go'} on.`;
-  const rest = healthy.length * 2 > nodes.length ? goOn : 'No majority of the nodes is healthy.';
+  const rest = healthy.length * 2 > membersOf(nodes).length ? goOn : 'No majority of the nodes is healthy.';
 
   const banned = nodes.find(({state, suffrage}) => state === 'incorrect' && suffrage === 'none');
   if (banned) {
@@ -246,7 +270,7 @@ function condition(nodes, columns) {
     return [`${banned.id} is kept out.`, `It was wrong too often. ${rest} ${advice}`];
   }
 
-  const away = nodes.find(isAway);
+  const away = membersOf(nodes).find((node) => isAway(node) && node.phase !== 'leaving');
   if (away) {
     return [`${away.id} is away.`, `${rest} When ${away.id} is back, it catches up by itself.`];
   }
@@ -254,6 +278,17 @@ function condition(nodes, columns) {
   const odd = columns.filter(({look}) => look === 'odd' || look === 'guilty');
   if (odd.length > 0) {
     return [`${names(odd)} did not agree.`, 'Clients get only answers that a majority shares.'];
+  }
+
+  const joining = nodes.find(({phase}) => phase === 'joining');
+  if (joining) {
+    const next = isSilent(joining) ? `Start it at ${joining.address}, or remove it.` : 'It votes once it is checked.';
+    return [`${joining.id} is being added.`, `${rest} ${next}`];
+  }
+
+  const leaving = nodes.find(({phase}) => phase === 'leaving');
+  if (leaving) {
+    return [`${leaving.id} is being removed.`, 'It hands over if it leads. Then it stops, and keeps its data folder.'];
   }
 
   const troubled = nodes.filter((node) => node.problems?.length || node.state !== 'healthy');

@@ -15,6 +15,7 @@ const verdicts = {ok: '= equal', odd: '≠ differs', guilty: 'Convicted', out: '
 /**
  * @typedef {object} Status
  * @property {string} leader
+ * @property {number} [level]
  * @property {NodeStatus[]} nodes
  * @property {NodeStatus[]} abreast the nodes that were at the same entry when all healthy ones last were
  */
@@ -26,6 +27,7 @@ const verdicts = {ok: '= equal', odd: '≠ differs', guilty: 'Convicted', out: '
  * @property {string} verdict
  * @property {string} [pattern] 16 hexadecimal digits or more
  * @property {number} incarnation
+ * @property {boolean} [isJoining] it counts for no majority yet
  * @property {{entry: number, of: string, digest: string}} [facts]
  */
 
@@ -107,6 +109,10 @@ function present(node, pattern, common) {
   const facts = isSilent(node) ? undefined : {entry: node.applied, of: 'data', digest: node.digest};
   const own = {id, incarnation, facts};
   const deviation = pattern === common ? undefined : pattern;
+
+  if (node.phase === 'joining') {
+    return {...own, look: 'out', verdict: isSilent(node) ? 'Awaited' : 'Joining', isJoining: true};
+  }
 
   switch (state) {
     case 'healthy': {

@@ -54,6 +54,19 @@ export class Controls {
     this.sample = new Sample(session);
   }
 
+  /**
+   * follow chooses a node if none is chosen, or the chosen one has left.
+   * @param {import('./types.js').NodeStatus[]} nodes
+   * @param {string} leader
+   */
+  follow(nodes, leader) {
+    if (!nodes.some(({id}) => id && id === this.chosen.node)) {
+      const follower = nodes.find(({id, state}) => state === 'healthy' && id !== leader);
+      this.chosen.node = (follower ?? nodes[0]).id;
+      this.isConfirming = false;
+    }
+  }
+
   /** @param {string} kind */
   async #break(kind) {
     const {node} = this.chosen;

@@ -20,7 +20,7 @@ export function incidentList(stories) {
 /** @param {Story} story */
 function item(story) {
   const {key, incidents, times} = story;
-  const [{time}] = incidents;
+  const [{time, kind: first, by: author}] = incidents;
   const date = dateFormat.format(new Date(time));
   const records = incidents.map(({sequence, kind, by, detail}) => html`
     <span>${sequence} ${kind}${by && ` by ${by}`}: ${detail}</span>`);
@@ -30,6 +30,7 @@ function item(story) {
       <time datetime="${time}">${clock(time)}${date !== dateFormat.format() && html`<br>${date}`}</time>
       <div class="${times[stepOf.convicted] && 'was'}">
         <p>${sentence(story)}</p>
+        ${first === 'change' && author && html`<p class="id">by ${author}</p>`}
         ${records.length > 1 && html`
           <details><summary>${count(records.length, 'record')}</summary><div class="raw">${records}</div></details>`}
       </div>

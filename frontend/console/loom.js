@@ -23,7 +23,8 @@ export function mark(columns) {
  */
 export function loom(columns, leader, {rows, state}) {
   const agreeing = columns.filter(({look}) => look === 'ok');
-  const answer = agreeing.length * 2 > columns.length ? agreeing.find(({pattern}) => pattern) : undefined;
+  const members = columns.filter(({isJoining}) => !isJoining);
+  const answer = agreeing.length * 2 > members.length ? agreeing.find(({pattern}) => pattern) : undefined;
   const remark = {
     loading: 'Connecting to the answers of the nodes.',
     loaded: rows.length === 0 && 'Nobody asks anything now. The nodes\' answers to the next request appear here.',
@@ -31,7 +32,7 @@ export function loom(columns, leader, {rows, state}) {
   }[state];
 
   return html`
-    <div class="loom" role="table" aria-label="What each node answered">
+    <div class="loom ${columns.length > 3 && 'many'}" role="table" aria-label="What each node answered">
       <div role="row" class="heads">
         <div class="legend" role="columnheader">
           <span>Each pattern is drawn from what a node holds and what it answered. Same pattern, same content.</span>
@@ -41,7 +42,7 @@ export function loom(columns, leader, {rows, state}) {
         <div class="answer" role="columnheader">
           <p class="name"><b>Client gets</b></p>
           ${bars(answer?.pattern)}
-          <p class="verdict">${agreeing.length} of ${columns.length} agree</p>
+          <p class="verdict">${agreeing.length} of ${members.length} agree</p>
         </div>
       </div>
       <div class="tape" role="rowgroup">${rows.map((vote) => row(vote, columns))}</div>

@@ -3,6 +3,9 @@
 import {Api} from './api.js';
 import {Load, always} from './load.js';
 
+/** citiesInterval is how soon a city shows that an operator has added or renamed, in milliseconds. */
+const citiesInterval = 3000;
+
 /**
  * Session is one user at the console. Views are made for a session and dropped with it, and its requests end with it.
  * No module keeps a user's state in a variable of its own, so nothing passes to the next user.
@@ -27,7 +30,7 @@ export class Session {
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
-    this.registry.once(this.#ended.signal);
+    this.registry.watch(citiesInterval, this.#ended.signal);
   }
 
   end() {

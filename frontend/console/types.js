@@ -45,6 +45,9 @@
  * @property {number} applied
  * @property {string} digest
  * @property {number} strikes
+ * @property {number} [maxLevel]
+ * @property {string} [address]
+ * @property {'joining' | 'joined' | 'leaving'} [phase]
  * @property {{code: string, detail: string}[]} [problems]
  */
 
