@@ -40,7 +40,8 @@ func TestClusterStatus(t *testing.T) {
 	if view.Leader != "n1" || view.Term != 7 || len(view.Nodes) != 3 {
 		t.Fatalf("%+v", view)
 	}
-	want := cluster.NodeView{ID: "n3", Incarnation: 2, State: "down", Suffrage: cluster.Voter, Strikes: 1}
+	want := cluster.NodeView{ID: "n3", Incarnation: 2, State: "down", Suffrage: cluster.Voter, Strikes: 1,
+		MaxLevel: cluster.MaxLevel}
 	want.Problems = cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "It does not answer this front end."))
 	check(t, err, want, view.Nodes[2])
 }
