@@ -37,7 +37,12 @@ func (in *inbox) deliver(message raft.RPC) {
 		in.deliverSnapshot(message, request)
 		return
 
+	case *raft.RequestVoteRequest:
+		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+
 	case *raft.RequestPreVoteRequest:
+		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+
 		// A late heartbeat can leave a candidate with the name of a leader that is gone. It would
 		// then vote for nobody else, for ever if its own log is too old to win. A new campaign
 		// forgets the name.
@@ -47,6 +52,23 @@ func (in *inbox) deliver(message raft.RPC) {
 	}
 
 	in.send(message)
+}
+
+// introduce has Raft consider a candidate with a newer log, which may have become a voter in entries
+// that this node lacks. Raft uses the ID only to refuse unknown candidates, and votes for the address.
+func (in *inbox) introduce(candidate *raft.RPCHeader, lastTerm, lastIndex uint64) {
+	var last raft.Log
+	index := in.raft.LastIndex()
+	isLogged := in.log.GetLog(index, &last) == nil // else it is in a snapshot, and committed
+	if lastTerm < last.Term || lastIndex <= index && (!isLogged || lastTerm == last.Term) {
+		return
+	}
+
+	for _, server := range in.raft.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Voter {
+			candidate.ID = []byte(server.ID)
+		}
+	}
 }
 
 var errLaterTerm = errors.New("the data is of a later term than its sender, who no longer leads")
