@@ -199,6 +199,7 @@ type NodeStatus struct {
 	MaxLevel Level    // the highest level that it knows
 	Topology Topology // the newest that it knows, which it may not have applied again yet
 	Outdated []string // front ends that are connected to it and know only level 1
+	Founders []NodeID // with whom it wants to found a cluster, in order, while it is Fresh
 	Gaps     []string // files of its history that lack records
 }
 

@@ -68,9 +68,11 @@ func (m *members) arrangeLocked(next, before *view) {
 func (v *view) rumouredSites() (sites []cluster.Site) {
 	for _, n := range v.nodes {
 		reported := n.peer().Status.Topology
+		if reported.Index <= v.configuration.Index || !v.configuration.MayBelongTo(v.peers(), &reported) {
+			continue
+		}
 		for _, site := range reported.Sites {
-			isRemoved := v.configuration.Topology.Site(site.Node).Phase == cluster.Removed
-			if reported.Index > v.configuration.Index && site.Address != "" && !isRemoved {
+			if site.Address != "" && v.configuration.Topology.Site(site.Node).Phase != cluster.Removed {
 				sites = append(sites, site)
 			}
 		}

@@ -34,9 +34,7 @@ func (j joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
 
 	for ctx.Err() == nil {
 		statuses, _ := j.lookAround(ctx)
-		running := slices.DeleteFunc(j.config.peers(), func(id cluster.NodeID) bool {
-			return statuses[id].Topology.Cluster.IsZero()
-		})
+		running := j.runningPeers(statuses)
 		if len(running) == 0 && mayFound {
 			j.peers.follow(nil)
 			return nil
@@ -54,6 +52,27 @@ func (j joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
 		wait.For(ctx, admissionInterval)
 	}
 	return ctx.Err()
+}
+
+// runningPeers returns the peers whose cluster has an ID: those of the flags, and others that count
+// this node as one of theirs.
+func (j joiner) runningPeers(statuses map[cluster.NodeID]cluster.NodeStatus) []cluster.NodeID {
+	return slices.DeleteFunc(slices.Clone(j.peers.all()), func(id cluster.NodeID) bool {
+		topology := statuses[id].Topology
+		return topology.Cluster.IsZero() || j.config.Peers[id] == "" && topology.Site(j.config.ID).Address == ""
+	})
+}
+
+// isCalledByCluster reports whether this empty node belongs to a cluster whose present nodes are not
+// in its flags. They dial it.
+func (j joiner) isCalledByCluster(ctx context.Context) bool {
+	for id := range j.config.Endpoint.CallingNodes() {
+		if j.config.Peers[id] == "" && j.folder.Newest == nil {
+			statuses, _ := j.lookAround(ctx)
+			return len(j.runningPeers(statuses)) > 0
+		}
+	}
+	return false
 }
 
 func (j joiner) logWaiting(why string, running []cluster.NodeID) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"sync"
+	"time"
 
 	"dems"
 	"dems/access"
@@ -51,7 +52,7 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 	if change.Kind == cluster.PutNode {
 		looking.Go(func() { found = s.lookAt(ctx, change.Address) })
 	}
-	view := s.manager.View(ctx)
+	view := s.settledView(ctx)
 	looking.Wait()
 
 	changed := quorum.CheckChange(view, &change, &found)
@@ -67,6 +68,16 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 	return changed, nil
 }
 
+// settledView returns a view in which the followers have had a moment to apply the change before.
+func (s *server) settledView(ctx context.Context) *quorum.View {
+	began := time.Now()
+	view := s.manager.View(ctx)
+	for view.IsSpreading() && time.Since(began) < contactTimeout && pause(ctx, 0) {
+		view = s.manager.View(ctx)
+	}
+	return view
+}
+
 func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -79,7 +90,10 @@ func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
 // the cluster has none, and the addresses of this node's flags.
 func (s *server) orderChange(ctx context.Context, change cluster.Change) error {
 	change.Time = s.manager.Now()
-	_, _ = rand.Read(change.Cluster[:]) // never fails
+	change.Cluster = s.folder.Log.LoggedCluster() // all raises of a log have one ID
+	if change.Cluster.IsZero() {
+		_, _ = rand.Read(change.Cluster[:]) // never fails
+	}
 	change.Sites = nil
 	for _, id := range s.config.founders() {
 		change.Sites = append(change.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: s.config.Peers[id]})

@@ -37,6 +37,7 @@ func (r *replica) removedError() error {
 // keepContact looks for the cluster while this node has no leader, until ctx ends. The nodes may
 // have changed while it was away. It ends the node if it was removed, which Raft does not tell it.
 func (s *server) keepContact(ctx context.Context) {
+	var warned time.Time
 	for wait.For(ctx, contactInterval) {
 		known := s.peers.Topology()
 		phase := known.Site(s.config.ID).Phase
@@ -52,12 +53,25 @@ func (s *server) keepContact(ctx context.Context) {
 			return
 		}
 
+		for id, status := range statuses {
+			address := status.Topology.Site(id).Address
+			isUnknown := s.peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster
+			if isUnknown && status.Topology.Index > known.Index && time.Since(warned) >= waitingLogInterval {
+				s.config.Logger.Warn("a node says that it was added while this one was away, and no other confirms "+
+					"that; if it is true, add it to --peers", "peer", id, "udp", address)
+				warned = time.Now()
+			}
+		}
+
 		proof, isRemoved := quorum.ProveDeparture(s.config.ID, known, statuses)
 		if !isRemoved {
 			continue
 		}
 
-		err := s.peers.keep(proof)
+		var err error
+		if proof.Cluster == known.Cluster { // without an ID, the node cannot be sure that it is meant
+			err = s.peers.keep(proof)
+		}
 		if len(proof.Nodes(cluster.Joined)) == 1 {
 			wait.For(ctx, farewellTime)
 		}

@@ -31,6 +31,7 @@ func newDirectory(config *Config, folder *storage.Folder) *directory {
 		config: config, folder: folder, keeping: make(chan struct{}, 1), known: folder.Topology,
 		replicas: make(map[cluster.NodeID]*transport.Replica), changed: make(chan struct{}),
 	}
+	config.Endpoint.Claim(folder.Log.LoggedCluster)
 	d.follow(nil)
 	return d
 }

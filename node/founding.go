@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/ask"
+	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/storage"
 	"dems/quorum"
@@ -22,6 +23,8 @@ const (
 	firstWaitingLog = time.Second
 	// waitingLogInterval is how often it repeats an unchanged reason.
 	waitingLogInterval = 30 * time.Second
+	// listeningTime is how long the nodes of a cluster take at most to dial one that has started.
+	listeningTime = 800 * time.Millisecond
 	// foundersTimeout is how long a proposal waits for the founders before it is refused.
 	foundersTimeout = time.Second
 
@@ -84,7 +87,16 @@ func (j joiner) awaitConsent(ctx context.Context) error {
 	began := time.Now()
 	logged := make(map[string]time.Time) // by peer and reason
 
+	// A node that has founded a cluster alone has nobody to ask when it comes back without its folder.
+	if len(j.config.Peers) == 1 && j.folder.Newest == nil && !wait.For(ctx, listeningTime) {
+		return ctx.Err()
+	}
+
 	for attempt := 0; ; attempt++ {
+		if j.isCalledByCluster(ctx) {
+			return errRunning
+		}
+
 		objections, err := j.objections(ctx)
 		if err != nil {
 			return err
@@ -147,6 +159,10 @@ func (j joiner) askConsent(ctx context.Context, id cluster.NodeID) error {
 	case quorum.PeerRemovedNode:
 		return j.lostData(id, "it has been replaced or removed since the cluster was founded")
 	case quorum.PeerOtherCluster:
+		if status.Founders != nil {
+			return fmt.Errorf("it founds a cluster of %v, but --peers names %v here; all founders need the same list",
+				status.Founders, j.config.founders())
+		}
 		members := quorum.Roster{Members: status.Members}
 		return fmt.Errorf("it belongs to a cluster of %v, but --peers names %v; to add this node, run: "+
 			"demsctl cluster upgrade --yes && %s", members.Nodes(), j.config.founders(), j.addCommand())

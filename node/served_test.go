@@ -399,6 +399,7 @@ func TestMalformedRaftMessagesAreRefused(t *testing.T) {
 		c.WaitReady("n2")
 		c.OpenSession(session)
 		endpoint := c.Endpoint(transport.RoleNode, "n3")
+		endpoint.SetCluster(c.Status(c.WaitLeader()).Topology.Cluster, nil)
 		n3 := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: endpoint.RaftLayer(1, cluster.BackupID{}), Timeout: 5 * time.Second, Logger: hclog.NewNullLogger(),
 			MsgpackUseNewTimeFormat: true,

@@ -21,6 +21,9 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: *s.short.Load(), Time: s.config.Now(),
 		MaxLevel: cluster.MaxLevel, Topology: s.peers.Topology(), Outdated: s.config.Endpoint.OutdatedFrontEnds(),
 	}
+	if status.Fresh {
+		status.Founders = s.config.founders()
+	}
 	for _, gap := range s.state.logs.Gaps() {
 		status.Gaps = append(status.Gaps, gap.File)
 	}

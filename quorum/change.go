@@ -94,6 +94,9 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 	if site.Phase == cluster.Removed {
 		return unsafe("The ID %s is taken: that node was removed for good. Give the new node another ID.", id)
 	}
+	if site.Phase == cluster.Leaving && v.cannotLose(id) == "" { // the leader may be taking it out now
+		return unsafe("Node %s is being removed. Only a removal that has to wait can be called off.", id)
+	}
 	if site.Address == address {
 		return cluster.Changed{}
 	}

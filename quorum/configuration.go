@@ -92,8 +92,19 @@ func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
 		}
 	}
 
-	mayBeWrong := (len(c.electorate(peers)) - 1) / 2
-	return !next.Topology.Cluster.IsZero() && witnesses >= max(voters.Majority(), mayBeWrong+1, leastWitnesses)
+	return witnesses >= witnessesNeeded(len(voters), len(c.electorate(peers))) && c.MayBelongTo(peers, &next.Topology)
+}
+
+// MayBelongTo reports whether a topology may be that of this server's cluster. While the server has no
+// ID, none of the nodes that it knows may differ: one wrong address must not lead it to another cluster.
+func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
+	if !c.Topology.Cluster.IsZero() {
+		return t.Cluster == c.Topology.Cluster
+	}
+
+	return !t.Cluster.IsZero() && !slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool {
+		return !p.Polled || p.Answers && len(p.Status.Members) > 0 && p.Status.Topology.Cluster != t.Cluster
+	})
 }
 
 // reports reports whether a peer reports a newer configuration.

@@ -36,7 +36,10 @@ func StandingOf(
 	// A later incarnation without data comes from a cluster of which it knows nothing yet.
 	isEmpty := peer.Fresh && peer.Incarnation == 1
 	roster := Roster{Members: peer.Members, MemberStatuses: peer.MemberStatuses}
+	founders = slices.Sorted(slices.Values(founders))
 	switch {
+	case isEmpty && peer.Founders != nil && !slices.Equal(peer.Founders, founders):
+		return PeerOtherCluster
 	case isEmpty && peer.Configuration <= backup.Index+1:
 		return PeerEmpty // it has written no configuration; a restored log begins with another entry
 	case isEmpty:
@@ -46,7 +49,7 @@ func StandingOf(
 	}
 
 	switch {
-	case !slices.Equal(roster.Nodes(), slices.Sorted(slices.Values(founders))):
+	case !slices.Equal(roster.Nodes(), founders):
 		return PeerOtherCluster
 	case !roster.Has(cluster.Incarnation{Node: id, Number: 1}):
 		return PeerRemovedNode

@@ -53,6 +53,14 @@ func (v *View) isKnownToMajority() bool {
 	return knowing >= voters.Majority()
 }
 
+// IsSpreading reports whether a voter answers that does not know the leader or its topology yet.
+func (v *View) IsSpreading() bool {
+	return slices.ContainsFunc(VotersOf(v.Members), func(voter cluster.Incarnation) bool {
+		status, answers := v.Statuses[voter.Node]
+		return answers && (status.Applied < v.Topology.Index || status.Leader != v.Self)
+	})
+}
+
 func (v *View) planRemoval() Step {
 	var step Step
 	for _, id := range v.Topology.Nodes(cluster.Leaving) {

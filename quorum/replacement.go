@@ -151,7 +151,9 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 			healthy++
 		}
 	}
-	if needed := voters.Majority(); healthy < needed {
+	// A node in quarantine counts as well, because it does in the proof of the removal.
+	nodes := max(len(voters), len(v.Topology.Nodes(cluster.Joined, cluster.Leaving)))
+	if needed := Majority(nodes); healthy < needed {
 		return fmt.Sprintf("%d of the other %d voters are healthy, %d are needed", healthy, len(voters)-1, needed)
 	}
 	return ""

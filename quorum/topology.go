@@ -18,17 +18,24 @@ func Outdates(topology, configuration uint64) bool {
 	return topology > configuration && !planted.Has(planted.FormerMembers)
 }
 
-// Confirmed returns the newest topology that a majority of its own nodes reports, and at least two.
-// It returns the known one if none is newer.
+// witnessesNeeded returns how many of some reported nodes have to agree until a server believes them
+// that knows other nodes: a majority, and more than could be wrong among the known ones.
+func witnessesNeeded(reported, known int) int {
+	return max(Majority(reported), (known-1)/2+1, leastWitnesses)
+}
+
+// Confirmed returns the newest topology that enough of its own nodes report. It returns the known one
+// if none is newer.
 func Confirmed(known cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus) cluster.Topology {
+	newest, before := known, len(known.Nodes(cluster.Joined, cluster.Leaving))
 	for _, status := range statuses {
 		reported := &status.Topology
-		nodes := reported.Nodes(cluster.Joined, cluster.Leaving)
-		if reported.Index > known.Index && witnessesOf(reported, statuses) >= max(Majority(len(nodes)), leastWitnesses) {
-			known = *reported
+		needed := witnessesNeeded(len(reported.Nodes(cluster.Joined, cluster.Leaving)), before)
+		if reported.Index > newest.Index && witnessesOf(reported, statuses) >= needed {
+			newest = *reported
 		}
 	}
-	return known
+	return newest
 }
 
 // MayEnter reports whether an empty node may act on the topology that the leader reports: a majority

@@ -117,6 +117,7 @@ func TestProveDeparture(t *testing.T) {
 	}{
 		"both others":                {"1 2 3", "2 3", "1x 2 3", true},
 		"one of two others":          {"1- 2 3", "2", "1x 2 3", false},
+		"two of five":                {"1 2 3 4 5", "4 5", "1x 4 5", false},
 		"it is still leaving":        {"1 2 3", "2 3", "1- 2 3", false},
 		"later nodes":                {"1 2 3", "4 5", "1x 2x 3 4 5", true},
 		"its own log":                {"1x 2", "", "", true},
@@ -204,4 +205,16 @@ func TestHearsayIsNoElectorate(t *testing.T) {
 	peers[1].Hearsay, peers[2].Hearsay = true, true
 	_, found = new(Configuration).Newer(peers)
 	equal(t, true, found)
+}
+
+// TestOneAddressLeadsToNoOtherCluster gives a starting front end a node of another cluster, which
+// names its own peers.
+func TestOneAddressLeadsToNoOtherCluster(t *testing.T) {
+	own, foreign := topologyAt(10, "1 2 3"), topologyAt(99, "3 4 5")
+	foreign.Cluster = cluster.ID{2}
+	peers := testimony{"3 4 5": foreign, "1 2": own}.peers("3 1 2 4 5")
+	peers[3].Hearsay, peers[4].Hearsay = true, true
+
+	next, _ := new(Configuration).Newer(peers)
+	equal(t, own.Cluster, next.Topology.Cluster)
 }

@@ -29,7 +29,8 @@ type Endpoint struct {
 	listener   *quic.Listener // nil for front ends: nobody dials them
 	handler    atomic.Pointer[cluster.Replica]
 	membership atomic.Pointer[membership]
-	network    *faulty.Network // nil: it has no faults
+	claim      atomic.Pointer[func() cluster.ID] // see Claim
+	network    *faulty.Network                   // nil: it has no faults
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc

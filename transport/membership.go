@@ -33,6 +33,17 @@ func (e *Endpoint) SetCluster(id cluster.ID, nodes map[cluster.NodeID][]string) 
 
 func (e *Endpoint) clusterID() cluster.ID { return e.membership.Load().cluster }
 
+// Claim gives Raft streams the cluster's ID until SetCluster does. A node that has the raise in its
+// log may have to be elected before it can apply it.
+func (e *Endpoint) Claim(logged func() cluster.ID) { e.claim.Store(&logged) }
+
+func (e *Endpoint) claimedID() cluster.ID {
+	if logged := e.claim.Load(); logged != nil && e.clusterID().IsZero() {
+		return (*logged)()
+	}
+	return e.clusterID()
+}
+
 // nodes returns the IDs of the cluster's nodes.
 func (e *Endpoint) nodes() []cluster.NodeID {
 	if known := e.membership.Load().nodes; known != nil {
@@ -65,11 +76,12 @@ func (r *Replica) clusterID() cluster.ID {
 }
 
 // admit returns an error unless a call comes from this node's cluster. A server that does not know
-// its cluster yet passes: it is new, or has not applied the raise.
+// its cluster yet passes: it is new, or has not applied the raise. It opens no Raft stream, though:
+// no member without the raise can lead, and a stranger would overwrite the log.
 func (e *Endpoint) admit(who caller, called *call) error {
 	own := e.clusterID()
 	switch {
-	case called.cluster.IsZero() || called.cluster == own:
+	case called.cluster.IsZero() && called.procedure != raftProcedure || called.cluster == own:
 		return nil
 	case !own.IsZero():
 		return cluster.NewReplicaError(cluster.OtherCluster,

@@ -102,6 +102,7 @@ func TestRaftStreamsStayInTheCluster(t *testing.T) {
 		"the same cluster":          {ourCluster, ourCluster, "n2", true},
 		"another cluster":           {theirCluster, ourCluster, "n2", false},
 		"to a node before a raise":  {ourCluster, cluster.ID{}, "n2", true},
+		"from a node without an ID": {cluster.ID{}, ourCluster, "n2", false},
 		"a node of the flags alone": {ourCluster, ourCluster, "n3", false},
 	} {
 		inLab(t, func(t *testing.T, lab *lab) {

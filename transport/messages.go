@@ -171,6 +171,7 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 		cluster.Byte(c, &status.MaxLevel)
 		cluster.TopologyFields(c, &status.Topology)
 		cluster.List(c, &status.Outdated, cluster.MaxRegistrations, 1, nameFields)
+		cluster.List(c, &status.Founders, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
 		cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
 	}
 }

@@ -88,7 +88,7 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	if !ok {
 		return nil, fmt.Errorf("raft address %q is not a node's ID and an incarnation", address)
 	}
-	called := call{procedure: raftProcedure, cluster: l.endpoint.clusterID()}
+	called := call{procedure: raftProcedure, cluster: l.endpoint.claimedID()}
 	frame, err := newRequest(called, raftTarget{to.Number, l.self.backup}, raftTargetFields)
 	if err != nil {
 		return nil, err

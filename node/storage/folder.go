@@ -123,6 +123,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		return nil, err
 	}
 	folder.Log = &Log{bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe}
+	folder.Log.noteRaise(folder.Extent.raise)
 	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
 	if err = folder.begin(&config, marked, restored); err != nil {
 		return nil, errors.Join(err, bolt.Close())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -26,6 +27,7 @@ type Log struct {
 	fail    func(error)
 	observe func(time.Duration)
 	marking *marking
+	raise   atomic.Pointer[loggedRaise]
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -103,6 +105,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 				return l.report(err)
 			}
 		}
+		l.noteRaise(raiseIn(entry))
 		copies[i] = *entry
 		copies[i].Extensions = checksum(entry)
 		sealed[i] = &copies[i]
@@ -113,6 +116,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 }
 
 func (l *Log) DeleteRange(first, last uint64) error {
+	l.forgetRaise(first, last)
 	return l.written("raft log", l.bolt.DeleteRange(first, last))
 }
 

@@ -246,6 +246,7 @@ func TestNodesThatSleptThroughChanges(t *testing.T) {
 		s.KillNode("n4")
 		s.book(s.core)
 
+		s.StartNode("n4") // n1 knows five nodes, of which two could be wrong
 		s.Place("n1", "n1:7000")
 		s.StartNode("n1")
 		s.awaitEnd("n1", node.ErrRemoved)

@@ -1,0 +1,196 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/test/faultnet"
+	"dems/test/testcluster"
+)
+
+func atLevel1(config *node.Config) { config.Level = cluster.Level1 }
+
+func (s *site) loseFolder(id cluster.NodeID) {
+	s.t.Helper()
+	s.KillNode(id)
+	if err := os.RemoveAll(s.Dir(id)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// TestFolderWithoutAnIDNeverLeads starts n3 with the folder of a level-1 cluster, whose log has a
+// later term, while n1 is down.
+func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		other := testcluster.Start(s.t, testcluster.Config{Change: atLevel1})
+		for session := range uint64(4) {
+			other.OpenSession(session + 1)
+			if err := other.Node(other.WaitLeader()).Transfer(s.t.Context(), ""); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		other.OpenSession(9)
+		other.WaitEqual()
+		for _, id := range other.IDs() {
+			other.KillNode(id)
+		}
+
+		s.book(s.core)
+		s.WaitEqual()
+		s.loseFolder("n3")
+		s.StopNode("n1")
+		time.Sleep(time.Second)
+		if err := os.Rename(other.Dir("n3"), s.Dir("n3")); err != nil {
+			s.t.Fatal(err)
+		}
+		s.StartNode("n3")
+		time.Sleep(5 * time.Second)
+		if leader := s.Status("n2").Leader; leader != "" {
+			s.t.Errorf("%s leads", leader)
+		}
+
+		s.KillNode("n3")
+		s.StartNode("n1")
+		s.book(s.core)
+	})
+}
+
+// TestStoredRaiseIsEnoughToLead has the only node that can be elected restart without an ID.
+func TestStoredRaiseIsEnoughToLead(t *testing.T) {
+	run(t, 3, atLevel1, func(s *site) {
+		s.change(cluster.Change{Kind: cluster.Raise})
+		s.WaitEqual()
+		s.StopNode("n3")
+		s.book(s.core)
+		s.KillNode("n1")
+		s.KillNode("n2")
+
+		if err := os.Remove(s.Dir("n2") + "/topology.json"); err != nil {
+			s.t.Fatal(err)
+		}
+		s.StartNode("n2")
+		s.StartNode("n3")
+		s.book(s.core)
+	})
+}
+
+// TestVoteForAnUnknownVoter leaves a majority of a new node and one that has never heard of it.
+func TestVoteForAnUnknownVoter(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		s.StopNode("n3")
+		s.add("n4")
+		s.remove("n1")
+		s.KillNode("n2")
+		s.StartNode("n3")
+		time.Sleep(5 * time.Second)
+		if !strings.Contains(s.logged(), "add it to --peers") {
+			s.t.Error("n3 does not say what to do")
+		}
+
+		s.StopNode("n3")
+		s.Reconfigure("n3")
+		s.StartNode("n3")
+		s.WaitLeader()
+		s.book(s.core)
+	})
+}
+
+// TestLostFolderWithOriginalFlags replaces a node whose flags name none of the other members.
+func TestLostFolderWithOriginalFlags(t *testing.T) {
+	for name, founders := range map[string]int{"founded alone": 1, "its peers have left": 3} {
+		t.Run(name, func(t *testing.T) {
+			run(t, founders, nil, func(s *site) {
+				first := s.IDs()
+				s.add("n4")
+				s.add("n5")
+				for _, id := range first[1:] {
+					s.remove(id)
+				}
+
+				s.loseFolder("n1")
+				s.book(s.core)
+				if err := s.core.Replace(s.t.Context(), "n1"); err != nil {
+					s.t.Fatal(err)
+				}
+				s.StartNode("n1")
+				s.awaitHealth()
+			})
+		})
+	}
+}
+
+func TestNewNodeStartsWithTheFounders(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		for _, id := range s.IDs() {
+			s.loseFolder(id)
+		}
+		s.Place("n4", "n4:7000")
+		s.Network.SetLink("n1:7000", "n2:7000", faultnet.Link{Cut: true}) // only n4 reaches all
+		s.Network.SetLink("n1:7000", "n3:7000", faultnet.Link{Cut: true})
+		for _, id := range s.IDs() {
+			s.StartNode(id)
+		}
+		time.Sleep(time.Second)
+		s.Network.Heal()
+
+		s.core = s.Core("fe2")
+		s.change(put("n4", "n4:7000"))
+		s.awaitHealth()
+	})
+}
+
+// TestQuarantinedNodeIsExchanged adds a node in place of one that is kept out. Until that one is
+// removed, too few nodes could prove the removal of another incarnation.
+func TestQuarantinedNodeIsExchanged(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		defer s.load()()
+		for range cluster.MaxReplacementsPerHour {
+			s.convict("n3")
+		}
+		if err := s.Node("n3").Inject(s.t.Context(), cluster.Fault{Kind: cluster.WrongState}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.awaitNode("n3", "is out", func(n cluster.NodeView) bool { return n.Suffrage == cluster.None })
+
+		s.add("n4")
+		if err := s.core.Replace(s.t.Context(), "n2"); err == nil || !strings.Contains(err.Error(), "3 are needed") {
+			s.t.Errorf("a replacement that could not end: %v", err)
+		}
+		s.remove("n3")
+		s.convict("n2")
+	})
+}
+
+// TestRemovalUnderWayIsNotCalledOff adds a node again while the leader is about to take it out.
+func TestRemovalUnderWayIsNotCalledOff(t *testing.T) {
+	var removing atomic.Bool
+	slowRemoval := func(config *node.Config) {
+		config.Failpoint = func(step string) {
+			if step == "remove" {
+				removing.Store(true)
+				time.Sleep(time.Second)
+			}
+		}
+	}
+	run(t, 2, slowRemoval, func(s *site) {
+		s.change(removal("n2"))
+		s.Eventually("the leader removes it", func(context.Context) error {
+			if !removing.Load() {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+
+		s.refused(put("n2", "n2:7000"), dems.UnsafeChange, "is being removed")
+		s.awaitEnd("n2", node.ErrRemoved)
+		s.book(s.core)
+	})
+}
