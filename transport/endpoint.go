@@ -44,6 +44,7 @@ type Endpoint struct {
 	connections map[*quic.Conn]caller // the server that dialled each; the zero caller if this endpoint did
 	void        map[string]time.Time  // as access.IsVoid takes it
 	raft        *raftLayer
+	outdated    map[string]time.Time // when servers were last logged as too old, by subject
 }
 
 // Listen opens an endpoint. A front end's endpoint accepts nothing: it only dials.
@@ -54,6 +55,7 @@ func Listen(config Config) (*Endpoint, error) {
 		transport:   &quic.Transport{Conn: config.PacketConn, StatelessResetKey: config.Credentials.resetKey()},
 		failed:      make(chan struct{}),
 		connections: make(map[*quic.Conn]caller),
+		outdated:    make(map[string]time.Time),
 	}
 	e.membership.Store(&membership{})
 	if config.Faulty {
@@ -224,6 +226,7 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 		err = fmt.Errorf("issue a new certificate for %s: %w", who.subject(), err)
 	} else if !who.extended && !e.clusterID().IsZero() {
 		err = fmt.Errorf("upgrade %s: %w", who.subject(), errOutdated)
+		e.logOutdated(who)
 	}
 	if err != nil {
 		connection.CloseWithError(code, err.Error())

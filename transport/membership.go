@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"dems/cluster"
 
@@ -95,6 +96,20 @@ func (e *Endpoint) admit(who caller, called *call) error {
 // isExtended reports whether both ends of a connection know level 2.
 func isExtended(connection *quic.Conn) bool {
 	return connection.ConnectionState().TLS.NegotiatedProtocol != protocol
+}
+
+// logOutdated names a server that is refused for its version, once a minute. Its own log cannot say why.
+func (e *Endpoint) logOutdated(who caller) {
+	e.mu.Lock()
+	isDue := time.Since(e.outdated[who.subject()]) >= time.Minute
+	if isDue {
+		e.outdated[who.subject()] = time.Now()
+	}
+	e.mu.Unlock()
+
+	if isDue {
+		e.config.Logger.Warn("a server is refused: upgrade it", "server", who.subject(), "error", errOutdated)
+	}
 }
 
 // OutdatedFrontEnds returns the names of the connected front ends that know only level 1.
