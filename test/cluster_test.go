@@ -87,6 +87,8 @@ func (c *members) must(as string, operation conformance.Operation) map[string]an
 type clusterStatus struct {
 	Leader string
 	Term   uint64
+	Level  int
+	ID     string
 	Nodes  []struct {
 		ID          string
 		Incarnation uint64
@@ -94,6 +96,7 @@ type clusterStatus struct {
 		Suffrage    string
 		Applied     uint64
 		Digest      string
+		Address     string
 		Strikes     int
 	}
 }

@@ -3,8 +3,10 @@
 package test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -90,6 +92,7 @@ type processCluster struct {
 	members
 	environment []string
 	addresses   map[string]string // where each node listens
+	urls        map[string]string // of the front ends besides fe1
 	disks       bool              // each node has its own disk
 	programs    map[string]string // the demsd of each process that does not run that of this source
 
@@ -129,7 +132,7 @@ func (c *processCluster) startAll() {
 func (c *processCluster) prepare() {
 	t := c.t
 	t.Helper()
-	c.children, c.addresses = map[string]*child{}, map[string]string{}
+	c.children, c.addresses, c.urls = map[string]*child{}, map[string]string{}, map[string]string{}
 	if err := errors.Join(transport.CreateAuthority(c.pki()), access.CreateKey(c.pki(), c.pki(), "tokens")); err != nil {
 		t.Fatal(err)
 	}
@@ -187,15 +190,15 @@ func (c *members) issue(role transport.Role, name string) {
 	}
 }
 
-// start starts a node or the front end.
-func (c *processCluster) start(name string) {
-	c.t.Helper()
+// commandOf returns the command line of a node or a front end.
+func (c *processCluster) commandOf(name string) []string {
+	listen := strings.TrimPrefix(cmp.Or(c.urls[name], c.url), "http://")
 	folder := filepath.Join(c.dataDir, name)
 	reach := make([]string, len(c.nodes)) // the public address of each node
 	for i, node := range c.nodes {
 		reach[i] = c.addresses[node]
 	}
-	args := []string{"frontend", "--id", name, "--listen", strings.TrimPrefix(c.url, "http://"), "--nodes", strings.Join(reach, ","),
+	args := []string{"frontend", "--id", name, "--listen", listen, "--nodes", strings.Join(reach, ","),
 		"--pid-dir", folder, "--pki-dir", c.pki(), "--enable-faults"}
 	if address, isNode := c.addresses[name]; isNode {
 		for i, node := range c.nodes {
@@ -212,10 +215,30 @@ func (c *processCluster) start(name string) {
 	if _, isNode := c.addresses[name]; isNode && c.disks {
 		command = append(slices.Concat(onDisk, []string{c.image(name), folder}), command...)
 	}
-	started := startChild(c.t, folder, c.environment, command...)
+	return command
+}
+
+// start starts a node or a front end.
+func (c *processCluster) start(name string) {
+	c.t.Helper()
+	started := startChild(c.t, filepath.Join(c.dataDir, name), c.environment, c.commandOf(name)...)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.children[name] = started
+}
+
+// addFrontEnd starts another front end that the test can restart. It does not wait for it.
+func (c *processCluster) addFrontEnd(name string) *members {
+	c.t.Helper()
+	c.issue(transport.RoleFrontEnd, name)
+	c.urls[name] = "http://" + freeAddress(c.t)
+	c.start(name)
+	return &members{t: c.t, dataDir: c.dataDir, nodes: c.nodes, url: c.urls[name], client: c.client}
+}
+
+// started returns the names of all servers, front ends first.
+func (c *processCluster) started() []string {
+	return slices.Concat([]string{"fe1"}, slices.Sorted(maps.Keys(c.urls)), c.nodes)
 }
 
 // child returns a process that was started.
@@ -246,7 +269,7 @@ func (c *processCluster) kill(name string) {
 // close ends the processes that still run, the front end first, and shows the logs if the test
 // failed.
 func (c *processCluster) close() {
-	for _, name := range append([]string{"fe1"}, c.nodes...) {
+	for _, name := range c.started() {
 		if p := c.child(name); p != nil {
 			if err := p.end(syscall.SIGTERM); err != nil {
 				c.t.Errorf("%s: %v", name, err)

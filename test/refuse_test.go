@@ -47,6 +47,8 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"dev", "--nodes", "0"}, "--nodes"},
 		{[]string{"dev", "--cities", "Toronto"}, "TOR=Toronto"},
 		{[]string{"dev", "--listen", "0.0.0.0:0", "--data-dir", t.TempDir()}, "can be reached from other machines"},
+		{[]string{"dev", "--level", "3"}, "levels 1 to 2"},
+		{append(node, "--level", "0"), "--level 0"},
 		{[]string{"node"}, "required"},
 		{append(node, "--id", "N1"), "--id"},
 		{[]string{"frontend", "--id", "FE1", "--nodes", "127.0.0.1:1"}, "--id"},

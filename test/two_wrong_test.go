@@ -58,7 +58,7 @@ func TestTwoWrongNodes(t *testing.T) {
 }
 
 // demsctl runs demsctl, which has to succeed, and returns its output.
-func (c *devCluster) demsctl(args ...string) string {
+func (c *members) demsctl(args ...string) string {
 	c.t.Helper()
 	got := c.try(args...)
 	if got.status != 0 {
@@ -67,7 +67,7 @@ func (c *devCluster) demsctl(args ...string) string {
 	return got.stdout
 }
 
-func (c *devCluster) try(args ...string) outcome {
+func (c *members) try(args ...string) outcome {
 	c.t.Helper()
 	return runProgram(c.t, "env", append([]string{"DEMS_KEY=" + c.tokenKey(), demsctl(), "--endpoint", c.url, "--log-dir", c.dataDir}, args...)...)
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -75,59 +76,142 @@ func (c *processCluster) switchTo(program, name string) {
 	})
 }
 
-// TestRollingUpgrade runs a cluster of the release, replaces its nodes by this version one after the
-// other, and goes back, under load through a front end of either version. The data folders stay.
-// No request fails.
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	old := filepath.Join(releasedPrograms(t), "demsd")
-	environment := []string{"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100"}
-	c := &processCluster{members: newCluster(t, t.TempDir(), 3), environment: environment, programs: map[string]string{"fe1": old}}
-	for _, name := range c.nodes {
-		c.programs[name] = old
+// shortLogs has nodes take snapshots and cut their logs within a short test.
+var shortLogs = []string{
+	"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100",
+}
+
+// rollingUpgrade is a cluster of the release, with a second front end of this version.
+type rollingUpgrade struct {
+	*processCluster
+	old    string     // the demsd of the release
+	newer  *members   // as clients of the second front end see them
+	steady []*traffic // through each front end; none of their requests may fail
+	struck *traffic   // runs while everything is killed
+}
+
+// step does something under load. Then it kills all processes with requests in flight, and checks
+// that no acknowledged request is lost.
+func (c *rollingUpgrade) step(do func()) {
+	c.t.Helper()
+	for _, tr := range c.steady {
+		tr.start()
 	}
-	c.startAll()
-	before, after := newTraffic(t, trafficWriters/2, c.rest()), (*traffic)(nil)
-	before.start()
-	before.waitFor(2000)
-	newer := c.startFrontEnd("fe2") // a front end of this version, while all nodes have the previous one
-	after = newTrafficFrom(t, trafficWriters/2, trafficWriters/2, newer.rest())
-	after.start()
-	after.waitFor(500)
-	if versions, err := c.versions(); err != nil || versions["n1"] != oldVersion || versions["fe1"] != oldVersion || versions["fe2"] == oldVersion {
-		t.Fatalf("%v, %v: no mixture of versions", versions, err)
-	}
-	for _, name := range append([]string{c.follower()}, c.nodes...) { // one of them twice: the second time it starts from files of the new version
-		c.switchTo(demsd(), name)
-		before.waitFor(300)
-		after.waitFor(300)
+	do()
+	for _, tr := range c.steady {
+		tr.waitFor(300)
+		tr.finish()
 	}
 
-	// On the way back, a node of each version is replaced by two nodes of the other version.
+	c.struck.start()
+	c.struck.waitFor(50)
+	c.crash()
+	c.newer.waitHealthy(readyDeadline)
+	c.struck.finish()
+
+	c.struck.verify()
+	c.struck.wrong.expectNone(c.t, "wrong answers around the crash")
+	for _, tr := range c.steady {
+		tr.verify()
+		tr.expectClean()
+	}
+	if c.t.Failed() {
+		c.t.FailNow()
+	}
+}
+
+// goBack returns to the release. A node of each version is replaced by two nodes of the other one.
+func (c *rollingUpgrade) goBack() {
 	replace := func(name string) {
 		since := c.sequence()
 		c.replace(name)
 		c.waitIncident("readdition", name, since, readyDeadline)
 		c.waitHealthy(readyDeadline)
 	}
-	c.switchTo(old, "n1")
-	replace("n1")
-	c.switchTo(old, "n2")
-	replace("n3")
-	c.switchTo(old, "n3")
-	before.waitFor(300)
-	after.waitFor(300)
 
-	for _, tr := range []*traffic{before, after} {
-		tr.finish()
-		tr.verify()
-		tr.expectClean()
+	c.step(func() {
+		c.switchTo(c.old, "n1")
+		replace("n1")
+	})
+	c.step(func() {
+		c.switchTo(c.old, "n2")
+		replace("n3")
+	})
+	c.step(func() { c.switchTo(c.old, "n3") })
+}
+
+// upgradeAndRaise upgrades all servers. The raise is refused until the last one runs this version.
+func (c *rollingUpgrade) upgradeAndRaise() {
+	c.step(func() {
+		c.switchTo(demsd(), "n1")
+		c.switchTo(demsd(), "n2")
+		for _, leader := range []string{"n3", "n1"} {
+			c.lead(leader)
+			c.newer.expectBlocked("node n3 runs version")
+		}
+
+		c.switchTo(demsd(), "n3")
+		c.newer.expectBlocked("front end fe1")
+	})
+
+	c.switchTo(demsd(), "fe1") // without load: its clients have no other front end
+	c.step(func() {
+		mustSucceed(c.t, c.child("n2").end(syscall.SIGTERM))
+		c.expectBlocked("node n2 does not answer")
+		expectRefusal(c.t, c.try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
+		c.start("n2")
+		c.waitHealthy(readyDeadline)
+	})
+
+	c.step(func() { c.demsctl("cluster", "upgrade", "--yes") })
+	c.expectLevel(2)
+	c.newer.expectLevel(2)
+}
+
+// TestRollingUpgrade runs a cluster of the release, replaces its nodes by this version one after the
+// other, goes back, upgrades again and raises the level, under load through a front end of either
+// version. The data folders stay. No request fails.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	old := filepath.Join(releasedPrograms(t), "demsd")
+	c := &rollingUpgrade{old: old, processCluster: &processCluster{
+		members: newCluster(t, t.TempDir(), 3), environment: shortLogs,
+		programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
+	}}
+	c.startAll()
+	expectSeatsAndKeysIn := c.sellSeats()
+	before := newTraffic(t, trafficWriters/2, c.rest())
+	before.start()
+	before.waitFor(2000)
+
+	c.newer = c.addFrontEnd("fe2")
+	c.newer.waitHealthy(readyDeadline)
+	after := newTrafficFrom(t, trafficWriters/2, trafficWriters/2, c.newer.rest())
+	before.finish()
+	c.steady, c.struck = []*traffic{before, after}, newTrafficFrom(t, trafficWriters, 4, c.rest(), c.newer.rest())
+	versions, err := c.versions()
+	if err != nil || versions["n1"] != oldVersion || versions["fe1"] != oldVersion || versions["fe2"] == oldVersion {
+		t.Fatalf("%v, %v: no mixture of versions", versions, err)
 	}
-	c.switchTo(demsd(), "fe1") // alone: its clients use the other front end meanwhile
-	newer.waitEqual(20 * time.Second)
-	before.verify()
-	before.expectClean()
+
+	for _, name := range c.nodes {
+		c.step(func() {
+			after.waitFor(200)
+			c.switchTo(demsd(), name)
+		})
+	}
+	c.goBack()
 	c.expectSnapshots()
+	c.upgradeAndRaise()
+
+	expectSeatsAndKeysIn(&c.members)
+	c.expectOldServersRefused(old)
+	runTool(t, "", "env", "DEMS_KEY="+c.tokenKey(), filepath.Join(releasedPrograms(t), "demsctl"),
+		"--endpoint", c.url, "--log-dir", c.dataDir, "--user", "OTWC0777", "book", "TORM100519", "seminar")
+	if seats := c.soldSeats(); !strings.Contains(seats, "OTWC0777") {
+		t.Errorf("the booking of the old demsctl is missing: %s", seats)
+	}
+	c.waitEqual(20 * time.Second)
 
 	all, err := c.incidents(0)
 	mustSucceed(t, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -161,6 +162,20 @@ func (s *startup) status(ctx context.Context, api *client.Client) cluster.Status
 	view, err := api.ClusterStatus(ctx)
 	if err != nil || view.Level == 0 {
 		return cluster.Status{}
+	}
+
+	for _, n := range view.Nodes {
+		address := s.layout.addresses[n.ID]
+		hasMoved := n.Phase == cluster.Joined && n.State == cluster.Healthy && n.Address != address
+		if !hasMoved || !slices.Contains(s.layout.own, n.ID) {
+			continue
+		}
+
+		// Its port was taken. Nodes that dev does not run learn the new one only from the cluster.
+		if _, err := api.PutNode(ctx, n.ID, address); err != nil {
+			slog.Warn("the new address of a node is not recorded yet", "node", n.ID, "error", err)
+			return cluster.Status{}
+		}
 	}
 	return view.Status
 }
