@@ -112,6 +112,7 @@ Every flag can also be given in the environment: --data-dir as DEMSD_DATA_DIR.`,
 	root.PersistentFlags().String("log-level", "info", "how much is logged: debug, info, warn or error")
 	root.AddCommand(newDevCommand(), newNodeCommand(), newFrontEndCommand(), newPKICommand(), newHealthCommand(),
 		newRestoreCommand(), newRecoverCommand())
+	supportLegacy(root)
 	commandline.Finish(root, programVersion())
 	return root
 }

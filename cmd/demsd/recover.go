@@ -35,7 +35,7 @@ No majority has confirmed this state: later operations may be missing, and the l
 have been acknowledged. While a majority runs, use demsctl snapshot save.
 
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
-reads that folder too, even while the node runs.
+reads that folder too, even while the node runs. It also converts a folder of DEMS 0efb4f2.
 
 The file appears when the backup is whole, verified and on the disk. It never replaces another file.`,
 		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
@@ -156,6 +156,7 @@ func describeRecovered(recovered *node.Recovered, path string) string {
 	id := recovered.Head.ID
 	fmt.Fprintf(&text, "recovered: index %d, digest %s, into %s\n", id.Index, id.Digest, path)
 	fmt.Fprintf(&text, "last operation: %s\nevents: %d\nbookings: %d\n", last, recovered.Events, recovered.Bookings)
+	fmt.Fprintf(&text, "level: %d\n", recovered.Level)
 	for _, note := range recovered.Notes {
 		fmt.Fprintf(&text, "note: %s\n", note)
 	}

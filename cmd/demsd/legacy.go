@@ -1,0 +1,188 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems/backup"
+	"dems/cluster"
+	"dems/internal/commandline"
+	"dems/internal/legacy"
+	"dems/internal/quote"
+	"dems/node/storage"
+)
+
+// maxLegacyNodes is how many nodes a development cluster of 0efb4f2 could have.
+const maxLegacyNodes = 9
+
+// supportLegacy gives the commands the flags of commit 0efb4f2, and makes them refuse its data folders
+// before they read certificates or write anything.
+func supportLegacy(root *cobra.Command) {
+	for _, command := range root.Commands() {
+		switch command.Name() {
+		case "node":
+			commandline.Before(command, func() error { return storage.RefuseLegacy(flagText(command, "data-dir")) })
+		case "dev":
+			acceptReply(command)
+			commandline.Before(command, func() error { return refuseLegacyDev(flagText(command, "data-dir")) })
+		case "frontend":
+			acceptReply(command)
+			acceptBatchesInFlight(command)
+			acceptInsecure(command)
+		case "restore":
+			acceptRestoreDev(command)
+		}
+	}
+}
+
+func flagText(command *cobra.Command, name string) string { return command.Flag(name).Value.String() }
+
+// refuseLegacyDev is storage.RefuseLegacy for the folder of a development cluster.
+func refuseLegacyDev(dir string) error {
+	var nodes []string
+	old := ""
+	for i := range maxLegacyNodes {
+		id := new(dev).nodeID(i)
+		folder := filepath.Join(dir, id)
+		if _, err := os.Stat(folder); err == nil {
+			nodes = append(nodes, id)
+		}
+		if old == "" && storage.IsLegacy(folder) {
+			old = folder
+		}
+	}
+	if old == "" {
+		return storage.RefuseLegacy(dir)
+	}
+
+	dir, err := filepath.Abs(dir) // "." has no name to put an ending on
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf(`data folder %s was written by DEMS %s and has an older format; nothing in it was changed.
+These commands convert it into a new folder:
+  demsd recover --data-dir %s --to upgrade.backup
+  for n in %s; do demsd restore --from upgrade.backup --data-dir %[5]s/$n; done
+  demsd dev --data-dir %[5]s --nodes %d
+If the cluster was killed or a node was behind, recover each node's folder and take the highest index`,
+		dir, legacy.Version, quote.Shell(old), strings.Join(nodes, " "), quote.Shell(dir+"-new"), len(nodes))
+}
+
+func acceptReply(command *cobra.Command) {
+	reply := command.Flags().String("reply", "majority", "")
+	commandline.Deprecate(command, "reply", "leave it out; every answer is that of a majority")
+
+	commandline.Before(command, func() error {
+		if *reply != "majority" && *reply != "first" {
+			return usageError{fmt.Errorf("--reply %q: use majority or first", *reply)}
+		}
+		return nil
+	})
+}
+
+func acceptBatchesInFlight(command *cobra.Command) {
+	batches := command.Flags().Int("batches-in-flight", 1, "")
+	commandline.Deprecate(command, "batches-in-flight", "leave it out; the front end paces its batches itself")
+
+	commandline.Before(command, func() error {
+		if *batches < 1 || *batches > cluster.MaxStoredBatches {
+			return usageError{fmt.Errorf("--batches-in-flight: use 1 to %d", cluster.MaxStoredBatches)}
+		}
+		return nil
+	})
+}
+
+// acceptInsecure keeps what --insecure asked for: plain HTTP on any address. Authentication stays on.
+func acceptInsecure(command *cobra.Command) {
+	flags := command.Flags()
+	insecure := flags.Bool("insecure", false, "")
+	commandline.Deprecate(command, "insecure",
+		"use --plain-http; clients need tokens unless --no-authentication is given, on a loopback address")
+
+	commandline.Before(command, func() error {
+		if !*insecure || flags.Changed("plain-http") || flagText(command, "tls-cert") != "" {
+			return nil
+		}
+		return flags.Set("plain-http", "true")
+	})
+}
+
+func acceptRestoreDev(command *cobra.Command) {
+	flags := command.Flags()
+	whole := flags.Bool("dev", false, "")
+	commandline.Deprecate(command, "dev",
+		"in place of it and --nodes, run demsd restore for each node, with --data-dir DIR/n1, DIR/n2 and so on")
+
+	// It is a text, because an environment that front ends share has their addresses in DEMSD_NODES.
+	nodes := flags.String("nodes", "3", "")
+	flags.Lookup("nodes").Hidden = true
+
+	restoreOne := command.RunE
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		count, err := strconv.ParseInt(*nodes, 0, 0)
+		switch {
+		case !*whole && flags.Changed("nodes") && err == nil && os.Getenv("DEMSD_NODES") == "":
+			return usageError{errors.New("--nodes is for --dev; a data folder is that of one node")}
+		case !*whole:
+			return restoreOne(command, arguments)
+		case err != nil || count < 1 || count > maxLegacyNodes:
+			return usageError{fmt.Errorf("--nodes %q: use 1 to %d", *nodes, maxLegacyNodes)}
+		}
+		return restoreDev(command, int(count))
+	}
+}
+
+// restoreDev makes the folders of all nodes of a development cluster. After an error it leaves none.
+func restoreDev(command *cobra.Command, nodes int) error {
+	from, dir := flagText(command, "from"), flagText(command, "data-dir")
+	entries, _ := os.ReadDir(dir) // restoring reports a folder that cannot be used
+	for _, entry := range entries {
+		if entry.Name() != "lost+found" {
+			return fmt.Errorf("data folder %s is not empty (it holds %s): "+
+				"a backup is restored into an empty folder only", dir, entry.Name())
+		}
+	}
+
+	folder := func(i int) string { return filepath.Join(dir, new(dev).nodeID(i)) }
+	var restored backup.Head
+	var err error
+	for i := range nodes {
+		restored, err = restoreFolder(command.Context(), from, folder(i), flagText(command, "cities"))
+		if err != nil {
+			_ = os.Remove(folder(i)) // it is empty, or was never made
+			for made := range i {
+				err = errors.Join(err, os.RemoveAll(folder(made)))
+			}
+			return err
+		}
+	}
+
+	_, err = fmt.Fprintf(command.OutOrStdout(), `restored: index %d, digest %s, into %d nodes' folders in %s%s
+Next:
+  demsd dev --data-dir %s --nodes %d
+`, restored.ID.Index, restored.ID.Digest, nodes, dir, conversionNote(from), quote.Shell(dir), nodes)
+	return err
+}
+
+// conversionNote returns a further line with the digest by which the operator knows a backup of 0efb4f2
+// that was just restored. It returns "" for any other backup.
+func conversionNote(path string) string {
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close() // only read
+
+	old, err := legacy.OpenBackup(file)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("\nnote: converted from DEMS %s to level 1; its former digest %s was verified",
+		legacy.Version, old.ID.Digest)
+}
