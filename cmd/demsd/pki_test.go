@@ -235,3 +235,24 @@ func TestAuthorityElsewhere(t *testing.T) {
 		t.Errorf("%d files", len(files))
 	}
 }
+
+// TestOneMoreNode shows that an added node gets the cluster's authority and token key, and that no
+// other folder changes.
+func TestOneMoreNode(t *testing.T) {
+	authority, dir := pkiFolders(t)
+	makeAll(t, authority, dir, "--apart")
+	secrets, n1 := content(t, authority), content(t, filepath.Join(dir, "n1"))
+
+	status, _, stderr := runDemsd(t, "pki", "all", "--apart", "--authority-dir", authority, "--dir", dir, "--nodes", "n4")
+	if _, err := transport.LoadCredentials(filepath.Join(dir, "n4"), transport.RoleNode, "n4"); err != nil {
+		t.Fatalf("%v; status %d, %s", err, status, stderr)
+	}
+
+	n4 := content(t, filepath.Join(dir, "n4"))
+	if n4["ca.crt"] != n1["ca.crt"] || n4["tokens.pub"] != n1["tokens.pub"] {
+		t.Error("n4 trusts other keys than n1")
+	}
+	if !maps.Equal(secrets, content(t, authority)) || !maps.Equal(n1, content(t, filepath.Join(dir, "n1"))) {
+		t.Error("files of others have changed")
+	}
+}
