@@ -40,7 +40,9 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			return err
 		}
 		if !patience.wait {
-			return p.emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being added\n", id) })
+			return p.emit(accepted.Body, func(page io.Writer) {
+				fmt.Fprintf(page, "Accepted: %s is being added\n", id)
+			})
 		}
 
 		ctx, cancel := context.WithTimeout(command.Context(), patience.limit)
@@ -49,7 +51,9 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 		if err != nil {
 			return err
 		}
-		return p.emitValue(node, func(page io.Writer) { fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node)) })
+		return p.emitValue(node, func(page io.Writer) {
+			fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node))
+		})
 	}
 	return command
 }
@@ -138,7 +142,8 @@ func (p *program) awaitJoined(ctx context.Context, api *client.Client,
 		case node.Phase == cluster.Joined && node.State == cluster.Healthy:
 			return node, nil
 		case isOfAnotherCluster(node):
-			return nil, failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s", node.Address, wayOut)
+			return nil, failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s",
+				node.Address, wayOut)
 		case node.Suffrage != cluster.None:
 			wayOut = "That goes on by itself: look at demsctl cluster status."
 		}

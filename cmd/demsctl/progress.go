@@ -5,34 +5,11 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"time"
-
-	"github.com/spf13/cobra"
 
 	"dems/client"
 	"dems/cluster"
 	"dems/internal/wait"
 )
-
-// patience holds the flags of a command that waits for a node.
-type patience struct {
-	wait  bool
-	limit time.Duration
-}
-
-func addPatience(command *cobra.Command, usage string) *patience {
-	p := new(patience)
-	command.Flags().BoolVar(&p.wait, "wait", true, usage)
-	command.Flags().DurationVar(&p.limit, "wait-timeout", 2*time.Minute, "how long to wait")
-	return p
-}
-
-func (p *patience) check() error {
-	if p.limit <= 0 {
-		return fmt.Errorf("--wait-timeout %v: write a time above zero, as in 2m", p.limit)
-	}
-	return nil
-}
 
 // watchNode yields the status of a node until ctx ends: nil while the cluster has no such node. It
 // skips failures that may pass, and answers of a front end that does not know the members.

@@ -14,7 +14,6 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/internal/wait"
-	"dems/quorum"
 )
 
 const (
@@ -111,7 +110,8 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 }
 
 // awaitedForRemoval returns the other voters that catch up or fetch history. It reports whether
-// waiting helps: no other change is under way, and a majority is healthy when they are done.
+// waiting helps: no other change is under way, and a majority is healthy when they are done. That is
+// only a forecast; the leader decides what is safe.
 func awaitedForRemoval(view *client.ClusterView, id cluster.NodeID) (awaited []string, helps bool) {
 	voters, fit := 0, 0
 	for _, node := range view.Nodes {
@@ -134,7 +134,7 @@ func awaitedForRemoval(view *client.ClusterView, id cluster.NodeID) (awaited []s
 			fit++
 		}
 	}
-	return awaited, fit >= quorum.Majority(voters)
+	return awaited, 2*fit > voters
 }
 
 // isCatchingUp reports whether a node lacks entries or history, and nothing keeps it from getting them.

@@ -18,6 +18,26 @@ import (
 // replacementInterval is how often the cluster is looked at while a node is being replaced.
 const replacementInterval = 200 * time.Millisecond
 
+// patience holds the flags of a command that waits for a node.
+type patience struct {
+	wait  bool
+	limit time.Duration
+}
+
+func addPatience(command *cobra.Command, usage string) *patience {
+	p := new(patience)
+	command.Flags().BoolVar(&p.wait, "wait", true, usage)
+	command.Flags().DurationVar(&p.limit, "wait-timeout", 2*time.Minute, "how long to wait")
+	return p
+}
+
+func (p *patience) check() error {
+	if p.limit <= 0 {
+		return fmt.Errorf("--wait-timeout %v: write a time above zero, as in 2m", p.limit)
+	}
+	return nil
+}
+
 func (p *program) clusterReplaceCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replace NODE",

@@ -97,7 +97,8 @@ func (h *Handler) change(ctx context.Context, x *exchange, change cluster.Change
 
 	changer, ok := h.cluster.(frontend.Changer)
 	if !ok {
-		return cluster.Changed{}, dems.Errorf(dems.Unavailable, "This front end cannot change the cluster; ask another.")
+		return cluster.Changed{}, dems.Errorf(dems.Unavailable,
+			"This front end cannot change the cluster; ask another.")
 	}
 
 	changed, err := changer.Change(ctx, change)
@@ -116,7 +117,8 @@ func (h *Handler) standing() frontend.Standing {
 // detailOf returns the detail of a failure. A 503 names --nodes while the members are not confirmed,
 // whatever the request was waiting for.
 func (h *Handler) detailOf(failure *dems.Error) string {
-	if failure.Code != dems.Unavailable || h.standing().InTouch || strings.Contains(failure.Detail, frontend.NodesHint) {
+	hasHint := strings.Contains(failure.Detail, frontend.NodesHint)
+	if failure.Code != dems.Unavailable || hasHint || h.standing().InTouch {
 		return failure.Detail
 	}
 	return cmp.Or(failure.Detail, failure.Code.Advice()) + " " + frontend.NodesHint

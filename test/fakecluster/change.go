@@ -6,7 +6,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/quorum"
 )
 
 // Change implements frontend.Changer. It does not judge whether a change is safe; Fail refuses one.
@@ -23,7 +22,7 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 	isNewCity := change.Kind == cluster.PutCity && !c.machine.Cities().Has(change.City.City)
 	switch {
 	case change.Kind != cluster.Raise && c.machine.Level() == cluster.Level1:
-		return cluster.Changed{}, &dems.Error{Code: dems.UpgradeRequired, Detail: quorum.UpgradeRequired().Detail}
+		return cluster.Changed{}, &dems.Error{Code: dems.UpgradeRequired}
 	case change.Kind == cluster.RemoveNode && isNewNode:
 		return cluster.Changed{}, dems.Errorf(dems.NotFound, "There is no node %s.", change.Node)
 	}
