@@ -122,7 +122,8 @@ func (c *composeCluster) remove() {
 		c.t.Logf("%v %v", err, got)
 	}
 	for _, command := range [][]string{
-		slices.Concat(c.command, []string{"--profile", "second", "down", "--volumes"}), {"docker", "image", "rm", c.image},
+		slices.Concat(c.command, []string{"--profile", "second", "--profile", "n4", "down", "--volumes"}),
+		{"docker", "image", "rm", c.image},
 	} {
 		if got, err := c.try(command...); err != nil || got.status != 0 {
 			c.t.Errorf("%v: %v %v", command, err, got)
@@ -180,6 +181,7 @@ func TestCompose(t *testing.T) {
 		{"health checks pass", checkHealth}, {"second front end", checkSecondFrontEnd},
 		{"leader killed", checkKilled}, {"leader paused", checkPaused}, {"leader disconnected", checkDisconnected},
 		{"down and up", checkDownAndUp}, {"the image has CA roots", checkRoots},
+		{"a node is added and another removed", checkAddAndRemove},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			within := *c
@@ -238,7 +240,7 @@ func checkSecondUp(t *testing.T, c *composeCluster) {
 			t.Errorf("%s was %s and is %s", service, before[i], after)
 		}
 	}
-	if said := c.compose("logs", "pki"); strings.Count(said, "every certificate is there in /servers/") != 5 {
+	if said := c.compose("logs", "pki"); strings.Count(said, "every certificate is there in /servers/") != 7 {
 		t.Errorf("the second time, the certificates' service said:\n%s", said)
 	}
 }
@@ -308,6 +310,46 @@ func checkDownAndUp(t *testing.T, c *composeCluster) {
 	if seats := c.control("--user", "TORM0001", "event", "list", "seminar", "-o", "json"); !strings.Contains(strings.ReplaceAll(seats, " ", ""), `"capacity":6`) {
 		t.Errorf("the last change is gone:\n%s", seats)
 	}
+	c.waitEqual(readyDeadline)
+}
+
+// checkAddAndRemove follows the manual's recipe.
+func checkAddAndRemove(t *testing.T, c *composeCluster) {
+	c.environment = append(c.environment, "COMPOSE_PROFILES=n4")
+	c.compose("up", "-d", "n4")
+	c.control("cluster", "add", "n4", "n4:7000")
+	c.control("cluster", "remove", "n1", "--yes")
+	c.nodes = []string{"n2", "n3", "n4"}
+	c.setCapacity(7)
+
+	expectIdle := func() {
+		eventually(t, readyDeadline, "n1 idles", func() error {
+			got, err := c.try("docker", "logs", c.container("n1"))
+			if !strings.Contains(got.stderr, "idles") {
+				return errors.Join(err, errors.New(got.stderr))
+			}
+			return nil
+		})
+		got, err := c.try("docker", "exec", c.container("n1"), "demsd", "health", "node")
+		mustSucceed(t, err)
+		expectRefusal(t, got, 1, "n1 was removed")
+
+		if restarts := c.inspect("n1", "{{.RestartCount}}"); restarts != "0" {
+			t.Errorf("n1 was restarted %s times", restarts)
+		}
+	}
+	expectIdle()
+	c.compose("stop", "n1")
+	if status := c.inspect("n1", "{{.State.ExitCode}}"); status != "0" {
+		t.Errorf("n1 ended with status %s", status)
+	}
+
+	c.environment = append(c.environment, "DEMS_NODES=n2:7000,n3:7000,n4:7000")
+	c.run("make", "down")
+	c.up()
+	expectIdle()
+	c.setCapacity(8)
+	c.drill("node-kill", 1) // it has to leave n1 alone
 	c.waitEqual(readyDeadline)
 }
 

@@ -70,7 +70,7 @@ func TestPowerLossDuringSnapshots(t *testing.T) {
 // TestPowerLossDuringFounding cuts the power during the first writes of a new cluster.
 func TestPowerLossDuringFounding(t *testing.T) {
 	t.Parallel()
-	const flushesOfFounding = 60
+	const flushesOfFounding = 80 // up to the first level and topology.json
 	for _, flushes := range rand.Perm(flushesOfFounding)[:scale(2, flushesOfFounding)] {
 		t.Run(fmt.Sprint("after flush ", flushes), func(t *testing.T) {
 			b := newBlackout(t)
