@@ -16,8 +16,8 @@ import (
 // upgradeCaveats is what an operator has to know of a raise.
 const upgradeCaveats = `This is one way: servers of version 0.1.0 cannot run in the cluster afterwards.
 REST clients keep working, with two exceptions:
-  An old demsctl snapshot save cannot verify a level-2 backup.
-  Old Go clients show new error codes as internal.`
+  - an old demsctl snapshot save cannot verify a level-2 backup
+  - old Go clients show new error codes as internal`
 
 func (p *program) clusterUpgradeCommand() *cobra.Command {
 	command := &cobra.Command{
