@@ -258,7 +258,8 @@ func TestDamagedFolders(t *testing.T) {
 		recovered, err := node.Recover(t.Context(), dir, &data)
 		switch {
 		case test.refusal != "":
-			if !strings.Contains(fmt.Sprint(err), test.refusal) || errors.Is(err, storage.ErrReplace) || data.Len() > 0 {
+			named := strings.Contains(fmt.Sprint(err), test.refusal)
+			if !named || errors.Is(err, storage.ErrReplace) || data.Len() > 0 {
 				t.Errorf("%+v: %d bytes, %v", test, data.Len(), err)
 			}
 		case err != nil || !strings.Contains(fmt.Sprint(recovered.Notes), test.note):
