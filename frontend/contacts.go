@@ -87,13 +87,15 @@ func (v *view) needs(n *node, before *cluster.Topology, rumoured []cluster.Site)
 	isThere := func(s cluster.Site) bool { return n.mayBe(s) }
 
 	switch {
+	case site.Phase == cluster.Removed:
+		return false
 	case slices.ContainsFunc(topology.Sites, isThere), slices.ContainsFunc(rumoured, isThere):
 		return true
 	case n.name() == "": // it may be another address of a node that is missing
 		return !n.peer().Hearsay && slices.ContainsFunc(topology.Nodes(cluster.Joined), func(id cluster.NodeID) bool {
 			return !v.reaches(id)
 		})
-	case site.Address == "" || before.Site(site.Node).Address == n.address: // it was removed, or has moved
+	case site.Address == "" || before.Site(site.Node).Address == n.address: // it was withdrawn, or has moved
 		return false
 	}
 	return n.peer().Answers || !v.reaches(site.Node)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"dems/cluster"
 	"dems/fsm"
@@ -66,8 +67,21 @@ func (m managed) HandOver(ctx context.Context, to cluster.NodeID) error {
 	return m.transfer(ctx, m.raft(), to)
 }
 
+// Change takes turns with the changes of operators, so none comes between the check and the entry.
 func (m managed) Change(ctx context.Context, step *quorum.Step, configuration uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+
+	select {
+	case m.changes <- struct{}{}:
+		defer func() { <-m.changes }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	roster := m.Roster()
+	if roster.Overtakes(step) {
+		return errors.New("the cluster has changed since the step was planned")
+	}
 	return m.raft().Change(ctx, step, configuration)
 }

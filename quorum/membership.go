@@ -12,6 +12,13 @@ func (r *Roster) Changing() []cluster.NodeID {
 	return r.Topology.Nodes(cluster.Joining, cluster.Leaving)
 }
 
+// Overtakes reports whether the topology or a node's condition has changed since a step was planned.
+// Planning waits for the nodes' statuses, and meanwhile an operator may have called the change off.
+func (r *Roster) Overtakes(step *Step) bool {
+	isLater := func(s cluster.MemberStatus) bool { return s.Since > step.Planned }
+	return r.Topology.Index > step.Planned || slices.ContainsFunc(r.MemberStatuses, isLater)
+}
+
 // member returns a node as a member, or the zero Member.
 func (r *Roster) member(id cluster.NodeID) cluster.Member {
 	for _, member := range r.Members {

@@ -34,6 +34,7 @@ type Step struct {
 	Incarnation uint64
 	To          cluster.NodeID // HandOver only
 	Reason      string         // Wait only; "" if no replacement is due
+	Planned     uint64         // index of the roster that it follows from; the caller of Plan sets it
 }
 
 // View is the input of Plan.

@@ -50,6 +50,7 @@ func (m *Manager) replace(ctx context.Context) {
 			}
 			if node.IsLeader() && node.IsReady() {
 				step := quorum.Plan(m.view(ctx, &roster))
+				step.Planned = roster.Index
 				if step.Action == quorum.Wait && step.Reason != reason {
 					m.logger.Info("the replacement or change waits", "of", step.Node, "because", step.Reason)
 				}
