@@ -15,7 +15,9 @@ type electorate struct {
 }
 
 func rosterOf(machine *fsm.Machine) quorum.Roster {
-	return quorum.Roster{Members: machine.Members(), MemberStatuses: machine.MemberStatuses(), Topology: machine.Topology()}
+	return quorum.Roster{
+		Members: machine.Members(), MemberStatuses: machine.MemberStatuses(), Topology: machine.Topology(),
+	}
 }
 
 // checkChange checks that an entry keeps to one change at a time, and lets no removed node vote. A

@@ -24,10 +24,11 @@ func (s *simulation) retire(id cluster.NodeID) {
 	}
 
 	_, err := s.TryStartNode(id)
-	if !errors.Is(err, node.ErrRemoved) {
+	s.down[id] = err != nil
+	hasMissedRaise := err == nil && s.Status(id).Topology.Cluster.IsZero() // it has to ask again at each start
+	if !errors.Is(err, node.ErrRemoved) && !hasMissedRaise {
 		s.history.fail("%s was removed, and starts again with the error %v", id, err)
 	}
-	s.down[id] = err != nil
 	s.scrap(id)
 }
 
@@ -71,8 +72,9 @@ func (s *simulation) isNodeStranded(ctx context.Context, id cluster.NodeID, pres
 	}
 
 	remaining := present.Nodes(cluster.Joined, cluster.Leaving)
-	hasOneWitness := len(remaining) == 1 && !slices.Equal(known.Nodes(cluster.Joined), remaining)
-	return hasOneWitness || !s.reachesAny(addresses, remaining)
+	mayBeWrong := max(1, (len(known.Nodes(cluster.Joined, cluster.Leaving))-1)/2)
+	hasFewWitnesses := len(remaining) <= mayBeWrong && !slices.Equal(known.Nodes(cluster.Joined), remaining)
+	return hasFewWitnesses || !s.reachesAny(addresses, remaining)
 }
 
 func (s *simulation) isFrontEndStranded(ctx context.Context, number int, present *cluster.Topology) bool {

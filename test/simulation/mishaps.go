@@ -53,6 +53,11 @@ func (s *simulation) shuffled(random *rand.Rand) []cluster.NodeID {
 	return ids
 }
 
+// besides returns all nodes but some.
+func (s *simulation) besides(some []cluster.NodeID) []cluster.NodeID {
+	return slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return slices.Contains(some, id) })
+}
+
 // found starts the nodes of a new cluster. Sometimes they start late, and crash in the middle.
 func (s *simulation) found() {
 	random := s.stream(foundingStream)
@@ -108,7 +113,7 @@ func (s *simulation) loseFolders(ctx context.Context, random *rand.Rand, lost []
 	}
 	stopClients()
 
-	survivors := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return slices.Contains(lost, id) })
+	survivors := s.besides(lost)
 	for _, id := range lost {
 		if !s.reachesAny(slices.Collect(maps.Values(s.NodeConfig(id).Peers)), survivors) {
 			s.Reconfigure(id) // an empty node knows only its flags
@@ -170,7 +175,11 @@ func (s *simulation) loseMostFolders(ctx context.Context, random *rand.Rand, los
 	}
 
 	s.startInAnyOrder(random)
-	s.await(temptationTime, faultInterval, func() bool { return false })
+	never := func() bool { return false }
+	s.await(temptationTime/2, faultInterval, never)
+	s.replace(ctx, s.besides(lost)[0]) // to an operator, the survivor is the node that looks ill
+	s.await(temptationTime/2, faultInterval, never)
+
 	for _, id := range s.IDs() {
 		status := s.statusOf(ctx, id)
 		s.stop(id, true)
@@ -209,6 +218,13 @@ func (s *simulation) loseAnswerAroundSnapshot(ctx context.Context, random *rand.
 	stopClients := s.startClients(ctx)
 	s.await(startTimeout, pollInterval, func() bool { return s.history.acknowledged() > far+2*snapshotThreshold })
 	stopClients() // a later snapshot would free a follower that is stuck
+	if random.IntN(4) > 0 {
+		// Now the follower gets one snapshot, and entries after it. Else an older one may be on its way.
+		time.Sleep(answerTimeout)
+		if err := s.probe(ctx); err != nil {
+			s.history.fail("while one follower is down: %v", err)
+		}
+	}
 
 	s.Network.SetLink(s.Address(leader), s.Address(follower), faultnet.Link{Delay: delay})
 	s.start(follower)

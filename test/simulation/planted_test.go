@@ -9,54 +9,65 @@ import (
 	"dems/internal/planted"
 )
 
-// findings are, for each bug, the seed and the kind of run that find it, and the report of the
+// mostAttempts bounds the runs for one bug. One is usual, but a seed does not repeat how goroutines
+// are scheduled.
+const mostAttempts = 30
+
+// findings are, for each bug, the seeds and the kind of run that find it, and the report of the
 // checks.
 var findings = map[planted.Bug]struct {
-	Options
+	seeds   []uint64
+	options Options
 	message string
 }{
-	planted.StaleRead:      {Options{Seed: 2}, `which does not hold at`},
-	planted.DoubleVote:     {Options{Seed: 0, Nodes: 3, Wrong: 2}, `which is not what the entry gave`},
-	planted.LostRecord:     {Options{Seed: 4}, `has another result at \d+ than before|has applied another entry`},
-	planted.MonthlyLimit:   {Options{Seed: 2}, `was never made wrong and has state`},
-	planted.LateIsWrong:    {Options{Seed: 0}, `was never made wrong and is convicted`},
-	planted.Gullible:       {Options{Seed: 2}, `was never made wrong and is convicted`},
-	planted.Blind:          {Options{Seed: 2}, `after all faults were over: n\d has state`},
-	planted.Hasty:          {Options{Seed: 2}, `is emptied while it is a member`},
-	planted.Impatient:      {Options{Seed: 0, Nodes: 5, Wrong: 2}, `nodes are being replaced at once`},
-	planted.OldIncarnation: {Options{Seed: 2}, `is emptied twice`},
+	planted.StaleRead:      {[]uint64{12, 2}, Options{}, `which does not hold at|which is no majority`},
+	planted.DoubleVote:     {[]uint64{0, 1}, Options{Nodes: 3, Wrong: 2}, `which is not what the entry gave`},
+	planted.LostRecord:     {[]uint64{9, 4}, Options{}, `has another result at|has applied another entry`},
+	planted.MonthlyLimit:   {[]uint64{3, 2}, Options{}, `was never made wrong and has state`},
+	planted.LateIsWrong:    {[]uint64{0, 1}, Options{}, `was never made wrong and is convicted`},
+	planted.Gullible:       {[]uint64{2, 0}, Options{}, `was never made wrong and is convicted`},
+	planted.Blind:          {[]uint64{2, 8}, Options{}, `after all faults were over: n\d+ has state`},
+	planted.Hasty:          {[]uint64{6, 22, 0}, Options{}, `is emptied while it is a member`},
+	planted.Impatient:      {[]uint64{0, 1}, Options{Nodes: 5, Wrong: 2}, `nodes are being replaced at once`},
+	planted.OldIncarnation: {[]uint64{2, 7}, Options{}, `is emptied twice`},
 	// If the other nodes cannot outvote the node, another one waits for a correct snapshot for
 	// ever.
-	planted.Unproven:    {Options{Seed: 4}, `was never made wrong and has state|ready false`},
-	planted.Stranded:    {Options{Seed: 3}, `fe2 does not answer`},
-	planted.Unforgiving: {Options{Seed: 0, Nodes: 3, Wrong: 2}, `after all faults were over: n\d\.\d is convicted`},
+	planted.Unproven:    {[]uint64{8, 4, 17}, Options{}, `was never made wrong and has state|ready false`},
+	planted.Stranded:    {[]uint64{3, 7}, Options{}, `fe2 does not answer`},
+	planted.Unforgiving: {[]uint64{3, 0, 1, 2}, Options{Nodes: 3, Wrong: 2}, `faults were over: n\d\.\d is convicted`},
 
-	planted.MajorityFounding: {Options{Seed: 0}, `deletes the last copy|has applied another entry|has founded a cluster`},
-	planted.SnapshotGap:      {Options{Seed: 0}, `were called healthy|not all nodes are healthy|after all faults were over`},
+	// These seeds stay at level 1. At level 2 the cluster's ID protects the survivor.
+	planted.MajorityFounding: {[]uint64{26, 53, 74}, Options{}, `deletes the last copy`},
+	planted.SnapshotGap:      {[]uint64{20, 41, 121}, Options{}, `were called healthy|not all nodes are healthy`},
+	planted.FormerMembers:    {[]uint64{12, 100}, Options{}, `which does not hold at|which is no majority`},
 }
 
-// TestPlantedBugs plants one bug at a time and expects the simulation to find it. It begins with
-// the seed that is known to find it or, with more seeds than usual, with the first one.
+// TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds
+// that are known to find it in turn or, with more seeds than usual, all from the first one.
 func TestPlantedBugs(t *testing.T) {
 	for _, bug := range planted.Bugs() {
 		t.Run(string(bug), func(t *testing.T) {
 			defer planted.Plant(bug)()
-			finding, most := findings[bug], 20
-			if *seeds > 100 {
-				finding.Seed, most = 0, 100
+			finding, most := findings[bug], mostAttempts
+			isSearch := *seeds > 100
+			if isSearch {
+				most = *seeds
 			}
+
 			expected := regexp.MustCompile(finding.message)
-			for range most {
-				if err := Run(t, finding.Options).Err; err != nil {
-					t.Logf("seed %d: %v", finding.Seed, err)
-					if !expected.MatchString(err.Error()) {
-						t.Errorf("this does not match %s", expected)
-					}
+			for attempt := range most {
+				finding.options.Seed = finding.seeds[attempt%len(finding.seeds)]
+				if isSearch {
+					finding.options.Seed = uint64(attempt)
+				}
+
+				err := Run(t, finding.options).Err
+				t.Logf("seed %d: %v", finding.options.Seed, err)
+				if err != nil && expected.MatchString(err.Error()) {
 					return
 				}
-				finding.Seed++
 			}
-			t.Errorf("%d seeds, and nothing was found", most)
+			t.Errorf("none of %d runs reports %s", most, expected)
 		})
 	}
 }

@@ -85,16 +85,15 @@ func (s *simulation) growUnseen(ctx context.Context, random *rand.Rand) {
 		s.await(startTimeout, pollInterval, func() bool {
 			return s.change(ctx, "rename a city", cluster.Change{Kind: cluster.PutCity, City: city}) == nil
 		})
+		time.Sleep(pollInterval) // the second may not have been among the majority
 	}
 
 	s.logger.Info("a front end wakes beside its former majority")
 	event := testEvent(eventCount)
 	s.try(ctx, 0, dems.Command{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1, Key: "unseen"})
-	for _, command := range []dems.Command{
-		getEvent(event), {Op: dems.GetBookingSchedule, By: testCustomer(customerCount), Customer: testCustomer(customerCount)},
-	} {
-		s.try(ctx, 1, command)
-	}
+	s.try(ctx, 1, getEvent(event))
+	idle := testCustomer(customerCount) // the two agree on this schedule, wherever they have stopped
+	s.try(ctx, 1, dems.Command{Op: dems.GetBookingSchedule, By: idle, Customer: idle})
 	s.heal()
 }
 

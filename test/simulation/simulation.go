@@ -264,7 +264,7 @@ func (s *simulation) examine(ctx context.Context) string {
 	return ""
 }
 
-// probe sends every front end a write and a read.
+// probe sends every front end a write, the same write again, and a read.
 func (s *simulation) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -272,11 +272,13 @@ func (s *simulation) probe(ctx context.Context) error {
 		probing := newClient(s, 10+number)
 		s.probes++
 		event, key := testEvent(0), fmt.Sprintf("probe-%d", s.probes)
-		for _, command := range []dems.Command{
-			{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: key},
-			getEvent(event),
-		} {
-			if err := probing.ask(ctx, &command, s.history.acknowledged()); err != nil {
+		write := dems.Command{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 100, Key: key}
+		floor := s.history.acknowledged()
+		for _, command := range []dems.Command{write, write, getEvent(event)} {
+			if !command.Op.Mutates() {
+				floor = s.history.acknowledged()
+			}
+			if err := probing.ask(ctx, &command, floor); err != nil {
 				return fmt.Errorf("the cluster is healthy, but fe%d does not answer %v: %w", number+1, command.Op, err)
 			}
 		}

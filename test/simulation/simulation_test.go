@@ -89,6 +89,24 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestSeed410 plays a seed on which version 0.1.0 can fail. It has to keep the cluster that it has there.
+func TestSeed410(t *testing.T) {
+	options := Options{Seed: 410}
+	synctest.Test(t, func(t *testing.T) {
+		config := newSimulation(t, options, slog.DiscardHandler).NodeConfig("n1")
+		if len(config.Peers) != 5 || config.TrailingLogs != 20 {
+			t.Errorf("%d nodes, %d trailing logs", len(config.Peers), config.TrailingLogs)
+		}
+	})
+
+	play(t, options, func(outcome *Outcome) {
+		isRough := strings.Contains(outcome.Trace, "the founding is interrupted")
+		if isRough || !strings.Contains(outcome.Trace, string(keptLow)) {
+			t.Error("the cluster leaves level 1, or its founding is interrupted")
+		}
+	})
+}
+
 // TestAttacks tries every attack of a hostile front end and a hostile node on every node of a
 // healthy cluster.
 func TestAttacks(t *testing.T) {
