@@ -34,12 +34,12 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 		return cluster.Refusef(dems.MalformedRequest, "%v", err), nil
 	}
 
-	select {
-	case s.changes <- struct{}{}:
-		defer func() { <-s.changes }()
-	case <-ctx.Done():
-		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, cluster.ErrBusy)
+	endTurn, err := s.awaitTurn(ctx)
+	if err != nil {
+		return cluster.Changed{}, err
 	}
+	defer endTurn()
+
 	if _, err := s.ReadIndex(ctx); err != nil {
 		return cluster.Changed{}, err
 	}
@@ -76,6 +76,17 @@ func (s *server) settledView(ctx context.Context) *quorum.View {
 		view = s.manager.View(ctx)
 	}
 	return view
+}
+
+// awaitTurn waits until no change, replacement or step of one is between its check and its entry. Two
+// that are safe alone may not be safe together.
+func (s *server) awaitTurn(ctx context.Context) (end func(), err error) {
+	select {
+	case s.changes <- struct{}{}:
+		return func() { <-s.changes }, nil
+	case <-ctx.Done():
+		return nil, cluster.NewReplicaError(cluster.NotApplied, cluster.ErrBusy)
+	}
 }
 
 func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {

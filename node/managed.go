@@ -67,17 +67,15 @@ func (m managed) HandOver(ctx context.Context, to cluster.NodeID) error {
 	return m.transfer(ctx, m.raft(), to)
 }
 
-// Change takes turns with the changes of operators, so none comes between the check and the entry.
 func (m managed) Change(ctx context.Context, step *quorum.Step, configuration uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 
-	select {
-	case m.changes <- struct{}{}:
-		defer func() { <-m.changes }()
-	case <-ctx.Done():
-		return ctx.Err()
+	endTurn, err := m.awaitTurn(ctx)
+	if err != nil {
+		return err
 	}
+	defer endTurn()
 
 	roster := m.Roster()
 	if roster.Overtakes(step) {

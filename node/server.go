@@ -283,6 +283,12 @@ func (s *server) replace(ctx context.Context, id cluster.NodeID, by string) erro
 	if err := member.MustLead(); err != nil {
 		return err
 	}
+
+	endTurn, err := s.awaitTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer endTurn()
 	return s.manager.Replace(ctx, id, by)
 }
 

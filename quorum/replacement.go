@@ -134,13 +134,16 @@ func (v *View) goOn(s *cluster.MemberStatus) Step {
 
 // CannotSpare returns why a node cannot be removed now, or "" if it can. The other voters must have
 // as many healthy nodes as a majority has today: both others of three nodes, three of the other
-// four of five. A nonvoter can always be removed.
+// four of five. A nonvoter can be removed, unless an operator asks that for the second node.
 //
 // A healthy node answers, no majority contradicts its state, and it was not found wrong. The last
 // condition is waived for a replacement by hand, which is the way out when too many nodes were
 // found wrong.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	voters, healthy := VotersOf(v.Members), 0
+	if byHand && len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining {
+		return "a node empties its folder only on the word of two others; remove it, and add another"
+	}
 	if !voters.Has(id) {
 		return ""
 	}
