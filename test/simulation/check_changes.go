@@ -46,7 +46,8 @@ func (r *replay) checkChange(e *entry, before *quorum.Roster) error {
 		isOtherReplaced := slices.ContainsFunc(before.MemberStatuses, func(other cluster.MemberStatus) bool {
 			return other.Node != id && (other.Condition == cluster.Expelled || other.Condition == cluster.Rejoining)
 		})
-		if site.Phase != cluster.Joined && isOtherReplaced && voters.Has(id) != quorum.VotersOf(before.Members).Has(id) {
+		hasVoted := quorum.VotersOf(before.Members).Has(id)
+		if site.Phase != cluster.Joined && isOtherReplaced && voters.Has(id) != hasVoted {
 			return r.errorf(e.at, "%s ends %s at %d while another node is being replaced", id, site.Phase, e.Index)
 		}
 	}

@@ -51,10 +51,10 @@ func playOne(t *testing.T) {
 var events = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node is released", "a node lies", "a front end accuses",
-	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost", "the MTU falls",
-	"stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed", "Its addition is withdrawn",
-	"this node is being removed", "a removed node has ended", "is added as", "is renamed to", "one node is left",
-	"a front end wakes", "nodes are exchanged",
+	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost",
+	"the MTU falls", "stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed",
+	"Its addition is withdrawn", "this node is being removed", "a removed node has ended", "is added as",
+	"is renamed to", "one node is left", "a front end wakes", "nodes are exchanged",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
