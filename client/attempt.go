@@ -195,7 +195,7 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 	}
 	failed := &failure{err: &Error{
 		Code: code, Status: answer.StatusCode, Detail: problem.Detail, Sequence: problem.Sequence,
-		RetryAfter: retryAfter(answer.Header), Body: body,
+		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
 	}}
 	if problem.Detail == "" {
 		failed.err.Detail = code.Advice()

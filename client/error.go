@@ -29,6 +29,8 @@ type Error struct {
 	Body []byte
 	// Err is the cause, for example a refused connection; nil where a front end answered.
 	Err error
+	// Replayed says that the operation was refused earlier under the same key, with this answer.
+	Replayed bool
 }
 
 // Error implements error.

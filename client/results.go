@@ -35,7 +35,7 @@ func (r *Reply) Common() *Reply { return r }
 // newReply reads the headers of an answer. A header that is absent leaves its field zero.
 func newReply(r *request, answer *response) Reply {
 	reply := Reply{
-		Replayed: strings.EqualFold(answer.header.Get("Idempotency-Replayed"), "true"),
+		Replayed: isReplayed(answer.header),
 		Key:      r.key,
 		Endpoint: answer.endpoint,
 		Body:     answer.body,
@@ -131,4 +131,8 @@ type CityLogPage struct {
 	First   uint64   // number of the first record, counted from 0
 	Total   uint64   // how many records the log has
 	Records [][]byte // a JSON object each
+}
+
+func isReplayed(header http.Header) bool {
+	return strings.EqualFold(header.Get("Idempotency-Replayed"), "true")
 }

@@ -61,14 +61,14 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 	fmt.Fprintf(page, "Leader: %s, term %d\n\n", cmp.Or(view.Leader, "none known"), view.Term)
 	fmt.Fprintln(page, "NODE\tINCARNATION\tSTATE\tSUFFRAGE\tAPPLIED\tDIGEST\tSTRIKES")
 	for _, node := range view.Nodes {
-		fmt.Fprintf(page, "%s\t%d\t%s\t%s\t%d\t%.12s\t%d\n", node.ID, node.Incarnation, node.State, node.Suffrage,
-			node.Applied, node.Digest, node.Strikes)
+		fmt.Fprintf(page, "%s\t%d\t%s\t%s\t%d\t%.12s\t%d\n", nodeLabel(&node), node.Incarnation, node.State,
+			node.Suffrage, node.Applied, node.Digest, node.Strikes)
 	}
 
 	heading := "\nProblems:\n"
 	for _, node := range view.Nodes {
 		for _, problem := range node.Problems.All() {
-			head := fmt.Sprintf("  %s: %s: ", cmp.Or(node.ID, "?"), problem.Code)
+			head := fmt.Sprintf("  %s: %s: ", nodeLabel(&node), problem.Code)
 			fmt.Fprintln(page, heading+fold(head, problem.Detail))
 			heading = ""
 		}
@@ -81,3 +81,6 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 		}
 	}
 }
+
+// nodeLabel returns a node's ID, or the address of one that has never answered.
+func nodeLabel(node *cluster.NodeView) string { return cmp.Or(string(node.ID), node.Address, "?") }

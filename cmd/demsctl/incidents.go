@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -80,6 +81,9 @@ func writeIncidents(page io.Writer, incidents []cluster.Incident) {
 // describeIncident returns the reporter and the details of an incident, with the evidence.
 func describeIncident(incident *cluster.Incident) string {
 	text := strings.TrimSuffix(incident.Detail, ".")
+	if lacksSubject(incident) {
+		text = string(incident.Node) + " " + text
+	}
 	if incident.Expected+incident.Answered != "" {
 		text += fmt.Sprintf("; expected %s, answered %s", cmp.Or(incident.Expected, "nothing"),
 			cmp.Or(incident.Answered, "nothing"))
@@ -94,4 +98,11 @@ func describeIncident(incident *cluster.Incident) string {
 		text = incident.By + ": " + text
 	}
 	return text
+}
+
+// lacksSubject reports whether the detail is one node's remark on another that begins with its verb, such
+// as "does not answer". After the reporter's name it would read as if it were about the reporter.
+func lacksSubject(incident *cluster.Incident) bool {
+	isRemark := incident.Kind == cluster.SuspicionIncident || incident.Kind == cluster.RecoveryIncident
+	return isRemark && incident.Node != "" && strings.IndexFunc(incident.Detail, unicode.IsLower) == 0
 }

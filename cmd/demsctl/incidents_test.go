@@ -137,6 +137,8 @@ func TestDescribeIncident(t *testing.T) {
 		"It is wrong, says n1":   {Kind: cluster.VerdictIncident, By: "n1", Detail: "It is wrong, says n1."},
 		"n1: 3 wrong answers in a row; expected a, answered nothing, at index 7": {By: "n1", Index: 7, Expected: "a",
 			Detail: "3 wrong answers in a row"},
+		"n1: n2 does not answer": {Kind: cluster.SuspicionIncident, Node: "n2", By: "n1", Detail: "does not answer"},
+		"n1: n2 answers again":   {Kind: cluster.RecoveryIncident, Node: "n2", By: "n1", Detail: "answers again"},
 	} {
 		if got := describeIncident(&incident); got != want {
 			t.Errorf("%+v is described as %q, want %q", incident, got, want)

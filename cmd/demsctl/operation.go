@@ -141,7 +141,8 @@ func (p *program) listCommand() *cobra.Command {
 		return err
 	})
 	command.Long = `List events as of a moment ago, for everybody. With TYPE, managers see all events of that
-type as they are now, and their free seats in one line; other programs get the line alone.`
+type as they are now: a table, then one line with the free seats of each event. The table is left
+out when the output goes to a pipe or a file.`
 	var wanted dems.Browse
 	var city string
 	flags := command.Flags()
@@ -230,6 +231,9 @@ func (p *program) operation(op dems.Op, use, short, example string,
 func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Command) error {
 	for {
 		result, err := api.Do(ctx, asked)
+		if asked.Key != "" {
+			p.noteReplay(result, err)
+		}
 		if err != nil {
 			return err
 		}
@@ -245,6 +249,25 @@ func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Co
 		}
 		asked.After = result.Next
 	}
+}
+
+// noteReplay says on standard error if an answer is the stored one of an earlier request. With -o json,
+// a refusal's problem document stays alone there.
+func (p *program) noteReplay(result *client.Result, err error) {
+	refusal, refused := errors.AsType[*client.Error](err)
+	if err == nil && result.Replayed || refused && refusal.Replayed && p.output != "json" {
+		fmt.Fprintf(p.stderr, "demsctl: %sreplayed: this is the first answer under that key; nothing was done again\n",
+			p.place)
+	}
+}
+
+// browseCommand returns the command by which everybody sees the events that a refused one has named.
+func browseCommand(refused *cobra.Command) string {
+	event, err := parseEvent(refused.Flags().Args()...)
+	if err != nil || event.Type == 0 {
+		return "demsctl event list"
+	}
+	return fmt.Sprintf("demsctl event list --type %s", event.Type)
 }
 
 // writeResult prints the result of an operation for people.

@@ -294,7 +294,10 @@ func (p *program) complain(command *cobra.Command, err error) {
 		fmt.Fprintln(p.stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}
 	if ok && failed.Code == dems.ForbiddenRole && (command.Name() == "list" || command.Name() == "show") {
-		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events: demsctl event list")
+		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events:", browseCommand(command))
+	}
+	if ok && failed.Code == dems.HasBookings {
+		fmt.Fprintln(p.stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
 	}
 	if ok && failed.Status == http.StatusUnauthorized &&
 		p.setting("DEMS_TOKEN")+p.setting("DEMS_TOKEN_FILE")+p.setting("DEMS_KEY") == "" {
