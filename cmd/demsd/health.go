@@ -200,8 +200,7 @@ func askFrontEnd(ctx context.Context, url string) (string, error) {
 		return "", fmt.Errorf("the front end does not answer: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("the front end is not ready: %s",
-			strings.ReplaceAll(strings.TrimSpace(string(body)), "\n", "; "))
+		return "", fmt.Errorf("the front end is not ready:\n%s", strings.TrimSpace(string(body)))
 	}
 	return "the front end is ready", nil
 }

@@ -116,7 +116,7 @@ func TestHealthOfFrontEnd(t *testing.T) {
 		said, fail string
 	}{
 		"ready":     {http.StatusOK, "ok", statusDone, "the front end is ready\n", ""},
-		"not ready": {http.StatusServiceUnavailable, "[-]majority failed: 1 of 3\nreadyz check failed\n", statusFailed, "", "[-]majority failed: 1 of 3; readyz check failed\n"},
+		"not ready": {http.StatusServiceUnavailable, "[-]majority failed: 1 of 3\nreadyz check failed\n", statusFailed, "", "[-]majority failed: 1 of 3\nreadyz check failed\n"},
 		"moved":     {http.StatusFound, "", statusFailed, "", "not ready"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -164,6 +164,10 @@ func (f *nodeFlags) parse() (err error) {
 // errLeft is the error of a node that was removed while it ran. Unlike a later start, that is no failure.
 var errLeft = fmt.Errorf("%w just now", node.ErrRemoved)
 
+// replaceLead separates why a node has to be replaced from how. Both are on one line, because dev
+// reports the last line of a node.
+const replaceLead = ". To replace it while the other nodes serve,"
+
 // runOrIdle runs a node, and decides how the process of a removed one ends.
 func runOrIdle(ctx context.Context, flags nodeFlags) error {
 	err := runNode(ctx, flags)
@@ -174,6 +178,9 @@ func runOrIdle(ctx context.Context, flags nodeFlags) error {
 		return nil
 	case errors.Is(err, errLeft):
 		return nil
+	case errors.Is(err, storage.ErrReplace):
+		return fmt.Errorf("%w%s run demsctl cluster replace %s --wait=false and start it with an empty folder",
+			err, replaceLead, flags.ID)
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/backup"
+	"dems/cluster"
 	"dems/internal/durable"
 	"dems/internal/quote"
 	"dems/node"
@@ -117,7 +118,7 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 
 	recovered, err := node.Recover(ctx, dataDir, file)
 	if err != nil {
-		return node.Recovered{}, err
+		return node.Recovered{}, adviseOnDamage(err, dataDir, file.Name())
 	}
 	if err := file.Sync(); err != nil {
 		return node.Recovered{}, err
@@ -131,6 +132,24 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 		return node.Recovered{}, err
 	}
 	return recovered, publishBackup(file.Name(), to)
+}
+
+// adviseOnDamage adds the next step to an error of node.Recover, unless its cause is no damage.
+func adviseOnDamage(err error, dataDir, output string) error {
+	others := []error{storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission}
+	for _, other := range others {
+		if errors.Is(err, other) {
+			return err
+		}
+	}
+
+	failed, hasPath := errors.AsType[*fs.PathError](err)
+	folder, missing := os.Stat(dataDir)
+	if hasPath && failed.Path == output || missing != nil || !folder.IsDir() {
+		return err
+	}
+	return fmt.Errorf("%w\nNext: keep the folder, and repair a copy of it: "+
+		`see "A damaged folder" in docs/operating/backup-and-recovery.md`, err)
 }
 
 // publishBackup gives a file a name that nothing else has. A hard link fails if the name was taken

@@ -73,6 +73,9 @@ func TestRecoverRefuses(t *testing.T) {
 		if status != test.status || stdout != "" || !strings.Contains(stderr, test.want) {
 			t.Errorf("%+v: status %d\n%s%s", test, status, stdout, stderr)
 		}
+		if strings.Contains(stderr, `see "A damaged folder"`) != strings.Contains(test.want, "damaged") {
+			t.Errorf("%+v: wrong advice: %s", test, stderr)
+		}
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
@@ -87,5 +90,20 @@ func TestRecoverRefuses(t *testing.T) {
 	taken, err := os.ReadFile("taken")
 	if after := names(t, "."); !slices.Equal(before, after) || !bytes.Equal(taken, []byte("precious")) {
 		t.Errorf("left %q, and the existing file holds %q, %v", after, taken, err)
+	}
+}
+
+func TestDamagedNodeNamesTheCommandThatReplacesIt(t *testing.T) {
+	authority, pkiDir := pkiFolders(t)
+	makeAll(t, authority, pkiDir)
+	dir := t.TempDir()
+	if err := os.WriteFile(dir+"/raft.db", []byte("garbage"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	status, _, stderr := runDemsd(t, "node", "--id", "n1", "--data-dir", dir, "--pki-dir", pkiDir,
+		"--listen", "127.0.0.1:0", "--peers", "n1=127.0.0.1:0")
+	if status != statusDamaged || !strings.Contains(stderr, "demsctl cluster replace n1 --wait=false") {
+		t.Errorf("status %d, said %q", status, stderr)
 	}
 }

@@ -251,8 +251,9 @@ func (s *startup) adviseLocked(f failure) error {
 		return nil
 	}
 	s.advised[f.process] = remedy
+	cause, _, _ := strings.Cut(f.said, replaceLead) // the remedy has the command with this cluster's endpoint
 	_, err := fmt.Fprintf(s.dev.stderr, "%s does not start: %s\nThe other nodes serve without it. %s",
-		f.process, f.said, remedy)
+		f.process, cause, remedy)
 	return err
 }
 

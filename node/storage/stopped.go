@@ -20,6 +20,9 @@ import (
 // ErrNoData means that a folder has neither a snapshot nor a log entry.
 var ErrNoData = errors.New("holds no data")
 
+// ErrAboveNodes means that a folder is no data folder, but holds some.
+var ErrAboveNodes = errors.New("name the folder of one node")
+
 // Stopped is the data folder of a stopped node, open for reading only. Its errors name the file. They
 // never advise to replace the node, because the folder may be the last copy.
 type Stopped struct {
@@ -140,7 +143,7 @@ func explainUnmarked(dir string) error {
 	}
 
 	if len(nodes) > 0 {
-		return fmt.Errorf("there is no %s: name the folder of one node: %s", path, strings.Join(nodes, ", "))
+		return fmt.Errorf("there is no %s: %w: %s", path, ErrAboveNodes, strings.Join(nodes, ", "))
 	}
 	return fmt.Errorf("data folder %s %w: there is no %s", dir, ErrNoData, path)
 }
