@@ -216,6 +216,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"customer's loads", testPageCustomerLoads},
 		{"past days", testPagePastDays},
 		{"long list", testPageLongList},
+		{"nearest months", testPageNearestMonths},
+		{"survivor", testPageSurvivor},
 		{"next user", testPageNextUser},
 		{"removal", testPageRemoval},
 		{"removal of an empty event", testPageEmptyRemoval},

@@ -7,7 +7,8 @@ import {EventPanel} from './eventpanel.js';
 import {focusOn} from './input.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
-import {loaded, outcome} from './parts.js';
+import {nearestMonths} from './nearest.js';
+import {loaded, note, outcome} from './parts.js';
 import {either} from './time.js';
 import {canHaveEvents, daysOf, eventOf, monthName, monthOffset, readEvent, today} from './words.js';
 
@@ -28,6 +29,10 @@ export class CityView {
     const page = await this.session.api.get('/v1/events', query, signal);
     return page.events;
   });
+  /** @type {Load<string, string[]>} */
+  nearest = new Load(
+    () => this.events.value?.length === 0 ? this.month : undefined,
+    (month, signal) => nearestMonths(this.session, month, signal));
 
   /** @param {import('./session.js').Session} session */
   constructor(session) {
@@ -48,11 +53,10 @@ export class CityView {
   get handlers() {
     return {
       ...this.panel?.handlers,
-      turn: (button) => {
-        this.month = monthOffset(this.month, Number(button.value));
-        if (this.chosen) {
-          this.open(undefined);
-        }
+      turn: (button) => this.#turnTo(monthOffset(this.month, Number(button.value))),
+      jump: (button) => {
+        this.#turnTo(button.value);
+        focusOn('.title [data-do=add]');
       },
       choose: (button) => this.choose(button.value),
       add: (button) => {
@@ -73,7 +77,16 @@ export class CityView {
   start(signal) {
     this.#viewLeft = signal;
     this.events.watch(400, signal);
+    this.nearest.watch(10000, signal);
     this.#watchPanel();
+  }
+
+  /** @param {string} month */
+  #turnTo(month) {
+    this.month = month;
+    if (this.chosen) {
+      this.open(undefined);
+    }
   }
 
   /**
@@ -132,9 +145,28 @@ export class CityView {
         </p>
       </div>
       <div class="two">
-        <div class="side">${outcome(this.action)}${this.panel?.render() ?? hint}</div>
+        <div class="side">${outcome(this.action)}${this.panel?.render() ?? this.#elsewhere() ?? hint}</div>
         <div>${loaded(this.events, 'the events', (events) => calendar(this.month, events, this.chosen))}</div>
       </div>`;
+  }
+
+  /** elsewhere offers the nearest months with events, if this one has none. */
+  #elsewhere() {
+    const months = this.nearest.value;
+    if (!months?.length) {
+      return undefined;
+    }
+
+    const buttons = months.map((month) => {
+      const words = month < this.month ? 'Look back at' : 'Look ahead to';
+      return html`<button data-do="jump" value="${month}">${words} ${monthName(month)}</button>`;
+    });
+    return note({
+      key: 'elsewhere',
+      title: `There are no events in ${monthName(this.month)}.`,
+      text: 'Add one, or go to the nearest month that has some.',
+      buttons: html`${buttons}`,
+    });
   }
 
   /**

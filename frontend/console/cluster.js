@@ -187,6 +187,13 @@ export class ClusterView {
     if (failure) {
       return ['This front end does not answer.', `${stale} Clients use another front end.`];
     }
+
+    const survivors = nodes.filter((node) => node.problems?.some(({code}) => code === 'survivor'));
+    if (survivors.length > 0) {
+      const advice = 'Start them with their own folders or, if those are lost, use demsd recover.';
+      return [`Keep the data of ${names(survivors)}.`, `Too many other nodes are empty for a majority. ${advice}`];
+    }
+
     if (!hasMajority(nodes)) {
       return [
         'No majority, so no answers.',
@@ -309,6 +316,6 @@ function condition(nodes, columns) {
 /** @param {NodeStatus[]} nodes */
 function problems(nodes) {
   const items = nodes.flatMap((node) => (node.problems ?? []).map(({code, detail}) => html`
-    <li><b>${node.id}</b> <span>${detail} <span class="id">${code}</span></span></li>`));
+    <li><b>${node.id || node.address}</b> <span>${detail} <span class="id">${code}</span></span></li>`));
   return items.length > 0 && html`<ul class="note problems" data-key="problems" aria-label="Problems">${items}</ul>`;
 }
