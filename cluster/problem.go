@@ -23,6 +23,7 @@ const (
 	NoVote             ProblemCode = "no_vote"             // its incarnation is no voter
 	CutOff             ProblemCode = "cut_off"             // without the leader it would reach no majority
 	CertificateExpired ProblemCode = "certificate_expired" // it can make no new connection
+	Survivor           ProblemCode = "survivor"            // it holds data, and too many voters are empty
 )
 
 // Problems with which a node stays healthy.
@@ -37,7 +38,7 @@ const (
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
-		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,13 +29,22 @@ func (c *Core) Checks(ctx context.Context) []Check {
 	status, ready := c.status(ctx)
 	checks := c.readiness(ctx, ready)
 
+	unknown := 0
 	for _, node := range status.Nodes {
-		for _, problem := range node.Problems.All() {
-			if node.ID != "" { // the check of the majority covers nodes that never answered
-				name := fmt.Sprintf("node %s %s", node.ID, problem.Code)
-				checks = append(checks, Check{Name: name, Warning: problem.Detail})
-			}
+		if node.ID == "" { // it has only an address, and anybody may read the checks
+			unknown++
+			continue
 		}
+		for _, problem := range node.Problems.All() {
+			name := fmt.Sprintf("node %s %s", node.ID, problem.Code)
+			checks = append(checks, Check{Name: name, Warning: problem.Detail})
+		}
+	}
+
+	if unknown > 0 {
+		warning := fmt.Sprintf("%d of %d never answered this front end; see demsctl cluster status.",
+			unknown, len(status.Nodes))
+		checks = append(checks, Check{Name: "nodes", Warning: warning})
 	}
 	return checks
 }
@@ -65,16 +75,27 @@ func (c *Core) readiness(ctx context.Context, ready int) []Check {
 		}
 		return check(name, passed, problem)
 	}
-	return []Check{
-		polled("majority", hasMajority, fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.voters))),
+
+	shortfall := "no majority of the nodes has reported the voters"
+	if view.hasVoters() {
+		shortfall = fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.voters))
+	}
+	checks := []Check{
+		polled("majority", hasMajority, shortfall),
 		polled("leader", view.hasLeader(), "no leader is known"),
 		check("session", c.proposer.session.Load() != nil,
 			"the nodes have not opened a session for this front end yet"),
 		check("cities", c.cities.Load() != nil, "the registry has not been read yet"),
 		check("revocations", c.config.Revoked == nil || c.knowsVoid.Load(),
 			"no majority has said yet which tokens are void"),
-		check("writes", !writes.KeepFailing(), "no majority has answered the last writes"),
 	}
+
+	// Writes that nobody has tried have not failed, but they are not known to work either.
+	written := check("writes", !writes.KeepFailing(), "no majority has answered the last writes")
+	if written.Err == nil && slices.ContainsFunc(checks, func(other Check) bool { return other.Err != nil }) {
+		written.Warning = "not expected to succeed while a check above fails"
+	}
+	return append(checks, written)
 }
 
 // writeOutcomes is quorum.Writes for concurrent use, with the probe that is under way.

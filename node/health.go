@@ -117,9 +117,10 @@ func (s *server) watchHealth(ctx context.Context) {
 // observe judges this node as a front end does, by the statuses that the replica manager asks for
 // anyway. It does not wait for the state machine, which may be the part that hangs.
 func (s *server) observe(progress *quorum.Progress) []cluster.Problem {
+	configuration := s.state.configuration()
 	peers := []quorum.Peer{{ID: s.config.ID, Polled: true, Answers: true, Status: cluster.NodeStatus{
 		Incarnation: s.state.node.Number, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: s.raft().Leader(),
-		Applied: s.state.applied.get(), Short: *s.short.Load(),
+		Applied: s.state.applied.get(), Short: *s.short.Load(), Term: s.raft().Term(), Members: configuration.Members,
 	}}}
 
 	// A silent peer is taken to be as far as any other. It may be the leader, from which this node is cut off.
@@ -129,14 +130,14 @@ func (s *server) observe(progress *quorum.Progress) []cluster.Problem {
 		furthest = max(furthest, status.Applied)
 	}
 	for _, id := range s.peers.all() {
-		peer := quorum.Peer{ID: id, Polled: true, Status: statuses[id]}
-		if slices.Contains(silent, id) {
+		peer := quorum.Peer{ID: id, Polled: true, Answers: !slices.Contains(silent, id), Status: statuses[id]}
+		if !peer.Answers {
 			peer.Status.Applied = furthest
 		}
 		peers = append(peers, peer)
 	}
 
-	configuration, now := s.state.configuration(), time.Now()
+	now := time.Now()
 	progress.Observe(&configuration, peers, now)
 	return progress.Problems(&configuration, peers, &peers[0], now)
 }

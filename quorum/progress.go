@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"dems/cluster"
@@ -116,7 +117,12 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
 	}
 
+	empty := lostMajority(peers, status)
 	switch {
+	case len(empty) > 0:
+		add(cluster.Survivor, "It holds data, but too many nodes are empty for a majority: %s. Keep its data folder: "+
+			"it may be the only copy. Start the others with their own folders or, if those are lost, "+
+			"use demsd recover.", strings.Join(empty, ", "))
 	case status.Fresh:
 		add(cluster.Waiting, "It is new or empty, and waits to found or join the cluster.")
 	case known.isStalled(now):

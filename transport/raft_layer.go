@@ -175,7 +175,9 @@ func (s *raftStream) Read(data []byte) (int, error) {
 func (s *raftStream) Write(data []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.Stream.Write(data)
+
+	n, err := s.Stream.Write(data)
+	return n, explainRefusal(err)
 }
 
 // Close implements net.Conn. Written data still arrives, and nothing more is read. A Write under
@@ -213,6 +215,25 @@ func streamError(err error) error {
 		return io.EOF
 	case ended && connection.ErrorCode == connectionClosed, reset && stream.ErrorCode == streamClosed:
 		return net.ErrClosed
+	}
+	return explainRefusal(err)
+}
+
+// refusedError is the end of a stream that acceptRaft has refused.
+type refusedError struct{ reset error }
+
+func (refusedError) Error() string {
+	return "the peer refuses Raft messages: it is empty, starting or stopping, was replaced, " +
+		"or does not count this node as one of its cluster"
+}
+
+func (e refusedError) Unwrap() error { return e.reset }
+
+// explainRefusal puts words to the code of a refused stream. It returns other errors as they are.
+func explainRefusal(err error) error {
+	reset, ok := errors.AsType[*quic.StreamError](err)
+	if ok && reset.Remote && reset.ErrorCode == streamRefused {
+		return refusedError{err}
 	}
 	return err
 }

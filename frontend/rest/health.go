@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"dems/cluster"
 	"dems/frontend"
 )
 
@@ -60,8 +61,9 @@ func (h *Handler) ready(ctx context.Context, x *exchange) error {
 	if value := x.query.Get("verbose"); value != "" && !strings.EqualFold(value, "true") && value != "1" {
 		return malformed("verbose takes no value, or true.")
 	}
-	failed := false
+	failed, hasSurvivor := false, false
 	for _, check := range h.check(ctx) {
+		hasSurvivor = hasSurvivor || strings.HasSuffix(check.Name, " "+string(cluster.Survivor))
 		line := "[+]" + check.Name + " ok"
 		switch {
 		case check.Err != nil:
@@ -72,7 +74,7 @@ func (h *Handler) ready(ctx context.Context, x *exchange) error {
 		}
 		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
-	if failed && !h.standing().InTouch {
+	if failed && !hasSurvivor && !h.standing().InTouch { // other addresses do not help a survivor
 		x.output = append(x.output, "[!]members: No majority confirms them. "+frontend.NodesHint+"\n"...)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,6 +59,10 @@ func (l *raftLogger) isRepeated(message string, arguments []any) bool {
 // overtaken is the message that a follower logs when an announcement arrives before its entry.
 const overtaken = "failed to get previous log"
 
+// nothingRead is what Raft's decoder puts before the error of a stream that gave it no byte. It reads
+// like corruption, although nothing was decoded.
+const nothingRead = "msgpack decode error [pos 0]: "
+
 // Accept logs a message. Raft's information is for developers, and its errors mostly mean that a
 // peer is down.
 func (l *raftLogger) Accept(_ string, from hclog.Level, message string, arguments ...any) {
@@ -72,6 +77,9 @@ func (l *raftLogger) Accept(_ string, from hclog.Level, message string, argument
 	for i, argument := range arguments {
 		if format, ok := argument.(hclog.Format); ok && len(format) > 0 {
 			arguments[i] = fmt.Sprintf(fmt.Sprint(format[0]), format[1:]...)
+		}
+		if err, ok := argument.(error); ok {
+			arguments[i] = strings.Replace(err.Error(), nothingRead, "", 1)
 		}
 	}
 	l.to.Log(context.Background(), level, message, arguments...)

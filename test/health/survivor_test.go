@@ -1,0 +1,73 @@
+package health_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/rest"
+	"dems/node"
+)
+
+func TestSurvivorAmongEmptyNodes(t *testing.T) {
+	for _, level := range []cluster.Level{cluster.Level1, cluster.MaxLevel} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			simulate(t, func(config *node.Config) { config.Level = level }, testSurvivor)
+		})
+	}
+}
+
+func testSurvivor(h *harness) {
+	h.start()
+	for _, id := range h.IDs() {
+		h.KillNode(id)
+		h.wantNone(h.read(h.logs, string(id)), "survivor")
+	}
+
+	h.must(os.RemoveAll(h.Dir("n2")))
+	h.must(os.RemoveAll(h.Dir("n3")))
+	for _, id := range h.IDs() {
+		h.StartNode(id)
+	}
+
+	for range 2 { // a front end that knew the cluster, then a new one
+		time.Sleep(6 * time.Second)
+		h.awaitStates("down survivor no_leader, down waiting, down waiting")
+
+		_, checks := get(h.handler, "/readyz?verbose")
+		h.wantLine(checks, "[!]node n1 survivor: It holds data", "n2, n3", "Keep its data folder", "demsd recover")
+		h.wantNone(checks, "0 of 0", "--nodes", "[+]writes")
+		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
+	}
+
+	log := h.read(h.logs, "n1")
+	h.wantLine(log, "level=WARN", "code=survivor", "demsd recover")
+	h.wantLine(log, "component=raft", `error="the peer refuses Raft messages`)
+	h.wantNone(log, "with error code 1")
+	h.wantMetric("n1", `dems_node_problem{code="survivor"} 1`)
+}
+
+func TestFounderThatNeverStartedIsCounted(t *testing.T) {
+	simulate(t, nil, func(h *harness) {
+		h.StartNode("n1")
+		h.StartNode("n2")
+		h.awaitStates("down waiting, down waiting, down unreachable")
+
+		_, checks := get(h.handler, "/readyz?verbose")
+		h.wantLine(checks, "[!]nodes: 1 of 3 never answered")
+		h.wantNone(checks, h.Address("n3"))
+	})
+}
+
+// wantNone checks that a text has none of the parts.
+func (h *harness) wantNone(text string, parts ...string) {
+	h.t.Helper()
+	for _, part := range parts {
+		if strings.Contains(text, part) {
+			h.t.Errorf("%q in\n%s", part, text)
+		}
+	}
+}
