@@ -3,7 +3,6 @@ package dems
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -76,10 +75,9 @@ func (p BookingPolicy) String() string { return NameOf(policyNames[:], p) }
 
 func (p BookingPolicy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// ParseBookingPolicy returns the policy with that name, in either case, with spaces around it; "" is
-// rebook.
+// ParseBookingPolicy returns the policy with that name; "" is rebook.
 func ParseBookingPolicy(name string) (BookingPolicy, bool) {
-	policy, known := Named[BookingPolicy](policyNames[:], strings.ToLower(strings.TrimFunc(name, isBlank)))
+	policy, known := Named[BookingPolicy](policyNames[:], name)
 	return policy, known || name == ""
 }
 

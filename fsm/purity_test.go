@@ -45,6 +45,7 @@ func TestImports(t *testing.T) {
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/planted", // nothing, in this build
+		"dems/internal/legacy",  // decoders; test/structure holds that they are pure
 	}
 	positions, files := packageSource(t)
 	for _, file := range files {

@@ -78,7 +78,7 @@ func TestInvisibleSpaceAroundValues(t *testing.T) {
 			c.target = inURL.Replace("/v1/customers/_MTLC0001_/bookings/TORM100519_?eventType=_seminar")
 		})
 		wantSame(t, "removeEvent", func(c *call) {
-			c.target = inURL.Replace("/v1/events/seminar_/TORM100519?bookings=Cancel_")
+			c.target = inURL.Replace("/v1/events/seminar_/TORM100519?bookings=cancel")
 		})
 	}
 }
