@@ -66,7 +66,7 @@ func readRestoration(dir string) (*restoration, error) {
 type Restoration struct {
 	dir    string
 	backup cluster.BackupID
-	cities dems.Cities
+	cities string // as dems.Cities.String
 	store  *raft.FileSnapshotStore
 	lock   *os.File
 }
@@ -82,7 +82,7 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 	if err != nil {
 		return nil, err
 	}
-	r := &Restoration{dir: dir, backup: backup, cities: cities, lock: lock}
+	r := &Restoration{dir: dir, backup: backup, cities: cities.String(), lock: lock}
 	if err = checkEmpty(dir); err == nil {
 		err = r.begin()
 	}
@@ -109,7 +109,7 @@ func (r *Restoration) begin() error {
 
 // mark writes restoring.json for a state of a level.
 func (r *Restoration) mark(level cluster.Level) error {
-	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(level), r.backup, r.cities.String()}))
+	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(level), r.backup, r.cities}))
 }
 
 // checkEmpty makes sure that a folder holds nothing but what an interrupted restoration has left.
