@@ -26,6 +26,7 @@ import (
 	"dems/internal/commandline"
 	"dems/internal/durable"
 	"dems/internal/input"
+	"dems/internal/quote"
 	"dems/internal/wait"
 	"dems/node/storage"
 	"dems/transport"
@@ -245,6 +246,12 @@ func (d *dev) checkMarker() error {
 		return err
 	}
 
+	if marked == (devMarker{}) {
+		if err := d.checkRestored(); err != nil {
+			return err
+		}
+	}
+
 	have := cmp.Or(marked, d.marker())
 	have.Cities = d.storedCities(marked.Cities)
 	switch {
@@ -258,9 +265,7 @@ func (d *dev) checkMarker() error {
 	}
 
 	if have != d.marker() {
-		return fmt.Errorf("%s was made for %d nodes and the cities %s; start with these or with another --data-dir "+
-			"(demsctl cluster add and demsctl city add change a running cluster)",
-			d.dataDir, have.Nodes, have.Cities)
+		return d.mismatch(have)
 	}
 	if have == marked {
 		return nil
@@ -274,6 +279,54 @@ func (d *dev) checkMarker() error {
 		return fmt.Errorf("data folder: %w", err)
 	}
 	return nil
+}
+
+// checkRestored refuses a first start with too few restored folders for a majority. It would fail, and
+// leave the wrong number of nodes in dev.json.
+func (d *dev) checkRestored() error {
+	var restored, missing []string
+	for i := range d.nodes {
+		id := d.nodeID(i)
+		dir := filepath.Join(d.dataDir, id)
+		if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
+			return nil // it has run, so it knows its cluster
+		}
+
+		if hasData(dir) {
+			restored = append(restored, id)
+		} else {
+			missing = append(missing, id)
+		}
+	}
+	if len(restored) == 0 || len(restored) > len(missing) {
+		return nil
+	}
+
+	advice := "run demsd restore with the same backup for " + strings.Join(missing, ", ")
+	if last := len(restored) - 1; restored[last] == d.nodeID(last) { // --nodes counts from n1, without gaps
+		advice = fmt.Sprintf("start with --nodes %d, or %s", len(restored), advice)
+	}
+	return fmt.Errorf("%s holds a restored backup only for %s of %d nodes; nothing was changed: %s",
+		d.dataDir, strings.Join(restored, ", "), d.nodes, advice)
+}
+
+// mismatch returns the error that names the flags in which the data folder differs.
+func (d *dev) mismatch(have devMarker) error {
+	var flags, commands []string
+	if have.Nodes != d.nodes {
+		flags = append(flags, fmt.Sprint("--nodes ", have.Nodes))
+		commands = append(commands, "demsctl cluster add or remove")
+	}
+	if have.Cities != d.cities {
+		flags = append(flags, "--cities "+quote.Shell(have.Cities))
+		commands = append(commands, "demsctl city add")
+	}
+
+	if len(flags) == 0 {
+		return fmt.Errorf("dev.json in %s has version %d: use the program that wrote it", d.dataDir, have.Version)
+	}
+	return fmt.Errorf("%s was made for %s; start with that or with another --data-dir "+
+		"(to change a running cluster, use %s)", d.dataDir, strings.Join(flags, " "), strings.Join(commands, ", and "))
 }
 
 func (d *dev) marker() devMarker { return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities} }

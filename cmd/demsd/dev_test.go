@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -192,4 +193,49 @@ func TestFaultsAreEnabledInDevelopmentOnly(t *testing.T) {
 			t.Errorf("%s: --enable-faults is %+v", command.Name(), flag)
 		}
 	}
+}
+
+func TestTooFewRestoredFolders(t *testing.T) {
+	enterLegacyFixtures(t)
+	for id, want := range map[string]string{"n1": ": start with --nodes 1, or", "n2": ": run demsd restore"} {
+		d := newTestDev(t)
+		if _, err := restoreFolder(t.Context(), "saved/backup", filepath.Join(d.dataDir, id), ""); err != nil {
+			t.Fatal(err)
+		}
+		before := fingerprintTree(t, d.dataDir)
+
+		if _, err := d.prepare(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Fatalf("only %s: %v", id, err)
+		}
+		if fingerprintTree(t, d.dataDir) != before {
+			t.Errorf("only %s: the folder was changed", id)
+		}
+
+		if id == "n1" {
+			d.nodes = 1
+		} else if _, err := restoreFolder(t.Context(), "saved/backup", d.nodeDir("n3"), ""); err != nil {
+			t.Fatal(err)
+		}
+		if err := d.checkMarker(); err != nil {
+			t.Errorf("with a majority: %v", err)
+		}
+	}
+}
+
+func TestMismatchNamesOnlyWhatDiffers(t *testing.T) {
+	d := newTestDev(t)
+	prepare(t, d)
+	check := func(flag, command, absent string) {
+		t.Helper()
+		err := d.checkMarker()
+		if err == nil || !strings.Contains(err.Error(), flag) || !strings.Contains(err.Error(), command) ||
+			strings.Contains(err.Error(), absent) {
+			t.Errorf("want %s alone: %v", flag, err)
+		}
+	}
+
+	d.nodes = 5
+	check("--nodes 3", "demsctl cluster add", "cities")
+	d.nodes, d.cities, d.citiesGiven = 3, "VAN=Vancouver", true
+	check("--cities", "demsctl city add", "nodes")
 }

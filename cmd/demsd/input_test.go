@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/internal/quote"
 	"dems/node/storage"
 )
 
@@ -80,17 +81,19 @@ func TestDevTakesTheCitiesOfRestoredNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		folder := filepath.Join(d.dataDir, "n2")
-		restoration, err := storage.BeginRestore(t.Context(), folder, cluster.BackupID{Index: 7}, parsed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := restoration.Finish(); err != nil {
-			t.Fatal(err)
+		for _, id := range []string{"n2", "n3"} {
+			folder := filepath.Join(d.dataDir, id)
+			restoration, err := storage.BeginRestore(t.Context(), folder, cluster.BackupID{Index: 7}, parsed)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := restoration.Finish(); err != nil {
+				t.Fatal(err)
+			}
 		}
 
 		d.citiesGiven = true
-		if err := d.checkMarker(); err == nil || !strings.Contains(err.Error(), cities) {
+		if err := d.checkMarker(); err == nil || !strings.Contains(err.Error(), "--cities "+quote.Shell(cities)) {
 			t.Errorf("with other cities: %v", err)
 		}
 

@@ -67,11 +67,13 @@ func refuseLegacyDev(dir string) error {
 	}
 	return fmt.Errorf(`data folder %s was written by DEMS %s and has an older format; nothing in it was changed.
 These commands convert it into a new folder:
-  demsd recover --data-dir %s --to upgrade.backup
-  for n in %s; do demsd restore --from upgrade.backup --data-dir %[5]s/$n; done
+  demsd recover --data-dir %s --to %[7]s
+  for n in %[4]s; do demsd restore --from %[7]s --data-dir %[5]s/$n; done
   demsd dev --data-dir %[5]s --nodes %d
-If the cluster was killed or a node was behind, recover each node's folder and take the highest index`,
-		dir, legacy.Version, quote.Shell(old), strings.Join(nodes, " "), quote.Shell(dir+"-new"), len(nodes))
+If the cluster was killed or a node was behind, recover each node's folder to a file of its own, and restore
+the one with the highest index`,
+		dir, legacy.Version, quote.Shell(old), strings.Join(nodes, " "), quote.Shell(dir+"-new"), len(nodes),
+		"upgrade-"+filepath.Base(old)+".backup")
 }
 
 func acceptReply(command *cobra.Command) {

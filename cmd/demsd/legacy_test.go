@@ -61,6 +61,12 @@ func TestLegacyFolderIsRefusedWithCommands(t *testing.T) {
 			if status != statusFailed || len(commands) != 2 || strings.Contains(said, "corrupt") {
 				t.Fatalf("status %d\n%s", status, said)
 			}
+			if !regexp.MustCompile(`--to upgrade-n\d\.backup`).MatchString(said) {
+				t.Errorf("the file is not named after the node:\n%s", said)
+			}
+			if name == "node" && !strings.Contains(said, "demsd pki all") {
+				t.Errorf("no step makes the key for tokens:\n%s", said)
+			}
 			for _, command := range commands {
 				if status, _, said := runDemsd(t, strings.Fields(command[1])...); status != statusDone {
 					t.Errorf("%s: status %d\n%s", command[0], status, said)

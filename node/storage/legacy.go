@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/legacy"
 	"dems/internal/quote"
 	"dems/node/election"
@@ -28,12 +29,21 @@ func RefuseLegacy(dir string) error {
 	if !IsLegacy(dir) {
 		return nil
 	}
+
+	// The folders of different machines often have one name, so the file gets that of the node.
+	file := "upgrade.backup"
+	if marker, _, _ := readMarker(dir); cluster.ValidName(string(marker.ID)) {
+		file = fmt.Sprintf("upgrade-%s.backup", marker.ID)
+	}
 	return fmt.Errorf(`data folder %s was written by DEMS %s and has an older format; nothing in it was changed.
-Stop all servers, and make a backup of each node's folder:
-  demsd recover --data-dir %s --to upgrade.backup
+Stop all servers, and make a backup of each node's folder, each in a file of its own. For this one:
+  demsd recover --data-dir %s --to %[4]s
 Take the one with the highest index, and restore it for every node, into an empty folder:
-  demsd restore --from upgrade.backup --data-dir NEW-DIR
-Then start the nodes with the new folders`, dir, legacy.Version, quote.Shell(dir))
+  demsd restore --from %[4]s --data-dir NEW-DIR
+Where the authority is, add the key that signs tokens; use your folder and the IDs of your servers:
+  demsd pki all --dir dems-pki --nodes n1,n2,n3 --frontends fe1
+Give tokens.pub to every server. Then start the nodes with the new folders`,
+		dir, legacy.Version, quote.Shell(dir), file)
 }
 
 // IsLegacy reports whether commit 0efb4f2 wrote a data folder. It writes nothing.
