@@ -38,7 +38,10 @@ func (p *program) clusterCommand() *cobra.Command {
 		Use:     "status",
 		Short:   "Show the leader, the level, and the state and problems of each node",
 		Example: "  demsctl cluster status",
-		RunE:    show(p, (*client.Client).ClusterStatus, writeCluster),
+		RunE: show(p, (*client.Client).ClusterStatus, func(page io.Writer, view *client.ClusterView) {
+			writeCluster(page, view)
+			p.noteUnconfirmed(view)
+		}),
 	}, &cobra.Command{
 		Use:     "transfer [NODE]",
 		Short:   "Hand leadership over to a node, or to any other than the leader",

@@ -40,6 +40,7 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			return err
 		}
 		if !patience.wait {
+			p.noteTwoVoters(command.Context(), api, id)
 			return p.emit(accepted.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Accepted: %s is being added\n", id)
 			})
@@ -51,6 +52,8 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 		if err != nil {
 			return err
 		}
+
+		p.noteTwoVoters(ctx, api, id)
 		return p.emitValue(node, func(page io.Writer) {
 			fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node))
 		})

@@ -60,6 +60,8 @@ waits until the node is gone. If it ends before that, the exit status is 4, and 
 		if err != nil {
 			return err
 		}
+
+		p.noteTwoVoters(command.Context(), api, id)
 		return p.emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being removed\n", id) })
 	}
 	return command
@@ -99,6 +101,7 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 		case err != nil:
 			return err
 		case node == nil:
+			p.noteTwoVoters(waiting, api, id)
 			return p.emitValue(client.NodeChange{Outcome: "removed", Node: id}, func(page io.Writer) {
 				fmt.Fprintf(page, "Removed: %s\n", id)
 			})

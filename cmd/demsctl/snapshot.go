@@ -90,6 +90,8 @@ where the file is damaged or is no backup.`,
 			if err != nil {
 				return err
 			}
+
+			p.noteConversion(arguments[0])
 			return p.emitBackup(arguments[0], view)
 		},
 	}

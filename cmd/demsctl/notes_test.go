@@ -1,0 +1,92 @@
+package main
+
+import (
+	"archive/zip"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"dems/cluster"
+	"dems/test/fakecluster"
+)
+
+func TestTwoVotersAreNoted(t *testing.T) {
+	for _, flag := range []string{"--wait=true", "--wait=false"} {
+		fake, frontEnd := fakecluster.New(t)
+		if _, err := fake.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, step := range []struct {
+			command string
+			noted   bool
+		}{
+			{"remove n3 --yes", true}, {"remove n2 --yes", false},
+			{"add n4 n4.example:7000", true}, {"add n5 n5.example:7000", false},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				var said strings.Builder
+				arguments := strings.Fields("cluster " + step.command + " " + flag)
+				status := runInBubble(t.Context(), t, arguments, io.Discard, &said, environment(t, frontEnd), frontEnd)
+				if status != exitDone || strings.Contains(said.String(), "no failure is tolerated") != step.noted {
+					t.Errorf("%s: exit status %d: %s", arguments, status, &said)
+				}
+			})
+			for range 3 {
+				fake.Status(t.Context()) // each takes the change a step further
+			}
+		}
+	}
+}
+
+// notesOf returns the standard error of a command that has to succeed.
+func notesOf(t *testing.T, arguments ...string) string {
+	t.Helper()
+	var said strings.Builder
+	p := &program{stdout: io.Discard, stderr: &said, getenv: emptyEnvironment}
+	if err := p.execute(t.Context(), newRoot(p), arguments); err != nil {
+		t.Fatal(err)
+	}
+	return said.String()
+}
+
+func TestUnconfirmedMembersAreNoted(t *testing.T) {
+	const up, down = `{"suffrage":"voter"}`, `{"suffrage":"voter","problems":[{"code":"unreachable"}]}`
+	for nodes, noted := range map[string]bool{
+		`{"suffrage":"none"}`:      true,
+		up + "," + down:            true,
+		up + "," + up + "," + down: false,
+		`{"suffrage":"none","problems":[{"code":"survivor"}]}`: false,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"nodes":[`+nodes+`]}`)
+		}))
+		t.Cleanup(server.Close)
+
+		said := notesOf(t, "cluster", "status", "--endpoint", server.URL)
+		if strings.Contains(said, "--nodes") != noted {
+			t.Errorf("%s: %q", nodes, said)
+		}
+	}
+}
+
+func TestConversionIsNoted(t *testing.T) {
+	fixtures, err := zip.OpenReader("../../internal/legacy/testdata/fixtures.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fixtures.Close()
+
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, fixtures); err != nil {
+		t.Fatal(err)
+	}
+	if said := notesOf(t, "snapshot", "verify", dir+"/saved/backup"); !strings.Contains(said, "the converted state") {
+		t.Errorf("standard error: %q", said)
+	}
+}
