@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"dems"
 	"dems/cluster"
@@ -32,7 +33,7 @@ func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 	var changed cluster.Changed
 	mayBeMade := false
 	err := c.askLeader(ctx, func(ctx context.Context, leader *node) (final, retry error) {
-		changed, retry = askChange(ctx, leader, &change)
+		changed, retry = c.askChange(ctx, leader, &change)
 		mayBeMade = mayBeMade || retry != nil && cluster.KindOf(retry) == cluster.UnknownOutcome
 		if changed.Code != dems.OK {
 			return dems.Errorf(changed.Code, "%s", changed.Detail), nil
@@ -50,7 +51,7 @@ func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 }
 
 // askChange asks the leader for a change. A refusal is no error.
-func askChange(ctx context.Context, leader *node, change *cluster.Change) (cluster.Changed, error) {
+func (c *Core) askChange(ctx context.Context, leader *node, change *cluster.Change) (cluster.Changed, error) {
 	status, err := askStatus(ctx, leader) // it may have been upgraded since the last poll
 	if err != nil {
 		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, err)
@@ -60,7 +61,7 @@ func askChange(ctx context.Context, leader *node, change *cluster.Change) (clust
 	switch {
 	case ok && status.MaxLevel >= cluster.Level2:
 	case change.Kind == cluster.Raise:
-		return quorum.UpgradeBlocked(fmt.Sprintf("node %s runs version %.64q", status.ID, status.Version)), nil
+		return quorum.UpgradeBlocked(c.blockingNodes(ctx, &status)...), nil
 	default:
 		return quorum.UpgradeRequired(), nil
 	}
@@ -71,6 +72,28 @@ func askChange(ctx context.Context, leader *node, change *cluster.Change) (clust
 		return cluster.Refusef(dems.UnsafeChange, "The nodes refuse the change: %s.", reason), nil
 	}
 	return changed, err
+}
+
+// blockingNodes returns why an old leader and other nodes block a raise. Such a leader cannot say it.
+func (c *Core) blockingNodes(ctx context.Context, leader *cluster.NodeStatus) []string {
+	const old = "node %s runs version %.64q"
+	reasons := []string{fmt.Sprintf(old, leader.ID, leader.Version)}
+
+	view := c.members.view()
+	others := slices.DeleteFunc(view.distinct(), func(n *node) bool {
+		return n.is(leader.ID) || view.suffrage(n) == cluster.None
+	})
+	for n, got := range askNodes(ctx, c.workers, others, askStatus) {
+		switch {
+		case got.err != nil:
+			reasons = append(reasons, fmt.Sprintf("node %s does not answer", n.name()))
+		case got.value.MaxLevel < cluster.MaxLevel:
+			reasons = append(reasons, fmt.Sprintf(old, n.name(), got.value.Version))
+		}
+	}
+
+	slices.Sort(reasons)
+	return reasons
 }
 
 // awaitTopology reports whether a majority confirms the topology of an index, or a later one, in time.

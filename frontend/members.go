@@ -46,6 +46,8 @@ type members struct {
 	mu        sync.Mutex              // held while current is replaced
 	convicted map[cluster.NodeID]bool // as a majority last reported it
 	progress  quorum.Progress
+	lostTouch time.Time // since when no majority confirms the members; zero while one does
+	warned    bool      // the log has said so since then
 }
 
 func newMembers(config *Config, metrics *coreMetrics, judge *judge) *members {
@@ -197,6 +199,7 @@ func (m *members) reconsiderLocked() {
 	leader, term := next.configuration.Leader(peers, time.Now())
 	next.leader, next.term, next.short = next.find(leader), term, next.configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
+	m.noteTouchLocked(next)
 	m.progress.Observe(&next.configuration, peers, time.Now())
 	if next.leader == current.leader && next.term == current.term && next.short == current.short &&
 		next.configuration.Index == current.configuration.Index && slices.Equal(next.nodes, current.nodes) &&

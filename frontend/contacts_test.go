@@ -1,0 +1,37 @@
+package frontend
+
+import (
+	"bytes"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// hintCounter counts the lines of a log that name --nodes.
+type hintCounter struct{ atomic.Int64 }
+
+func (c *hintCounter) Write(line []byte) (int, error) {
+	c.Add(int64(bytes.Count(line, []byte("--nodes"))))
+	return len(line), nil
+}
+
+func TestUnconfirmedMembersAreLoggedOnce(t *testing.T) {
+	var hints hintCounter
+	logged := func(config *Config) { config.Logger = slog.New(slog.NewTextHandler(&hints, nil)) }
+
+	ready(t, 3, func(h *harness) {
+		h.w.set(h.node(2), dead)
+		time.Sleep(time.Minute)
+		h.w.set(h.node(3), dead)
+		time.Sleep(3 * time.Second)
+		equal(h.t, int64(0), hints.Load())
+
+		time.Sleep(time.Minute)
+		equal(h.t, int64(1), hints.Load())
+
+		h.start("fe2", logged) // it never learns the members
+		time.Sleep(time.Minute)
+		equal(h.t, int64(2), hints.Load())
+	}, logged)
+}
