@@ -33,7 +33,15 @@ func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 	var changed cluster.Changed
 	mayBeMade := false
 	err := c.askLeader(ctx, func(ctx context.Context, leader *node) (final, retry error) {
-		changed, retry = c.askChange(ctx, leader, &change)
+		to := target{leader: leader, node: leader}
+		if view := c.members.view(); view.hasLeader() {
+			to = c.proposer.targets.choose(view) // the change may be the leader's own new address
+		}
+
+		changed, retry = c.askChange(ctx, to.node, &change)
+		if retry != nil {
+			c.proposer.targets.avoid(to)
+		}
 		mayBeMade = mayBeMade || retry != nil && cluster.KindOf(retry) == cluster.UnknownOutcome
 		if changed.Code != dems.OK {
 			return dems.Errorf(changed.Code, "%s", changed.Detail), nil

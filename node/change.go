@@ -16,11 +16,18 @@ import (
 
 var _ cluster.Changer = served{}
 
-// Change implements cluster.Changer, for operators.
+// Change implements cluster.Changer, for operators. A follower relays the change of a front end that
+// does not reach the leader.
 func (s served) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	who, err := s.server.authorize(ctx, "change the cluster", access.Operator)
 	if err != nil {
 		return cluster.Changed{}, err
+	}
+
+	role, _, _ := transport.Caller(ctx)
+	leader, isKnown := s.server.peers.Peer(s.server.raft().Leader()).(cluster.Changer)
+	if role == transport.RoleFrontEnd && isKnown {
+		return leader.Change(ctx, change)
 	}
 
 	change.By = via(ctx, who)

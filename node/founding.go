@@ -206,8 +206,8 @@ func (j joiner) lostData(peer cluster.NodeID, evidence string) error {
 // otherBackup says which nodes come from which backup, and what to do.
 func (r *replica) otherBackup(nodes any, theirs cluster.BackupID) error {
 	return fmt.Errorf("%w: %v comes from %s, and data folder %s from %s: restore the same backup into an empty folder "+
-		"for each node, or start this one with an empty folder and %w",
-		errOtherBackup, nodes, theirs, r.config.DataDir, r.folder.Marker.Backup, storage.ErrReplace)
+		"for each node, or start this one with an empty folder and %w; %s",
+		errOtherBackup, nodes, theirs, r.config.DataDir, r.folder.Marker.Backup, storage.ErrReplace, recoverHint)
 }
 
 // awaitFounders returns nil once an entry of a kind may be ordered. Entries from front ends wait

@@ -30,13 +30,14 @@ func (m managed) Term() uint64           { return m.raft().Term() }
 func (m managed) Stop(reason error)      { m.fail(reason) }
 
 // CheckBackup returns an error if a majority comes from another backup than this node. Raft does
-// not connect to those nodes, but people should learn why the node does not take part.
+// not connect to those nodes, but people should learn why the node does not take part. Nodes without a
+// log prove nothing: this node may have the only copy.
 func (m managed) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) error {
 	said := make(map[cluster.BackupID][]cluster.NodeID)
 	topology := m.peers.Topology()
 	electorate := quorum.Electorate(m.config.ID, m.config.peers(), &topology)
 	for _, id := range electorate {
-		if status, found := statuses[id]; found && status.Backup != m.folder.Marker.Backup {
+		if status, found := statuses[id]; found && !status.Fresh && status.Backup != m.folder.Marker.Backup {
 			said[status.Backup] = append(said[status.Backup], id)
 		}
 	}

@@ -29,6 +29,9 @@ func StandingOf(
 	if !peer.Topology.Cluster.IsZero() && (backup == cluster.BackupID{} || backup == peer.Backup) {
 		return PeerRunning
 	}
+	if backup == (cluster.BackupID{}) && !peer.Fresh && !peer.Ready {
+		return PeerUnready // it may be the survivor of a restored cluster
+	}
 	if peer.Backup != backup {
 		return PeerOtherBackup
 	}

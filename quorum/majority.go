@@ -30,6 +30,17 @@ func VotersOf(members []cluster.Member) Voters {
 // Majority returns how many equal ballots decide.
 func (v Voters) Majority() int { return Majority(len(v)) }
 
+// IsMajority reports whether some nodes include a majority of the voters.
+func (v Voters) IsMajority(nodes []cluster.NodeID) bool {
+	included := 0
+	for _, voter := range v {
+		if slices.Contains(nodes, voter.Node) {
+			included++
+		}
+	}
+	return included >= v.Majority()
+}
+
 // Has reports whether a node is a voter, in any incarnation.
 func (v Voters) Has(node cluster.NodeID) bool {
 	return slices.ContainsFunc(v, func(voter cluster.Incarnation) bool { return voter.Node == node })

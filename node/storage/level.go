@@ -85,7 +85,8 @@ func (f *Folder) KeepTopology(topology *cluster.Topology) error {
 // to one that is about to be replaced. The folder has to be opened again afterwards.
 func (f *Folder) Enter(topology *cluster.Topology, backup cluster.BackupID, added bool) error {
 	if !f.Fresh() || f.isSeed() {
-		return fmt.Errorf("data folder %s is not empty: a node enters a running cluster with an empty one", f.marking.dir)
+		return fmt.Errorf("data folder %s is not empty: a node enters a running cluster with an empty one",
+			f.marking.dir)
 	}
 
 	err := f.marking.update(func(marker *Marker) {
@@ -120,7 +121,8 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 		err = errors.New("it lacks the level, the cluster or the nodes")
 	}
 	if err == nil { // the node sends it to others
-		_, err = cluster.Decode(cluster.Append(nil, &topology, cluster.TopologyFields), "topology", cluster.TopologyFields)
+		encoded := cluster.Append(nil, &topology, cluster.TopologyFields)
+		_, err = cluster.Decode(encoded, "topology", cluster.TopologyFields)
 	}
 	if err != nil {
 		return topology, fmt.Errorf("%s is damaged (%w): delete it, and start the node with the present members "+

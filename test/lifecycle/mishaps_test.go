@@ -1,8 +1,10 @@
 package lifecycle
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -11,6 +13,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
@@ -193,4 +196,78 @@ func TestRemovalUnderWayIsNotCalledOff(t *testing.T) {
 		s.awaitEnd("n2", node.ErrRemoved)
 		s.book(s.core)
 	})
+}
+
+// TestLeaderAtAnUnknownAddress has a node win an election at its new address, before its move is ordered.
+func TestLeaderAtAnUnknownAddress(t *testing.T) {
+	for name, isKnownToOne := range map[string]bool{"nobody finds it": false, "one follower finds it": true} {
+		patience := 250 * time.Millisecond
+		patientOthers := func(config *node.Config) {
+			if config.ID != "n1" {
+				config.HeartbeatTimeout = patience
+			}
+		}
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, patientOthers, func(s *site) {
+				s.WaitEqual()
+				for _, id := range s.IDs() {
+					s.KillNode(id)
+				}
+
+				patience = 2 * time.Second
+				s.Place("n1", "new:7000")
+				if isKnownToOne {
+					s.Reconfigure("n3")
+				}
+				for _, id := range s.IDs() {
+					s.StartNode(id)
+				}
+				if leader := s.WaitLeader(); leader != "n1" {
+					s.t.Fatalf("%s leads", leader)
+				}
+
+				s.change(put("n1", "new:7000"))
+				s.book(s.core)
+				if warned := strings.Contains(s.logged(), "they do not reach it"); warned == isKnownToOne {
+					s.t.Errorf("warned: %t", warned)
+				}
+			})
+		})
+	}
+}
+
+// TestSurvivorOfARestoredCluster loses two folders of a cluster that comes from a backup. The empty
+// nodes come from none, which must not make the survivor look like the odd one.
+func TestSurvivorOfARestoredCluster(t *testing.T) {
+	for name, change := range map[string]func(*node.Config){"level 1": atLevel1, "level 2": nil} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, change, func(s *site) {
+				var saved bytes.Buffer
+				if err := s.core.Backup(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }); err != nil {
+					s.t.Fatal(err)
+				}
+				for _, id := range s.IDs() {
+					s.loseFolder(id)
+					if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved.Bytes()), nil, s.Dir(id)); err != nil {
+						s.t.Fatal(err)
+					}
+				}
+				for _, id := range s.IDs() {
+					s.StartNode(id)
+				}
+				s.core = s.Core("fe2")
+				s.book(s.core)
+				s.WaitEqual()
+
+				s.KillNode("n1")
+				s.loseFolder("n2")
+				s.loseFolder("n3")
+				for _, id := range s.IDs() {
+					s.StartNode(id)
+				}
+				time.Sleep(8 * time.Second)
+				s.awaitNode("n1", "is the survivor", func(n cluster.NodeView) bool { return n.Problems.Has(cluster.Survivor) })
+			})
+		})
+	}
 }
