@@ -88,6 +88,9 @@ func (v *view) rumouredSites() (sites []cluster.Site) {
 		if reported.Index <= v.configuration.Index || !v.configuration.MayBelongTo(v.peers(), &reported) {
 			continue
 		}
+		if !n.peer().Answers && v.isInTouch() { // its last word would count for ever
+			continue
+		}
 		for _, site := range reported.Sites {
 			if site.Address != "" && v.configuration.Topology.Site(site.Node).Phase != cluster.Removed {
 				sites = append(sites, site)

@@ -48,6 +48,8 @@ func (c *Core) status(ctx context.Context) (status cluster.Status, ready int) {
 	}
 
 	if !view.configuration.Topology.Cluster.IsZero() {
+		isRumoured := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
+		status.Nodes = slices.DeleteFunc(status.Nodes, isRumoured)
 		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
 	}
 

@@ -12,6 +12,6 @@
 // front ends come through package transport and compare what several nodes say.
 //
 // Open starts no goroutine. Run starts one that writes the city logs, one each for registration,
-// audits, repeated votes, catching up, health and the socket, and those of packages election and
-// repair. All have ended when Run returns.
+// audits, repeated votes, catching up, health, founding, contact with the peers, former data and the
+// socket, and those of packages election and repair. All have ended when Run returns.
 package node

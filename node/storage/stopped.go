@@ -116,6 +116,12 @@ func (s *Stopped) readCities() (marked bool, err error) {
 		path, cities = filepath.Join(s.dir, restoredFile), restored.Cities
 	}
 
+	topology, _ := readTopology(s.dir, true) // a backup does not need it
+	if topology.Site(marker.ID).Phase == cluster.Removed {
+		s.Notes = append(s.Notes, fmt.Sprintf("%s says that node %s was removed from its cluster, so the folder "+
+			"lacks all that happened since", filepath.Join(s.dir, topologyFile), marker.ID))
+	}
+
 	s.Cities, err = dems.ParseCities(cities)
 	if err != nil {
 		return false, fmt.Errorf("%s is damaged (%w)", path, err)

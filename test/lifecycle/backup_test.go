@@ -130,7 +130,7 @@ func TestRecoverAtLevel2(t *testing.T) {
 				for _, dir := range []string{s.Dir("n4"), filepath.Join(s.Dir("n2"), storage.ReplacedFolder), s.Dir("n1")} {
 					saved.Reset()
 					got, err := node.Recover(s.t.Context(), dir, &saved)
-					if err != nil || got.Level != cluster.Level2 || got.Bookings != van.booked+cal.booked || got.Notes != nil {
+					if err != nil || got.Level != cluster.Level2 || got.Bookings != van.booked+cal.booked || (got.Notes != nil) != (dir == s.Dir("n1")) {
 						s.t.Fatalf("%s: %+v, %v", dir, got, err)
 					}
 				}

@@ -271,3 +271,38 @@ func TestSurvivorOfARestoredCluster(t *testing.T) {
 		})
 	}
 }
+
+// repeater is a node that always gives one status.
+type repeater struct {
+	*node.Node
+	status cluster.NodeStatus
+}
+
+func (r repeater) Status(context.Context) (cluster.NodeStatus, error) { return r.status, nil }
+
+// TestRumouredNodeIsNotListed has one node insist on an addition that is withdrawn.
+func TestRumouredNodeIsNotListed(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		if err := s.core.Transfer(s.t.Context(), "n1"); err != nil {
+			s.t.Fatal(err)
+		}
+		s.change(put("n4", "nowhere:7000"))
+		s.WaitEqual()
+
+		status := s.Status("n2")
+		status.Topology.Index += 1000
+		s.Node("n2").Serve(repeater{s.Node("n2").Node, status})
+		time.Sleep(2 * time.Second)
+		s.remove("n4")
+	})
+}
+
+func TestRecoverSaysThatTheNodeWasRemoved(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		s.remove("n3")
+		recovered, err := node.Recover(s.t.Context(), s.Dir("n3"), io.Discard)
+		if err != nil || !strings.Contains(strings.Join(recovered.Notes, " "), "n3 was removed") {
+			s.t.Errorf("%q, %v", recovered.Notes, err)
+		}
+	})
+}
