@@ -124,7 +124,7 @@ func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 		requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusBadRequest) })
 		synctest.Wait()
 		fake.added.Store(true)
-		for range 20 {
+		for range 7 { // a ninth request of one user would wait for its turn, and might need a later read
 			requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusOK) })
 		}
 		requests.Wait()

@@ -203,7 +203,7 @@ func TestMisledCandidateVotes(t *testing.T) {
 		if !m.misled() {
 			t.Fatalf("%v names %q", m.raft.State(), m.Leader())
 		}
-		peer := raft.NewNetworkTransport(dialling{&pipes{layer.incoming, make(chan struct{})}}, 1, time.Minute, io.Discard)
+		peer := raft.NewNetworkTransport(caller{streams{make(chan struct{})}, layer}, 1, time.Minute, io.Discard)
 		header.ID, header.Addr = []byte("n3.1"), []byte("n3")
 		request := raft.RequestPreVoteRequest{RPCHeader: header, Term: m.Term() + 1, LastLogIndex: 9, LastLogTerm: 9}
 		var response raft.RequestPreVoteResponse
@@ -231,7 +231,7 @@ func TestTermNeverGoesBack(t *testing.T) {
 		}
 		defer m.Stop()
 		defer stop()
-		dial := dialling{&pipes{layer.incoming, make(chan struct{})}}
+		dial := caller{streams{make(chan struct{})}, layer}
 		peer := raft.NewNetworkTransport(dial, 1, time.Minute, io.Discard)
 		defer peer.Close()
 		defer peer.CloseStreams()
