@@ -118,6 +118,8 @@ func (v *View) goOn(s *cluster.MemberStatus) Step {
 	step := Step{Node: s.Node, Incarnation: s.Incarnation}
 	status, answers := v.Statuses[s.Node]
 	switch {
+	case v.Topology.Site(s.Node).Phase == cluster.Leaving: // it was let go because it has no vote
+		step.Reason = fmt.Sprintf("%s is being removed", s.Node)
 	case s.Condition == cluster.Rejoining:
 		step.Action = Compare
 	case !answers:

@@ -218,3 +218,18 @@ func TestOneAddressLeadsToNoOtherCluster(t *testing.T) {
 	next, _ := new(Configuration).Newer(peers)
 	equal(t, own.Cluster, next.Topology.Cluster)
 }
+
+// TestLeavingNodeGetsNoVote removes a node in the middle of its replacement. While the removal waits
+// for n2, the replacement must not go on.
+func TestLeavingNodeGetsNoVote(t *testing.T) {
+	own := statusUnder("n1", topologyAt(20, "1 2 3-"))
+	own.Members[2].Suffrage, own.MemberStatuses[2].Condition = cluster.Nonvoter, cluster.Rejoining
+	view := View{
+		Roster: Roster{Members: own.Members, MemberStatuses: own.MemberStatuses, Topology: own.Topology},
+		Self:   "n1", Statuses: testimony{"2 3": topologyAt(19, "1 2 3")}.statuses(),
+	}
+	equal(t, Wait, Plan(&view).Action)
+
+	view.Statuses = testimony{"2 3": own.Topology}.statuses()
+	equal(t, Remove, Plan(&view).Action)
+}
