@@ -15,15 +15,19 @@ import (
 	"dems/quorum"
 )
 
-// CityLogFolder is the folder of a data folder that holds the city logs.
-const CityLogFolder = "logs"
+// The folders of a data folder whose files other packages keep.
+const (
+	CityLogFolder = "logs"
+	HistoryFolder = "history"                 // the sealed segments, from level 2 on
+	Level1Folder  = HistoryFolder + "/level1" // the city logs as they were when the level was raised
+)
 
 // Steps are the steps of Empty, in order, at which it calls its failpoint.
 var Steps = []string{
 	"empty-proof", "empty-kept", "empty-log", "empty-snapshots", "empty-city-logs", "empty-marker", "empty-done",
 }
 
-// Empty moves the log, terms, votes, snapshots and city logs of an incarnation that was removed to
+// Empty moves the log, terms, votes, snapshots, history and city logs of a removed incarnation to
 // ReplacedFolder, and makes the folder that of the next incarnation. Everything else in the folder
 // stays. Operations that were put into ReplacedFolder less than ReplacedLifetime ago are never
 // overwritten: the data of this incarnation is deleted instead.
@@ -194,8 +198,10 @@ func deleteAll(config *Config, failpoint func(step string)) error {
 		return err
 	}
 	failpoint("empty-snapshots")
-	if err := deleteContent(filepath.Join(config.Dir, CityLogFolder)); err != nil {
-		return err
+	for _, name := range []string{HistoryFolder, CityLogFolder} {
+		if err := deleteContent(filepath.Join(config.Dir, name)); err != nil {
+			return err
+		}
 	}
 	failpoint("empty-city-logs")
 	bolt, err := openBolt(path)

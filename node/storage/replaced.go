@@ -132,7 +132,7 @@ func linkData(dir, to string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	for _, name := range []string{markerFile, topologyFile, logFile, snapshotFolder, CityLogFolder} {
+	for _, name := range []string{markerFile, topologyFile, logFile, snapshotFolder, HistoryFolder, CityLogFolder} {
 		if err := linkTree(filepath.Join(dir, name), filepath.Join(to, name)); err != nil {
 			return err
 		}

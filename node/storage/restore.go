@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"dems"
@@ -19,7 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A data folder that was restored from a backup has the state, the city logs and restored.json,
+// A data folder that was restored from a backup has the state, its history and restored.json,
 // which names the backup. The first node that opens the folder owns it. While the folder is being
 // filled, the file is called restoring.json, so a half-filled folder is never taken for a whole
 // one.
@@ -29,6 +31,9 @@ const (
 	restorationFormat = 1 // of a backup of level 1
 	restoredTerm      = 1 // in which a restored log begins, as a new one does
 )
+
+// restoredFolders are the folders that a restoration fills.
+var restoredFolders = []string{snapshotFolder, HistoryFolder, CityLogFolder}
 
 // restoration is the content of restored.json.
 type restoration struct {
@@ -124,7 +129,7 @@ func checkEmpty(dir string) error {
 		case name == "lost+found":
 		case name == restoringFile+".tmp", strings.HasPrefix(name, probePrefix):
 			// Left by a restoration that was interrupted before it wrote anything else.
-		case interrupted == nil && (name == restoringFile || name == snapshotFolder || name == CityLogFolder):
+		case interrupted == nil && (name == restoringFile || slices.Contains(restoredFolders, name)):
 		default:
 			return fmt.Errorf("data folder %s is not empty (it holds %s): "+
 				"a backup is restored into an empty folder only", dir, name)
@@ -134,9 +139,11 @@ func checkEmpty(dir string) error {
 }
 
 // deleteContent deletes what a restoration fills a folder with.
-func (r *Restoration) deleteContent() error {
-	return errors.Join(os.RemoveAll(filepath.Join(r.dir, snapshotFolder)),
-		os.RemoveAll(filepath.Join(r.dir, CityLogFolder)))
+func (r *Restoration) deleteContent() (err error) {
+	for _, name := range restoredFolders {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(r.dir, name)))
+	}
+	return err
 }
 
 // State writes the state that write returns, and marks the folder with its level.
@@ -173,12 +180,8 @@ func (r *Restoration) Records(city dems.City, lines []byte) error {
 // Finish makes the folder one that a node can be started with. After an error a node can start with
 // all of it or with nothing.
 func (r *Restoration) Finish() error {
-	logs := filepath.Join(r.dir, CityLogFolder)
-	written, err := os.ReadDir(logs)
-	for _, file := range written {
-		err = errors.Join(err, durable.SyncFolder(filepath.Join(logs, file.Name())))
-	}
-	err = errors.Join(err, durable.SyncFolder(logs), durable.SyncFolder(r.dir))
+	err := errors.Join(syncTree(filepath.Join(r.dir, CityLogFolder)), syncTree(filepath.Join(r.dir, HistoryFolder)),
+		durable.SyncFolder(r.dir))
 	if err == nil {
 		err = os.Rename(filepath.Join(r.dir, restoringFile), filepath.Join(r.dir, restoredFile))
 	}
@@ -186,6 +189,19 @@ func (r *Restoration) Finish() error {
 		return errors.Join(fmt.Errorf("restore into data folder %s: %w", r.dir, err), r.Abort())
 	}
 	return errors.Join(durable.SyncFolder(r.dir), r.lock.Close())
+}
+
+// syncTree makes a folder and everything in it durable, if it exists.
+func syncTree(dir string) error {
+	if !exists(dir) {
+		return nil
+	}
+	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return durable.SyncFolder(path)
+	})
 }
 
 // Abort deletes what was written. The folder itself stays.
