@@ -91,7 +91,7 @@ func otherRoutes() []route {
 		{method: http.MethodGet, path: "/v1/logs/{city}", may: managers | readers, large: true, audited: true,
 			parameters: []string{"from"}, serve: (*Handler).cityLog},
 		{method: http.MethodGet, path: "/v1/snapshot", may: readers, large: true, stream: true, audited: true,
-			serve: (*Handler).snapshot},
+			parameters: []string{"history"}, serve: (*Handler).snapshot},
 
 		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: (*Handler).identity},
 		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: (*Handler).openAPI},
