@@ -15,8 +15,14 @@ type ResultBody struct {
 	// Bookings are in chronological order (getBookingSchedule), or in booking order and have the
 	// customers only (listBookings).
 	Bookings []BookingBody `json:"bookings,omitzero"`
-	// Next is the value of after for the next page, 0 on the last page (listBookings).
+	// Next is the value of after for the next page, 0 on the last page (listBookings, listWaitlist).
 	Next uint64 `json:"next,omitzero,string"`
+
+	Hold     HoldBody     `json:"hold,omitzero"`     // holdSeat, releaseHold
+	Wait     WaitBody     `json:"wait,omitzero"`     // joinWaitlist, leaveWaitlist
+	Holds    []HoldBody   `json:"holds,omitzero"`    // getBookingSchedule
+	Waits    []WaitBody   `json:"waits,omitzero"`    // getBookingSchedule, listWaitlist
+	Released []EffectBody `json:"released,omitzero"` // removeEvent, previewRemoval: holds and waits that end
 }
 
 // PageBody is a page of events in JSON.
@@ -51,6 +57,10 @@ type EventBody struct {
 	Capacity  uint32    `json:"capacity"`
 	Booked    uint32    `json:"booked"`
 	Available uint32    `json:"available"`
+	Held      uint32    `json:"held"`
+	Waiting   uint32    `json:"waiting"`
+	Revision  uint64    `json:"revision,omitzero"` // from level 2 on; only addEvent raises it
+	Details
 }
 
 // Key returns what identifies the event.
@@ -61,7 +71,8 @@ type BookingBody struct {
 	Customer UserID    `json:"customerID,omitzero"` // all but getBookingSchedule
 	ID       EventID   `json:"eventID,omitzero"`    // all but listBookings, as is Type
 	Type     EventType `json:"eventType,omitzero"`
-	City     City      `json:"city,omitzero"` // getBookingSchedule
+	City     City      `json:"city,omitzero"` // getBookingSchedule, as is Caption
+	Caption
 }
 
 // AffectedBody is one booking of a removed event.
@@ -87,30 +98,82 @@ func (r *Result) Body(op Op) ResultBody {
 		for i, affected := range r.Affected {
 			body.Affected[i] = AffectedBody{affected.Customer, affected.Outcome, affected.Event.ID}
 		}
+		body.Released = bodies(r.Released, (*SeatEffect).Body)
 	case ListEventAvailability:
 		body.Type, body.Events = r.Type, make([]EventBody, len(r.Events))
 		for i := range r.Events {
 			body.Events[i] = r.Events[i].body()
+			body.Events[i].Description = ""
 		}
 	case GetBookingSchedule:
-		body.Customer, body.Bookings = r.Customer, make([]BookingBody, len(r.Bookings))
-		for i, event := range r.Bookings {
-			body.Bookings[i] = BookingBody{ID: event.ID, Type: event.Type, City: event.ID.City}
-		}
+		r.fillSchedule(&body)
 	case SwapEvent:
 		body.Old = BookingBody{ID: r.Old.ID, Type: r.Old.Type}
 		body.New = BookingBody{ID: r.Booking.ID, Type: r.Booking.Type}
 	case BookEvent, CancelEvent, GetBooking:
 		body.Booking = BookingBody{Customer: r.Customer, ID: r.Booking.ID, Type: r.Booking.Type}
+	case HoldSeat, ReleaseHold:
+		if len(r.Holds) > 0 {
+			body.Hold = r.Holds[0].Body()
+		}
+	case JoinWaitlist, LeaveWaitlist:
+		if len(r.Waits) > 0 {
+			body.Wait = r.Waits[0].Body()
+		}
+	case ListWaitlist:
+		body.Event, body.Next = r.Event.body(), r.Next
+		body.Waits = bodies(r.Waits, func(w *Wait) WaitBody {
+			return WaitBody{Customer: w.Customer, Position: w.Position}
+		})
 	}
 	return body
 }
 
+// fillSchedule adds a customer's bookings, holds and waits to a body, each with its caption.
+func (r *Result) fillSchedule(body *ResultBody) {
+	captions := make(map[EventKey]Caption, len(r.Captions))
+	for _, c := range r.Captions {
+		captions[c.Event] = c.Caption
+	}
+
+	body.Customer = r.Customer
+	body.Bookings = bodies(r.Bookings, func(event *EventKey) BookingBody {
+		return BookingBody{ID: event.ID, Type: event.Type, City: event.ID.City, Caption: captions[*event]}
+	})
+
+	body.Holds = bodies(r.Holds, (*Hold).Body)
+	for i := range r.Holds {
+		body.Holds[i].Caption = captions[r.Holds[i].Event]
+	}
+
+	body.Waits = bodies(r.Waits, (*Wait).Body)
+	for i := range r.Waits {
+		body.Waits[i].Caption = captions[r.Waits[i].Event]
+	}
+}
+
+// bodies converts a list. The result is never nil, so JSON shows it.
+func bodies[T, B any](list []T, body func(*T) B) []B {
+	converted := make([]B, len(list))
+	for i := range list {
+		converted[i] = body(&list[i])
+	}
+	return converted
+}
+
+// Body returns the event as clients see it.
+func (e EventView) Body() EventBody { return e.body() }
+
 func (e *EventView) body() EventBody {
-	return EventBody{
+	body := EventBody{
 		ID: e.Key.ID, Type: e.Key.Type, City: e.Key.ID.City,
 		Capacity: e.Capacity, Booked: e.Booked, Available: e.Available(),
+		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
 	}
+	if e.Details != nil {
+		body.Details = *e.Details
+	}
+	return body
 }
 
 // Problem is a refusal or a failure in JSON, as RFC 9457 has it.

@@ -3,6 +3,7 @@ package dems
 import (
 	"math"
 	"strconv"
+	"strings"
 )
 
 // Browse asks for a page of events, in chronological order. Its zero fields ask for everything. It
@@ -14,6 +15,7 @@ type Browse struct {
 	Available   bool     // only events with a free seat
 	After       EventKey // the last event of the page before
 	Limit       int      // 1 to MaxPage
+	Query       string   // a part of the title or the venue, in any letter case; it needs level 2
 }
 
 // ParseBrowse checks the parameters of a request for events. The error is always an *Error.
@@ -39,6 +41,11 @@ func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	}
 	if b.Limit = parseLimit(r.Limit); b.Limit == 0 {
 		return Browse{}, newError(MalformedRequest, wrongLimit)
+	}
+
+	b.Query = strings.TrimFunc(r.Query, isBlank)
+	if !validText(b.Query, MaxTitleCharacters, "") {
+		return Browse{}, newError(MalformedRequest, "q"+wrongTitle)
 	}
 	return b, nil
 }

@@ -8,13 +8,15 @@ type Description struct {
 	Name       string // in logs, and the operationId of OpenAPI
 	Permission Permission
 	Effect     Effect
+	Level      uint8 // that a cluster needs for it, if that is above 1
 
-	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released.
+	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released,
+	// except for ExtensionParameters.
 	Parameters ParameterSet
 	Optional   ParameterSet // those that a request may leave out
 
 	// Method and Path are the HTTP route. The path names parameters in braces. The other parameters
-	// are in the body of a PUT or a POST, and in the query otherwise.
+	// are in the body of a PUT or a POST, and in the query otherwise; preconditions are headers.
 	Method, Path string
 	Large        bool // the answer has no pages and can be large, so a front end makes few at once
 
@@ -58,22 +60,23 @@ var descriptions = [opCount]Description{
 		Name:       "addEvent",
 		Permission: ManagerOfCity,
 		Effect:     AddsOrChanges,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity) | ExtensionParameters,
+		Optional:   setOf(ParamCapacity) | ExtensionParameters, // the capacity only beside a detail
 		Method:     "PUT",
 		Path:       "/v1/events/{eventType}/{eventID}",
 		Lookup:     GetEvent,
-		rules:      []Code{CapacityBelowBooked},
+		rules:      []Code{PreconditionFailed, CapacityBelowBooked},
 	},
 	RemoveEvent: {
 		Name:       "removeEvent",
 		Permission: ManagerOfCity,
 		Effect:     Removes,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings),
-		Optional:   setOf(ParamBookings),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings, ParamIfMatch),
+		Optional:   setOf(ParamBookings, ParamIfMatch),
 		Method:     "DELETE",
 		Path:       "/v1/events/{eventType}/{eventID}",
 		Lookup:     GetEvent,
-		rules:      []Code{EventNotFound, HasBookings},
+		rules:      []Code{PreconditionFailed, EventNotFound, HasBookings},
 	},
 	ListEventAvailability: {
 		Name:       "listEventAvailability",
@@ -92,7 +95,7 @@ var descriptions = [opCount]Description{
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/bookings",
 		Lookup:     GetBooking,
-		rules:      []Code{EventNotFound, AlreadyBooked, EventFull, MonthlyLimit},
+		rules:      []Code{EventNotFound, AlreadyBooked, SalesClosed, EventFull, MonthlyLimit},
 	},
 	GetBookingSchedule: {
 		Name:       "getBookingSchedule",
@@ -120,7 +123,7 @@ var descriptions = [opCount]Description{
 		Parameters: setOf(ParamCustomerID, ParamNewEventID, ParamNewEventType, ParamOldEventID, ParamOldEventType),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/swaps",
-		rules:      []Code{NotBooked, SameEvent, EventNotFound, AlreadyBooked, EventFull, MonthlyLimit},
+		rules:      []Code{NotBooked, SameEvent, EventNotFound, AlreadyBooked, SalesClosed, EventFull, MonthlyLimit},
 	},
 	GetEvent: {
 		Name:       "getEvent",
@@ -161,6 +164,67 @@ var descriptions = [opCount]Description{
 		Path:       "/v1/events/{eventType}/{eventID}/removal",
 		Large:      true,
 		rules:      []Code{EventNotFound, HasBookings},
+	},
+	HoldSeat: {
+		Name:       "holdSeat",
+		Permission: CustomerOrManager,
+		Effect:     Adds,
+		Level:      2,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeconds),
+		Optional:   setOf(ParamSeconds),
+		Method:     "POST",
+		Path:       "/v1/customers/{customerID}/holds",
+		Lookup:     GetBookingSchedule,
+		rules: []Code{
+			EventNotFound, AlreadyBooked, AlreadyHeld, SalesClosed, EventFull, MonthlyLimit, TooManyHolds,
+		},
+	},
+	ReleaseHold: {
+		Name:       "releaseHold",
+		Permission: CustomerOrManager,
+		Effect:     Removes,
+		Level:      2,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Method:     "DELETE",
+		Path:       "/v1/customers/{customerID}/holds/{eventType}/{eventID}",
+		Lookup:     GetBookingSchedule,
+		rules:      []Code{NotHeld},
+	},
+	JoinWaitlist: {
+		Name:       "joinWaitlist",
+		Permission: CustomerOrManager,
+		Effect:     Adds,
+		Level:      2,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Method:     "POST",
+		Path:       "/v1/customers/{customerID}/waits",
+		Lookup:     GetBookingSchedule,
+		rules: []Code{
+			EventNotFound, AlreadyBooked, AlreadyHeld, AlreadyWaiting, SalesClosed, SeatsAvailable, MonthlyLimit,
+			WaitlistFull,
+		},
+	},
+	LeaveWaitlist: {
+		Name:       "leaveWaitlist",
+		Permission: CustomerOrManager,
+		Effect:     Removes,
+		Level:      2,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Method:     "DELETE",
+		Path:       "/v1/customers/{customerID}/waits/{eventType}/{eventID}",
+		Lookup:     GetBookingSchedule,
+		rules:      []Code{NotWaiting},
+	},
+	ListWaitlist: {
+		Name:       "listWaitlist",
+		Permission: ManagerOfCity,
+		Effect:     Reads,
+		Level:      2,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamLimit, ParamAfter),
+		Optional:   setOf(ParamLimit, ParamAfter),
+		Method:     "GET",
+		Path:       "/v1/events/{eventType}/{eventID}/waits",
+		rules:      []Code{EventNotFound},
 	},
 }
 
@@ -207,7 +271,7 @@ func (o Op) ForOwnCity() bool { return o.description().Permission == ManagerOfCi
 func (o Op) ForCustomer() bool { return o.Parameters().Has(ParamCustomerID) }
 
 // Refusals returns the codes with which the operation can be refused for its user, its parameters,
-// its idempotency key or the booking rules, in the order of their numbers.
+// its idempotency key, its level or the booking rules, in the order of their numbers.
 func (o Op) Refusals() []Code {
 	if !o.Valid() {
 		return nil
@@ -233,11 +297,19 @@ func (o Op) Refusals() []Code {
 		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused)
 	}
 
+	if d.Level > 1 || d.Parameters&ExtensionParameters != 0 {
+		codes = append(codes, UpgradeRequired)
+	}
+
 	slices.Sort(codes)
 	return slices.Compact(codes)
 }
 
 // Lookup returns the read that finds what the command adds or removes. Its Op is 0 if there is none.
 func (c *Command) Lookup() Command {
-	return Command{Op: c.Op.description().Lookup, Time: c.Time, By: c.By, Customer: c.Customer, Event: c.Event}
+	lookup := Command{Op: c.Op.description().Lookup, Time: c.Time, By: c.By, Customer: c.Customer}
+	if lookup.Op != GetBookingSchedule {
+		lookup.Event = c.Event
+	}
+	return lookup
 }

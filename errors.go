@@ -45,11 +45,21 @@ const (
 	UpgradeBlocked
 	UpgradeRequired
 	UnsafeChange
+	HistoryGone
+	PreconditionFailed
+	SalesClosed
+	AlreadyHeld
+	TooManyHolds
+	NotHeld
+	AlreadyWaiting
+	SeatsAvailable
+	WaitlistFull
+	NotWaiting
 	codeCount
 )
 
-// codes gives each code its name, its title and its advice. City logs have the advice, and their
-// digest is part of the state: nodes with different texts disagree.
+// codes gives each code its name, its title and its advice. At level 1, city logs have the advice,
+// and their digest is part of the state: nodes with different texts disagree.
 var codes = [codeCount]struct{ name, title, advice string }{
 	OK: {"ok", "Done", ""},
 	MalformedRequest: {"malformed_request", "Malformed request",
@@ -119,6 +129,26 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"This needs a higher level of the cluster; an operator raises it with demsctl cluster upgrade --yes."},
 	UnsafeChange: {"unsafe_change", "Unsafe change",
 		"The change would endanger the cluster, and nothing was changed; look at GET /v1/cluster."},
+	HistoryGone: {"history_gone", "History gone",
+		"The cluster does not have the changes after that position; start again from GET /v1/export."},
+	PreconditionFailed: {"precondition_failed", "Precondition failed",
+		"The event is not as the request expects, and nothing was changed; read it again."},
+	SalesClosed: {"sales_closed", "Sales closed",
+		"The event is not on sale now; its opens and closes say when it is."},
+	AlreadyHeld: {"already_held", "Already held",
+		"The customer holds a seat of this event already; book it or release it."},
+	TooManyHolds: {"too_many_holds", "Too many holds",
+		"The customer holds ten seats; book or release one of them first."},
+	NotHeld: {"not_held", "Not held",
+		"The customer holds no seat of this event; the hold may have expired."},
+	AlreadyWaiting: {"already_waiting", "Already waiting",
+		"The customer is on the waiting list of this event already; nothing needs to be done."},
+	SeatsAvailable: {"seats_available", "Seats available",
+		"The event has a free seat; book it instead of waiting."},
+	WaitlistFull: {"waitlist_full", "Waiting list full",
+		"The waiting list has 100000 customers; choose another event or ask again later."},
+	NotWaiting: {"not_waiting", "Not waiting",
+		"The customer is not on the waiting list of this event; look at the customer's schedule."},
 }
 
 // Valid reports whether the code exists.

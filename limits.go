@@ -12,15 +12,29 @@ const (
 	// MaxKeyBytes is the longest idempotency key, in bytes.
 	MaxKeyBytes = 128
 	// MaxKeys is how many idempotency keys the replicated state remembers. A new one replaces the
-	// oldest.
+	// oldest: from level 2 on, the oldest of the user who has most.
 	MaxKeys = 1_000_000
-	// KeyLifetime is how long a key is remembered, unless MaxKeys newer ones follow. It is measured
+	// KeyLifetime is how long a key is remembered, unless the table is full. It is measured
 	// by the times of commands.
 	KeyLifetime = 24 * time.Hour
 	// MaxPage is how many elements a page has at most, and DefaultPage how many it has unless the
 	// client says otherwise. A thousand events take 170 KB.
 	MaxPage     = 1000
 	DefaultPage = 100
+	// MaxTitleCharacters is the longest title, venue and search text, and MaxDescriptionCharacters the
+	// longest description, in Unicode code points.
+	MaxTitleCharacters       = 200
+	MaxDescriptionCharacters = 2000
+	// MaxHoldSeconds is the longest hold, and DefaultHoldSeconds its length unless the client says
+	// otherwise: enough for a payment.
+	MaxHoldSeconds     = 3600
+	DefaultHoldSeconds = 600
+	// MaxOfferSeconds is the longest time that a customer from the waiting list has to book: a week.
+	MaxOfferSeconds = 604_800
+	// MaxHolds is how many holds a customer may have, offers not counted, so nobody blocks many seats.
+	MaxHolds = 10
+	// MaxWaiting is how many customers a waiting list has at most.
+	MaxWaiting = 100_000
 	// MaxTokenLifetime is how long a token may be valid.
 	MaxTokenLifetime = 90 * 24 * time.Hour
 	// MaxCities is how many cities a cluster may have.

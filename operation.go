@@ -22,6 +22,11 @@ const (
 	GetBooking     // one booking of a customer
 	ListBookings   // a page of the bookings of an event
 	PreviewRemoval // what removeEvent would do now
+	HoldSeat
+	ReleaseHold
+	JoinWaitlist
+	LeaveWaitlist
+	ListWaitlist // a page of the waiting list of an event
 	opCount
 )
 
@@ -92,10 +97,48 @@ type Command struct {
 	// getBooking the type may be absent.
 	Event    EventKey      `json:"event,omitzero"`
 	OldEvent EventKey      `json:"oldEvent,omitzero"` // swaps only
-	Capacity uint32        `json:"capacity,omitzero"` // addEvent only, in seats
+	Capacity uint32        `json:"capacity,omitzero"` // addEvent only, in seats; 0 with a Patch keeps it
 	Bookings BookingPolicy `json:"bookings,omitzero"`
-	Limit    int           `json:"limit,omitzero"` // listBookings only: 1 to MaxPage
-	After    uint64        `json:"after,omitzero"` // listBookings only: Next of the page before
+	Limit    int           `json:"limit,omitzero"`   // listBookings and listWaitlist: 1 to MaxPage
+	After    uint64        `json:"after,omitzero"`   // listBookings and listWaitlist: Next of the page before
+	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat only: 1 to MaxHoldSeconds
+	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil changes no detail. It is never changed
+	If       Precondition  `json:"if,omitzero"`      // addEvent and removeEvent
+}
+
+// Extensions returns which of the ExtensionParameters the command uses.
+func (c *Command) Extensions() ParameterSet {
+	var set ParameterSet
+	if c.Patch != nil {
+		set = c.Patch.Set
+	}
+	if c.If.Exists || c.If.Revision != 0 {
+		set = set.With(ParamIfMatch)
+	}
+	if c.If.Absent {
+		set = set.With(ParamIfNoneMatch)
+	}
+	return set
+}
+
+// Level returns the level that a cluster needs for the command.
+func (c *Command) Level() uint8 {
+	if c.Extensions() != 0 {
+		return 2
+	}
+	return max(1, c.Op.description().Level)
+}
+
+// Advice returns what to do about a refusal of the command by the nodes. It is the code's advice,
+// unless that would mislead.
+func (c *Command) Advice(code Code) string {
+	switch {
+	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
+		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
+	case code == MalformedRequest && c.Patch != nil:
+		return "opens must precede closes; a field that the request leaves out keeps its value."
+	}
+	return code.Advice()
 }
 
 // Request is an operation as a client wrote it. Nothing is checked. It has many fields because each
@@ -113,6 +156,16 @@ type Request struct {
 	Available, Limit, After  string
 	Key                      string
 	KeyGiven                 bool // the client sent a key, perhaps an empty one
+
+	Title, Venue, Description string
+	StartTime, EndTime        string
+	Opens, Closes             string
+	OfferSeconds, Seconds     string // as JSON numbers
+	IfMatch, IfNoneMatch      string
+	Query                     string // q of browseEvents
+	// Given has the parameters that the client sent. It matters for those whose text is empty, as that
+	// of null is: such a detail is cleared, and such a capacity is refused.
+	Given ParameterSet
 }
 
 // Parse checks the syntax of a request and returns the command, without a time. It checks the user,
@@ -132,10 +185,13 @@ func (c Cities) Parse(r Request) (Command, error) {
 	command := Command{Op: op, By: by, Key: r.Key}
 	var wrong ParameterSet
 	for p := range op.Parameters().All() {
-		if !command.parseValue(p, *r.Field(p)) || !c.accepts(&command, p) {
+		text := *r.Field(p)
+		if !command.parseValue(p, text, text != "" || r.Given.Has(p)) {
 			wrong = wrong.With(p)
 		}
 	}
+
+	wrong |= c.refused(&command, op.Parameters())
 	if wrong != 0 {
 		p := firstChecked(wrong)
 		return Command{}, c.explain(p, *r.Field(p))
@@ -180,7 +236,7 @@ func (c Cities) Check(command *Command) Code {
 	switch {
 	case code != OK:
 		return code
-	case !command.Bookings.Valid():
+	case !command.Bookings.Valid(), command.Extensions()&^command.Op.Parameters() != 0:
 		return MalformedRequest
 	case command.Key != "" && !ValidKey(command.Key):
 		return InvalidIdempotencyKey
@@ -188,25 +244,31 @@ func (c Cities) Check(command *Command) Code {
 	return OK
 }
 
-// CheckParameters is the part of Check about the operation, the customer, the events and the
-// capacity. Without cities it accepts every city.
+// CheckParameters is the part of Check about the operation, the customer, the events, the
+// capacity and the details. Without cities it accepts every city.
 func (c Cities) CheckParameters(command *Command) Code {
 	if !command.Op.Valid() {
 		return MalformedRequest
 	}
-	return c.checkValues(command, command.Op.Parameters()&^setOf(ParamBookings, ParamLimit))
+	return c.checkValues(command, command.Op.Parameters()&^setOf(ParamBookings, ParamLimit, ParamSeconds))
 }
 
 // checkValues returns the refusal of the first wrong parameter in a set, or OK.
 func (c Cities) checkValues(command *Command, set ParameterSet) Code {
+	wrong := c.refused(command, set)
+	if wrong == 0 {
+		return OK
+	}
+	return cmp.Or(firstChecked(wrong).description().refusal, MalformedRequest)
+}
+
+// refused returns the parameters of a set whose values are not valid.
+func (c Cities) refused(command *Command, set ParameterSet) ParameterSet {
 	var wrong ParameterSet
 	for p := range set.All() {
 		if !c.accepts(command, p) {
 			wrong = wrong.With(p)
 		}
 	}
-	if wrong == 0 {
-		return OK
-	}
-	return cmp.Or(firstChecked(wrong).description().refusal, MalformedRequest)
+	return wrong
 }

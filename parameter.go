@@ -23,7 +23,25 @@ const (
 	ParamBookings
 	ParamLimit
 	ParamAfter
+	ParamTitle
+	ParamVenue
+	ParamDescription
+	ParamStartTime
+	ParamEndTime
+	ParamOpens
+	ParamCloses
+	ParamOfferSeconds
+	ParamIfMatch
+	ParamIfNoneMatch
+	ParamSeconds
 	parameterCount
+)
+
+const (
+	// PreconditionParameters are those of a Precondition.
+	PreconditionParameters ParameterSet = 1<<ParamIfMatch | 1<<ParamIfNoneMatch
+	// ExtensionParameters are the optional parameters that level 2 adds to operations of level 1.
+	ExtensionParameters = DetailParameters | PreconditionParameters
 )
 
 type parameterDescription struct {
@@ -48,7 +66,31 @@ var parameters = [parameterCount]parameterDescription{
 	ParamBookings:     {name: "bookings", refusal: MalformedRequest, advice: "bookings is rebook, cancel or refuse."},
 	ParamLimit:        {name: "limit", number: true, refusal: MalformedRequest, advice: wrongLimit},
 	ParamAfter:        {name: "after", refusal: MalformedRequest, advice: wrongAfter},
+
+	ParamTitle:        {name: "title", refusal: MalformedRequest, advice: "title" + wrongTitle},
+	ParamVenue:        {name: "venue", refusal: MalformedRequest, advice: "venue" + wrongTitle},
+	ParamDescription:  {name: "description", refusal: MalformedRequest, advice: wrongDescription},
+	ParamStartTime:    {name: "startTime", refusal: MalformedRequest, advice: "startTime" + wrongTimeOfDay},
+	ParamEndTime:      {name: "endTime", refusal: MalformedRequest, advice: "endTime" + wrongTimeOfDay},
+	ParamOpens:        {name: "opens", refusal: MalformedRequest, advice: "opens" + wrongInstant + "."},
+	ParamCloses:       {name: "closes", refusal: MalformedRequest, advice: "closes" + wrongInstant + ", later than opens."},
+	ParamOfferSeconds: {name: "offerSeconds", number: true, refusal: MalformedRequest, advice: wrongOfferSeconds},
+	ParamIfMatch:      {name: "ifMatch", refusal: MalformedRequest, advice: wrongIfMatch},
+	ParamIfNoneMatch:  {name: "ifNoneMatch", refusal: MalformedRequest, advice: wrongIfNoneMatch},
+	ParamSeconds:      {name: "seconds", number: true, refusal: MalformedRequest, advice: wrongSeconds},
 }
+
+const (
+	wrongTitle       = " is text of at most 200 characters, without line breaks or other control characters."
+	wrongDescription = "description is text of at most 2000 characters; line breaks and tabs are the only " +
+		"control characters allowed."
+	wrongTimeOfDay    = " is HH:MM from 00:00 to 23:59, as in 19:30."
+	wrongInstant      = " is an RFC 3339 time from 1970 on, with an offset, as in 2031-05-10T09:00:00-04:00"
+	wrongOfferSeconds = "offerSeconds is a whole number from 0 to 604800."
+	wrongIfMatch      = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
+	wrongIfNoneMatch  = "If-None-Match (ifNoneMatch) can only be *."
+	wrongSeconds      = "seconds is a whole number from 1 to 3600."
+)
 
 func (p Parameter) description() *parameterDescription {
 	if p >= parameterCount {
@@ -116,6 +158,28 @@ func (r *Request) Field(p Parameter) *string {
 		return &r.Limit
 	case ParamAfter:
 		return &r.After
+	case ParamTitle:
+		return &r.Title
+	case ParamVenue:
+		return &r.Venue
+	case ParamDescription:
+		return &r.Description
+	case ParamStartTime:
+		return &r.StartTime
+	case ParamEndTime:
+		return &r.EndTime
+	case ParamOpens:
+		return &r.Opens
+	case ParamCloses:
+		return &r.Closes
+	case ParamOfferSeconds:
+		return &r.OfferSeconds
+	case ParamIfMatch:
+		return &r.IfMatch
+	case ParamIfNoneMatch:
+		return &r.IfNoneMatch
+	case ParamSeconds:
+		return &r.Seconds
 	}
 	panic("dems: Request.Field lacks the parameter " + p.String())
 }
@@ -129,8 +193,12 @@ func (c *Command) event(p Parameter) *EventKey {
 }
 
 // parseValue sets a parameter and reports whether the text could be read. Empty text gives the
-// default, if there is one. Cities.accepts judges the value.
-func (c *Command) parseValue(p Parameter, text string) (ok bool) {
+// default, if there is one; given says whether the client sent it. Cities.accepts judges the value.
+func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
+	if DetailParameters.Has(p) {
+		return !given || c.parseDetail(p, text)
+	}
+
 	switch p {
 	case ParamCustomerID:
 		c.Customer, ok = ParseUserID(text)
@@ -140,8 +208,8 @@ func (c *Command) parseValue(p Parameter, text string) (ok bool) {
 		c.event(p).Type, ok = ParseEventType(text)
 		ok = ok || text == ""
 	case ParamCapacity:
-		capacity, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 32)
-		c.Capacity, ok = uint32(capacity), err == nil
+		c.Capacity, ok = parseCount(text)
+		ok = ok && c.Capacity != 0 || !given
 	case ParamBookings:
 		c.Bookings, ok = ParseBookingPolicy(text)
 	case ParamLimit:
@@ -150,13 +218,41 @@ func (c *Command) parseValue(p Parameter, text string) (ok bool) {
 	case ParamAfter:
 		after, err := strconv.ParseUint(text, 10, 64)
 		c.After, ok = after, err == nil || text == ""
+	case ParamIfMatch:
+		ok = c.If.parseMatch(text)
+	case ParamIfNoneMatch:
+		ok = c.If.parseNoneMatch(text)
+	case ParamSeconds:
+		c.Seconds, ok = DefaultHoldSeconds, true
+		if text != "" {
+			c.Seconds, ok = parseCount(text)
+		}
 	}
 	return ok
+}
+
+// parseDetail adds a field to the patch of a command that is being parsed.
+func (c *Command) parseDetail(p Parameter, text string) bool {
+	if c.Patch == nil {
+		c.Patch = new(Patch)
+	}
+
+	c.Patch.Set = c.Patch.Set.With(p)
+	return c.Patch.Details.parse(p, text)
+}
+
+func parseCount(text string) (uint32, bool) {
+	count, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 32)
+	return uint32(count), err == nil
 }
 
 // accepts reports whether a parameter has a valid value. The state machine decides by it, so the
 // answer for a value must never change. Without cities it accepts every city.
 func (c Cities) accepts(command *Command, p Parameter) bool {
+	if DetailParameters.Has(p) {
+		return command.Patch == nil || command.Patch.Details.accepts(p)
+	}
+
 	switch p {
 	case ParamCustomerID:
 		customer := command.Customer
@@ -168,19 +264,24 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		eventType := command.event(p).Type
 		return eventType.Valid() || eventType == 0 && command.Op.description().Optional.Has(p)
 	case ParamCapacity:
-		return command.Capacity >= 1 && command.Capacity <= MaxCapacity
+		return command.Capacity >= 1 && command.Capacity <= MaxCapacity || command.keepsCapacity()
 	case ParamBookings:
 		return command.Bookings.Valid()
 	case ParamLimit:
 		return command.Limit >= 1 && command.Limit <= MaxPage
-	case ParamAfter:
+	case ParamAfter, ParamIfMatch, ParamIfNoneMatch:
 		return true
+	case ParamSeconds:
+		return command.Seconds >= 1 && command.Seconds <= MaxHoldSeconds
 	}
 	return false
 }
 
-// appendValue appends the canonical text of a parameter, or nothing for an identifier that is absent
-// or malformed. The text has only letters, digits and minus signs, so it needs no escaping.
+// keepsCapacity reports whether an addEvent changes details only.
+func (c *Command) keepsCapacity() bool { return c.Capacity == 0 && c.Patch != nil && c.Patch.Set != 0 }
+
+// appendValue appends the canonical text of a parameter, or nothing for one that is absent or a
+// malformed identifier. It does not handle details, so the text needs no escaping.
 func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	switch p {
 	case ParamCustomerID:
@@ -194,21 +295,39 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
 		return append(dst, c.event(p).Type.String()...)
 	case ParamCapacity:
-		return strconv.AppendUint(dst, uint64(c.Capacity), 10)
+		if !c.keepsCapacity() {
+			return strconv.AppendUint(dst, uint64(c.Capacity), 10)
+		}
 	case ParamBookings:
 		return append(dst, c.Bookings.String()...)
 	case ParamLimit:
 		return strconv.AppendInt(dst, int64(c.Limit), 10)
 	case ParamAfter:
 		return strconv.AppendUint(dst, c.After, 10)
+	case ParamIfMatch:
+		return c.If.appendMatch(dst)
+	case ParamIfNoneMatch:
+		if c.If.Absent {
+			return append(dst, '*')
+		}
+	case ParamSeconds:
+		if c.Seconds != 0 {
+			return strconv.AppendUint(dst, uint64(c.Seconds), 10)
+		}
 	}
 	return dst
 }
 
 // AppendMembers appends parameters as members of a JSON object, each after a comma. It leaves out
-// identifiers that are absent or malformed. City logs have these bytes, so they must never change.
+// what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
+// have these bytes, so they must never change.
 func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 	for p := range set.All() {
+		if DetailParameters.Has(p) {
+			dst = c.Patch.appendMember(dst, p)
+			continue
+		}
+
 		member := len(dst)
 		dst = append(dst, `,"`...)
 		dst = append(dst, p.String()...)

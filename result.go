@@ -18,11 +18,15 @@ const (
 	Cancelled
 	Swapped
 	Rebooked // a booking of a removed event
+	Held
+	Released
+	Waiting
+	Left // the waiting list
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
-	"swapped", "rebooked"}
+	"swapped", "rebooked", "held", "released", "waiting", "left"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }
@@ -46,10 +50,14 @@ type EventView struct {
 	Key      EventKey `json:"key"`
 	Capacity uint32   `json:"capacity"`
 	Booked   uint32   `json:"booked"`
+	Held     uint32   `json:"held,omitzero"`
+	Waiting  uint32   `json:"waiting,omitzero"`
+	Revision uint64   `json:"revision,omitzero"` // 0 at level 1
+	Details  *Details `json:"details,omitzero"`  // nil if none is set
 }
 
 // Available returns the number of free seats.
-func (e EventView) Available() uint32 { return e.Capacity - e.Booked }
+func (e EventView) Available() uint32 { return e.Capacity - e.Booked - e.Held }
 
 // Affected is the outcome for one booking of a removed event.
 type Affected struct {
@@ -85,7 +93,16 @@ type Result struct {
 	Events   []EventView `json:"events,omitzero"`
 	Bookings []EventKey  `json:"bookings,omitzero"`
 	Seats    []Seat      `json:"seats,omitzero"` // listBookings, in booking order
-	Next     uint64      `json:"next,omitzero"`  // listBookings: Number of the last seat, if there are more
+	Next     uint64      `json:"next,omitzero"`  // listBookings, listWaitlist: After of the next page, if there is one
+	// Holds has the one hold of holdSeat and releaseHold, or those of a schedule in chronological order.
+	Holds []Hold `json:"holds,omitzero"`
+	// Waits has the one wait of joinWaitlist and leaveWaitlist, those of a schedule in chronological
+	// order, or a page of listWaitlist.
+	Waits []Wait `json:"waits,omitzero"`
+	// Released has the holds and waits that removeEvent ends, or that previewRemoval would.
+	Released []SeatEffect `json:"released,omitzero"`
+	// Captions has those events of a schedule that have one, each once.
+	Captions []EventCaption `json:"captions,omitzero"`
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -95,7 +112,7 @@ func (r *Result) Text(command *Command) string { return string(r.AppendText(nil,
 // AppendText appends the sentence of Text to dst. It has no characters that JSON escapes.
 func (r *Result) AppendText(dst []byte, command *Command) []byte {
 	if r.Code != OK {
-		return append(dst, r.Code.Advice()...)
+		return append(dst, command.Advice(r.Code)...)
 	}
 	switch command.Op {
 	case AddEvent:
@@ -125,12 +142,24 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		dst = append(r.Event.Key.AppendText(dst), ": "...)
 		dst = append(strconv.AppendUint(dst, uint64(r.Event.Available()), 10), " of "...)
 		return append(strconv.AppendUint(dst, uint64(r.Event.Capacity), 10), " seats available."...)
+	case HoldSeat:
+		return appendSeat(append(dst, "Held "...), command.Event, command.Customer)
+	case ReleaseHold:
+		return appendSeat(append(dst, "Released "...), command.Event, command.Customer)
+	case JoinWaitlist:
+		return appendSeat(append(dst, "Joined the waiting list of "...), command.Event, command.Customer)
+	case LeaveWaitlist:
+		return appendSeat(append(dst, "Left the waiting list of "...), command.Event, command.Customer)
+	case ListWaitlist:
+		return append(strconv.AppendInt(dst, int64(len(r.Waits)), 10), " waiting."...)
 	}
 	return dst
 }
 
 // appendBooking appends the event and the customer.
-func (r *Result) appendBooking(dst []byte) []byte {
-	dst = append(r.Booking.AppendText(dst), " for "...)
-	return append(r.Customer.AppendText(dst), '.')
+func (r *Result) appendBooking(dst []byte) []byte { return appendSeat(dst, r.Booking, r.Customer) }
+
+func appendSeat(dst []byte, event EventKey, customer UserID) []byte {
+	dst = append(event.AppendText(dst), " for "...)
+	return append(customer.AppendText(dst), '.')
 }

@@ -5,6 +5,7 @@ import "strings"
 // Places says where an HTTP request has the parameters of an operation.
 type Places struct {
 	Path, Query, Body ParameterSet
+	Header            ParameterSet // see Precondition.Headers
 }
 
 // route is a path template, taken apart once so that requests need not search it.
@@ -39,7 +40,9 @@ func parseRoute(d *Description) route {
 		r.segments = append(r.segments, next)
 	}
 
-	others := d.Parameters &^ r.places.Path
+	r.places.Header = d.Parameters & PreconditionParameters
+
+	others := d.Parameters &^ r.places.Path &^ r.places.Header
 	if d.Method == "PUT" || d.Method == "POST" {
 		r.places.Body = others
 	} else {

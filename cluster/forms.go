@@ -27,11 +27,21 @@ func AppendEntry(dst []byte, entry *Entry) []byte {
 	start := len(dst)
 	c := NewWriter(append(dst, entryVersion))
 	entryFields(c, entry)
-	return binary.LittleEndian.AppendUint32(c.data, crc32.Checksum(c.data[start:], castagnoli))
+
+	data := binary.LittleEndian.AppendUint32(c.data, crc32.Checksum(c.data[start:], castagnoli))
+	if entry.Time.IsZero() {
+		return data
+	}
+	return append(data[:start], Stamp(data[start:], entry.Time)...)
 }
 
 // DecodeEntry is the inverse of AppendEntry. The entry shares no memory with data.
 func DecodeEntry(data []byte) (Entry, error) {
+	data, stamp, err := unstamp(data)
+	if err != nil {
+		return Entry{}, fmt.Errorf("stamp of an entry: %w", err)
+	}
+
 	if len(data) > MaxEntryBytes {
 		return Entry{}, fmt.Errorf("entry of %d bytes, at most %d: %w", len(data), MaxEntryBytes, ErrMalformed)
 	}
@@ -42,7 +52,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(data[len(data)-4:]) {
 		return Entry{}, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
 	}
-	c, entry := NewReader(body[1:]), Entry{}
+	c, entry := NewReader(body[1:]), Entry{Time: stamp}
 	if entryFields(c, &entry); c.Finish() != nil {
 		return Entry{}, fmt.Errorf("entry: %w", c.Err())
 	}
@@ -51,6 +61,8 @@ func DecodeEntry(data []byte) (Entry, error) {
 
 func entryFields(c *Codec, entry *Entry) {
 	Byte(c, &entry.Kind)
+	c.Check(entry.Kind == BatchEntry || entry.Time.IsZero() == (entry.Kind != TimeEntry), "a stamp too many or too few")
+
 	switch entry.Kind {
 	case BatchEntry:
 		batchFields(c, &entry.Batch)
@@ -71,6 +83,7 @@ func entryFields(c *Codec, entry *Entry) {
 		RevocationFields(c, &entry.Revocation)
 	case ChangeEntry:
 		ChangeFields(c, &entry.Change)
+	case TimeEntry:
 	default:
 		c.Check(false, "unknown kind of entry")
 	}
@@ -86,14 +99,25 @@ func batchFields(c *Codec, batch *Batch) {
 // CommandFields are the common fields of all commands, then the parameters of the operation. The
 // command is not checked; Cities.Check does that.
 func CommandFields(c *Codec, command *dems.Command) {
-	Byte(c, &command.Op)
+	first := uint8(command.Op)
+	if command.Extensions() != 0 {
+		first |= extendedOp
+	}
+	Byte(c, &first)
+	if c.reading {
+		command.Op = dems.Op(first &^ extendedOp)
+	}
+
 	c.Check(command.Op.Valid(), "unknown operation")
 	c.Time(&command.Time)
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
 
-	for p := range command.Op.Parameters().All() {
+	for p := range (command.Op.Parameters() &^ dems.ExtensionParameters).All() {
 		parameterFields(c, command, p)
+	}
+	if first&extendedOp != 0 {
+		extensionFields(c, command)
 	}
 }
 
@@ -116,6 +140,8 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		Integer(c, &command.Limit, dems.MaxPage)
 	case dems.ParamAfter:
 		c.Uint(&command.After)
+	case dems.ParamSeconds:
+		Integer(c, &command.Seconds, dems.MaxHoldSeconds)
 	default:
 		c.Check(false, "no encoding for the parameter "+p.String())
 	}

@@ -21,9 +21,11 @@ const (
 	MaxRegistrations = 256
 	// MaxNodes is how many nodes a cluster can grow to. Every node sends its votes to every other.
 	MaxNodes = 15
-	// MaxEntryBytes is the largest log entry, in bytes: MaxBatchCommands of the largest commands
-	// fit.
+	// MaxEntryBytes is the largest log entry, in bytes, without its stamp: MaxBatchCommands commands
+	// without details fit.
 	MaxEntryBytes = 512 << 10
+	// MaxBatchBytes is how large the CommandBytes of a batch may be together.
+	MaxBatchBytes = MaxEntryBytes - 1<<10
 	// MaxNameBytes is the longest ID, address or version in a registration, in bytes.
 	MaxNameBytes = 255
 	// MaxQueries is how many queries one request to a node carries.

@@ -38,7 +38,8 @@ const (
 	ReplacementEntry      EntryKind = 6
 	RestoreEntry          EntryKind = 7 // first entry of a restored cluster; never proposed
 	RevocationEntry       EntryKind = 8
-	ChangeEntry           EntryKind = 9 // level 2, and the raise to it
+	ChangeEntry           EntryKind = 9  // level 2, and the raise to it
+	TimeEntry             EntryKind = 10 // level 2: ends the holds and waiting lists that are due
 )
 
 // Entry is one entry of the replicated log. Only the field for its kind is used.
@@ -52,6 +53,7 @@ type Entry struct {
 	Revocation   Revocation
 	Change       Change
 	Backup       BackupID // RestoreEntry: the backup
+	Time         Time     // from Stamp: a TimeEntry has it, and a batch may
 }
 
 // Batch is commands that a front end proposes together. Session and Number identify it. A batch

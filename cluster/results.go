@@ -55,19 +55,34 @@ const (
 	hasEvents
 	hasBookings
 	hasSeats
+	hasExtendedViews // every event view has the fields of level 2
+	hasHolds
+	hasWaits
+	hasReleased
+	hasCaptions
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
 	for i, there := range [...]bool{
 		r.Replayed, r.Event != dems.EventView{}, r.Booking != dems.EventKey{}, r.Old != dems.EventKey{},
 		r.Customer != dems.UserID{}, len(r.Affected) > 0, len(r.Events) > 0, len(r.Bookings) > 0,
-		len(r.Seats) > 0,
+		len(r.Seats) > 0, extendedViews(r), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
+		len(r.Captions) > 0,
 	} {
 		if there {
 			flags |= 1 << i
 		}
 	}
 	return flags
+}
+
+func extendedViews(r *dems.Result) bool {
+	for i := range r.Events {
+		if isExtendedView(&r.Events[i]) {
+			return true
+		}
+	}
+	return isExtendedView(&r.Event)
 }
 
 // ResultFields are the common fields of all results, then those that are not empty.
@@ -80,8 +95,10 @@ func ResultFields(c *Codec, r *dems.Result) {
 	c.Uint(&r.Sequence)
 	Byte(c, &r.Type)
 	c.Check(r.Type == 0 || r.Type.Valid(), "unknown event type")
+
+	extended := flags&hasExtendedViews != 0
 	if flags&hasEvent != 0 {
-		eventViewFields(c, &r.Event)
+		viewFields(c, &r.Event, extended)
 	}
 	if flags&hasBooking != 0 {
 		c.Event(&r.Booking)
@@ -96,18 +113,47 @@ func ResultFields(c *Codec, r *dems.Result) {
 		List(c, &r.Affected, math.MaxInt32, 7, affectedFields)
 	}
 	if flags&hasEvents != 0 {
-		List(c, &r.Events, math.MaxInt32, 10, eventViewFields)
+		List(c, &r.Events, math.MaxInt32, 10, func(c *Codec, e *dems.EventView) { viewFields(c, e, extended) })
 	}
 	if flags&hasBookings != 0 {
 		List(c, &r.Bookings, math.MaxInt32, 8, (*Codec).Event)
 	}
 	if flags&hasSeats != 0 {
 		List(c, &r.Seats, dems.MaxPage, 7, seatFields)
+	}
+	if flags >= hasHolds {
+		boxOfficeFields(c, r, flags)
+	}
+	if flags&(hasSeats|hasWaits) != 0 {
 		c.Uint(&r.Next)
 	}
+
 	if c.reading {
 		r.Replayed = flags&hasReplayed != 0
 		c.Check(flags == flagsOf(r), "an empty field or an empty list")
+	}
+}
+
+func boxOfficeFields(c *Codec, r *dems.Result, flags uint64) {
+	if flags&hasHolds != 0 {
+		List(c, &r.Holds, math.MaxInt32, 16, HoldFields)
+	}
+	if flags&hasWaits != 0 {
+		List(c, &r.Waits, math.MaxInt32, 15, WaitFields)
+	}
+	if flags&hasReleased != 0 {
+		List(c, &r.Released, math.MaxInt32, 16, SeatEffectFields)
+	}
+	if flags&hasCaptions != 0 {
+		List(c, &r.Captions, math.MaxInt32, 12, captionFields)
+	}
+}
+
+func viewFields(c *Codec, e *dems.EventView, extended bool) {
+	if extended {
+		extendedViewFields(c, e)
+	} else {
+		eventViewFields(c, e)
 	}
 }
 

@@ -152,6 +152,10 @@ func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
 // longer, refused ones too. So when the disk for them runs short as well, only commands that remove
 // something are ordered.
 func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
+	if err := c.admit(ctx, &command); err != nil {
+		return Reply{}, err
+	}
+
 	short := c.members.view().short
 	if short != "" && c.adds(ctx, command) || short == cluster.LogDisk && !c.removes(ctx, command) {
 		return Reply{}, dems.Errorf(dems.Unavailable,
@@ -184,13 +188,25 @@ func (c *Core) removes(ctx context.Context, command dems.Command) bool {
 		return false
 	}
 
-	found := reply.Result.Code == dems.OK || reply.Result.Code == dems.AmbiguousEventType
-	return found && (command.Bookings != dems.Refuse || reply.Result.Event.Booked == 0)
+	result := &reply.Result
+	switch command.Op {
+	case dems.ReleaseHold:
+		return slices.ContainsFunc(result.Holds, func(h dems.Hold) bool { return h.Event == command.Event })
+	case dems.LeaveWaitlist:
+		return slices.ContainsFunc(result.Waits, func(w dems.Wait) bool { return w.Event == command.Event })
+	}
+
+	found := result.Code == dems.OK || result.Code == dems.AmbiguousEventType
+	return found && (command.Bookings != dems.Refuse || result.Event.Booked+result.Event.Held == 0)
 }
 
 // Read implements Cluster. If the data changes so fast that no majority answers for the same
 // version, the read is ordered through the log like a write. A list is too long for the log.
 func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
+	if err := c.admit(ctx, &command); err != nil {
+		return Reply{}, err
+	}
+
 	query := cluster.Query{Kind: cluster.OperationQuery, Log: true, Command: command}
 	encoded, reply, err := c.reader.read(ctx, query)
 	switch {
@@ -237,6 +253,12 @@ func (c *Core) readInOrder(ctx context.Context, command dems.Command) (Reply, er
 // Browse implements Cluster. Nodes answer with events of a moment ago, so they agree although the
 // data changes.
 func (c *Core) Browse(ctx context.Context, browse dems.Browse) (Reply, error) {
+	if browse.Query != "" {
+		if err := c.requireLevel(ctx, cluster.Level2); err != nil {
+			return Reply{}, err
+		}
+	}
+
 	reply, err := c.readSettled(ctx, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse})
 	reply.Sequence = reply.Result.Sequence
 	return reply, err

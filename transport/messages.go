@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"time"
+	"unicode/utf8"
 
 	"dems"
 	"dems/cluster"
@@ -106,8 +107,25 @@ func queriesFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	c.Check(len(batch.Queries) > 0, "no queries")
 }
 
+// searchQuery is the kind with which a BrowseQuery is sent that has a text to search for.
+const searchQuery = cluster.ListQuery + 1
+
 func queryFields(c *cluster.Codec, query *cluster.Query) {
-	cluster.Integer(c, &query.Kind, int(cluster.ListQuery))
+	kind := query.Kind
+	if kind == cluster.BrowseQuery && query.Browse.Query != "" {
+		kind = searchQuery
+	}
+	cluster.Integer(c, &kind, int(searchQuery))
+
+	if kind == searchQuery {
+		cluster.Text(c, &query.Browse.Query, dems.MaxTitleCharacters*utf8.UTFMax)
+		c.Check(query.Browse.Query != "", "a search for nothing")
+		kind = cluster.BrowseQuery
+	}
+	if c.Reading() {
+		query.Kind = kind
+	}
+
 	c.Flag(&query.Log)
 	switch query.Kind {
 	case cluster.OperationQuery, cluster.ListQuery:

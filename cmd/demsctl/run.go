@@ -119,6 +119,8 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	root.AddCommand(p.registryCommand(), p.clusterCommand(), p.incidentsCommand(), p.logCommand(), p.snapshotCommand(),
 		p.faultCommand(), p.shellCommand(), p.benchCommand(), p.drillCommand(), p.tokenCommand(), p.revokeCommand(),
 		p.revocationsCommand(), p.cityCommand())
+	root.AddCommand(p.sheetCommands()...)
+	root.AddCommand(p.historyCommands()...)
 	commandline.Finish(root, commandline.Version(version))
 	return root
 }

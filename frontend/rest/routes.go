@@ -55,7 +55,7 @@ func routes() []route {
 			forManagers = append(forManagers, operationRoute(op))
 		}
 	}
-	return slices.Concat(forCustomers, forManagers, otherRoutes())
+	return slices.Concat(forCustomers, forManagers, otherRoutes(), feedRoutes(), batchRoutes(), historyRoutes())
 }
 
 // otherRoutes returns the routes that no dems.Op describes.

@@ -77,8 +77,19 @@ func Command(t *rapid.T) dems.Command {
 			c.Limit = rapid.IntRange(1, dems.MaxPage).Draw(t, "limit")
 		case dems.ParamAfter:
 			c.After = rapid.Uint64().Draw(t, "after")
+		case dems.ParamSeconds:
+			c.Seconds = rapid.Uint32Range(1, dems.MaxHoldSeconds).Draw(t, "seconds")
+		case dems.ParamIfMatch:
+			c.If.Revision = rapid.Uint64Range(0, 2).Draw(t, "revision")
+			c.If.Exists = c.If.Revision == 0 && rapid.Bool().Draw(t, "exists")
+		case dems.ParamIfNoneMatch:
+			c.If.Absent = rapid.Bool().Draw(t, "absent")
+		case dems.ParamTitle:
+			c.Patch = Maybe(t, "patch", Patch)
 		default:
-			t.Fatalf("draw.Command lacks the parameter %s", p)
+			if !dems.DetailParameters.Has(p) {
+				t.Fatalf("draw.Command lacks the parameter %s", p)
+			}
 		}
 	}
 	return c
@@ -86,7 +97,11 @@ func Command(t *rapid.T) dems.Command {
 
 func EventView(t *rapid.T) dems.EventView {
 	capacity := rapid.Uint32Range(1, dems.MaxCapacity).Draw(t, "capacity")
-	return dems.EventView{Key: Event(t), Capacity: capacity, Booked: rapid.Uint32Range(0, capacity).Draw(t, "booked")}
+	view := dems.EventView{Key: Event(t), Capacity: capacity, Booked: rapid.Uint32Range(0, capacity).Draw(t, "booked")}
+	if rapid.Bool().Draw(t, "level 2") {
+		extend(t, &view)
+	}
+	return view
 }
 
 func Affected(t *rapid.T) dems.Affected {
@@ -122,7 +137,7 @@ func Result(t *rapid.T) dems.Result {
 	seats := List(t, "seats", Seat)
 	return dems.Result{
 		Code:     rapid.SampledFrom(append(dems.Codes(), dems.OK)).Draw(t, "code"),
-		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Rebooked)).Draw(t, "outcome")),
+		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Left)).Draw(t, "outcome")),
 		Replayed: rapid.Bool().Draw(t, "replayed"),
 		Sequence: rapid.Uint64().Draw(t, "sequence"),
 		Event:    Maybe(t, "event", EventView),
@@ -135,5 +150,9 @@ func Result(t *rapid.T) dems.Result {
 		Bookings: List(t, "bookings", Event),
 		Seats:    seats,
 		Next:     rapid.Uint64Range(0, uint64(len(seats))).Draw(t, "next"),
+		Holds:    List(t, "holds", Hold),
+		Waits:    List(t, "waits", Wait),
+		Released: List(t, "released", SeatEffect),
+		Captions: List(t, "captions", Caption),
 	}
 }

@@ -7,14 +7,14 @@ import (
 )
 
 // ExampleRequest returns a request for an operation in which every parameter has a canonical value
-// other than its default.
+// other than its default, except for the dems.ExtensionParameters.
 func ExampleRequest(op dems.Op) dems.Request {
 	return dems.Request{
 		Op: op.String(), By: "TORM0001", CustomerID: "MTLC0002",
 		EventID: "TORM100519", EventType: "seminar",
 		NewEventID: "MTLA110519", NewEventType: "conference",
 		OldEventID: "OTWE120519", OldEventType: "tradeshow",
-		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16",
+		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90",
 	}
 }
 
@@ -27,4 +27,14 @@ func Example(t testing.TB, op dems.Op) dems.Command {
 		t.Fatalf("draw.ExampleRequest for operation %d (%s) is refused: %v", op, op, err)
 	}
 	return command
+}
+
+// ExtendedRequest is ExampleRequest with the dems.ExtensionParameters. No event meets its preconditions.
+func ExtendedRequest(op dems.Op) dems.Request {
+	r := ExampleRequest(op)
+	r.Title, r.Venue, r.Description = `Café "Zoë"; 東京`, "<Hall 1>", "One line,\nand another."
+	r.StartTime, r.EndTime, r.OfferSeconds = "09:00", "11:30", "300"
+	r.Opens, r.Closes = "2019-01-01T10:00:00Z", "2019-05-10T08:30:00.5Z"
+	r.IfMatch, r.IfNoneMatch = "7", "*"
+	return r
 }

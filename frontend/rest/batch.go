@@ -1,0 +1,4 @@
+package rest
+
+// batchRoutes returns the route of batch streams.
+func batchRoutes() []route { return nil }

@@ -1,0 +1,84 @@
+package draw
+
+import (
+	"time"
+
+	"pgregory.net/rapid"
+
+	"dems"
+)
+
+// Text draws a title with characters that JSON, HTML and spreadsheets treat specially.
+func Text(t *rapid.T) string {
+	return rapid.StringOfN(rapid.RuneFrom([]rune(`aZ =+'"\<>;,é東😀`)), 1, 20, -1).Draw(t, "text")
+}
+
+// TimeOfDay draws a time that is set.
+func TimeOfDay(t *rapid.T) dems.TimeOfDay {
+	return dems.NewTimeOfDay(rapid.IntRange(0, 23).Draw(t, "hour"), rapid.IntRange(0, 59).Draw(t, "minute"))
+}
+
+// Details draws valid details, of which any may be missing.
+func Details(t *rapid.T) dems.Details {
+	opens := Time(t)
+	return dems.Details{
+		Title:        Maybe(t, "title", Text),
+		Venue:        Maybe(t, "venue", Text),
+		Description:  Maybe(t, "description", func(t *rapid.T) string { return Text(t) + "\n" + Text(t) }),
+		StartTime:    Maybe(t, "startTime", TimeOfDay),
+		EndTime:      Maybe(t, "endTime", TimeOfDay),
+		Opens:        Maybe(t, "opens", func(*rapid.T) time.Time { return opens }),
+		Closes:       Maybe(t, "closes", func(*rapid.T) time.Time { return opens.Add(time.Hour) }),
+		OfferSeconds: rapid.Uint32Range(0, dems.MaxOfferSeconds).Draw(t, "offerSeconds"),
+	}
+}
+
+// Patch draws a patch that sets some details and clears some.
+func Patch(t *rapid.T) *dems.Patch {
+	cleared := rapid.ByteRange(byte(dems.ParamTitle), byte(dems.ParamOfferSeconds)).Draw(t, "cleared")
+	return dems.NewPatch(Details(t), dems.Parameter(cleared))
+}
+
+// extend gives a view the fields of level 2.
+func extend(t *rapid.T, view *dems.EventView) {
+	view.Revision = rapid.Uint64Min(1).Draw(t, "revision")
+	view.Held = rapid.Uint32Range(0, view.Available()).Draw(t, "held")
+	view.Waiting = rapid.Uint32Range(0, dems.MaxWaiting).Draw(t, "waiting")
+
+	details := Details(t)
+	if details != (dems.Details{}) {
+		view.Details = &details
+	}
+}
+
+// Hold draws a hold or an offer.
+func Hold(t *rapid.T) dems.Hold {
+	return dems.Hold{
+		Customer: User(t, dems.Customer), Event: Event(t), Expires: Time(t), Offer: rapid.Bool().Draw(t, "offer"),
+	}
+}
+
+// Wait draws a place on a waiting list.
+func Wait(t *rapid.T) dems.Wait {
+	position := rapid.Uint32Range(1, dems.MaxWaiting).Draw(t, "position")
+	return dems.Wait{Customer: User(t, dems.Customer), Event: Event(t), Position: position}
+}
+
+// SeatEffect draws an effect of any outcome and reason.
+func SeatEffect(t *rapid.T) dems.SeatEffect {
+	effect := dems.SeatEffect{
+		Customer: User(t, dems.Customer), Event: Event(t),
+		Outcome: rapid.SampledFrom([]dems.Outcome{dems.Booked, dems.Held, dems.Released, dems.Left}).Draw(t, "outcome"),
+		Reason:  dems.Reason(rapid.ByteRange(1, byte(dems.ReasonEventRemoved)).Draw(t, "reason")),
+	}
+	if effect.Outcome == dems.Held {
+		effect.Expires = Time(t)
+	}
+	return effect
+}
+
+// Caption draws the caption of an event.
+func Caption(t *rapid.T) dems.EventCaption {
+	details := Details(t)
+	return dems.EventCaption{Event: Event(t), Caption: details.Caption()}
+}
