@@ -1,0 +1,98 @@
+package dems
+
+import (
+	"slices"
+	"time"
+)
+
+// Change is one successful operation, or something that time did, with all its consequences. To follow
+// the state, apply the operation, then Affected, then Effects. Its lists are shared, so they must not
+// be changed.
+type Change struct {
+	ID Position
+	// Command is the operation. A cancellation has its event's type, and addEvent the capacity that it
+	// leaves. A timed change has no operation and no user.
+	Command
+	Timed    Timed
+	Outcome  Outcome
+	Position uint32     // joinWaitlist: the place on the list
+	Revision uint64     // addEvent: the one that it gives the event
+	Expires  time.Time  // holdSeat
+	Affected []Affected // removeEvent, in booking order
+	Effects  []SeatEffect
+}
+
+// Timed names a change that no request has caused.
+type Timed string
+
+// The timed changes.
+const (
+	ExpireHold Timed = "expireHold"
+	CloseSales Timed = "closeSales"
+)
+
+// Name returns the name of the operation, or that of the timed change.
+func (c *Change) Name() string {
+	if c.Timed != "" {
+		return string(c.Timed)
+	}
+	return c.Op.String()
+}
+
+// SeenBy returns the change as a customer may see it. It names no other customer, and has neither the
+// key of another user nor the parameters of another customer's operation.
+func (c *Change) SeenBy(customer UserID) Change {
+	seen := *c
+	if c.By != customer {
+		seen.Key, seen.If = "", Precondition{}
+	}
+	if c.Customer != customer && c.Customer != (UserID{}) {
+		seen = Change{ID: c.ID, Command: Command{Op: c.Op, Time: c.Time}, Timed: c.Timed, Outcome: c.Outcome}
+	}
+
+	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
+	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
+	return seen
+}
+
+// kept returns a new list of the elements that meet a condition.
+func kept[T any](list []T, keep func(T) bool) (some []T) {
+	for _, element := range list {
+		if keep(element) {
+			some = append(some, element)
+		}
+	}
+	return some
+}
+
+// ChangeFilter selects changes. Its zero fields select everything.
+type ChangeFilter struct {
+	City     City // of the event
+	Type     EventType
+	ID       EventID
+	Customer UserID
+}
+
+// IsZero reports whether the filter selects all changes.
+func (f ChangeFilter) IsZero() bool { return f == ChangeFilter{} }
+
+// Matches reports whether a change touches a selected event for the selected customer. Both are
+// judged together, so a customer learns nothing from filters about events that others have touched.
+func (f *ChangeFilter) Matches(c *Change) bool {
+	if f.selects(c.Customer, c.Event) || c.Op == SwapEvent && f.selects(c.Customer, c.OldEvent) {
+		return true
+	}
+
+	isAffected := func(a Affected) bool {
+		return f.selects(a.Customer, c.Event) || a.Outcome == Rebooked && f.selects(a.Customer, a.Event)
+	}
+	isEffect := func(e SeatEffect) bool { return f.selects(e.Customer, e.Event) }
+	return slices.ContainsFunc(c.Affected, isAffected) || slices.ContainsFunc(c.Effects, isEffect)
+}
+
+func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {
+	return (f.Customer == customer || f.Customer == UserID{}) &&
+		(f.City == event.ID.City || f.City == City{}) &&
+		(f.Type == event.Type || f.Type == 0) &&
+		(f.ID == event.ID || f.ID == EventID{})
+}

@@ -1,0 +1,233 @@
+package dems
+
+import (
+	"encoding/json"
+	"strconv"
+	"time"
+)
+
+// timedParameters are the parameters that a timed change can have.
+var timedParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType)
+
+// AppendJSON appends the change as the feed shows it. A removal can affect a million bookings, so
+// spill, unless it is nil, is called between the elements of lists. It returns where to go on appending.
+func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
+	dst = append(c.ID.AppendText(append(dst, `{"id":"`...)), '"')
+	dst = appendInstantMember(dst, "time", c.Time)
+	dst = appendWordMember(dst, "op", c.Name())
+	if c.By.Valid() {
+		dst = append(c.By.AppendText(append(dst, `,"by":"`...)), '"')
+	}
+	if c.Key != "" {
+		dst = appendKey(append(dst, `,"key":`...), c.Key)
+	}
+
+	dst = c.AppendMembers(dst, c.parameters())
+	if c.Outcome != NoOutcome {
+		dst = appendWordMember(dst, "outcome", c.Outcome.String())
+	}
+	if c.Revision != 0 {
+		dst = appendNumberMember(dst, "revision", c.Revision)
+	}
+	if c.Position != 0 {
+		dst = appendNumberMember(dst, "position", uint64(c.Position))
+	}
+	dst = appendInstantMember(dst, "expires", c.Expires)
+
+	if c.Op == RemoveEvent {
+		dst = appendList(append(dst, `,"affected":`...), c.Affected, (*Affected).appendJSON, spill)
+	}
+	if len(c.Effects) > 0 {
+		dst = appendList(append(dst, `,"effects":`...), c.Effects, (*SeatEffect).appendJSON, spill)
+	}
+	return append(dst, '}')
+}
+
+// parameters returns those that the change shows.
+func (c *Change) parameters() ParameterSet {
+	switch {
+	case c.Event == EventKey{}: // they are another customer's
+		return 0
+	case c.Timed != "":
+		return timedParameters
+	}
+	return c.Op.Parameters()
+}
+
+func (a *Affected) appendJSON(dst []byte) []byte {
+	dst = append(a.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	dst = appendWordMember(dst, "outcome", a.Outcome.String())
+	if a.Outcome == Rebooked {
+		dst = append(a.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	}
+	return append(dst, '}')
+}
+
+func (e *SeatEffect) appendJSON(dst []byte) []byte {
+	dst = append(e.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
+	dst = appendEventMembers(dst, e.Event)
+	dst = appendWordMember(dst, "outcome", e.Outcome.String())
+	dst = appendWordMember(dst, "reason", e.Reason.String())
+	return append(appendInstantMember(dst, "expires", e.Expires), '}')
+}
+
+func appendList[T any](dst []byte, list []T, element func(*T, []byte) []byte, spill func([]byte) []byte) []byte {
+	dst = append(dst, '[')
+	for i := range list {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = element(&list[i], dst)
+		if spill != nil {
+			dst = spill(dst)
+		}
+	}
+	return append(dst, ']')
+}
+
+func appendMemberName(dst []byte, name string) []byte {
+	return append(append(append(dst, `,"`...), name...), `":`...)
+}
+
+// appendWordMember appends a member whose text needs no escaping.
+func appendWordMember(dst []byte, name, word string) []byte {
+	return append(append(append(appendMemberName(dst, name), '"'), word...), '"')
+}
+
+func appendNumberMember(dst []byte, name string, number uint64) []byte {
+	return strconv.AppendUint(appendMemberName(dst, name), number, 10)
+}
+
+// appendInstantMember appends a time, unless it is zero.
+func appendInstantMember(dst []byte, name string, t time.Time) []byte {
+	if t.IsZero() {
+		return dst
+	}
+	return append(t.UTC().AppendFormat(append(appendMemberName(dst, name), '"'), time.RFC3339Nano), '"')
+}
+
+func appendEventMembers(dst []byte, event EventKey) []byte {
+	dst = append(event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	return appendWordMember(dst, "eventType", event.Type.String())
+}
+
+// appendKey appends a valid idempotency key as a JSON string.
+func appendKey(dst []byte, key string) []byte {
+	dst = append(dst, '"')
+	for i := range len(key) {
+		if key[i] == '"' || key[i] == '\\' {
+			dst = append(dst, '\\')
+		}
+		dst = append(dst, key[i])
+	}
+	return append(dst, '"')
+}
+
+// MarshalJSON returns the change as the feed shows it.
+func (c Change) MarshalJSON() ([]byte, error) { return c.AppendJSON(nil, nil), nil }
+
+// changeBody is a change in JSON, without the details of addEvent.
+type changeBody struct {
+	ID          Position       `json:"id"`
+	Time        time.Time      `json:"time"`
+	Op          string         `json:"op"`
+	By          UserID         `json:"by"`
+	Key         string         `json:"key"`
+	Customer    UserID         `json:"customerID"`
+	EventID     EventID        `json:"eventID"`
+	EventType   EventType      `json:"eventType"`
+	NewID       EventID        `json:"newEventID"`
+	NewType     EventType      `json:"newEventType"`
+	OldID       EventID        `json:"oldEventID"`
+	OldType     EventType      `json:"oldEventType"`
+	Capacity    uint32         `json:"capacity"`
+	Bookings    BookingPolicy  `json:"bookings"`
+	Seconds     uint32         `json:"seconds"`
+	IfMatch     string         `json:"ifMatch"`
+	IfNoneMatch string         `json:"ifNoneMatch"`
+	Outcome     Outcome        `json:"outcome"`
+	Revision    uint64         `json:"revision"`
+	Position    uint32         `json:"position"`
+	Expires     time.Time      `json:"expires"`
+	Affected    []AffectedBody `json:"affected"`
+	Effects     []EffectBody   `json:"effects"`
+}
+
+// UnmarshalJSON is the inverse of MarshalJSON. It ignores members that it does not know.
+func (c *Change) UnmarshalJSON(data []byte) error {
+	var body changeBody
+	if err := json.Unmarshal(data, &body); err != nil {
+		return err
+	}
+
+	change := body.change()
+	if timed := Timed(body.Op); timed == ExpireHold || timed == CloseSales {
+		change.Timed = timed
+	} else if err := change.Op.UnmarshalText([]byte(body.Op)); err != nil {
+		return err
+	}
+	if !change.If.parseMatch(body.IfMatch) || !change.If.parseNoneMatch(body.IfNoneMatch) {
+		return newError(MalformedRequest, "The precondition of a change cannot be read.")
+	}
+
+	if change.Op == AddEvent {
+		patch, err := unmarshalPatch(data)
+		if err != nil {
+			return err
+		}
+		change.Patch = patch
+	}
+
+	*c = change
+	return nil
+}
+
+// change returns the members that need no parsing.
+func (b *changeBody) change() Change {
+	c := Change{
+		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
+		Command: Command{
+			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
+			Seconds: b.Seconds, Event: EventKey{b.EventType, b.EventID}, OldEvent: EventKey{b.OldType, b.OldID},
+		},
+	}
+	if b.NewType != 0 {
+		c.Event = EventKey{b.NewType, b.NewID}
+	}
+
+	for _, a := range b.Affected {
+		affected := Affected{Customer: a.Customer, Outcome: a.Outcome}
+		if a.Outcome == Rebooked {
+			affected.Event = EventKey{c.Event.Type, a.ID}
+		}
+		c.Affected = append(c.Affected, affected)
+	}
+	for _, e := range b.Effects {
+		c.Effects = append(c.Effects, SeatEffect{
+			Customer: e.Customer, Event: EventKey{e.Type, e.ID}, Outcome: e.Outcome, Reason: e.Reason,
+			Expires: e.Expires,
+		})
+	}
+	return c
+}
+
+// unmarshalPatch returns the details that an object names, null ones included, or nil if it names none.
+func unmarshalPatch(data []byte) (*Patch, error) {
+	var details Details
+	if err := json.Unmarshal(data, &details); err != nil {
+		return nil, err
+	}
+
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(data, &members); err != nil {
+		return nil, err
+	}
+
+	var named []Parameter
+	for p := range DetailParameters.All() {
+		if _, found := members[p.String()]; found {
+			named = append(named, p)
+		}
+	}
+	return NewPatch(details, named...), nil
+}
