@@ -1,0 +1,214 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/internal/wait"
+)
+
+// BatchAnswer is the answer to one line of a batch.
+type BatchAnswer struct {
+	Reply
+	// Line is the number of the command or of the line in the input, from 1.
+	Line int
+	// Status is the HTTP status that the operation would have had as a single request.
+	Status int
+	// Err is why the line was refused; nil if it succeeded.
+	Err *Error
+}
+
+// Result decodes the answer. The error is an *Error: Err, if the line was refused.
+func (a *BatchAnswer) Result() (*Result, error) {
+	if a.Err != nil {
+		return nil, a.Err
+	}
+
+	result := &Result{Reply: a.Reply}
+	if err := json.Unmarshal(a.Body, &result.ResultBody); err != nil {
+		return nil, &Error{
+			Code: dems.Internal, Status: a.Status, Sequence: a.Sequence, Key: a.Key, Endpoint: a.Endpoint, Err: err,
+			Detail: "The operation was done, but Body is not a result that this client reads.",
+		}
+	}
+	return result, nil
+}
+
+// Batch does commands in their order over one stream, and returns an answer for each. It is no
+// transaction: a refusal is an answer with Err, and the rest goes on. Like Do it ignores the user and
+// the time of a command, and makes a key if there is none.
+//
+// If the stream breaks, Batch sends it again from the first unanswered command, to any front end, so
+// each command has its effect once and in order. It gives up after Config.Timeout without an answer.
+// Then the last item has an *Error and the Line and Key of that command. After Unavailable neither it
+// nor a later one was applied; after Indeterminate some may have been, in their order.
+//
+// Another goroutine ranges over commands, up to 16,384 ahead of the answers. So if the caller leaves
+// the loop early, further commands may still be applied. Batch then waits for that goroutine, but
+// only for a second if commands blocks.
+func (c *Client) Batch(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[BatchAnswer, error] {
+	return c.batch(ctx, func(w *window, id string) error {
+		addCommands(w, id, commands)
+		return nil
+	})
+}
+
+// BatchLines is Batch for operations in NDJSON, which the front end checks. The text may have a
+// byte order mark, any line ends and blank lines. An error of the reader is the last item, after the
+// answers to all lines before it.
+func (c *Client) BatchLines(ctx context.Context, lines io.Reader) iter.Seq2[BatchAnswer, error] {
+	return c.batch(ctx, func(w *window, id string) error { return addLines(w, id, lines) })
+}
+
+// sourceTimeout is how long a batch that has ended waits for a source that blocks.
+const sourceTimeout = time.Second
+
+// errLeft means that the caller has left the loop over the answers.
+var errLeft = errors.New("the caller takes no more answers")
+
+// batch is one call of Batch or BatchLines. Its fields belong to the caller's goroutine.
+type batch struct {
+	client *Client
+	window *window
+	yield  func(BatchAnswer, error) bool
+
+	answered, refused int
+	doubtful          int  // so many lines from the first on were sent in an attempt of unknown outcome
+	isBuffered        bool // the last request was not answered before its end, as behind some proxies
+}
+
+// batch returns the answers to the lines that fill adds to a window. Keys that it makes begin with id.
+func (c *Client) batch(ctx context.Context, fill func(w *window, id string) error) iter.Seq2[BatchAnswer, error] {
+	return func(yield func(BatchAnswer, error) bool) {
+		if c.user == (dems.UserID{}) && (c.config.Token == nil || c.config.UserLog != nil) {
+			yield(BatchAnswer{Line: 1}, refusal(dems.Unauthenticated))
+			return
+		}
+		id := NewKey()
+		entry, err := c.config.UserLog.begin(c.user, "batch", id, nil)
+		if err != nil {
+			yield(BatchAnswer{Line: 1}, err)
+			return
+		}
+
+		b := &batch{client: c, window: newWindow(), yield: yield}
+		filled := wait.NewSignal()
+		go func() {
+			defer close(filled)
+			b.window.end(fill(b.window, id))
+		}()
+		defer filled.Wait(context.WithoutCancel(ctx), sourceTimeout)
+		defer b.window.close()
+		defer context.AfterFunc(ctx, b.window.close)()
+
+		err = b.run(ctx)
+		b.record(ctx, entry, err)
+		if err != nil && err != errLeft {
+			first := b.window.first()
+			yield(BatchAnswer{Reply: Reply{Key: first.key}, Line: first.number}, err)
+		}
+	}
+}
+
+// run sends lines until all are answered.
+func (b *batch) run(ctx context.Context) error {
+	for {
+		switch pending, ended, err := b.window.await(); {
+		case pending:
+			if err := b.advance(ctx); err != nil {
+				return err
+			}
+		case ended:
+			return err
+		default:
+			return b.giveUp(ctx, nil)
+		}
+	}
+}
+
+// advance asks front ends until one has answered at least one line, or the time is over.
+func (b *batch) advance(ctx context.Context) error {
+	c, before := b.client, b.answered
+	deadline := time.Now().Add(c.config.Timeout)
+
+	var last *Error
+	for round := 0; ; round++ {
+		worthIt, pause := false, c.backoff(round)
+		endpoints := c.endpoints.round()
+		for i, endpoint := range endpoints {
+			patience := time.Until(deadline)
+			if ctx.Err() != nil || patience <= 0 {
+				return b.giveUp(ctx, last)
+			}
+			if len(endpoints) > 1 {
+				patience = min(patience, c.config.AttemptTimeout)
+			}
+
+			failed, left := b.attempt(ctx, endpoint, patience)
+			if left {
+				return errLeft
+			}
+			if failed == nil {
+				c.endpoints.answered(endpoint)
+				return nil
+			}
+
+			failed.err.Endpoint = endpoint
+			c.config.Logger.LogAttrs(ctx, slog.LevelInfo, "a batch stream broke",
+				slog.Int("line", b.window.first().number), slog.String("error", failed.err.Error()))
+			if b.answered > before {
+				c.endpoints.answered(endpoints[(i+1)%len(endpoints)])
+				return nil
+			}
+			if last == nil || failed.err.Status != 0 || time.Now().Before(deadline) {
+				last = failed.err // an attempt that only ran out of time says less than an earlier answer
+			}
+			if failed.again == never {
+				return b.giveUp(ctx, last)
+			}
+
+			hopeless := failed.refused && c.config.FailFast && b.doubtful == 0
+			worthIt = worthIt || failed.again == later && !hopeless
+			pause = max(pause, failed.err.RetryAfter)
+		}
+
+		if !worthIt || time.Until(deadline) <= pause || !wait.For(ctx, pause) {
+			return b.giveUp(ctx, last)
+		}
+	}
+}
+
+// giveUp returns the error for the first unanswered line.
+func (b *batch) giveUp(ctx context.Context, last *Error) *Error {
+	uncertain := b.answered < b.doubtful
+	if last == nil && uncertain {
+		last = &Error{Code: dems.Unavailable, Err: context.Cause(ctx)}
+	}
+
+	key := b.window.first().key
+	failed := giveUp(ctx, &request{method: http.MethodPost, key: key}, last, uncertain)
+	failed.Key = key
+	return failed
+}
+
+// record ends the entry of the user log, which has counts instead of the lines.
+func (b *batch) record(ctx context.Context, entry *logEntry, err error) {
+	failed, _ := errors.AsType[*Error](err)
+	if err == errLeft {
+		failed = &Error{Code: dems.Indeterminate, Detail: fmt.Sprintf("Stopped after %d answers.", b.answered)}
+	}
+
+	counts := &Reply{Body: fmt.Appendf(nil, `{"answered":%d,"refused":%d}`, b.answered, b.refused)}
+	if err := entry.end(counts, failed); err != nil {
+		b.client.config.Logger.LogAttrs(ctx, slog.LevelWarn, err.Error())
+	}
+}

@@ -1,0 +1,227 @@
+package client
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"net/http/httptrace"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/internal/wait"
+)
+
+const (
+	// duplexTimeout is how long a request stays open without a response. A front end responds at
+	// once, so after it a proxy is taken to wait for the end of the request.
+	duplexTimeout = 250 * time.Millisecond
+	// bufferedTimeout replaces it after such a request.
+	bufferedTimeout = 10 * time.Millisecond
+	// batchIdleTimeout is how long a request stays open with every line answered.
+	batchIdleTimeout = 5 * time.Second
+	// watchInterval is how often a request is checked for progress.
+	watchInterval = 100 * time.Millisecond
+)
+
+// batchAttempt is one request of a batch.
+type batchAttempt struct {
+	*batch
+	endpoint string
+	body     *batchBody
+	yielding atomic.Bool // the caller has an answer, so no time counts against the front end
+	left     bool        // the caller takes no more answers
+}
+
+// attempt sends lines to one front end, from the first unanswered one on, and yields the answers. The
+// front end may take so long for the first answer. The failure is nil if it has answered all that
+// was sent.
+func (b *batch) attempt(ctx context.Context, endpoint string, patience time.Duration) (_ *failure, left bool) {
+	a := &batchAttempt{batch: b, endpoint: endpoint, body: &batchBody{window: b.window, sent: b.answered}}
+
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watching.Go(func() {
+		defer a.body.Close() // net/http waits for a read of the body
+		cancel(a.watch(ctx, patience))
+	})
+
+	failed := a.exchange(ctx)
+
+	a.body.Close()
+	if sent, _ := a.body.progress(); failed != nil && failed.uncertain {
+		b.doubtful = max(b.doubtful, sent)
+	}
+	return failed, a.left
+}
+
+// watch ends the body of an idle request. It returns when ctx ends, or with an error when the front
+// end makes no progress.
+func (a *batchAttempt) watch(ctx context.Context, patience time.Duration) error {
+	sentBefore, first := a.body.progress()
+	answeredBefore, since := first, time.Now()
+
+	for wait.For(ctx, watchInterval) {
+		sent, answered := a.body.progress()
+		if answered > first {
+			patience = a.client.config.Timeout
+			if len(a.client.endpoints.all) > 1 {
+				patience = min(patience, a.client.config.AttemptTimeout)
+			}
+		}
+
+		wasIdle := sentBefore == answeredBefore
+		if answered > answeredBefore || a.yielding.Load() || wasIdle && sent > answered {
+			since = time.Now()
+		}
+		sentBefore, answeredBefore = sent, answered
+
+		quiet, isIdle := time.Since(since), sent == answered && answered > first
+		switch {
+		case !isIdle && quiet >= patience, quiet >= batchIdleTimeout+patience:
+			return context.DeadlineExceeded
+		case isIdle && quiet >= batchIdleTimeout:
+			a.window.update(func() { a.body.isLeaving = true })
+		}
+	}
+	return nil
+}
+
+// exchange makes the request and reads its response.
+func (a *batchAttempt) exchange(ctx context.Context) *failure {
+	timeout := duplexTimeout
+	if a.isBuffered {
+		timeout = bufferedTimeout
+	}
+
+	var connected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
+	r := &request{method: http.MethodPost, path: "/v1/batch", accept: linesType, user: a.client.user}
+	question, err := a.client.question(ctx, a.endpoint, r)
+	if err != nil {
+		return &failure{err: &Error{Code: dems.Unauthenticated, Detail: "There is no token to send.", Err: err}}
+	}
+	question.Header.Set("Content-Type", linesType)
+	question.Body, question.GetBody, question.ContentLength = a.body, nil, -1
+
+	leave := time.AfterFunc(timeout, func() { a.window.update(func() { a.body.isLeaving = !a.body.isDuplex }) })
+	defer leave.Stop()
+	answer, err := a.client.http.Do(question)
+	if err != nil {
+		return unreachable(a.endpoint, cmp.Or(context.Cause(ctx), err), connected.Load())
+	}
+	defer answer.Body.Close()
+	defer a.body.Close() // first, since closing the response waits for it
+
+	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
+	if answer.StatusCode != http.StatusOK || mediaType != linesType {
+		return a.refusal(answer, mediaType)
+	}
+
+	a.window.update(func() { a.isBuffered, a.body.isDuplex, a.body.isLeaving = a.body.hasEnded, true, false })
+	return a.readAnswers(ctx, answer.Body)
+}
+
+// refusal judges a response that has no answers.
+func (a *batchAttempt) refusal(answer *http.Response, mediaType string) *failure {
+	problem, err := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes))
+	if err == nil && mediaType == problemType {
+		if failed := judgeProblem(answer, problem); failed != nil {
+			return failed
+		}
+	}
+	return notDEMS(a.endpoint, answer.StatusCode, mediaType)
+}
+
+// answerLine is a line of a response.
+type answerLine struct {
+	Line     int            `json:"line"`
+	Status   int            `json:"status"`
+	Sequence uint64         `json:"sequence"`
+	Votes    string         `json:"votes"`
+	Replayed bool           `json:"replayed"`
+	Body     jsontext.Value `json:"body"`
+}
+
+// readAnswers yields the answers of a response.
+func (a *batchAttempt) readAnswers(ctx context.Context, response io.Reader) *failure {
+	lines := bufio.NewScanner(response)
+	lines.Buffer(make([]byte, 64<<10), maxResponseBytes)
+
+	line, count := new(answerLine), 0
+	for !a.left && lines.Scan() {
+		*line = answerLine{}
+		err := json.Unmarshal(lines.Bytes(), line, jsontext.AllowDuplicateNames(true))
+		if err != nil || line.Line != count+1 {
+			err = cmp.Or(context.Cause(ctx), lines.Err(), err, fmt.Errorf("answer %d is missing", count+1))
+			return unreachable(a.endpoint, err, true)
+		}
+		if failed := a.take(line); failed != nil {
+			return failed
+		}
+		count++
+	}
+
+	a.body.Close()
+	if sent, answered := a.body.progress(); sent == answered && count > 0 {
+		return nil
+	}
+	return unreachable(a.endpoint, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF), true)
+}
+
+// take yields an answer, unless it ends the stream.
+func (a *batchAttempt) take(line *answerLine) *failure {
+	answer := BatchAnswer{Status: line.Status, Reply: Reply{
+		Sequence: line.Sequence, Replayed: line.Replayed, Endpoint: a.endpoint, Body: line.Body,
+	}}
+	agreeing, asked, _ := strings.Cut(line.Votes, "/")
+	if asked != "" {
+		answer.Agreeing, _ = strconv.Atoi(agreeing)
+		answer.Asked, _ = strconv.Atoi(asked)
+	}
+
+	if line.Status/100 != 2 {
+		failed := judgeProblem(&http.Response{StatusCode: line.Status}, line.Body)
+		switch {
+		case failed == nil:
+			return unreachable(a.endpoint, fmt.Errorf("answer %d is neither a result nor a problem", line.Line), true)
+		case line.Status == http.StatusUnauthorized:
+			failed.again = later // Config.Token may have a new one
+			return failed
+		case line.Status == http.StatusTooManyRequests || line.Status >= http.StatusInternalServerError:
+			return failed
+		}
+		answer.Err = failed.err
+	}
+
+	asks, wasSent := a.body.remove()
+	if !wasSent {
+		return unreachable(a.endpoint, errors.New("there are more answers than lines"), true)
+	}
+	answer.Line, answer.Key = asks.number, asks.key
+	a.answered++
+	if answer.Err != nil {
+		answer.Err.Key, answer.Err.Endpoint, answer.Err.Replayed = asks.key, a.endpoint, line.Replayed
+		a.refused++
+	}
+
+	a.yielding.Store(true)
+	a.left = !a.yield(answer, nil)
+	a.yielding.Store(false)
+	return nil
+}

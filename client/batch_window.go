@@ -1,0 +1,184 @@
+package client
+
+import (
+	"io"
+	"net/http"
+	"sync"
+)
+
+const (
+	// windowLines and windowBytes bound the unanswered lines of a batch. They are several times what
+	// a front end works on at once, so that it never waits for lines.
+	windowLines = 16384
+	windowBytes = 4 << 20
+	// pieceBytes is the largest request to a front end that has not begun to answer it. A proxy may
+	// wait for the end of a request, and nginx takes 1 MiB by default.
+	pieceBytes = 768 << 10
+)
+
+// window holds the unanswered lines of a batch. The source adds lines, the body of a request sends
+// them, and the answers remove them.
+type window struct {
+	mu       sync.Mutex
+	changed  sync.Cond // there is a line to send, or a flag was set, also one of a batchBody
+	hasRoom  sync.Cond
+	lines    []batchLine
+	bytes    int
+	removed  int // lines before lines[0]
+	last     int // number of the last line that was added
+	ended    bool
+	err      error // of the source
+	isClosed bool
+}
+
+func newWindow() *window {
+	w := &window{}
+	w.changed.L, w.hasRoom.L = &w.mu, &w.mu
+	return w
+}
+
+// add waits for room and adds a line. It reports false if the window is closed.
+func (w *window) add(line batchLine) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	for !w.isClosed && (len(w.lines) >= windowLines || w.bytes >= windowBytes) {
+		w.hasRoom.Wait()
+	}
+	if w.isClosed {
+		return false
+	}
+
+	w.lines = append(w.lines, line)
+	w.bytes += len(line.text)
+	w.last = line.number
+	w.changed.Broadcast()
+	return true
+}
+
+// update makes a change for which somebody may wait.
+func (w *window) update(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	change()
+	w.changed.Broadcast()
+	w.hasRoom.Broadcast()
+}
+
+// end notes that the source has no more lines.
+func (w *window) end(err error) { w.update(func() { w.ended, w.err = !w.isClosed, err }) }
+
+// close ends all waiting. No line is added afterwards.
+func (w *window) close() { w.update(func() { w.isClosed = true }) }
+
+// await waits until a line is unanswered, the source has ended, or the window is closed.
+func (w *window) await() (pending, ended bool, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	for len(w.lines) == 0 && !w.ended && !w.isClosed {
+		w.changed.Wait()
+	}
+	return len(w.lines) > 0, w.ended, w.err
+}
+
+// first returns the first unanswered line. If there is none, only its number is set.
+func (w *window) first() batchLine {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if len(w.lines) == 0 {
+		return batchLine{number: w.last + 1}
+	}
+	return w.lines[0]
+}
+
+// batchBody is the body of one request. It begins with the first unanswered line. The window's mutex
+// guards its fields.
+type batchBody struct {
+	window    *window
+	sent      int    // lines of the batch before the next one to send
+	rest      string // of the line that is being sent
+	bytes     int    // of the lines that were begun
+	isDuplex  bool   // the response has begun, so any number of lines may follow
+	isLeaving bool   // the body ends as soon as it has nothing to send
+	hasEnded  bool
+	isClosed  bool
+}
+
+// Read implements io.Reader. It waits for lines.
+func (b *batchBody) Read(buffer []byte) (int, error) {
+	w := b.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	for !b.isClosed {
+		if count := b.fillLocked(buffer); count > 0 || len(buffer) == 0 {
+			return count, nil
+		}
+		if b.isLeaving || w.ended && b.sent == w.removed+len(w.lines) {
+			b.hasEnded = true
+			return 0, io.EOF
+		}
+		w.changed.Wait()
+	}
+	return 0, http.ErrBodyReadAfterClose
+}
+
+// fillLocked copies as much as may be sent now.
+func (b *batchBody) fillLocked(buffer []byte) (count int) {
+	w := b.window
+	for count < len(buffer) && !b.hasEnded {
+		if b.rest == "" {
+			next := b.sent - w.removed
+			if next == len(w.lines) || !b.isDuplex && b.bytes >= pieceBytes {
+				break
+			}
+			b.rest = w.lines[next].text
+			b.bytes += len(b.rest)
+			b.sent++
+		}
+
+		copied := copy(buffer[count:], b.rest)
+		b.rest = b.rest[copied:]
+		count += copied
+	}
+	return count
+}
+
+// Close implements io.Closer. Nothing is sent afterwards.
+func (b *batchBody) Close() error {
+	b.window.update(func() { b.isClosed = true })
+	return nil
+}
+
+// progress returns how many lines of the batch have been sent, and how many answered.
+func (b *batchBody) progress() (sent, answered int) {
+	b.window.mu.Lock()
+	defer b.window.mu.Unlock()
+	return b.sent, b.window.removed
+}
+
+// remove removes the first line, which has been answered. It reports false if that was not sent.
+func (b *batchBody) remove() (batchLine, bool) {
+	w := b.window
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if b.sent == w.removed {
+		return batchLine{}, false
+	}
+
+	line := w.lines[0]
+	w.lines[0] = batchLine{}
+	w.lines = w.lines[1:]
+	w.bytes -= len(line.text)
+	w.removed++
+
+	// The source is woken for many lines at once.
+	if len(w.lines) <= windowLines*3/4 && w.bytes <= windowBytes*3/4 {
+		w.hasRoom.Signal()
+	}
+	return line, true
+}
