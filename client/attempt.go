@@ -44,11 +44,19 @@ type request struct {
 	accept string      // media type of a success; "": jsonType
 	key    string      // idempotency key; "" sends none
 	user   dems.UserID // whose operation it is; zero for everything else
+	// condition is sent as If-Match and If-None-Match.
+	condition dems.Precondition
 	// once says that the request must not be sent again after an attempt that may have arrived: no
 	// key makes a second one harmless.
 	once bool
 	// take reads a success that is too large for the memory; nil: it is read as a whole.
 	take func(endpoint string, answer *http.Response) *failure
+	// inspect sees every answer first, and may refuse it; nil: none is refused.
+	inspect func(answer *http.Response) *failure
+	// quiet is how much longer than usual the front end may be silent. It is for doStream.
+	quiet time.Duration
+	// giveUpAt ends the attempts of doStream, but none that is under way. It is zero for other requests.
+	giveUpAt time.Time
 }
 
 // mutates reports whether an attempt without an answer may have changed something.
@@ -94,6 +102,12 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*res
 		return nil, unreachable(endpoint, err, connected.Load())
 	}
 	defer answer.Body.Close()
+	if r.inspect != nil {
+		if failed := r.inspect(answer); failed != nil {
+			return nil, failed
+		}
+	}
+
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
 	success := answer.StatusCode/100 == 2 && mediaType == r.accept
 	if success && r.take != nil {
@@ -137,6 +151,15 @@ func (c *Client) question(ctx context.Context, endpoint string, r *request) (*ht
 	if r.key != "" {
 		question.Header.Set("Idempotency-Key", r.key)
 	}
+
+	ifMatch, ifNoneMatch := r.condition.Headers()
+	if ifMatch != "" {
+		question.Header.Set("If-Match", ifMatch)
+	}
+	if ifNoneMatch != "" {
+		question.Header.Set("If-None-Match", ifNoneMatch)
+	}
+
 	if c.config.Token != nil {
 		token, err := c.config.Token(r.user)
 		unprintable := func(r rune) bool { return r <= ' ' || r > '~' }

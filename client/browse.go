@@ -26,7 +26,7 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 
 	for _, filter := range []struct{ name, value string }{
 		{"eventType", browse.Type.String()}, {"city", browse.City.String()},
-		{"from", browse.From.String()}, {"until", browse.Until.String()},
+		{"from", browse.From.String()}, {"until", browse.Until.String()}, {"q", browse.Query},
 	} {
 		if filter.value != "" {
 			query.Set(filter.name, filter.value)

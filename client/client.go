@@ -149,6 +149,8 @@ func newTransport(roots *x509.CertPool) *http.Transport {
 		ReadBufferSize:         16 << 10,
 		DisableCompression:     true, // a small answer could become a huge one
 		ForceAttemptHTTP2:      true,
+		// Requests share a connection of HTTP/2, so a dead one would be used again and again.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 5 * time.Second},
 	}
 }
 

@@ -84,7 +84,7 @@ func (c *Client) Revocations(ctx context.Context) (*RevocationList, error) {
 
 // CityLog returns the records of a city's log from record number from on, as many as the front end
 // gives at once. The next page begins at First + len(Records). A page without records is the end of
-// the log.
+// the log. First is greater than from if the records between them were trimmed or lost.
 func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*CityLogPage, error) {
 	if !city.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city is three letters, as in TOR."}
@@ -104,7 +104,7 @@ func (c *Client) CityLog(ctx context.Context, city dems.City, from uint64) (*Cit
 			page.Records = append(page.Records, record)
 		}
 	}
-	if page.First != from && len(page.Records) > 0 {
+	if page.First < from && len(page.Records) > 0 {
 		return nil, &Error{Code: dems.Internal, Status: http.StatusOK, Endpoint: answer.endpoint,
 			Detail: fmt.Sprintf("Records from %d were asked for and records from %d came; use a client of the front "+
 				"end's version.", from, page.First)}

@@ -81,7 +81,11 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	// A malformed parameter would change the address of the request. Only the front end knows the
 	// cities.
 	if code := dems.Cities(nil).CheckParameters(&command); code != dems.OK {
-		return nil, refusal(code)
+		return nil, explainRefusal(&command, code)
+	}
+	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "Details and Precondition.Absent are for addEvent, " +
+			"and other preconditions for addEvent and removeEvent; leave them out."}
 	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
@@ -100,6 +104,16 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 		asked = command.AppendMembers(nil, command.Op.Parameters())
 	}
 	return record[Result](ctx, c, r, command.Op.String(), id, asked)
+}
+
+// explainRefusal returns the error for a command that is not well-formed. It names a wrong detail.
+func explainRefusal(command *dems.Command, code dems.Code) *Error {
+	if code == dems.MalformedRequest && command.Patch != nil {
+		if wrong, ok := errors.AsType[*dems.Error](command.Patch.Details.Validate()); ok {
+			return &Error{Code: code, Detail: wrong.Detail}
+		}
+	}
+	return refusal(code)
 }
 
 // record is fetch for an operation that the user log records.
@@ -125,7 +139,7 @@ func record[T any, A answer[T]](
 
 // requestOf returns the request for a command that CheckParameters accepts.
 func requestOf(command *dems.Command) *request {
-	r := &request{method: command.Op.Describe().Method, path: command.Target()}
+	r := &request{method: command.Op.Describe().Method, path: command.Target(), condition: command.If}
 
 	inBody := command.Op.Places().Body
 	if inBody != 0 {

@@ -62,7 +62,8 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 			pause = max(pause, failed.err.RetryAfter)
 		}
 		deadline, limited := ctx.Deadline()
-		if !worthIt || limited && time.Until(deadline) <= pause || !wait.For(ctx, pause) {
+		late := limited && time.Until(deadline) <= pause || !r.giveUpAt.IsZero() && time.Until(r.giveUpAt) <= pause
+		if !worthIt || late || !wait.For(ctx, pause) {
 			return nil, giveUp(ctx, r, last, uncertain)
 		}
 	}
@@ -80,6 +81,9 @@ func turnedAway(refused *Error) bool {
 
 // attemptFor is attempt with a time limit where another front end can be asked as well.
 func (c *Client) attemptFor(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
+	if !r.giveUpAt.IsZero() {
+		return c.attemptWatched(ctx, endpoint, r, others)
+	}
 	if others && !r.once && r.take == nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.config.AttemptTimeout)

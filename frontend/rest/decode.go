@@ -18,9 +18,9 @@ import (
 // maxShownBytes is how much of a client's text a detail repeats, in bytes.
 const maxShownBytes = 64
 
-// refuseNull refuses null, which the library takes for a field that was left out.
+// refuseNull refuses null, which the library takes for a field that was left out. Only details may be null.
 var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, field any) error {
-	if d.PeekKind() == 'n' {
+	if _, isDetail := field.(clearable); d.PeekKind() == 'n' && !isDetail {
 		return nullError{reflect.TypeOf(field).Elem()}
 	}
 	return errors.ErrUnsupported // leaves the value to the library
@@ -42,6 +42,37 @@ func (n *number) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	}
 	n.text = string(value)
 	return err
+}
+
+// detail is a field that may be left out, which keeps its value, or null, which clears it.
+type detail[T string | number] struct {
+	value T
+	given bool
+}
+
+// clearable is a *detail of any type.
+type clearable interface {
+	// content returns the text of the field, "" for null, and whether the body has the field.
+	content() (text string, given bool)
+}
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (f *detail[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	f.given = true
+	if d.PeekKind() == 'n' {
+		return d.SkipValue()
+	}
+	return json.UnmarshalDecode(d, &f.value)
+}
+
+func (f *detail[T]) content() (text string, given bool) {
+	switch value := any(f.value).(type) {
+	case string:
+		text = value
+	case number:
+		text = value.text
+	}
+	return text, f.given
 }
 
 // decodeBody reads a JSON object into a pointer to a struct. It refuses unknown fields, so that a

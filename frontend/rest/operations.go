@@ -38,13 +38,16 @@ func (x *exchange) reply(command *dems.Command, reply *frontend.Reply) error {
 		x.header.Set("Idempotency-Replayed", "true")
 	}
 	if result.Code != dems.OK {
-		x.problem(result.Code, "", reply.Sequence)
+		x.problem(result.Code, command.Advice(result.Code), reply.Sequence)
 		return nil
 	}
 	if created(command.Op, result) {
 		lookup := command.Lookup()
 		x.header.Set("Location", lookup.Target())
 		x.status = http.StatusCreated
+	}
+	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
+		x.header.Set("ETag", dems.ETag(result.Event.Revision))
 	}
 	return x.encode(result.Body(command.Op))
 }

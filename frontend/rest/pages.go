@@ -15,7 +15,7 @@ const (
 	// pageLifetime is how long a page of events is shown from when it was asked for. The nodes
 	// answer with events of up to half a second ago, and no page may be older than a second.
 	pageLifetime = 200 * time.Millisecond
-	// maxPages is how many pages are kept. The largest have 170 KB.
+	// maxPages is how many pages are kept. The largest have 170 KB, or some megabytes with descriptions.
 	maxPages = 128
 )
 
@@ -81,7 +81,7 @@ func (h *Handler) browse(ctx context.Context, x *exchange) error {
 	browse, err := cities.ParseBrowse(dems.Request{
 		City: x.parameter("city"), EventType: x.parameter("eventType"),
 		From: x.parameter("from"), Until: x.parameter("until"), Available: x.parameter("available"),
-		Limit: x.parameter("limit"), After: x.parameter("after"),
+		Limit: x.parameter("limit"), After: x.parameter("after"), Query: x.parameter("q"),
 	})
 	if err != nil {
 		return err

@@ -3,8 +3,10 @@ package rest
 import (
 	"fmt"
 	"reflect"
+	"strings"
 
 	"dems"
+	"dems/internal/input"
 )
 
 // operationRoute returns the route that an operation's description gives it.
@@ -32,15 +34,26 @@ func bodyType(set dems.ParameterSet) reflect.Type {
 	for p := range set.All() {
 		field := reflect.StructField{
 			Name: fmt.Sprintf("Parameter%d", p),
-			Type: reflect.TypeFor[string](),
+			Type: fieldType(p),
 			Tag:  reflect.StructTag(fmt.Sprintf("json:%q", p)),
-		}
-		if p.IsNumber() {
-			field.Type = reflect.TypeFor[number]()
 		}
 		fields = append(fields, field)
 	}
 	return reflect.StructOf(fields)
+}
+
+func fieldType(p dems.Parameter) reflect.Type {
+	isDetail := dems.DetailParameters.Has(p)
+
+	switch {
+	case isDetail && p.IsNumber():
+		return reflect.TypeFor[detail[number]]()
+	case isDetail:
+		return reflect.TypeFor[detail[string]]()
+	case p.IsNumber():
+		return reflect.TypeFor[number]()
+	}
+	return reflect.TypeFor[string]()
 }
 
 // operation returns the operation that a request asks for, as the client wrote it.
@@ -58,16 +71,46 @@ func (x *exchange) operation() dems.Request {
 	for p := range places.Query.All() {
 		*request.Field(p) = x.parameter(p.String())
 	}
+	for p := range places.Header.All() {
+		*request.Field(p) = x.precondition(preconditionHeaders[p])
+	}
 
+	readFields(&request, x.body, places.Body)
+	return request
+}
+
+// readFields copies the fields of a body, whose type is the bodyType of the set, to a request.
+func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 	index := 0
-	for p := range places.Body.All() {
-		switch value := reflect.ValueOf(x.body).Elem().Field(index).Addr().Interface().(type) {
+	for p := range set.All() {
+		switch value := reflect.ValueOf(body).Elem().Field(index).Addr().Interface().(type) {
 		case *string:
 			*request.Field(p) = *value
 		case *number:
 			*request.Field(p) = value.text
+		case clearable:
+			text, given := value.content()
+			*request.Field(p) = text
+			if given {
+				request.Given = request.Given.With(p)
+			}
 		}
 		index++
 	}
-	return request
+}
+
+// preconditionHeaders names the header of each parameter that is one.
+var preconditionHeaders = map[dems.Parameter]string{
+	dems.ParamIfMatch:     "If-Match",
+	dems.ParamIfNoneMatch: "If-None-Match",
+}
+
+// precondition returns the value of a conditional header. An empty one, as from a variable that is not
+// set, must not make the request unconditional: it becomes a list, which no parser accepts.
+func (x *exchange) precondition(name string) string {
+	values := x.request.Header[name]
+	if len(values) == 1 && input.Trim(values[0]) == "" {
+		return ","
+	}
+	return strings.Join(values, ",")
 }

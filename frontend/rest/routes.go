@@ -62,7 +62,7 @@ func routes() []route {
 func otherRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, serve: (*Handler).browse,
-			parameters: []string{"city", "eventType", "from", "until", "available", "limit", "after"}},
+			parameters: []string{"city", "eventType", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: (*Handler).registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: (*Handler).status},
 		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: (*Handler).votes},

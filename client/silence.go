@@ -1,0 +1,53 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+)
+
+// doStream is do for a request with take, whose answer may last as long as something arrives. The
+// request is repeated for Config.Timeout.
+func (c *Client) doStream(ctx context.Context, r *request) error {
+	r.giveUpAt = time.Now().Add(r.quiet + c.config.Timeout)
+	_, err := c.do(ctx, r)
+	return err
+}
+
+// attemptWatched is attempt for doStream. It ends when the front end has been silent for too long, so it
+// notices a connection that died without being closed. The time that take spends elsewhere is not counted.
+func (c *Client) attemptWatched(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
+	patience := c.config.Timeout
+	if others {
+		patience = min(patience, c.config.AttemptTimeout)
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	alarm := time.AfterFunc(r.quiet+patience, func() {
+		cancel(fmt.Errorf("nothing arrives: %w", context.DeadlineExceeded))
+	})
+	defer alarm.Stop()
+
+	watched := *r
+	watched.take = func(endpoint string, answer *http.Response) *failure {
+		answer.Body = &watchedBody{ReadCloser: answer.Body, alarm: alarm, patience: r.quiet + patience}
+		return r.take(endpoint, answer)
+	}
+	return c.attempt(ctx, endpoint, &watched)
+}
+
+// watchedBody is a body whose alarm runs during each read.
+type watchedBody struct {
+	io.ReadCloser
+	alarm    *time.Timer
+	patience time.Duration
+}
+
+func (b *watchedBody) Read(buffer []byte) (int, error) {
+	b.alarm.Reset(b.patience)
+	defer b.alarm.Stop()
+	return b.ReadCloser.Read(buffer)
+}
