@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 	"unicode/utf8"
 
 	"dems"
@@ -31,6 +32,18 @@ type CityChange struct {
 	Reply
 	Outcome string `json:"outcome"` // created or updated
 	dems.NamedCity
+}
+
+// Trimmed is the result of TrimHistory. Its counts are zero if an earlier attempt has dropped the history.
+type Trimmed struct {
+	Reply
+	Outcome       string        `json:"outcome"` // trimmed
+	Before        time.Time     `json:"before"`
+	Segments      uint64        `json:"segments"`        // that were dropped
+	Records       uint64        `json:"records"`         // in those segments
+	Level1Records uint64        `json:"level1Records"`   // of the city logs from before the raise, that were dropped
+	After         dems.Position `json:"after"`           // the earliest position from which the feed goes on
+	Oldest        time.Time     `json:"oldest,omitzero"` // of the first record that is kept; zero if there is none
 }
 
 // UpgradeCluster raises the cluster's level, which cannot be undone. The error is UpgradeBlocked
@@ -78,6 +91,15 @@ func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*Cit
 	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: map[string]string{"name": name}}
 	changed, err := fetch[CityChange](ctx, c, r)
 	return changed, explainOlder(err, dems.UpgradeRequired)
+}
+
+// TrimHistory drops the segments of the history that lie wholly before a time, on all nodes and for
+// good. It is for operators, and safe to repeat. Refusals are UpgradeRequired, and MalformedRequest for
+// a time that lies more than a day ahead.
+func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, error) {
+	body := map[string]string{"before": before.UTC().Format(time.RFC3339Nano)}
+	trimmed, err := fetch[Trimmed](ctx, c, &request{method: http.MethodPost, path: "/v1/history/trim", body: body})
+	return trimmed, explainOlder(err, dems.UpgradeRequired)
 }
 
 // explainOlder replaces the answer of a front end that lacks the route of a change by a refusal with

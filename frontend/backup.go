@@ -37,11 +37,34 @@ type Backup struct {
 // Backup implements Cluster. It asks one node after another for a backup. It passes a backup on
 // only if a majority of the voters report that they had the same state at the same index.
 func (c *Core) Backup(ctx context.Context, begin func(Backup) (io.Writer, error)) error {
+	return c.backup(ctx, true, begin)
+}
+
+// StateSaver is a Cluster that gives backups without history. Core implements it.
+type StateSaver interface {
+	// BackupState is Cluster.Backup without the sealed segments and the records of level 1. At level 1,
+	// where city logs are part of the state, the error is UpgradeRequired.
+	BackupState(ctx context.Context, begin func(Backup) (io.Writer, error)) error
+}
+
+var _ StateSaver = (*Core)(nil)
+
+// BackupState implements StateSaver.
+func (c *Core) BackupState(ctx context.Context, begin func(Backup) (io.Writer, error)) error {
+	return c.backup(ctx, false, begin)
+}
+
+func (c *Core) backup(ctx context.Context, withHistory bool, begin func(Backup) (io.Writer, error)) error {
 	ctx, cancel := c.workers.bind(ctx)
 	defer cancel()
+
 	index, err := c.latestIndex(ctx)
+	if err == nil && !withHistory && c.Standing().Level < cluster.Level2 {
+		return dems.Errorf(dems.UpgradeRequired, "At level 1 every backup has the city logs; save one with history, "+
+			"or run demsctl cluster upgrade --yes.")
+	}
 	if err == nil {
-		err = c.backupSince(ctx, index, begin)
+		err = c.backupSince(ctx, index, withHistory, begin)
 	}
 	if err != nil && c.workers.ctx.Err() != nil {
 		return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
@@ -64,11 +87,12 @@ func (c *Core) latestIndex(ctx context.Context) (uint64, error) {
 
 // backupSince asks one node after another for a backup of an index or a later one, until one has
 // begun to give it.
-func (c *Core) backupSince(ctx context.Context, index uint64, begin func(Backup) (io.Writer, error)) error {
+func (c *Core) backupSince(ctx context.Context, index uint64, withHistory bool,
+	begin func(Backup) (io.Writer, error)) error {
 	view, code := c.members.view(), dems.Unavailable
 	var failures []string
 	for _, n := range c.bySuitability(view) {
-		attempt := &backupAttempt{core: c, view: view, from: n, minIndex: index, begin: begin}
+		attempt := &backupAttempt{core: c, view: view, from: n, minIndex: index, withHistory: withHistory, begin: begin}
 		err := attempt.run(ctx)
 		if attempt.begun {
 			c.lastBackup.Store(n)
@@ -86,9 +110,9 @@ func (c *Core) backupSince(ctx context.Context, index uint64, begin func(Backup)
 }
 
 // bySuitability returns the voters in the order in which they are asked for a backup: first
-// followers without strikes, then the leader, then nodes with strikes, then unreachable ones. Among
-// equals, the node that gave the last backup comes last: a client whose backup broke off asks
-// again, and should get it from another node.
+// followers without strikes, then the leader, then nodes with strikes or without all history, then
+// unreachable ones. Among equals, the node that gave the last backup comes last: a client whose backup
+// broke off asks again, and should get it from another node.
 func (c *Core) bySuitability(view *view) []*node {
 	last := c.lastBackup.Load()
 	weight := func(n *node) int {
@@ -100,7 +124,7 @@ func (c *Core) bySuitability(view *view) []*node {
 		switch {
 		case !peer.Answers:
 			weight += 6
-		case c.judge.strikesOf(peer.ID, peer.Status.Incarnation) > 0:
+		case c.judge.strikesOf(peer.ID, peer.Status.Incarnation) > 0 || len(peer.Status.Gaps) > 0:
 			weight += 4
 		case n == view.leader:
 			weight += 2
@@ -114,14 +138,15 @@ func (c *Core) bySuitability(view *view) []*node {
 
 // backupAttempt passes on the backup of one node.
 type backupAttempt struct {
-	core     *Core
-	view     *view
-	from     *node
-	minIndex uint64
-	begin    func(Backup) (io.Writer, error)
-	backup   Backup // Asked is 0 before the first part
-	begun    bool   // begin was called
-	to       io.Writer
+	core        *Core
+	view        *view
+	from        *node
+	minIndex    uint64
+	withHistory bool
+	begin       func(Backup) (io.Writer, error)
+	backup      Backup // Asked is 0 before the first part
+	begun       bool   // begin was called
+	to          io.Writer
 }
 
 var (
@@ -135,7 +160,15 @@ func (a *backupAttempt) run(ctx context.Context) error {
 	defer cancel(nil)
 	slow := time.AfterFunc(headTimeout, func() { cancel(errSlow) })
 	defer slow.Stop()
-	err := a.from.replica.Backup(ctx, a.minIndex, func(part cluster.BackupPart) error {
+
+	ask := a.from.replica.Backup
+	if saver, ok := a.from.replica.(cluster.StateSaver); ok && !a.withHistory {
+		ask = saver.BackupState
+	} else if !a.withHistory {
+		return errors.New("it gives no backup without history")
+	}
+
+	err := ask(ctx, a.minIndex, func(part cluster.BackupPart) error {
 		slow.Stop() // the node does not answer for the time that the client takes
 		defer slow.Reset(partTimeout)
 		return a.take(ctx, part)

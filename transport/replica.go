@@ -161,23 +161,3 @@ func (r *Replica) Inject(ctx context.Context, fault cluster.Fault) error {
 	_, err := injectRPC.ask(ctx, r, fault)
 	return err
 }
-
-var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, cluster.Replica.Backup).withToken()
-
-// Backup implements cluster.Replica. It has no timeout of its own: a node that dies is noticed by
-// Config.IdleTimeout. A nil error means that the node has sent all that it wanted to send.
-func (r *Replica) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
-	begun := false
-	err := backupRPC.call(ctx, r, minIndex, func(part cluster.BackupPart) error {
-		named, full := part.ID.Index > 0, len(part.Data) > 0
-		if named == begun || full != begun {
-			return malformedReply("a piece of a backup that is not in its place")
-		}
-		begun = true
-		return send(part)
-	})
-	if err == nil && !begun {
-		return malformedReply("nothing of a backup")
-	}
-	return err
-}

@@ -7,8 +7,11 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 
+	"dems"
 	"dems/frontend"
+	"dems/internal/input"
 )
 
 // errHeadOnly ends a backup of which only the head was asked for.
@@ -16,7 +19,12 @@ var errHeadOnly = errors.New("only the head was asked for")
 
 // snapshot streams a backup.
 func (h *Handler) snapshot(ctx context.Context, x *exchange) error {
-	err := h.cluster.Backup(ctx, func(backup frontend.Backup) (io.Writer, error) {
+	save, err := h.backupFor(x)
+	if err != nil {
+		return err
+	}
+
+	err = save(ctx, func(backup frontend.Backup) (io.Writer, error) {
 		x.header.Set("Content-Type", "application/octet-stream")
 		x.header.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="dems-%d.backup"`, backup.ID.Index))
 		x.header.Set("Dems-Sequence", strconv.FormatUint(backup.ID.Index, 10))
@@ -31,6 +39,32 @@ func (h *Handler) snapshot(ctx context.Context, x *exchange) error {
 		return x.send()
 	}
 	return err
+}
+
+// backupFunc is Cluster.Backup.
+type backupFunc func(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
+
+// backupFor returns the kind of backup that a request asks for.
+func (h *Handler) backupFor(x *exchange) (backupFunc, error) {
+	if !x.query.Has("history") {
+		return h.cluster.Backup, nil
+	}
+
+	text := x.query.Get("history")
+	withHistory, err := strconv.ParseBool(strings.ToLower(input.Trim(text)))
+	if err != nil {
+		return nil, malformed("history is %s; write true or false.", shown(text))
+	}
+	x.asked = []any{"history", withHistory}
+	if withHistory {
+		return h.cluster.Backup, nil
+	}
+
+	saver, ok := h.cluster.(frontend.StateSaver)
+	if !ok {
+		return nil, dems.Errorf(dems.Unavailable, "This front end gives no backup without history; ask another.")
+	}
+	return saver.BackupState, nil
 }
 
 // stream sends what is written at once.
