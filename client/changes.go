@@ -1,0 +1,264 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/internal/wait"
+)
+
+const (
+	// pollWait is how long a front end may keep a follower's request while nothing changes. With
+	// Config.AttemptTimeout it bounds how long a dead connection goes unnoticed.
+	pollWait = 10 * time.Second
+	// followPause is the least pause before a follower asks again after a failure.
+	followPause = 500 * time.Millisecond
+	// maxPageBytes is the size of the largest page that is read. The removal of the largest event, with
+	// a million bookings and a full waiting list, is one change of about 100 MB.
+	maxPageBytes = 256 << 20
+)
+
+// ErrClusterChanged is the cause of a dems.HistoryGone for a position of another cluster. A cluster
+// that was restored from a backup is another one.
+var ErrClusterChanged = errors.New("the cluster has changed")
+
+// ChangesQuery says which changes are wanted. Its zero value asks for all that are kept now.
+type ChangesQuery struct {
+	// After is the position of the last change that the caller has. Nil: begin with the oldest one kept.
+	After *dems.Position
+	// FromNow, without After, leaves out the changes that were made before the first answer.
+	FromNow bool
+	// Cluster is the ID of the cluster that After belongs to. "": that of the first answer.
+	Cluster string
+	// Follow goes on with new changes, through outages too, until the context ends.
+	Follow bool
+	// Limit is how many changes a page has at most, up to 10,000. 0: the front end's default.
+	Limit int
+
+	// Each filter that is not zero leaves out the changes that do not concern it.
+	City     dems.City
+	Type     dems.EventType
+	ID       dems.EventID
+	Customer dems.UserID
+}
+
+// ChangePage is a run of changes in log order. It may be empty.
+type ChangePage struct {
+	Cluster  string        // the ID of the cluster
+	Position dems.Position // the After of the next page; with filters, it may lie beyond the last change
+	Changes  []dems.Change
+	Lines    [][]byte // the JSON of each change as it came, with members that this client does not know
+
+	// More says that the page stops before the end of the changes that were acknowledged when it was asked for.
+	More bool
+}
+
+// Changes returns the changes that the client's user may see, in log order and each once. If a front
+// end fails, it goes on at another. An error is an *Error, and is the last element. Its code is
+// dems.HistoryGone if the next change is not kept any more, or if the cluster has changed.
+func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems.Change, error] {
+	return func(yield func(dems.Change, error) bool) {
+		for page, err := range c.ChangePages(ctx, query) {
+			if err != nil {
+				yield(dems.Change{}, err)
+				return
+			}
+
+			for _, change := range page.Changes {
+				if !yield(change, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ChangePages is Changes for callers that store their place: each page has the cluster and the position
+// to go on from. No connection is in use while the caller has a page, so it may take its time.
+func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[*ChangePage, error] {
+	return func(yield func(*ChangePage, error) bool) {
+		f := &feed{client: c, query: query}
+
+		for {
+			page, err := f.persist(ctx)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+
+			f.query.After, f.query.Cluster, f.begun = new(page.Position), page.Cluster, true
+			more := page.More || query.Follow
+			if !yield(page, nil) || !more {
+				return
+			}
+		}
+	}
+}
+
+// feed is the place of one reader of changes.
+type feed struct {
+	client *Client
+	query  ChangesQuery // After and Cluster move on with the pages
+	begun  bool         // a page has come
+}
+
+// persist asks for a page. A follower asks until the failure is final.
+func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
+	config := &f.client.config
+	var refusedSince time.Time
+
+	for {
+		page, err := f.ask(ctx)
+		failed, ok := errors.AsType[*Error](err)
+		if !ok || !f.query.Follow || ctx.Err() != nil {
+			return page, err
+		}
+
+		switch failed.Code {
+		case dems.Unavailable, dems.RateLimited, dems.NoMajority, dems.Indeterminate, dems.Internal:
+			refusedSince = time.Time{}
+		case dems.Unauthenticated:
+			// A token that has served may have expired during the request, or be half written to its file.
+			refusedSince = cmp.Or(refusedSince, time.Now())
+			if !f.begun || time.Since(refusedSince) >= config.Timeout {
+				return nil, err
+			}
+		default:
+			return nil, err
+		}
+
+		config.Logger.LogAttrs(ctx, slog.LevelWarn, "the changes go on as soon as there is an answer",
+			slog.String("error", err.Error()))
+		wait.For(ctx, max(followPause, failed.RetryAfter)) // if ctx has ended, ask says so
+	}
+}
+
+// ask asks front ends for a page, for as long as an operation may take.
+func (f *feed) ask(ctx context.Context) (page *ChangePage, err error) {
+	r := &request{method: http.MethodGet, accept: linesType, user: f.client.user, inspect: f.checkCluster}
+
+	values := f.query.values()
+	if f.query.Follow && f.begun { // the first answer comes at once, to tell the cluster and the position
+		values.Set("wait", pollWait.String())
+		r.quiet = pollWait
+	}
+	r.path = "/v1/changes?" + values.Encode()
+
+	r.take = func(endpoint string, answer *http.Response) (failed *failure) {
+		page, failed = f.read(endpoint, answer)
+		return failed
+	}
+	err = f.client.doStream(ctx, r)
+	return page, err
+}
+
+func (q *ChangesQuery) values() url.Values {
+	values := url.Values{}
+	if q.After != nil {
+		values.Set("after", q.After.String())
+	} else if q.FromNow {
+		values.Set("after", "now")
+	}
+	if q.Limit != 0 {
+		values.Set("limit", strconv.Itoa(q.Limit))
+	}
+
+	for name, value := range map[string]string{
+		"city": q.City.String(), "eventType": q.Type.String(), "eventID": q.ID.String(),
+		"customerID": q.Customer.String(),
+	} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	return values
+}
+
+// checkCluster refuses every answer of another cluster, whose positions mean other changes.
+func (f *feed) checkCluster(answer *http.Response) *failure {
+	named := answer.Header.Get("Dems-Cluster")
+	if named == "" || f.query.Cluster == "" || named == f.query.Cluster {
+		return nil
+	}
+
+	return &failure{err: &Error{
+		Code: dems.HistoryGone, Status: answer.StatusCode, Err: ErrClusterChanged,
+		Detail: fmt.Sprintf("The position belongs to the cluster %s, and this is %s; check the endpoints or, "+
+			"after a restore, begin again with an export.", f.query.Cluster, named),
+	}}
+}
+
+// read reads a whole page. Nothing of a page that breaks off reaches the caller.
+func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failure) {
+	page := &ChangePage{More: answer.Header.Get("Dems-More") == "true"}
+
+	var err error
+	page.Cluster, page.Position, err = placeOf(answer.Header)
+	if err != nil {
+		return nil, unreadable(endpoint, err)
+	}
+
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxPageBytes+1))
+	if err != nil {
+		return nil, unreachable(endpoint, err, true)
+	}
+	if len(body) > maxPageBytes {
+		return nil, unreadable(endpoint, fmt.Errorf("the page has more than %d bytes", maxPageBytes))
+	}
+
+	if err := page.decode(body, f.query.After); err != nil {
+		return nil, unreadable(endpoint, err)
+	}
+	return page, nil
+}
+
+// decode reads the changes of a page, and checks that none repeats or lies beyond the page's position.
+func (p *ChangePage) decode(body []byte, after *dems.Position) error {
+	for line := range bytes.Lines(body) {
+		var change dems.Change
+		if err := json.Unmarshal(line, &change); err != nil {
+			return err
+		}
+		if after != nil && change.ID.Compare(*after) <= 0 {
+			return fmt.Errorf("the change %s follows %s", change.ID, after)
+		}
+
+		after = &change.ID
+		p.Changes, p.Lines = append(p.Changes, change), append(p.Lines, bytes.TrimSpace(line))
+	}
+
+	if after != nil && p.Position.Compare(*after) < 0 {
+		return fmt.Errorf("the position %s lies before %s", p.Position, after)
+	}
+	return nil
+}
+
+// placeOf returns the cluster and the position that an answer names.
+func placeOf(header http.Header) (cluster string, position dems.Position, err error) {
+	cluster = header.Get("Dems-Cluster")
+	if cluster == "" || position.UnmarshalText([]byte(header.Get("Dems-Position"))) != nil {
+		return "", position, errors.New("the header Dems-Cluster or Dems-Position is missing or wrong")
+	}
+	return cluster, position, nil
+}
+
+// unreadable is an attempt whose answer is a success that breaks the rules of the interface.
+func unreadable(endpoint string, cause error) *failure {
+	return &failure{again: elsewhere, err: &Error{
+		Code: dems.Internal, Status: http.StatusOK, Err: fmt.Errorf("%s: %w", endpoint, cause),
+		Detail: "The answer cannot be read; use a client of the front end's version, and let proxies pass headers on.",
+	}}
+}

@@ -1,0 +1,99 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+)
+
+// maxExportLineBytes is the size of the longest line of an export that is read.
+const maxExportLineBytes = 64 << 10
+
+// Exported describes a whole export. Changes after Position, in Cluster, continue it.
+type Exported struct {
+	Cluster  string
+	Position dems.Position
+	Lines    int
+}
+
+// Export calls each with every event, booking, hold and wait, as they were at one position. An event
+// comes before its bookings, holds and waits. Auditors and operators get all cities, managers their own.
+//
+// An export that breaks off cannot be resumed, because the next one is of another position. So after
+// an error, discard what each has got. The error is that of each, or an *Error. Config.Timeout bounds
+// how long nothing may arrive.
+func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (*Exported, error) {
+	e := &exporting{each: each}
+
+	err := c.doStream(ctx, &request{
+		method: http.MethodGet, path: "/v1/export", accept: linesType, user: c.user, take: e.take,
+		quiet: c.config.Timeout, // the nodes first agree on a state
+	})
+	if e.stopped != nil {
+		return nil, e.stopped
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &e.Exported, nil
+}
+
+// exporting is an export that is being read.
+type exporting struct {
+	Exported
+	each    func(dems.ExportLine) error
+	stopped error // of each
+}
+
+// take reads the export of one front end.
+func (e *exporting) take(endpoint string, answer *http.Response) *failure {
+	var err error
+	e.Cluster, e.Position, err = placeOf(answer.Header)
+	if err != nil {
+		return unreadable(endpoint, err)
+	}
+
+	err = e.read(bufio.NewReaderSize(answer.Body, maxExportLineBytes))
+	if err == nil {
+		return nil
+	}
+
+	failed := &failure{again: later, err: &Error{
+		Code: dems.Unavailable, Status: answer.StatusCode, Err: fmt.Errorf("%s: %w", endpoint, err),
+		Detail: "The export arrived damaged or incomplete; discard it and ask again.",
+	}}
+	if e.Lines > 0 {
+		failed.again = never
+	}
+	return failed
+}
+
+func (e *exporting) read(body *bufio.Reader) error {
+	for {
+		text, err := body.ReadSlice('\n')
+		if errors.Is(err, io.EOF) && len(text) == 0 {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
+		var line dems.ExportLine
+		if err := json.Unmarshal(text, &line); err != nil {
+			return err
+		}
+
+		e.Lines++
+		e.stopped = e.each(line)
+		if e.stopped != nil {
+			return e.stopped
+		}
+	}
+}
