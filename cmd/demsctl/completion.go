@@ -49,7 +49,7 @@ func (p *program) offerValues(command *cobra.Command) {
 func (p *program) values(command *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
 	var known []string
 	switch name {
-	case "FILE", "ca-file", "log-dir", "data-dir", "keep":
+	case "FILE", "ca-file", "log-dir", "data-dir", "keep", "cursor", "secret-file":
 		return nil, cobra.ShellCompDirectiveDefault
 	case "KIND":
 		known = names(cluster.FaultKinds())
@@ -59,6 +59,8 @@ func (p *program) values(command *cobra.Command, name string) ([]string, cobra.S
 		known = names(dems.EventTypes[:])
 	case "bookings":
 		known = names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse})
+	case "clear":
+		known = detailNames()
 	case "output":
 		known = []string{"table", "json"}
 	case "direction":

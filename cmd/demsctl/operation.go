@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +19,7 @@ func (p *program) operations() []*cobra.Command {
 	book := p.operation(dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001`, readEvent)
-	schedule := p.operation(dems.GetBookingSchedule, "schedule", "List a customer's bookings in all cities", `
+	schedule := p.operation(dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001`, func(*dems.Command, []string) error { return nil })
 
@@ -46,7 +45,7 @@ func (p *program) operations() []*cobra.Command {
 		})
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
-	return []*cobra.Command{p.eventCommand(), book, booking, schedule, cancel, swap}
+	return append(p.holdCommands(), p.eventCommand(), book, booking, schedule, cancel, swap)
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
@@ -72,32 +71,18 @@ func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobr
 }
 
 func (p *program) eventCommand() *cobra.Command {
-	var capacity, bookings string
-	add := p.operation(dems.AddEvent, "add EVENT --capacity SEATS", "Add an event, or change its capacity", `
-  demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
-  demsctl --user MTLM0001 event add conference/MTLA110519 --capacity 3`, func(
-		c *dems.Command, arguments []string) error {
-		if err := readEvent(c, arguments); err != nil {
-			return err
-		}
-		if capacity == "" {
-			return errors.New("the number of seats is required, as in --capacity 3")
-		}
-		seats, err := strconv.ParseUint(strings.TrimSpace(capacity), 10, 32)
-		if err != nil {
-			return dems.Errorf(dems.InvalidCapacity, "--capacity %q: %s", capacity, dems.InvalidCapacity.Advice())
-		}
-		c.Capacity = uint32(seats)
-		return nil
-	})
-	add.Flags().StringVar(&capacity, "capacity", "", "seats, from 1 to 1000000")
-
+	var bookings string
 	var dryRun bool
-	remove := p.operation(dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
+	var remove *cobra.Command
+	remove = p.operation(dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
   demsctl --user TORM2345 event remove TORM100519 seminar --dry-run
   demsctl --user TORM2345 event remove TORM100519 seminar
   demsctl --user TORM2345 event remove TORM100519 seminar --bookings cancel`,
-		func(c *dems.Command, arguments []string) error {
+		func(c *dems.Command, arguments []string) (err error) {
+			c.If.Revision, err = readRevision(remove.Flags())
+			if err != nil {
+				return err
+			}
 			if dryRun {
 				c.Op, c.Key = dems.PreviewRemoval, "" // the key stays unused, for the removal itself
 			}
@@ -112,12 +97,13 @@ func (p *program) eventCommand() *cobra.Command {
 	remove.Flags().StringVar(&bookings, "bookings", "rebook",
 		"rebook (to the next later event of the type in the city), cancel, or refuse (to remove it)")
 	remove.Flags().BoolVar(&dryRun, "dry-run", false, "show what would happen to each booking, and change nothing")
+	addIfRevision(remove.Flags())
 
 	show := p.operation(dems.GetEvent, "show EVENT", "Show one event", `
   demsctl --user TORM2345 event show TORM100519 seminar`, readEvent)
 	command := &cobra.Command{Use: "event", Short: "Look at events; managers add and remove them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(add, remove, show, p.listCommand(), p.bookingsCommand())
+	command.AddCommand(p.addCommand(), remove, show, p.listCommand(), p.bookingsCommand())
 	return command
 }
 
@@ -136,6 +122,7 @@ its city. A long list is read in pages, each as of its own moment. With -o json 
 func (p *program) listCommand() *cobra.Command {
 	command := p.operation(dems.ListEventAvailability, "list [TYPE]", "List events", `
   demsctl --user MTLC0001 event list --type seminar --from 2019-05-01 --available
+  demsctl --user MTLC0001 event list --search 'night sky'
   demsctl --user TORM2345 event list seminar`, func(c *dems.Command, arguments []string) (err error) {
 		c.Event, err = parseEvent(arguments[0])
 		return err
@@ -151,6 +138,8 @@ out when the output goes to a pipe or a file.`
 	flags.TextVar(&wanted.From, "from", wanted.From, "only from this `day` on, as in 2019-05-01")
 	flags.TextVar(&wanted.Until, "until", wanted.Until, "only up to this `day`")
 	flags.BoolVar(&wanted.Available, "available", false, "only with a free seat")
+	flags.StringVarP(&wanted.Query, "search", "q", "", "only with this `text` in title or venue, in any letter case")
+	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		switch {
@@ -164,30 +153,17 @@ out when the output goes to a pipe or a file.`
 			wanted.City, err = findCity(command.Context(), api, city)
 		}
 		wanted.Limit = dems.MaxPage
+		var table eventTable
 		for more := true; more && err == nil; more = wanted.After != (dems.EventKey{}) {
 			var found *client.EventPage
 			if found, err = api.Browse(command.Context(), wanted); err == nil {
-				err = p.emit(found.Body, func(page io.Writer) { writeEvents(page, found.Events, wanted.After) })
+				err = p.emitText(found.Body, func(page io.Writer) { table.write(page, found.Events) })
 				wanted.After = found.Next
 			}
 		}
 		return err
 	}
 	return command
-}
-
-// writeEvents prints a page of events, under a head if it is the first. The widths are the same on
-// every page.
-func writeEvents(page io.Writer, events []dems.EventBody, after dems.EventKey) {
-	if after == (dems.EventKey{}) && len(events) == 0 {
-		fmt.Fprintln(page, "There are no such events.")
-	} else if after == (dems.EventKey{}) {
-		fmt.Fprintln(page, "EVENT                  DATE                   CAPACITY   BOOKED  AVAILABLE")
-	}
-	for _, event := range events {
-		fmt.Fprintf(page, "%-21s  %s %-9s  %9d %8d  %9d\n", event.Key(), event.ID.Date, event.ID.Slot, event.Capacity,
-			event.Booked, event.Available)
-	}
 }
 
 // operation returns a command that does one operation as the user of this invocation. Read parses
@@ -230,7 +206,7 @@ func (p *program) operation(op dems.Op, use, short, example string,
 // perform does an operation and prints its result, with all further pages.
 func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Command) error {
 	for {
-		result, err := api.Do(ctx, asked)
+		result, err := do(ctx, api, asked)
 		if asked.Key != "" {
 			p.noteReplay(result, err)
 		}
@@ -238,7 +214,7 @@ func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Co
 			return err
 		}
 
-		err = p.emit(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
+		err = p.emitText(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
 		if err != nil {
 			return err
 		}
@@ -251,6 +227,19 @@ func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Co
 	}
 }
 
+// do does an operation. A preview takes no precondition, so its answer is judged here as a removal would be.
+func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Result, error) {
+	if asked.Op != dems.PreviewRemoval {
+		return api.Do(ctx, asked)
+	}
+
+	result, err := api.PreviewRemoval(ctx, asked.Event, asked.Bookings)
+	if err == nil && !asked.If.Holds(result.Event.Revision) {
+		return nil, failuref(dems.PreconditionFailed, "%s", dems.PreconditionFailed.Advice())
+	}
+	return result, err
+}
+
 // noteReplay says on standard error if an answer is the stored one of an earlier request. With -o json,
 // a refusal's problem document stays alone there.
 func (p *program) noteReplay(result *client.Result, err error) {
@@ -261,6 +250,11 @@ func (p *program) noteReplay(result *client.Result, err error) {
 	}
 }
 
+// showsEvents reports whether a command is event list or event show.
+func showsEvents(command *cobra.Command) bool {
+	return strings.HasSuffix(command.CommandPath(), " event list") || command.Name() == "show"
+}
+
 // browseCommand returns the command by which everybody sees the events that a refused one has named.
 func browseCommand(refused *cobra.Command) string {
 	event, err := parseEvent(refused.Flags().Args()...)
@@ -268,74 +262,4 @@ func browseCommand(refused *cobra.Command) string {
 		return "demsctl event list"
 	}
 	return fmt.Sprintf("demsctl event list --type %s", event.Type)
-}
-
-// writeResult prints the result of an operation for people.
-func (p *program) writeResult(page io.Writer, asked *dems.Command, result *client.Result) {
-	switch asked.Op {
-	case dems.AddEvent:
-		fmt.Fprintf(page, "%s: %s\n", result.Outcome.Title(), describe(result.Event))
-	case dems.GetEvent:
-		fmt.Fprintln(page, describe(result.Event))
-	case dems.RemoveEvent:
-		fmt.Fprintf(page, "Removed: %s\n", describe(result.Event))
-		for _, affected := range result.Affected {
-			fmt.Fprintf(page, "%s\t%s\t%s\n", affected.Customer, affected.Outcome, affected.ID)
-		}
-	case dems.PreviewRemoval:
-		fmt.Fprintf(page, "Would remove: %s\n", describe(result.Event))
-		for _, affected := range result.Affected {
-			fmt.Fprintf(page, "%s\twould be %s\t%s\n", affected.Customer, affected.Outcome, affected.ID)
-		}
-	case dems.ListBookings:
-		if asked.After == 0 {
-			fmt.Fprintln(page, describe(result.Event))
-		}
-		for _, booked := range result.Bookings {
-			fmt.Fprintln(page, booked.Customer)
-		}
-	case dems.GetBooking:
-		booked := result.Booking
-		fmt.Fprintf(page, "%s has booked %s/%s\n", booked.Customer, booked.Type, booked.ID)
-	case dems.ListEventAvailability:
-		if len(result.Events) > 0 && isTerminal(p.stdout) {
-			writeEvents(page, result.Events, dems.EventKey{})
-		}
-		fmt.Fprintln(page, oneLine(asked.Event.Type, result.Events))
-	case dems.BookEvent, dems.CancelEvent:
-		booked := result.Booking
-		fmt.Fprintf(page, "%s: %s/%s for %s\n", result.Outcome.Title(), booked.Type, booked.ID, booked.Customer)
-	case dems.SwapEvent:
-		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", asked.OldEvent, asked.Event, asked.Customer)
-	case dems.GetBookingSchedule:
-		if len(result.Bookings) == 0 {
-			fmt.Fprintf(page, "%s has no bookings.\n", asked.Customer)
-		}
-		for _, booked := range result.Bookings {
-			fmt.Fprintf(page, "%s/%s\t%s %s\n", booked.Type, booked.ID, booked.ID.Date, booked.ID.Slot)
-		}
-	}
-}
-
-// typeTitles are the event types as people head a list of them.
-var typeTitles = map[dems.EventType]string{
-	dems.Conference: "Conferences", dems.Seminar: "Seminars", dems.TradeShow: "Trade shows",
-}
-
-// oneLine lists events with their free seats, as in Seminars - MTLE130519 3, OTWA060519 6.
-func oneLine(eventType dems.EventType, events []dems.EventBody) string {
-	parts := make([]string, len(events))
-	for i, event := range events {
-		parts[i] = fmt.Sprintf("%s %d", event.ID, event.Available)
-	}
-	if len(parts) == 0 {
-		parts = []string{"none"}
-	}
-	return typeTitles[eventType] + " - " + strings.Join(parts, ", ")
-}
-
-// describe returns an event in one line.
-func describe(event dems.EventBody) string {
-	return fmt.Sprintf("%s, capacity %d, booked %d, available %d", event.Key(), event.Capacity, event.Booked,
-		event.Available)
 }

@@ -14,8 +14,9 @@ import (
 	"dems/client"
 )
 
-// runExample runs an example in a new cluster with two events and, unless it books, one booking. It
-// returns what the example has printed and what it has written to user logs.
+// runExample runs an example in a new cluster with two events and, unless it books, one booking. For
+// holds and waits there is a third event, which is full. It returns what the example has printed and what it has
+// written to user logs.
 func runExample(t *testing.T, arguments []string) (output, logged string) {
 	t.Helper()
 
@@ -27,6 +28,12 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 	}
 	if !slices.Contains(arguments, "book") {
 		setup = append(setup, "--user MTLC0001 book TORM100519 seminar")
+	}
+	if slices.Contains(arguments, "release") || slices.Contains(arguments, "waitlist") {
+		setup = append(setup,
+			"--user TORM2345 event add seminar/TORA100519 --capacity 1",
+			"--user MTLC0001 hold seminar/TORA100519",
+			"--user OTWC0001 waitlist join seminar/TORA100519")
 	}
 	for _, line := range setup {
 		wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
@@ -73,7 +80,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 		case !done:
 			t.Errorf("%s has no command: add one with an example to operations in cmd/demsctl/operation.go", op)
 		case output == "":
-			t.Errorf("%s prints nothing: add it to writeResult in cmd/demsctl/operation.go", op)
+			t.Errorf("%s prints nothing: add it to writeResult in cmd/demsctl/results.go", op)
 		}
 	}
 }

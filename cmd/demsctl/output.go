@@ -33,6 +33,15 @@ func (p *program) emitValue(value any, people func(page io.Writer)) error {
 // emit writes an answer to standard output. With -o json that is the body as the front end sent it,
 // otherwise the text that people writes, with tabs between the columns of a table.
 func (p *program) emit(body []byte, people func(page io.Writer)) error {
+	return p.emitAs(body, people, func(text string) string { return p.coloured(printable(text)) })
+}
+
+// emitText is emit for answers with text of users, whose words get no colours.
+func (p *program) emitText(body []byte, people func(page io.Writer)) error {
+	return p.emitAs(body, people, legible)
+}
+
+func (p *program) emitAs(body []byte, people func(page io.Writer), finish func(text string) string) error {
 	if p.output == "json" {
 		return p.print(string(bytes.TrimSpace(body)) + "\n")
 	}
@@ -42,7 +51,7 @@ func (p *program) emit(body []byte, people func(page io.Writer)) error {
 	if err := page.Flush(); err != nil {
 		return err
 	}
-	return p.print(p.coloured(printable(blanksAtEnd.ReplaceAllString(text.String(), ""))))
+	return p.print(finish(blanksAtEnd.ReplaceAllString(text.String(), "")))
 }
 
 var blanksAtEnd = regexp.MustCompile(`(?m) +$`)
@@ -119,6 +128,18 @@ func printable(text string) string {
 			return r
 		}
 		return unicode.ReplacementChar
+	}, text)
+}
+
+// legible is printable for text of users. It keeps the spaces, joiners and marks that scripts and emoji
+// need, and replaces only what controls a terminal or reverses the text after it.
+func legible(text string) string {
+	return strings.Map(func(r rune) rune {
+		reorders := r >= '\u202a' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069'
+		if r != '\n' && (reorders || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp)) {
+			return unicode.ReplacementChar
+		}
+		return r
 	}, text)
 }
 

@@ -118,7 +118,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	root.AddCommand(p.operations()...)
 	root.AddCommand(p.registryCommand(), p.clusterCommand(), p.incidentsCommand(), p.logCommand(), p.snapshotCommand(),
 		p.faultCommand(), p.shellCommand(), p.benchCommand(), p.drillCommand(), p.tokenCommand(), p.revokeCommand(),
-		p.revocationsCommand(), p.cityCommand())
+		p.revocationsCommand(), p.cityCommand(), p.changesCommand())
 	root.AddCommand(p.sheetCommands()...)
 	root.AddCommand(p.historyCommands()...)
 	commandline.Finish(root, commandline.Version(version))
@@ -295,11 +295,14 @@ func (p *program) complain(command *cobra.Command, err error) {
 	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.wait {
 		fmt.Fprintln(p.stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}
-	if ok && failed.Code == dems.ForbiddenRole && (command.Name() == "list" || command.Name() == "show") {
+	if ok && failed.Code == dems.ForbiddenRole && showsEvents(command) {
 		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events:", browseCommand(command))
 	}
 	if ok && failed.Code == dems.HasBookings {
 		fmt.Fprintln(p.stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
+	}
+	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
+		fmt.Fprintln(p.stderr, "demsctl: without --after and an old --cursor, it begins with the oldest change kept")
 	}
 	if ok && failed.Status == http.StatusUnauthorized &&
 		p.setting("DEMS_TOKEN")+p.setting("DEMS_TOKEN_FILE")+p.setting("DEMS_KEY") == "" {

@@ -221,17 +221,19 @@ func TestWriteErrors(t *testing.T) {
 
 func TestSplitWords(t *testing.T) {
 	for line, want := range map[string][]string{
-		"":                  nil,
-		" \t ":              nil,
-		"a b  c\t":          {"a", "b", "c"},
-		`'a b' "c d"`:       {"a b", "c d"},
-		`a'b'"c"d`:          {"abcd"},
-		`'' ""`:             {"", ""},
-		`"it's" 'say "no"'`: {"it's", `say "no"`},
-		"a #b":              {"a"},
-		"a#b '#'":           {"a#b", "#"},
-		"é 'ü'":             {"é", "ü"},
-		"'a b":              {"'a", "b"},
+		"":                      nil,
+		" \t ":                  nil,
+		"a b  c\t":              {"a", "b", "c"},
+		`'a b' "c d"`:           {"a b", "c d"},
+		`a'b'"c"d`:              {"abcd"},
+		`'' ""`:                 {"", ""},
+		`"it's" 'say "no"'`:     {"it's", `say "no"`},
+		"a #b":                  {"a"},
+		"a#b '#'":               {"a#b", "#"},
+		"é 'ü'":                 {"é", "ü"},
+		"“a\u00a0b”\u00a0‘c d’": {"a\u00a0b", "c d"},
+		`"“Zoë’s” café" Zoë’s`:  {"“Zoë’s” café", "Zoë’s"},
+		"'a b":                  {"'a", "b"},
 	} {
 		if words := splitWords(line); !slices.Equal(words, want) {
 			t.Errorf("%q: %q, want %q", line, words, want)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -43,15 +44,41 @@ func scanLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return end + width, data[:end], nil
 }
 
-// plainCharacter undoes what word processors and web pages do to spaces and quotes.
-func plainCharacter(r rune) rune {
-	switch {
-	case input.IsSpace(r):
-		return ' '
-	case r == '“' || r == '”':
-		return '"'
-	case r == '‘' || r == '’':
-		return '\''
+// quotedPattern matches text in quotation marks. Word processors and web pages make those typographic,
+// at times only one of a pair. A pair of straight ones comes first, so it may enclose the others.
+var quotedPattern = regexp.MustCompile(`^(?:'([^']*)'|"([^"]*)"|['‘]([^'‘’]*)['’]|["“”]([^"“”]*)["“”])`)
+
+// splitWords splits a line at blanks that are not between quotation marks, up to a word that begins
+// with #. Quoted text stays as it is.
+func splitWords(line string) (words []string) {
+	for {
+		line = strings.TrimLeftFunc(line, input.IsSpace)
+		if line == "" || line[0] == '#' {
+			return words
+		}
+
+		var word string
+		word, line = cutWord(line)
+		words = append(words, word)
 	}
-	return r
+}
+
+// cutWord returns the word at the start of a line, without its quotation marks, and the rest.
+func cutWord(line string) (word, rest string) {
+	var text strings.Builder
+
+	for line != "" {
+		r, width := utf8.DecodeRuneInString(line)
+		if input.IsSpace(r) {
+			break
+		}
+
+		part := line[:width]
+		if quoted := quotedPattern.FindStringSubmatch(line); quoted != nil {
+			part, width = cmp.Or(quoted[1:]...), len(quoted[0])
+		}
+		text.WriteString(part)
+		line = line[width:]
+	}
+	return text.String(), line
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,8 +24,8 @@ func (p *program) shellCommand() *cobra.Command {
 		Use:   "shell",
 		Short: "Do operations at a prompt, as one user",
 		Long: `Read operations from standard input, a line each, and do them as one user: event,
-book, booking, schedule, cancel and swap, written as on the command line. Words may be quoted; #
-begins a comment. Errors do not end it; exit, quit and the end of the input do.
+book, booking, schedule, cancel, swap, hold, release and waitlist, written as on the command line.
+Words may be quoted; # begins a comment. Errors do not end it; exit, quit and the end of the input do.
 
 Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and
 the exit status is 0. Otherwise errors name their line, and the exit status is that of the first
@@ -182,23 +181,4 @@ func (s *shell) complete(begun string) (longer string, choice []string) {
 		}
 	}
 	return begun[:start] + cmp.Or(common, begun[start:]), choice
-}
-
-var (
-	wordPattern   = regexp.MustCompile(`^[ \t]*((?:'[^']*'|"[^"]*"|[^ \t])+)`)
-	quotedPattern = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
-)
-
-// splitWords splits a line at blanks that are not between quotation marks, up to a word that begins
-// with #.
-func splitWords(line string) (words []string) {
-	line = strings.Map(plainCharacter, line)
-	for {
-		found := wordPattern.FindStringSubmatch(line)
-		if found == nil || found[1][0] == '#' {
-			return words
-		}
-		words = append(words, quotedPattern.ReplaceAllString(found[1], "$1$2"))
-		line = line[len(found[0]):]
-	}
 }

@@ -1,0 +1,259 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/internal/wait"
+)
+
+// changesFlags holds the flags of demsctl changes.
+type changesFlags struct {
+	after, city, event       string
+	post, cursor, secretFile string
+	query                    client.ChangesQuery // what needs no further parsing
+}
+
+func (p *program) changesCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "changes",
+		Short: "Print the changes, follow them, or relay them as webhooks",
+		Long: `Print the changes that you may see, in order and each once. With -o json every change is one line.
+--follow goes on with new ones, through outages too. The command stops with status 1 if the next
+change is not kept any more, or if the cluster was restored from a backup.
+
+--cursor keeps the place in a file, and the next run goes on from there whatever --after says.
+
+With --post it is a relay: it sends each change to a URL, signed as Standard Webhooks describes, and
+repeats it until the answer is 2xx. --timeout is for one attempt. A relay that is killed repeats at
+most one change, under the same webhook-id.`,
+		Example: `  demsctl changes
+  demsctl changes --city Toronto --after 0 -o json
+  demsctl changes --follow --after now --customer MTLC0001
+  demsctl changes --follow --post https://shop.example.org/hooks --cursor cursor --secret-file secret`,
+	}
+
+	var f changesFlags
+	flags := command.Flags()
+	flags.BoolVar(&f.query.Follow, "follow", false, "go on with new changes until interrupted")
+	flags.StringVar(&f.after, "after", "",
+		"begin after the change with this `ID`, as in 812.17, or now (default: with the oldest one kept)")
+	flags.StringVar(&f.city, "city", "", "only of events in this `city`, as in TOR or Toronto")
+	flags.TextVar(&f.query.Type, "type", f.query.Type, "only of events of this `type`")
+	flags.StringVar(&f.event, "event", "", "only of this `event`, as in seminar/TORM100519 or TORM100519")
+	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only of this `customer`'s seats")
+	flags.StringVar(&f.cursor, "cursor", "", "`file` that keeps the place")
+	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
+	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to sign with: whsec_ and base64")
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if err := f.read(command); err != nil {
+			return err
+		}
+
+		err := p.runChanges(command.Context(), &f)
+		if f.query.Follow && command.Context().Err() != nil && passes(err) {
+			return nil
+		}
+		return err
+	}
+	return command
+}
+
+// read checks the flags and completes the query, but for the city.
+func (f *changesFlags) read(command *cobra.Command) error {
+	for _, name := range []string{"after", "city", "event", "cursor", "post", "secret-file"} {
+		if flag := command.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
+			return fmt.Errorf("--%s is empty: give it a value, or leave it out", name)
+		}
+	}
+
+	switch {
+	case f.post != "" && (f.cursor == "" || f.secretFile == ""):
+		return errors.New("--post needs --cursor, a file for the relay's place, and --secret-file, to sign with")
+	case f.post == "" && f.secretFile != "":
+		return errors.New("--secret-file is for a relay: name its receiver with --post")
+	}
+
+	f.query.FromNow = strings.EqualFold(f.after, "now")
+	if f.after != "" && !f.query.FromNow {
+		position, ok := dems.ParsePosition(f.after)
+		if !ok {
+			return fmt.Errorf("--after %q: write the ID of a change, as in 812.17, or 0, or now", f.after)
+		}
+		f.query.After = &position
+	}
+	return f.readEvent()
+}
+
+func (f *changesFlags) readEvent() error {
+	if f.event == "" {
+		return nil
+	}
+
+	event, err := parseEvent(f.event)
+	switch {
+	case err != nil:
+		return err
+	case event.Type != 0 && f.query.Type != 0 && event.Type != f.query.Type:
+		return fmt.Errorf("--type says %s, and the event is a %s: leave --type out", f.query.Type, event.Type)
+	case event.Type != 0:
+		f.query.Type = event.Type
+	}
+	f.query.ID = event.ID
+	return nil
+}
+
+// runChanges prints or relays the changes, and moves the cursor past them.
+func (p *program) runChanges(ctx context.Context, f *changesFlags) (err error) {
+	deliver := p.printChanges
+	if f.post != "" {
+		r, err := p.newRelay(f.post, f.secretFile)
+		if err != nil {
+			return err
+		}
+		deliver = r.deliver
+	}
+
+	var place *cursor
+	if f.cursor != "" {
+		place, err = openCursor(f.cursor)
+		if err != nil {
+			return fmt.Errorf("--cursor: %w", err)
+		}
+		defer place.close()
+	}
+
+	api, err := p.connect()
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	query, err := p.changesQuery(ctx, api, f, place)
+	if err != nil {
+		return err
+	}
+
+	for page, err := range api.ChangePages(ctx, query) {
+		if err == nil {
+			err = deliver(ctx, page, place)
+		}
+		if err == nil { // past the changes that filters left out too, so that trimming them harms nobody
+			err = place.save(page.Cluster, page.Position)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changesQuery returns the query of the flags, with their city and the place of the cursor.
+func (p *program) changesQuery(
+	ctx context.Context, api *client.Client, f *changesFlags, place *cursor,
+) (query client.ChangesQuery, err error) {
+	query = f.query
+	if place != nil && place.position != nil {
+		query.After, query.Cluster = place.position, place.cluster
+		if f.after != "" {
+			p.note(fmt.Sprintf("going on after %s, as the cursor says; --after is for a run without one.", query.After))
+		}
+	}
+
+	if f.city == "" {
+		return query, nil
+	}
+	for {
+		query.City, err = findCity(ctx, api, f.city)
+		if err == nil || !query.Follow || !passes(err) || !wait.For(ctx, time.Second) {
+			return query, err
+		}
+	}
+}
+
+// printChanges prints a page, a line for each change and for each of its consequences.
+func (p *program) printChanges(_ context.Context, page *client.ChangePage, _ *cursor) error {
+	if len(page.Changes) == 0 {
+		return nil
+	}
+	if p.output == "json" {
+		return p.print(string(bytes.Join(page.Lines, []byte("\n"))) + "\n")
+	}
+
+	var text strings.Builder
+	for i := range page.Changes {
+		writeChange(&text, &page.Changes[i])
+	}
+	return p.print(legible(text.String()))
+}
+
+func writeChange(text *strings.Builder, c *dems.Change) {
+	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, instant(c.Time), c.By, c.Name(), changeSubject(c))
+	fmt.Fprintln(text, strings.TrimRight(line, " "))
+
+	for _, affected := range c.Affected {
+		fmt.Fprintf(text, "  %s %s", affected.Customer, affected.Outcome)
+		if affected.Outcome == dems.Rebooked {
+			fmt.Fprintf(text, " to %s", affected.Event)
+		}
+		fmt.Fprintln(text)
+	}
+
+	for _, effect := range c.Effects {
+		fmt.Fprintf(text, "  %s %s %s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
+			until(effect.Expires), effect.Reason)
+	}
+}
+
+// changeSubject says what a change did to which event. A customer does not learn that of another's operation.
+func changeSubject(c *dems.Change) string {
+	if c.Event == (dems.EventKey{}) {
+		return ""
+	}
+
+	subject := c.Event.String()
+	if c.Op == dems.SwapEvent {
+		subject = fmt.Sprintf("%s to %s", c.OldEvent, c.Event)
+	}
+	if c.Customer.Valid() && c.Customer != c.By {
+		subject += " for " + c.Customer.String()
+	}
+	if c.Outcome != dems.NoOutcome {
+		subject += ": " + c.Outcome.String() + until(c.Expires)
+	}
+
+	if c.Position != 0 {
+		subject += fmt.Sprintf(", position %d", c.Position)
+	}
+	if c.Op == dems.AddEvent {
+		subject += fmt.Sprintf(", capacity %d%s", c.Capacity, describePatch(c.Patch))
+	}
+	return subject
+}
+
+// describePatch lists what a patch changes, each after a comma. Descriptions are too long for that.
+func describePatch(patch *dems.Patch) (text string) {
+	if patch == nil {
+		return ""
+	}
+
+	for field := range patch.Set.All() {
+		value := patch.Details.Text(field)
+		switch {
+		case value == "":
+			value = "cleared"
+		case field == dems.ParamDescription:
+			value = "set"
+		}
+		text += fmt.Sprintf(", %s %s", field, value)
+	}
+	return text
+}

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+)
+
+// holdCommands returns the commands of holds and waiting lists.
+func (p *program) holdCommands() []*cobra.Command {
+	var seconds string
+	hold := p.operation(dems.HoldSeat, "hold EVENT", "Keep a seat for a while, until it is booked or released", `
+  demsctl --user MTLC0001 hold conference/MTLA110519
+  demsctl --user TORM2345 hold conference/MTLA110519 --customer MTLC0001 --seconds 120`,
+		func(c *dems.Command, arguments []string) (err error) {
+			c.Seconds, err = parseSeconds(seconds, 1, dems.MaxHoldSeconds)
+			if err != nil {
+				return fmt.Errorf("--seconds %q: %w", seconds, err)
+			}
+			return readEvent(c, arguments)
+		})
+	hold.Flags().StringVar(&seconds, "seconds", fmt.Sprint(dems.DefaultHoldSeconds),
+		"how many `seconds` the hold lasts, from 1 to 3600")
+
+	release := p.operation(dems.ReleaseHold, "release EVENT", "Give up a hold, or decline an offer", `
+  demsctl --user MTLC0001 release seminar/TORA100519`, readEvent)
+
+	return []*cobra.Command{hold, release, p.waitlistCommand()}
+}
+
+func (p *program) waitlistCommand() *cobra.Command {
+	join := p.operation(dems.JoinWaitlist, "join EVENT", "Wait for a seat of a full event", `
+  demsctl --user OTWC0002 waitlist join seminar/TORA100519`, readEvent)
+	join.Long = `Join the waiting list of a full event. A seat that becomes free goes to the first in line: as a
+booking or, if the event has --offer-seconds, as a hold. schedule shows the position.`
+
+	leave := p.operation(dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
+  demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, readEvent)
+
+	list := p.operation(dems.ListWaitlist, "list EVENT", "List the customers who wait for an event", `
+  demsctl --user TORM2345 waitlist list seminar/TORA100519`, func(c *dems.Command, arguments []string) error {
+		c.Limit = dems.MaxPage
+		return readEvent(c, arguments)
+	})
+	list.Long = `List all customers who wait for an event, in their order, for managers of its city. A long list is
+read in pages, each as of its own moment. With -o json every page is one line.`
+
+	command := &cobra.Command{Use: "waitlist", Short: "Wait for a seat; managers see who waits", Example: join.Example}
+	command.AddCommand(join, leave, list)
+	return command
+}

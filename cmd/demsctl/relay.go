@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/internal/input"
+	"dems/internal/webhook"
+)
+
+// relay posts changes to a receiver, one at a time.
+type relay struct {
+	program *program
+	sender  *webhook.Sender
+	failing bool // an attempt of the present change has failed
+}
+
+func (p *program) newRelay(url, secretFile string) (*relay, error) {
+	secrets, err := webhook.ReadSecrets(secretFile)
+	if err != nil {
+		return nil, fmt.Errorf("--secret-file: %w", err)
+	}
+
+	r := &relay{program: p}
+	r.sender, err = webhook.NewSender(webhook.Config{
+		URL: input.URL(url), Secrets: secrets, Timeout: p.timeout, Failed: r.failed,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("--post: %w", err)
+	}
+
+	for _, secret := range secrets {
+		if len(secret) < webhook.MinSecretBytes {
+			r.log("a secret has only %d bytes; use %d or more", len(secret), webhook.MinSecretBytes)
+		}
+	}
+	return r, nil
+}
+
+// deliver posts the changes of a page. The cursor passes a change only after the receiver has accepted
+// it, and before the next is sent. So a relay that is killed repeats at most one.
+func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cursor) error {
+	for i, change := range page.Changes {
+		err := r.sender.Send(ctx, webhookID(page.Cluster, change.ID), page.Lines[i])
+		if errors.Is(err, webhook.ErrGone) {
+			return failuref(dems.NotFound, "%s answers 410 Gone, which asks for no more webhooks. The change %s "+
+				"was not accepted; the next run begins with it.", r.sender.Receiver(), change.ID)
+		}
+		if err != nil {
+			return failuref(dems.Indeterminate, "The relay was stopped, and the next run begins with the change %s.",
+				change.ID)
+		}
+
+		if r.failing {
+			r.failing = false
+			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
+		}
+		if err := place.save(page.Cluster, change.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// webhookID returns the ID by which receivers know a repeated change. A restored cluster uses positions
+// again, so the ID has the cluster's. It has no full stop, which separates the parts of a signed text.
+func webhookID(cluster string, change dems.Position) string {
+	return cluster + "_" + strings.ReplaceAll(change.String(), ".", "_")
+}
+
+func (r *relay) failed(id string, cause error, pause time.Duration) {
+	r.failing = true
+	r.log("%s has not accepted %s: %v; trying again in %v", r.sender.Receiver(), id, cause,
+		pause.Round(time.Millisecond))
+}
+
+func (r *relay) log(format string, arguments ...any) {
+	fmt.Fprintf(r.program.stderr, "demsctl: %s\n", printable(fmt.Sprintf(format, arguments...)))
+}

@@ -1,0 +1,177 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/client"
+)
+
+// writeResult prints the result of an operation for people.
+func (p *program) writeResult(page io.Writer, asked *dems.Command, result *client.Result) {
+	switch asked.Op {
+	case dems.AddEvent:
+		fmt.Fprintf(page, "%s: %s\n", result.Outcome.Title(), describe(result.Event))
+		writeDetails(page, &result.Event)
+	case dems.GetEvent:
+		fmt.Fprintln(page, describe(result.Event))
+		writeDetails(page, &result.Event)
+	case dems.RemoveEvent:
+		fmt.Fprintf(page, "Removed: %s\n", describe(result.Event))
+		writeRemoval(page, result, false)
+	case dems.PreviewRemoval:
+		fmt.Fprintf(page, "Would remove: %s\n", describe(result.Event))
+		writeRemoval(page, result, true)
+	case dems.ListBookings:
+		if asked.After == 0 {
+			fmt.Fprintln(page, describe(result.Event))
+		}
+		for _, booked := range result.Bookings {
+			fmt.Fprintln(page, booked.Customer)
+		}
+	case dems.GetBooking:
+		booked := result.Booking
+		fmt.Fprintf(page, "%s has booked %s/%s\n", booked.Customer, booked.Type, booked.ID)
+	case dems.ListEventAvailability:
+		if len(result.Events) > 0 && isTerminal(p.stdout) {
+			new(eventTable).write(page, result.Events)
+		}
+		fmt.Fprintln(page, oneLine(asked.Event.Type, result.Events))
+	case dems.BookEvent, dems.CancelEvent:
+		booked := result.Booking
+		fmt.Fprintf(page, "%s: %s/%s for %s\n", result.Outcome.Title(), booked.Type, booked.ID, booked.Customer)
+	case dems.SwapEvent:
+		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", asked.OldEvent, asked.Event, asked.Customer)
+	case dems.GetBookingSchedule:
+		writeSchedule(page, asked.Customer, result)
+	case dems.HoldSeat:
+		fmt.Fprintf(page, "Held: %s for %s%s\n", asked.Event, asked.Customer, until(result.Hold.Expires))
+	case dems.ReleaseHold:
+		fmt.Fprintf(page, "Released: %s for %s\n", asked.Event, asked.Customer)
+	case dems.JoinWaitlist:
+		fmt.Fprintf(page, "Waiting: %s for %s, position %d\n", asked.Event, asked.Customer, result.Wait.Position)
+	case dems.LeaveWaitlist:
+		fmt.Fprintf(page, "Left: the waiting list of %s, for %s\n", asked.Event, asked.Customer)
+	case dems.ListWaitlist:
+		if asked.After == 0 {
+			fmt.Fprintln(page, describe(result.Event))
+		}
+		for _, wait := range result.Waits {
+			fmt.Fprintf(page, "%6d  %s\n", wait.Position, wait.Customer)
+		}
+	}
+}
+
+// writeRemoval prints what a removal does to bookings, holds and waits.
+func writeRemoval(page io.Writer, result *client.Result, preview bool) {
+	be, hold, wait := "", "hold released", "wait ended"
+	if preview {
+		be, hold, wait = "would be ", "hold would be released", "wait would end"
+	}
+
+	for _, affected := range result.Affected {
+		fmt.Fprintf(page, "%s\t%s%s\t%s\n", affected.Customer, be, affected.Outcome, affected.ID)
+	}
+	for _, ended := range result.Released {
+		what := hold
+		if ended.Outcome == dems.Left {
+			what = wait
+		}
+		fmt.Fprintf(page, "%s\t%s\t\n", ended.Customer, what)
+	}
+}
+
+// writeSchedule prints a customer's bookings, then the holds, then the waits.
+func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
+	row := func(eventType dems.EventType, id dems.EventID, state string, c dems.Caption) {
+		fmt.Fprintf(page, "%s/%s\t%s %s\t%s%s\n", eventType, id, id.Date, id.Slot, state, caption(c))
+	}
+
+	if len(result.Bookings) == 0 {
+		fmt.Fprintf(page, "%s has no bookings.\n", customer)
+	}
+
+	booked := "" // that goes without saying where there is nothing else
+	if len(result.Holds)+len(result.Waits) > 0 {
+		booked = "booked\t"
+	}
+	for _, booking := range result.Bookings {
+		row(booking.Type, booking.ID, booked, booking.Caption)
+	}
+
+	for _, hold := range result.Holds {
+		state := "held"
+		if hold.Offer {
+			state = "offered"
+		}
+		row(hold.Type, hold.ID, state+until(hold.Expires)+"\t", hold.Caption)
+	}
+	for _, wait := range result.Waits {
+		row(wait.Type, wait.ID, fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
+	}
+}
+
+// eventTable prints events a page at a time, with the same widths on every page. It has the columns for
+// holds, waits and titles from the first page on that needs them.
+type eventTable struct {
+	begun, wide bool
+}
+
+func (t *eventTable) write(page io.Writer, events []dems.EventBody) {
+	const head = "EVENT                  DATE                   CAPACITY   BOOKED  AVAILABLE"
+	needsWidth := func(e dems.EventBody) bool { return e.Held+e.Waiting > 0 || e.Caption() != dems.Caption{} }
+
+	switch {
+	case !t.wide && slices.ContainsFunc(events, needsWidth):
+		t.wide = true
+		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
+	case !t.begun && len(events) == 0:
+		fmt.Fprintln(page, "There are no such events.")
+	case !t.begun:
+		fmt.Fprintln(page, head)
+	}
+	t.begun = true
+
+	for _, event := range events {
+		fmt.Fprintf(page, "%-21s  %s %-9s  %9d %8d  %9d", event.Key(), event.ID.Date, event.ID.Slot, event.Capacity,
+			event.Booked, event.Available)
+		if t.wide {
+			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
+		}
+		fmt.Fprintln(page)
+	}
+}
+
+// typeTitles are the event types as people head a list of them.
+var typeTitles = map[dems.EventType]string{
+	dems.Conference: "Conferences", dems.Seminar: "Seminars", dems.TradeShow: "Trade shows",
+}
+
+// oneLine lists events with their free seats, as in Seminars - MTLE130519 3, OTWA060519 6.
+func oneLine(eventType dems.EventType, events []dems.EventBody) string {
+	parts := make([]string, len(events))
+	for i, event := range events {
+		parts[i] = fmt.Sprintf("%s %d", event.ID, event.Available)
+	}
+	if len(parts) == 0 {
+		parts = []string{"none"}
+	}
+	return typeTitles[eventType] + " - " + strings.Join(parts, ", ")
+}
+
+// describe returns an event in one line.
+func describe(event dems.EventBody) string {
+	line := fmt.Sprintf("%s, capacity %d, booked %d, available %d", event.Key(), event.Capacity, event.Booked,
+		event.Available)
+
+	if event.Held > 0 {
+		line += fmt.Sprintf(", held %d", event.Held)
+	}
+	if event.Waiting > 0 {
+		line += fmt.Sprintf(", waiting %d", event.Waiting)
+	}
+	return line
+}
