@@ -3,6 +3,7 @@
 set -e
 systemd-sysusers dems.conf
 install -d -o root -g dems -m 0750 /etc/dems/pki
+install -d -o root -g dems-relay -m 0750 /etc/dems/relay
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 fi
