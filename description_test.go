@@ -42,6 +42,7 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 			"CustomerOrManager needs a customerID":      d.Permission != dems.CustomerOrManager || op.ForCustomer(),
 			"ManagerOfCity needs an eventID":            !op.ForOwnCity() || d.Parameters.Has(dems.ParamEventID),
 			"Lookup is a read if it adds or removes":    needsLookup == (d.Lookup.Describe().Effect == dems.Reads),
+			"its Level is above 1 unless 0.1.0 has it":  (d.Level > 1) == (op > dems.PreviewRemoval),
 			"it has all parameters that its Lookup has": d.Lookup.Parameters()&^d.Parameters == 0,
 		} {
 			if !holds {
@@ -89,7 +90,7 @@ func TestIncompleteOperationDoesNotExist(t *testing.T) {
 // entries into the JSON of logs and bodies, and into the address.
 func TestEveryParameterIsCarried(t *testing.T) {
 	for _, op := range dems.Ops() {
-		request, parsed := draw.ExampleRequest(op), draw.Example(t, op)
+		request, parsed := draw.ExtendedRequest(op), extended(t, op)
 
 		encoded := cluster.Append(nil, &parsed, cluster.CommandFields)
 		command, err := cluster.Decode(encoded, op.String(), cluster.CommandFields)
@@ -124,10 +125,20 @@ func TestEveryParameterIsCarried(t *testing.T) {
 	}
 }
 
+func extended(t *testing.T, op dems.Op) dems.Command {
+	t.Helper()
+
+	command, err := draw.Cities.Parse(draw.ExtendedRequest(op))
+	if err != nil {
+		t.Fatalf("draw.ExtendedRequest for %s is refused: %v", op, err)
+	}
+	return command
+}
+
 func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 	set := map[string]bool{"Time": true, "Key": true}
 	for _, op := range dems.Ops() {
-		for field, value := range reflect.ValueOf(draw.Example(t, op)).Fields() {
+		for field, value := range reflect.ValueOf(extended(t, op)).Fields() {
 			set[field.Name] = set[field.Name] || !value.IsZero()
 		}
 	}
@@ -142,7 +153,7 @@ func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 func TestOnlyOptionalParametersMayBeLeftOut(t *testing.T) {
 	for _, op := range dems.Ops() {
 		for p := range op.Parameters().All() {
-			request := draw.ExampleRequest(op)
+			request := draw.ExtendedRequest(op)
 			*request.Field(p) = ""
 
 			_, err := draw.Cities.Parse(request)

@@ -92,7 +92,7 @@ func entryFields(c *Codec, entry *Entry) {
 func batchFields(c *Codec, batch *Batch) {
 	c.Uints(&batch.Session, &batch.Number)
 	c.Check(batch.Session != 0 && batch.Number != 0, "batch without a session or a number")
-	List(c, &batch.Commands, MaxBatchCommands, minCommandBytes, CommandFields)
+	List(c, &batch.Commands, MaxStreamCommands, minCommandBytes, CommandFields)
 	c.Check(len(batch.Commands) > 0, "empty batch")
 }
 

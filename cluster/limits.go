@@ -7,6 +7,8 @@ const (
 	// MaxBatchCommands is how many commands one log entry carries: enough to share an fsync among
 	// all waiting requests, few enough to be applied in well under a millisecond.
 	MaxBatchCommands = 512
+	// MaxStreamCommands is how many it may carry from level 2 on. Only batch streams fill that many.
+	MaxStreamCommands = 2048
 	// MaxStoredBatches is how many batches of each session the replicated state keeps the results
 	// of, so it recognises a batch that is proposed again.
 	MaxStoredBatches = 8

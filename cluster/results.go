@@ -35,7 +35,7 @@ func DecodeExecuted(data []byte) (results []dems.Result, entry Digest, err error
 }
 
 func resultsFields(c *Codec, results *[]dems.Result) {
-	List(c, results, MaxBatchCommands, minResultBytes, ResultFields)
+	List(c, results, MaxStreamCommands, minResultBytes, ResultFields)
 }
 
 // AppendResult appends the binary form of a result.

@@ -57,8 +57,12 @@ func timeFields(c *Codec, t *Time) {
 // LevelOfCommand returns the level that a cluster needs for a command.
 func LevelOfCommand(command *dems.Command) Level { return Level(command.Level()) }
 
-// Level returns the level that a cluster needs for all commands of the batch.
+// Level returns the level that a cluster needs for the batch.
 func (b *Batch) Level() Level {
+	if len(b.Commands) > MaxBatchCommands {
+		return Level2
+	}
+
 	level := Level1
 	for i := range b.Commands {
 		level = max(level, LevelOfCommand(&b.Commands[i]))
