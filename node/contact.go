@@ -41,11 +41,17 @@ func (s *server) keepContact(ctx context.Context) {
 	for wait.For(ctx, contactInterval) {
 		known := s.peers.Topology()
 		phase := known.Site(s.config.ID).Phase
-		if s.raft().Leader() != "" && phase != cluster.Leaving && phase != cluster.Removed {
+		if s.raft().Leader() != "" && phase != cluster.Leaving && phase != cluster.Removed && !s.mayBeDouble(&known) {
 			continue
 		}
 
 		statuses, strangers := s.lookAround(ctx)
+		if s.mayBeDouble(&known) && quorum.IsDouble(&known, strangers) {
+			s.fail(fmt.Errorf("data folder %s is of a new cluster of this node alone, but the nodes %v dial it as a "+
+				"member of theirs: if it has lost its folder, move the new one away, name all members in --peers, and %w",
+				s.config.DataDir, strangers, storage.ErrReplace))
+			return
+		}
 		if quorum.IsAstray(&known, strangers) {
 			s.fail(fmt.Errorf("the nodes %v belong to another cluster than data folder %s, which is of cluster %s: "+
 				"start this node with its own folder, or with an empty one and %w",
@@ -77,6 +83,12 @@ func (s *server) keepContact(ctx context.Context) {
 		}
 		s.fail(errors.Join(s.removedError(), err))
 	}
+}
+
+// mayBeDouble reports whether this node has founded an empty cluster alone, and other nodes dial it.
+func (s *server) mayBeDouble(known *cluster.Topology) bool {
+	return len(known.Sites) == 1 && s.folder.Marker.Backup == cluster.BackupID{} &&
+		len(s.config.Endpoint.CallingNodes()) > 0
 }
 
 // lookAround asks every node that it can find for its status: its peers, those of its flags, and

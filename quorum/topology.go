@@ -84,11 +84,41 @@ func ProveDeparture(
 ) (proof cluster.Topology, proven bool) {
 	proof = Confirmed(known, statuses)
 
-	remaining := known.Nodes(cluster.Joined)
-	if len(remaining) == 1 && proof.Index == known.Index && known.Site(id).Phase != cluster.Removed {
-		proof = statuses[remaining[0]].Topology
+	if proof.Index == known.Index && known.Site(id).Phase != cluster.Removed {
+		if last, found := lastNode(id, &known, statuses); found {
+			proof = statuses[last].Topology
+		}
 	}
 	return proof, proof.Site(id).Phase == cluster.Removed
+}
+
+// lastNode returns the only node that remains beside one that is leaving. If others were removed right
+// after it, that node knows several. Then the last one says that it is alone, and no other objects.
+func lastNode(
+	leaving cluster.NodeID, known *cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus,
+) (cluster.NodeID, bool) {
+	remaining := known.Nodes(cluster.Joined)
+	if len(remaining) == 1 {
+		return remaining[0], true
+	}
+
+	staying := slices.DeleteFunc(remaining, func(id cluster.NodeID) bool {
+		reported := statuses[id].Topology
+		return reported.Site(id).Phase != cluster.Joined
+	})
+	if len(staying) != 1 || known.Site(leaving).Phase != cluster.Leaving {
+		return "", false
+	}
+
+	reported := statuses[staying[0]].Topology
+	return staying[0], slices.Equal(reported.Nodes(cluster.Joined, cluster.Leaving), staying)
+}
+
+// IsDouble reports whether a node has founded a cluster alone, in place of the one that it belongs to:
+// it never had a peer, and nodes of another cluster dial it as one of theirs. One such node may be
+// astray itself.
+func IsDouble(t *cluster.Topology, strangers []cluster.NodeID) bool {
+	return len(t.Sites) == 1 && len(strangers) >= leastWitnesses
 }
 
 // IsAstray reports whether a majority of a topology's nodes answers as nodes of another cluster. The

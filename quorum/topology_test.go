@@ -124,6 +124,8 @@ func TestProveDeparture(t *testing.T) {
 		"the last node":              {"1- 2", "2", "1x 2", true},
 		"the last node is silent":    {"1- 2", "", "", false},
 		"the last node, unannounced": {"1 2", "2", "1x 2", false},
+		"the other has left, too":    {"1- 2 3", "3", "1x 2x 3", true},
+		"both unannounced":           {"1 2 3", "3", "1x 2x 3", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			said := testimony{test.witnesses: topologyAt(20, test.reported)}
@@ -131,6 +133,10 @@ func TestProveDeparture(t *testing.T) {
 			equal(t, test.want, proven)
 		})
 	}
+
+	contradicted := testimony{"2": topologyAt(10, "1- 2 3"), "3": topologyAt(20, "1x 2x 3")}
+	_, proven := ProveDeparture("n1", topologyAt(10, "1- 2 3"), contradicted.statuses())
+	equal(t, false, proven)
 }
 
 func TestIsAstray(t *testing.T) {
