@@ -88,7 +88,7 @@ func (b *batch) decideEach(v *view, variants []variant) (decided variant, ballot
 	defer b.mu.Unlock()
 	var made quorum.Decision
 	for _, decided = range slices.Backward(variants) {
-		made = b.votes.DecideEach(v.incarnations, decided.entry, len(decided.requests))
+		made = b.votes.DecideEach(v.incarnations, decided.entry, countCommands(decided.requests))
 		if made.Decided() {
 			break
 		}
@@ -98,10 +98,10 @@ func (b *batch) decideEach(v *view, variants []variant) (decided variant, ballot
 
 // setDecisionLocked ends the vote on the commands of some requests.
 func (b *batch) setDecisionLocked(made quorum.Decision, requests []*request) []quorum.Ballot {
-	d := &decision{Decision: made, commands: max(len(requests), 1)}
+	d := &decision{Decision: made, commands: max(countCommands(requests), 1)}
 	if b.watch != nil {
-		for _, r := range requests {
-			d.asked = append(d.asked, asked{r.command.Op, r.command.By})
+		for _, command := range commandsOf(requests) {
+			d.asked = append(d.asked, asked{command.Op, command.By})
 		}
 	}
 	b.decision.Store(d)

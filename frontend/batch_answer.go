@@ -31,8 +31,10 @@ func (r *batchRun) answerWhole(v *view, count *quorum.Count) {
 		r.judgeChange(v, count.Winner.Index)
 		r.requeue(len(r.variants) > 0) // some of the commands may be as they were
 	default:
-		for i, request := range requests {
-			r.answer(request, &results[i], count.Agreeing, v)
+		for _, request := range requests {
+			own := len(request.commands)
+			r.answer(request, Replies{Results: results[:own:own], Agreeing: count.Agreeing}, v)
+			results = results[own:]
 		}
 	}
 }
@@ -48,12 +50,28 @@ func (r *batchRun) answerEach(v *view) {
 	if slices.ContainsFunc(each, func(command quorum.CommandResult) bool { return command.Agreeing == 0 }) {
 		r.reportNoMajority(ballots)
 	}
-	for i, request := range decided.requests {
-		if command := &each[i]; command.Agreeing > 0 {
-			r.answer(request, &command.Result, command.Agreeing, v)
+
+	for _, request := range decided.requests {
+		own := len(request.commands)
+		if replies := decidedPrefix(each[:own]); len(replies.Results) > 0 {
+			r.answer(request, replies, v)
 		}
+		each = each[own:]
 	}
 	r.answerAll(dems.NoMajority)
+}
+
+// decidedPrefix returns the results before the first command without a majority.
+func decidedPrefix(commands []quorum.CommandResult) Replies {
+	replies := Replies{Agreeing: commands[0].Agreeing}
+	for i := range commands {
+		if commands[i].Agreeing == 0 {
+			break
+		}
+		replies.Results = append(replies.Results, commands[i].Result)
+		replies.Agreeing = min(replies.Agreeing, commands[i].Agreeing)
+	}
+	return replies
 }
 
 // answerStopped answers every request when the front end stops.
@@ -72,7 +90,7 @@ func (r *batchRun) answerStopped() {
 // requests may have been abandoned.
 func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
 	for _, proposed := range r.variants {
-		if proposed.entry == entry && len(proposed.requests) == results {
+		if proposed.entry == entry && countCommands(proposed.requests) == results {
 			return proposed.requests
 		}
 	}
@@ -96,12 +114,27 @@ func (r *batchRun) judgeChange(v *view, index uint64) {
 	}
 }
 
-// answer answers a request with the result of a majority.
-func (r *batchRun) answer(request *request, result *dems.Result, agreeing int, v *view) {
-	raise(&r.proposer.acknowledged, result.Sequence) // not the index in a vote, which is one node's claim
-	reply := Reply{Result: *result, Sequence: result.Sequence, Agreeing: agreeing, Asked: len(v.voters)}
-	request.answer(answer{reply: reply})
+// answer answers a request with the results that a majority has for its first commands.
+func (r *batchRun) answer(request *request, replies Replies, v *view) {
+	for i := range replies.Results { // not the index in a vote, which is one node's claim
+		replies.Sequence = max(replies.Sequence, replies.Results[i].Sequence)
+	}
+	raise(&r.proposer.acknowledged, replies.Sequence)
+	replies.Asked = len(v.voters)
+
+	switch {
+	case isSkipped(&replies.Results[0]) && request.maybeApplied.Load():
+		request.answer(answer{err: request.unproposed()})
+	case len(replies.Results) < len(request.commands):
+		request.answer(answer{replies, &dems.Error{Code: dems.NoMajority}})
+	default:
+		request.answer(answer{replies: replies})
+	}
 }
+
+// isSkipped reports whether the nodes did not execute a command, because the results before it in
+// its batch were too large. They skip all later ones, too.
+func isSkipped(result *dems.Result) bool { return result.Code == dems.Unavailable }
 
 // answerAll answers every request that has no answer yet with an error.
 func (r *batchRun) answerAll(code dems.Code) {
@@ -112,12 +145,14 @@ func (r *batchRun) answerAll(code dems.Code) {
 
 // requeue puts the requests of a batch back into the queue, because their session was lost or their
 // batch was changed. If they may have been applied before that, the session does not keep a command
-// from being applied twice. Then only a command with a key of its own goes back.
+// from being applied twice. Then only a lone command with a key of its own goes back. Of several,
+// the next batch might take only the first, and the others would pass for never proposed.
 func (r *batchRun) requeue(maybeApplied bool) {
 	var requests []*request
 	for _, request := range r.batch.requests {
-		if maybeApplied && request.command.Op.Mutates() {
-			if request.command.Key == "" {
+		mutates := slices.ContainsFunc(request.commands, func(c dems.Command) bool { return c.Op.Mutates() })
+		if maybeApplied && mutates {
+			if len(request.commands) > 1 || request.commands[0].Key == "" {
 				request.answer(answer{err: &dems.Error{Code: dems.Indeterminate}})
 				continue
 			}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -25,6 +24,8 @@ const (
 	askPause = 20 * time.Millisecond
 	// askTimeout bounds one such question.
 	askTimeout = time.Second
+	// usualCommandBytes is the memory reserved for the encoding of each command. Most fit.
+	usualCommandBytes = 80
 )
 
 // runState is the state of a batch that has no majority yet.
@@ -208,11 +209,8 @@ func claim(requests []*request) []*request {
 // propose submits the batch to a target.
 func (r *batchRun) propose(to target, term uint64) {
 	b := r.batch
-	commands := make([]dems.Command, len(b.requests))
-	for i, request := range b.requests {
-		commands[i] = request.command
-	}
-	entry := cluster.AppendEntry(nil, &cluster.Entry{
+	commands := commandsOf(b.requests)
+	entry := cluster.AppendEntry(make([]byte, 0, usualCommandBytes*(len(commands)+1)), &cluster.Entry{
 		Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: b.session, Number: b.number, Commands: commands},
 	})
 	if n := len(r.variants); n == 0 || len(r.variants[n-1].requests) != len(b.requests) {

@@ -53,7 +53,7 @@ func TestBatchStates(t *testing.T) {
 				ctx, cancel := context.WithCancel(context.Background())
 				r := &batchRun{
 					session: h.core.proposer.session.Load(), proposer: h.core.proposer, ctx: ctx,
-					batch: newBatch(1, 1, []*request{{command: getEvent(1), done: make(chan answer, 1)}}),
+					batch: newBatch(1, 1, []*request{requestOf(getEvent(1))}),
 					state: runState(from), since: time.Now().Add(-2 * leaderTimeout), timeout: leaderTimeout,
 					timer: time.NewTimer(time.Hour),
 				}

@@ -43,13 +43,24 @@ func newProposer(c *common, judge *judge) *proposer {
 // submit has a command ordered and returns the majority's answer. If ctx ends first, the error says
 // whether the command may yet be applied.
 func (p *proposer) submit(ctx context.Context, command dems.Command, recheck bool) (Reply, error) {
-	r := &request{command: command, recheck: recheck, done: make(chan answer, 1)}
+	replies, err := p.await(ctx, &request{commands: []dems.Command{command}, recheck: recheck})
+	if err != nil {
+		return Reply{}, err
+	}
+
+	result := &replies.Results[0]
+	return Reply{Result: *result, Sequence: result.Sequence, Agreeing: replies.Agreeing, Asked: replies.Asked}, nil
+}
+
+// await puts a request into the queue and waits for its answer, or abandons it when ctx ends.
+func (p *proposer) await(ctx context.Context, r *request) (Replies, error) {
+	r.done = make(chan answer, 1)
 	if !p.queue.add(r) {
-		return Reply{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
+		return Replies{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
 	}
 	select {
 	case got := <-r.done:
-		return got.reply, got.err
+		return got.replies, got.err
 	case <-ctx.Done():
 	case <-p.ended:
 	}
@@ -59,13 +70,13 @@ func (p *proposer) submit(ctx context.Context, command dems.Command, recheck boo
 	}
 	select { // the answer may have come at the last moment
 	case got := <-r.done:
-		return got.reply, got.err
+		return got.replies, got.err
 	default:
 	}
 	if last == isWaiting && !r.maybeApplied.Load() {
-		return Reply{}, p.members.unavailable()
+		return Replies{}, p.members.unavailable()
 	}
-	return Reply{}, &dems.Error{Code: dems.Indeterminate}
+	return Replies{}, &dems.Error{Code: dems.Indeterminate}
 }
 
 // run keeps a session open until ctx ends. If the nodes have forgotten it, run opens another.

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/internal/wait"
 )
 
-// queueLimit is how many commands may wait for a batch. Any more are refused as unavailable.
+// queueLimit is how many requests may wait for a batch. Any more are refused as unavailable.
 const queueLimit = 8192
 
 // The states of a request. A batch takes only requests that are waiting, so a command that is
@@ -22,18 +23,40 @@ const (
 	isAbandoned       // nobody waits for the answer any more
 )
 
-// request is a command that is to be ordered through the log.
+// request is a command that is to be ordered through the log, or the next commands of a stream.
 type request struct {
-	command      dems.Command
+	commands     []dems.Command // of one user; those of a stream are cut to its share of a batch
+	isStream     bool
 	recheck      bool // it gives evidence but no strikes; see judge.wrongRead and Core.startProbe
 	state        atomic.Int32
 	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
 	done         chan answer // holds one
 }
 
+// answer has the results of a request's first commands, and the error of the next one, if any.
 type answer struct {
-	reply Reply
-	err   error
+	replies Replies
+	err     error
+}
+
+// commandsOf returns the commands of requests, as their batch has them.
+func commandsOf(requests []*request) []dems.Command {
+	if len(requests) == 1 {
+		return requests[0].commands
+	}
+
+	commands := make([]dems.Command, 0, countCommands(requests))
+	for _, r := range requests {
+		commands = append(commands, r.commands...)
+	}
+	return commands
+}
+
+func countCommands(requests []*request) (count int) {
+	for _, r := range requests {
+		count += len(r.commands)
+	}
+	return count
 }
 
 // answer answers the request. Only the first answer counts.
@@ -89,18 +112,20 @@ func (q *queue) remove(r *request) {
 	}
 }
 
-// take removes and returns at most limit requests, or nil if none wait. If more wait, users take
-// turns. A recheck is taken alone.
+// take removes and returns the requests that fit into a batch, at most limit, or nil if none wait.
+// If more wait, users take turns. A recheck is taken alone. Of a stream only the first command
+// counts here; see share.
 func (q *queue) take(limit int) []*request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.requests) == 0 {
 		return nil
 	}
-	if len(q.requests) > limit {
+
+	if fitting(q.requests, limit) < len(q.requests) {
 		q.takeTurnsLocked()
 	}
-	limit = min(limit, len(q.requests))
+	limit = fitting(q.requests, limit)
 	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.recheck }); at >= 0 {
 		limit = max(at, 1)
 	}
@@ -109,13 +134,28 @@ func (q *queue) take(limit int) []*request {
 	return taken
 }
 
+// fitting returns how many requests fit into a batch with their first commands.
+func fitting(requests []*request, limit int) int {
+	requests = requests[:min(limit, len(requests))]
+
+	bytes := 0
+	for i, r := range requests {
+		bytes += cluster.CommandBytes(&r.commands[0])
+		if bytes > cluster.MaxBatchBytes {
+			return i
+		}
+	}
+	return len(requests)
+}
+
 // takeTurnsLocked puts everybody's first request before everybody's second, and so on.
 func (q *queue) takeTurnsLocked() {
 	asked := map[dems.UserID]int{}
 	var turns [][]*request
 	for _, r := range q.requests {
-		turn := asked[r.command.By]
-		if asked[r.command.By]++; turn == len(turns) {
+		by := r.commands[0].By
+		turn := asked[by]
+		if asked[by]++; turn == len(turns) {
 			turns = append(turns, nil)
 		}
 		turns[turn] = append(turns[turn], r)

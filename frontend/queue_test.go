@@ -13,6 +13,10 @@ import (
 	"dems/internal/wait"
 )
 
+func requestOf(commands ...dems.Command) *request {
+	return &request{commands: commands, isStream: len(commands) > 1, done: make(chan answer, 1)}
+}
+
 func TestQueue(t *testing.T) {
 	q := queue{filled: wait.NewSignal()}
 	if q.take(5) != nil {
@@ -20,13 +24,13 @@ func TestQueue(t *testing.T) {
 	}
 	var waiters []*request
 	for range queueLimit {
-		waiter := &request{}
+		waiter := requestOf(getEvent(1))
 		waiters = append(waiters, waiter)
 		if !q.add(waiter) {
 			t.Fatalf("full after %d", len(waiters))
 		}
 	}
-	if q.add(&request{}) {
+	if q.add(requestOf(getEvent(1))) {
 		t.Error("took more than the limit")
 	}
 	taken := q.take(cluster.MaxBatchCommands)
@@ -155,7 +159,7 @@ func TestUsersTakeTurns(t *testing.T) {
 	ask := func(user, count int) {
 		for number := range count {
 			by := dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Number: uint16(user)}
-			q.add(&request{command: dems.Command{By: by, Capacity: uint32(number)}})
+			q.add(requestOf(dems.Command{By: by, Capacity: uint32(number)}))
 		}
 	}
 	ask(1, 3000)
@@ -170,8 +174,8 @@ func TestUsersTakeTurns(t *testing.T) {
 		}
 		got := map[uint16]int{}
 		for _, r := range q.take(cluster.MaxBatchCommands) {
-			user := r.command.By.Number
-			if number := int(r.command.Capacity); number != last[user] {
+			user := r.commands[0].By.Number
+			if number := int(r.commands[0].Capacity); number != last[user] {
 				t.Fatalf("request %d of user %d comes before request %d", number, user, last[user])
 			}
 			last[user]++

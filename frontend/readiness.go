@@ -132,7 +132,12 @@ func (o *writeOutcomes) current() quorum.Writes {
 func (c *Core) write(ctx context.Context, command dems.Command, recheck bool) (Reply, error) {
 	started, acknowledged := time.Now(), c.proposer.acknowledged.Load()
 	reply, err := c.proposer.submit(ctx, command, recheck)
+	c.noteWrite(ctx, err, started, acknowledged)
+	return reply, err
+}
 
+// noteWrite notes the outcome of a write that began at a time, and after an index was acknowledged.
+func (c *Core) noteWrite(ctx context.Context, err error, started time.Time, acknowledged uint64) {
 	switch {
 	case err == nil:
 		if c.writes.inDoubt.Load() {
@@ -144,7 +149,6 @@ func (c *Core) write(ctx context.Context, command dems.Command, recheck bool) (R
 		time.Since(started) >= leastPatience:
 		c.writes.update(func(w *quorum.Writes) { w.Failed(time.Now()) })
 	}
-	return reply, err
 }
 
 // startProbe returns the probe that is under way, and starts one if there is none. It returns nil if

@@ -210,7 +210,7 @@ func TestAccusationsAreNotDropped(t *testing.T) {
 func TestRechecksAreTakenAlone(t *testing.T) {
 	q := &queue{filled: wait.NewSignal()}
 	for _, recheck := range []bool{false, false, true, false, true, true, false} {
-		q.add(&request{recheck: recheck})
+		q.add(&request{commands: []dems.Command{getEvent(1)}, recheck: recheck})
 	}
 	var sizes []int
 	for {

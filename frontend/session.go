@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"sync"
+	"time"
 
 	"dems/cluster"
 	"dems/internal/wait"
@@ -19,7 +20,10 @@ type session struct {
 	proposer *proposer
 	id       uint64
 	opened   target // to which the registration was submitted
-	isLost   bool   // belongs to run
+
+	// These belong to run.
+	isLost     bool
+	lastSingle time.Time // when a batch last had a request that was not a stream's
 
 	mu           sync.Mutex
 	batches      map[uint64]*batch // in progress and decided lately, by number
@@ -30,8 +34,9 @@ type session struct {
 const (
 	// decidedLimit is how many decided batches are kept to judge late votes.
 	decidedLimit = 1024
-	// decidedByteLimit is how large their results may be together. The newest is always kept.
-	decidedByteLimit = 8 << 20
+	// decidedByteLimit is how large their results may be together, those of about 80,000 bookings. The
+	// newest is always kept.
+	decidedByteLimit = 2 << 20
 )
 
 func newSession(p *proposer, id uint64, opened target) *session {
@@ -56,7 +61,7 @@ func (s *session) run(ctx context.Context) {
 		s.mu.Lock()
 		s.batches[number] = b
 		s.mu.Unlock()
-		s.proposer.metrics.batchSize.Observe(float64(len(requests)))
+		s.proposer.metrics.batchSize.Observe(float64(countCommands(requests)))
 		runBatch(ctx, s, b)
 		s.finish(b)
 	}
@@ -82,6 +87,7 @@ func (s *session) collect(ctx context.Context) []*request {
 			p.members.refresh()
 			view.awaitChange(ctx)
 		} else if requests := p.queue.take(cluster.MaxBatchCommands); requests != nil {
+			share(requests, s.batchLimit(view, requests))
 			return requests
 		}
 	}
