@@ -123,7 +123,7 @@ func (s *session) batchLimit(v *view, requests []*request) int {
 	if v.level() < cluster.Level2 || time.Since(s.lastSingle) < singlesTimeout {
 		return cluster.MaxBatchCommands
 	}
-	return cluster.MaxBatchCommands
+	return cluster.MaxStreamCommands
 }
 
 // share cuts the streams among some requests so that all fit into a batch of limit commands. Every

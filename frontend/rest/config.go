@@ -31,6 +31,13 @@ const (
 	writeTimeout = 20 * time.Second
 	// idleTimeout is how long a connection is kept open without a request.
 	idleTimeout = 2 * time.Minute
+	// maxStreamsOfConnection is how many requests an HTTP/2 connection carries at once. Clients open
+	// another for more, so the limits on connections bound the requests that are still arriving.
+	maxStreamsOfConnection = 32
+	// streamWindowBytes is how much of a request HTTP/2 buffers, and connectionWindowBytes how much of
+	// all on a connection. A user's stalled batches take half of that at most, so other requests pass.
+	streamWindowBytes     = 240 << 10
+	connectionWindowBytes = 2 * maxBatchesOfOne * streamWindowBytes
 	// retryAfterSeconds is what Retry-After says: about one election, after which a second try is
 	// worth its while.
 	retryAfterSeconds = "1"
@@ -90,7 +97,7 @@ func (c Config) withDefaults() Config {
 
 // NewServer returns an HTTP server with a limit for everything that a client can draw out. Requests
 // that never reach a handler (a broken request line, a head that is too large, an unknown Expect)
-// are refused by net/http in plain text.
+// are refused by net/http in plain text. It speaks HTTP/1.1 and HTTP/2, with TLS or without.
 func NewServer(handler http.Handler, config Config) *http.Server {
 	config = config.withDefaults()
 	open := &connections{
@@ -110,6 +117,19 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 		ErrorLog:                     slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
 		DisableGeneralOptionsHandler: true,
 	}
+
+	server.Protocols = new(http.Protocols)
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetHTTP2(true)
+	server.Protocols.SetUnencryptedHTTP2(true)
+	server.HTTP2 = &http.HTTP2Config{
+		MaxConcurrentStreams:          maxStreamsOfConnection,
+		MaxReadFrameSize:              pieceBytes,
+		MaxReceiveBufferPerStream:     streamWindowBytes,
+		MaxReceiveBufferPerConnection: connectionWindowBytes,
+		WriteByteTimeout:              batchIdleTimeout,
+	}
+
 	if h, ok := handler.(*Handler); ok {
 		server.RegisterOnShutdown(h.stop)
 	}

@@ -42,7 +42,9 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 		c.addLocked(conn)
 	case known == nil: // was refused
 	case state == http.StateIdle:
-		known.idle = c.idle.PushBack(conn)
+		if known.idle == nil { // HTTP/2 may say so twice
+			known.idle = c.idle.PushBack(conn)
+		}
 	default:
 		if known.idle != nil {
 			c.idle.Remove(known.idle)

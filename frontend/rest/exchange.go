@@ -46,6 +46,9 @@ func (x *exchange) read() (err error) {
 
 // readBody reads the body, or makes sure that there is none where the route takes none.
 func (x *exchange) readBody() error {
+	if x.route.path == batchPath { // it is read while it is answered
+		return nil
+	}
 	if x.route.body == nil {
 		return x.readNothing()
 	}

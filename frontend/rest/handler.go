@@ -39,6 +39,7 @@ type Handler struct {
 	places    *places
 	large     *slots
 	snapshots *slots
+	batches   *batches
 	watchers  chan struct{}   // holds one for each request for votes, up to maxWatchers
 	running   context.Context // ends when the server begins to shut down
 	stop      context.CancelFunc
@@ -58,6 +59,7 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 	h.running, h.stop = context.WithCancel(context.Background())
 	h.origins, _ = newOrigins(config.Origins) // Validate has returned the error
 	h.audit = newAuditTrail(h.config)
+	h.batches = newBatches(h.config.Registry)
 	h.metrics = newRESTMetrics(h.config.Registry, h.places.count)
 	for _, r := range append(routes(), consoleRoutes()...) {
 		if r.drill && !h.config.EnableFaults {
@@ -274,6 +276,8 @@ func (h *Handler) finish(x *exchange) {
 	}
 	if !x.begun {
 		x.header.Set("Content-Length", strconv.Itoa(len(x.output)))
+	} else { // a stream has cleared the deadline, and its end is still to be written
+		_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Now().Add(writeTimeout))
 	}
 	_ = x.send() // a client that is gone needs no answer
 	h.observe(x)

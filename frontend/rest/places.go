@@ -176,16 +176,34 @@ func (s *slot) leave() {
 }
 
 // watch cuts a connection off if the write that is about to begin takes too long while somebody
-// waits. Callers stop the timer after the write.
-func (s *slot) watch(connection *http.ResponseController) *time.Timer {
-	var timer *time.Timer
-	timer = time.AfterFunc(time.Hour, func() {
-		if s.waiting.Load()+s.tenant.waiting.Load() > 0 {
+// waits. Callers call stop after the write. The connection is not touched afterwards, which HTTP/2
+// would answer with a panic.
+func (s *slot) watch(connection *http.ResponseController) (stop func()) {
+	var (
+		mu    sync.Mutex
+		timer *time.Timer // nil once it is stopped
+	)
+	mu.Lock()
+	defer mu.Unlock()
+
+	timer = time.AfterFunc(stallTimeout, func() {
+		mu.Lock()
+		defer mu.Unlock()
+
+		switch {
+		case timer == nil:
+		case s.waiting.Load()+s.tenant.waiting.Load() > 0:
 			_ = connection.SetWriteDeadline(time.Unix(1, 0))
-			return
+		default:
+			timer.Reset(stallTimeout / 4)
 		}
-		timer.Reset(stallTimeout / 4)
 	})
-	timer.Reset(stallTimeout)
-	return timer
+
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+
+		timer.Stop()
+		timer = nil
+	}
 }

@@ -72,7 +72,8 @@ func (r *response) sendPiece(piece []byte) error {
 	if r.slot != nil && r.slot.taken {
 		connection := http.NewResponseController(r.writer)
 		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // where it fails, nothing cuts the answer off
-		defer r.slot.watch(connection).Stop()
+		stop := r.slot.watch(connection)
+		defer stop()
 	}
 	count, err := r.writer.Write(piece)
 	r.sent += int64(count)

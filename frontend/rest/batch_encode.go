@@ -1,0 +1,153 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"net/http"
+	"strconv"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/frontend"
+)
+
+// answerEncoder writes the answers of a batch. Each has the status and the body of a single request,
+// and members for its headers. The zero value is ready to use.
+type answerEncoder struct {
+	output []byte
+	count  int // of answers in output
+
+	// problems has the JSON of the codes with their usual advice, without the closing brace.
+	problems map[dems.Code][]byte
+}
+
+// reset empties the output. It does not keep the memory of a long list.
+func (a *answerEncoder) reset() {
+	a.output, a.count = a.output[:0], 0
+	if cap(a.output) > 2*pieceBytes {
+		a.output = nil
+	}
+}
+
+// result adds the answer to a command, whose result is the first of some replies.
+func (a *answerEncoder) result(number int, command *dems.Command, replies *frontend.Replies) {
+	result := &replies.Results[0]
+	sequence := cmp.Or(result.Sequence, replies.Sequence) // a read that was not ordered has none
+
+	status := http.StatusOK
+	if result.Code != dems.OK {
+		status = statusOf(result.Code)
+	} else if created(command.Op, result) {
+		status = http.StatusCreated
+	}
+
+	a.begin(number, status)
+	a.describe(sequence, replies.Agreeing, replies.Asked)
+	if result.Replayed {
+		a.text(`,"replayed":true`)
+	}
+
+	a.text(`,"body":`)
+	switch {
+	case result.Code != dems.OK:
+		a.problemBody(result.Code, command.Advice(result.Code), sequence)
+	case command.Op == dems.BookEvent || command.Op == dems.CancelEvent:
+		a.bookingBody(result)
+	default:
+		a.value(result.Body(command.Op))
+	}
+	a.text("}\n")
+}
+
+// page adds an answer with a page of events.
+func (a *answerEncoder) page(number int, reply *frontend.Reply, limit int) {
+	a.begin(number, http.StatusOK)
+	a.describe(reply.Sequence, reply.Agreeing, reply.Asked)
+	a.text(`,"body":`)
+	a.value(reply.Result.PageBody(limit))
+	a.text("}\n")
+}
+
+// problem adds an answer of the front end itself.
+func (a *answerEncoder) problem(number int, code dems.Code, detail string) {
+	a.begin(number, statusOf(code))
+	a.text(`,"body":`)
+	a.problemBody(code, detail, 0)
+	a.text("}\n")
+}
+
+func (a *answerEncoder) begin(number, status int) {
+	a.count++
+	a.number(`{"line":`, uint64(number))
+	a.number(`,"status":`, uint64(status))
+}
+
+// describe adds the members that say how an answer came about.
+func (a *answerEncoder) describe(sequence uint64, agreeing, asked int) {
+	if sequence > 0 {
+		a.number(`,"sequence":`, sequence)
+	}
+	if asked > 0 {
+		a.number(`,"votes":"`, uint64(agreeing))
+		a.number("/", uint64(asked))
+		a.text(`"`)
+	}
+}
+
+// bookingBody adds the JSON of Result.Body for a booking or a cancellation, which most lines are.
+// It takes a tenth of the library's time.
+func (a *answerEncoder) bookingBody(result *dems.Result) {
+	a.text(`{"outcome":"`)
+	a.text(result.Outcome.String())
+	a.text(`","booking":{"customerID":"`)
+	a.output = result.Customer.AppendText(a.output)
+	a.text(`","eventID":"`)
+	a.output = result.Booking.ID.AppendText(a.output)
+	a.text(`","eventType":"`)
+	a.text(result.Booking.Type.String())
+	a.text(`"}}`)
+}
+
+// problemBody adds the JSON of a problem.
+func (a *answerEncoder) problemBody(code dems.Code, detail string, sequence uint64) {
+	isUsual := detail == code.Advice()
+	if known := a.problems[code]; isUsual && known != nil {
+		a.output = append(a.output, known...)
+	} else {
+		start := len(a.output)
+		a.value(code.Problem(statusOf(code), detail))
+		a.output = a.output[:len(a.output)-len("}")]
+		if isUsual {
+			a.remember(code, a.output[start:])
+		}
+	}
+
+	if sequence > 0 {
+		a.number(`,"sequence":`, sequence)
+	}
+	a.text("}")
+}
+
+func (a *answerEncoder) remember(code dems.Code, problem []byte) {
+	if a.problems == nil {
+		a.problems = map[dems.Code][]byte{}
+	}
+	a.problems[code] = bytes.Clone(problem)
+}
+
+func (a *answerEncoder) text(text string) { a.output = append(a.output, text...) }
+
+func (a *answerEncoder) number(before string, number uint64) {
+	a.output = strconv.AppendUint(append(a.output, before...), number, 10)
+}
+
+// value adds the JSON of a body.
+func (a *answerEncoder) value(body any) {
+	buffer := bytes.NewBuffer(a.output)
+	if err := json.MarshalWrite(buffer, body, jsontext.AllowInvalidUTF8(true)); err != nil {
+		panic(err) // every body has a JSON form
+	}
+	a.output = buffer.Bytes()
+}

@@ -1,0 +1,215 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/internal/wait"
+)
+
+const (
+	// superviseInterval is how often a stream's token and progress are checked, and holdInterval how
+	// often while its response is held back.
+	superviseInterval = time.Second
+	holdInterval      = 50 * time.Millisecond
+	// lingerTimeout is how long a stream that has ended early waits for more of its request, and
+	// maxLingering how long in all.
+	lingerTimeout = 250 * time.Millisecond
+	maxLingering  = 5 * time.Second
+)
+
+var errStalled = errors.New("the client neither sends lines nor reads answers")
+
+// batchStream is one batch request. Three goroutines work on it at once, each on other lines:
+//
+//	request ─► lineReader ─► inbox ─► lineExecutor ─► outbox ─► batchStream.write ─► response
+//
+// Each waits while the box after it is full, so a client that does not read stops its own stream. The
+// handler's goroutine supervises them.
+type batchStream struct {
+	handler    *Handler
+	exchange   *exchange
+	connection *http.ResponseController
+	inbox      *inbox
+	outbox     *outbox
+
+	// alive ends when nothing more can be written. Its cause says why.
+	alive context.Context
+	abort context.CancelCauseFunc
+	// open ends when no more lines are executed. Its cause is the answer to the next line.
+	open context.Context
+	end  context.CancelCauseFunc
+
+	mayRespond wait.Signal  // see holdTimeout
+	progress   atomic.Int64 // grows with every line that arrives and every write that leaves
+	reads      atomic.Int64 // of the body that have returned
+	isReading  atomic.Bool  // the reader waits for the client
+}
+
+func newBatchStream(ctx context.Context, h *Handler, x *exchange) *batchStream {
+	s := &batchStream{
+		handler: h, exchange: x, connection: http.NewResponseController(x.writer), mayRespond: wait.NewSignal(),
+	}
+	s.inbox, s.outbox = newInbox(), newOutbox(s.mayRespond)
+
+	// net/http ends ctx also when a client only stops sending. A client that is gone fails a write.
+	s.alive, s.abort = context.WithCancelCause(context.WithoutCancel(ctx))
+	s.open, s.end = context.WithCancelCause(s.alive)
+	return s
+}
+
+// serve answers the lines of the request. It returns an error if the response is not complete.
+func (s *batchStream) serve(cities dems.Cities) error {
+	x := s.exchange
+	_ = s.connection.EnableFullDuplex() // HTTP/2 always is
+	_ = s.connection.SetWriteDeadline(time.Time{})
+	if expectsContinue(x.request) {
+		x.writer.WriteHeader(http.StatusContinue)
+	}
+	x.header.Set("Content-Type", linesType)
+	x.header.Set("Cache-Control", "no-store")
+	x.header.Set("X-Accel-Buffering", "no") // nginx passes each answer on at once
+	x.begun = true
+
+	var workers sync.WaitGroup
+	read := s.start(&workers, newLineReader(s, cities).run)
+	s.start(&workers, newLineExecutor(s).run)
+	written := s.start(&workers, s.write)
+
+	s.supervise(written)
+	s.linger(read)
+
+	err := context.Cause(s.alive)
+	s.abort(nil)
+	if err != nil {
+		_ = s.connection.SetWriteDeadline(time.Unix(1, 0))
+	}
+	if s.connection.SetReadDeadline(time.Unix(1, 0)) != nil {
+		_ = x.request.Body.Close()
+	}
+	workers.Wait()
+	return err
+}
+
+// start does some work in a goroutine. The signal is closed at its end. A panic aborts the stream.
+func (s *batchStream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) {
+	done = wait.NewSignal()
+	workers.Go(func() {
+		defer close(done)
+		defer func() {
+			if cause := recover(); cause != nil {
+				s.handler.config.Logger.Error("panic in a batch stream", "cause", cause, "stack", string(debug.Stack()))
+				s.abort(fmt.Errorf("panic: %v", cause))
+			}
+		}()
+		work()
+	})
+	return done
+}
+
+// supervise ends the stream when the front end stops, the token is no longer valid, or nothing
+// happens. It returns when all answers are written or the stream is aborted.
+func (s *batchStream) supervise(written wait.Signal) {
+	hold := holdTimeout(s.exchange.request)
+	stopping := s.handler.running.Done()
+	progress, quietSince := s.progress.Load(), time.Now()
+
+	ticker := time.NewTicker(holdInterval)
+	defer ticker.Stop()
+	for {
+		if hold <= 0 {
+			s.mayRespond.Set()
+			ticker.Reset(superviseInterval)
+		}
+
+		select {
+		case <-written:
+			return
+		case <-s.alive.Done():
+			return
+		case <-stopping:
+			s.end(dems.Errorf(dems.Unavailable, "The front end shuts down; send the lines from this one on again."))
+			stopping = nil
+		case <-ticker.C:
+		}
+
+		if s.isReading.Load() {
+			hold -= holdInterval
+		}
+		s.checkToken()
+
+		if now := s.progress.Load(); now != progress {
+			progress, quietSince = now, time.Now()
+		}
+		switch quiet := time.Since(quietSince); {
+		case quiet >= batchIdleTimeout+2*superviseInterval:
+			s.abort(errStalled)
+		case quiet >= batchIdleTimeout:
+			s.end(dems.Errorf(dems.Unavailable,
+				"The stream was idle for %v; send the lines from this one on in a new one.", batchIdleTimeout))
+		}
+	}
+}
+
+// checkToken ends the stream if its token has expired or was declared void.
+func (s *batchStream) checkToken() {
+	if verify := s.handler.config.Verify; verify != nil {
+		if _, err := verify(s.exchange.token); err != nil {
+			s.end(err)
+		}
+	}
+}
+
+// write sends the answers in the outbox, until that is closed and empty.
+func (s *batchStream) write() {
+	select {
+	case <-s.mayRespond:
+	case <-s.alive.Done():
+		return
+	}
+
+	x := s.exchange
+	x.writer.WriteHeader(http.StatusOK)
+	flush := func() error {
+		if err := s.connection.Flush(); !errors.Is(err, http.ErrNotSupported) {
+			return err
+		}
+		return nil
+	}
+	send := func(piece []byte) error {
+		count, err := x.writer.Write(piece)
+		x.sent += int64(count)
+		s.progress.Add(1)
+		return err
+	}
+
+	if err := s.outbox.drain(s.alive, send, flush); err != nil {
+		s.abort(fmt.Errorf("the client does not take it: %w", err))
+	}
+}
+
+// Read reads the request's body.
+func (s *batchStream) Read(buffer []byte) (int, error) {
+	s.isReading.Store(true)
+	defer s.isReading.Store(false)
+	defer s.reads.Add(1)
+	return s.exchange.request.Body.Read(buffer)
+}
+
+// linger waits for the end of a request whose answers are all written, while more of it arrives.
+// Closing a connection with unread data resets it, and the client may lose the last answers.
+func (s *batchStream) linger(read wait.Signal) {
+	for range maxLingering / lingerTimeout {
+		before := s.reads.Load()
+		if !read.Wait(s.alive, lingerTimeout) || s.reads.Load() == before {
+			return
+		}
+	}
+}
