@@ -27,9 +27,13 @@ report rates, latencies, refusals and failures. Operations are done as the event
 the cluster demands tokens, name a tokens.key in DEMS_KEY. Every connection has one request at a
 time; nothing is asked again, and neither a refusal nor a failure counts as an operation done.
 
+With --batch each connection is one stream through /v1/batch, with thousands of operations on
+their way, and there is one connection unless --connections says otherwise.
+
 The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
   demsctl bench --mix read --duration 10s -o json
+  demsctl bench --batch --duration 10s
   demsctl bench --events 1 --operations 100000
   demsctl bench --connections 1 --rate 20      # latency of an idle system`,
 	}
@@ -45,6 +49,7 @@ The exit status is 0 if at least one operation was done.`,
 		"book, read (schedules and single events) or mixed (half and half)")
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
 	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city")
+	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
 	acceptLegacyBenchFlags(command, &config)
@@ -53,6 +58,9 @@ The exit status is 0 if at least one operation was done.`,
 		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))
 		if config.Operations > 0 && !flags.Changed("duration") {
 			config.Duration = 24 * time.Hour
+		}
+		if config.Batch && !flags.Changed("connections") {
+			config.Connections = 1
 		}
 		err := config.Validate()
 		if err == nil {
@@ -105,8 +113,12 @@ func (p *program) bench(command *cobra.Command, config load.Config) error {
 }
 
 func writeReport(page io.Writer, report *load.Report) {
-	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %d connections\n", report.Operations,
-		report.Seconds, report.PerSecond, report.Connections)
+	over := fmt.Sprintf("%d connections", report.Connections)
+	if report.Batch {
+		over += " with a batch stream each"
+	}
+	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %s\n", report.Operations, report.Seconds,
+		report.PerSecond, over)
 	fmt.Fprintf(page, "mix %s, %d events, %d customers of each city, seed %d\n", report.Mix,
 		report.Events, report.Customers, report.Seed)
 	fmt.Fprintf(page, "client %.1f us processor time an operation; latencies in ms\n\n", report.ClientMicroseconds)

@@ -59,6 +59,9 @@ type Config struct {
 	RootCAs   *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
 
 	WithoutKeys bool // changes are sent without idempotency keys
+	// Batch has each connection send its operations as one stream, as a manager and with keys, without
+	// waiting for answers. Unlike a single request, a stream that breaks is sent again.
+	Batch bool
 }
 
 // Defaults is a load for front ends that are still to be named.
@@ -95,6 +98,7 @@ func (c Config) Validate() error {
 		{c.Duration > 0 && c.Warmup >= 0, "duration: above zero; warmup: not below"},
 		{c.Rate >= 0 && c.Rate <= 1e6, "rate: 0 to 1000000 a second"},
 		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed, "mix: book, read or mixed"},
+		{!c.Batch || !c.WithoutKeys, "batch: every line has a key"},
 	} {
 		if !rule.holds {
 			return errors.New("load: " + rule.text)
@@ -157,7 +161,11 @@ func (l *load) run(ctx context.Context) *Report {
 	telling, stop := context.WithCancel(ctx)
 	var running, aside sync.WaitGroup
 	for number := range l.Connections {
-		running.Go(func() { newWorker(l, number).run(ctx) })
+		if l.Batch {
+			running.Go(func() { l.stream(ctx, number) })
+		} else {
+			running.Go(func() { newWorker(l, number).run(ctx) })
+		}
 	}
 	if l.Progress != nil {
 		aside.Go(func() { l.tell(telling) })

@@ -15,7 +15,8 @@ import (
 type Report struct {
 	Mix         Mix     `json:"mix"`
 	Connections int     `json:"connections"`
-	Rate        float64 `json:"rate,omitempty"` // asked for, a second; absent: as fast as possible
+	Batch       bool    `json:"batch,omitempty"` // each connection is a stream
+	Rate        float64 `json:"rate,omitempty"`  // asked for, a second; absent: as fast as possible
 	Events      int     `json:"events"`
 	Customers   int     `json:"customers"` // of each city
 	Seed        uint64  `json:"seed"`
@@ -110,7 +111,8 @@ func (r *results) progress() Progress {
 func (l *load) report(cpu time.Duration) *Report {
 	report := &Report{
 		Mix: l.Mix, Connections: l.Connections, Rate: l.Rate, Events: len(l.events), Customers: l.Customers,
-		Seed: l.Seed, Kinds: []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
+		Batch: l.Batch, Seed: l.Seed,
+		Kinds: []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
 		Seconds: max(0, l.last.Sub(l.counted).Seconds()),
 	}
 	for code, count := range l.codes {

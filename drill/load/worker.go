@@ -49,9 +49,8 @@ func newWorker(l *load, number int) *worker {
 func (w *worker) run(ctx context.Context) {
 	defer w.disconnect()
 	for {
-		start, ok := w.start(ctx)
-		counts := !start.Before(w.counted)
-		if !ok || counts && w.Config.Operations > 0 && w.begun.Add(1) > w.Config.Operations {
+		start, counts, ok := w.next(ctx)
+		if !ok {
 			return
 		}
 		command := w.choose(w.Mix, w.random)
@@ -66,15 +65,25 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
+// next waits until the next operation may begin, as start does, and reports whether it counts.
+func (l *load) next(ctx context.Context) (start time.Time, counts, ok bool) {
+	start, ok = l.start(ctx)
+	counts = !start.Before(l.counted)
+	if ok && counts && l.Config.Operations > 0 {
+		ok = l.begun.Add(1) <= l.Config.Operations
+	}
+	return start, counts, ok
+}
+
 // start waits until the next operation may begin, and returns the time from which it is measured.
 // That is when the operation was due, even if no connection was free, so that waiting counts.
-func (w *worker) start(ctx context.Context) (time.Time, bool) {
+func (l *load) start(ctx context.Context) (time.Time, bool) {
 	now := time.Now()
-	if w.Rate == 0 {
-		return now, now.Before(w.end) && ctx.Err() == nil
+	if l.Rate == 0 {
+		return now, now.Before(l.end) && ctx.Err() == nil
 	}
-	due := w.begin.Add(time.Duration(float64(w.issued.Add(1)-1) / w.Rate * float64(time.Second)))
-	if !due.Before(w.end) {
+	due := l.begin.Add(time.Duration(float64(l.issued.Add(1)-1) / l.Rate * float64(time.Second)))
+	if !due.Before(l.end) {
 		return due, false
 	}
 	if !due.After(now) {
