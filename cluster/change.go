@@ -25,14 +25,17 @@ const (
 	PutNode    ChangeKind = 2 // adds a node, or gives it another address
 	RemoveNode ChangeKind = 3
 	PutCity    ChangeKind = 4 // adds a city, or renames it
+
+	TrimHistory ChangeKind = 5 // drops the oldest history
 )
 
-// Change is an operator's change of the topology. Repeating it has no further effect.
+// Change is an operator's change of the topology or the history. Repeating it has no further effect.
 type Change struct {
 	Kind    ChangeKind
 	Node    NodeID         // PutNode, RemoveNode
 	Address string         // PutNode
 	City    dems.NamedCity // PutCity
+	Before  time.Time      // TrimHistory: segments whose facts are all earlier are dropped
 
 	// The leader fills in the rest.
 
@@ -41,6 +44,11 @@ type Change struct {
 	Level   Level  // Raise
 	Cluster ID     // Raise
 	Sites   []Site // Raise: the nodes with the addresses that the leader knows
+
+	// A Raise that gives the cluster its ID also says which history the cluster begins without.
+
+	KeepFrom uint64      // sealed segments with a lower number are dropped; 0 drops none
+	LostLogs []dems.City // the level-1 records of these cities are dropped
 }
 
 // Changed is the leader's answer to a change.
@@ -49,6 +57,7 @@ type Changed struct {
 	Created bool      // the node or the city is new
 	Code    dems.Code // why the change was refused; OK if it was made
 	Detail  string    // of a refusal, for people
+	Trimmed Trimmed   // TrimHistory
 }
 
 // Refusef returns the answer to a change that is refused.
@@ -76,6 +85,8 @@ func (c *Change) Check() error {
 		return checkAddress(c.Address)
 	case PutCity:
 		return checkCity(c.City)
+	case TrimHistory:
+		return checkBefore(c.Before)
 	}
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
 }
@@ -103,6 +114,13 @@ func checkAddress(address string) error {
 	return nil
 }
 
+func checkBefore(before time.Time) error {
+	if year := before.UTC().Year(); year < 1970 || year > 2999 {
+		return errors.New("before is a time from 1970 to 2999, as in 2031-05-10T00:00:00Z")
+	}
+	return nil
+}
+
 func checkCity(city dems.NamedCity) error {
 	if strings.Contains(city.Name, ",") {
 		return fmt.Errorf("city name %.64q: a name has no comma", city.Name)
@@ -126,6 +144,8 @@ func ChangeFields(c *Codec, change *Change) {
 		Byte(c, &change.Level)
 		c.Fixed(change.Cluster[:])
 		List(c, &change.Sites, MaxRegistrations, 1, siteFields)
+		c.Uint(&change.KeepFrom)
+		List(c, &change.LostLogs, dems.MaxCities, len(dems.City{}), func(c *Codec, city *dems.City) { c.Fixed(city[:]) })
 	case PutNode:
 		c.Node(&change.Node)
 		Text(c, &change.Address, MaxNameBytes)
@@ -134,6 +154,8 @@ func ChangeFields(c *Codec, change *Change) {
 	case PutCity:
 		c.Fixed(change.City.City[:])
 		Text(c, &change.City.Name, dems.MaxCityNameBytes)
+	case TrimHistory:
+		c.Time(&change.Before)
 	default:
 		c.Check(false, "unknown kind of change")
 	}
@@ -141,7 +163,7 @@ func ChangeFields(c *Codec, change *Change) {
 
 // LevelOfEntry returns the level that a program has to know to decode an entry.
 func LevelOfEntry(data []byte) Level {
-	if len(data) > 1 && EntryKind(data[1]) == ChangeEntry {
+	if len(data) > 1 && (data[0] == stampedVersion || EntryKind(data[1]) == ChangeEntry) {
 		return Level2
 	}
 	return Level1

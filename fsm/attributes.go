@@ -3,33 +3,177 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+
+	"github.com/zeebo/xxh3"
 )
 
-// attributes are what a manager sets of an event. They are a value without shared memory, so an
+// attributes are what a manager sets of an event. They share only what never changes, so an
 // assignment copies them. This file alone sets, stores, hashes and shows them; TestAttributes fails
 // for a field that one of its functions leaves out.
 type attributes struct {
-	capacity uint32 // seats
+	capacity uint32   // seats
+	revision uint64   // 0 at level 1
+	details  *details // nil if none is set
 }
 
-// with returns the attributes after an addEvent. A new event starts from the zero attributes.
+// details are those of an event, with what reads derive from them. They never change.
+type details struct {
+	dems.Details
+	brief    *dems.Details // without the description; nil if that is all
+	searched string        // title and venue as searches compare them; not part of the state
+}
+
+// newDetails returns nil if no detail is set.
+func newDetails(d dems.Details) *details {
+	if d == (dems.Details{}) {
+		return nil
+	}
+
+	made := &details{Details: d, searched: searchedText(&d)}
+	if d.Description == "" {
+		made.brief = &made.Details
+		return made
+	}
+
+	d.Description = ""
+	if d != (dems.Details{}) {
+		made.brief = &d
+	}
+	return made
+}
+
+// values returns the details, zero if there are none.
+func (a *attributes) values() dems.Details {
+	if a.details == nil {
+		return dems.Details{}
+	}
+	return a.details.Details
+}
+
+// with returns the attributes after an addEvent, but for the revision. A new event starts from the
+// zero attributes.
 func (a attributes) with(command *dems.Command) attributes {
-	a.capacity = command.Capacity
+	if command.Capacity != 0 {
+		a.capacity = command.Capacity
+	}
+	if command.Patch != nil {
+		a.details = newDetails(command.Patch.Apply(a.values()))
+	}
 	return a
 }
 
-// valid reports whether a command can have set the attributes.
-func (a *attributes) valid() bool { return a.capacity >= 1 && a.capacity <= dems.MaxCapacity }
+// check returns the refusal of a command that would leave the attributes, or OK.
+func (a *attributes) check() dems.Code {
+	switch {
+	case a.capacity < 1 || a.capacity > dems.MaxCapacity:
+		return dems.InvalidCapacity
+	case a.details != nil && a.details.Validate() != nil:
+		return dems.MalformedRequest
+	}
+	return dems.OK
+}
 
-// attributeFields are the attributes as snapshots have them.
+func (a *attributes) caption() dems.Caption {
+	if a.details == nil {
+		return dems.Caption{}
+	}
+	return a.details.Caption()
+}
+
+func (a *attributes) offerSeconds() uint32 {
+	if a.details == nil {
+		return 0
+	}
+	return a.details.OfferSeconds
+}
+
+// opens returns when sales open, in Unix milliseconds, if that is set.
+func (a *attributes) opens() (uint64, bool) {
+	if a.details == nil || a.details.Opens.IsZero() {
+		return 0, false
+	}
+	return milliseconds(a.details.Opens), true
+}
+
+// closes returns when sales close, in Unix milliseconds, if that is set.
+func (a *attributes) closes() (uint64, bool) {
+	if a.details == nil || a.details.Closes.IsZero() {
+		return 0, false
+	}
+	return milliseconds(a.details.Closes), true
+}
+
+// onSale reports whether a time lies in the sales window.
+func (a *attributes) onSale(now uint64) bool {
+	opens, _ := a.opens()
+	closes, set := a.closes()
+	return now >= opens && (!set || now < closes)
+}
+
+// edges returns the timers of the event's sales window.
+func (e *event) edges() (edges []timer) {
+	if opens, set := e.opens(); set {
+		edges = append(edges, timer{time: opens, event: e.key.Order()})
+	}
+	if closes, set := e.closes(); set {
+		edges = append(edges, timer{time: closes, event: e.key.Order()})
+	}
+	return edges
+}
+
+// attributeFields are the attributes of level 1, as snapshots have them.
 func attributeFields(c *cluster.Codec, a *attributes) {
 	cluster.Integer(c, &a.capacity, dems.MaxCapacity)
 }
 
+// revisionFields are the attributes that level 2 adds.
+func revisionFields(c *cluster.Codec, a *attributes) {
+	values := a.values()
+	c.Uint(&a.revision)
+	cluster.DetailsFields(c, &values)
+	if c.Reading() {
+		a.details = newDetails(values)
+	}
+}
+
+// hash covers all of the event but its details and the elements of its lists.
 func (e *event) hash() hash {
-	return hashOf(eventSeed, e.key.Order(), uint64(e.capacity)<<32|uint64(e.booked()), e.version)
+	seats := uint64(e.capacity)<<32 | uint64(e.booked())
+	if e.revision == 0 {
+		return hashOf(eventSeed, e.key.Order(), seats, e.version)
+	}
+
+	claims := uint64(e.held())<<32 | uint64(e.waiting())
+	return hashOf(eventSeed, e.key.Order(), seats, e.version, claims, e.revision, e.captioned)
+}
+
+// detailsHash is the hash of the details, which are a record of their own: a booking does not hash
+// them again. It is zero if there are none.
+func (e *event) detailsHash() hash {
+	if e.details == nil {
+		return hash{}
+	}
+
+	encoded := cluster.Append(nil, &e.details.Details, cluster.DetailsFields)
+	return xxh3.Hash128Seed(encoded, seedFor(detailsSeed, e.key.Order()))
 }
 
 func (e *event) view() dems.EventView {
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: e.booked()}
+	view := dems.EventView{
+		Key: e.key, Capacity: e.capacity, Booked: e.booked(), Held: e.held(), Waiting: e.waiting(),
+		Revision: e.revision,
+	}
+	if e.details != nil {
+		view.Details = &e.details.Details
+	}
+	return view
+}
+
+// briefView is the view for lists without pages, which omit the description.
+func (e *event) briefView() dems.EventView {
+	view := e.view()
+	if e.details != nil {
+		view.Details = e.details.brief
+	}
+	return view
 }

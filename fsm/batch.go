@@ -34,36 +34,59 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 	results := cluster.NewWriter(make([]byte, 0, resultBytes*len(commands)))
 	count := uint64(len(commands))
 	results.Uint(&count)
-	lines, result := make([]byte, 0, recordBytes*len(commands)), new(dems.Result)
-	applied.Records = make([]Record, 0, 2*len(commands)) // most concern two cities at most
+
+	var lines []byte
+	if m.Level() == cluster.Level1 {
+		lines = make([]byte, 0, recordBytes*len(commands))
+		applied.Records = make([]Record, 0, 2*len(commands)) // most concern two cities at most
+	}
+
+	fact := new(cluster.Fact)
 	for i := range commands {
-		command := &commands[i]
+		command, result := &commands[i], &fact.Result
 		*result = dems.Result{Sequence: m.index}
-		m.clock = max(m.clock, uint64(max(0, command.Time.UnixMilli())))
-		if len(results.Data()) > m.limits.resultBytes {
-			result.Code = dems.Unavailable
+		result.Code = m.admit(command, max(len(results.Data()), len(applied.Facts)))
+		if result.Code != dems.OK {
 			cluster.ResultFields(results, result)
 			continue
 		}
-		m.executeOne(command, result, results)
-		if command.Op.Mutates() && !result.Replayed {
-			lines = m.record(lines, command, result, applied)
+
+		m.executeOne(command, result, results, applied)
+		switch {
+		case !command.Op.Mutates() || result.Replayed:
+		case m.Level() == cluster.Level1:
+			lines = m.addRecord(lines, command, result, applied)
+		case isUser(command.By, m.cities): // no city log has the others
+			fact.ID.Place, fact.Command = uint32(i), *command
+			m.addFact(fact, applied)
 		}
 	}
+
 	m.expireKeys()
 	results.Fixed(entry[:])
 	applied.Results = bytes.Clone(results.Data())
 }
 
-// The memory reserved for the result and the log line of each command, in bytes. Most fit.
-const (
-	resultBytes = 64
-	recordBytes = 320
-)
+// resultBytes is the memory reserved for the result of each command, in bytes. Most fit.
+const resultBytes = 64
+
+// admit advances the clock to a command, and returns the refusal that leaves no other trace, or OK.
+// size is that of the batch's results or facts so far.
+func (m *Machine) admit(command *dems.Command, size int) dems.Code {
+	if !m.allows(command) {
+		return dems.UpgradeRequired
+	}
+
+	m.clock = max(m.clock, milliseconds(command.Time))
+	if size > m.limits.resultBytes {
+		return dems.Unavailable
+	}
+	return dems.OK
+}
 
 // executeOne executes one command, fills result in and adds it to results. Results are stored under
 // the command's key, refusals too, unless the syntax is wrong.
-func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec) {
+func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
 	result.Code = m.cities.Check(command)
 	if result.Code != dems.OK || command.Key == "" || !command.Op.Mutates() {
 		if result.Code == dems.OK {
@@ -73,7 +96,7 @@ func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results
 		return
 	}
 	name, fingerprint := nameOfKey(command.By, command.Key), fingerprintOf(command)
-	stored, found := m.keys.find(name)
+	stored, found := m.keys.find(m.keyOwner(command.By), name)
 	if found {
 		m.replay(stored, fingerprint, result)
 	} else {
@@ -81,7 +104,7 @@ func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results
 	}
 	start := len(results.Data())
 	if cluster.ResultFields(results, result); !found {
-		m.storeKey(name, fingerprint, results.Data()[start:])
+		m.storeKey(command.By, name, fingerprint, results.Data()[start:], applied)
 	}
 }
 
@@ -96,22 +119,4 @@ func (m *Machine) replay(stored keyRecord, fingerprint uint64, result *dems.Resu
 		m.fail("stored result of a key: %v", err)
 	}
 	result.Replayed = true
-}
-
-// record adds a command and its result to the logs of the cities that they concern. The line is
-// appended to lines, so the records of an entry share one piece of memory.
-func (m *Machine) record(lines []byte, command *dems.Command, result *dems.Result, applied *Applied) []byte {
-	start := len(lines)
-	lines = AppendRecord(lines, command, result)
-	line := lines[start:len(lines):len(lines)]
-	digest := lineHash(line)
-	var buffer [3]dems.City
-	for _, city := range RecordCities(buffer[:0], m.cities, command, result.Code) {
-		state := m.city(city)
-		applied.Records = append(applied.Records, Record{City: city, Number: state.records, Line: line})
-		state.records++
-		state.chain = chainLine(state.chain, digest)
-		state.changed = true
-	}
-	return lines
 }

@@ -1,17 +1,19 @@
 package fsm
 
-import "dems"
-
 // Counts returns the numbers of events and of bookings in all cities. It visits every event.
 func (s *state) Counts() (events, bookings int) {
-	for i := range s.states {
-		for _, eventType := range dems.EventTypes {
-			s.states[i].events[eventType].Scan(func(_ uint64, e *event) bool {
-				events++
-				bookings += e.bookings.Len()
-				return true
-			})
-		}
+	for _, e := range s.allEvents() {
+		events++
+		bookings += e.bookings.Len()
 	}
 	return events, bookings
+}
+
+// Claims returns the numbers of holds and of waits in all cities. It visits every event.
+func (s *state) Claims() (holds, waits int) {
+	for _, e := range s.allEvents() {
+		holds += e.holds.Len()
+		waits += e.waits.Len()
+	}
+	return holds, waits
 }

@@ -99,6 +99,11 @@ func TestOperationWithoutPermissionIsForNobody(t *testing.T) {
 	}
 }
 
+// isSyntax reports whether a code refuses a request for its syntax.
+func isSyntax(code dems.Code) bool {
+	return code >= dems.MalformedRequest && code <= dems.InvalidIdempotencyKey
+}
+
 // answered notes an answer that is compared with the model's, and checks that the operation's
 // description lists it.
 func (c *comparison) answered(op dems.Op, code dems.Code) {

@@ -65,7 +65,18 @@ const (
 	incidentSeed
 	revocationSeed
 	topologySeed
+	level2HeadSeed
+	detailsSeed
+	holdSeed
+	holdIndexSeed
+	waitSeed
+	waitIndexSeed
+	segmentSeed
+	tailSeed
 )
+
+// seedFor returns the seed for a record of bytes that belongs to something with a number below 2^56.
+func seedFor(kind, number uint64) uint64 { return number<<8 | kind }
 
 // hashOf hashes at most ten numbers without allocating.
 func hashOf(seed uint64, numbers ...uint64) hash {
@@ -113,6 +124,9 @@ func (s *state) Digest() cluster.Digest {
 }
 
 func (s *state) headDigest(total sum) cluster.Digest {
+	if s.Level() >= cluster.Level2 {
+		total.add(s.level2Head())
+	}
 	return cluster.Digest(hashOf(headSeed, s.index, s.clock, s.lastBooking, s.typeVersions[1], s.typeVersions[2],
 		s.typeVersions[3], s.registry.version, s.cluster.time, total.high, total.low).Bytes())
 }
@@ -139,11 +153,7 @@ func (s *state) sums() (cities []sum, common sum) {
 		if at := s.cities.Index(user.City); at >= 0 {
 			home = &cities[at]
 		}
-		home.add(c.hash(user))
-		c.bookings.Scan(func(eventOrder, number uint64) bool {
-			home.add(indexHash(eventOrder, number, user))
-			return true
-		})
+		home.addSum(c.recompute(user))
 		return true
 	})
 	common.addSum(s.registry.recompute())
@@ -152,6 +162,7 @@ func (s *state) sums() (cities []sum, common sum) {
 	common.addSum(s.cluster.recompute())
 	common.addSum(s.revocations.recompute())
 	common.addSum(s.topologySum())
+	common.addSum(s.historySum())
 	return cities, common
 }
 
@@ -160,26 +171,46 @@ func (c *cityState) recompute() sum {
 	total.add(c.headHash())
 	for eventType := range c.events {
 		c.events[eventType].Scan(func(order uint64, e *event) bool {
-			total.add(e.hash())
-			e.bookings.Scan(func(number uint64, user dems.UserID) bool {
-				total.add(bookingHash(order, number, user))
-				return true
-			})
+			total.addSum(e.recompute(order))
 			return true
 		})
 	}
 	return total
 }
 
-// ChainRecord returns the chain digest of a city log after one more record. An empty log has the
-// zero digest. Two logs with equal chain digests have the same records in the same order.
-func ChainRecord(chain cluster.Digest, line []byte) cluster.Digest {
-	return chainLine(chain, lineHash(line))
+func (e *event) recompute(order uint64) (total sum) {
+	total.add(e.hash())
+	total.add(e.detailsHash())
+
+	e.bookings.Scan(func(number uint64, user dems.UserID) bool {
+		total.add(bookingHash(order, number, user))
+		return true
+	})
+	e.holds.Scan(func(_ uint64, h hold) bool {
+		total.add(h.hash(holdSeed, order))
+		return true
+	})
+	e.waits.Scan(func(number uint64, user dems.UserID) bool {
+		total.add(waitHash(waitSeed, order, number, user))
+		return true
+	})
+	return total
 }
 
-func lineHash(line []byte) hash { return xxh3.Hash128Seed(line, chainSeed) }
+func (c *customer) recompute(user dems.UserID) (total sum) {
+	total.add(c.hash(user))
 
-func chainLine(chain cluster.Digest, line hash) cluster.Digest {
-	high, low := binary.LittleEndian.Uint64(chain[:8]), binary.LittleEndian.Uint64(chain[8:])
-	return cluster.Digest(hashOf(chainSeed, high, low, line.Hi, line.Lo).Bytes())
+	c.bookings.Scan(func(eventOrder, number uint64) bool {
+		total.add(indexHash(eventOrder, number, user))
+		return true
+	})
+	c.holds.Scan(func(eventOrder uint64, h hold) bool {
+		total.add(h.hash(holdIndexSeed, eventOrder))
+		return true
+	})
+	c.waits.Scan(func(eventOrder, number uint64) bool {
+		total.add(waitHash(waitIndexSeed, eventOrder, number, user))
+		return true
+	})
+	return total
 }

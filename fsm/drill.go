@@ -30,7 +30,7 @@ func (m *Machine) Resum() bool {
 func (m *Machine) Corrupt(seed uint64) string {
 	m.lastBooking += 1 + seed%(1<<18)
 	state, e := m.chooseEvent(seed)
-	if e == nil || e.capacity == dems.MaxCapacity {
+	if e == nil || e.capacity == dems.MaxCapacity || e.waiting() > 0 {
 		return fmt.Sprintf("the last booking has number %d", m.lastBooking)
 	}
 	e = m.openEvent(state, e)

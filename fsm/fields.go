@@ -92,6 +92,31 @@ func revocationFields(c *cluster.Codec, r *revocation) {
 	c.Uint(&r.index)
 }
 
+func level2HeadFields(c *cluster.Codec, m *state) {
+	boxOfficeFields(c, &m.boxOffice)
+	cluster.HistoryHeadFields(c, &m.history)
+	c.Bytes(&m.history.Tail, cluster.MaxSegmentBytes)
+}
+
+func eventRevisionFields(c *cluster.Codec, e *event) {
+	c.Event(&e.key)
+	revisionFields(c, &e.attributes)
+	c.Uint(&e.captioned)
+}
+
+func holdFields(c *cluster.Codec, key *dems.EventKey, h *hold) {
+	c.Event(key)
+	c.Uints(&h.number, &h.expires)
+	c.User(&h.user)
+	c.Flag(&h.offer)
+}
+
+func waitFields(c *cluster.Codec, key *dems.EventKey, number *uint64, user *dems.UserID) {
+	c.Event(key)
+	c.Uint(number)
+	c.User(user)
+}
+
 func memberHash(member *cluster.Member) hash { return hashFields(memberSeed, member, memberFields) }
 func (s *status) hash() hash                 { return hashFields(statusSeed, s, statusFields) }
 func (v *verdict) hash() hash                { return hashFields(verdictSeed, v, verdictFields) }

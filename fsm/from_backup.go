@@ -11,7 +11,8 @@ var errOtherBackup = errors.New("restored from another backup")
 
 // startFromBackup begins a new cluster with the restored state. It removes what belonged to the
 // nodes and front ends of the old one: members, their status, verdicts, registrations and sessions.
-// Events, bookings, idempotency keys, city logs, incidents and the level stay. The ID does not.
+// Events with their seats, idempotency keys, the history, incidents and the level stay. The ID does
+// not.
 func (m *Machine) startFromBackup() {
 	c := &m.cluster
 	m.replaceMembers(nil)

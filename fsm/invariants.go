@@ -21,6 +21,12 @@ func (m *Machine) CheckInvariants() error {
 	if booked != indexed {
 		return broken("%d bookings, but %d in the customer index", booked, indexed)
 	}
+	if err := m.checkBoxOffice(); err != nil {
+		return err
+	}
+	if err := m.checkHistory(); err != nil {
+		return err
+	}
 	if err := m.checkKeys(); err != nil {
 		return err
 	}
@@ -74,8 +80,8 @@ func (m *Machine) checkEvents() (int, error) {
 
 func (m *Machine) checkEvent(e *event) error {
 	switch {
-	case !e.attributes.valid():
-		return broken("%s has a capacity of %d", e.key, e.capacity)
+	case e.attributes.check() != dems.OK:
+		return broken("%s has a capacity of %d, or impossible details", e.key, e.capacity)
 	case e.bookings.Len() > int(e.capacity):
 		return broken("%s has %d bookings and a capacity of %d", e.key, e.bookings.Len(), e.capacity)
 	case e.version == 0 || e.version > m.index || e.version > m.typeVersions[e.key.Type]:
@@ -112,20 +118,23 @@ func (m *Machine) checkCustomers() (int, error) {
 
 func (c *customer) checkLimit(user dems.UserID) error {
 	var err error
-	month, foreign := -1, 0
-	c.bookings.Scan(func(order, _ uint64) bool {
-		key := dems.EventKeyFromOrder(order)
-		if number := key.ID.Date.MonthNumber(); number != month {
-			month, foreign = number, 0
+	month := -1
+	check := func(order uint64) bool {
+		key, none := dems.EventKeyFromOrder(order), dems.EventKey{}
+		if !key.IsForeign(user) || key.ID.Date.MonthNumber() == month {
+			return true
 		}
-		if key.IsForeign(user) {
-			foreign++
-		}
+
+		month = key.ID.Date.MonthNumber()
+		foreign := foreignInMonth(&c.bookings, user, key, none) + foreignInMonth(&c.holds, user, key, none)
 		if foreign > dems.MaxForeignBookingsPerMonth {
 			err = broken("%s has %d foreign bookings in the month of %s", user, foreign, key)
 		}
 		return err == nil
-	})
+	}
+
+	c.bookings.Scan(func(order, _ uint64) bool { return check(order) })
+	c.holds.Scan(func(order uint64, _ hold) bool { return check(order) })
 	return err
 }
 
@@ -152,27 +161,57 @@ func (m *Machine) checkSessions() error {
 }
 
 func (m *Machine) checkKeys() error {
+	t := &m.keys
 	var err error
-	count, size, last := 0, 0, uint64(0)
-	m.keys.each(func(record keyRecord) bool {
-		count++
-		size += len(record.whole)
-		if found, ok := m.keys.find(record.name); !ok || &found.whole[0] != &record.whole[0] {
-			err = broken("idempotency key %d is not found", count)
-		} else if record.time < last || record.time > m.clock {
-			err = broken("idempotency key %d was stored at %d, not from %d to %d", count, record.time, last, m.clock)
-		}
-		last = record.time
+	count, size := 0, 0
+	t.queues.Scan(func(_ uint64, q *keyQueue) bool {
+		count += q.count
+		size += q.bytes
+		err = m.checkKeyQueue(q)
 		return err == nil
 	})
 	if err != nil {
 		return err
 	}
-	if count > 0 && count != m.keys.index.entries.Len() {
-		return broken("%d idempotency keys and %d in their index", count, m.keys.index.entries.Len())
+
+	if count != t.count || size != t.bytes || count > m.limits.keys {
+		return broken("%d idempotency keys of %d bytes, counted as %d of %d", count, size, t.count, t.bytes)
 	}
-	if count != m.keys.count || size != m.keys.bytes || count > m.limits.keys {
-		return broken("%d idempotency keys of %d bytes, counted as %d of %d", count, size, m.keys.count, m.keys.bytes)
+	for by := range rankingCount {
+		ranked := t.heaps[by].queues
+		for i, q := range ranked {
+			if len(ranked) != t.queues.Len() || q.ranks[by] != i || by.precedes(q, ranked[max(0, i-1)/2]) {
+				return broken("the idempotency keys of %s are out of order", dems.UserIDFromOrder(q.owner))
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Machine) checkKeyQueue(q *keyQueue) error {
+	var err error
+	count, size, last := 0, 0, q.since
+	q.each(func(record keyRecord) bool {
+		count++
+		size += len(record.whole)
+
+		found, ok := q.find(record.name)
+		if !ok || &found.whole[0] != &record.whole[0] {
+			err = broken("idempotency key %d is not found", count)
+		} else if record.time < last || record.time > m.clock || count == 1 && record.time != last {
+			err = broken("idempotency key %d was stored at %d, not from %d to %d", count, record.time, last, m.clock)
+		}
+		last = record.time
+		return err == nil
+	})
+
+	switch {
+	case err != nil:
+		return err
+	case count != q.index.entries.Len():
+		return broken("%d idempotency keys and %d in their index", count, q.index.entries.Len())
+	case count == 0 || count != q.count || size != q.bytes:
+		return broken("%d idempotency keys of %d bytes, counted as %d of %d", count, size, q.count, q.bytes)
 	}
 	return nil
 }

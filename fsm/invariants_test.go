@@ -43,7 +43,9 @@ var damages = map[string]func(m *Machine){
 		for _, id := range []string{"TORM010519", "TORA010519"} {
 			c := m.customer(user("MTLC0001"))
 			state := m.city(user("TORC0001").City)
-			m.book(state, m.addEvent(state, key("seminar", id), attributes{capacity: 1}), user("MTLC0001"), c)
+			e := m.addEvent(state, key("seminar", id))
+			e.capacity = 1
+			m.book(state, e, user("MTLC0001"), c)
 		}
 	},
 	"sessions out of order": func(m *Machine) { slices.Reverse(m.sessions.open) },
@@ -59,8 +61,8 @@ var damages = map[string]func(m *Machine){
 	},
 	"key of the future": func(m *Machine) { m.clock = 1 },
 	"key not indexed": func(m *Machine) {
-		first, _ := m.keys.index.entries.Min()
-		m.keys.index.entries.Delete(first)
+		first, _ := m.keys.first(oldestKey).index.entries.Min()
+		m.keys.first(oldestKey).index.entries.Delete(first)
 	},
 	"too many keys":        func(m *Machine) { m.limits.keys = 1 },
 	"members out of order": func(m *Machine) { slices.Reverse(m.cluster.members) },
@@ -167,7 +169,7 @@ func TestDigestShowsEveryDamage(t *testing.T) {
 			b.results = bytes.Clone(b.results)
 			b.results[1] ^= 1
 		},
-		"key":              func(m *Machine) { m.keys.chunks[0][20] ^= 1 },
+		"key":              func(m *Machine) { m.keys.first(oldestKey).chunks[0].records[20] ^= 1 },
 		"time of cluster":  func(m *Machine) { m.cluster.time++ },
 		"suffrage":         func(m *Machine) { m.cluster.members[0].Suffrage = cluster.Nonvoter },
 		"condition":        func(m *Machine) { m.cluster.statuses[0].Condition = cluster.Rejoining },

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"container/heap"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -10,40 +11,13 @@ import (
 	"dems/cluster"
 	"dems/internal/planted"
 
+	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
 )
-
-// The table of idempotency keys has one record for each, oldest first: the key's name (16 bytes),
-// the fingerprint of its request (8 bytes), the log time when it was stored (uvarint, Unix
-// milliseconds), and the length (uvarint) and bytes of the result. Records are in chunks of bytes
-// that are only appended to, so a million keys are little work for the garbage collector, and
-// snapshots share them.
 
 // keyName identifies a user and a key. It is half of a SHA-256, because clients choose keys and
 // must not find one that collides with another user's.
 type keyName [16]byte
-
-// keyTable is a queue of keys.
-type keyTable struct {
-	chunks [][]byte
-	first  uint16 // number of chunks[0], modulo 2^16
-	head   int    // offset of the oldest record in chunks[0]
-	count  int
-	bytes  int       // of all records
-	index  *keyIndex // nil before the first key, and in snapshots
-}
-
-// keyPlace says where a record begins.
-type keyPlace struct{ chunk, offset uint16 }
-
-// keyRecord is a decoded record. It shares memory with the table.
-type keyRecord struct {
-	name        keyName
-	fingerprint uint64
-	time        uint64
-	result      []byte
-	whole       []byte
-}
 
 func nameOfKey(user dems.UserID, key string) keyName {
 	var buffer [8 + dems.MaxKeyBytes]byte
@@ -63,144 +37,192 @@ func fingerprintOf(command *dems.Command) uint64 {
 	return xxh3.HashSeed(c.Data(), keySeed)
 }
 
-func appendKeyRecord(dst []byte, name keyName, fingerprint, time uint64, result []byte) []byte {
-	dst = append(dst, name[:]...)
-	dst = binary.LittleEndian.AppendUint64(dst, fingerprint)
-	dst = binary.AppendUvarint(dst, time)
-	dst = binary.AppendUvarint(dst, uint64(len(result)))
-	return append(dst, result...)
+// keyTable is the idempotency keys. A full table forgets the oldest key of the user who has most, so
+// nobody loses a key for other people's traffic while below an equal share. Keys of level 1 have no
+// known owner and count as one user's.
+type keyTable struct {
+	queues     btree.Map[uint64, *keyQueue] // by owner; none is empty
+	count      int
+	bytes      int    // of all records
+	generation uint64 // number of copies made; a queue with a lower one is shared with a copy
+
+	// The rest follows from the queues, and copies do not have it.
+
+	heaps [rankingCount]keyHeap
+	seed  uint64 // of the indexes
 }
 
-// parseKeyRecord decodes the record at the beginning of data, which must be well-formed.
-func parseKeyRecord(data []byte) keyRecord {
-	record := keyRecord{name: keyName(data), fingerprint: binary.LittleEndian.Uint64(data[16:])}
-	at := 24
-	var size int
-	record.time, size = binary.Uvarint(data[at:])
-	at += size
-	length, size := binary.Uvarint(data[at:])
-	at += size
-	record.result = data[at : at+int(length)]
-	record.whole = data[:at+int(length)]
+// keyOwner returns the owner of the keys that a user stores now.
+func (s *state) keyOwner(user dems.UserID) uint64 {
+	if s.Level() == cluster.Level1 {
+		return 0
+	}
+	return user.Order()
+}
+
+// find looks among the keys of an owner and those of level 1.
+func (t *keyTable) find(owner uint64, name keyName) (keyRecord, bool) {
+	q, _ := t.queues.Get(owner)
+	record, found := q.find(name)
+	if found || owner == 0 {
+		return record, found
+	}
+
+	q, _ = t.queues.Get(0)
+	return q.find(name)
+}
+
+// prepare seeds the indexes while the table is empty. The seed is the ID of a session: front ends draw
+// them at random, and clients never learn them.
+func (t *keyTable) prepare(open []session) {
+	if t.count == 0 && len(open) > 0 {
+		t.seed = open[0].id
+	}
+}
+
+// push appends a copy of a record, whose name must be new, to the queue of an owner.
+func (t *keyTable) push(owner uint64, record []byte) {
+	t.count++
+	t.bytes += len(record)
+
+	q, found := t.queues.Get(owner)
+	if found {
+		q = t.open(q)
+		q.push(record)
+		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
+		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
+		return
+	}
+
+	q = &keyQueue{generation: t.generation, owner: owner, index: &keyIndex{seed: t.seed}}
+	q.push(record)
+	t.queues.Set(owner, q)
+	for by := range rankingCount {
+		t.heaps[by].by = by
+		heap.Push(&t.heaps[by], q)
+	}
+}
+
+// first returns the first queue by a ranking. The table must not be empty.
+func (t *keyTable) first(by ranking) *keyQueue { return t.heaps[by].queues[0] }
+
+// pop removes the oldest record of a queue, and returns it.
+func (t *keyTable) pop(q *keyQueue) keyRecord {
+	q = t.open(q)
+	record := q.pop()
+	t.count--
+	t.bytes -= len(record.whole)
+
+	if q.count == 0 {
+		t.queues.Delete(q.owner)
+	}
+	for by := range rankingCount {
+		if q.count == 0 {
+			heap.Remove(&t.heaps[by], q.ranks[by])
+		} else {
+			heap.Fix(&t.heaps[by], q.ranks[by])
+		}
+	}
 	return record
 }
 
-func (t *keyTable) find(name keyName) (keyRecord, bool) {
-	place, found := t.index.find(name, t.at)
-	if !found {
-		return keyRecord{}, false
+// open returns the queue to change: the queue itself, or a copy if a snapshot shares it.
+func (t *keyTable) open(q *keyQueue) *keyQueue {
+	if q.generation == t.generation {
+		return q
 	}
-	return parseKeyRecord(t.at(place)), true
+
+	opened := *q
+	opened.generation, opened.chunks = t.generation, slices.Clone(q.chunks)
+	t.queues.Set(q.owner, &opened)
+	for by := range rankingCount {
+		t.heaps[by].queues[q.ranks[by]] = &opened
+	}
+	return &opened
 }
 
-// at returns the bytes from the beginning of a record on.
-func (t *keyTable) at(place keyPlace) []byte { return t.chunks[place.chunk-t.first][place.offset:] }
-
-// prepare seeds the index while it is empty. The seed is the ID of a session: front ends draw them
-// at random, and clients never learn them.
-func (t *keyTable) prepare(open []session) {
-	if t.index == nil {
-		t.index = &keyIndex{}
-		if len(open) > 0 {
-			t.index.seed = open[0].id
-		}
-	}
+// each calls visit for every record, by owner and then oldest first, until it returns false.
+func (t *keyTable) each(visit func(owner uint64, record keyRecord) bool) {
+	t.queues.Scan(func(owner uint64, q *keyQueue) bool {
+		return q.each(func(record keyRecord) bool { return visit(owner, record) })
+	})
 }
 
-// push appends a copy of a record. Its name must be new, and the table prepared.
-func (t *keyTable) push(record []byte) {
-	last := len(t.chunks) - 1
-	if last < 0 || len(t.chunks[last])+len(record) > cap(t.chunks[last]) {
-		t.chunks = append(t.chunks, make([]byte, 0, max(keyChunkBytes, len(record))))
-		last++
-	}
-	chunk := t.chunks[last]
-	t.index.entries.Insert(t.index.entry(keyName(record), keyPlace{t.first + uint16(last), uint16(len(chunk))}))
-	t.chunks[last] = append(chunk, record...)
-	t.count++
-	t.bytes += len(record)
-}
-
-// oldest returns the first record of a table that is not empty.
-func (t *keyTable) oldest() keyRecord { return parseKeyRecord(t.chunks[0][t.head:]) }
-
-func (t *keyTable) pop() {
-	record := t.oldest()
-	t.index.entries.Delete(t.index.entry(record.name, keyPlace{t.first, uint16(t.head)}))
-	t.count--
-	t.bytes -= len(record.whole)
-	t.head += len(record.whole)
-	if t.head == len(t.chunks[0]) {
-		// The chunk stays reachable from snapshots, so the list is cut and not shifted.
-		t.chunks = t.chunks[1:]
-		t.first++
-		t.head = 0
-	}
-}
-
-// each calls visit for every record, oldest first, until it returns false.
-func (t *keyTable) each(visit func(keyRecord) bool) {
-	offset := t.head
-	for _, chunk := range t.chunks {
-		for offset < len(chunk) {
-			record := parseKeyRecord(chunk[offset:])
-			if !visit(record) {
-				return
-			}
-			offset += len(record.whole)
-		}
-		offset = 0
-	}
-}
-
-// copy returns a table for reading in order. Later changes do not affect it, and find finds nothing
-// in it.
+// copy returns a table for each alone. Later changes do not affect it.
 func (t *keyTable) copy() keyTable {
-	copied := *t
-	copied.chunks, copied.index = slices.Clone(t.chunks), nil
-	return copied
+	t.generation++
+	return keyTable{queues: *t.queues.Copy(), count: t.count, bytes: t.bytes}
 }
 
-func keyHash(record []byte) hash { return xxh3.Hash128Seed(record, keySeed) }
+func keyHash(owner uint64, record []byte) hash {
+	return xxh3.Hash128Seed(record, seedFor(keySeed, owner))
+}
 
 func (t *keyTable) recompute() sum {
 	var total sum
-	t.each(func(record keyRecord) bool {
-		total.add(keyHash(record.whole))
+	t.each(func(owner uint64, record keyRecord) bool {
+		total.add(keyHash(owner, record.whole))
 		return true
 	})
 	return total
 }
 
-// storeKey stores the result of a request under its key and forgets the oldest keys if there are
-// too many.
-func (m *Machine) storeKey(name keyName, fingerprint uint64, result []byte) {
+// storeKey stores the result of a user's request under its key, and forgets keys if there are too many.
+func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, result []byte, applied *Applied) {
 	if planted.Has(planted.LostRecord) {
 		return
 	}
+
 	var buffer [128]byte // most records fit
-	record := appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
+	owner, record := m.keyOwner(user), appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
 	m.keys.prepare(m.sessions.open)
-	m.keys.push(record)
-	m.common.add(keyHash(record))
-	for m.keys.count > m.limits.keys || m.keys.bytes > m.limits.keyBytes {
-		m.forgetOldestKey()
+	m.keys.push(owner, record)
+	m.common.add(keyHash(owner, record))
+
+	for m.keys.bytes > m.limits.keyBytes {
+		applied.noteForgotten(m.forgetKey(mostBytes))
+	}
+	for m.keys.count > m.limits.keys {
+		applied.noteForgotten(m.forgetKey(mostKeys))
 	}
 }
 
-func (m *Machine) forgetOldestKey() {
-	m.common.remove(keyHash(m.keys.oldest().whole))
-	m.keys.pop()
+// keyLifetime is dems.KeyLifetime in milliseconds.
+const keyLifetime = uint64(dems.KeyLifetime / time.Millisecond)
+
+// forgetKey forgets the oldest key of the first queue by a ranking, and returns its age in milliseconds.
+func (m *Machine) forgetKey(by ranking) (age uint64) {
+	q := m.keys.first(by)
+	record := m.keys.pop(q)
+	m.common.remove(keyHash(q.owner, record.whole))
+	return m.clock - record.time
+}
+
+// noteForgotten notes a key that a full table has forgotten at an age in milliseconds.
+func (a *Applied) noteForgotten(milliseconds uint64) {
+	if milliseconds > keyLifetime {
+		return
+	}
+
+	age := time.Duration(milliseconds) * time.Millisecond
+	if a.EarlyKeys == 0 || age < a.EarlyKeyAge {
+		a.EarlyKeyAge = age
+	}
+	a.EarlyKeys++
 }
 
 // expireKeys forgets keys older than dems.KeyLifetime. It forgets a bounded number at a time, so a
 // clock far ahead does not hold up the machine.
 func (m *Machine) expireKeys() {
-	lifetime := uint64(dems.KeyLifetime / time.Millisecond)
-	for range m.limits.expiredKeys {
-		if m.keys.count == 0 || m.keys.oldest().time+lifetime >= m.clock {
+	most := m.limits.expiredKeys
+	if m.Level() >= cluster.Level2 {
+		most *= 2 // its batches can be larger
+	}
+
+	for range most {
+		if m.keys.count == 0 || m.keys.first(oldestKey).since+keyLifetime >= m.clock {
 			return
 		}
-		m.forgetOldestKey()
+		m.forgetKey(oldestKey)
 	}
 }

@@ -175,7 +175,7 @@ func TestKeyTable(t *testing.T) {
 	var contents [][]keyRecord
 	for i := range 20_000 / race.Slowdown {
 		if len(list) > 0 && random.IntN(100) < 45 {
-			table.pop()
+			table.pop(table.first(oldestKey))
 			list = list[1:]
 		} else {
 			result := []byte(strings.Repeat("x", random.IntN(60)))
@@ -183,7 +183,7 @@ func TestKeyTable(t *testing.T) {
 				result = make([]byte, keyChunkBytes+random.IntN(100))
 			}
 			name := nameOfKey(user("TORC0001"), fmt.Sprint(i))
-			table.push(appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result))
+			table.push(0, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result))
 			list = append(list, keyRecord{name: name, fingerprint: uint64(i), time: uint64(i) << 20, result: result})
 		}
 		if random.IntN(2000) == 0 {
@@ -195,27 +195,27 @@ func TestKeyTable(t *testing.T) {
 		compareKeys(t, &copies[i], contents[i])
 	}
 	for _, record := range list {
-		if found, ok := table.find(record.name); !ok || found.fingerprint != record.fingerprint {
+		if found, ok := table.find(0, record.name); !ok || found.fingerprint != record.fingerprint {
 			t.Fatalf("key %d is not found", record.fingerprint)
 		}
 	}
 	for i := range list[0].fingerprint {
-		if _, found := table.find(nameOfKey(user("TORC0001"), fmt.Sprint(i))); found {
+		if _, found := table.find(0, nameOfKey(user("TORC0001"), fmt.Sprint(i))); found {
 			t.Fatalf("key %d is found after it was forgotten", i)
 		}
 	}
 	for table.count > 0 {
-		table.pop()
+		table.pop(table.first(oldestKey))
 	}
-	if names := table.index.entries.Len(); names != 0 || table.bytes != 0 || len(table.chunks) != 0 {
-		t.Errorf("of an empty table %d names, %d bytes, %d chunks are left", names, table.bytes, len(table.chunks))
+	if queues := table.queues.Len() + table.heaps[mostKeys].Len(); queues != 0 || table.bytes != 0 {
+		t.Errorf("of an empty table %d queues and %d bytes are left", queues, table.bytes)
 	}
 }
 
 func compareKeys(t *testing.T, table *keyTable, list []keyRecord) {
 	t.Helper()
 	at := 0
-	table.each(func(record keyRecord) bool {
+	table.each(func(_ uint64, record keyRecord) bool {
 		want := list[at]
 		if record.name != want.name || record.fingerprint != want.fingerprint || record.time != want.time ||
 			string(record.result) != string(want.result) {
@@ -234,23 +234,24 @@ func TestKeyIndexUnderCollisions(t *testing.T) {
 	var table keyTable
 	table.prepare(nil)
 	names := make([]keyName, 10)
-	places := make([]keyPlace, len(names))
+	places := make([]uint32, len(names))
 	for i := range names {
-		names[i], places[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), keyPlace{offset: uint16(table.bytes)}
-		table.push(appendKeyRecord(nil, names[i], uint64(i), 0, nil))
+		names[i], places[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
+		table.push(0, appendKeyRecord(nil, names[i], uint64(i), 0, nil))
 	}
+	index := table.first(oldestKey).index
 	unknown := nameOfKey(user("TORC0001"), "unknown")
 	for _, place := range places {
 		for _, name := range append(names, unknown) {
-			table.index.entries.Insert(table.index.entry(name, place))
+			index.entries.Insert(index.entry(name, place))
 		}
 	}
 	for i, name := range names {
-		if found, ok := table.find(name); !ok || found.fingerprint != uint64(i) {
+		if found, ok := table.find(0, name); !ok || found.fingerprint != uint64(i) {
 			t.Errorf("key %d: found %t, %d", i, ok, found.fingerprint)
 		}
 	}
-	if _, found := table.find(unknown); found {
+	if _, found := table.find(0, unknown); found {
 		t.Error("another name's record was found")
 	}
 }

@@ -14,7 +14,8 @@ type limits struct {
 	incidents     int
 	revocations   int
 	// resultBytes is the size of a batch's results beyond which further commands are refused as
-	// unavailable. It keeps replies within what the transport carries.
+	// unavailable. It keeps replies within what the transport carries. The same bound on the batch's
+	// facts keeps segments below cluster.MaxSegmentBytes.
 	resultBytes int
 	// storedResultBytes is the size of the results that all sessions together keep for batches
 	// proposed again. Beyond it, the oldest results are dropped.
@@ -25,6 +26,11 @@ type limits struct {
 	// expiredKeys is how many old keys one batch forgets: more than it can add, and few enough to
 	// take less than a millisecond.
 	expiredKeys int
+	// timedWork is how many holds and waits one entry ends because their time is over, counting the
+	// waits that it serves. It takes some milliseconds.
+	timedWork    int
+	waiting      int // customers on one waiting list
+	segmentBytes int // at which the open segment is sealed
 }
 
 func defaultLimits() limits {
@@ -38,8 +44,8 @@ func defaultLimits() limits {
 		storedResultBytes: 64 << 20,
 		keyBytes:          512 << 20,
 		expiredKeys:       2048,
+		timedWork:         4096,
+		waiting:           dems.MaxWaiting,
+		segmentBytes:      cluster.SegmentBytes,
 	}
 }
-
-// keyChunkBytes is the size of the chunks that hold keys. Offsets in them have 16 bits.
-const keyChunkBytes = 64 << 10

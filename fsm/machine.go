@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -19,6 +20,12 @@ type Machine struct {
 	generation uint64 // number of snapshots taken; a customer with a lower one is shared with a snapshot
 	pictures   uint64 // number of snapshots and pictures taken; an event with a lower one is shared with one of them
 	failure    error  // the first broken invariant; the machine accepts nothing after it
+	timers     timers
+
+	// The rest belongs to the entry that is being applied.
+
+	effects   []dems.SeatEffect // since the last fact
+	timedWork int               // how many more holds and waits may end because their time is over
 }
 
 // typeCount is the length of arrays indexed by event type; element 0 is unused.
@@ -33,9 +40,19 @@ type Applied struct {
 	ResultDigest   cluster.Digest     // cluster.DigestOf(Results)
 	StateDigest    cluster.Digest     // of the whole state after the entry
 	Topology       uint64             // index of the topology after the entry
-	Records        []Record           // city log records that the entry produced, in order
+	Records        []Record           // level 1: city log records that the entry produced, in order
 	Refused        string             // all but batches: why the entry was refused; "" if it was accepted
 	Incidents      []cluster.Incident // that the entry caused, in order
+
+	// Facts are those that the entry added to the history, for cluster.Facts. Sealed are the segments
+	// that it sealed, in order. The machine keeps both, and never changes them.
+	Facts  []byte
+	Sealed []cluster.SealedSegment
+
+	// EarlyKeys is how many idempotency keys a full table forgot before their time, and EarlyKeyAge the
+	// age of the youngest.
+	EarlyKeys   int
+	EarlyKeyAge time.Duration
 }
 
 // Record is one line of a city log.
@@ -47,7 +64,7 @@ type Record struct {
 
 // New returns the state before the first entry. All nodes of a cluster must have the same cities.
 func New(cities dems.Cities) *Machine {
-	m := &Machine{limits: defaultLimits()}
+	m := &Machine{limits: defaultLimits(), timers: newTimers()}
 	m.beginWith(cities)
 	return m
 }
@@ -90,11 +107,18 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 	if entry.Change.Level > cluster.MaxLevel {
 		return Applied{}, fmt.Errorf("index %d raises the level to %d: %w", index, entry.Change.Level, cluster.ErrNewer)
 	}
-	m.index = index
+
+	m.index, m.timedWork = index, m.limits.timedWork
+	if !entry.Time.IsZero() && m.Level() >= cluster.Level2 {
+		m.confirm(entry.Time)
+	}
+
 	applied := Applied{Kind: entry.Kind}
 	switch entry.Kind {
 	case cluster.BatchEntry:
-		m.applyBatch(&entry.Batch, data, &applied)
+		m.applyBatch(&entry.Batch, cluster.Unstamped(data), &applied)
+	case cluster.TimeEntry:
+		applied.Refused = m.applyTime(&applied)
 	case cluster.VerdictEntry:
 		applied.Refused = m.applyVerdict(&entry.Verdict, &applied)
 	case cluster.IncidentEntry:
@@ -124,11 +148,13 @@ func (m *Machine) expect(index uint64) error {
 	return nil
 }
 
-// finish updates the digest after an entry.
+// finish seals the history if that is due, and updates the digest after an entry.
 func (m *Machine) finish(applied Applied) (Applied, error) {
 	if m.failure != nil {
 		return Applied{}, m.failure
 	}
+
+	m.sealIfFull(&applied)
 	for i := range m.states {
 		if m.states[i].changed {
 			m.states[i].seal()

@@ -41,14 +41,23 @@ func packageSource(t *testing.T) (*token.FileSet, []*ast.File) {
 // or Raft gets into the package unnoticed.
 func TestImports(t *testing.T) {
 	allowed := []string{
-		"bytes", "cmp", "crypto/sha256", "encoding/binary", "errors", "fmt", "hash/crc32", "io", "math/bits", "slices", "strconv",
+		"bytes", "cmp", "container/heap", "crypto/sha256", "encoding/binary", "errors", "fmt", "hash/crc32", "io",
+		"iter", "math/bits", "slices", "strconv",
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/planted", // nothing, in this build
 		"dems/internal/legacy",  // decoders; test/structure holds that they are pure
 	}
+	// Unicode tables differ between versions of Go, so only searches may use them.
+	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm"}
+
 	positions, files := packageSource(t)
 	for _, file := range files {
+		allowed := allowed
+		if positions.Position(file.Pos()).Filename == "search.go" {
+			allowed = slices.Concat(allowed, searches)
+		}
+
 		for _, spec := range file.Imports {
 			if path := strings.Trim(spec.Path.Value, `"`); !slices.Contains(allowed, path) {
 				t.Errorf("%s imports %s", positions.Position(spec.Pos()), path)

@@ -12,14 +12,16 @@ import (
 // Query answers a read without changing the state. The version of the answer is the index of the
 // last entry that touched what the answer depends on:
 //
-//   - a schedule: the last entry that touched a booking of the customer, 0 if none did
+//   - a schedule: the last entry that touched a booking, a hold or a wait of the customer, the caption
+//     of one of their events, or an event that it waits for; 0 if none did
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
-//   - what a removal would do: the last entry that touched any event
+//   - what a removal would do: the last entry that touched any event, or that brought a time
 //   - the registry: its last change
 //   - the incidents, the revocations: the last one
 //   - a refusal that does not depend on the state (syntax, role, another customer): 0
+//   - a read of level 2: at least the raise
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 func (m *Machine) Query(q *cluster.Query) cluster.Answer {
@@ -39,10 +41,16 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	if q.Kind != cluster.OperationQuery && q.Kind != cluster.ListQuery || q.Command.Op.Mutates() {
 		result.Code = dems.MalformedRequest
 	}
+	if result.Code == dems.OK && !m.allows(&q.Command) {
+		result.Code = dems.UpgradeRequired
+	}
 	if result.Code == dems.OK {
 		if result.Code = permit(&q.Command); result.Code == dems.OK {
 			version = m.read(&q.Command, &result)
 		}
+	}
+	if q.Command.Level() > uint8(cluster.Level1) {
+		version = max(version, m.history.Raised) // before, the answer was another refusal
 	}
 	return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{result})}
 }
@@ -55,13 +63,7 @@ func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 		result.Events = m.list(command.Event.Type)
 		return m.typeVersions[command.Event.Type]
 	case dems.GetBookingSchedule:
-		result.Customer = command.Customer
-		c := m.customer(command.Customer)
-		if c == nil {
-			return 0
-		}
-		result.Bookings = c.schedule()
-		return c.version
+		return m.readSchedule(command.Customer, result)
 	case dems.GetBooking:
 		c := m.customer(command.Customer)
 		key, _, code := c.find(command.Event)
@@ -72,7 +74,7 @@ func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 			return 0
 		}
 		return c.version
-	case dems.GetEvent, dems.ListBookings, dems.PreviewRemoval:
+	case dems.GetEvent, dems.ListBookings, dems.ListWaitlist, dems.PreviewRemoval:
 		return m.readEvent(command, result)
 	}
 	result.Code = dems.MalformedRequest
@@ -88,19 +90,23 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	if command.Op == dems.PreviewRemoval {
 		if result.Code = removable(e, command.Bookings); result.Code == dems.OK {
 			result.Event, result.Affected = e.view(), m.affected(state, e, command.Bookings)
+			result.Released = e.released()
 		}
-		return slices.Max(m.typeVersions[:])
+		return max(slices.Max(m.typeVersions[:]), m.now.version)
 	}
 	result.Event = e.view()
-	if command.Op == dems.ListBookings {
-		result.Seats, result.Next = e.seats(command.After, command.Limit)
+	switch command.Op {
+	case dems.ListBookings:
+		result.Seats, result.Next = pageOf(&e.bookings, command.After, command.Limit)
+	case dems.ListWaitlist:
+		result.Waits, result.Next = e.waitlist(command.After, command.Limit)
 	}
 	return e.version
 }
 
-// seats returns a page of bookings and, if there are more, the number of its last one.
-func (e *event) seats(after uint64, limit int) (page []dems.Seat, next uint64) {
-	e.bookings.Ascend(after, func(number uint64, user dems.UserID) bool {
+// pageOf returns a page of bookings or waits and, if there are more, the number of its last one.
+func pageOf(list *btree.Map[uint64, dems.UserID], after uint64, limit int) (page []dems.Seat, next uint64) {
+	list.Ascend(after, func(number uint64, user dems.UserID) bool {
 		switch {
 		case number == after:
 		case len(page) == limit:
@@ -114,13 +120,18 @@ func (e *event) seats(after uint64, limit int) (page []dems.Seat, next uint64) {
 	return page, next
 }
 
-func (c *customer) schedule() []dems.EventKey {
-	schedule := make([]dems.EventKey, 0, c.bookings.Len())
-	c.bookings.Scan(func(order, _ uint64) bool {
-		schedule = append(schedule, dems.EventKeyFromOrder(order))
-		return true
-	})
-	return schedule
+// waitlist is pageOf for the waiting list, with positions.
+func (e *event) waitlist(after uint64, limit int) (waits []dems.Wait, next uint64) {
+	page, next := pageOf(&e.waits, after, limit)
+	if len(page) == 0 {
+		return nil, 0
+	}
+
+	first := e.position(page[0].Number)
+	for i, seat := range page {
+		waits = append(waits, dems.Wait{Customer: seat.Customer, Event: e.key, Position: first + uint32(i)})
+	}
+	return waits, next
 }
 
 // list returns every city's events of a type in chronological order.
@@ -130,14 +141,8 @@ func (m *Machine) list(eventType dems.EventType) []dems.EventView {
 		count += m.states[i].events[eventType].Len()
 	}
 	events := make([]dems.EventView, 0, count)
-	var heads []eventIterator
-	for i := range m.states {
-		if head := m.states[i].events[eventType].Iter(); head.First() {
-			heads = append(heads, head)
-		}
-	}
-	merge(heads, func(e *event) bool {
-		events = append(events, e.view())
+	merge(m.seek(dems.City{}, eventType, 0), func(e *event) bool {
+		events = append(events, e.briefView())
 		return true
 	})
 	return events
@@ -145,6 +150,23 @@ func (m *Machine) list(eventType dems.EventType) []dems.EventView {
 
 // eventIterator stands at an event of one type in one city.
 type eventIterator = btree.MapIter[uint64, *event]
+
+// seek returns iterators at the first events from an EventKey.Order on. The zero city and the zero type
+// stand for all.
+func (s *state) seek(city dems.City, only dems.EventType, first uint64) (heads []eventIterator) {
+	for i := range s.states {
+		if city != (dems.City{}) && city != s.states[i].city {
+			continue
+		}
+		for _, eventType := range dems.EventTypes {
+			head := s.states[i].events[eventType].Iter()
+			if (only == 0 || only == eventType) && head.Seek(first) {
+				heads = append(heads, head)
+			}
+		}
+	}
+	return heads
+}
 
 // merge visits the events from some iterators on, in chronological order, until visit returns
 // false.

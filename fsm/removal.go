@@ -10,6 +10,9 @@ import (
 
 func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, removed := m.find(command.Event)
+	if !removed.meets(command.If) {
+		return dems.PreconditionFailed
+	}
 	if removed == nil {
 		return dems.EventNotFound
 	}
@@ -18,7 +21,19 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 	}
 	result.Outcome, result.Event = dems.Removed, removed.view()
 	result.Affected = m.affected(state, removed, command.Bookings)
+	result.Released = removed.released()
+	m.effects = append(m.effects, result.Released...)
+
 	m.dropEvent(state, removed)
+	removed.holds.Scan(func(_ uint64, h hold) bool {
+		m.forgetHold(state, removed.key, h)
+		return true
+	})
+	removed.waits.Scan(func(number uint64, user dems.UserID) bool {
+		m.forgetWait(state, removed.key, number, user)
+		return true
+	})
+
 	moved := result.Affected
 	removed.bookings.Scan(func(number uint64, user dems.UserID) bool {
 		state.sum.remove(bookingHash(removed.key.Order(), number, user))
@@ -34,17 +49,32 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 }
 
 func removable(e *event, policy dems.BookingPolicy) dems.Code {
-	if policy == dems.Refuse && e.booked() > 0 {
+	if policy == dems.Refuse && e.booked()+e.held() > 0 {
 		return dems.HasBookings
 	}
 	return dems.OK
+}
+
+// released returns the holds and then the waits that end when the event is removed, each in their order.
+func (e *event) released() (effects []dems.SeatEffect) {
+	end := func(user dems.UserID, outcome dems.Outcome) bool {
+		effect := dems.SeatEffect{Customer: user, Event: e.key, Outcome: outcome, Reason: dems.ReasonEventRemoved}
+		effects = append(effects, effect)
+		return true
+	}
+
+	e.holds.Scan(func(_ uint64, h hold) bool { return end(h.user, dems.Released) })
+	e.waits.Scan(func(_ uint64, user dems.UserID) bool { return end(user, dems.Left) })
+	return effects
 }
 
 // affected returns what happens to the bookings of an event when it is removed, in booking order.
 // It changes nothing.
 func (m *Machine) affected(state *cityState, removed *event, policy dems.BookingPolicy) []dems.Affected {
 	affected := make([]dems.Affected, 0, removed.booked())
-	later := laterEvents{events: &state.events[removed.key.Type], removed: removed.key, last: removed.key.Order()}
+	later := laterEvents{
+		events: &state.events[removed.key.Type], removed: removed.key, now: m.now.atLeast, last: removed.key.Order(),
+	}
 	removed.bookings.Scan(func(_ uint64, user dems.UserID) bool {
 		booking := dems.Affected{Customer: user, Outcome: dems.Cancelled}
 		if policy == dems.Rebook {
@@ -63,6 +93,7 @@ func (m *Machine) affected(state *cityState, removed *event, policy dems.Booking
 type laterEvents struct {
 	events  *btree.Map[uint64, *event]
 	removed dems.EventKey
+	now     uint64      // events that are not on sale then are skipped
 	last    uint64      // EventKey.Order of the last event looked at
 	free    []freeSeats // of events up to last, in chronological order
 }
@@ -86,7 +117,7 @@ func (l *laterEvents) find(user dems.UserID, c *customer) (int, bool) {
 			}
 		}
 		key := l.free[at].event
-		if _, held := c.number(key); held {
+		if c.seated(key) != dems.OK {
 			continue
 		}
 		if number := key.ID.Date.MonthNumber(); number != month {
@@ -103,8 +134,8 @@ func (l *laterEvents) extend() bool {
 	looked := 0
 	l.events.Ascend(l.last+1, func(order uint64, e *event) bool {
 		l.last = order
-		if !e.full() {
-			l.free = append(l.free, freeSeats{e.key, e.capacity - e.booked()})
+		if !e.full() && e.onSale(l.now) {
+			l.free = append(l.free, freeSeats{e.key, e.free()})
 		}
 		looked++
 		return looked < laterEventsAtOnce

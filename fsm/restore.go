@@ -41,7 +41,7 @@ type snapshotReader struct {
 	hasher  *xxh3.Hasher // of everything read
 	payload bytes.Buffer // of the block that is being read
 	machine *Machine
-	take    [topologyBlock + 1]func(*cluster.Codec) error // reads one record of a kind
+	take    [blockKindCount]func(*cluster.Codec) error // reads one record of a kind
 
 	level    cluster.Level // by the version
 	kind     blockKind     // of the last block
@@ -50,13 +50,14 @@ type snapshotReader struct {
 	bookings uint64        // of it, still to come
 	number   uint64        // of its last booking
 
-	lastCustomer uint64 // UserID.Order of the last customer
+	lastCustomer uint64        // UserID.Order of the last customer
+	named        dems.EventKey // the last event that a record of this kind has named, from level 2 on
 }
 
 func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 	m := New(cities)
 	in := &snapshotReader{from: r, hasher: xxh3.New(), machine: m}
-	in.take = [topologyBlock + 1]func(*cluster.Codec) error{
+	in.take = [blockKindCount]func(*cluster.Codec) error{
 		headBlock: in.takeHead, cityBlock: in.takeCity,
 		eventBlock: in.takeEventOrBooking, customerBlock: in.takeCustomer,
 		keyBlock: in.takeKey, batchBlock: in.takeBatch, revocationBlock: in.takeRevocation,
@@ -68,6 +69,10 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		statusBlock:   takeInto(&m.cluster.statuses, m.limits.registrations, statusFields),
 		verdictBlock:  takeInto(&m.cluster.verdicts, m.limits.registrations*m.limits.registrations, verdictFields),
 		incidentBlock: takeInto(&m.cluster.incidents, m.limits.incidents, cluster.RecordedIncidentFields),
+
+		level2HeadBlock: in.takeLevel2Head, revisionBlock: in.takeRevision,
+		holdBlock: in.takeHold, waitBlock: in.takeWait, ownedKeyBlock: in.takeOwnedKey,
+		segmentBlock: takeInto(&m.history.Sealed, 1<<31-1, cluster.SegmentFields),
 	}
 	return in
 }
@@ -141,7 +146,7 @@ func (in *snapshotReader) readBlock() (blockKind, error) {
 	if kind == trailerKind {
 		return kind, nil
 	}
-	if kind < headBlock || kind > topologyBlock || kind < in.kind {
+	if kind < headBlock || kind >= blockKindCount || kind < in.kind {
 		return 0, bad("a block of kind %d after one of kind %d", kind, in.kind)
 	}
 	if err := in.read(head[1:]); err != nil {
@@ -178,7 +183,13 @@ func (in *snapshotReader) takeBlock(kind blockKind) error {
 	if kind > eventBlock && in.bookings != 0 {
 		return bad("%s lacks %d bookings", in.event.key, in.bookings)
 	}
-	in.kind = kind
+	if kind > topologyBlock && in.machine.Level() < cluster.Level2 {
+		return bad("a block of kind %d at level 1", kind)
+	}
+
+	if kind != in.kind {
+		in.kind, in.named = kind, dems.EventKey{}
+	}
 	c := cluster.NewReader(in.payload.Bytes())
 	for len(c.Data()) > 0 {
 		err := in.take[kind](c)
@@ -217,6 +228,7 @@ func (in *snapshotReader) readTrailer() (digest cluster.Digest, err error) {
 }
 
 func (in *snapshotReader) checkWhole(digest cluster.Digest) error {
+	in.machine.timers = timersOf(&in.machine.state)
 	if err := in.machine.CheckInvariants(); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

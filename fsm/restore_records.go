@@ -117,10 +117,12 @@ func (in *snapshotReader) customer(user dems.UserID) *customer {
 }
 
 func (s *state) isCustomer(user dems.UserID) bool {
-	return user.Valid() && user.IsCustomer() && s.cities.Has(user.City)
+	return user.IsCustomer() && isUser(user, s.cities)
 }
 
-func (in *snapshotReader) takeKey(c *cluster.Codec) error {
+func (in *snapshotReader) takeKey(c *cluster.Codec) error { return in.takeKeyOf(0, c) }
+
+func (in *snapshotReader) takeKeyOf(owner uint64, c *cluster.Codec) error {
 	m, data := in.machine, c.Data()
 	var name keyName
 	var fingerprint [8]byte
@@ -136,12 +138,13 @@ func (in *snapshotReader) takeKey(c *cluster.Codec) error {
 	if _, err := cluster.DecodeResult(result); err != nil {
 		return bad("an idempotency key: %v", err)
 	}
-	if _, found := m.keys.find(name); found || m.keys.count == m.limits.keys || m.keys.bytes > m.limits.keyBytes {
+	_, found := m.keys.find(owner, name)
+	if found || m.keys.count == m.limits.keys || m.keys.bytes > m.limits.keyBytes {
 		return bad("an idempotency key too many")
 	}
 	record := data[:len(data)-len(c.Data())]
 	m.keys.prepare(m.sessions.open)
-	m.keys.push(record)
+	m.keys.push(owner, record)
 	return nil
 }
 

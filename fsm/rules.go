@@ -1,9 +1,13 @@
 package fsm
 
-import "dems"
+import (
+	"dems"
+	"dems/cluster"
+)
 
 // The rules are checked in this order, and the first that fails gives the answer: syntax
-// (Cities.Check), role, city, customer, existence, duplicate, capacity, monthly limit.
+// (Cities.Check), role, city, customer, precondition, existence, duplicate, sales window, capacity,
+// monthly limit.
 
 // operate executes an operation whose syntax was checked. It fills result in; a refusal has only a
 // code.
@@ -22,6 +26,14 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateCancelEvent(command, result)
 	case dems.SwapEvent:
 		result.Code = m.operateSwapEvent(command, result)
+	case dems.HoldSeat:
+		result.Code = m.operateHoldSeat(command, result)
+	case dems.ReleaseHold:
+		result.Code = m.operateReleaseHold(command, result)
+	case dems.JoinWaitlist:
+		result.Code = m.operateJoinWaitlist(command, result)
+	case dems.LeaveWaitlist:
+		result.Code = m.operateLeaveWaitlist(command, result)
 	default:
 		m.read(command, result)
 	}
@@ -52,48 +64,105 @@ func permit(command *dems.Command) dems.Code {
 	return dems.ForbiddenRole
 }
 
+// meets reports whether an event meets a precondition. The receiver is nil if there is no event.
+func (e *event) meets(p dems.Precondition) bool {
+	if e == nil {
+		return p.Holds(0)
+	}
+	return p.Holds(e.revision)
+}
+
 func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, e := m.find(command.Event)
+	if !e.meets(command.If) {
+		return dems.PreconditionFailed
+	}
+
+	var next attributes
+	if e != nil {
+		next = e.attributes
+	}
+	next = next.with(command)
+	if code := next.check(); code != dems.OK {
+		return code
+	}
+
 	switch {
 	case e == nil:
-		e = m.addEvent(state, command.Event, attributes{}.with(command))
-		result.Outcome = dems.Created
-	case command.Capacity < e.booked():
+		e, result.Outcome = m.addEvent(state, command.Event), dems.Created
+	case next.capacity < e.booked()+e.held():
 		return dems.CapacityBelowBooked
 	default:
-		e = m.openEvent(state, e)
-		e.attributes = e.attributes.with(command)
-		m.closeEvent(state, e)
-		result.Outcome = dems.Updated
+		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
-	result.Event = e.view()
+
+	if m.Level() >= cluster.Level2 {
+		m.lastRevision++
+		next.revision = m.lastRevision
+	}
+	m.setAttributes(state, e, next)
+	m.closeEvent(state, e)
+
+	result.Event = m.settle(state, e).view()
 	return dems.OK
 }
 
 func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) dems.Code {
+	if code := m.bookFor(command, m.customer(command.Customer), dems.EventKey{}); code != dems.OK {
+		return code
+	}
+	result.Outcome, result.Booking, result.Customer = dems.Booked, command.Event, command.Customer
+	return dems.OK
+}
+
+// bookFor books the event of a command if the rules allow it, as if the booking of except were
+// cancelled. A live hold becomes the booking, whatever the window, the capacity and the limit.
+func (m *Machine) bookFor(command *dems.Command, c *customer, except dems.EventKey) dems.Code {
 	state, e := m.find(command.Event)
 	if e == nil {
 		return dems.EventNotFound
 	}
-	c := m.customer(command.Customer)
-	if code := bookable(e, command.Customer, c, dems.EventKey{}); code != dems.OK {
-		return code
+
+	switch c.seated(e.key) {
+	case dems.AlreadyBooked:
+		return dems.AlreadyBooked
+
+	case dems.AlreadyHeld:
+		h, _ := c.hold(e.key)
+		e = m.unhold(state, e, h)
+		c = m.customer(command.Customer)
+
+	default:
+		if code := m.seatable(command, e, c, except); code != dems.OK {
+			return code
+		}
 	}
+
 	m.book(state, e, command.Customer, c)
-	result.Outcome, result.Booking, result.Customer = dems.Booked, e.key, command.Customer
 	return dems.OK
 }
 
-// bookable checks duplicate, capacity and monthly limit, as if the booking of except were
-// cancelled.
-func bookable(e *event, user dems.UserID, c *customer, except dems.EventKey) dems.Code {
-	if _, held := c.number(e.key); held {
+// seated returns AlreadyBooked or AlreadyHeld if the customer has a seat of an event, and OK
+// otherwise. The receiver may be nil.
+func (c *customer) seated(key dems.EventKey) dems.Code {
+	if _, booked := c.number(key); booked {
 		return dems.AlreadyBooked
 	}
-	if e.full() {
-		return dems.EventFull
+	if _, held := c.hold(key); held {
+		return dems.AlreadyHeld
 	}
-	if !c.withinLimit(user, e.key, except) {
+	return dems.OK
+}
+
+// seatable checks sales window, capacity and monthly limit, as if the booking of except were
+// cancelled. The window does not bind managers.
+func (m *Machine) seatable(command *dems.Command, e *event, c *customer, except dems.EventKey) dems.Code {
+	switch {
+	case !command.By.IsManager() && !e.onSale(m.now.atLeast):
+		return dems.SalesClosed
+	case e.full():
+		return dems.EventFull
+	case !c.withinLimit(command.Customer, e.key, except):
 		return dems.MonthlyLimit
 	}
 	return dems.OK
@@ -133,8 +202,8 @@ func (c *customer) find(key dems.EventKey) (dems.EventKey, uint64, dems.Code) {
 	return key, number, dems.OK
 }
 
-// operateSwapEvent checks in this order: not booked, same event, existence, duplicate, capacity,
-// monthly limit.
+// operateSwapEvent checks in this order: not booked, same event, existence, duplicate, sales window,
+// capacity, monthly limit.
 func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) dems.Code {
 	user, c := command.Customer, m.customer(command.Customer)
 	number, held := c.number(command.OldEvent)
@@ -144,15 +213,12 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 	case command.Event == command.OldEvent:
 		return dems.SameEvent
 	}
-	state, e := m.find(command.Event)
-	if e == nil {
-		return dems.EventNotFound
-	}
-	if code := bookable(e, user, c, command.OldEvent); code != dems.OK {
+
+	if code := m.bookFor(command, c, command.OldEvent); code != dems.OK {
 		return code
 	}
-	c = m.unbook(command.OldEvent, number, user, c)
-	m.book(state, e, user, c)
+
+	m.unbook(command.OldEvent, number, user, m.customer(user))
 	result.Outcome, result.Booking, result.Old, result.Customer = dems.Swapped, command.Event, command.OldEvent, user
 	return dems.OK
 }

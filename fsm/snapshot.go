@@ -30,6 +30,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
 	s.cluster.statuses, s.cluster.verdicts = slices.Clone(m.cluster.statuses), slices.Clone(m.cluster.verdicts)
+	s.history = m.History()
 	s.revocations.held = *m.revocations.held.Copy()
 	for i := range m.states {
 		s.states[i].events = copyEvents(&m.states[i].events)
@@ -88,7 +89,14 @@ const (
 	incidentBlock
 	trailerKind
 	revocationBlock
-	topologyBlock // level 2; the last one before the trailer
+	topologyBlock // this and the following are of level 2
+	level2HeadBlock
+	segmentBlock
+	revisionBlock
+	holdBlock
+	waitBlock
+	ownedKeyBlock
+	blockKindCount
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -104,13 +112,16 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	out.writeEvents(m)
 	out.writeCustomers(m)
 	out.writeSessions(m)
-	m.keys.each(func(record keyRecord) bool {
+	m.keys.each(func(owner uint64, record keyRecord) bool {
+		if owner != 0 {
+			return false
+		}
 		out.record(keyBlock, func(c *cluster.Codec) { c.Fixed(record.whole) })
 		return out.err == nil
 	})
 	out.writeLists(m)
 	if s.Level() >= cluster.Level2 {
-		out.record(topologyBlock, func(c *cluster.Codec) { cluster.TopologyFields(c, &m.topology) })
+		out.writeLevel2(m)
 	}
 	out.closeBlock()
 	digest := s.Digest()
@@ -219,6 +230,41 @@ func (o *snapshotWriter) writeLists(m *state) {
 	putAll(o, incidentBlock, m.cluster.incidents, cluster.RecordedIncidentFields)
 	m.revocations.held.Scan(func(_ string, r *revocation) bool {
 		o.record(revocationBlock, func(c *cluster.Codec) { revocationFields(c, r) })
+		return o.err == nil
+	})
+}
+
+func (o *snapshotWriter) writeLevel2(m *state) {
+	o.record(topologyBlock, func(c *cluster.Codec) { cluster.TopologyFields(c, &m.topology) })
+	o.record(level2HeadBlock, func(c *cluster.Codec) { level2HeadFields(c, m) })
+	putAll(o, segmentBlock, m.history.Sealed, cluster.SegmentFields)
+
+	for _, e := range m.allEvents() {
+		o.record(revisionBlock, func(c *cluster.Codec) { eventRevisionFields(c, e) })
+	}
+	for _, e := range m.allEvents() {
+		e.holds.Scan(func(_ uint64, h hold) bool {
+			o.record(holdBlock, func(c *cluster.Codec) { holdFields(c, &e.key, &h) })
+			return o.err == nil
+		})
+	}
+	for _, e := range m.allEvents() {
+		e.waits.Scan(func(number uint64, user dems.UserID) bool {
+			o.record(waitBlock, func(c *cluster.Codec) { waitFields(c, &e.key, &number, &user) })
+			return o.err == nil
+		})
+	}
+
+	m.keys.each(func(owner uint64, record keyRecord) bool {
+		if owner == 0 {
+			return true
+		}
+
+		user := dems.UserIDFromOrder(owner)
+		o.record(ownedKeyBlock, func(c *cluster.Codec) {
+			c.User(&user)
+			c.Fixed(record.whole)
+		})
 		return o.err == nil
 	})
 }

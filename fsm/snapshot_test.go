@@ -350,7 +350,7 @@ func TestRestoreRefusesMissingRecords(t *testing.T) {
 		o.writeHead(m)
 		write(o)
 		o.writeSessions(m)
-		m.keys.each(func(record keyRecord) bool {
+		m.keys.each(func(_ uint64, record keyRecord) bool {
 			o.record(keyBlock, func(c *cluster.Codec) { c.Fixed(record.whole) })
 			return true
 		})

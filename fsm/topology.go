@@ -52,8 +52,9 @@ func (m *Machine) setTopology(next cluster.Topology) {
 	m.registry.version = m.index
 }
 
-// applyChange changes the topology. It returns why the entry was refused, or "". The leader has
-// checked that the change is safe; these checks keep the state consistent whatever it proposes.
+// applyChange changes the topology or trims the history. It returns why the entry was refused, or "".
+// The leader has checked that the change is safe; these checks keep the state consistent whatever it
+// proposes.
 func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 	if change.Kind != cluster.Raise && m.topology.Cluster.IsZero() {
 		return "the cluster has not begun level 2"
@@ -69,6 +70,8 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		done, refused = m.removeNode(change.Node)
 	case cluster.PutCity:
 		done, refused = m.putCity(change.City)
+	case cluster.TrimHistory:
+		done = m.trimHistory(change.Before)
 	}
 
 	if done != "" && change.By != "" {
@@ -104,6 +107,14 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 		next.Sites = append(next.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: address, First: address})
 	}
 
+	if m.Level() == cluster.Level1 {
+		m.beginLevel2()
+	}
+	m.dropSegments(change.KeepFrom)
+	for _, city := range change.LostLogs {
+		m.dropLevel1Records(city)
+	}
+
 	m.setTopology(next)
 	return fmt.Sprintf("The level is raised to %d.", next.Level), ""
 }
@@ -133,6 +144,8 @@ func (m *Machine) putCity(city dems.NamedCity) (done, refused string) {
 	}
 
 	m.states = slices.Insert(m.states, at, cityState{city: city.City, changed: true})
+	m.history.Open.Cities = slices.Insert(m.history.Open.Cities, at, cluster.CityRecords{City: city.City})
+	m.history.Version = m.index
 	return fmt.Sprintf("City %s is added as %s.", city.City, city.Name), ""
 }
 

@@ -50,6 +50,10 @@ const (
 	SnapshotGap Bug = "snapshot-gap"
 	// FormerMembers makes a front end that has missed a change count majorities by the former voters.
 	FormerMembers Bug = "former-members"
+	// Overtaken makes nodes give a freed seat to the last customer on the waiting list.
+	Overtaken Bug = "overtaken"
+	// EarlyExpiry makes nodes end holds two seconds before they expire.
+	EarlyExpiry Bug = "early-expiry"
 )
 
 // Bugs returns all of them.
@@ -57,6 +61,6 @@ func Bugs() []Bug {
 	return []Bug{
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
-		MajorityFounding, SnapshotGap, FormerMembers,
+		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry,
 	}
 }

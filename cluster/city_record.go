@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"slices"
+	"strconv"
+
+	"dems"
+)
+
+// AppendCityRecord appends the line that city logs have for a fact: a JSON object and a line feed.
+// Lines are no part of the state, so their wording may change.
+func AppendCityRecord(dst []byte, f *Fact) []byte {
+	if f.Timed == "" {
+		return AppendOperationRecord(dst, &f.Command, &f.Result)
+	}
+
+	command := &f.Command
+	dst = appendRecordHead(dst, f.Op(), command, f.ID.Index)
+	dst = command.AppendMembers(dst, dems.BookEvent.Parameters())
+	dst = append(dst, `,"status":"completed","response":{"outcome":"`...)
+
+	if f.Timed == dems.ExpireHold {
+		dst = append(dst, dems.Released.String()...)
+		dst = command.Event.AppendText(append(dst, `","text":"The hold of `...))
+		dst = command.Customer.AppendText(append(dst, " for "...))
+		return append(dst, " has expired.\"}}\n"...)
+	}
+
+	dst = append(dst, dems.Left.String()...)
+	dst = command.Event.AppendText(append(dst, `","text":"Sales of `...))
+	dst = strconv.AppendInt(append(dst, " have closed; "...), int64(len(f.Effects)), 10)
+	return append(dst, " waits ended.\"}}\n"...)
+}
+
+// AppendOperationRecord appends the line that city logs have for an operation, which may be a read.
+// The member "seq" is result.Sequence. Parameters that are not well-formed, which only a refusal for
+// the syntax can have, are left out.
+func AppendOperationRecord(dst []byte, command *dems.Command, result *dems.Result) []byte {
+	word := func(dst []byte, command *dems.Command, r *dems.Result) []byte { return r.AppendText(dst, command) }
+	return AppendWordedRecord(dst, command, result, word)
+}
+
+// Wording appends the sentence for a command and its result. It has nothing that JSON escapes.
+type Wording func(dst []byte, command *dems.Command, result *dems.Result) []byte
+
+// AppendWordedRecord is AppendOperationRecord with other sentences. Digests of level 1 cover what it
+// appends for the commands of level 1.
+func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, word Wording) []byte {
+	dst = appendRecordHead(dst, command.Op.String(), command, result.Sequence)
+
+	// A customer is recorded even if the operation is unknown.
+	dst = command.AppendMembers(dst, command.Op.Parameters().With(dems.ParamCustomerID))
+	if dems.ValidKey(command.Key) {
+		dst = strconv.AppendQuote(append(dst, `,"key":`...), command.Key) // as JSON does: it is visible ASCII
+	}
+
+	if result.Code != dems.OK {
+		dst = append(dst, `,"status":"failed","response":{"code":"`...)
+		dst = append(dst, result.Code.String()...)
+		dst = append(dst, `",`...)
+	} else {
+		dst = append(dst, `,"status":"completed","response":{`...)
+	}
+	if result.Code == dems.OK && result.Outcome != dems.NoOutcome {
+		dst = append(dst, `"outcome":"`...)
+		dst = append(dst, result.Outcome.String()...)
+		dst = append(dst, `",`...)
+	}
+
+	dst = word(append(dst, `"text":"`...), command, result)
+	return append(dst, "\"}}\n"...)
+}
+
+// appendRecordHead appends the members that every line begins with.
+func appendRecordHead(dst []byte, op string, command *dems.Command, sequence uint64) []byte {
+	dst = append(dst, `{"time":"`...)
+	dst = command.Time.UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
+	dst = strconv.AppendUint(append(dst, `","seq":`...), sequence, 10)
+	dst = append(dst, `,"op":"`...)
+	dst = append(append(dst, op...), '"')
+
+	dst = appendUser(dst, `,"by":"`, command.By)
+	if command.Customer != command.By {
+		dst = appendUser(dst, `,"for":"`, command.Customer)
+	}
+	return dst
+}
+
+func appendUser(dst []byte, name string, user dems.UserID) []byte {
+	if !user.Valid() {
+		return dst
+	}
+	return append(user.AppendText(append(dst, name...)), '"')
+}
+
+// AppendCities appends the cities whose logs have a record of the fact, each once. They number at
+// most three.
+func (f *Fact) AppendCities(dst []dems.City) []dems.City {
+	command := &f.Command
+	switch f.Timed {
+	case dems.ExpireHold:
+		return appendDistinct(dst, command.Customer.City, command.Event.ID.City)
+	case dems.CloseSales:
+		return append(dst, command.Event.ID.City)
+	}
+	return AppendOperationCities(dst, command, f.Result.Code)
+}
+
+// InCity reports whether a city's log has a record of the fact.
+func (f *Fact) InCity(city dems.City) bool {
+	var buffer [3]dems.City
+	return slices.Contains(f.AppendCities(buffer[:0]), city)
+}
+
+// AppendOperationCities appends the cities whose logs have a record of a valid user's command: the
+// user's and those of the events that the command names, each once. A request refused for its syntax
+// is recorded in the user's city only. code is the result's.
+func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Code) []dems.City {
+	home := command.By.City
+	if code >= dems.MalformedRequest && code <= dems.InvalidIdempotencyKey {
+		return append(dst, home)
+	}
+
+	event, old, parameters := home, home, command.Op.Parameters()
+	if parameters.Has(dems.ParamEventID) || parameters.Has(dems.ParamNewEventID) {
+		event = command.Event.ID.City
+	}
+	if parameters.Has(dems.ParamOldEventID) {
+		old = command.OldEvent.ID.City
+	}
+	return appendDistinct(dst, home, event, old)
+}
+
+func appendDistinct(dst []dems.City, cities ...dems.City) []dems.City {
+	for i, city := range cities {
+		if !slices.Contains(cities[:i], city) {
+			dst = append(dst, city)
+		}
+	}
+	return dst
+}

@@ -1,0 +1,152 @@
+package cluster
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+
+	"dems"
+)
+
+// timedChanges are the timed changes by their numbers in facts: append, never renumber.
+var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales}
+
+// Fact is one record of the history: a mutation that is no replay, refused or not, or a timed change.
+// It has no sentences, so rewording one changes no digest.
+type Fact struct {
+	ID    dems.Position // its place is that of the command in its batch, from 0
+	Timed dems.Timed    // "" for a request
+	// Command is the request. That of a timed change has only Time, Event and, for ExpireHold, Customer.
+	Command dems.Command
+	// Result is the answer. That of a timed change has only Sequence.
+	Result dems.Result
+	// Effects are what happened to holds and waits beyond what the command says, in order. They
+	// include Result.Released, and the hold of ExpireHold.
+	Effects []dems.SeatEffect
+}
+
+// Op returns the name of the operation or of the timed change.
+func (f *Fact) Op() string {
+	if f.Timed != "" {
+		return string(f.Timed)
+	}
+	return f.Command.Op.String()
+}
+
+// Facts returns the facts of a segment, or of one entry. The fact is overwritten by the next one; a
+// copy of it stays valid. An error ends the sequence.
+func Facts(data []byte) iter.Seq2[*Fact, error] {
+	return func(yield func(*Fact, error) bool) {
+		c, fact := NewReader(data), new(Fact)
+		for len(c.Data()) > 0 {
+			offset := len(data) - len(c.Data())
+			*fact = Fact{}
+			FactFields(c, fact)
+
+			if err := c.Err(); err != nil {
+				yield(nil, fmt.Errorf("fact at byte %d: %w", offset, err))
+				return
+			}
+			if !yield(fact, nil) {
+				return
+			}
+		}
+	}
+}
+
+// AppendFact appends the encoding of a fact. A segment is such encodings and nothing else.
+func AppendFact(dst []byte, f *Fact) []byte { return Append(dst, f, FactFields) }
+
+// minEffectBytes is the smallest encoding of an effect: customer, event, outcome and reason.
+const minEffectBytes = 16
+
+// FactFields are those of a fact. Each fact can be decoded without those before it.
+func FactFields(c *Codec, f *Fact) {
+	PositionFields(c, &f.ID)
+	timed := slices.Index(timedChanges[:], f.Timed)
+	Integer(c, &timed, len(timedChanges)-1)
+	if c.reading {
+		f.Timed = timedChanges[timed]
+	}
+
+	if f.Timed == "" {
+		CommandFields(c, &f.Command)
+		c.Check(f.Command.Op.Mutates(), "a read as a fact")
+		factResultFields(c, f)
+	} else {
+		timedFields(c, f)
+	}
+	List(c, &f.Effects, math.MaxInt32, minEffectBytes, SeatEffectFields)
+
+	if c.reading {
+		f.Result.Sequence = f.ID.Index
+		if f.Command.Op == dems.RemoveEvent {
+			f.Result.Released = f.Effects
+		}
+	}
+}
+
+func timedFields(c *Codec, f *Fact) {
+	c.Time(&f.Command.Time)
+	c.Event(&f.Command.Event)
+	c.Check(f.Command.Event.Valid(), "a timed change of no event")
+
+	if f.Timed == dems.ExpireHold {
+		c.User(&f.Command.Customer)
+		c.Check(f.Command.Customer.Valid(), "a hold of nobody")
+	}
+}
+
+// The flags of a fact say which fields of the result repeat the command, and are left out.
+const (
+	sameBooking byte = 1 << iota
+	sameOld
+	sameCustomer
+)
+
+// factResultFields are those of the result that the rest of the fact does not imply.
+func factResultFields(c *Codec, f *Fact) {
+	command, rest := &f.Command, f.Result
+	rest.Sequence, rest.Released = 0, nil
+
+	var same byte
+	if !c.reading {
+		same = omit(&rest.Booking, command.Event, sameBooking) | omit(&rest.Old, command.OldEvent, sameOld) |
+			omit(&rest.Customer, command.Customer, sameCustomer)
+	}
+	Byte(c, &same)
+	ResultFields(c, &rest)
+	if !c.reading {
+		return
+	}
+
+	f.Result = rest
+	if same&sameBooking != 0 {
+		f.Result.Booking = command.Event
+	}
+	if same&sameOld != 0 {
+		f.Result.Old = command.OldEvent
+	}
+	if same&sameCustomer != 0 {
+		f.Result.Customer = command.Customer
+	}
+
+	again := f.Result
+	canonical := omit(&again.Booking, command.Event, sameBooking) | omit(&again.Old, command.OldEvent, sameOld) |
+		omit(&again.Customer, command.Customer, sameCustomer)
+	c.Check(same == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
+		rest.Customer == again.Customer, "a result that repeats its command")
+	c.Check(rest.Sequence == 0 && rest.Released == nil && !rest.Replayed, "a result that no fact has")
+}
+
+// omit clears a value and returns its flag if it repeats another one.
+func omit[T comparable](value *T, other T, flag byte) byte {
+	var zero T
+	if *value != other || other == zero {
+		return 0
+	}
+
+	*value = zero
+	return flag
+}

@@ -1,0 +1,236 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/cluster"
+
+	"github.com/zeebo/xxh3"
+)
+
+// From level 2 on, the state has the open segment of the history and a description of each sealed one.
+// Tail and Sealed are only appended to, and the other lists are replaced, so snapshots share them.
+// Open.Cities alone changes in place.
+
+// History returns the history, the zero one at level 1. It stays valid while Apply goes on. The caller
+// must not change its lists.
+func (s *state) History() cluster.History {
+	h := s.history
+	h.Sealed, h.Tail, h.Open.Cities = slices.Clip(h.Sealed), slices.Clip(h.Tail), slices.Clone(h.Open.Cities)
+	return h
+}
+
+// beginHistory opens the first segment. The city logs of level 1 end here.
+func (m *Machine) beginHistory() {
+	h := &m.history
+	*h = cluster.History{Version: m.index, Raised: m.index, Open: cluster.Segment{Number: 1}}
+	if slices.Max(m.typeVersions[:]) != 0 {
+		h.Floor.Index, h.Open.LastChange.Index = m.index, m.index
+	}
+
+	for _, log := range m.Logs() {
+		h.Open.Cities = append(h.Open.Cities, cluster.CityRecords{City: log.City, First: log.Records})
+		if log.Records > 0 {
+			h.Level1 = append(h.Level1, cluster.Level1Log{City: log.City, Records: log.Records, Chain: log.Chain})
+			h.Level1End = instant(m.clock)
+		}
+	}
+}
+
+// addFact appends a fact of the entry that is being applied, with the effects so far, to the history.
+func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
+	h, at := &m.history, f.Command.Time
+	if h.Open.Records > 0 && h.Open.Last.Index != m.index && at.Sub(h.Open.Began) >= cluster.SegmentSpan {
+		applied.Sealed = append(applied.Sealed, m.seal())
+	}
+
+	before := len(h.Tail)
+	f.ID.Index, f.Effects = m.index, m.effects
+	c := cluster.NewWriter(h.Tail)
+	cluster.FactFields(c, f)
+	h.Tail, m.effects = c.Data(), m.effects[:0]
+
+	m.common.addSum(tailSum(h.Tail, before))
+	applied.Facts = slices.Clip(h.Tail[before-len(applied.Facts):])
+
+	open := &h.Open
+	if open.Records == 0 {
+		open.First, open.Began, open.Latest = f.ID, at, at
+	}
+	if open.Latest.Before(at) {
+		open.Latest = at
+	}
+	open.Last, open.Bytes, h.Version = f.ID, uint64(len(h.Tail)), m.index
+	open.Records++
+	if f.Result.Code == dems.OK {
+		open.LastChange = f.ID
+	}
+
+	var buffer [3]dems.City
+	for _, city := range f.AppendCities(buffer[:0]) {
+		open.Cities[m.cities.Index(city)].Records++
+	}
+}
+
+// sealIfFull ends an entry's work on the history.
+func (m *Machine) sealIfFull(applied *Applied) {
+	if len(m.history.Tail) < m.limits.segmentBytes {
+		return
+	}
+
+	applied.Sealed = append(applied.Sealed, m.seal())
+	m.history.Tail = make([]byte, 0, m.limits.segmentBytes+m.limits.segmentBytes/4) // the next will fill up, too
+}
+
+// seal seals the open segment, which has facts, and opens the next.
+func (m *Machine) seal() cluster.SealedSegment {
+	h := &m.history
+	sealed := cluster.SealedSegment{Segment: h.Open, Facts: slices.Clip(h.Tail)}
+	sealed.Digest = cluster.DigestOf(h.Tail)
+
+	m.common.removeSum(tailSum(h.Tail, 0))
+	m.common.add(segmentHash(&sealed.Segment))
+
+	h.Version, h.Sealed, h.Tail = m.index, append(h.Sealed, sealed.Segment), nil
+	h.Open = cluster.Segment{Number: sealed.Number + 1, LastChange: sealed.LastChange}
+	for _, records := range sealed.Cities {
+		next := cluster.CityRecords{City: records.City, First: records.First + records.Records}
+		h.Open.Cities = append(h.Open.Cities, next)
+	}
+	return sealed
+}
+
+// trimHistory drops the oldest segments as long as all their facts are earlier than a time, and the
+// level-1 records if those are. It returns a sentence on what it did, or "".
+func (m *Machine) trimHistory(before time.Time) (done string) {
+	h := &m.history
+	if h.Level1End.Before(before) {
+		for _, log := range h.Level1 {
+			m.dropLevel1Records(log.City)
+		}
+	}
+
+	count := 0
+	for count < len(h.Sealed) && h.Sealed[count].Latest.Before(before) {
+		count++
+	}
+	if count == len(h.Sealed) && h.Open.Records > 0 && h.Open.Latest.Before(before) {
+		m.seal() // nobody has to store it
+		count++
+	}
+	m.dropSegments(h.FirstKept() + uint64(count))
+
+	if h.Version != m.index {
+		return ""
+	}
+	return fmt.Sprintf("The history before %s is trimmed.", before.UTC().Format(time.RFC3339))
+}
+
+// dropSegments drops the sealed segments below a number.
+func (m *Machine) dropSegments(keepFrom uint64) {
+	h := &m.history
+	if keepFrom <= h.FirstKept() || len(h.Sealed) == 0 {
+		return
+	}
+
+	count := min(keepFrom, h.Open.Number) - h.FirstKept()
+	m.common.removeSum(sumOf(h.Sealed[:count], segmentHash))
+	h.Version, h.Floor = m.index, h.Sealed[count-1].LastChange
+	h.Sealed = append([]cluster.Segment(nil), h.Sealed[count:]...)
+}
+
+// dropLevel1Records notes that the level-1 records of a city are gone, if it had any.
+func (m *Machine) dropLevel1Records(city dems.City) {
+	h := &m.history
+	at := slices.IndexFunc(h.Level1, func(log cluster.Level1Log) bool { return log.City == city && !log.Gone })
+	if at < 0 {
+		return
+	}
+
+	h.Version, h.Level1 = m.index, slices.Clone(h.Level1)
+	h.Level1[at].Gone = true
+}
+
+// tailPieceBytes is the size of the pieces in which the open segment is hashed. The full ones are
+// records of the digest; the rest belongs to its head, so an entry hashes little more than it adds.
+const tailPieceBytes = 512
+
+// tailSum returns the sum of the full pieces of a tail that end after an offset.
+func tailSum(tail []byte, offset int) (total sum) {
+	for at := offset - offset%tailPieceBytes; at+tailPieceBytes <= len(tail); at += tailPieceBytes {
+		total.add(xxh3.Hash128Seed(tail[at:at+tailPieceBytes], seedFor(tailSeed, uint64(at))))
+	}
+	return total
+}
+
+func segmentHash(s *cluster.Segment) hash { return hashFields(segmentSeed, s, cluster.SegmentFields) }
+
+// historySum returns the sum of the history's records.
+func (s *state) historySum() sum {
+	total := tailSum(s.history.Tail, 0)
+	total.addSum(sumOf(s.history.Sealed, segmentHash))
+	return total
+}
+
+// checkHistory checks that the segments follow each other, and that the open one describes the tail.
+func (m *Machine) checkHistory() error {
+	h := &m.history
+	if m.Level() == cluster.Level1 {
+		return nil
+	}
+	if h.Raised == 0 || h.Raised > h.Version || h.Version > m.index || h.Open.Number <= uint64(len(h.Sealed)) {
+		return broken("an impossible history, of version %d", h.Version)
+	}
+
+	last := h.Floor
+	for i := range h.Sealed {
+		s := &h.Sealed[i]
+		ordered := s.First.Index > last.Index && s.First.Compare(s.Last) <= 0 && s.Last.Index <= h.Version
+		if s.Number != h.FirstKept()+uint64(i) || !ordered || s.Records == 0 {
+			return broken("segment %d is out of order", s.Number)
+		}
+		last = s.Last
+	}
+
+	for _, log := range h.Level1 {
+		records, chain := m.CityLog(log.City)
+		if records == 0 || records != log.Records || chain != log.Chain {
+			return broken("the level-1 records of %s have changed since the raise", log.City)
+		}
+	}
+	return m.checkTail(last)
+}
+
+// checkTail checks the open segment, whose facts come after a position.
+func (m *Machine) checkTail(last dems.Position) error {
+	open := &m.history.Open
+	sameCity := func(r cluster.CityRecords, named dems.NamedCity) bool { return r.City == named.City }
+	if !slices.EqualFunc(open.Cities, m.cities, sameCity) {
+		return broken("the open segment has other cities than the cluster")
+	}
+
+	var first, end dems.Position
+	records := uint64(0)
+	for fact, err := range cluster.Facts(m.history.Tail) {
+		if err != nil {
+			return broken("the open segment: %v", err)
+		}
+		if fact.ID.Compare(last) <= 0 || fact.ID.Index > m.history.Version {
+			return broken("the fact at %d.%d is out of order", fact.ID.Index, fact.ID.Place)
+		}
+
+		if records == 0 {
+			first = fact.ID
+		}
+		last, end = fact.ID, fact.ID
+		records++
+	}
+
+	if open.First != first || open.Last != end || open.Records != records || open.Bytes != uint64(len(m.history.Tail)) {
+		return broken("the open segment has %d facts, and is described with %d", records, open.Records)
+	}
+	return nil
+}

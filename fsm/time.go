@@ -1,0 +1,175 @@
+package fsm
+
+import (
+	"cmp"
+	"time"
+
+	"dems"
+	"dems/cluster"
+
+	"github.com/tidwall/btree"
+)
+
+// confirmedTime is the last cluster.Time that an entry brought, in Unix milliseconds. Holds and sales
+// windows go by it alone.
+type confirmedTime struct {
+	atLeast uint64 // ends holds, and opens and closes sales
+	atMost  uint64 // new holds last from here
+	version uint64 // index of the entry
+}
+
+// stampDisorder is how far a stamp may lie behind the one before without taking the time back, in
+// milliseconds. Entries are not always ordered as they were stamped, and closed sales must not open
+// for a moment. A larger step means that wrong clocks were set right, and the state follows them.
+const stampDisorder = 10_000
+
+func milliseconds(t time.Time) uint64 { return uint64(max(0, t.UnixMilli())) }
+
+func instant(milliseconds uint64) time.Time { return time.UnixMilli(int64(milliseconds)).UTC() }
+
+// confirm takes over the stamp of the entry that is being applied.
+func (m *Machine) confirm(stamp cluster.Time) {
+	atLeast, atMost := milliseconds(stamp.AtLeast), milliseconds(stamp.AtMost)
+	if m.now.atLeast <= atMost+stampDisorder {
+		atLeast = max(atLeast, m.now.atLeast)
+	}
+	m.now = confirmedTime{atLeast: atLeast, atMost: max(atLeast, atMost), version: m.index}
+}
+
+// timer is a moment at which something is due.
+type timer struct {
+	time  uint64
+	hold  uint64 // its number; 0, which sorts first, if the timer is of a window
+	event uint64 // EventKey.Order
+}
+
+func (a timer) less(b timer) bool {
+	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.hold, b.hold), cmp.Compare(a.event, b.event)) < 0
+}
+
+// timers find what is due. They are not part of the state: they follow from the events.
+type timers struct {
+	ends  *btree.BTreeG[timer] // of each hold, and of each waiting list of an event that closes
+	edges *btree.BTreeG[timer] // each opens and closes, past ones too
+	lists int                  // events with a waiting list
+}
+
+func newTimers() timers {
+	options := btree.Options{NoLocks: true}
+	return timers{ends: btree.NewBTreeGOptions(timer.less, options), edges: btree.NewBTreeGOptions(timer.less, options)}
+}
+
+// timersOf returns the timers that follow from a state.
+func timersOf(s *state) timers {
+	t := newTimers()
+	for _, e := range s.allEvents() {
+		t.addList(e)
+		for _, edge := range e.edges() {
+			t.edges.Set(edge)
+		}
+		e.holds.Scan(func(_ uint64, h hold) bool {
+			t.ends.Set(h.timer(e.key))
+			return true
+		})
+	}
+	return t
+}
+
+// addList adds an event's waiting list, if it has one.
+func (t *timers) addList(e *event) {
+	if e.waits.Len() == 0 {
+		return
+	}
+
+	t.lists++
+	if closes, set := e.closes(); set {
+		t.ends.Set(timer{time: closes, event: e.key.Order()})
+	}
+}
+
+// removeList undoes addList.
+func (t *timers) removeList(e *event) {
+	if e.waits.Len() == 0 {
+		return
+	}
+
+	t.lists--
+	if closes, set := e.closes(); set {
+		t.ends.Delete(timer{time: closes, event: e.key.Order()})
+	}
+}
+
+// NeedsTime reports whether some event has a sales window, a hold or a waiting list. Then any command
+// may depend on the time, so the leader stamps every batch.
+func (m *Machine) NeedsTime() bool {
+	return m.timers.lists > 0 || m.timers.ends.Len() > 0 || m.timers.edges.Len() > 0
+}
+
+// NextDue returns the time from which a TimeEntry has something to do, if there is one: a hold or a
+// waiting list ends, or sales open or close, which the preview of a removal shows. It lies in the past
+// while one entry could not do all that is due.
+func (m *Machine) NextDue() (time.Time, bool) {
+	next, found := m.timers.ends.Min()
+	m.timers.edges.Ascend(timer{time: m.now.atLeast + 1}, func(edge timer) bool {
+		if !found || edge.time < next.time {
+			next, found = edge, true
+		}
+		return false
+	})
+
+	if !found {
+		return time.Time{}, false
+	}
+	return instant(next.time), true
+}
+
+// applyTime ends the holds and waiting lists that are due, oldest first, as far as the work of one
+// entry goes. It returns why the entry was refused, or "".
+func (m *Machine) applyTime(applied *Applied) (refused string) {
+	if m.Level() < cluster.Level2 {
+		return "the cluster has not begun level 2"
+	}
+
+	for place := uint32(0); m.timedWork > 0; place++ {
+		due, found := m.timers.ends.Min()
+		if !found || due.time > m.now.atLeast {
+			break
+		}
+
+		fact := cluster.Fact{ID: dems.Position{Place: place}}
+		fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: dems.EventKeyFromOrder(due.event)}
+		if !m.end(due, &fact) {
+			m.fail("%s has no hold or list %d that is due", fact.Command.Event, due.hold)
+			break
+		}
+		m.addFact(&fact, applied)
+	}
+	return ""
+}
+
+// end ends what a timer stands for, and completes the fact. It reports whether there was such a thing.
+func (m *Machine) end(due timer, fact *cluster.Fact) bool {
+	state, e := m.find(fact.Command.Event)
+	if e == nil {
+		return false
+	}
+
+	if due.hold == 0 {
+		fact.Timed = dems.CloseSales
+		m.closeList(state, e)
+		return len(m.effects) > 0
+	}
+
+	h, found := e.holds.Get(due.hold)
+	if !found {
+		return false
+	}
+
+	// A list that closed before the hold expired has ended already. Any other is served.
+	fact.Timed, fact.Command.Customer = dems.ExpireHold, h.user
+	e = m.unhold(state, e, h)
+	m.effect(h.user, e, dems.Released, dems.ReasonExpired)
+	m.serve(state, e)
+	m.timedWork -= len(m.effects)
+	return true
+}
