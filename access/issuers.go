@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"time"
 
@@ -94,13 +95,31 @@ func fileError(path string, data []byte, err error) error {
 	if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		offset = syntactic.ByteOffset
 	} else if semantic, ok := errors.AsType[*json.SemanticError](err); ok {
-		offset = semantic.ByteOffset
+		offset, err = semantic.ByteOffset, withoutGoTypes(semantic)
 	} else {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 
 	line := 1 + bytes.Count(data[:min(int(offset), len(data))], []byte("\n"))
 	return fmt.Errorf("%s: %w (line %d)", path, err, line)
+}
+
+// withoutGoTypes says what is wrong with a JSON value in the terms of the file.
+func withoutGoTypes(wrong *json.SemanticError) error {
+	field := wrong.JSONPointer.LastToken()
+	switch {
+	case errors.Is(wrong, json.ErrUnknownName):
+		return fmt.Errorf("unknown field %q", field)
+	case wrong.Err != nil || wrong.GoType == nil:
+		return wrong
+	}
+
+	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "a list in brackets"}
+	wanted := cmp.Or(kinds[wrong.GoType.Kind()], "an object in braces")
+	if wrong.JSONPointer == "" {
+		return fmt.Errorf("the file must hold %s", wanted)
+	}
+	return fmt.Errorf("the value at %s must be %s", wrong.JSONPointer, wanted)
 }
 
 // trim removes space that was pasted with a value. With it, the value would silently match no token.
