@@ -62,11 +62,10 @@ func (s *server) order(
 	if err := s.awaitFounders(ctx, decoded.Kind); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	applied, err := member.Propose(ctx, entry)
+	got, err := s.time.propose(ctx, member, entry, decoded)
 	if err != nil {
 		return cluster.BatchReply{}, err
 	}
-	got := applied.(*response) // as stateMachine returns it
 	if got.refused != "" {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest, errors.New(got.refused))
 	}

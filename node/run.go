@@ -99,6 +99,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.keepContact(n.work) })
 	background.Go(func() { n.watchCallers(n.work) })
 	background.Go(func() { n.finishFounding(n.work) })
+	background.Go(func() { n.time.run(n.work) })
 	background.Go(func() { j.catchUp(n.work, goal) })
 	background.Go(func() {
 		if err := j.register(n.work); err != nil {

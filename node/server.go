@@ -26,7 +26,8 @@ type server struct {
 	queries chan struct{} // one token for each query call
 	backups chan struct{} // one token for each backup that is being sent
 	changes chan struct{} // full while a change is checked and ordered
-	founded atomic.Bool   // all founders have registered
+	time    *timekeeper
+	founded atomic.Bool // all founders have registered
 
 	observed atomic.Pointer[[]cluster.Problem] // what watchHealth has found last
 }
@@ -35,7 +36,7 @@ func newServer(r *replica) *server {
 	return &server{
 		replica: r, relays: make(chan struct{}, r.config.MaxProposals),
 		queries: make(chan struct{}, r.config.MaxQueries), backups: make(chan struct{}, maxBackups),
-		changes: make(chan struct{}, 1),
+		changes: make(chan struct{}, 1), time: &timekeeper{replica: r, clocks: newVoterClocks(r)},
 	}
 }
 

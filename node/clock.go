@@ -1,0 +1,177 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/ask"
+	"dems/quorum"
+)
+
+const (
+	// readingLife is how long a reading of a peer's clock is carried forward by this node's monotonic
+	// clock. It bounds how long a clock that was set goes unnoticed.
+	readingLife = 2 * time.Second
+	// clocksAgree is how far apart the bounds of a time may be for the other clocks not to matter.
+	clocksAgree = 50 * time.Millisecond
+	// stragglerTimeout is how long the other voters are waited for if a majority has answered and
+	// disagrees.
+	stragglerTimeout = 100 * time.Millisecond
+)
+
+var errNoClocks = errors.New("no majority of the voters says what time it is")
+
+// voterClocks gives the leader the time that a majority of the voters confirms. It asks them only
+// while somebody needs that time.
+type voterClocks struct {
+	self cluster.NodeID
+	own  func() time.Time // this node's wall clock
+	read func(context.Context, cluster.NodeID) (time.Time, error)
+	turn chan struct{} // full while the voters are asked
+
+	mu       sync.Mutex
+	readings map[cluster.NodeID]clockReading
+	asked    time.Time // when the last round ended
+	needed   time.Time // when confirm was last called
+}
+
+// clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
+type clockReading struct {
+	shown          time.Time // cut to milliseconds
+	sent, received time.Time
+}
+
+func newVoterClocks(r *replica) *voterClocks {
+	read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
+		peer := r.peers.Peer(id)
+		if peer == nil {
+			return time.Time{}, errNoClocks
+		}
+
+		status, err := peer.Status(ctx)
+		return status.Time, err
+	}
+	return &voterClocks{self: r.config.ID, own: r.config.Now, read: read, turn: make(chan struct{}, 1)}
+}
+
+// confirm returns the present time. It asks the voters first unless it has recent readings.
+func (c *voterClocks) confirm(ctx context.Context, voters []cluster.NodeID) (cluster.Time, error) {
+	c.mu.Lock()
+	c.needed = time.Now()
+	c.mu.Unlock()
+
+	now, ok := c.present(voters)
+	if !ok {
+		c.readAll(ctx, voters, 0)
+		now, ok = c.present(voters)
+	}
+	if !ok {
+		return cluster.Time{}, cluster.NewReplicaError(cluster.NotApplied, errNoClocks)
+	}
+	return now, nil
+}
+
+// keepFresh renews the readings before they expire if they are in use, so batches need not wait.
+func (c *voterClocks) keepFresh(ctx context.Context, voters []cluster.NodeID) {
+	c.mu.Lock()
+	due := time.Since(c.needed) < readingLife && time.Since(c.asked) > readingLife/2
+	c.mu.Unlock()
+
+	if due {
+		c.readAll(ctx, voters, readingLife/2)
+	}
+}
+
+// present returns the time by the readings of the last round, if they are still valid.
+func (c *voterClocks) present(voters []cluster.NodeID) (cluster.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if time.Since(c.asked) > readingLife {
+		return cluster.Time{}, false
+	}
+	return c.combine(c.readings, voters)
+}
+
+// combine returns the time by this node's clock and some readings.
+func (c *voterClocks) combine(readings map[cluster.NodeID]clockReading, voters []cluster.NodeID) (cluster.Time, bool) {
+	now, own := time.Now(), c.own().Round(0)
+
+	clocks := make([]cluster.Time, 0, len(voters))
+	for _, id := range voters {
+		reading, found := readings[id]
+		switch {
+		case id == c.self:
+			clocks = append(clocks, cluster.Time{AtLeast: own, AtMost: own})
+		case found:
+			clocks = append(clocks, cluster.Time{
+				AtLeast: reading.shown.Add(now.Sub(reading.received)),
+				AtMost:  reading.shown.Add(now.Sub(reading.sent) + time.Millisecond),
+			})
+		}
+	}
+	return quorum.ConfirmTime(clocks, len(voters))
+}
+
+// readAll reads the clocks of the voters, unless another caller has done so since the call or at
+// most a duration before it. It keeps the former readings if no majority answers.
+func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, recent time.Duration) {
+	called := time.Now()
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return
+	}
+
+	c.mu.Lock()
+	done := c.asked.After(called.Add(-recent))
+	c.mu.Unlock()
+	if done {
+		return
+	}
+
+	readings := c.gather(ctx, voters)
+	if _, ok := c.combine(readings, voters); ok {
+		c.mu.Lock()
+		c.readings, c.asked = readings, time.Now()
+		c.mu.Unlock()
+	}
+}
+
+// gather asks the other voters until a majority agrees, all have answered, or the rest is too slow.
+func (c *voterClocks) gather(ctx context.Context, voters []cluster.NodeID) map[cluster.NodeID]clockReading {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+
+	readOne := func(ctx context.Context, id cluster.NodeID) *clockReading {
+		sent := time.Now()
+		shown, err := c.read(ctx, id)
+		if err != nil {
+			return nil
+		}
+		return &clockReading{shown: shown, sent: sent, received: time.Now()}
+	}
+
+	others := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool { return id == c.self })
+	readings := map[cluster.NodeID]clockReading{}
+	for id, reading := range ask.All(ctx, others, readOne) {
+		if reading == nil {
+			continue
+		}
+
+		readings[id] = *reading
+		now, ok := c.combine(readings, voters)
+		if ok && now.AtMost.Sub(now.AtLeast) <= clocksAgree {
+			break
+		}
+		if ok {
+			time.AfterFunc(stragglerTimeout, cancel)
+		}
+	}
+	return readings
+}

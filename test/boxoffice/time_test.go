@@ -1,0 +1,253 @@
+package boxoffice
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+var (
+	event = dems.EventKey{Type: dems.Seminar, ID: dems.EventID{
+		City: dems.City{'M', 'T', 'L'}, Slot: dems.Morning, Date: dems.Date{Year: 31, Month: 5, Day: 1},
+	}}
+	manager = dems.UserID{City: event.ID.City, Role: dems.Manager, Number: 1}
+)
+
+// office is a cluster of three nodes, led by n1, with a front end and an event of one seat.
+type office struct {
+	*testcluster.Cluster
+	t     *testing.T
+	core  *frontend.Core
+	ahead time.Duration // of the front end's clock
+}
+
+// errorsOf says how far the clock of each server is ahead.
+type errorsOf map[string]time.Duration
+
+func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := &office{t: t, ahead: clocks["fe1"]}
+		o.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+			ahead := clocks[string(config.ID)]
+			config.Level, config.Now = level, func() time.Time { return time.Now().Add(ahead) }
+		}})
+		o.core = o.Core("fe1")
+
+		o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 1})
+		o.Eventually("n1 leads", func(ctx context.Context) error { return o.core.Transfer(ctx, "n1") })
+		test(o)
+	})
+}
+
+// want has a command done, and fails unless it gets the code.
+func (o *office) want(code dems.Code, command dems.Command) dems.Result {
+	o.t.Helper()
+	ctx, cancel := context.WithTimeout(o.t.Context(), 5*time.Second)
+	defer cancel()
+
+	do := o.core.Read
+	if command.Op.Mutates() {
+		do = o.core.Do
+	}
+
+	command.Time = time.Now().Add(o.ahead)
+	reply, err := do(ctx, command)
+	if got := max(reply.Result.Code, dems.CodeOf(err)); got != code {
+		o.t.Fatalf("%s: %v (%v), want %v", command.Op, got, err, code)
+	}
+	return reply.Result
+}
+
+func as(customer uint16, op dems.Op) dems.Command {
+	user := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: customer}
+	command := dems.Command{Op: op, By: user, Customer: user, Event: event}
+	if op == dems.HoldSeat {
+		command.Seconds = 10
+	}
+	return command
+}
+
+func (o *office) set(details dems.Details) {
+	o.t.Helper()
+	o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(details)})
+}
+
+// wantSeats waits until a moment, and checks the event then.
+func (o *office) wantSeats(at time.Time, held, waiting uint32) {
+	o.t.Helper()
+	time.Sleep(time.Until(at))
+
+	got := o.want(dems.OK, dems.Command{Op: dems.GetEvent, By: manager, Event: event}).Event
+	if got.Held != held || got.Waiting != waiting {
+		o.t.Fatalf("%d held and %d waiting, want %d and %d", got.Held, got.Waiting, held, waiting)
+	}
+}
+
+// minorities are wrong clocks that leave a majority of the nodes right.
+var minorities = map[string]errorsOf{
+	"all right":            {},
+	"leader ahead":         {"n1": time.Hour},
+	"leader behind":        {"n1": -time.Hour},
+	"leader a little fast": {"n1": 3 * time.Second},
+	"follower ahead":       {"n2": time.Hour},
+	"front end ahead":      {"fe1": 4 * time.Minute},
+	"front end behind":     {"fe1": -time.Hour, "n3": -time.Hour},
+}
+
+const moment = 100 * time.Millisecond
+
+func TestHoldsAndOffersEndOnTime(t *testing.T) {
+	for name, clocks := range minorities {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Level2, clocks, func(o *office) {
+				o.set(dems.Details{OfferSeconds: 5})
+
+				began := time.Now()
+				expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
+				if lasts := expires.Sub(began); lasts < 10*time.Second || lasts > 10*time.Second+2*moment {
+					o.t.Fatalf("a hold of 10 s lasts %v", lasts)
+				}
+				o.want(dems.OK, as(2, dems.JoinWaitlist))
+
+				o.wantSeats(expires.Add(-time.Millisecond), 1, 1)
+				o.wantSeats(expires.Add(moment), 1, 0)
+				o.wantSeats(expires.Add(5*time.Second-time.Millisecond), 1, 0)
+				o.wantSeats(expires.Add(5*time.Second+2*moment), 0, 0)
+			})
+		})
+	}
+}
+
+func TestWindowsGoByTheMajority(t *testing.T) {
+	for name, clocks := range minorities {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Level2, clocks, func(o *office) {
+				opens := time.Now().Add(5 * time.Second)
+				closes := opens.Add(5 * time.Second)
+				o.set(dems.Details{Opens: opens, Closes: closes})
+
+				time.Sleep(time.Until(opens.Add(-2 * moment)))
+				o.want(dems.SalesClosed, as(1, dems.BookEvent))
+				time.Sleep(time.Until(opens.Add(moment)))
+				o.want(dems.OK, as(1, dems.BookEvent))
+				o.want(dems.OK, as(2, dems.JoinWaitlist))
+
+				o.wantSeats(closes.Add(-2*time.Millisecond), 0, 1)
+				o.wantSeats(closes.Add(moment), 0, 0)
+				o.want(dems.SalesClosed, as(2, dems.JoinWaitlist))
+			})
+		})
+	}
+}
+
+func TestHoldEndsLateWithoutARightMajority(t *testing.T) {
+	for name, clocks := range map[string]errorsOf{"ahead": {"n1": 20 * time.Second}, "behind": {"n1": -20 * time.Second}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Level2, clocks, func(o *office) {
+				o.KillNode("n3")
+
+				began := time.Now()
+				o.want(dems.OK, as(1, dems.HoldSeat))
+				o.wantSeats(began.Add(10*time.Second), 1, 0)
+				o.wantSeats(began.Add(31*time.Second), 0, 0)
+			})
+		})
+	}
+}
+
+func TestNextLeaderEndsTheHold(t *testing.T) {
+	run(t, cluster.Level2, nil, func(o *office) {
+		expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
+		time.Sleep(time.Until(expires.Add(-2 * time.Second)))
+		o.KillNode("n1")
+
+		o.wantSeats(expires.Add(-moment), 1, 0)
+		o.wantSeats(expires.Add(time.Second), 0, 0)
+	})
+}
+
+// TestFirstBatchAfterAnOutageHasTheTime has sales close while no node runs. The next leader has not
+// applied the window yet when the booking arrives.
+func TestFirstBatchAfterAnOutageHasTheTime(t *testing.T) {
+	run(t, cluster.Level2, nil, func(o *office) {
+		o.set(dems.Details{Closes: time.Now().Add(5 * time.Second)})
+		for _, id := range o.IDs() {
+			o.KillNode(id)
+		}
+
+		time.Sleep(10 * time.Second)
+		for _, id := range o.IDs() {
+			o.StartNode(id)
+		}
+		o.want(dems.SalesClosed, as(1, dems.BookEvent))
+	})
+}
+
+func TestNothingIsOrderedUntilSomethingIsDue(t *testing.T) {
+	run(t, cluster.Level2, nil, func(o *office) {
+		expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
+		time.Sleep(time.Second)
+		before := o.Status("n1").Applied
+
+		time.Sleep(time.Until(expires.Add(-moment)))
+		during := o.Status("n1").Applied
+		time.Sleep(10 * time.Second)
+
+		if after := o.Status("n1").Applied; during != before || after != before+1 {
+			o.t.Errorf("index %d, then %d while the seat is held, and %d afterwards", before, during, after)
+		}
+	})
+}
+
+func TestLevel1RefusesTheBoxOffice(t *testing.T) {
+	run(t, cluster.Level1, nil, func(o *office) {
+		titled := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(dems.Details{Title: "Go"})}
+		conditional := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, If: dems.Precondition{Exists: true}}
+		list := dems.Command{Op: dems.ListWaitlist, By: manager, Event: event, Limit: 1}
+		for _, command := range []dems.Command{as(1, dems.HoldSeat), as(1, dems.LeaveWaitlist), titled, conditional, list} {
+			o.want(dems.UpgradeRequired, command)
+		}
+
+		_, err := o.core.Browse(o.t.Context(), dems.Browse{Limit: 1, Query: "go"})
+		if dems.CodeOf(err) != dems.UpgradeRequired {
+			o.t.Errorf("a search: %v", err)
+		}
+
+		// The leader does not rely on the front end.
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{as(1, dems.HoldSeat)}}
+		o.wantRefusal(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+
+		if _, err := o.core.Change(o.t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+			o.t.Fatal(err)
+		}
+		o.want(dems.OK, as(1, dems.HoldSeat))
+	})
+}
+
+func TestOnlyTheLeaderSaysTheTime(t *testing.T) {
+	run(t, cluster.Level2, nil, func(o *office) {
+		later := time.Now().Add(time.Minute)
+		stamp := cluster.Time{AtLeast: later, AtMost: later}
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{as(1, dems.BookEvent)}}
+
+		o.wantRefusal(cluster.Entry{Kind: cluster.TimeEntry, Time: stamp})
+		o.wantRefusal(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: stamp})
+	})
+}
+
+func (o *office) wantRefusal(entry cluster.Entry) {
+	o.t.Helper()
+
+	_, err := o.Node("n1").Propose(o.t.Context(), cluster.AppendEntry(nil, &entry))
+	if cluster.KindOf(err) != cluster.BadRequest {
+		o.t.Errorf("the leader answers an entry of kind %d with %v", entry.Kind, err)
+	}
+}
