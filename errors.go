@@ -58,8 +58,8 @@ const (
 	codeCount
 )
 
-// codes gives each code its name, its title and its advice. At level 1, city logs have the advice,
-// and their digest is part of the state: nodes with different texts disagree.
+// codes gives each code its name, its title and its advice. No digest depends on them: level 1 has
+// its own copy of the sentences.
 var codes = [codeCount]struct{ name, title, advice string }{
 	OK: {"ok", "Done", ""},
 	MalformedRequest: {"malformed_request", "Malformed request",
