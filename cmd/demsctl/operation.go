@@ -19,9 +19,6 @@ func (p *program) operations() []*cobra.Command {
 	book := p.operation(dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001`, readEvent)
-	schedule := p.operation(dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
-  demsctl --user MTLC0001 schedule
-  demsctl --user TORM2345 schedule --customer MTLC0001`, func(*dems.Command, []string) error { return nil })
 
 	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking of a customer", `
   demsctl --user MTLC0001 booking TORM100519
@@ -45,7 +42,7 @@ func (p *program) operations() []*cobra.Command {
 		})
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
-	return append(p.holdCommands(), p.eventCommand(), book, booking, schedule, cancel, swap)
+	return append(p.holdCommands(), p.eventCommand(), book, booking, p.scheduleCommand(), cancel, swap)
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.

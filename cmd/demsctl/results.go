@@ -84,36 +84,6 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 	}
 }
 
-// writeSchedule prints a customer's bookings, then the holds, then the waits.
-func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
-	row := func(eventType dems.EventType, id dems.EventID, state string, c dems.Caption) {
-		fmt.Fprintf(page, "%s/%s\t%s %s\t%s%s\n", eventType, id, id.Date, id.Slot, state, caption(c))
-	}
-
-	if len(result.Bookings) == 0 {
-		fmt.Fprintf(page, "%s has no bookings.\n", customer)
-	}
-
-	booked := "" // that goes without saying where there is nothing else
-	if len(result.Holds)+len(result.Waits) > 0 {
-		booked = "booked\t"
-	}
-	for _, booking := range result.Bookings {
-		row(booking.Type, booking.ID, booked, booking.Caption)
-	}
-
-	for _, hold := range result.Holds {
-		state := "held"
-		if hold.Offer {
-			state = "offered"
-		}
-		row(hold.Type, hold.ID, state+until(hold.Expires)+"\t", hold.Caption)
-	}
-	for _, wait := range result.Waits {
-		row(wait.Type, wait.ID, fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
-	}
-}
-
 // eventTable prints events a page at a time, with the same widths on every page. It has the columns for
 // holds, waits and titles from the first page on that needs them.
 type eventTable struct {
