@@ -23,8 +23,8 @@ type testBody struct {
 
 // bodyField is a field of a route's body, as JSON has it.
 type bodyField struct {
-	name         string
-	number, list bool
+	name                   string
+	number, list, nullable bool
 }
 
 // fieldsOf returns the fields of a route's body, or nil if it takes none.
@@ -35,7 +35,10 @@ func fieldsOf(r *route) (fields []bodyField) {
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(r.body()).Elem()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		kind := field.Type.Kind()
-		fields = append(fields, bodyField{name, kind == reflect.Struct || kind == reflect.Uint32, kind == reflect.Slice})
+		_, nullable := reflect.New(field.Type).Interface().(clearable)
+		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
+			field.Type == reflect.TypeFor[detail[number]]()
+		fields = append(fields, bodyField{name, isNumber, kind == reflect.Slice, nullable})
 	}
 	return fields
 }

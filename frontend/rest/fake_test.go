@@ -208,10 +208,12 @@ func (f *restFake) Checks(context.Context) []frontend.Check {
 // agreed returns a successful reply to a command.
 func agreed(command dems.Command) frontend.Reply {
 	event := dems.EventView{Key: command.Event, Capacity: 3, Booked: 1}
+	holds := []dems.Hold{{Customer: montrealer, Event: command.Event, Expires: restTime}}
+	waits := []dems.Wait{{Customer: montrealer, Event: command.Event, Position: 1}}
 	result := dems.Result{}
 	switch command.Op {
 	case dems.AddEvent:
-		result.Outcome, result.Event = dems.Created, dems.EventView{Key: command.Event, Capacity: command.Capacity}
+		result.Outcome, result.Event = dems.Created, dems.EventView{Key: command.Event, Capacity: max(command.Capacity, 1)}
 	case dems.RemoveEvent:
 		result.Outcome, result.Event = dems.Removed, event
 	case dems.ListEventAvailability:
@@ -232,6 +234,16 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Booking, result.Customer = seminar, command.Customer
 	case dems.GetEvent, dems.ListBookings, dems.PreviewRemoval:
 		result.Event = event
+	case dems.HoldSeat:
+		result.Outcome, result.Holds = dems.Held, holds
+	case dems.ReleaseHold:
+		result.Outcome, result.Holds = dems.Released, holds
+	case dems.JoinWaitlist:
+		result.Outcome, result.Waits = dems.Waiting, waits
+	case dems.LeaveWaitlist:
+		result.Outcome, result.Waits = dems.Left, waits
+	case dems.ListWaitlist:
+		result.Event, result.Waits = event, waits
 	}
 	return frontend.Reply{Result: result, Sequence: 812, Agreeing: 2, Asked: 3}
 }
@@ -331,4 +343,17 @@ var validCalls = map[string]call{
 	"live":               {method: "GET", target: "/livez"},
 	"ready":              {method: "GET", target: "/readyz?verbose"},
 	"metrics":            {method: "GET", target: "/metrics"},
+
+	"holdSeat": {method: "POST", target: "/v1/customers/MTLC0001/holds", user: "MTLC0001",
+		body: `{"eventType":"seminar","eventID":"TORM100519","seconds":90}`},
+	"releaseHold": {method: "DELETE", target: "/v1/customers/MTLC0001/holds/seminar/TORM100519", user: "MTLC0001"},
+	"joinWaitlist": {method: "POST", target: "/v1/customers/MTLC0001/waits", user: "MTLC0001",
+		body: `{"eventType":"seminar","eventID":"TORM100519"}`},
+	"leaveWaitlist": {method: "DELETE", target: "/v1/customers/MTLC0001/waits/seminar/TORM100519", user: "MTLC0001"},
+	"listWaitlist":  {method: "GET", target: "/v1/events/seminar/TORM100519/waits?limit=2&after=16", user: "TORM2345"},
+	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: linesType,
+		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
+	"getChanges":  {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
+	"export":      {method: "GET", target: "/v1/export"},
+	"trimHistory": {method: "POST", target: "/v1/history/trim", body: `{"before":"2019-01-01T00:00:00Z"}`},
 }

@@ -57,6 +57,9 @@ var roleTable = map[string]string{
 	"addEvent": "-✓✓--", "removeEvent": "-✓✓--", "getEvent": "-✓✓--", "listEventAvailability": "-✓✓--", // fsm restricts them further
 	"bookEvent": "-✓✓--", "getBookingSchedule": "-✓✓--", "cancelEvent": "-✓✓--", "swapEvent": "-✓✓--",
 	"listBookings": "-✓✓--", "previewRemoval": "-✓✓--", "getBooking": "-✓✓--",
+	"holdSeat": "-✓✓--", "releaseHold": "-✓✓--", "joinWaitlist": "-✓✓--", "leaveWaitlist": "-✓✓--",
+	"listWaitlist": "-✓✓--", "batch": "-✓✓--",
+	"getChanges": "-✓✓✓✓", "export": "--✓✓✓", "trimHistory": "----✓",
 	"getCityLog": "--✓✓✓",
 	"getCluster": "---✓✓", "watchVotes": "---✓✓", "getIncidents": "---✓✓", "metrics": "---✓✓", "saveSnapshot": "---✓✓",
 	"upgradeCluster": "----✓", "putNode": "----✓", "removeNode": "----✓", "putCity": "----✓",

@@ -33,7 +33,7 @@ func badCalls(name string, r *route) []badCall {
 	valid := validCalls[name]
 	bad := badAddresses(name, valid)
 	bad = append(bad, badQueries(name, r, valid)...)
-	if r.op != 0 {
+	if r.op != 0 || name == "batch" {
 		bad = append(bad, badUsers(name, valid)...)
 	}
 	if r.op.Mutates() {
@@ -48,6 +48,9 @@ func badCalls(name string, r *route) []badCall {
 			}))...)
 		}
 		return append(bad, badFields(name, r, valid)...)
+	}
+	if name == "batch" { // wrong lines are answered one by one
+		return bad
 	}
 	for _, body := range []string{"{}", " ", "x", valid.body + strings.Repeat("y", 100_000)} {
 		for _, chunked := range []bool{false, true} {
@@ -76,6 +79,9 @@ func badAddresses(name string, valid call) (bad []badCall) {
 func badQueries(name string, r *route, valid call) (bad []badCall) {
 	path, _, _ := strings.Cut(valid.target, "?")
 	queries := []string{"surprise=1", "surprise", "=", "%zz=1", "surprise=%", "a=1;b=2", "%00", "eventID=TORM100519", "name[]=go_goroutines"}
+	if slices.Contains(r.parameters, "eventID") {
+		queries = slices.DeleteFunc(queries, func(query string) bool { return strings.HasPrefix(query, "eventID") })
+	}
 	for _, parameter := range r.parameters {
 		queries = append(queries, parameter+"=true&"+parameter+"=true", parameter+"=1&surprise=1", strings.ToUpper(parameter)+"=1",
 			parameter+"=%", parameter+"&"+parameter, parameter+"=%zz")
@@ -86,11 +92,21 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 	values := []string{"", "%20", "no", "%FF", "-1", "1.5", "18446744073709551616", "0x10", "+1", "TRUTH", strings.Repeat("9", 5000)}
 	for _, parameter := range r.parameters {
 		want := dems.MalformedRequest
-		if parameter == "eventType" {
+		switch parameter {
+		case "eventType":
 			want = dems.InvalidEventType
+		case "eventID":
+			want = dems.InvalidEventID
+		case "customerID":
+			want = dems.InvalidUserID
+		}
+		values := values
+		if parameter == "q" { // nearly any text is one
+			values = []string{"%FF", "a%00", "a%0Ab", strings.Repeat("9", 201)}
 		}
 		for _, value := range values {
-			if parameter == "verbose" && value == "" || parameter == "available" && value == "+1" { // a space and 1
+			isFlag := parameter == "available" || parameter == "history"
+			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // a space and 1
 				continue
 			}
 			bad = append(bad, badCall{fmt.Sprintf("%s?%s=%.30s", name, parameter, value),
@@ -221,7 +237,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		want := map[string]dems.Code{"to": dems.NotFound, "node": dems.NotFound, "kind": dems.MalformedRequest,
-			"address": dems.MalformedRequest,
+			"address": dems.MalformedRequest, "before": dems.MalformedRequest,
 			"subject": dems.MalformedRequest, "peers": dems.MalformedRequest, "direction": dems.MalformedRequest}[field.name]
 		if want == dems.OK {
 			want = dems.InvalidEventType
@@ -340,7 +356,7 @@ func TestWrongMethods(t *testing.T) {
 // TestUnknownPaths tries paths that do not exist. Later versions may add some of them.
 func TestUnknownPaths(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	for _, target := range []string{"/v1", "/v1/", "/v1/batch", "/v1/incidents/7", "/v1/changes?from=1", "/v1/faults/n1", "/v1/cluster/nodes", "/v1/cities",
+	for _, target := range []string{"/v1", "/v1/", "/v1/history", "/v1/incidents/7", "/v1/changes/7", "/v1/faults/n1", "/v1/cluster/nodes", "/v1/cities",
 		"/v1/cluster/nodes/n1/remove", "/v1/cluster/nodes//replace",
 		"/v1/customers", "/v1/customers/MTLC0001", "/v1/customers/MTLC0001/swaps/1", "/v2/registry", "/favicon.ico", "/readyz/verbose",
 		"/v1/registry/..", "/v1/cluster/../registry", "/livez%2F", "/v1/events/seminar/TORM100519/more", "/v1/customers/MTLC0001/bookings/TORM100519/x"} {

@@ -70,7 +70,8 @@ func violations(schema, value any, at string) (found []string) {
 		switch keyword {
 		case "description", "examples", "default", "format":
 		case "type":
-			if got := typeOf(value); got != rule && (got != "integer" || rule != "number") {
+			got := typeOf(value)
+			if !hasType(rule, got) && (got != "integer" || rule != "number") {
 				report("is %s, want %v", got, rule)
 			}
 		case "const":
@@ -142,6 +143,12 @@ func objectViolations(keyword string, rule any, rules, fields object, at string)
 	return found
 }
 
+// hasType reports whether the type of a schema, which may be a list, allows a type.
+func hasType(rule any, name string) bool {
+	several, _ := rule.([]any)
+	return rule == name || slices.Contains(several, any(name))
+}
+
 func typeOf(value any) string {
 	switch value := value.(type) {
 	case string:
@@ -192,7 +199,27 @@ func checkDocumented(t *testing.T, h *Handler, c call, response *http.Response, 
 	for _, violation := range violations(content, value, "body") {
 		t.Errorf("%s %s: %d: %s", c.method, c.target, response.StatusCode, violation)
 	}
+	for _, violation := range lineViolations(dig(described, "content", media), body) {
+		t.Errorf("%s %s: %d: %s", c.method, c.target, response.StatusCode, violation)
+	}
 	checkHeaders(t, c, response, described)
+}
+
+// lineViolations checks each line of NDJSON, if its media type has a schema for them.
+func lineViolations(mediaType any, body string) (found []string) {
+	schema := dig(mediaType, "x-itemSchema")
+	if schema == nil {
+		return nil
+	}
+
+	for line := range strings.Lines(body) {
+		var value any
+		if err := json.Unmarshal([]byte(line), &value); err != nil {
+			found = append(found, fmt.Sprintf("%s: %v", line, err))
+		}
+		found = append(found, violations(schema, value, line)...)
+	}
+	return found
 }
 
 // checkHeaders compares the headers of a response with the described ones, except for those of HTTP
@@ -206,6 +233,8 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 			continue
 		case "Www-Authenticate":
 			name = "WWW-Authenticate"
+		case "Etag":
+			name = "ETag"
 		}
 		schema := dig(described, "headers", name, "schema")
 		if schema == nil {
@@ -213,7 +242,7 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 			continue
 		}
 		value := any(values[0])
-		if number, err := strconv.ParseFloat(values[0], 64); err == nil {
+		if number, err := strconv.ParseFloat(values[0], 64); err == nil && dig(schema, "type") != "string" {
 			value = number
 		}
 		for _, violation := range violations(schema, value, name) {
@@ -245,7 +274,18 @@ func codesOf(r *route) []dems.Code {
 	}
 	switch r.path {
 	case "/v1/events":
-		codes = append(codes, dems.InvalidUserID, dems.InvalidEventType)
+		codes = append(codes, dems.InvalidUserID, dems.InvalidEventType, dems.UpgradeRequired)
+	case "/v1/batch":
+		codes = append(codes, dems.InvalidUserID, dems.UnsupportedMediaType)
+	case "/v1/changes":
+		codes = append(codes, dems.InvalidUserID, dems.InvalidEventID, dems.InvalidEventType, dems.ForbiddenCity,
+			dems.ForbiddenCustomer, dems.UpgradeRequired, dems.HistoryGone)
+	case "/v1/export":
+		codes = append(codes, dems.ForbiddenCity, dems.UpgradeRequired)
+	case "/v1/snapshot":
+		codes = append(codes, dems.UpgradeRequired)
+	case "/v1/history/trim":
+		codes = append(codes, dems.UpgradeRequired, dems.Indeterminate)
 	case "/v1/logs/{city}":
 		codes = append(codes, dems.ForbiddenCity, dems.NotFound)
 	case "/v1/cluster/leader", "/v1/cluster/nodes/{id}/replace", "/v1/faults":
@@ -323,7 +363,7 @@ func securityOf(r *route) string {
 			either = append(either, fmt.Sprintf(`{"Token":["%s"]}`, role))
 		}
 	}
-	if r.op != 0 {
+	if r.op != 0 || r.path == "/v1/batch" {
 		either = append(either, `{"DemsUser":[]}`)
 	}
 	return "[" + strings.Join(either, ",") + "]"
@@ -352,6 +392,12 @@ func checkParameters(t *testing.T, name string, r *route, operation object) {
 	if r.op.Mutates() {
 		headers = []string{"Idempotency-Key"}
 	}
+	for p := range r.op.Places().Header.All() {
+		headers = append(headers, preconditionHeaders[p])
+	}
+	if r.path == "/v1/changes" {
+		headers = []string{"Last-Event-ID"}
+	}
 	if !sameNames(documented["header"], headers) {
 		t.Errorf("%s: documented headers %v, read %v", name, documented["header"], headers)
 	}
@@ -364,7 +410,8 @@ func checkBody(t *testing.T, name string, r *route, operation object) {
 	for _, field := range fieldsOf(r) {
 		read = append(read, field.name)
 		documented := dig(properties[field.name], "type")
-		if number, list := documented == "integer", documented == "array"; number != field.number || list != field.list {
+		is := func(name string) bool { return hasType(documented, name) }
+		if field != (bodyField{field.name, is("integer"), is("array"), is("null")}) {
 			t.Errorf("%s: the type of %s is wrong", name, field.name)
 		}
 	}
@@ -431,7 +478,9 @@ func TestOpenAPIExamples(t *testing.T) {
 			}
 			if example, ok := value["example"]; ok {
 				examples++
-				for _, violation := range violations(value["schema"], example, at) {
+				text, _ := example.(string)
+				wrong := append(violations(value["schema"], example, at), lineViolations(value, text)...)
+				for _, violation := range wrong {
 					t.Error(violation)
 				}
 			}

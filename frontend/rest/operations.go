@@ -49,7 +49,7 @@ func (x *exchange) reply(command *dems.Command, reply *frontend.Reply) error {
 	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
 		x.header.Set("ETag", dems.ETag(result.Event.Revision))
 	}
-	return x.encode(result.Body(command.Op))
+	return x.encode(resultBody(command.Op, result))
 }
 
 // describe sets the headers that say how an answer came about.

@@ -59,15 +59,31 @@ type message struct {
 }
 
 type schema struct {
-	Ref               string `json:"$ref"`
-	Type, Description string
-	Properties        map[string]schema
-	Required, Enum    []string
-	Items             *schema
-	AllOf             []schema
+	Ref            string `json:"$ref"`
+	Type           schemaType
+	Description    string
+	Properties     map[string]schema
+	Required, Enum []string
+	Items          *schema
+	AllOf          []schema
 
 	Minimum, Maximum, Default, Const jsontext.Value
 }
+
+// schemaType is the type of a schema. Several are joined, as in "string or null".
+type schemaType string
+
+func (s *schemaType) UnmarshalJSON(data []byte) error {
+	var several []string
+	if json.Unmarshal(data, &several) != nil {
+		return json.Unmarshal(data, (*string)(s))
+	}
+
+	*s = schemaType(strings.Join(several, " or "))
+	return nil
+}
+
+func (s schemaType) isNullable() bool { return strings.HasSuffix(string(s), " or null") }
 
 func readAPI(t *testing.T) api {
 	t.Helper()

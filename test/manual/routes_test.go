@@ -125,7 +125,7 @@ func (a api) meaning(s schema) string {
 func (a api) value(given schema) string {
 	s := resolve(given, given.Ref, a.Components.Schemas)
 
-	text := s.Type
+	text := string(s.Type)
 	switch {
 	case given.Ref != "" && s.isObject():
 		text = linkTo(path.Base(given.Ref))
@@ -139,6 +139,9 @@ func (a api) value(given schema) string {
 		text = fmt.Sprintf("%s to %s", s.Minimum, s.Maximum)
 	}
 
+	if s.Type.isNullable() && text != string(s.Type) {
+		text += " or null"
+	}
 	if s.Default != nil {
 		text += "; default " + code(strings.Trim(s.Default.String(), `"`))
 	}

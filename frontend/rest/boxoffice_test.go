@@ -1,0 +1,177 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/frontend"
+)
+
+// allDetails has every field set.
+var allDetails = dems.Details{
+	Title: `Café "Zoë"; 東京`, Venue: "<script>", Description: "=1+1\nnull",
+	StartTime: dems.NewTimeOfDay(0, 0), EndTime: dems.NewTimeOfDay(23, 59),
+	Opens:  time.Date(2019, 5, 1, 13, 0, 0, 0, time.UTC),
+	Closes: time.Date(2019, 5, 10, 0, 0, 0, 500e6, time.UTC), OfferSeconds: 300,
+}
+
+func putting(body string, headers ...string) call {
+	return validCalls["addEvent"].with(func(c *call) { c.body, c.headers = body, headers })
+}
+
+// answering returns a handler whose cluster has the same result for every operation.
+func answering(result dems.Result) *Handler {
+	return newRESTTest(&restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {
+		return frontend.Reply{Result: result, Sequence: 812, Agreeing: 2, Asked: 3}, nil
+	}})
+}
+
+func TestAbsentDetailsStayAndNullClears(t *testing.T) {
+	for body, want := range map[string]*dems.Patch{
+		`{"capacity":3}`:                     nil,
+		`{"title":"null"}`:                   dems.NewPatch(dems.Details{Title: "null"}),
+		`{"title":null}`:                     dems.NewPatch(dems.Details{}, dems.ParamTitle),
+		`{"venue":"","offerSeconds":0}`:      dems.NewPatch(dems.Details{}, dems.ParamVenue, dems.ParamOfferSeconds),
+		`{"opens":null,"offerSeconds":null}`: dems.NewPatch(dems.Details{}, dems.ParamOpens, dems.ParamOfferSeconds),
+
+		`{"title":"Café \"Zoë\"; 東京","venue":"\u003cscript>","description":"=1+1\nnull","startTime":"00:00",
+		"endTime":"23:59","opens":"2019-05-01T09:00:00-04:00","closes":"2019-05-10T00:00:00.5Z",
+		"offerSeconds":300}`: dems.NewPatch(allDetails),
+	} {
+		if got := commandOf(t, putting(body)).Patch; !reflect.DeepEqual(got, want) {
+			t.Errorf("%s arrives as %+v, want %+v", body, got, want)
+		}
+	}
+}
+
+func TestPreconditionsArrive(t *testing.T) {
+	for _, test := range []struct {
+		operation, header, value string
+		want                     dems.Precondition
+	}{
+		{"addEvent", "If-Match", `"7"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `*`, dems.Precondition{Exists: true}},
+		{"addEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
+		{"removeEvent", "If-Match", `W/"7"`, dems.Precondition{Revision: 7}},
+		{"getEvent", "If-None-Match", `"7"`, dems.Precondition{}}, // the seats change under the same revision
+	} {
+		c := validCalls[test.operation].with(func(c *call) { c.headers = []string{test.header, test.value} })
+		if got := commandOf(t, c).If; got != test.want {
+			t.Errorf("%s with %s: %s arrives as %+v", test.operation, test.header, test.value, got)
+		}
+	}
+}
+
+func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
+	const seats = `{"capacity":3}`
+	holding := func(seconds string) call {
+		body := `{"eventType":"seminar","eventID":"TORM100519","seconds":` + seconds + `}`
+		return validCalls["holdSeat"].with(func(c *call) { c.body = body })
+	}
+
+	for _, test := range []struct {
+		call call
+		want string
+	}{
+		{putting(`{"title":3}`), `"title" must be a JSON string`},
+		{putting(`{"title":"a","title":null}`), `"title" twice`},
+		{putting(`{"offerSeconds":"3"}`), `"offerSeconds" must be a JSON number`},
+		{putting(`{"offerSeconds":604801}`), "offerSeconds is a whole number"},
+		{putting(`{"title":"a","capacity":null}`), `"capacity" is null`},
+		{putting(`{"title":"a","capacity":0}`), `"0" is not valid`},
+		{putting(`{"title":"a\u001b[2J"}`), "title is text"},
+		{putting(`{"venue":"` + strings.Repeat("é", 201) + `"}`), "venue is text"},
+		{putting(`{"startTime":"24:00"}`), "startTime is HH:MM"},
+		{putting(`{"opens":"2019-05-01T09:00:00"}`), "with an offset"},
+		{putting(`{"opens":"2019-05-02T09:00:00Z","closes":"2019-05-01T09:00:00Z"}`), "later than opens"},
+		{putting(`{"ifMatch":"7"}`), `unknown field "ifMatch"`},
+		{putting(seats, "If-Match", ""), "If-Match"},
+		{putting(seats, "If-Match", `"7"`, "If-Match", `"8"`), "If-Match"},
+		{putting(seats, "If-None-Match", `"7"`), "If-None-Match"},
+		{putting(seats, "If-None-Match", " "), "If-None-Match"},
+		{holding("0"), "seconds is a whole number"},
+		{holding("3601"), "seconds is a whole number"},
+		{call{method: "GET", target: "/v1/events?q=%0Aa%00"}, "q is text"},
+	} {
+		fake := new(restFake)
+		response, body := send(t, newRESTTest(fake), test.call)
+
+		var problem dems.Problem
+		err := json.Unmarshal([]byte(body), &problem)
+		if err != nil || response.StatusCode != 400 || !strings.Contains(problem.Detail, test.want) {
+			t.Errorf("%s %q: %d %s, want %q", test.call.body, test.call.headers, response.StatusCode, body, test.want)
+		}
+		if len(fake.seen()) > 0 {
+			t.Errorf("%s %q reaches the cluster", test.call.body, test.call.headers)
+		}
+	}
+}
+
+func TestEventsShowDetailsAndRevision(t *testing.T) {
+	event := dems.EventView{Key: seminar, Capacity: 3, Booked: 1, Held: 2, Waiting: 4, Revision: 7, Details: &allDetails}
+
+	for name, outcome := range map[string]dems.Outcome{"addEvent": dems.Updated, "getEvent": dems.NoOutcome} {
+		response, body := send(t, answering(dems.Result{Outcome: outcome, Event: event}), validCalls[name])
+
+		var got dems.ResultBody
+		if err := json.Unmarshal([]byte(body), &got); err != nil || got.Event != event.Body() {
+			t.Errorf("%s: %s, %v", name, body, err)
+		}
+		if tag := response.Header.Get("ETag"); tag != `"7"` {
+			t.Errorf("%s: the ETag is %s", name, tag)
+		}
+	}
+
+	response, _ := send(t, newRESTTest(new(restFake)), validCalls["getEvent"])
+	if tag := response.Header.Get("ETag"); tag != "" {
+		t.Errorf("an event of level 1 has the ETag %s", tag)
+	}
+}
+
+func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
+	for code, want := range map[dems.Code]string{
+		dems.InvalidCapacity:    "does not exist yet",
+		dems.MalformedRequest:   "opens must precede closes",
+		dems.PreconditionFailed: "read it again",
+	} {
+		response, body := send(t, answering(dems.Result{Code: code}), putting(`{"closes":"2019-05-01T09:00:00Z"}`))
+		if response.StatusCode != statusOf(code) || !strings.Contains(body, want) {
+			t.Errorf("%s: %d %s, want %q", code, response.StatusCode, body, want)
+		}
+	}
+}
+
+func TestHoldsAndWaitsLeadToTheSchedule(t *testing.T) {
+	for _, name := range []string{"holdSeat", "joinWaitlist"} {
+		response, _ := send(t, newRESTTest(new(restFake)), validCalls[name])
+
+		location := response.Header.Get("Location")
+		if response.StatusCode != http.StatusCreated || location != validCalls["getBookingSchedule"].target {
+			t.Errorf("%s: %d, Location %s", name, response.StatusCode, location)
+		}
+	}
+}
+
+func TestListsHaveTheBodyOfTheDomain(t *testing.T) {
+	for _, events := range [][]dems.EventView{
+		nil,
+		{{Key: seminar, Capacity: 3, Held: 1, Revision: 7, Details: &allDetails}, {Key: seminar, Capacity: 1}},
+	} {
+		result := dems.Result{Type: dems.Seminar, Events: events}
+		want := new(response{header: http.Header{}})
+		if err := want.encode(result.Body(dems.ListEventAvailability)); err != nil {
+			t.Fatal(err)
+		}
+
+		_, body := send(t, answering(result), validCalls["listEventAvailability"])
+		if body != string(want.output) || strings.Contains(body, "description") {
+			t.Errorf("got  %s\nwant %s", body, want.output)
+		}
+	}
+}
