@@ -24,7 +24,7 @@ const (
 	// pollWait is how long a front end may keep a follower's request while nothing changes. With
 	// Config.AttemptTimeout it bounds how long a dead connection goes unnoticed.
 	pollWait = 10 * time.Second
-	// followPause is the least pause before a follower asks again after a failure.
+	// followPause is the least pause before a follower asks again after a failure, or in vain.
 	followPause = 500 * time.Millisecond
 	// maxPageBytes is the size of the largest page that is read. The removal of the largest event, with
 	// a million bookings and a full waiting list, is one change of about 100 MB.
@@ -93,10 +93,15 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 		f := &feed{client: c, query: query}
 
 		for {
+			asked := time.Now()
 			page, err := f.persist(ctx)
 			if err != nil {
 				yield(nil, err)
 				return
+			}
+
+			if f.begun && page.Position == *f.query.After { // a front end that does not wait must not be flooded
+				wait.For(ctx, followPause-time.Since(asked))
 			}
 
 			f.query.After, f.query.Cluster, f.begun = new(page.Position), page.Cluster, true
@@ -123,7 +128,10 @@ func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 	for {
 		page, err := f.ask(ctx)
 		failed, ok := errors.AsType[*Error](err)
-		if !ok || !f.query.Follow || ctx.Err() != nil {
+		switch {
+		case ok && ctx.Err() != nil:
+			return nil, &Error{Code: dems.Unavailable, Detail: "Reading was stopped.", Err: context.Cause(ctx)}
+		case !ok || !f.query.Follow:
 			return page, err
 		}
 

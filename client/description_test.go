@@ -24,20 +24,27 @@ func TestEveryOperationHasAMethod(t *testing.T) {
 
 func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 	folder := t.TempDir()
-	s := start(t, "TORM0001", 1, withLog(t, folder))
+	s, _ := startRaised(t, withLog(t, folder))
+	before := len(s.frontEnds[0].Requests())
 
 	for i, op := range dems.Ops() {
-		_, err := s.Do(t.Context(), draw.Example(t, op))
+		asked := draw.ExtendedRequest(op)
+		command, err := dems.DefaultCities().Parse(asked)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = s.Do(t.Context(), command)
 		if failed, ok := err.(*client.Error); err != nil && (!ok || failed.Sequence == 0) {
 			t.Fatalf("%s does not reach the state machine: %v", op, err)
 		}
 
-		sent := s.frontEnds[0].Requests()[i]
+		sent := s.frontEnds[0].Requests()[before+i]
 		if sent.Method != op.Describe().Method || (sent.Key != "") != op.Mutates() {
 			t.Errorf("%s is sent as %+v", op, sent)
 		}
 
-		asked, logged := draw.ExampleRequest(op), readLog(t, folder, "TORM0001")[2*i]
+		logged := readLog(t, folder, "TORM0001")[2*i]
 		for p := range op.Parameters().All() {
 			if fmt.Sprint(logged[p.String()]) != *asked.Field(p) {
 				t.Errorf("%s: the user log has %s %v, want %s", op, p, logged[p.String()], *asked.Field(p))
