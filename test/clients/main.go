@@ -27,6 +27,9 @@ func main() {
 	if err := bookWithOgen(ctx, os.Args[1]); err != nil {
 		log.Fatal("ogen: ", err)
 	}
+	if err := editWithOgen(ctx, os.Args[1]); err != nil {
+		log.Fatal("ogen: ", err)
+	}
 }
 
 func bookWithOAPI(ctx context.Context, url string) error {
@@ -50,7 +53,7 @@ func bookWithOAPI(ctx context.Context, url string) error {
 	return nil
 }
 
-// customer is who books with the client of ogen.
+// customer is the user of the client of ogen.
 type customer string
 
 func (c customer) DemsUser(context.Context, ogen.OperationName) (ogen.DemsUser, error) {
@@ -76,5 +79,32 @@ func bookWithOgen(ctx context.Context, url string) error {
 		return fmt.Errorf("%+v", answer)
 	}
 	fmt.Println(booked.Response.Outcome, booked.Response.Booking.EventID, booked.Response.Booking.CustomerID)
+	return nil
+}
+
+// editWithOgen sets two details, then clears one of them under the revision of the first answer.
+func editWithOgen(ctx context.Context, url string) error {
+	client, err := ogen.NewClient(url, customer("TORM0001"))
+	if err != nil {
+		return err
+	}
+
+	parameters := ogen.AddEventParams{EventType: "seminar", EventID: "TORM100519"}
+	for _, body := range []*ogen.Capacity{
+		{Title: ogen.NewOptNilString("Night Sky"), Venue: ogen.NewOptNilString("Hall 2")},
+		{Venue: ogen.OptNilString{Set: true, Null: true}},
+	} {
+		answer, err := client.AddEvent(ctx, body, parameters)
+		if err != nil {
+			return err
+		}
+		updated, ok := answer.(*ogen.EventOutcomeHeaders)
+		if !ok {
+			return fmt.Errorf("%+v", answer)
+		}
+
+		parameters.IfMatch = updated.ETag
+		fmt.Printf("%q in %q\n", updated.Response.Event.Title.Value, updated.Response.Event.Venue.Value)
+	}
 	return nil
 }

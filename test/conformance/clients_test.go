@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/test/fakecluster"
 )
 
 // TestGeneratedClients generates clients from openapi.json with oapi-codegen and ogen, compiles
-// them, and books a seat with each. It needs the modules of test/clients.
+// them, and books a seat with each. One also edits an event. It needs the modules of test/clients.
 func TestGeneratedClients(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../clients")); err != nil {
@@ -52,7 +53,8 @@ func TestGeneratedClients(t *testing.T) {
 		if err != nil {
 			t.Fatalf("go %s: %v\n%.4000s", command, err, output)
 		}
-		want := "booked TORM100519 MTLC0001\nbooked TORM100519 OTWC0002\n"
+		want := "booked TORM100519 MTLC0001\nbooked TORM100519 OTWC0002\n" +
+			`"Night Sky" in "Hall 2"` + "\n" + `"Night Sky" in ""` + "\n"
 		if strings.HasPrefix(command, "run") && output != want {
 			t.Errorf("%q, want %q", output, want)
 		}
@@ -61,11 +63,14 @@ func TestGeneratedClients(t *testing.T) {
 
 // frontEndWithAnEvent starts a front end where seminar/TORM100519 can be booked.
 func frontEndWithAnEvent(t *testing.T) *fakecluster.FrontEnd {
-	cluster, err := fakecluster.NewCluster()
+	nodes, err := fakecluster.NewCluster()
 	if err != nil {
 		t.Fatal(err)
 	}
-	frontEnd, err := fakecluster.Start(cluster, "fe1")
+	if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		t.Fatal(err)
+	}
+	frontEnd, err := fakecluster.Start(nodes, "fe1")
 	if err != nil {
 		t.Fatal(err)
 	}
