@@ -1,0 +1,201 @@
+package sheet
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+)
+
+// sampleBytes is how much text is looked at to find format and separator.
+const sampleBytes = 256 << 10
+
+// separators are the candidates. The first wins where all give the same, as in a file with one column.
+const separators = ",;\t|"
+
+// separatorLine is the first line by which a file tells Excel its separator.
+var separatorLine = regexp.MustCompile(`(?i)^"?sep=([\t!#-/:-@|^~])"?[,;\t ]*[\r\n]`)
+
+// findSeparator returns the separator that a file names, or else the one that gives the best header.
+// Counting characters would not do: titles above the header and descriptions have commas, too.
+func findSeparator(sample []byte) byte {
+	if named := separatorLine.FindSubmatch(sample); named != nil {
+		return named[1][0]
+	}
+
+	best, most := separators[0], 0
+	for _, separator := range []byte(separators) {
+		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator}
+		rows, _ := firstRows(reader) // the reader that follows reports errors
+
+		for _, row := range rows {
+			if known := countKnown(row.cells); known > most {
+				best, most = separator, known
+			}
+		}
+	}
+	return best
+}
+
+// csvReader reads text with separators. encoding/csv does not serve: it either refuses the quote in
+// `5" disks` or lets an unclosed quote swallow the rest of the file, and it drops CR from cells.
+type csvReader struct {
+	source    *bufio.Reader
+	separator byte
+
+	number int    // of the row that is being read
+	size   int    // its bytes so far
+	buffer []byte // the cell so far
+
+	endsWithCR bool // the last row that had a line end
+}
+
+// endOfFile stands for the byte after the last one.
+const endOfFile = -1
+
+var errRowSize = fmt.Errorf("the row is too long: the limit is %d MiB; is a quote not closed?", maxRowBytes>>20)
+
+func (r *csvReader) next() (line, error) {
+	if _, err := r.source.Peek(1); err != nil {
+		return line{}, err
+	}
+	r.number++
+	r.size = 0
+
+	row := line{number: r.number}
+	for {
+		next, end, err := r.readCell()
+		if err != nil {
+			return line{}, &Problem{Place: Place{Row: r.number}, Column: columnLetters(len(row.cells)),
+				Value: string(r.buffer), Cause: err.Error()}
+		}
+		row.cells = append(row.cells, next)
+
+		if end != int(r.separator) {
+			r.endRow(row, end)
+			return row, nil
+		}
+	}
+}
+
+// endRow consumes the rest of a line end. Where rows end with CR or CRLF, so do the lines within cells,
+// and these become LF. Elsewhere a CR is part of the text.
+func (r *csvReader) endRow(row line, end int) {
+	if end != endOfFile {
+		r.endsWithCR = end == '\r'
+	}
+	if !r.endsWithCR {
+		return
+	}
+
+	r.skip('\n')
+	for i := range row.cells {
+		row.cells[i].text = plainLineEnds(row.cells[i].text)
+	}
+}
+
+// readCell returns a cell and the byte that ended it.
+func (r *csvReader) readCell() (cell, int, error) {
+	r.buffer = r.buffer[:0]
+	for r.skip(' ') {
+	}
+
+	quoted := r.skip('"')
+	if quoted {
+		if err := r.readQuoted(); err != nil {
+			return cell{}, 0, err
+		}
+	}
+
+	inner := len(r.buffer)
+	end, err := r.readPlain()
+	if err != nil {
+		return cell{}, 0, err
+	}
+
+	inside, after := r.buffer[:inner], r.buffer[inner:]
+	switch {
+	case !quoted:
+		return cell{text: string(after)}, end, nil
+	case len(bytes.TrimSpace(after)) == 0:
+		return cell{text: string(inside), exact: true}, end, nil
+	case r.separator == '\t' && !bytes.ContainsAny(inside, "\"\t\r\n") && !bytes.HasSuffix(after, []byte(`"`)):
+		// TSV is mostly written without quoting, so the quotes of `"Hamlet" live` are text.
+		return cell{text: `"` + string(inside) + `"` + string(after)}, end, nil
+	}
+	return cell{}, 0, errors.New(`text follows the closing quote; put the whole cell in quotes, and double those in it`)
+}
+
+// readQuoted reads up to and including the closing quote.
+func (r *csvReader) readQuoted() error {
+	for {
+		next, err := r.readByte()
+		switch {
+		case err != nil:
+			return err
+		case next == endOfFile:
+			return errors.New("the quote that opens this cell is never closed")
+		case next == '"' && !r.skip('"'):
+			return nil
+		}
+		r.buffer = append(r.buffer, byte(next))
+	}
+}
+
+// readPlain reads up to and including the byte that ends the cell, and returns that byte.
+func (r *csvReader) readPlain() (int, error) {
+	for {
+		next, err := r.readByte()
+		if err != nil || next == int(r.separator) || next == '\n' || next == '\r' || next == endOfFile {
+			return next, err
+		}
+		r.buffer = append(r.buffer, byte(next))
+	}
+}
+
+func (r *csvReader) readByte() (int, error) {
+	r.size++
+	if r.size > maxRowBytes {
+		return 0, errRowSize
+	}
+
+	next, err := r.source.ReadByte()
+	if err == io.EOF {
+		return endOfFile, nil
+	}
+	return int(next), err
+}
+
+// skip consumes the next byte if it is the wanted one.
+func (r *csvReader) skip(wanted byte) bool {
+	next, _ := r.source.Peek(1) // the next read reports an error again
+	if len(next) == 0 || next[0] != wanted {
+		return false
+	}
+
+	_, _ = r.source.Discard(1)
+	return true
+}
+
+// value returns a cell without the apostrophe that keeps a spreadsheet from computing it.
+func (r *csvReader) value(row line, index int, _ column) (string, error) {
+	text := row.cells[index].trimmed()
+	if rest, guarded := strings.CutPrefix(text, "'"); guarded && needsGuard(rest) {
+		return rest, nil
+	}
+	return text, nil
+}
+
+func (r *csvReader) continues(line, int) bool { return false }
+
+// needsGuard reports whether CSV has an apostrophe before a text.
+func needsGuard(text string) bool {
+	return text != "" && strings.IndexByte("=+-@'", text[0]) >= 0
+}
+
+func plainLineEnds(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+}

@@ -1,0 +1,260 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems"
+)
+
+// DateOrder says whether 03/04/2031 begins with the day or with the month.
+type DateOrder string
+
+// The orders. The empty one leaves the choice to the file.
+const (
+	DayFirst   DateOrder = "dmy"
+	MonthFirst DateOrder = "mdy"
+)
+
+// moment is a cell with a date, a time of day, or both.
+type moment struct {
+	// The date if the day comes first, and if the month does. A reading that gives no date is zero.
+	// Both are the same for a spelling that has only one reading.
+	dayFirst, monthFirst dems.Date
+
+	hasClock bool
+	clock    time.Duration
+
+	hasOffset bool
+	offset    time.Duration // east of UTC
+}
+
+func (m moment) hasDate() bool { return m.dayFirst.Valid() || m.monthFirst.Valid() }
+
+// shows returns the order that the date proves, if it proves one.
+func (m moment) shows() DateOrder {
+	switch {
+	case m.dayFirst.Valid() == m.monthFirst.Valid():
+		return ""
+	case m.dayFirst.Valid():
+		return DayFirst
+	}
+	return MonthFirst
+}
+
+// date returns the date in an order. Without an order the two readings must be the same.
+func (m moment) date(order DateOrder) (dems.Date, error) {
+	switch {
+	case m.dayFirst == m.monthFirst || order == DayFirst && m.dayFirst.Valid():
+		return m.dayFirst, nil
+	case order == MonthFirst && m.monthFirst.Valid():
+		return m.monthFirst, nil
+	case order != "" || m.shows() != "":
+		return dems.Date{}, errDateOrder
+	}
+	return dems.Date{}, fmt.Errorf("this may be %s or %s: give --date-order dmy or --date-order mdy",
+		day(m.dayFirst).Format("2 January 2006"), day(m.monthFirst).Format("2 January 2006"))
+}
+
+// day returns the beginning of a date in UTC.
+func day(date dems.Date) time.Time {
+	return time.Date(2000+int(date.Year), time.Month(date.Month), int(date.Day), 0, 0, 0, 0, time.UTC)
+}
+
+var (
+	errDate      = errors.New("write a date, as in 2031-03-04 or 4 March 2031")
+	errNoSuchDay = errors.New("there is no such day between 2000 and 2099")
+	errDateOrder = errors.New("day and month are in the other order")
+
+	// clockAtEnd splits a cell into date, time of day and offset.
+	clockAtEnd = regexp.MustCompile(`^(.*?)(?:,? at |,? à | - |,? |t|^)` +
+		`(\d{1,2}(?::\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[ap]\.? ?m\.?)?|(?:\.\d\d)? ?[ap]\.?m\.?| ?h ?(?:\d\d)?))` +
+		` ?(z|utc|gmt|(?:utc|gmt)?[+-]\d{1,2}(?::?\d\d)?)?$`)
+	dateTokens = regexp.MustCompile(`\d+(?:st|nd|rd|th|er)?\b|\d+|\pL+|[^ ,./-]`)
+)
+
+// moments remembers parsed cells. A table has the same few dates and times over and over.
+type moments map[string]moment
+
+func (known moments) parse(text string) (moment, error) {
+	const limit = 1 << 16 // more than the days of a century
+
+	if m, ok := known[text]; ok {
+		return m, nil
+	}
+
+	m, err := parseMoment(text)
+	if err == nil && len(known) < limit {
+		known[text] = m
+	}
+	return m, err
+}
+
+// parseMoment parses a date, a time of day, or a date with a time and perhaps an offset.
+func parseMoment(text string) (m moment, err error) {
+	if date, ok := dems.ParseDate(text); ok {
+		return moment{dayFirst: date, monthFirst: date}, nil
+	}
+
+	text = simplify(text)
+	if clock, err := parseClock(text); err == nil {
+		return moment{hasClock: true, clock: clock}, nil
+	}
+
+	if parts := clockAtEnd.FindStringSubmatch(text); parts != nil {
+		text, m.hasClock, m.hasOffset = parts[1], true, parts[3] != ""
+
+		m.clock, err = parseClock(strings.TrimSpace(parts[2]))
+		if err == nil {
+			m.offset, err = parseOffset(parts[3])
+		}
+		if err != nil || text == "" {
+			return m, err
+		}
+	}
+
+	m.dayFirst, m.monthFirst, err = parseDate(text)
+	return m, err
+}
+
+func parseOffset(text string) (time.Duration, error) {
+	sign := strings.IndexAny(text, "+-")
+	if sign < 0 {
+		return 0, nil
+	}
+
+	digits := strings.Replace(text[sign+1:], ":", "", 1)
+	number, _ := strconv.Atoi(digits)
+	if len(digits) <= 2 {
+		number *= 100
+	}
+	if number/100 > 14 || number%100 > 59 {
+		return 0, errors.New("there is no such offset from UTC")
+	}
+
+	offset := time.Duration(number/100)*time.Hour + time.Duration(number%100)*time.Minute
+	if text[sign] == '-' {
+		return -offset, nil
+	}
+	return offset, nil
+}
+
+// The names in English and French. Three letters or more of a name stand for it.
+var (
+	monthNames = strings.Fields(`january february march april may june july august september october november december
+		janvier février mars avril mai juin juillet août septembre octobre novembre décembre`)
+	weekdayNames = strings.Fields(`sunday monday tuesday wednesday thursday friday saturday
+		dimanche lundi mardi mercredi jeudi vendredi samedi`)
+	withoutAccents = strings.NewReplacer("é", "e", "û", "u")
+)
+
+// lookUp returns the position, modulo cycle, of the names that begin with a word. It returns -1 if
+// there is none, or if they differ.
+func lookUp(names []string, cycle int, word string) int {
+	found := -1
+	for i, name := range names {
+		if len(word) < 3 || !strings.HasPrefix(withoutAccents.Replace(name), withoutAccents.Replace(word)) {
+			continue
+		}
+		if found >= 0 && found != i%cycle {
+			return -1
+		}
+		found = i % cycle
+	}
+	return found
+}
+
+// dateParts are the words and numbers of a date.
+type dateParts struct {
+	numbers []string
+	month   int // from 1; 0 if it is among the numbers
+	weekday int // -1 if none is named
+}
+
+func splitDate(text string) (dateParts, bool) {
+	parts := dateParts{weekday: -1}
+
+	for _, token := range dateTokens.FindAllString(text, -1) {
+		if token[0] >= '0' && token[0] <= '9' {
+			parts.numbers = append(parts.numbers, strings.TrimRight(token, "stndrhe"))
+			continue
+		}
+
+		month, weekday := lookUp(monthNames, 12, token), lookUp(weekdayNames, 7, token)
+		switch {
+		case month >= 0 && parts.month == 0:
+			parts.month = month + 1
+		case weekday >= 0 && parts.weekday < 0:
+			parts.weekday = weekday
+		case !slices.Contains([]string{"of", "the", "le", "年", "月", "日"}, token):
+			return parts, false
+		}
+	}
+	return parts, true
+}
+
+// parseDate returns the two readings of a simplified date. A year of two digits comes last.
+func parseDate(text string) (dayFirst, monthFirst dems.Date, err error) {
+	parts, ok := splitDate(text)
+	n, month := parts.numbers, strconv.Itoa(parts.month)
+
+	switch {
+	case !ok:
+		err = errDate
+	case parts.month != 0 && len(n) == 2 && len(n[0]) == 4:
+		dayFirst = makeDate(n[0], month, n[1])
+		monthFirst = dayFirst
+	case parts.month != 0 && len(n) == 2:
+		dayFirst = makeDate(n[1], month, n[0])
+		monthFirst = dayFirst
+	case parts.month == 0 && len(n) == 3 && len(n[0]) == 4:
+		dayFirst = makeDate(n[0], n[1], n[2])
+		monthFirst = dayFirst
+	case parts.month == 0 && len(n) == 3:
+		dayFirst, monthFirst = makeDate(n[2], n[1], n[0]), makeDate(n[2], n[0], n[1])
+	case len(text) == 8 && len(n) == 1 && n[0] == text && text[4:6] != "20":
+		dayFirst = makeDate(text[:4], text[4:6], text[6:])
+		monthFirst = dayFirst
+	case len(text) == 5 && len(n) == 1 && n[0] == text:
+		err = errors.New("this looks like a spreadsheet's number for a day; format the column as dates and save again")
+	default:
+		err = errDate
+	}
+
+	if err == nil && !dayFirst.Valid() && !monthFirst.Valid() {
+		err = errNoSuchDay
+	}
+	if err != nil || parts.weekday < 0 {
+		return dayFirst, monthFirst, err
+	}
+	return onWeekday(dayFirst, monthFirst, time.Weekday(parts.weekday))
+}
+
+// onWeekday drops the readings that fall on another day of the week.
+func onWeekday(dayFirst, monthFirst dems.Date, weekday time.Weekday) (dems.Date, dems.Date, error) {
+	for _, date := range []*dems.Date{&dayFirst, &monthFirst} {
+		if date.Valid() && day(*date).Weekday() != weekday {
+			*date = dems.Date{}
+		}
+	}
+
+	if !dayFirst.Valid() && !monthFirst.Valid() {
+		return dayFirst, monthFirst, fmt.Errorf("that day is not a %s", weekday)
+	}
+	return dayFirst, monthFirst, nil
+}
+
+// makeDate returns the zero Date if there is no such day.
+func makeDate(year, month, day string) dems.Date {
+	if len(year) == 2 {
+		year = "20" + year
+	}
+
+	date, _ := dems.ParseDate(year + "-" + month + "-" + day)
+	return date
+}

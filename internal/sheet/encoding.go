@@ -1,0 +1,151 @@
+package sheet
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+)
+
+const (
+	byteOrderMark = "\ufeff"
+	saveAsUTF8    = "save the file as UTF-8"
+)
+
+// text is a text file whose encoding is known. It differs from input.NewReader in two points: it
+// knows encodings without a mark, and it keeps line ends, which may be part of a description.
+type text struct {
+	file     *io.SectionReader
+	encoding encoding.Encoding
+}
+
+// open returns a new reader of the text in UTF-8, without a byte order mark.
+func (t text) open() *bufio.Reader {
+	source := io.NewSectionReader(t.file, 0, t.file.Size())
+	reader := bufio.NewReaderSize(t.encoding.NewDecoder().Reader(source), 64<<10)
+
+	for {
+		start, _ := reader.Peek(len(byteOrderMark)) // the next read reports an error again
+		if string(start) != byteOrderMark {
+			return reader
+		}
+		_, _ = reader.Discard(len(start))
+	}
+}
+
+// decode finds the encoding of a text file that begins with start.
+func decode(file *io.SectionReader, start []byte) (text, error) {
+	if wide := wideEncoding(start); wide != nil {
+		return text{file, wide}, nil
+	}
+	if bytes.IndexByte(start, 0) >= 0 {
+		return text{}, errors.New("the file is neither text nor a workbook; " + saveAs)
+	}
+
+	narrow, err := narrowEncoding(io.NewSectionReader(file, 0, file.Size()))
+	return text{file, narrow}, err
+}
+
+// wideEncoding recognises UTF-16 and UTF-32 by their mark, or UTF-16 by the zero bytes that Latin
+// letters have. It returns nil for anything else.
+func wideEncoding(start []byte) encoding.Encoding {
+	var zeros [2]int
+	for i, b := range start {
+		if b == 0 {
+			zeros[i%2]++
+		}
+	}
+	mostlyAt := func(parity int) bool { return zeros[parity] > len(start)/4 && zeros[1-parity] <= len(start)/32 }
+
+	switch {
+	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")):
+		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)
+	case bytes.HasPrefix(start, []byte("\x00\x00\xfe\xff")):
+		return utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)
+	case bytes.HasPrefix(start, []byte("\xff\xfe")) || mostlyAt(1):
+		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	case bytes.HasPrefix(start, []byte("\xfe\xff")) || mostlyAt(0):
+		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+	}
+	return nil
+}
+
+var (
+	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 never has these bytes.
+	typicalUTF8 = regexp.MustCompile("[À-ÿ\u2010-\u2027\ufeff]")
+	// otherCodePage matches what is left when another code page is read as Windows-1252: undefined
+	// bytes, the accents of Mac Roman and DOS, and words of another alphabet.
+	otherCodePage = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}]|\p{Ll}[Ž‚ƒˆŠ]|\pL[‡„]\pL|[À-ÖØ-öø-ÿ]{5}`)
+)
+
+// narrowEncoding tells UTF-8 from Windows-1252. It reads the whole file, since the first accent may
+// be on the last line. A file that has both is refused: one part would be misread.
+func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
+	var firstUTF8, firstOther, firstUnknown int
+
+	lines := newLineScanner(source, maxRowBytes)
+	number := 1
+	for ; lines.Scan(); number++ {
+		line := lines.Bytes()
+		if utf8.Valid(line) {
+			if firstUTF8 == 0 && utf8.RuneCount(line) < len(line) {
+				firstUTF8 = number
+			}
+			continue
+		}
+
+		if firstOther == 0 {
+			firstOther = number
+		}
+		if firstUTF8 == 0 && typicalUTF8.Match(line) {
+			firstUTF8 = number
+		}
+		decoded, _ := charmap.Windows1252.NewDecoder().Bytes(line) // it replaces what it cannot decode
+		if firstUnknown == 0 && otherCodePage.Match(decoded) {
+			firstUnknown = number
+		}
+	}
+
+	switch {
+	case errors.Is(lines.Err(), bufio.ErrTooLong):
+		return nil, fmt.Errorf("line %d is too long: the limit is %d MiB", number, maxRowBytes>>20)
+	case lines.Err() != nil:
+		return nil, lines.Err()
+	case firstOther == 0:
+		return encoding.Nop, nil
+	case firstUTF8 != 0:
+		return nil, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
+			firstUTF8, firstOther, saveAsUTF8)
+	case firstUnknown != 0:
+		return nil, fmt.Errorf("the encoding of line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
+	}
+	return charmap.Windows1252, nil
+}
+
+// newLineScanner returns a scanner of lines that end with LF, CRLF or CR.
+func newLineScanner(source io.Reader, longest int) *bufio.Scanner {
+	scanner := bufio.NewScanner(source)
+	scanner.Buffer(make([]byte, 64<<10), longest+len("\r\n"))
+
+	scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		end := bytes.IndexAny(data, "\r\n")
+		switch {
+		case end < 0 && atEOF && len(data) > 0:
+			return len(data), data, nil
+		case end < 0 || !atEOF && string(data[end:]) == "\r":
+			return 0, nil, nil
+		case bytes.HasPrefix(data[end:], []byte("\r\n")):
+			return end + 2, data[:end], nil
+		}
+		return end + 1, data[:end], nil
+	})
+	return scanner
+}

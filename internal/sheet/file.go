@@ -1,0 +1,278 @@
+package sheet
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"slices"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"dems/internal/input"
+)
+
+// File holds the rows of a file that was opened. It is not safe for concurrent use.
+type File struct {
+	Format Format
+	// Rows is how many rows there are, without headers and empty rows.
+	Rows int
+	// Notes name what was left out or assumed, each once.
+	Notes []string
+
+	tables  []table
+	records spool
+	encoder *gob.Encoder // writes to records while the file is being read
+	moments moments
+	// The first date that proves an order, and that order.
+	orderShownAt Place
+	orderShown   DateOrder
+}
+
+// table is a header with the rows below it.
+type table struct {
+	*header
+	sheet        string
+	decimalComma bool
+}
+
+func (t table) hasBookings() bool { return t.has(colCustomer) }
+
+// record is a row, reduced to the known columns, or a line of NDJSON.
+type record struct {
+	Table   int
+	Number  int
+	Cells   [columnCount]string
+	JSON    string
+	Problem *Problem // found while reading
+}
+
+// Open reads a file to its end. Its content decides the format; the name only helps with NDJSON. Of a
+// workbook it reads the named sheet, or without a name every visible sheet that has a header.
+//
+// The error is about the file as a whole. Check finds the problems of rows.
+func Open(source io.Reader, name, sheet string) (*File, error) {
+	var copied spool
+	defer copied.close()
+
+	contents, path, err := seekable(source, &copied)
+	if err != nil {
+		return nil, err
+	}
+
+	f := &File{moments: make(moments)}
+	buffered := bufio.NewWriterSize(&f.records, 64<<10)
+	f.encoder = gob.NewEncoder(buffered)
+
+	if err := cmp.Or(f.read(contents, path, name, sheet), buffered.Flush()); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// Close removes the copy of the rows.
+func (f *File) Close() { f.records.close() }
+
+// seekable returns the contents of a regular file with its path. It copies any other source.
+func seekable(source io.Reader, copied *spool) (contents *io.SectionReader, path string, err error) {
+	if file, ok := source.(*os.File); ok && file != os.Stdin {
+		info, err := file.Stat()
+		switch {
+		case err != nil:
+			return nil, "", err
+		case info.IsDir():
+			return nil, "", errors.New("this is a folder; name a file")
+		case info.Size() > MaxFileBytes:
+			return nil, "", errFileSize
+		case info.Mode().IsRegular():
+			return io.NewSectionReader(file, 0, info.Size()), file.Name(), nil
+		}
+	}
+
+	size, err := io.Copy(copied, io.LimitReader(source, MaxFileBytes+1))
+	if size > MaxFileBytes {
+		return nil, "", errFileSize
+	}
+	return copied.contents(), "", err
+}
+
+func (f *File) read(contents *io.SectionReader, path, name, sheet string) error {
+	start, err := head(io.NewSectionReader(contents, 0, contents.Size()), 512)
+	if err != nil {
+		return err
+	}
+
+	archive, err := isArchive(start)
+	switch {
+	case err != nil:
+		return err
+	case archive:
+		f.Format = XLSX
+		return f.readWorkbook(contents, path, sheet)
+	case sheet != "":
+		return errors.New("the file is no workbook, so it has no sheets; leave --sheet out")
+	}
+
+	decoded, err := decode(contents, start)
+	if err != nil {
+		return err
+	}
+	if decoded.encoding == charmap.Windows1252 {
+		f.note("the file is not UTF-8 and is read as Windows-1252")
+	}
+	return f.readText(decoded, name)
+}
+
+func (f *File) readText(decoded text, name string) error {
+	sample, err := head(decoded.open(), sampleBytes)
+	if err != nil {
+		return err
+	}
+
+	f.Format, err = textFormat(name, sample)
+	if err != nil {
+		return err
+	}
+	if f.Format == NDJSON {
+		return f.readLines(decoded.open())
+	}
+
+	separator := findSeparator(sample)
+	return f.readTable(&csvReader{source: decoded.open(), separator: separator}, table{decimalComma: separator == ';'})
+}
+
+func (f *File) readLines(source io.Reader) error {
+	lines := input.NewLines(source, maxLineBytes)
+	for {
+		text, number, err := lines.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil {
+			err = f.add(&record{Number: number, JSON: string(text)})
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) error {
+	book, err := openWorkbook(contents, path)
+	if err != nil {
+		return err
+	}
+	defer book.close()
+
+	names := book.file.GetSheetList()
+	if wanted != "" {
+		at := slices.Index(names, wanted)
+		if at < 0 {
+			at = slices.IndexFunc(names, func(name string) bool { return foldName(name) == foldName(wanted) })
+		}
+		if at < 0 {
+			return fmt.Errorf("there is no sheet %q; the workbook has %q", wanted, names)
+		}
+		return f.readSheet(book, names[at])
+	}
+
+	var skipped []error
+	for _, name := range names {
+		err := fmt.Errorf("sheet %q: %w", name, errHidden)
+		if visible, _ := book.file.GetSheetVisible(name); visible {
+			err = f.readSheet(book, name)
+		}
+
+		if errors.Is(err, errNoHeader) || errors.Is(err, errHidden) {
+			skipped = append(skipped, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return f.noteSheets(skipped)
+}
+
+var errHidden = errors.New("it is hidden, and is read only if --sheet names it")
+
+// noteSheets says which sheets were read and which were not. It fails if none was.
+func (f *File) noteSheets(skipped []error) error {
+	if len(f.tables) == 0 {
+		return cmp.Or(errors.Join(skipped...), errNoHeader)
+	}
+
+	for _, reason := range skipped {
+		if !errors.Is(reason, errNoRows) {
+			f.note("ignoring %v", reason)
+		}
+	}
+
+	if len(f.tables) > 1 {
+		var names []string
+		for _, t := range f.tables {
+			names = append(names, t.sheet)
+		}
+		f.note("reading the sheets %q; --sheet chooses one", names)
+	}
+	return nil
+}
+
+func (f *File) readSheet(book *workbook, name string) error {
+	reader, err := book.openSheet(name)
+	if err == nil {
+		defer reader.close()
+		err = f.readTable(reader, table{sheet: name})
+	}
+	if err != nil {
+		return fmt.Errorf("sheet %q: %w", name, err)
+	}
+
+	if reader.survey.hidden > 0 {
+		f.note("sheet %q has hidden rows; they are read, too", name)
+	}
+	return nil
+}
+
+func (f *File) note(format string, arguments ...any) {
+	text := fmt.Sprintf(format, arguments...)
+	if !slices.Contains(f.Notes, text) {
+		f.Notes = append(f.Notes, text)
+	}
+}
+
+func (f *File) add(r *record) error {
+	f.Rows++
+	if f.Rows > MaxRows {
+		return errRows
+	}
+	return f.encoder.Encode(r)
+}
+
+// all returns the records in their order.
+func (f *File) all() iter.Seq2[*record, error] {
+	return func(yield func(*record, error) bool) {
+		decoder := gob.NewDecoder(bufio.NewReaderSize(f.records.contents(), 64<<10))
+
+		for range f.Rows {
+			r := new(record)
+			if err := decoder.Decode(r); err != nil {
+				yield(nil, fmt.Errorf("read the temporary copy of the rows: %w", err))
+				return
+			}
+			if !yield(r, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (f *File) place(r *record) Place {
+	if f.Format == NDJSON {
+		return Place{Line: r.Number}
+	}
+	return Place{Sheet: f.tables[r.Table].sheet, Row: r.Number}
+}

@@ -1,0 +1,77 @@
+package sheet
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// Format is a kind of file.
+type Format string
+
+// The formats. CSV stands for any text with separators, so also for TSV.
+const (
+	CSV    Format = "csv"
+	XLSX   Format = "xlsx"
+	NDJSON Format = "ndjson"
+)
+
+const saveAs = "save it as xlsx or CSV"
+
+// signatures are the first bytes of files that people may take for a table.
+var signatures = []struct{ start, what string }{
+	{"\xd0\xcf\x11\xe0", "an .xls file of an old Excel, or a workbook with a password; " + saveAs + ", without one"},
+	{"%PDF-", "a PDF file; save the table as xlsx or CSV"},
+	{"\x1f\x8b", "compressed with gzip; unpack it"},
+	{"\x28\xb5\x2f\xfd", "compressed with zstd; unpack it"},
+	{"\xfd7zXZ", "compressed with xz; unpack it"},
+	{"7z\xbc\xaf", "a 7z archive; unpack it"},
+	{"SQLite format", "an SQLite database; save the table as CSV"},
+	{"PAR1", "a Parquet file; save the table as CSV"},
+	{`{\rtf`, "an RTF document; save the table as xlsx or CSV"},
+}
+
+var (
+	jsonObject = regexp.MustCompile(`^\s*\{\s*["}]`)
+	jsonArray  = regexp.MustCompile(`^\s*\[\s*[{\]]`)
+	markup     = regexp.MustCompile(`(?i)^\s*<(\?xml|!doctype|html|table|meta)`)
+	iCalendar  = regexp.MustCompile(`(?i)^\s*BEGIN:VCALENDAR`)
+)
+
+// head returns the first bytes of a stream.
+func head(source io.Reader, length int64) ([]byte, error) {
+	return io.ReadAll(io.LimitReader(source, length))
+}
+
+// isArchive reports whether a file is a zip archive, as workbooks are. It refuses other binary files.
+func isArchive(start []byte) (bool, error) {
+	for _, signature := range signatures {
+		if bytes.HasPrefix(start, []byte(signature.start)) {
+			return false, fmt.Errorf("the file is %s", signature.what)
+		}
+	}
+	return bytes.HasPrefix(start, []byte("PK\x03\x04")), nil
+}
+
+// textFormat returns the format of decoded text. The content decides, because names are often wrong.
+func textFormat(name string, start []byte) (Format, error) {
+	extension := strings.ToLower(filepath.Ext(name))
+
+	switch {
+	case jsonArray.Match(start):
+		return "", errors.New("the file is a JSON array; write NDJSON, one object a line, as jq -c '.[]' does")
+	case markup.Match(start):
+		return "", errors.New("the file is HTML or XML; open it in a spreadsheet and " + saveAs)
+	case iCalendar.Match(start):
+		return "", errors.New("the file is iCalendar, which is not read; save the events as xlsx or CSV")
+	case jsonObject.Match(start) || extension == ".ndjson" || extension == ".jsonl":
+		return NDJSON, nil
+	case len(bytes.TrimSpace(start)) == 0 && len(start) < sampleBytes:
+		return "", errors.New("the file is empty")
+	}
+	return CSV, nil
+}

@@ -1,0 +1,84 @@
+package sheet
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+
+	"dems/internal/input"
+)
+
+// grid is a source of rows: a text file, or one sheet of a workbook.
+type grid interface {
+	// next returns the next row, or io.EOF.
+	next() (line, error)
+	// value returns a cell of a row as the text that the parser of its column reads. It is called for
+	// rows in their order.
+	value(row line, index int, as column) (string, error)
+	// continues reports whether a cell is merged with the one above it.
+	continues(row line, index int) bool
+}
+
+// line is a row of a grid.
+type line struct {
+	number int // from 1
+	cells  []cell
+}
+
+type cell struct {
+	text  string
+	exact bool // spaces around the text belong to it
+}
+
+// trimmed returns the text without spaces that are only layout.
+func (c cell) trimmed() string {
+	text := input.Trim(c.text)
+	if c.exact && text != "" {
+		return c.text
+	}
+	return text
+}
+
+// filled reports whether a cell has text. Old programs end a file with Ctrl-Z.
+func filled(c cell) bool {
+	text := input.Trim(c.text)
+	return text != "" && text != "\x1a"
+}
+
+// isBlank reports whether a row has nothing, or only a comment.
+func (l line) isBlank() bool {
+	first := slices.IndexFunc(l.cells, filled)
+	if first < 0 {
+		return true
+	}
+
+	text := l.cells[first].trimmed()
+	return first == 0 && (text == "#" || strings.HasPrefix(text, "# ")) && !slices.ContainsFunc(l.cells[1:], filled)
+}
+
+// firstRows returns the rows that may be the header. With an error it returns the rows before it.
+func firstRows(source grid) ([]line, error) {
+	var rows []line
+	for len(rows) < headerRows {
+		row, err := source.next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return rows, err
+		}
+
+		if !row.isBlank() {
+			rows = append(rows, row)
+		}
+	}
+	return rows, nil
+}
+
+// columnLetters returns a spreadsheet's name for the column with an index: A for 0.
+func columnLetters(index int) string {
+	letters, _ := excelize.ColumnNumberToName(min(index+1, excelize.MaxColumns))
+	return letters
+}

@@ -1,0 +1,239 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"dems/internal/input"
+)
+
+// column is a column that import knows.
+type column uint8
+
+const (
+	colEventID column = iota
+	colEventType
+	colCustomer
+	colDate
+	colSlot
+	colCity
+	colStartTime
+	colCapacity // from here on, only tables of events have the columns
+	colTitle
+	colVenue
+	colDescription
+	colEndTime
+	colOpens
+	colCloses
+	colOfferSeconds
+	columnCount
+)
+
+// columnNames has the own name of each column, then its other names.
+var columnNames = [columnCount][]string{
+	colEventID:      {"eventID", "event"},
+	colEventType:    {"eventType", "type"},
+	colCustomer:     {"customerID", "customer"},
+	colDate:         {"date", "start date", "day"},
+	colSlot:         {"slot"},
+	colCity:         {"city"},
+	colStartTime:    {"startTime", "time", "start"},
+	colCapacity:     {"capacity", "seats", "places"},
+	colTitle:        {"title", "subject", "name"},
+	colVenue:        {"venue", "location", "room"},
+	colDescription:  {"description"},
+	colEndTime:      {"endTime"},
+	colOpens:        {"opens"},
+	colCloses:       {"closes"},
+	colOfferSeconds: {"offerSeconds"},
+}
+
+// momentColumns are the columns with dates and times.
+var momentColumns = []column{colDate, colStartTime, colEndTime, colOpens, colCloses}
+
+func (c column) String() string { return columnNames[c][0] }
+
+func (c column) isText() bool { return c == colTitle || c == colVenue || c == colDescription }
+
+// heading is the meaning of a cell in a header.
+type heading struct {
+	column column
+	rank   int // position among the column's names
+}
+
+var headings = func() map[string]heading {
+	all := make(map[string]heading)
+	for c, names := range columnNames {
+		for rank, name := range names {
+			all[foldName(name)] = heading{column(c), rank}
+		}
+	}
+	return all
+}()
+
+// formatHint matches the end of a heading such as "Date (dd/mm/yyyy)" or "Time (HH:MM)".
+var formatHint = regexp.MustCompile(`(?i)[(\[][dmyh/.: -]+[)\]]\s*$`)
+
+// foldName removes what names are compared without: letter case, spaces, underscores, hyphens, and
+// the marks that forms put after a heading.
+func foldName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if input.IsSpace(r) || strings.ContainsRune(`_-.:*#"`, r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, name)
+}
+
+func headingOf(c cell) (heading, bool) {
+	found, known := headings[foldName(formatHint.ReplaceAllString(c.text, ""))]
+	return found, known
+}
+
+// countKnown returns how many different known columns a row names.
+func countKnown(cells []cell) int {
+	var seen [columnCount]bool
+	count := 0
+
+	for _, c := range cells {
+		found, known := headingOf(c)
+		if known && !seen[found.column] {
+			seen[found.column] = true
+			count++
+		}
+	}
+	return count
+}
+
+// identifies reports whether a row names a column that can say which event is meant.
+func identifies(cells []cell) bool {
+	return slices.ContainsFunc(cells, func(c cell) bool {
+		found, known := headingOf(c)
+		return known && (found.column == colEventID || found.column == colDate || found.column == colStartTime)
+	})
+}
+
+var (
+	errNoHeader = errors.New("no header was found")
+	errNoRows   = fmt.Errorf("%w: there are no rows", errNoHeader)
+)
+
+// findHeader returns the position of the header among rows: the first of those that name the most
+// columns. A title above it, such as "Event, Spring fair", names fewer.
+func findHeader(rows []line) (int, error) {
+	best, most := -1, 0
+	for i, row := range rows {
+		if known := countKnown(row.cells); known > most {
+			best, most = i, known
+		}
+	}
+
+	switch {
+	case best < 0 && len(rows) > 0:
+		return 0, fmt.Errorf("%w: row %d has %s, and a row must name the columns, as in eventID, eventType, capacity",
+			errNoHeader, rows[0].number, listCells(rows[0].cells))
+	case best < 0:
+		return 0, errNoRows
+	case !identifies(rows[best].cells):
+		return 0, fmt.Errorf("%w: row %d has %s, but neither a column eventID nor a column date",
+			errNoHeader, rows[best].number, listCells(rows[best].cells))
+	}
+
+	// A fuller header may belong to a second table. Rows of the first are not titles.
+	for i, row := range rows[:best] {
+		if identifies(row.cells) && countKnown(row.cells) > 1 && namesEvent(rows[i+1:best]) {
+			return i, nil
+		}
+	}
+	return best, nil
+}
+
+var eventInRow = regexp.MustCompile(`(?i)^([a-z]{3}[mae]\d{6}|\d+[-/.]\d+[-/.]\d+|\d{5})$`)
+
+// namesEvent reports whether one of the rows has a cell that looks like an event ID or a date.
+func namesEvent(rows []line) bool {
+	return slices.ContainsFunc(rows, func(row line) bool {
+		return slices.ContainsFunc(row.cells, func(c cell) bool { return eventInRow.MatchString(c.trimmed()) })
+	})
+}
+
+func listCells(cells []cell) string {
+	var texts []string
+	for _, c := range cells {
+		if filled(c) && len(texts) < 12 {
+			texts = append(texts, excerpt(c.trimmed()))
+		}
+	}
+	return strings.Join(texts, ", ")
+}
+
+// header says where a table has which column.
+type header struct {
+	line
+	index   [columnCount]int // of the cell; -1 where the table lacks the column
+	ignored []string         // headings that are not read
+}
+
+// newHeader reads a header. A column's own name wins over another name, as Date over Day with the day
+// of the week. Two other names, as Location and Room, leave the choice to the user.
+func newHeader(row line) (*header, error) {
+	var candidates [columnCount][]int
+	for i, c := range row.cells {
+		if found, known := headingOf(c); known {
+			candidates[found.column] = append(candidates[found.column], i)
+		}
+	}
+
+	h := &header{line: row}
+	for c, indexes := range candidates {
+		h.index[c] = -1
+		if len(indexes) == 0 || column(c) >= colCapacity && len(candidates[colCustomer]) > 0 {
+			continue
+		}
+
+		own := slices.DeleteFunc(slices.Clone(indexes), func(i int) bool {
+			found, _ := headingOf(row.cells[i])
+			return found.rank > 0
+		})
+		if len(own) > 0 {
+			indexes = own
+		}
+		if len(indexes) > 1 {
+			return nil, fmt.Errorf("row %d: the columns %s (%s) and %s (%s) both give the %s; rename or remove one",
+				row.number, excerpt(row.cells[indexes[0]].trimmed()), columnLetters(indexes[0]),
+				excerpt(row.cells[indexes[1]].trimmed()), columnLetters(indexes[1]), column(c))
+		}
+		h.index[c] = indexes[0]
+	}
+
+	for i, c := range row.cells {
+		if filled(c) && !slices.Contains(h.index[:], i) {
+			h.ignored = append(h.ignored, c.trimmed())
+		}
+	}
+	return h, nil
+}
+
+func (h *header) has(c column) bool { return h.index[c] >= 0 }
+
+// name returns a column's heading as the file has it.
+func (h *header) name(c column) string {
+	if !h.has(c) {
+		return c.String()
+	}
+	return strings.Join(strings.Fields(h.cells[h.index[c]].trimmed()), " ")
+}
+
+// repeatedIn reports whether a row is this header again, as in files that were joined.
+func (h *header) repeatedIn(row line) bool {
+	for _, i := range h.index {
+		if i >= 0 && (i >= len(row.cells) || foldName(row.cells[i].text) != foldName(h.cells[i].text)) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,29 @@
+package sheet
+
+import "fmt"
+
+// The limits of a file.
+const (
+	// MaxFileBytes is the size of the largest file. A million events with titles take about 100 MB.
+	MaxFileBytes = 256 << 20
+	// MaxUnpackedBytes is what a workbook may unpack to. A million events take about 700 MB.
+	MaxUnpackedBytes = 1 << 30
+	// MaxRows is how many rows, or lines of NDJSON, a file may have. Empty ones do not count.
+	MaxRows = 2_000_000
+
+	// maxLoadedBytes bounds the parts of a workbook that excelize keeps in memory, such as pictures.
+	maxLoadedBytes = 64 << 20
+	// maxRowBytes bounds a row of text. It ends the search for a quote that is never closed.
+	maxRowBytes = 1 << 20
+	// maxLineBytes is the longest line that a batch stream takes.
+	maxLineBytes = 64 << 10
+	// headerRows is how many rows, without empty ones, are searched for the header.
+	headerRows = 100
+	// maxProblems is how many problems are listed. All are counted.
+	maxProblems = 100
+)
+
+var (
+	errFileSize = fmt.Errorf("the file is too large: the limit is %d MiB; split it", MaxFileBytes>>20)
+	errRows     = fmt.Errorf("the file has too many rows: the limit is %d; split it", MaxRows)
+)

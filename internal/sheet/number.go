@@ -1,0 +1,63 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"dems"
+)
+
+// The spellings of whole numbers. The first group has the digits.
+var (
+	plainNumber  = regexp.MustCompile(`^\+?(\d+)(?:[.,]0{1,2}|[.,]0{4,}|\.)?$`)
+	groupedComma = regexp.MustCompile(`^\+?([1-9]\d{0,2}(?:,\d{3})+)(?:\.0+)?$`)
+	groupedSpace = regexp.MustCompile(`^\+?([1-9]\d{0,2}(?:[\p{Zs}'’]\d{3})+)(?:[.,]0+)?$`)
+	groupedDots  = regexp.MustCompile(`^\+?([1-9]\d{0,2}(?:\.\d{3})+)(?:,0+)?$`)
+	scientific   = regexp.MustCompile(`^\+?\d(?:[.,]\d+)?[eE]\+?\d{1,2}$`)
+)
+
+// ParseCapacity parses a number of seats as a cell may have it.
+func ParseCapacity(text string) (uint32, error) { return parseCount(text, 1, dems.MaxCapacity, false) }
+
+// parseCount parses a whole number from least to most. 1.200 is read only where the comma is the
+// decimal sign: elsewhere 1.000 may be one or a thousand.
+func parseCount(text string, least, most uint32, decimalComma bool) (uint32, error) {
+	number, err := parseWhole(text, decimalComma)
+	if err != nil {
+		return 0, err
+	}
+
+	if number < float64(least) || number > float64(most) || number != float64(uint32(number)) {
+		return 0, fmt.Errorf("write a whole number from %d to %d", least, most)
+	}
+	return uint32(number), nil
+}
+
+// parseWhole returns -1 for text that is no whole number.
+func parseWhole(text string, decimalComma bool) (float64, error) {
+	if number, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return float64(number), nil
+	}
+	if scientific.MatchString(text) {
+		return strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64)
+	}
+
+	for _, spelling := range []*regexp.Regexp{plainNumber, groupedComma, groupedSpace, groupedDots} {
+		match := spelling.FindStringSubmatch(text)
+		if match == nil {
+			continue
+		}
+		if spelling == groupedDots && !decimalComma && strings.Count(text, ".")+strings.Count(text, ",") == 1 {
+			return 0, errors.New("the point may mark thousands or decimals; write the whole number without it")
+		}
+
+		digits := strings.Join(strings.FieldsFunc(match[1], func(r rune) bool { return !unicode.IsDigit(r) }), "")
+		number, _ := strconv.ParseFloat(digits, 64) // too many digits give infinity
+		return number, nil
+	}
+	return -1, nil
+}

@@ -1,0 +1,192 @@
+package sheet
+
+import (
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// A survey is what the row iterator of excelize does not tell about a sheet. That iterator ends
+// silently at damaged XML, gives a formula without a result as an empty cell and an error as text,
+// and knows no merged cells. Any of these would be misread.
+type survey struct {
+	marks  []mark         // in the order of the sheet
+	merged map[int][]span // by the index of their first column, from top to bottom
+	hidden int            // rows
+}
+
+// mark is a cell whose raw value needs care.
+type mark struct {
+	row   int32
+	index int16
+	kind  cellKind
+}
+
+type cellKind uint8
+
+const (
+	plainCell      cellKind = iota
+	formattedCell           // a number with a format
+	booleanCell             // stored as 0 or 1
+	errorCell               // such as #N/A
+	uncomputedCell          // a formula whose result was not saved
+)
+
+type span struct{ top, bottom int }
+
+func (m mark) compare(other mark) int {
+	return cmp.Or(cmp.Compare(m.row, other.row), cmp.Compare(m.index, other.index))
+}
+
+func (s *survey) kind(row, index int) cellKind {
+	at, found := slices.BinarySearchFunc(s.marks, mark{row: int32(row), index: int16(index)}, mark.compare)
+	if !found {
+		return plainCell
+	}
+	return s.marks[at].kind
+}
+
+// continues reports whether a cell is merged with the one above it.
+func (s *survey) continues(row, index int) bool {
+	spans := s.merged[index]
+	after, _ := slices.BinarySearchFunc(spans, row, func(s span, row int) int { return cmp.Compare(s.top, row) })
+	return after > 0 && spans[after-1].bottom >= row
+}
+
+// surveyor makes a survey from the tokens of a sheet.
+type surveyor struct {
+	survey
+	book    *workbook
+	formats map[string]bool // whether a style has a number format
+	err     error
+
+	row, index       int // of the current cell
+	cellType, style  string
+	formula, inValue bool
+	hasValue         bool
+	value            []byte
+}
+
+func (w *workbook) survey(sheet string) (*survey, error) {
+	s := &surveyor{book: w, formats: make(map[string]bool)}
+	s.merged = make(map[int][]span)
+
+	if err := cmp.Or(w.walk(w.sheets[sheet], s.visit), s.err); err != nil {
+		return nil, damaged(err)
+	}
+
+	for _, spans := range s.merged {
+		slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.top, b.top) })
+	}
+	return &s.survey, nil
+}
+
+func (s *surveyor) visit(token xml.Token) {
+	switch token := token.(type) {
+	case xml.StartElement:
+		s.start(token)
+	case xml.CharData:
+		if s.inValue {
+			s.value = append(s.value, token...)
+		}
+	case xml.EndElement:
+		s.inValue = false
+		if token.Name.Local == "c" {
+			s.endCell()
+		}
+	}
+}
+
+func (s *surveyor) start(element xml.StartElement) {
+	switch element.Name.Local {
+	case "row":
+		if element.Name.Space == "" || strings.Contains(element.Name.Space, "/main") { // drawings have rows, too
+			s.startRow(element)
+		}
+	case "c":
+		s.startCell(element)
+	case "f":
+		s.formula = true
+	case "v", "is":
+		s.hasValue, s.inValue = true, element.Name.Local == "v"
+	case "mergeCell":
+		first, last, _ := strings.Cut(attribute(element, "ref"), ":")
+		left, top, _ := excelize.CellNameToCoordinates(first)
+		_, bottom, _ := excelize.CellNameToCoordinates(last)
+		if bottom > top {
+			s.merged[left-1] = append(s.merged[left-1], span{top, bottom})
+		}
+	}
+}
+
+func (s *surveyor) startRow(element xml.StartElement) {
+	number, _ := strconv.Atoi(attribute(element, "r"))
+	number = cmp.Or(number, s.row+1)
+	if number <= s.row || number > excelize.TotalRows {
+		s.err = errors.New("its rows are out of order, or beyond the limit of 1048576 rows a sheet")
+	}
+	s.row, s.index = number, -1
+
+	if hidden := attribute(element, "hidden"); hidden == "1" || hidden == "true" {
+		s.hidden++
+	}
+}
+
+func (s *surveyor) startCell(element xml.StartElement) {
+	index := s.index + 1
+	if name := attribute(element, "r"); name != "" {
+		number, _, _ := excelize.CellNameToCoordinates(name)
+		index = number - 1
+	}
+	if index <= s.index || index >= excelize.MaxColumns {
+		s.err = errors.New("its cells are out of order")
+	}
+
+	s.index, s.cellType, s.style = index, attribute(element, "t"), attribute(element, "s")
+	s.formula, s.hasValue, s.value = false, false, s.value[:0]
+}
+
+func (s *surveyor) endCell() {
+	kind := plainCell
+	switch {
+	case s.formula && (!s.hasValue || len(s.value) == 0 && s.cellType != "str" && s.cellType != "inlineStr"):
+		kind = uncomputedCell
+	case len(s.value) == 0:
+	case s.cellType == "e":
+		kind = errorCell
+	case s.cellType == "b":
+		kind = booleanCell
+	case s.cellType == "s":
+		index, err := strconv.Atoi(strings.TrimSpace(string(s.value)))
+		if err != nil || index < 0 || index >= s.book.strings {
+			s.err = errors.New("the text of a cell is missing")
+		}
+	case (s.cellType == "" || s.cellType == "n" || s.cellType == "d") && s.hasFormat(s.style):
+		kind = formattedCell
+	}
+
+	if kind != plainCell && s.err == nil {
+		s.marks = append(s.marks, mark{int32(s.row), int16(s.index), kind})
+	}
+}
+
+func (s *surveyor) hasFormat(style string) bool {
+	formatted, known := s.formats[style]
+	if known {
+		return formatted
+	}
+
+	id, _ := strconv.Atoi(style)
+	found, err := s.book.file.GetStyle(id)
+	if err != nil {
+		return false
+	}
+
+	s.formats[style] = found.NumFmt != 0 || found.CustomNumFmt != nil
+	return s.formats[style]
+}

@@ -1,0 +1,140 @@
+package sheet
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// tableReader turns the rows below a header into records.
+type tableReader struct {
+	file   *File
+	source grid
+	table
+	above   [columnCount]string // the cells of the last row that had them, for merged cells
+	unnamed map[int]bool        // the columns without a heading that were noted
+}
+
+// readTable finds the header of a grid and adds the rows below it.
+func (f *File) readTable(source grid, t table) error {
+	rows, err := firstRows(source)
+	if err != nil {
+		return err
+	}
+	at, err := findHeader(rows)
+	if err != nil {
+		return err
+	}
+
+	t.header, err = newHeader(rows[at])
+	if err != nil {
+		return err
+	}
+	f.noteHeader(t.header, rows[:at])
+	f.tables = append(f.tables, t)
+
+	r := &tableReader{file: f, source: source, table: t, unnamed: make(map[int]bool)}
+	for _, row := range rows[at+1:] {
+		if err := r.add(row); err != nil {
+			return err
+		}
+	}
+	return r.addRest()
+}
+
+func (f *File) noteHeader(h *header, above []line) {
+	if len(h.ignored) > 0 {
+		quoted := make([]string, len(h.ignored))
+		for i, name := range h.ignored {
+			quoted[i] = excerpt(name)
+		}
+		f.note("ignoring columns: %s", strings.Join(quoted, ", "))
+	}
+
+	if namesEvent(above) {
+		f.note("ignoring the rows above the header in row %d", h.number)
+	}
+}
+
+func (r *tableReader) addRest() error {
+	for {
+		row, err := r.source.next()
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil && !row.isBlank() {
+			err = r.add(row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (r *tableReader) add(row line) error {
+	if r.repeatedIn(row) {
+		return nil
+	}
+
+	added := &record{Table: len(r.file.tables) - 1, Number: row.number}
+	added.Problem = r.checkWidth(row)
+
+	for c, index := range r.index {
+		var err error
+		switch {
+		case index < 0:
+		case r.source.continues(row, index):
+			added.Cells[c] = r.above[c]
+		case index < len(row.cells):
+			added.Cells[c], err = r.source.value(row, index, column(c))
+		}
+
+		if err != nil && added.Problem == nil {
+			added.Problem = &Problem{Column: r.name(column(c)), Value: added.Cells[c], Cause: err.Error()}
+		}
+	}
+
+	r.above = added.Cells
+	r.file.observeDates(added)
+	return r.file.add(added)
+}
+
+// checkWidth looks at the cells without a heading. In text, a cell beyond the header means that an
+// unquoted separator has shifted the row. Other such cells are remarks.
+func (r *tableReader) checkWidth(row line) *Problem {
+	for i, c := range row.cells {
+		if !filled(c) || i < len(r.cells) && filled(r.cells[i]) {
+			continue
+		}
+
+		if i >= len(r.cells) && r.file.Format == CSV {
+			return &Problem{Column: columnLetters(i), Value: c.trimmed(), Cause: fmt.Sprintf(
+				"the row has more cells than the header's %d; put a cell that has the separator in quotes", len(r.cells))}
+		}
+		if !r.unnamed[i] {
+			r.unnamed[i] = true
+			r.file.note("ignoring column %s, which has no heading", columnLetters(i))
+		}
+	}
+	return nil
+}
+
+// observeDates looks for the first date that proves the order of day and month.
+func (f *File) observeDates(r *record) {
+	if f.orderShown != "" {
+		return
+	}
+
+	for c, text := range r.Cells {
+		if text == "" || !slices.Contains(momentColumns, column(c)) {
+			continue
+		}
+
+		m, err := f.moments.parse(text)
+		if err == nil && m.shows() != "" {
+			f.orderShown, f.orderShownAt = m.shows(), f.place(r)
+			return
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package sheet
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+
+	"dems"
+)
+
+// workbookWriter writes text as cells of the type text, which no spreadsheet computes. A table that
+// is longer than a sheet goes on in another.
+type workbookWriter struct {
+	target  io.Writer
+	file    *excelize.File
+	title   string
+	columns []dems.Parameter
+
+	textStyle    int
+	rowsPerSheet int
+	stream       *excelize.StreamWriter
+	sheets, row  int
+}
+
+func newWorkbookWriter(target io.Writer, title string, columns []dems.Parameter) (*workbookWriter, error) {
+	const textFormat = 49 // with it a cell stays text when somebody edits it
+
+	w := &workbookWriter{
+		target: target, file: excelize.NewFile(), title: title, columns: columns, rowsPerSheet: excelize.TotalRows,
+	}
+	w.file.SetZipWriter(func(buffer io.Writer) excelize.ZipWriter { return underscoreArchive{zip.NewWriter(buffer)} })
+
+	err := w.file.SetAppProps(&excelize.AppProperties{Application: application})
+	if err == nil {
+		w.textStyle, err = w.file.NewStyle(&excelize.Style{NumFmt: textFormat})
+	}
+	if err == nil {
+		err = w.file.SetSheetName(w.file.GetSheetName(0), title)
+	}
+	if err == nil {
+		err = w.startSheet()
+	}
+	return w, err
+}
+
+func (w *workbookWriter) startSheet() (err error) {
+	w.sheets++
+	name := w.title
+	if w.sheets > 1 {
+		name = fmt.Sprintf("%s %d", w.title, w.sheets)
+		_, err = w.file.NewSheet(name)
+	}
+
+	if err == nil {
+		w.stream, err = w.file.NewStreamWriter(name)
+	}
+	if err == nil {
+		err = w.stream.SetColWidth(1, len(w.columns), 20)
+	}
+	if err != nil {
+		return err
+	}
+
+	w.row = 0
+	return w.writeRow(func(p dems.Parameter) any { return p.String() })
+}
+
+func (w *workbookWriter) write(command *dems.Command) error {
+	if w.row == w.rowsPerSheet {
+		if err := w.stream.Flush(); err != nil {
+			return err
+		}
+		if err := w.startSheet(); err != nil {
+			return err
+		}
+	}
+
+	return w.writeRow(func(p dems.Parameter) any {
+		text := cellText(command, p)
+		switch {
+		case text == "":
+			return nil
+		case p.IsNumber():
+			number, _ := strconv.Atoi(text)
+			return number
+		}
+		return excelize.Cell{StyleID: w.textStyle, Value: escapeCell(text)}
+	})
+}
+
+func (w *workbookWriter) writeRow(value func(dems.Parameter) any) error {
+	values := make([]any, len(w.columns))
+	for i, p := range w.columns {
+		values[i] = value(p)
+	}
+
+	w.row++
+	return w.stream.SetRow("A"+strconv.Itoa(w.row), values)
+}
+
+func (w *workbookWriter) finish() error {
+	if err := w.stream.Flush(); err != nil {
+		return err
+	}
+	return w.file.Write(w.target)
+}
+
+func (w *workbookWriter) release() { _ = w.file.Close() }
+
+// In a workbook _x0041_ stands for A, so text that looks like it needs an escape. That of excelize
+// drops _xD800_ and changes _x0041_x0042_. So escapeCell does the escaping, and hides all underscores
+// from excelize as a control character that no event has. underscoreArchive restores them.
+const hiddenUnderscore = "\x7f"
+
+var (
+	escapeStart = regexp.MustCompile(`_(x[0-9A-Fa-f]{4})`)
+	notInXML    = strings.NewReplacer("\ufffe", "_xFFFE_", "\uffff", "_xFFFF_")
+)
+
+func escapeCell(text string) string {
+	if strings.Contains(text, "_x") {
+		text = escapeStart.ReplaceAllString(text, "_x005F_$1")
+	}
+	return strings.ReplaceAll(notInXML.Replace(text), "_", hiddenUnderscore)
+}
+
+type underscoreArchive struct{ *zip.Writer }
+
+func (a underscoreArchive) Create(name string) (io.Writer, error) {
+	part, err := a.Writer.Create(name)
+	return underscoreWriter{part}, err
+}
+
+type underscoreWriter struct{ part io.Writer }
+
+func (w underscoreWriter) Write(data []byte) (int, error) {
+	return w.part.Write(bytes.ReplaceAll(data, []byte(hiddenUnderscore), []byte("_")))
+}

@@ -1,0 +1,144 @@
+package sheet
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// sheetReader reads the rows of one sheet. It takes raw values: the way a cell shows a date depends
+// on the reader's country, and the way it shows a number may round.
+type sheetReader struct {
+	book   *workbook
+	name   string
+	survey *survey
+
+	raw    *excelize.Rows
+	number int // of the last row of raw
+
+	// The rows as they are shown. They are read only as far as a cell needs them.
+	formatted   *excelize.Rows
+	shownNumber int
+	shownCells  []string
+}
+
+func (w *workbook) openSheet(name string) (*sheetReader, error) {
+	found, err := w.survey(name)
+	if err != nil {
+		return nil, err
+	}
+
+	rows, err := w.file.Rows(name)
+	if err != nil {
+		return nil, damaged(err)
+	}
+	return &sheetReader{book: w, name: name, survey: found, raw: rows}, nil
+}
+
+func (r *sheetReader) close() {
+	_ = r.raw.Close() // only read
+	if r.formatted != nil {
+		_ = r.formatted.Close()
+	}
+}
+
+func (r *sheetReader) next() (line, error) {
+	if !r.raw.Next() {
+		return line{}, cmp.Or(r.raw.Error(), io.EOF)
+	}
+	r.number++
+
+	texts, err := r.raw.Columns(excelize.Options{RawCellValue: true})
+	if err != nil {
+		return line{}, damaged(err)
+	}
+
+	row := line{number: r.number, cells: make([]cell, len(texts))}
+	for i, text := range texts {
+		switch {
+		case text == "" && r.survey.kind(r.number, i) == uncomputedCell:
+			text = "=…" // a row of formulas is not empty
+		case !r.book.exact:
+			text = plainLineEnds(text)
+		}
+		row.cells[i] = cell{text: text, exact: r.book.exact}
+	}
+	return row, nil
+}
+
+func (r *sheetReader) continues(row line, index int) bool {
+	return r.survey.continues(row.number, index)
+}
+
+func (r *sheetReader) value(row line, index int, as column) (string, error) {
+	text := row.cells[index].trimmed()
+	kind := r.survey.kind(row.number, index)
+
+	switch {
+	case kind == errorCell:
+		return text, errors.New("the formula of this cell has failed")
+	case kind == uncomputedCell:
+		return "", errors.New("the result of this cell's formula was not saved; open the file in a spreadsheet and save it")
+	case kind == booleanCell || kind == formattedCell && as.isText():
+		return r.shown(row.number, index)
+	case !slices.Contains(momentColumns, as):
+		return text, nil
+	}
+
+	if spelled, ok := spellSerial(text, r.book.date1904); ok {
+		return spelled, nil
+	}
+	if kind == formattedCell && (as == colStartTime || as == colEndTime) { // 24:00, or 19.30 with two decimals
+		return r.shown(row.number, index)
+	}
+	return text, nil
+}
+
+// shown returns a cell as a spreadsheet shows it, such as 007 or 100%.
+func (r *sheetReader) shown(number, index int) (text string, err error) {
+	if r.formatted == nil {
+		r.formatted, err = r.book.file.Rows(r.name)
+	}
+
+	for err == nil && r.shownNumber < number && r.formatted.Next() {
+		r.shownNumber++
+		r.shownCells, err = r.formatted.Columns()
+	}
+	if err != nil || r.shownNumber != number || index >= len(r.shownCells) {
+		return "", errors.New("the cell cannot be shown in its format; format it as text")
+	}
+	return cell{text: r.shownCells[index]}.trimmed(), nil
+}
+
+// spellSerial spells the number by which a spreadsheet stores a time of day, or a day of this century
+// with its time.
+func spellSerial(text string, date1904 bool) (string, bool) {
+	const secondsPerDay = 24 * 60 * 60
+
+	serial, err := strconv.ParseFloat(text, 64)
+	if err != nil || !(serial >= 0 && serial < 100_000) {
+		return "", false
+	}
+
+	// A fraction is not exact, so 19:00 may be stored as a moment before it.
+	seconds := int64(math.Round(serial * secondsPerDay))
+	days, clock := seconds/secondsPerDay, time.Duration(seconds%secondsPerDay)*time.Second
+	if days == 0 {
+		return time.Time{}.Add(clock).Format(time.TimeOnly), true
+	}
+
+	date, err := excelize.ExcelDateToTime(float64(days), date1904)
+	switch {
+	case err != nil || days < 10_000:
+		return "", false
+	case clock == 0:
+		return date.Format(time.DateOnly), true
+	}
+	return date.Add(clock).Format(time.DateTime), true
+}
