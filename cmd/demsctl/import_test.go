@@ -1,0 +1,280 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dems/test/testcluster"
+)
+
+// boxOffice runs demsctl against one front end.
+type boxOffice struct {
+	t         *testing.T
+	variables map[string]string
+}
+
+// newBoxOffice returns a cluster at level 1 with the manager TORM2345.
+func newBoxOffice(t *testing.T) *boxOffice { return boxOfficeAt(t, newFrontEnd(t).URL) }
+
+func boxOfficeAt(t *testing.T, url string) *boxOffice {
+	return &boxOffice{t, map[string]string{"DEMS_ENDPOINTS": url, "DEMS_LOG_DIR": "none", "DEMS_USER": "TORM2345"}}
+}
+
+// newRealBoxOffice returns a cluster of one real node at level 2.
+func newRealBoxOffice(t *testing.T) *boxOffice {
+	return boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1}).FrontEnd().URL)
+}
+
+func (b *boxOffice) raised() *boxOffice {
+	b.run(exitDone, "cluster upgrade --yes", "")
+	return b
+}
+
+func (b *boxOffice) as(user string) *boxOffice {
+	other := boxOfficeAt(b.t, b.variables["DEMS_ENDPOINTS"])
+	other.variables["DEMS_USER"] = user
+	return other
+}
+
+func (b *boxOffice) getenv(name string) string { return b.variables[name] }
+
+// run returns standard output and standard error of a command line that must end with a status.
+func (b *boxOffice) run(status int, line, stdin string) (stdout, stderr string) {
+	b.t.Helper()
+
+	var out, complaints strings.Builder
+	got := run(b.t.Context(), splitWords(line), strings.NewReader(stdin), &out, &complaints, b.getenv)
+	if got != status {
+		b.t.Fatalf("%s: exit status %d, want %d\n%s%s", line, got, status, &out, &complaints)
+	}
+	return out.String(), complaints.String()
+}
+
+// expect is run with the whole standard output.
+func (b *boxOffice) expect(status int, line, stdin, want string) {
+	b.t.Helper()
+
+	if got, _ := b.run(status, line, stdin); got != want {
+		b.t.Errorf("%s: got\n%s\nwant\n%s", line, got, want)
+	}
+}
+
+const eventHeader = "eventID,eventType,capacity,title,venue,description,startTime,endTime,opens,closes,offerSeconds\n"
+
+func TestImportComparesWithThePresentState(t *testing.T) {
+	b := newBoxOffice(t).raised()
+	const first = "date,time,seats,title,room,price\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
+	const second = "event,seats,title,room\nTORE040331,40,,Cellar\nTORM050331,,Yoga,\n"
+
+	b.expect(exitDone, "import - --type seminar --capacity 8 --dry-run", first,
+		`row 2: would create seminar/TORE040331 (Tuesday, 4 March 2031, evening): `+
+			`capacity 30, title "Jazz", venue "Hall", startTime 19:00
+row 3: would create seminar/TORM050331 (Wednesday, 5 March 2031, morning): capacity 8, title "Yoga", startTime 09:00
+Dry run, nothing was sent. It would be: 2 created.
+`)
+	stdout, stderr := b.run(exitDone, "import - --type seminar --capacity 8", first)
+	if stdout != "Imported: 2 created.\n" || stderr != "demsctl: ignoring columns: \"price\"\n" {
+		t.Errorf("got %q and %q", stdout, stderr)
+	}
+	b.expect(exitDone, "import - --type seminar --capacity 99", first, "Imported: 2 unchanged.\n")
+
+	b.expect(exitDone, "import - --type seminar --dry-run", second,
+		`row 2: would update seminar/TORE040331 (Tuesday, 4 March 2031, evening): `+
+			`capacity 30 -> 40, venue "Hall" -> "Cellar"
+Dry run, nothing was sent. It would be: 1 updated, 1 unchanged.
+`)
+	b.expect(exitDone, "import - --type seminar", second, "Imported: 1 updated, 1 unchanged.\n")
+	b.expect(exitDone, "export events seminar/TORE040331", "",
+		eventHeader+"TORE040331,seminar,40,Jazz,Cellar,,19:00,,,,\n")
+}
+
+func TestImportSendsNothingOfAFileWithProblems(t *testing.T) {
+	b := newBoxOffice(t)
+	const good = "event,type,seats\nTORM040331,seminar,3\n"
+
+	for input, want := range map[string]string{
+		good + "TORM050331,seminar,lots\n": `row 3, column seats, value "lots": write a whole number`,
+		good + "TORM040331,Seminars,4\n":   `row 3, column event, value "TORM040331": row 2 is for seminar/TORM040331`,
+		good + "TORM050331,seminar,\n":     `row 3, column seats: the event is new and needs a number of seats`,
+		good + "VANM050331,seminar,1\n":    `row 3, column event, value "VANM050331": there is no city VAN`,
+
+		"date,slot,type,seats\n03/04/2031,morning,seminar,3\n":       "--date-order",
+		"date,slot,type,seats,city\n2031-03-04,m,seminar,3,Berlin\n": `row 2, column city, value "Berlin"`,
+
+		`{"op":"addEvent","eventID":"TORM040331","eventType":"seminar","capacity":3}` + "\n\n{\"op\"": "line 3",
+	} {
+		_, stderr := b.run(exitUsage, "import -", input)
+		wantText(t, stderr, want)
+	}
+	b.expect(exitDone, "export events", "", eventHeader)
+}
+
+func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
+	b := newBoxOffice(t)
+	const events = "date;slot;city;type;seats\n4 March 2031;morning;Montréal;seminar;5\n4 March 2031;morning;;seminar;2\n"
+
+	for _, line := range []string{"import - --dry-run", "import -"} {
+		stdout, _ := b.run(exitRefused, line, events)
+		wantText(t, stdout, "row 2: refused seminar/MTLM040331: forbidden_city: ")
+		wantText(t, stdout, ": 1 created, 1 refused.\n")
+	}
+
+	const bookings = "customer,event\nTORC0003,TORM040331\nTORC0001,TORM040331\nTORC0002,TORM040331\n"
+	stdout, stderr := b.run(exitRefused, "import - --type seminar -o json", bookings)
+
+	var report struct {
+		importCounts
+		Complete bool
+		Rows     []struct {
+			Row              int
+			CustomerID, Code string
+		}
+	}
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
+		t.Fatalf("%v in %s", err, stdout)
+	}
+	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1} true [{4 TORC0002 event_full}]}" || stderr != "" {
+		t.Errorf("got %s and %q", got, stderr)
+	}
+
+	_, stderr = b.as("TORC0001").run(exitRefused, "import -", events)
+	wantText(t, stderr, "Only managers import events.")
+}
+
+func TestImportOfBookingsCanBeRepeated(t *testing.T) {
+	b := newBoxOffice(t)
+	b.run(exitDone, "event add seminar/TORM040331 --capacity 5", "")
+	b.as("MTLM0001").run(exitDone, "event add seminar/MTLM040331 --capacity 5", "")
+	const bookings = "customer,event\nTORC0002,seminar/TORM040331\nTORC0001,seminar/TORM040331\n" +
+		"TORC0001,seminar/MTLM040331\nTORC0002,seminar/TORM040331\n"
+
+	b.expect(exitDone, "import -", bookings, "Imported: 3 booked, 1 unchanged.\n")
+	b.expect(exitDone, "import -", bookings, "Imported: 4 unchanged.\n")
+
+	b.as("TORC0002").run(exitDone, "cancel TORM040331", "")
+	b.expect(exitDone, "import - --dry-run", bookings,
+		"row 2: would book seminar/TORM040331 for TORC0002 (Tuesday, 4 March 2031, morning)\n"+
+			"Dry run, nothing was sent. It would be: 1 booked, 3 unchanged.\n")
+	b.expect(exitDone, "import -", bookings, "Imported: 1 booked, 3 unchanged.\n")
+	b.expect(exitDone, "export bookings", "",
+		"customerID,eventID,eventType\nTORC0001,TORM040331,seminar\nTORC0002,TORM040331,seminar\n")
+}
+
+func TestImportOfLinesRepeatsOnlyUnderTheirKeys(t *testing.T) {
+	b := newBoxOffice(t)
+	const lines = `{"op":"addEvent","eventID":"TORM040331","eventType":"seminar","capacity":3,"key":"a"}
+{"op":"bookEvent","customerID":"TORC0001","eventID":"TORM040331","eventType":"seminar"}
+{"op":"getBookingSchedule","customerID":"TORC0001"}
+`
+	b.expect(exitDone, "import -", lines, "Imported: 1 created, 1 booked, 1 done.\n")
+
+	stdout, _ := b.run(exitRefused, "import -", lines)
+	wantText(t, stdout, "line 2: refused seminar/TORM040331 for TORC0001: already_booked: ")
+	wantText(t, stdout, "Imported: 1 done, 1 unchanged, 1 refused.\n")
+}
+
+func TestImportOfDetailsAtLevel1NamesTheUpgrade(t *testing.T) {
+	stdout, _ := newBoxOffice(t).run(exitRefused, "import - --type seminar --capacity 3",
+		"event,title\nTORM040331,Jazz\nTORA040331,\n")
+
+	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
+	wantText(t, stdout, "Imported: 1 created, 1 refused.\n")
+}
+
+// manyEvents returns a table with more events than import asks for one by one.
+func manyEvents() string {
+	table := "date,slot\n"
+	for day := range fewEvents {
+		table += fmt.Sprintf("%d-03-04,morning\n%[1]d-03-04,evening\n", 2031+day)
+	}
+	return table
+}
+
+func TestImportOfManyEventsComparesThemAll(t *testing.T) {
+	t.Parallel()
+
+	for level, b := range []*boxOffice{newBoxOffice(t), newRealBoxOffice(t)} {
+		t.Logf("level %d", level+1)
+
+		b.expect(exitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 64 created.\n")
+		b.run(exitDone, "event add seminar/TORE040340 --capacity 4", "")
+		b.expect(exitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 1 updated, 63 unchanged.\n")
+	}
+}
+
+// batchStopper fails every batch stream before it is sent.
+type batchStopper struct{ stop context.CancelFunc }
+
+func (s batchStopper) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Path == "/v1/batch" {
+		s.stop()
+		return nil, context.Canceled
+	}
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+func TestInterruptedImportSaysHowToGoOn(t *testing.T) {
+	b := newBoxOffice(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+
+	var output strings.Builder
+	p := &program{
+		stdin: strings.NewReader(manyEvents()), stdout: &output, stderr: &output, getenv: b.getenv,
+		transport: batchStopper{stop},
+	}
+	status := exitStatus(p.execute(ctx, newRoot(p), splitWords("import - --type seminar --capacity 3")))
+
+	if status < exitUnavailable || strings.Contains(output.String(), "--idempotency-key") {
+		t.Errorf("exit status %d\n%s", status, &output)
+	}
+	wantText(t, output.String(), "Not finished: ")
+	wantText(t, output.String(), "The import stopped at row 2. The same command does the rest.")
+}
+
+func TestImportShowsProgressOnATerminal(t *testing.T) {
+	var stdout, stderr strings.Builder
+	p := &program{
+		stdin: strings.NewReader(manyEvents()), stdout: &stdout, stderr: &stderr, getenv: newBoxOffice(t).getenv,
+		chatty: true,
+	}
+	if err := p.execute(t.Context(), newRoot(p), splitWords("import - --type seminar --capacity 3")); err != nil {
+		t.Fatal(err)
+	}
+
+	wantText(t, stderr.String(), "\rdemsctl: 64 of 64 rows (100%)")
+	if !strings.HasSuffix(stderr.String(), " \r") {
+		t.Errorf("the progress is not erased: %q", stderr.String())
+	}
+}
+
+// TestSheetExamples runs the examples of import and export, which need files and a shell's redirection.
+func TestSheetExamples(t *testing.T) {
+	programme, err := filepath.Abs("../../examples/programme.csv")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	if err := os.Symlink(programme, "programme.csv"); err != nil {
+		t.Fatal(err)
+	}
+
+	b := newRealBoxOffice(t)
+	b.run(exitDone, "event add seminar/TORM100519 --capacity 3", "")
+
+	commands := new(program).sheetCommands()
+	for _, command := range append(commands, commands[1].Commands()...) {
+		for example := range strings.Lines(command.Example) {
+			line, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(example), "demsctl "), " > ")
+			if stdout, _ := b.run(exitDone, line, ""); stdout == "" {
+				t.Errorf("%s prints nothing", line)
+			}
+		}
+	}
+}
