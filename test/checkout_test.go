@@ -1,0 +1,50 @@
+//go:build linux
+
+package test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// TestCheckoutExample imports the example programme and sells its event with two seats.
+func TestCheckoutExample(t *testing.T) {
+	t.Parallel()
+
+	checkout := filepath.Join(t.TempDir(), "checkout")
+	if output, err := exec.Command("go", "build", "-o", checkout, "../examples/checkout").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	c := startDev(t, t.TempDir())
+
+	const event = "seminar/TORE040331"
+	manager := func(arguments ...string) []string {
+		return append([]string{demsctl(), "--endpoint", c.url, "--user", "TORM0001", "--log-dir", "none"}, arguments...)
+	}
+	buy := func(order, customer string, more ...string) []string {
+		return append([]string{checkout, "-endpoint", c.url, "-event", event, "-order", order, "-customer", customer},
+			more...)
+	}
+	const sold = `^held until \S+\npaid\nbooked\nticket sent for change \d+\.\d+\n$`
+
+	for _, step := range []struct {
+		command []string
+		status  int
+		output  string
+	}{
+		{manager("import", "../examples/programme.csv"), 0, `^Imported: 6 created\.\n$`},
+		{buy("1", "TORC0001"), 0, sold},
+		{buy("1", "TORC0001"), 0, sold}, // as after a crash
+		{buy("2", "TORC0002", "-decline"), 1, `^held until \S+\nthe card was declined\n$`},
+		{buy("3", "MTLC0003"), 0, sold}, // the released seat
+		{buy("4", "TORC0004"), 1, `^no seat: event_full`},
+		{manager("export", "bookings", event), 0, `^customerID,eventID,eventType\nTORC0001,\S+\nMTLC0003,\S+\n$`},
+	} {
+		got := runProgram(t, step.command[0], step.command[1:]...)
+		if got.status != step.status || !regexp.MustCompile(step.output).MatchString(got.stdout+got.stderr) {
+			t.Fatalf("%q: %v\nwant status %d and %s", step.command, got, step.status, step.output)
+		}
+	}
+}
