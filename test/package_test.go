@@ -129,6 +129,8 @@ func TestDebianPackage(t *testing.T) {
 		response.Body.Close()
 		expectMetrics(t, page, err, `dems_node_incidents_total{kind="conviction"} 0`)
 	}
+
+	c.expectPackagedRelay(file)
 }
 
 func expectMetrics(t *testing.T, page []byte, err error, series ...string) {
