@@ -29,7 +29,7 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 	dst = append(dst, dems.Left.String()...)
 	dst = command.Event.AppendText(append(dst, `","text":"Sales of `...))
 	dst = strconv.AppendInt(append(dst, " have closed; "...), int64(len(f.Effects)), 10)
-	return append(dst, " waits ended.\"}}\n"...)
+	return append(dst, " left the waiting list.\"}}\n"...)
 }
 
 // AppendOperationRecord appends the line that city logs have for an operation, which may be a read.

@@ -11,7 +11,8 @@ import (
 
 // TestAttributes finds the fields by reflection, so it covers a new one without a change.
 func TestAttributes(t *testing.T) {
-	h, command := newHarness(t), draw.Example(t, dems.AddEvent)
+	h, command := boxOfficeHarness(t), draw.Example(t, dems.AddEvent)
+	command.Patch = dems.NewPatch(dems.Details{Title: "Jazz"})
 	h.want(dems.OK, command)
 	_, added := h.machine.find(command.Event)
 
@@ -24,14 +25,14 @@ func TestAttributes(t *testing.T) {
 	}
 
 	for field := range reflect.TypeFor[attributes]().Fields() {
-		without := event{version: added.version, key: added.key, attributes: added.attributes}
+		without := event{version: added.version, captioned: added.captioned, key: added.key, attributes: added.attributes}
 		address := reflect.ValueOf(&without.attributes).Elem().FieldByIndex(field.Index).Addr()
 		reflect.NewAt(field.Type, address.UnsafePointer()).Elem().SetZero() // the field is unexported
 
 		switch {
 		case without.attributes == added.attributes:
 			t.Errorf("attributes.with or draw.ExampleRequest lacks %s", field.Name)
-		case without.hash() == added.hash():
+		case without.recompute(0) == added.recompute(0):
 			t.Errorf("event.hash lacks %s", field.Name)
 		case without.view() == added.view():
 			t.Errorf("event.view lacks %s", field.Name)
@@ -48,7 +49,7 @@ func TestAttributes(t *testing.T) {
 	}
 
 	_, restored := machine.find(command.Event)
-	if restored.attributes != added.attributes {
+	if !reflect.DeepEqual(restored.attributes, added.attributes) {
 		t.Errorf("attributeFields stores %+v as %+v", added.attributes, restored.attributes)
 	}
 }

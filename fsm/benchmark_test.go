@@ -23,6 +23,7 @@ type workload struct {
 	number  uint64 // of the next batch
 	booking int
 	keys    bool
+	level2  bool
 }
 
 const workloadSession = 7
@@ -72,6 +73,10 @@ func (w *workload) open(b testing.TB, m *Machine, bookings int) {
 	w.index++
 	mustApply(b, m, w.index, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
 		Registration: cluster.Registration{ID: "fe1", Session: workloadSession}}))
+	if w.level2 {
+		w.change(b, m, raiseOf(""))
+	}
+
 	rounds := bookings/(10_000*len(w.cities)) + 1
 	if rounds > workloadRounds {
 		b.Fatalf("%d rounds are more than there are months", rounds)
@@ -136,8 +141,9 @@ func countBookings(m *Machine) int {
 	return count
 }
 
-func benchmarkApply(b *testing.B, batch int, keys bool) {
-	m, w := New(dems.DefaultCities()), newWorkload(keys)
+func benchmarkApply(b *testing.B, batch int, w workload) {
+	m := New(dems.DefaultCities())
+	w.cities = m.Cities()
 	w.open(b, m, b.N+batch)
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -165,8 +171,14 @@ func benchmarkApply(b *testing.B, batch int, keys bool) {
 
 func BenchmarkApplyBooking(b *testing.B) {
 	for _, batch := range []int{1, 64, cluster.MaxBatchCommands} {
-		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) { benchmarkApply(b, batch, false) })
-		b.Run(fmt.Sprintf("batch=%d/keys", batch), func(b *testing.B) { benchmarkApply(b, batch, true) })
+		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) { benchmarkApply(b, batch, workload{}) })
+		b.Run(fmt.Sprintf("batch=%d/keys", batch), func(b *testing.B) { benchmarkApply(b, batch, workload{keys: true}) })
+		b.Run(fmt.Sprintf("batch=%d/level2", batch), func(b *testing.B) {
+			benchmarkApply(b, batch, workload{level2: true})
+		})
+		b.Run(fmt.Sprintf("batch=%d/keys,level2", batch), func(b *testing.B) {
+			benchmarkApply(b, batch, workload{keys: true, level2: true})
+		})
 	}
 }
 
@@ -286,11 +298,12 @@ func BenchmarkRemoval(b *testing.B) {
 // BenchmarkMemory reports the live heap of a machine with a million bookings, without and with a
 // million keys, and the resident memory of the process after filling it.
 func BenchmarkMemory(b *testing.B) {
-	for _, keys := range []bool{false, true} {
-		b.Run(fmt.Sprintf("keys=%t", keys), func(b *testing.B) {
+	for _, kind := range []workload{{}, {keys: true}, {keys: true, level2: true}} {
+		b.Run(fmt.Sprintf("keys=%t,level2=%t", kind.keys, kind.level2), func(b *testing.B) {
 			for b.Loop() {
 				before := liveHeap()
-				m, w := New(dems.DefaultCities()), newWorkload(keys)
+				m, w := New(dems.DefaultCities()), newWorkload(kind.keys)
+				w.level2 = kind.level2
 				w.fill(b, m, millionBookings)
 				resident := residentBytes(b)
 				b.ReportMetric(float64(liveHeap()-before)/(1<<20), "live-MiB")

@@ -9,20 +9,25 @@ import (
 	"dems/test/draw"
 )
 
-// exampleStates returns machines in which the event of draw.Example is missing, is free, and is booked
-// by its customer. Every example succeeds in at least one of them.
+// exampleStates returns machines in which the event of draw.Example is missing and is free, and in which
+// its customer holds, has booked and waits for it. Every example succeeds in at least one of them.
 func exampleStates(t *testing.T) []*harness {
 	steps := []dems.Command{
 		add("MTLM0001", "conference", "MTLA110519", 2),
 		add("OTWM0001", "tradeshow", "OTWE120519", 2),
 		book("MTLC0002", "tradeshow", "OTWE120519"),
 		add("TORM0001", "seminar", "TORM100519", 2),
+		holdSeat("MTLC0002", show, 60),
 		book("MTLC0002", "seminar", "TORM100519"),
+		cancel("MTLC0002", "seminar", "TORM100519"),
+		add("TORM0001", "seminar", "TORM100519", 1),
+		book("TORC0001", "seminar", "TORM100519"),
+		own(dems.JoinWaitlist, "MTLC0002", show),
 	}
 
 	var states []*harness
 	for last := range steps {
-		h := newHarness(t)
+		h := boxOfficeHarness(t)
 		for _, step := range steps[:last+1] {
 			h.want(dems.OK, step)
 		}
@@ -31,11 +36,11 @@ func exampleStates(t *testing.T) []*harness {
 	return states
 }
 
-// size returns the number of events and bookings.
+// size returns the number of events, bookings, holds and waits.
 func (h *harness) size() (records int) {
 	for _, eventType := range dems.EventTypes {
 		for _, e := range h.machine.list(eventType) {
-			records += 1 + int(e.Booked)
+			records += 1 + int(e.Booked+e.Held+e.Waiting)
 		}
 	}
 	return records
@@ -60,6 +65,7 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 	described := command.Op.Describe()
 	found := func() bool { return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK }
 
+	_, held := h.machine.customer(command.Customer).hold(command.Event) // a booking takes its place
 	sizeBefore, foundBefore := h.size(), found()
 	result := h.do(command)[0]
 	growth, foundAfter := h.size()-sizeBefore, found()
@@ -69,7 +75,7 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 
 	holds := map[dems.Effect]bool{
 		dems.Reads:         growth == 0 && result.Outcome == dems.NoOutcome,
-		dems.Adds:          growth > 0 && foundAfter,
+		dems.Adds:          (growth > 0 || held) && foundAfter,
 		dems.AddsOrChanges: (growth > 0) != foundBefore && foundAfter,
 		dems.Changes:       growth == 0 && result.Outcome != dems.NoOutcome,
 		dems.Removes:       growth < 0 && foundBefore,

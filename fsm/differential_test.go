@@ -44,7 +44,7 @@ func (c *comparison) enough() {
 		}
 	}
 	for _, op := range dems.Ops() {
-		if !c.succeeded[op] {
+		if !c.succeeded[op] && op.Describe().Level <= 1 {
 			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
 		}
 	}
@@ -76,6 +76,17 @@ type comparison struct {
 	operations, replays, checked int
 	codes                        map[dems.Code]int
 	succeeded                    map[dems.Op]bool
+	watched                      map[dems.Command]version // queries that are asked after every step
+	looked                       uint64                   // the index at which they were
+
+	// Level 2.
+
+	confirmed time.Time      // of the voters' clocks
+	script    []dems.Command // the next batch, if it is not random
+	facts     []cluster.Fact // that the model expects of the entry
+	follower  *follower
+	archive   *archive
+	happened  map[string]int
 }
 
 type cityLog struct {
@@ -102,9 +113,10 @@ func newComparison(t *testing.T, seed uint64) *comparison {
 		t: t, random: rand.New(rand.NewPCG(seed, 1)), model: newModel(comparedKeys), now: testTime,
 		first: New(dems.DefaultCities()), second: New(dems.DefaultCities()),
 		logs: map[dems.City]cityLog{}, seen: map[dems.Command]version{}, codes: map[dems.Code]int{},
-		succeeded: map[dems.Op]bool{},
+		succeeded: map[dems.Op]bool{}, watched: map[dems.Command]version{},
 	}
-	c.first.limits.keys, c.second.limits.keys = comparedKeys, comparedKeys
+	c.limit(c.first)
+	c.limit(c.second)
 	c.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: testSession}})
 	return c
 }
@@ -143,11 +155,16 @@ func (c *comparison) step() {
 	for i := range commands {
 		commands[i] = c.command()
 	}
+	if c.script != nil {
+		commands, c.script = c.script, nil
+	}
+
 	c.batch++
-	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
-		Session: testSession, Number: c.batch, Commands: commands,
-	}})
+	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: commands}
+	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stampOf(&batch)})
 	c.compareResults(commands, applied.Results)
+	c.compareFacts(applied)
+	c.compareVersions()
 	c.compareLogs(applied.Records)
 	c.compareQueries()
 	c.compareBookings()
@@ -161,6 +178,13 @@ func (c *comparison) step() {
 		c.proposeAgain(applied)
 	}
 	c.handleSnapshots()
+
+	if c.model.raised {
+		c.compareWaitlist()
+		c.passTime()
+		c.compareVersions()
+		c.trim()
+	}
 }
 
 func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
@@ -180,6 +204,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 		if !reflect.DeepEqual(results[i], want) {
 			c.t.Fatalf("at %d, command %d: %+v\ngives %+v\nbut by the model %+v", c.index, i, commands[i], results[i], want)
 		}
+		c.expectFact(i, &commands[i], want)
 		c.operations++
 		c.codes[want.Code]++
 		c.answered(commands[i].Op, want.Code)
@@ -294,6 +319,9 @@ func (c *comparison) comparePages() {
 	if c.random.IntN(2) == 0 {
 		browse.From, browse.Until = c.event().ID.Date, c.event().ID.Date
 	}
+	if c.model.raised && c.random.IntN(2) == 0 {
+		browse.Query = c.word("JAZZ", "café", "all", "One")
+	}
 	if c.random.IntN(20) == 0 {
 		if c.picture != nil && !reflect.DeepEqual(c.picture.Browse(&c.browse), c.page) {
 			c.t.Fatalf("the picture at %d changed by %d", c.picture.Index(), c.index)
@@ -315,7 +343,7 @@ func (c *comparison) proposeAgain(last Applied) {
 	c.t.Helper()
 	c.index++
 	again := c.applyData(c.last)
-	if !bytes.Equal(again.Results, last.Results) || len(again.Records) != 0 {
+	if !bytes.Equal(again.Results, last.Results) || len(again.Records)+len(again.Facts) != 0 {
 		c.t.Fatalf("batch %d proposed again gave other results, or %d records", last.Batch, len(again.Records))
 	}
 }
@@ -332,7 +360,7 @@ func (c *comparison) handleSnapshots() {
 			if err != nil {
 				c.t.Fatal(err)
 			}
-			restored.limits.keys = comparedKeys
+			c.limit(restored)
 			c.second = restored
 		}
 	}

@@ -19,6 +19,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(whole)
 	f.Add(snapshotBytes(f, raisedHarness(f).machine.Snapshot()))
 	f.Add(snapshotBytes(f, New(dems.DefaultCities()).Snapshot()))
+	f.Add(snapshotBytes(f, boxOfficeMachine(f).Snapshot()))
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte(snapshotMagic))
 	for _, at := range []int{20, 60, 100, 200, 300, 500, len(whole) - 40} {
@@ -79,35 +80,53 @@ func FuzzApply(f *testing.F) {
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: smallMachine(f).BackupID()}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("n1 n2 n3 n4 n5")}))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		m := smallMachine(t)
-		index := m.Index()
-		before := m.Digest()
-		for _, entry := range [][]byte{data, withChecksum(data)} {
-			index++
-			applied, err := m.Apply(index, entry)
-			if err != nil {
-				foreign := errors.Is(err, errOtherBackup) || errors.Is(err, cluster.ErrNewer)
-				if !errors.Is(err, cluster.ErrMalformed) && !foreign || m.Digest() != before {
-					t.Fatalf("refused with %v", err)
-				}
-				continue
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, smallMachine(t), data) })
+}
+
+// FuzzApplyAtLevel2 is FuzzApply for a machine with holds, a waiting list and a history.
+func FuzzApplyAtLevel2(f *testing.F) {
+	for _, command := range []dems.Command{
+		put(show, 3, dems.Details{Venue: "Hall", Opens: testTime}), holdSeat("MTLC0001", show, 5),
+		own(dems.ReleaseHold, "TORC0001", show), own(dems.JoinWaitlist, "MTLC0001", show),
+		own(dems.LeaveWaitlist, "TORC0002", show), remove("TORM0001", "seminar", "TORM100519", dems.Rebook),
+	} {
+		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k")}}
+		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
+	}
+
+	late := cluster.Time{AtLeast: testTime.Add(40 * day), AtMost: testTime.Add(41 * day)}
+	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: late}))
+	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(late.AtLeast)}))
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, boxOfficeMachine(t), data) })
+}
+
+func tryEntry(t *testing.T, m *Machine, data []byte) {
+	index := m.Index()
+	before := m.Digest()
+	for _, entry := range [][]byte{data, withChecksum(data)} {
+		index++
+		applied, err := m.Apply(index, entry)
+		if err != nil {
+			foreign := errors.Is(err, errOtherBackup) || errors.Is(err, cluster.ErrNewer)
+			if !errors.Is(err, cluster.ErrMalformed) && !foreign || m.Digest() != before {
+				t.Fatalf("refused with %v", err)
 			}
-			before = applied.StateDigest
-			if m.Recompute() != before || m.Digest() != before {
-				t.Fatal("the digest is not that of the records")
-			}
-			if err := m.CheckInvariants(); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := cluster.DecodeResults(applied.Results); err != nil && applied.Kind == cluster.BatchEntry {
-				t.Fatal(err)
-			}
+			continue
 		}
-		if restored := restoredFrom(t, m); restored.Digest() != before {
-			t.Fatal("restored, it is another state")
+		before = applied.StateDigest
+		if m.Recompute() != before || m.Digest() != before {
+			t.Fatal("the digest is not that of the records")
 		}
-	})
+		if err := m.CheckInvariants(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := cluster.DecodeResults(applied.Results); err != nil && applied.Kind == cluster.BatchEntry {
+			t.Fatal(err)
+		}
+	}
+	if restored := restoredFrom(t, m); restored.Digest() != before {
+		t.Fatal("restored, it is another state")
+	}
 }
 
 // withChecksum returns an entry with its last four bytes replaced by the right checksum.

@@ -18,6 +18,8 @@ type harness struct {
 	batch   uint64
 	now     time.Time
 	last    Applied
+	stamped bool          // batches have the time
+	doubt   time.Duration // between the bounds of a stamp
 }
 
 const testSession = 7
@@ -61,7 +63,7 @@ func (h *harness) registerFrontEnd(id string, session uint64) string {
 // propose applies a batch under a number.
 func (h *harness) propose(session, number uint64, commands ...dems.Command) ([]dems.Result, Applied) {
 	h.t.Helper()
-	applied := h.apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
+	applied := h.apply(cluster.Entry{Kind: cluster.BatchEntry, Time: h.stamp(), Batch: cluster.Batch{
 		Session: session, Number: number, Commands: commands,
 	}})
 	if applied.ResultDigest != cluster.DigestOf(applied.Results) || applied.Session != session || applied.Batch != number {

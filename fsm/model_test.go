@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -18,11 +19,20 @@ type model struct {
 	keys     []modelKey            // in log order
 	now      time.Time             // log time
 	maxKeys  int
+
+	raised          bool
+	revision        uint64
+	holds           []dems.Hold
+	waits           []modelBooking
+	atLeast, atMost time.Time
+	effects         []dems.SeatEffect // of the last step
 }
 
 type modelEvent struct {
 	key      dems.EventKey
 	capacity uint32
+	revision uint64
+	details  dems.Details
 }
 
 type modelBooking struct {
@@ -31,6 +41,7 @@ type modelBooking struct {
 }
 
 type modelKey struct {
+	owner   string // "" at level 1
 	user    dems.UserID
 	key     string
 	request dems.Command // without key and time
@@ -45,13 +56,16 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	if command.Time.After(m.now) {
 		m.now = command.Time
 	}
-	changes := slices.Contains([]string{"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent"}, command.Op.String())
+	changes := slices.Contains([]string{
+		"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent", "holdSeat", "releaseHold", "joinWaitlist",
+		"leaveWaitlist",
+	}, command.Op.String())
 	request := command
 	request.Key, request.Time = "", time.Time{}
 	if changes && command.Key != "" {
 		for _, known := range m.keys {
 			if known.user == command.By && known.key == command.Key {
-				if known.request != request {
+				if !reflect.DeepEqual(known.request, request) {
 					return dems.Result{Code: dems.IdempotencyKeyReused, Sequence: index}
 				}
 				replayed := known.result
@@ -66,9 +80,13 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 		result = dems.Result{Code: result.Code, Sequence: index}
 	}
 	if changes && command.Key != "" {
-		m.keys = append(m.keys, modelKey{command.By, command.Key, request, result, m.now})
+		owner := ""
+		if m.raised {
+			owner = command.By.String()
+		}
+		m.keys = append(m.keys, modelKey{owner, command.By, command.Key, request, result, m.now})
 		if len(m.keys) > m.maxKeys {
-			m.keys = m.keys[1:]
+			m.forgetKey()
 		}
 	}
 	return result
@@ -86,7 +104,7 @@ func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 func (m *model) execute(c dems.Command) dems.Result {
 	manager := c.By.String()[3] == 'M'
 	switch c.Op.String() {
-	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval":
+	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval", "listWaitlist":
 		if !manager {
 			return refused(dems.ForbiddenRole)
 		}
@@ -96,9 +114,17 @@ func (m *model) execute(c dems.Command) dems.Result {
 		}
 	}
 	switch c.Op {
-	case dems.AddEvent, dems.RemoveEvent, dems.ListBookings, dems.PreviewRemoval:
+	case dems.AddEvent, dems.RemoveEvent, dems.ListBookings, dems.PreviewRemoval, dems.ListWaitlist:
 		if c.By.String()[:3] != c.Event.ID.String()[:3] {
 			return refused(dems.ForbiddenCity)
+		}
+		if !m.meets(c) {
+			return refused(dems.PreconditionFailed)
+		}
+		if c.Op == dems.ListWaitlist {
+			result := m.seats(c.Event)
+			result.Seats, result.Waits = nil, m.line(c.Event)
+			return result
 		}
 		if c.Op == dems.AddEvent {
 			return m.add(c)
@@ -113,10 +139,9 @@ func (m *model) execute(c dems.Command) dems.Result {
 		}
 		return m.remove(c)
 	case dems.BookEvent:
-		if code := m.bookable(m.bookings, c.Customer, c.Event); code != dems.OK {
+		if code := m.take(c, m.bookings); code != dems.OK {
 			return refused(code)
 		}
-		m.bookings = append(m.bookings, modelBooking{c.Customer, c.Event})
 		return dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer}
 	case dems.GetBooking:
 		result := m.clone().cancel(c)
@@ -127,7 +152,15 @@ func (m *model) execute(c dems.Command) dems.Result {
 	case dems.SwapEvent:
 		return m.swap(c)
 	case dems.GetBookingSchedule:
-		return dems.Result{Customer: c.Customer, Bookings: m.schedule(c.Customer)}
+		return m.agenda(c.Customer)
+	case dems.HoldSeat:
+		return m.holdSeat(c)
+	case dems.ReleaseHold:
+		return m.releaseHold(c)
+	case dems.JoinWaitlist:
+		return m.joinWaitlist(c)
+	case dems.LeaveWaitlist:
+		return m.leaveWaitlist(c)
 	case dems.GetEvent:
 		if e, found := m.events[c.Event.String()]; found {
 			return dems.Result{Event: m.view(e)}
@@ -138,38 +171,46 @@ func (m *model) execute(c dems.Command) dems.Result {
 }
 
 func (m *model) view(e modelEvent) dems.EventView {
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: uint32(len(without(m.bookings, func(b modelBooking) bool {
-		return b.event != e.key
-	})))}
+	view := dems.EventView{Key: e.key, Capacity: e.capacity, Revision: e.revision, Waiting: uint32(len(m.line(e.key)))}
+	for _, b := range m.bookings {
+		if b.event == e.key {
+			view.Booked++
+		}
+	}
+	for _, h := range m.holds {
+		if h.Event == e.key {
+			view.Held++
+		}
+	}
+
+	if e.details != (dems.Details{}) {
+		view.Details = &e.details
+	}
+	return view
 }
 
 func without(bookings []modelBooking, unwanted func(modelBooking) bool) []modelBooking {
 	return slices.DeleteFunc(slices.Clone(bookings), unwanted)
 }
 
-// bookable judges a booking on the bookings given: existence, duplicate, capacity, monthly limit.
-func (m *model) bookable(bookings []modelBooking, customer dems.UserID, event dems.EventKey) dems.Code {
+// bookable judges a booking on the bookings given: existence, duplicate, window, capacity, monthly limit.
+func (m *model) bookable(bookings []modelBooking, customer dems.UserID, event dems.EventKey, manager bool) dems.Code {
 	e, found := m.events[event.String()]
 	if !found {
 		return dems.EventNotFound
 	}
-	seats, foreign, duplicate := 0, 0, false
-	for _, b := range bookings {
-		if b.event == event {
-			seats++
-			duplicate = duplicate || b.customer == customer
-		}
-		if b.customer == customer && b.event.ID.String()[:3] != customer.String()[:3] &&
-			b.event.ID.String()[6:] == event.ID.String()[6:] { // mmyy
-			foreign++
-		}
-	}
+
+	seats := without(m.taken(bookings), func(b modelBooking) bool { return b.event != event })
 	switch {
-	case duplicate:
+	case slices.Contains(bookings, modelBooking{customer, event}):
 		return dems.AlreadyBooked
-	case seats >= int(e.capacity):
+	case m.holdOf(customer, event) >= 0:
+		return dems.AlreadyHeld
+	case !manager && !m.onSale(e):
+		return dems.SalesClosed
+	case len(seats) >= int(e.capacity):
 		return dems.EventFull
-	case foreign >= 3 && event.ID.String()[:3] != customer.String()[:3]:
+	case m.atLimit(bookings, customer, event):
 		return dems.MonthlyLimit
 	}
 	return dems.OK
@@ -177,11 +218,26 @@ func (m *model) bookable(bookings []modelBooking, customer dems.UserID, event de
 
 func (m *model) add(c dems.Command) dems.Result {
 	e, found := m.events[c.Event.String()]
-	if found && m.view(e).Booked > c.Capacity {
+	e.key, e.details = c.Event, c.Patch.Apply(e.details)
+	if c.Capacity != 0 {
+		e.capacity = c.Capacity
+	}
+
+	switch view, d := m.view(e), e.details; {
+	case e.capacity == 0:
+		return refused(dems.InvalidCapacity)
+	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes):
+		return refused(dems.MalformedRequest)
+	case view.Booked+view.Held > e.capacity:
 		return refused(dems.CapacityBelowBooked)
 	}
-	e = modelEvent{c.Event, c.Capacity}
+
+	if m.raised {
+		m.revision++
+		e.revision = m.revision
+	}
 	m.events[c.Event.String()] = e
+	m.settle(c.Event)
 	if found {
 		return dems.Result{Outcome: dems.Updated, Event: m.view(e)}
 	}
@@ -194,10 +250,11 @@ func (m *model) remove(c dems.Command) dems.Result {
 		return refused(dems.EventNotFound)
 	}
 	result := dems.Result{Outcome: dems.Removed, Event: m.view(e)}
-	if result.Event.Booked > 0 && c.Bookings.String() == "refuse" {
+	if result.Event.Booked+result.Event.Held > 0 && c.Bookings.String() == "refuse" {
 		return refused(dems.HasBookings)
 	}
 	delete(m.events, c.Event.String())
+	result.Released = m.endClaims(c.Event)
 	events := m.list(c.Event.Type)
 	for _, b := range slices.Clone(m.bookings) {
 		if b.event != c.Event {
@@ -208,7 +265,8 @@ func (m *model) remove(c dems.Command) dems.Result {
 		if c.Bookings.String() == "rebook" {
 			for _, later := range events {
 				inCity := later.Key.ID.String()[:3] == c.Event.ID.String()[:3]
-				if inCity && chronological(later.Key) > chronological(c.Event) && m.bookable(m.bookings, b.customer, later.Key) == dems.OK {
+				follows := chronological(later.Key) > chronological(c.Event)
+				if inCity && follows && m.bookable(m.bookings, b.customer, later.Key, false) == dems.OK {
 					m.bookings = append(m.bookings, modelBooking{b.customer, later.Key})
 					affected.Outcome, affected.Event = dems.Rebooked, later.Key
 					break
@@ -222,7 +280,10 @@ func (m *model) remove(c dems.Command) dems.Result {
 
 // clone returns a copy whose events and bookings can be changed.
 func (m *model) clone() *model {
-	return &model{events: maps.Clone(m.events), bookings: slices.Clone(m.bookings)}
+	copied := *m
+	copied.events, copied.bookings = maps.Clone(m.events), slices.Clone(m.bookings)
+	copied.holds, copied.waits, copied.effects = slices.Clone(m.holds), slices.Clone(m.waits), nil
+	return &copied
 }
 
 // seats returns the customers that have booked an event, all on one page and without the numbers of
@@ -253,6 +314,7 @@ func (m *model) cancel(c dems.Command) dems.Result {
 		return refused(dems.NotBooked)
 	case 1:
 		m.bookings = without(m.bookings, func(b modelBooking) bool { return b == modelBooking{c.Customer, held[0]} })
+		m.settle(held[0])
 		return dems.Result{Outcome: dems.Cancelled, Booking: held[0], Customer: c.Customer}
 	}
 	return refused(dems.AmbiguousEventType)
@@ -267,10 +329,10 @@ func (m *model) swap(c dems.Command) dems.Result {
 		return refused(dems.SameEvent)
 	}
 	left := without(m.bookings, func(b modelBooking) bool { return b == old })
-	if code := m.bookable(left, c.Customer, c.Event); code != dems.OK {
+	if code := m.take(c, left); code != dems.OK {
 		return refused(code)
 	}
-	m.bookings = append(left, modelBooking{c.Customer, c.Event})
+	m.settle(c.OldEvent)
 	return dems.Result{Outcome: dems.Swapped, Booking: c.Event, Old: c.OldEvent, Customer: c.Customer}
 }
 
@@ -281,34 +343,43 @@ func chronological(key dems.EventKey) string {
 	return id[8:10] + id[6:8] + id[4:6] + slot + id[:3] + key.Type.String()
 }
 
+// all returns every event in chronological order.
+func (m *model) all() []dems.EventView {
+	views := map[string]dems.EventView{}
+	for _, e := range m.events {
+		views[chronological(e.key)] = m.view(e)
+	}
+
+	var events []dems.EventView
+	for _, order := range slices.Sorted(maps.Keys(views)) {
+		events = append(events, views[order])
+	}
+	return events
+}
+
+// list returns the events of a type without their descriptions.
 func (m *model) list(eventType dems.EventType) []dems.EventView {
 	var events []dems.EventView
-	for _, e := range m.events {
-		if e.key.Type == eventType {
+	for _, view := range m.all() {
+		if view.Key.Type == eventType {
+			e := m.events[view.Key.String()]
+			e.details.Description = ""
 			events = append(events, m.view(e))
 		}
 	}
-	slices.SortFunc(events, func(a, b dems.EventView) int {
-		return strings.Compare(chronological(a.Key), chronological(b.Key))
-	})
 	return events
 }
 
 // browse returns a page of events and the first one of the next page.
 func (m *model) browse(b dems.Browse) []dems.EventView {
-	var all, page []dems.EventView
-	for _, eventType := range dems.EventTypes {
-		all = append(all, m.list(eventType)...)
-	}
-	slices.SortFunc(all, func(a, b dems.EventView) int {
-		return strings.Compare(chronological(a.Key), chronological(b.Key))
-	})
-	for _, e := range all {
+	var page []dems.EventView
+	for _, e := range m.all() {
 		id := e.Key.ID.String()
 		day := "20" + id[8:10] + "-" + id[6:8] + "-" + id[4:6]
 		switch {
 		case b.City != (dems.City{}) && b.City.String() != id[:3], b.Type != 0 && b.Type != e.Key.Type,
-			day < b.From.String(), b.Until != (dems.Date{}) && day > b.Until.String(), b.Available && e.Booked >= e.Capacity,
+			day < b.From.String(), b.Until != (dems.Date{}) && day > b.Until.String(),
+			b.Available && e.Booked+e.Held >= e.Capacity, !mentions(e.Details, b.Query),
 			b.After != (dems.EventKey{}) && chronological(e.Key) <= chronological(b.After):
 		case len(page) <= b.Limit:
 			page = append(page, e)

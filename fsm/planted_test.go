@@ -4,6 +4,7 @@ package fsm
 
 import (
 	"testing"
+	"time"
 
 	"dems"
 	"dems/internal/planted"
@@ -55,4 +56,18 @@ func TestPlantedMonthlyLimit(t *testing.T) {
 	}
 	swap(dems.OK, events[1], events[2])
 	swap(dems.MonthlyLimit, events[2], events[3]) // although it holds two
+}
+
+func TestPlantedOvertaken(t *testing.T) {
+	defer planted.Plant(planted.Overtaken)()
+	h := soldOut(t, dems.Details{}, 2)
+	h.want(dems.OK, own(dems.CancelEvent, "TORC0000", show))
+	h.wantEffects(h.effects(), "TORC0002 booked waitlist")
+}
+
+func TestPlantedEarlyExpiry(t *testing.T) {
+	defer planted.Plant(planted.EarlyExpiry)()
+	h := boxOfficeHarness(t)
+	h.do(put(show, 1, dems.Details{}), holdSeat("TORC0001", show, 10))
+	h.wantEffects(h.tick(8*time.Second), "TORC0001 released expired")
 }

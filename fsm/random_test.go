@@ -24,6 +24,10 @@ func (c *comparison) customer() dems.UserID {
 }
 
 func (c *comparison) event() dems.EventKey {
+	if c.model.raised && c.random.IntN(10) != 0 {
+		return c.popularEvent()
+	}
+
 	dates := []dems.Date{{Year: 19, Month: 5, Day: 10}, {Year: 19, Month: 5, Day: 31}, {Year: 19, Month: 6, Day: 1}, {Year: 20, Month: 5, Day: 10}}
 	return dems.EventKey{
 		Type: dems.EventTypes[c.random.IntN(2)+c.random.IntN(2)],
@@ -77,6 +81,10 @@ func (c *comparison) operation() dems.Command {
 	case 1, 2:
 		by = c.manager()
 	}
+	if c.model.raised && c.random.IntN(5) < 3 {
+		return c.boxOfficeOperation(by, customer)
+	}
+
 	command := dems.Command{By: by, Customer: customer, Event: c.event()}
 	switch roll := c.random.IntN(100); {
 	case roll < 18:

@@ -208,8 +208,10 @@ func (c *topologyComparison) compare(before *cluster.Topology, index uint64) {
 	}
 
 	for _, log := range c.first.Logs() {
-		if int(log.Records) != 2*c.booked[log.City.String()] {
-			c.t.Fatalf("at %d %s has %d records after %v bookings", c.index, log.City, log.Records, c.booked)
+		open := c.first.History().Open
+		records := max(log.Records, open.City(log.City).First+open.City(log.City).Records)
+		if int(records) != 2*c.booked[log.City.String()] {
+			c.t.Fatalf("at %d %s has %d records after %v bookings", c.index, log.City, records, c.booked)
 		}
 	}
 }

@@ -1,0 +1,230 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/test/race"
+)
+
+// TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
+// fact and the times that are due with the model, follows the facts alone, and trims the history.
+func TestLevel2AgainstModel(t *testing.T) {
+	for seed := range uint64(max(1, 4/race.Slowdown)) {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			t.Parallel()
+			c := newComparison(t, seed)
+			for range 20 * (1 - seed%2) {
+				c.step()
+			}
+
+			c.raise()
+			c.script = c.greed()
+			for c.operations < 6000 {
+				c.step()
+			}
+			c.enoughOfLevel2()
+		})
+	}
+}
+
+const (
+	comparedWaiting = 5    // length of a full waiting list
+	comparedSegment = 3000 // bytes at which a segment is sealed
+)
+
+func (c *comparison) limit(m *Machine) {
+	m.limits.keys, m.limits.waiting, m.limits.segmentBytes = comparedKeys, comparedWaiting, comparedSegment
+}
+
+func (c *comparison) enoughOfLevel2() {
+	for code := dems.PreconditionFailed; code <= dems.NotWaiting; code++ {
+		if c.codes[code] == 0 {
+			c.t.Errorf("%s never happened", code)
+		}
+	}
+	for _, op := range dems.Ops() {
+		if !c.succeeded[op] {
+			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
+		}
+	}
+
+	for _, what := range []string{
+		"booked waitlist", "held waitlist", "released expired", "left monthly_limit", "left sales_closed",
+		"released event_removed", "left event_removed", "expireHold", "closeSales", "sealed", "trimmed",
+	} {
+		if c.happened[what] == 0 {
+			c.t.Errorf("%q never happened, but %v", what, c.happened)
+		}
+	}
+}
+
+func (c *comparison) raise() {
+	c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("")})
+	c.model.raise()
+	c.confirmed, c.happened = testTime, map[string]int{}
+	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
+}
+
+// stamp lets time pass, and returns it as a leader would. It is sometimes a little behind the last.
+func (c *comparison) stamp() cluster.Time {
+	c.confirmed = c.confirmed.Add(time.Duration(c.random.IntN(6)-1) * 250 * time.Millisecond)
+	stamp := cluster.Time{AtLeast: c.confirmed, AtMost: c.confirmed.Add(c.seconds(0, 2) / 4)}
+	c.model.stamp(stamp.AtLeast, stamp.AtMost)
+	return stamp
+}
+
+// stampOf returns the stamp that a leader gives a batch, which may be none.
+func (c *comparison) stampOf(batch *cluster.Batch) cluster.Time {
+	if !c.model.raised || batch.Level() == cluster.Level1 && !c.first.NeedsTime() {
+		return cluster.Time{}
+	}
+	return c.stamp()
+}
+
+// expectFact notes the fact that the model expects of a command.
+func (c *comparison) expectFact(place int, command *dems.Command, result dems.Result) {
+	if c.model.raised && command.Op.Mutates() && !result.Replayed && isUser(command.By, c.first.Cities()) {
+		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
+		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
+		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
+		fact.Effects = c.model.effects
+		c.facts = append(c.facts, fact)
+	}
+	c.model.effects = nil
+}
+
+// compareFacts compares the facts of an entry with those that the model expects, and follows them.
+func (c *comparison) compareFacts(applied Applied) {
+	c.t.Helper()
+	got := factsOf(c.t, applied.Facts)
+	if !reflect.DeepEqual(got, c.facts) {
+		c.t.Fatalf("at %d the facts are\n%+v\nand by the model\n%+v", c.index, got, c.facts)
+	}
+
+	c.facts = nil
+	if !c.model.raised {
+		return
+	}
+
+	for i := range got {
+		c.follower.follow(&got[i])
+		c.happened[got[i].Op()]++
+		for _, effect := range got[i].Effects {
+			c.happened[effect.Outcome.String()+" "+effect.Reason.String()]++
+		}
+	}
+	c.happened["sealed"] += len(applied.Sealed)
+	c.follower.compare(c.first.Picture())
+	c.archive.add(applied)
+}
+
+// passTime applies a TimeEntry, not always at once when something is due, and sometimes when nothing is.
+func (c *comparison) passTime() {
+	c.t.Helper()
+	want, wanted := c.model.nextDue()
+	for _, m := range []*Machine{c.first, c.second} {
+		if got, due := m.NextDue(); due != wanted || !got.Equal(want) || due && !m.NeedsTime() {
+			c.t.Fatalf("at %d the next is due at %v, and by the model at %v", c.index, got, want)
+		}
+	}
+	if c.random.IntN(3) == 0 {
+		return
+	}
+
+	applied := c.apply(&cluster.Entry{Kind: cluster.TimeEntry, Time: c.stamp()})
+	for ended, found := c.model.endNext(); found; ended, found = c.model.endNext() {
+		fact := cluster.Fact{
+			ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: dems.ExpireHold,
+			Command: dems.Command{Time: c.model.atLeast, Customer: ended.Customer, Event: ended.Event},
+			Result:  dems.Result{Sequence: c.index}, Effects: c.model.effects,
+		}
+		if ended.Customer == (dems.UserID{}) {
+			fact.Timed = dems.CloseSales
+		}
+		c.facts = append(c.facts, fact)
+	}
+	c.compareFacts(applied)
+}
+
+// trim sometimes trims the history.
+func (c *comparison) trim() {
+	if c.random.IntN(40) != 0 {
+		return
+	}
+
+	before := c.now.Add(c.seconds(-7200, 600))
+	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(before)})
+	c.happened["trimmed"] += len(applied.Incidents)
+	c.archive.trim(before)
+}
+
+// compareWaitlist reads the waiting list of an event in pages.
+func (c *comparison) compareWaitlist() {
+	c.t.Helper()
+	query := dems.Command{Op: dems.ListWaitlist, Event: c.event(), Limit: 1 + c.random.IntN(3)}
+	query.By = c.managerOf(query.Event)
+	want, got := c.model.execute(query), dems.Result{}
+	c.answered(query.Op, want.Code)
+
+	for {
+		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
+		results, err := cluster.DecodeResults(answer.Result)
+		if err != nil || len(results[0].Waits) > query.Limit {
+			c.t.Fatalf("a page of at most %d is %+v, %v", query.Limit, results, err)
+		}
+
+		got.Code, got.Event, got.Waits = results[0].Code, results[0].Event, append(got.Waits, results[0].Waits...)
+		query.After = results[0].Next
+		if query.After == 0 {
+			break
+		}
+	}
+	if !reflect.DeepEqual(got, want) {
+		c.t.Fatalf("at %d %s has the list %+v and by the model %+v", c.index, query.Event, got, want)
+	}
+}
+
+// compareVersions asks again what was asked before about the popular events and some customers. An
+// answer that has changed must have a version from after the last look.
+func (c *comparison) compareVersions() {
+	c.t.Helper()
+	if len(c.watched) < 24 {
+		event := c.popularEvent()
+		by := dems.UserID{City: event.ID.City, Role: dems.Manager}
+		for _, query := range []dems.Command{
+			{Op: dems.GetBookingSchedule, By: by, Customer: c.customer()}, {Op: dems.PreviewRemoval, By: by, Event: event},
+			{Op: dems.ListWaitlist, By: by, Event: event, Limit: 2}, {Op: dems.GetEvent, By: by, Event: event},
+		} {
+			c.watched[query] = version{}
+		}
+	}
+
+	for query, before := range maps.Clone(c.watched) {
+		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
+		changed := before.result != nil && !bytes.Equal(answer.Result, before.result)
+		if answer.Version < before.number || changed && answer.Version <= c.looked {
+			c.t.Fatalf("at %d %+v has version %d; at %d it had %d", c.index, query, answer.Version, c.looked, before.number)
+		}
+		c.watched[query] = version{answer.Version, answer.Result}
+	}
+	c.looked = c.index
+}
+
+func factsOf(t testing.TB, data []byte) (facts []cluster.Fact) {
+	t.Helper()
+	for fact, err := range cluster.Facts(data) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		facts = append(facts, *fact)
+	}
+	return slices.Clip(facts)
+}

@@ -1,0 +1,100 @@
+package fsm
+
+import (
+	"fmt"
+	"time"
+
+	"dems"
+)
+
+// At level 2 most commands meet at nine small events of one day, so lists form and the limit binds.
+
+func (c *comparison) popularEvent() dems.EventKey {
+	return key("seminar", c.city().String()+c.word("M", "A", "E")+"100519")
+}
+
+func (c *comparison) word(words ...string) string { return words[c.random.IntN(len(words))] }
+
+func (c *comparison) seconds(from, until int) time.Duration {
+	return time.Duration(from+c.random.IntN(until-from)) * time.Second
+}
+
+// boxOfficeOperation returns an operation that level 2 adds or extends, by and for the users of another.
+func (c *comparison) boxOfficeOperation(by, customer dems.UserID) dems.Command {
+	command := dems.Command{By: by, Customer: customer, Event: c.event()}
+	switch roll := c.random.IntN(100); {
+	case roll < 15:
+		return c.put()
+	case roll < 40:
+		command.Op, command.Seconds = dems.HoldSeat, uint32(1+c.random.IntN(12))
+	case roll < 80:
+		command.Op = dems.JoinWaitlist
+	case roll < 84:
+		command.Op = dems.LeaveWaitlist
+		if waits := c.model.agenda(customer).Waits; len(waits) > 0 {
+			command.Event = waits[0].Event
+		}
+	case len(c.model.holds) == 0 || roll < 86:
+		command.Op = dems.ReleaseHold
+	default:
+		return c.endHold()
+	}
+	return command
+}
+
+// endHold returns a command that releases or books some hold.
+func (c *comparison) endHold() dems.Command {
+	h := c.model.holds[c.random.IntN(len(c.model.holds))]
+	command := dems.Command{By: h.Customer, Customer: h.Customer, Event: h.Event}
+	command.Op = []dems.Op{dems.ReleaseHold, dems.BookEvent, dems.SwapEvent}[c.random.IntN(3)]
+	if command.Op == dems.SwapEvent {
+		command.OldEvent = c.bookedEvent(h.Customer)
+	}
+	return command
+}
+
+// put returns an addEvent with details, or a removeEvent, perhaps with a precondition.
+func (c *comparison) put() dems.Command {
+	command := dems.Command{Op: dems.AddEvent, Event: c.event(), Capacity: uint32(c.random.IntN(4))}
+	command.By = c.managerOf(command.Event)
+
+	switch c.random.IntN(12) {
+	case 0:
+		command.If.Absent = true
+	case 1:
+		command.If.Exists = true
+	case 2, 3:
+		command.If.Revision = c.model.events[command.Event.String()].revision + uint64(c.random.IntN(2))
+	}
+	if !command.If.Absent && c.random.IntN(12) == 0 {
+		command.Op, command.Capacity = dems.RemoveEvent, 0
+		return command
+	}
+
+	second := c.confirmed.Truncate(time.Second)
+	choices := []dems.Details{
+		{Title: c.word("Jazz", "Café Zoë", "東京 jazz")}, {Venue: c.word("Hall", "CAFÉ")}, {Description: "One\nTwo"},
+		{StartTime: dems.NewTimeOfDay(9, 0), EndTime: dems.NewTimeOfDay(11, c.random.IntN(60))},
+		{Opens: second.Add(c.seconds(-10, 6))}, {Closes: second.Add(c.seconds(-2, 15))},
+		{OfferSeconds: uint32(1 + c.random.IntN(6))},
+	}
+	cleared := []dems.Parameter{dems.ParamTitle + dems.Parameter(c.random.IntN(8))}
+	if c.random.IntN(2) == 0 {
+		cleared = append(cleared, dems.ParamCloses)
+	}
+
+	command.Patch = dems.NewPatch(choices[c.random.IntN(len(choices))], cleared...)
+	return command
+}
+
+// greed returns commands with which one customer holds more seats than it may.
+func (c *comparison) greed() (commands []dems.Command) {
+	for day := 1; day <= dems.MaxHolds+1; day++ {
+		id := fmt.Sprintf("TORM%02d0721", day)
+		commands = append(commands, add("TORM0001", "seminar", id, 1), holdSeat("TORC0001", "seminar/"+id, 5))
+	}
+	for i := range commands {
+		commands[i].Time = c.now
+	}
+	return commands
+}

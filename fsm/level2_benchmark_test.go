@@ -1,0 +1,137 @@
+package fsm
+
+import (
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+func (w *workload) change(b testing.TB, m *Machine, change cluster.Change) {
+	w.index++
+	mustApply(b, m, w.index, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
+}
+
+func randomUUID() string {
+	var id [16]byte
+	rand.Read(id[:])
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}
+
+// BenchmarkSealedBytes reports the compressed size of an operation. Random customers book random events
+// under random keys, in small batches and at irregular times.
+func BenchmarkSealedBytes(b *testing.B) {
+	encoder, err := zstd.NewWriter(nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+
+	for name, newKey := range map[string]func() string{"uuid": randomUUID, "base32": rand.Text} {
+		b.Run(name, func(b *testing.B) {
+			m, w := New(dems.DefaultCities()), newWorkload(false)
+			w.level2 = true
+			w.open(b, m, millionBookings)
+
+			var raw, packed, records, now int
+			for records < max(b.N, 50_000) {
+				commands := make([]dems.Command, 1+mathrand.IntN(4))
+				for i := range commands {
+					now += mathrand.IntN(200)
+					commands[i] = w.command(mathrand.IntN(millionBookings))
+					commands[i].Key, commands[i].Time = newKey(), workloadTime(now)
+				}
+
+				index, data := w.entry(commands)
+				for _, sealed := range mustApply(b, m, index, data).Sealed {
+					if sealed.Number > 2 { // the first have the events
+						raw, records = raw+len(sealed.Facts), records+int(sealed.Records)
+						packed += len(encoder.EncodeAll(sealed.Facts, nil))
+					}
+				}
+			}
+			b.ReportMetric(float64(packed)/float64(records), "bytes/operation")
+			b.ReportMetric(float64(raw)/float64(records), "raw-bytes/operation")
+		})
+	}
+}
+
+// crowd is how many customers hold a seat or wait in the benchmarks below.
+const crowd = 100_000
+
+// crowded returns a machine in which a crowd has sent a command for the show, after some others.
+func crowded(b *testing.B, each dems.Command, commands ...dems.Command) (*Machine, *workload) {
+	m, w := New(dems.DefaultCities()), newWorkload(false)
+	w.level2 = true
+	w.open(b, m, 0)
+
+	for number := range crowd {
+		city := fmt.Sprint("XX", string(rune('A'+number/10_000)))
+		if number%10_000 == 0 {
+			w.change(b, m, cityChange(city, city))
+		}
+
+		each.By = user(fmt.Sprintf("%sC%04d", city, number%10_000))
+		each.Customer = each.By
+		commands = append(commands, each)
+	}
+
+	for len(commands) > 0 {
+		count := min(len(commands), cluster.MaxBatchCommands)
+		index, data := w.entry(commands[:count])
+		mustApply(b, m, index, cluster.Stamp(data, cluster.Time{AtLeast: testTime, AtMost: testTime}))
+		commands = commands[count:]
+	}
+
+	if holds, waits := m.Claims(); holds+waits != crowd {
+		b.Fatalf("%d holds and %d waits", holds, waits)
+	}
+	return m, w
+}
+
+// BenchmarkDue reports how long the entries take that end 100,000 holds at once, or a list of as many.
+func BenchmarkDue(b *testing.B) {
+	for name, commands := range map[string][]dems.Command{
+		"holds": {holdSeat("TORC0001", show, 60), put(show, crowd, dems.Details{})},
+		"list": {
+			own(dems.JoinWaitlist, "TORC0001", show), put(show, 1, dems.Details{Closes: testTime.Add(time.Minute)}),
+			own(dems.BookEvent, "TORC0001", show),
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			var longest, all time.Duration
+			entries := 0
+			for b.Loop() {
+				m, w := crowded(b, commands[0], commands[1:]...)
+				for due, found := m.NextDue(); found; due, found = m.NextDue() {
+					entry := cluster.Entry{Kind: cluster.TimeEntry, Time: cluster.Time{AtLeast: due, AtMost: due}}
+					w.index++
+					m.Picture() // as a node takes them
+
+					start := time.Now()
+					mustApply(b, m, w.index, cluster.AppendEntry(nil, &entry))
+					took := time.Since(start)
+					longest, all, entries = max(longest, took), all+took, entries+1
+				}
+			}
+			b.ReportMetric(longest.Seconds()*1000, "longest-ms")
+			b.ReportMetric(all.Seconds()*1000/float64(entries), "ms/entry")
+			b.ReportMetric(float64(entries)/float64(b.N), "entries")
+		})
+	}
+}
+
+// BenchmarkPosition measures a schedule with a wait in the middle of a list of 100,000.
+func BenchmarkPosition(b *testing.B) {
+	m, _ := crowded(b, own(dems.JoinWaitlist, "TORC0001", show),
+		put(show, 1, dems.Details{}), own(dems.BookEvent, "TORC0001", show))
+	query := cluster.Query{Kind: cluster.OperationQuery, Command: own(dems.GetBookingSchedule, "XXFC0001", show)}
+	for b.Loop() {
+		m.Query(&query)
+	}
+}
