@@ -26,10 +26,12 @@ func TestChangeCheck(t *testing.T) {
 	for want, changes := range map[string][]cluster.Change{
 		"": {
 			{Kind: cluster.Raise}, {Kind: cluster.RemoveNode, Node: "n-1"},
+			{Kind: cluster.TrimHistory, Before: time.UnixMilli(0)},
 			at("n4.example.org:7000"), at("dems_n4:1"), at("192.0.2.4:65535"), at("[::1]:7000"), at("[fe80::1%eth0]:7000"),
 			city("QUE", "Ville de Québec"), city("VAN", strings.Repeat("v", dems.MaxCityNameBytes)),
 		},
-		"unknown kind": {{}, {Kind: 5}},
+		"unknown kind": {{}, {Kind: 6}},
+		"1970 to 2999": {{Kind: cluster.TrimHistory}, {Kind: cluster.TrimHistory, Before: time.UnixMilli(1 << 47)}},
 		"node ID": {
 			{Kind: cluster.RemoveNode}, {Kind: cluster.RemoveNode, Node: "4"},
 			{Kind: cluster.PutNode, Node: "N4", Address: "n4:7000"},
@@ -61,11 +63,14 @@ func TestChangeBytes(t *testing.T) {
 	const sitesBytes = "\x01\x02n1\x06joined\x03b:2\x03a:1"
 
 	for want, change := range map[string]cluster.Change{
-		"\x01\x02al\x05\x020123456789abcdef" + sitesBytes: {Kind: cluster.Raise, Level: 2, Cluster: id, Sites: sites},
+		"\x01\x02al\x05\x020123456789abcdef" + sitesBytes + "\x07\x01MTL": {
+			Kind: cluster.Raise, Level: 2, Cluster: id, Sites: sites, KeepFrom: 7, LostLogs: []dems.City{{'M', 'T', 'L'}},
+		},
 
 		"\x02\x02al\x05\x02n4\x03a:1":   {Kind: cluster.PutNode, Node: "n4", Address: "a:1"},
 		"\x03\x02al\x05\x02n4":          {Kind: cluster.RemoveNode, Node: "n4"},
 		"\x04\x02al\x05MTL\x08Montreal": {Kind: cluster.PutCity, City: dems.DefaultCities()[0]},
+		"\x05\x02al\x05\x09":            {Kind: cluster.TrimHistory, Before: time.UnixMilli(9)},
 	} {
 		change.By, change.Time = "al", time.UnixMilli(5)
 		got := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change})
@@ -83,7 +88,7 @@ func TestChangeBytes(t *testing.T) {
 
 func TestChangeRefusesWhatEncodersNeverWrite(t *testing.T) {
 	for what, data := range map[string]string{
-		"an unknown kind":  "\x05\x00\x05",
+		"an unknown kind":  "\x06\x00\x05",
 		"an invalid node":  "\x03\x00\x05\x02N4",
 		"an unknown phase": "\x01\x00\x05\x020123456789abcdef\x01\x02n1\x04gone\x00\x00",
 		"a long name":      "\x04\x00\x05VAN\x41" + strings.Repeat("v", 0x41),

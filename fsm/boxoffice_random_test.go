@@ -87,12 +87,19 @@ func (c *comparison) put() dems.Command {
 	return command
 }
 
-// greed returns commands with which one customer holds more seats than it may.
+// greed returns commands with which one customer holds more seats than it may. Another waits for one
+// of them, and then reaches the monthly limit.
 func (c *comparison) greed() (commands []dems.Command) {
 	for day := 1; day <= dems.MaxHolds+1; day++ {
 		id := fmt.Sprintf("TORM%02d0721", day)
 		commands = append(commands, add("TORM0001", "seminar", id, 1), holdSeat("TORC0001", "seminar/"+id, 5))
 	}
+
+	commands = append(commands, own(dems.JoinWaitlist, "MTLC0001", "seminar/TORM010721"))
+	for _, id := range []string{"OTWM010721", "OTWA010721", "OTWE010721"} {
+		commands = append(commands, add("OTWM0001", "seminar", id, 1), book("MTLC0001", "seminar", id))
+	}
+
 	for i := range commands {
 		commands[i].Time = c.now
 	}

@@ -83,7 +83,7 @@ func TestKeysAreFairByBytes(t *testing.T) {
 	}
 
 	small, _ := h.machine.keys.queues.Get(user("TORC0001").Order())
-	if keys := &h.machine.keys; small.count != 20 || keys.bytes > 6000 || keys.count != 24 {
+	if keys := &h.machine.keys; small.count != 20 || keys.bytes > 6000 || keys.count != 25 {
 		t.Errorf("%d keys of %d bytes, %d of them small", keys.count, keys.bytes, small.count)
 	}
 }

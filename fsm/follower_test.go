@@ -43,7 +43,8 @@ func (f *follower) add(key dems.EventKey, line dems.ExportLine) {
 func (f *follower) drop(key dems.EventKey, customer dems.UserID) (line dems.ExportLine) {
 	e := f.events[key]
 	if at := slices.IndexFunc(e.lines, func(l dems.ExportLine) bool { return l.Customer == customer }); at >= 0 {
-		line, e.lines = e.lines[at], slices.Delete(e.lines, at, at+1)
+		line = e.lines[at]
+		e.lines = slices.Delete(e.lines, at, at+1)
 	}
 	return line
 }
