@@ -34,6 +34,8 @@ const (
 	maxWaitingBytes = 512 << 10
 	// batchIdleTimeout is how long a stream may go without a line that arrives or an answer that leaves.
 	batchIdleTimeout = 2 * time.Minute
+	// proxyTimeout is how long a proxy that has the whole request may take to send more of it.
+	proxyTimeout = 5 * time.Second
 )
 
 // batchRoutes returns the route of batch streams.
@@ -159,7 +161,7 @@ func holdTimeout(request *http.Request) time.Duration {
 	case request.ProtoMajor > 1:
 		return 0
 	case request.ProtoMinor == 0: // only a proxy that has the whole request speaks HTTP/1.0
-		return 5 * time.Second
+		return proxyTimeout
 	case request.ContentLength >= 0 || request.Close || isForwarded:
 		return 500 * time.Millisecond
 	}

@@ -148,13 +148,23 @@ func (s *batchStream) supervise(written wait.Signal) {
 		if now := s.progress.Load(); now != progress {
 			progress, quietSince = now, time.Now()
 		}
-		switch quiet := time.Since(quietSince); {
-		case quiet >= batchIdleTimeout+2*superviseInterval:
-			s.abort(errStalled)
-		case quiet >= batchIdleTimeout:
-			s.end(dems.Errorf(dems.Unavailable,
-				"The stream was idle for %v; send the lines from this one on in a new one.", batchIdleTimeout))
-		}
+		s.checkProgress(time.Since(quietSince))
+	}
+}
+
+// checkProgress ends a stream that has been quiet for too long, and aborts it if the client does not
+// take the last answer either.
+func (s *batchStream) checkProgress(quiet time.Duration) {
+	switch {
+	case quiet >= batchIdleTimeout+2*superviseInterval:
+		s.abort(errStalled)
+	case quiet >= batchIdleTimeout:
+		s.end(dems.Errorf(dems.Unavailable,
+			"The stream was idle for %v; send the lines from this one on in a new one.", batchIdleTimeout))
+	case quiet >= proxyTimeout && s.isReading.Load() && !s.exchange.request.ProtoAtLeast(1, 1):
+		s.end(dems.Errorf(dems.Unavailable,
+			"The rest of the request does not come, as from a proxy that stops sending when answers begin; "+
+				"send the lines from this one on again, or have the proxy use HTTP/2."))
 	}
 }
 

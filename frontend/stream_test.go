@@ -1,0 +1,299 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/test/race"
+)
+
+// doAll executes commands as a stream until one fails.
+func (h *harness) doAll(commands ...dems.Command) (results []dems.Result, calls int, err error) {
+	for len(results) < len(commands) && err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), requestDeadline)
+		var replies Replies
+		replies, err = h.core.DoSome(ctx, commands[len(results):])
+		cancel()
+
+		results = append(results, replies.Results...)
+		calls++
+	}
+	return results, calls, err
+}
+
+func cancelling(customer, event int) dems.Command {
+	command := book(customer, event)
+	command.Op = dems.CancelEvent
+	return command
+}
+
+// scripted is a line of a stream with what a model expects.
+type scripted struct {
+	command dems.Command
+	code    dems.Code
+	booked  int // seats afterwards
+}
+
+// script returns lines about an event with three seats, whose answers depend on their order.
+func script(random *rand.Rand, event, length int) []scripted {
+	lines := []scripted{{command: addEvent(event, 3)}}
+	booked := map[int]bool{}
+	for len(lines) < length {
+		customer := random.IntN(5)
+		next := scripted{command: book(customer, event)}
+		switch kind := random.IntN(10); {
+		case kind == 0:
+			next.command = getEvent(event)
+		case kind < 5:
+			next.command = cancelling(customer, event)
+			if !booked[customer] {
+				next.code = dems.NotBooked
+			}
+			delete(booked, customer)
+		case booked[customer]:
+			next.code = dems.AlreadyBooked
+		case len(booked) == 3:
+			next.code = dems.EventFull
+		default:
+			booked[customer] = true
+		}
+
+		next.booked = len(booked)
+		lines = append(lines, next)
+	}
+
+	for i := range lines {
+		lines[i].command.Key = fmt.Sprint(event, "-", i)
+	}
+	return lines
+}
+
+// stream sends lines in pieces of any size with any patience, and resumes at any front end.
+func (s *simulation) stream(random *rand.Rand, lines []scripted) {
+	var sequence uint64
+	doubtful := 0 // lines before it may have been applied without an answer
+	for done := 0; done < len(lines); {
+		var commands []dems.Command
+		for _, line := range lines[done:min(done+1+random.IntN(1<<random.IntN(11)), len(lines))] {
+			commands = append(commands, line.command)
+		}
+
+		ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond<<random.IntN(12))
+		replies, err := s.cores[random.IntN(len(s.cores))].DoSome(ctx, commands)
+		cancel()
+		if err != nil && dems.CodeOf(err) != dems.Unavailable {
+			doubtful = max(doubtful, done+len(commands))
+		}
+
+		for _, got := range replies.Results {
+			want := &lines[done]
+			isRead := !want.command.Op.Mutates()
+			switch {
+			case got.Code != want.code,
+				got.Replayed && done >= doubtful,
+				isRead && done >= doubtful && int(got.Event.Booked) != want.booked,
+				!isRead && got.Sequence < sequence:
+				s.t.Errorf("line %d after sequence %d: got %+v, want %+v", done, sequence, got, want)
+				return
+			case !isRead:
+				sequence = got.Sequence
+			}
+			done++
+		}
+		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
+	}
+}
+
+// Streams compete for batches while nodes fail and lie, sessions are lost, and clients give up at
+// any moment. Every line has its effect once, in order, and none that was unavailable has any.
+func TestStreamsKeepTheirOrder(t *testing.T) {
+	for seed := range uint64(48 / race.Slowdown) {
+		synctest.Test(t, func(t *testing.T) {
+			h := &harness{t: t, w: newFakeCluster(t, 3+2*int(seed%2))}
+			defer h.stop()
+			h.w.delayBy(rand.New(rand.NewPCG(seed, 1)), 3*time.Millisecond)
+			h.core = h.start("fe1")
+			s := &simulation{
+				harness: h, random: rand.New(rand.NewPCG(seed, 2)), cores: []*Core{h.core, h.start("fe2")},
+				forgets: seed%3 == 0, liars: map[cluster.NodeID]bool{},
+			}
+
+			ctx, stop := context.WithCancel(context.Background())
+			var faults, clients sync.WaitGroup
+			h.awaitReady(s.cores[0])
+			h.awaitReady(s.cores[1])
+			faults.Go(func() { s.injectFaults(ctx) })
+
+			var scripts [3][]scripted
+			for event := range scripts {
+				random := rand.New(rand.NewPCG(seed, uint64(10+event)))
+				scripts[event] = script(random, event, 1200)
+				clients.Go(func() { s.stream(random, scripts[event]) })
+			}
+			clients.Wait()
+			stop()
+			faults.Wait()
+
+			for event, lines := range scripts {
+				h.wantView(h.must(getEvent(event), requestDeadline), 3, uint32(lines[len(lines)-1].booked))
+			}
+		})
+		if t.Failed() {
+			t.Fatalf("seed %d", seed)
+		}
+	}
+}
+
+// Whatever waits, a batch fits into an entry, and streams share its room evenly after the single requests.
+func TestBatchesFit(t *testing.T) {
+	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)})
+	for seed := range uint64(60) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		command := addEvent(1, 1)
+		if seed%2 == 0 {
+			command.Patch = long
+		}
+
+		q := &queue{filled: wait.NewSignal()}
+		streams := 1 + random.IntN(5)
+		for range streams {
+			q.add(requestOf(slices.Repeat([]dems.Command{command}, cluster.MaxStreamCommands)...))
+		}
+		for range random.IntN(1 << random.IntN(11)) {
+			q.add(requestOf(command))
+		}
+
+		limit := []int{cluster.MaxBatchCommands, cluster.MaxStreamCommands}[random.IntN(2)]
+		taken := q.take(cluster.MaxBatchCommands)
+		share(taken, limit)
+
+		commands := commandsOf(taken)
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
+		entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+		if _, err := cluster.DecodeEntry(entry); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		if want := min(limit, cluster.MaxBatchBytes/cluster.CommandBytes(&command)); len(commands) != want {
+			t.Errorf("seed %d: %d commands, want %d", seed, len(commands), want)
+		}
+
+		last := taken[len(taken)-streams:]
+		for _, r := range last {
+			if !r.isStream || len(last[0].commands)-len(r.commands) > 1 {
+				t.Errorf("seed %d: a request at the end has %d commands, another %d",
+					seed, len(r.commands), len(last[0].commands))
+			}
+		}
+	}
+}
+
+// Large batches need level 2, and would keep single requests waiting.
+func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, first, second := &session{}, &view{}, &view{}
+		second.configuration.Topology.Level = cluster.Level2
+		stream, single := requestOf(book(1, 1), book(2, 1)), requestOf(book(3, 1))
+
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(first, []*request{stream}))
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream, single}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream}))
+		time.Sleep(singlesTimeout)
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
+	})
+}
+
+// The nodes skip the rest of a batch whose results are too large. The stream goes on there.
+func TestStreamGoesOnAfterLargeResults(t *testing.T) {
+	ready(t, 1, func(h *harness) {
+		const events = 17_000 // 128 schedules with them exceed 16 MiB
+		var commands []dems.Command
+		for event := range events {
+			commands = append(commands, addEvent(event, 2), book(1, event))
+		}
+		if _, _, err := h.doAll(commands...); err != nil {
+			t.Fatal(err)
+		}
+
+		commands = append(slices.Repeat([]dems.Command{schedule(1)}, maxStreamReads), book(2, 1))
+		results, calls, err := h.doAll(commands...)
+		if err != nil || calls != 2 {
+			t.Fatalf("%d calls, %v", calls, err)
+		}
+		equal(t, events, len(results[maxStreamReads-1].Bookings))
+		equal(t, dems.Booked, results[maxStreamReads].Outcome)
+	})
+}
+
+func TestStreamStopsAtTheGate(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		hold := book(2, 1)
+		hold.Op, hold.Seconds = dems.HoldSeat, 60
+
+		results, _, err := h.doAll(addEvent(1, 5), book(1, 1), hold, book(3, 1))
+		equal(t, dems.UpgradeRequired, dems.CodeOf(err))
+		equal(t, 2, len(results))
+		h.wantApplied(hold, 0)
+		h.wantApplied(book(3, 1), 0)
+	})
+}
+
+// While space is short, each line is judged by the state that the lines before it have left.
+func TestStreamOnNearlyFullNodes(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		_, _, _ = h.doAll(addEvent(1, 5), addEvent(2, 5), book(1, 1))
+		full := lies{status: func(status *cluster.NodeStatus) { status.Short = "disk" }}
+		h.w.setLies(h.node(2), full)
+		h.w.setLies(h.node(3), full)
+		time.Sleep(2 * pollInterval)
+
+		removal := addEvent(2, 0)
+		removal.Op = dems.RemoveEvent
+		results, _, err := h.doAll(addEvent(2, 6), removal, getEvent(2), addEvent(2, 7), cancelling(1, 1))
+
+		equal(t, dems.Unavailable, dems.CodeOf(err))
+		equal(t, 3, len(results))
+		equal(t, dems.EventNotFound, results[2].Code)
+		h.wantView(h.must(getEvent(1), 0), 5, 1)
+	})
+}
+
+// Lists do not go through the log, and still see the lines before them.
+func TestStreamReadsLists(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		results, _, err := h.doAll(addEvent(1, 5), listEvents(), addEvent(2, 5), listEvents())
+		if err != nil {
+			t.Fatal(err)
+		}
+		equal(t, []int{1, 2}, []int{len(results[1].Events), len(results[3].Events)})
+		h.wantApplied(listEvents(), 0)
+	})
+}
+
+// If one line has no majority, the stream gets the results before it and no later one.
+func TestStreamEndsWhereNoMajorityIs(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		for number := 1; number <= 2; number++ {
+			h.w.setLies(h.node(number), lies{results: func(command int, result *dems.Result) {
+				if command == 2 || command == number-1 {
+					result.Event.Capacity += uint32(number)
+				}
+			}})
+		}
+
+		results, _, err := h.doAll(addEvent(1, 5), addEvent(2, 6), addEvent(3, 7), addEvent(4, 8))
+		equal(t, dems.NoMajority, dems.CodeOf(err))
+		equal(t, 2, len(results))
+		equal(t, []uint32{5, 6}, []uint32{results[0].Event.Capacity, results[1].Event.Capacity})
+	})
+}
