@@ -11,6 +11,7 @@
 //   - inbox.go: entries and snapshots that a follower has already, and how far it commits
 //   - replication.go: a deposed leader that still sends, and a leader that sleeps
 //   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
+//   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
 //   - watchdog.go: failed writes, and a leader whose disk hangs
 //   - announcer.go: followers learn late what is committed
 //   - detector.go, campaign.go: Raft finds a dead leader and elects the next one by timers
@@ -21,7 +22,7 @@
 // The package never decides which node is wrong or replaced.
 //
 // Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
-// for the failure detector, one that acts on suspicions, one that watches the disk, and one for
-// each peer that announces commits to it. One more reads each snapshot that is not needed. Stop
-// waits for all of them.
+// for the failure detector, one that acts on suspicions, one that watches the disk, one that takes
+// snapshots, and one for each peer that announces commits to it. One more reads each snapshot that is
+// not needed. Stop waits for all of them.
 package election

@@ -23,8 +23,9 @@ const followerProbeInterval = 50 * time.Millisecond
 // look healthy, but could not take part in a commit.
 type replication struct {
 	*raftTransport
-	logger hclog.Logger
-	raft   atomic.Pointer[raft.Raft] // nil until Raft has started
+	logger     hclog.Logger
+	compaction *compaction
+	raft       atomic.Pointer[raft.Raft] // nil until Raft has started
 }
 
 // isCurrent reports whether this node is still in a term. If so, a request that was made in the
@@ -51,6 +52,7 @@ func (r *replication) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return raft.ErrLeadershipLost
 	}
 
+	r.compaction.noteEntries(id, request)
 	err := r.raftTransport.AppendEntries(id, target, request, response)
 	isHeartbeat := request.PrevLogEntry == 0 && len(request.Entries) == 0
 	if err != nil && !isHeartbeat {
@@ -69,7 +71,9 @@ func (r *replication) InstallSnapshot(id raft.ServerID, target raft.ServerAddres
 		return raft.ErrLeadershipLost
 	}
 
-	err := r.raftTransport.InstallSnapshot(id, target, request, response, snapshot)
+	err := r.compaction.sendSnapshot(id, request.LastLogIndex, func() error {
+		return r.raftTransport.InstallSnapshot(id, target, request, response, snapshot)
+	})
 	if err != nil {
 		r.awaitFollower(id, target, &raft.AppendEntriesRequest{
 			RPCHeader: request.RPCHeader, Term: request.Term,
@@ -98,13 +102,14 @@ func (r *replication) AppendEntriesPipeline(id raft.ServerID, target raft.Server
 	if err != nil {
 		return nil, err
 	}
-	return termPipeline{inner, r}, nil
+	return termPipeline{inner, r, id}, nil
 }
 
 // termPipeline is a pipeline that sends nothing for a term that is over.
 type termPipeline struct {
 	raft.AppendPipeline
 	of *replication
+	to raft.ServerID
 }
 
 func (p termPipeline) AppendEntries(
@@ -113,5 +118,7 @@ func (p termPipeline) AppendEntries(
 	if !p.of.isCurrent(request.Term) {
 		return nil, raft.ErrLeadershipLost
 	}
+
+	p.of.compaction.noteEntries(p.to, request)
 	return p.AppendPipeline.AppendEntries(request, response)
 }

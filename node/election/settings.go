@@ -43,9 +43,15 @@ type Settings struct {
 	// SnapshotThreshold is how many entries since the last snapshot make one due. Default 16,384.
 	SnapshotThreshold uint64
 	// TrailingLogs is how many entries stay in the log behind a snapshot. A follower that is
-	// further behind is sent the snapshot. Default 16,384. Danger: if more entries arrive while a
-	// follower receives and restores a snapshot, it never catches up.
+	// further behind is sent the snapshot. Default 16,384.
 	TrailingLogs uint64
+	// SnapshotBytes is how many bytes of entries since the last snapshot make one due at once. A large
+	// state raises it to an eighth of its size. Default 8 MiB; 0: only entries count.
+	SnapshotBytes uint64
+	// TrailingBytes bounds the bytes of the TrailingLogs. More stay for a follower that was sent a
+	// snapshot, until it has caught up. Default 8 MiB. Danger: with 0 only entries count, and a
+	// follower never catches up if more than TrailingLogs arrive while it restores a snapshot.
+	TrailingBytes uint64
 }
 
 // DefaultSettings returns the defaults.
@@ -58,6 +64,8 @@ func DefaultSettings() Settings {
 		SnapshotInterval:  30 * time.Second,
 		SnapshotThreshold: 16384,
 		TrailingLogs:      16384,
+		SnapshotBytes:     8 << 20,
+		TrailingBytes:     8 << 20,
 	}
 }
 

@@ -1,0 +1,263 @@
+package election
+
+import (
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems/internal/wait"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft counts entries, and an entry has between some bytes and half a megabyte. This file bounds the
+// log by bytes, too.
+
+const (
+	// stateShare is which part of the last snapshot's size the log has to reach for the next one. So a
+	// large state is not written for every few entries.
+	stateShare = 8
+	// The pause after a snapshot is snapshotRest times its duration, unless the log outgrows the
+	// state meanwhile. So snapshots leave most of the processor to a burst of requests.
+	snapshotRest = 10
+	// For a follower that was sent a snapshot, the log keeps heldShare times the bytes of the state, or
+	// of TrailingBytes if that is more. Restoring takes longer the larger the state is.
+	heldShare = 16
+	// heldTimeout is how long the log is kept for such a follower after the last message to it.
+	heldTimeout = 10 * time.Second
+)
+
+// compaction takes a snapshot when enough bytes were applied, and tells Raft how many entries to keep
+// behind each snapshot.
+type compaction struct {
+	config    *Config
+	log       raft.LogStore
+	snapshots raft.SnapshotStore
+	raft      atomic.Pointer[raft.Raft] // nil until Raft has started
+	grown     wait.Signal               // is set while a snapshot is due
+	applied   atomic.Uint64             // bytes of the entries that no snapshot covers
+	state     atomic.Uint64             // bytes of the newest snapshot
+
+	mu        sync.Mutex
+	followers map[raft.ServerID]restoring
+}
+
+// restoring is a follower that was sent a snapshot and has not caught up since.
+type restoring struct {
+	index uint64    // it needs the entries from here on
+	until time.Time // zero while the snapshot is on its way
+}
+
+func newCompaction(config *Config, log raft.LogStore, snapshots raft.SnapshotStore) *compaction {
+	c := &compaction{
+		config: config, log: log, snapshots: snapshots, grown: wait.NewSignal(),
+		followers: make(map[raft.ServerID]restoring),
+	}
+	c.noteState()
+	return c
+}
+
+// noteState notes the size of the newest snapshot.
+func (c *compaction) noteState() {
+	if all, err := c.snapshots.List(); err == nil && len(all) > 0 {
+		c.state.Store(uint64(all[0].Size))
+	}
+}
+
+func (c *compaction) isDue() bool {
+	limit := c.config.SnapshotBytes
+	return limit > 0 && c.applied.Load() >= max(limit, c.state.Load()/stateShare)
+}
+
+func (c *compaction) isOverdue() bool {
+	return c.applied.Load() >= max(stateShare*c.config.SnapshotBytes, c.state.Load())
+}
+
+// run takes the snapshots that are due by bytes, until the node stops.
+func (c *compaction) run() {
+	ctx := c.config.Work
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.grown:
+		}
+		if !c.isDue() {
+			continue
+		}
+
+		start := time.Now()
+		if err := c.raft.Load().Snapshot().Error(); err != nil { // Raft has logged it
+			wait.For(ctx, c.config.SnapshotInterval)
+			continue
+		}
+
+		rested := time.Now().Add(snapshotRest * time.Since(start))
+		for time.Now().Before(rested) && !c.isOverdue() && ctx.Err() == nil {
+			c.grown.Wait(ctx, time.Until(rested))
+		}
+		c.grown.Set()
+	}
+}
+
+// limitLog sets how many entries Raft keeps when it compacts the log after a snapshot.
+func (c *compaction) limitLog() error {
+	running := c.raft.Load()
+	if running == nil || c.config.TrailingBytes == 0 {
+		return nil
+	}
+
+	last, err := c.log.LastIndex()
+	if err != nil {
+		return err
+	}
+
+	trailing := c.fitting(last, c.config.TrailingLogs, c.config.TrailingBytes)
+	if needed, found := c.needed(); found && needed <= last {
+		// Raft counts from the end of the log, which may have grown by then.
+		wanted := last - needed + 1 + maxAppendEntries
+		limit := heldShare * max(c.config.TrailingBytes, c.state.Load())
+		trailing = max(trailing, c.fitting(last, wanted, limit))
+	}
+
+	settings := running.ReloadableConfig()
+	settings.TrailingLogs = trailing
+	return running.ReloadConfig(settings)
+}
+
+// fitting returns how many of the last entries of the log fit into some bytes, at most limit.
+func (c *compaction) fitting(last, limit, bytes uint64) uint64 {
+	for count := uint64(0); count < min(limit, last); count++ {
+		var entry raft.Log
+		if c.log.GetLog(last-count, &entry) != nil { // the log begins here
+			break
+		}
+		if uint64(len(entry.Data)) > bytes {
+			return count
+		}
+		bytes -= uint64(len(entry.Data))
+	}
+	return limit
+}
+
+// needed returns the first entry that a restoring follower needs.
+func (c *compaction) needed() (index uint64, found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for id, follower := range c.followers {
+		switch {
+		case !follower.until.IsZero() && time.Now().After(follower.until):
+			delete(c.followers, id)
+		case !found || follower.index < index:
+			index, found = follower.index, true
+		}
+	}
+	return index, found
+}
+
+// sendSnapshot keeps the entries after a snapshot while send runs, and afterwards if it succeeds.
+// Otherwise a follower that restores slowly would need the next snapshot, again and again.
+func (c *compaction) sendSnapshot(id raft.ServerID, index uint64, send func() error) error {
+	c.mu.Lock()
+	c.followers[id] = restoring{index: index}
+	c.mu.Unlock()
+
+	err := send()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.followers[id] = restoring{index: index, until: time.Now().Add(heldTimeout)}
+	if err != nil {
+		delete(c.followers, id)
+	}
+	return err
+}
+
+// noteEntries follows the progress of a restoring follower by the entries that it is sent.
+func (c *compaction) noteEntries(id raft.ServerID, request *raft.AppendEntriesRequest) {
+	if request.PrevLogEntry == 0 { // a heartbeat
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	_, found := c.followers[id]
+	switch {
+	case !found:
+	case request.PrevLogEntry >= request.LeaderCommitIndex:
+		delete(c.followers, id)
+	default:
+		c.followers[id] = restoring{index: request.PrevLogEntry, until: time.Now().Add(heldTimeout)}
+	}
+}
+
+// meteredMachine counts the bytes that a state machine applies. It implements raft.BatchingFSM.
+type meteredMachine struct {
+	raft.FSM
+	of *compaction
+}
+
+func (m meteredMachine) ApplyBatch(entries []*raft.Log) []any {
+	for _, entry := range entries {
+		m.of.applied.Add(uint64(len(entry.Data)))
+	}
+	if m.of.isDue() {
+		m.of.grown.Set()
+	}
+
+	if batching, ok := m.FSM.(raft.BatchingFSM); ok {
+		return batching.ApplyBatch(entries)
+	}
+
+	responses := make([]any, len(entries))
+	for i, entry := range entries {
+		if entry.Type == raft.LogCommand {
+			responses[i] = m.Apply(entry)
+		}
+	}
+	return responses
+}
+
+// Snapshot begins to count anew. If the snapshot fails, its bytes count again.
+func (m meteredMachine) Snapshot() (raft.FSMSnapshot, error) {
+	taken, err := m.FSM.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return &meteredSnapshot{FSMSnapshot: taken, of: m.of, covers: m.of.applied.Swap(0)}, nil
+}
+
+func (m meteredMachine) Restore(snapshot io.ReadCloser) error {
+	if err := m.FSM.Restore(snapshot); err != nil {
+		return err
+	}
+
+	m.of.applied.Store(0)
+	m.of.noteState()
+	return nil
+}
+
+type meteredSnapshot struct {
+	raft.FSMSnapshot
+	of     *compaction
+	covers uint64 // bytes of entries; 0 once the snapshot is kept
+}
+
+// Persist is the last call before Raft compacts the log.
+func (s *meteredSnapshot) Persist(sink raft.SnapshotSink) error {
+	if err := s.FSMSnapshot.Persist(sink); err != nil {
+		return err
+	}
+
+	s.covers = 0
+	s.of.noteState()
+	return s.of.limitLog()
+}
+
+func (s *meteredSnapshot) Release() {
+	s.of.applied.Add(s.covers)
+	s.FSMSnapshot.Release()
+}
