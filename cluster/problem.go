@@ -28,7 +28,8 @@ const (
 
 // Problems with which a node stays healthy.
 const (
-	HistoryMissing   ProblemCode = "history_missing"   // a city log lacks records
+	HistoryMissing   ProblemCode = "history_missing"   // it lacks a part of the history, and fetches it
+	HistoryLost      ProblemCode = "history_lost"      // no node has that part any more
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
@@ -38,7 +39,7 @@ const (
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
-		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost,
 	}
 }
 

@@ -77,7 +77,7 @@ func (s *stateMachine) resum() (index uint64, digest cluster.Digest) {
 	defer s.mu.Unlock()
 	s.machine.Resum()
 	index, digest = s.machine.Index(), s.machine.Digest()
-	s.history.add(index, digest)
+	s.past.add(index, digest)
 	return index, digest
 }
 
@@ -99,7 +99,7 @@ func (s *stateMachine) ballotsAgain() []ballot {
 	s.view(func(machine *fsm.Machine) { batches = machine.LastBatches(quorum.WrongRun) })
 	ballots := make([]ballot, len(batches))
 	for i, batch := range batches {
-		state, _ := s.history.at(batch.Index) // zero if the node does not know it any more
+		state, _ := s.past.at(batch.Index) // zero if the node does not know it any more
 		ballots[i] = ballot{results: batch.Results, vote: cluster.Vote{
 			Node: s.node.Node, Incarnation: s.node.Number, Index: batch.Index, Session: batch.Session,
 			Batch: batch.Number, Results: cluster.DigestOf(batch.Results), State: state,

@@ -25,7 +25,7 @@ func TestAuditFindsDamage(t *testing.T) {
 		t.Helper()
 		b, found := f.recent.find(0, 0)
 		want := cluster.Vote{Node: "n1", Incarnation: 1, Index: index, State: state}
-		if known, ok := f.history.at(index); !found || b.vote != want || b.results != nil || !ok || known != state {
+		if known, ok := f.past.at(index); !found || b.vote != want || b.results != nil || !ok || known != state {
 			t.Errorf("%+v, want %+v; StateAt %v %v", b, want, known, ok)
 		}
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
+// MinCityLogBytes is the least Config.CityLogBytes: each of a city's two files holds some records.
+const MinCityLogBytes = 2 << 10
+
 // Config says which node to run and how. DefaultConfig returns the defaults of all settings.
 type Config struct {
 	ID      cluster.NodeID
@@ -31,6 +34,9 @@ type Config struct {
 	Metrics  prometheus.Registerer // nil: no metrics
 
 	election.Settings
+
+	// CityLogBytes bounds the rendered log files of each city, from level 2 on. Default, also for 0: 1 GiB.
+	CityLogBytes int64
 
 	// Verifier checks the tokens of people who administer the cluster. The caller runs it. Danger:
 	// with nil nobody is checked, which is for tests.
@@ -82,6 +88,7 @@ type AppliedEntry struct {
 func DefaultConfig() Config {
 	return Config{
 		Settings:      election.DefaultSettings(),
+		CityLogBytes:  1 << 30,
 		MaxProposals:  128,
 		MaxQueries:    1024,
 		AuditInterval: 5 * time.Second,
@@ -109,6 +116,8 @@ func (c *Config) Validate() error {
 		return errors.New("an endpoint is needed")
 	case len(c.Version) > cluster.MaxNameBytes:
 		return fmt.Errorf("the version has at most %d bytes", cluster.MaxNameBytes)
+	case c.CityLogBytes != 0 && c.CityLogBytes < MinCityLogBytes:
+		return fmt.Errorf("a city log needs at least %d bytes", MinCityLogBytes)
 	case c.AuditInterval <= 0:
 		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:

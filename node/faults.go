@@ -157,6 +157,19 @@ func (f *faults) spoilReply(queries []cluster.Query, reply *cluster.QueryReply) 
 	}
 }
 
+// spoilSegment changes a packed segment while results are wrong. It does not count as a wrong result.
+func (f *faults) spoilSegment(packed []byte) {
+	if f == nil {
+		return
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if fault := f.active[cluster.WrongResults]; fault != nil && fault.left != 0 {
+		packed[len(packed)/2] ^= 0xff
+	}
+}
+
 // take decodes results and returns how many of them are to be wrong, at most so many.
 func (f *faults) take(encoded []byte, most int) (results []dems.Result, count int) {
 	if f == nil {

@@ -3,14 +3,12 @@ package node
 import (
 	"context"
 	"errors"
-	"path"
 	"slices"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/citylog"
-	"dems/node/storage"
 	"dems/quorum"
 )
 
@@ -57,20 +55,12 @@ func (s *server) localProblems() []cluster.Problem {
 			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
 	}
 
-	gaps := s.state.logs.Gaps()
-	for _, gap := range gaps {
-		file := path.Join(storage.CityLogFolder, gap.File)
-		if gap.Lasting {
-			add(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node takes no "+
-				"snapshot and gives no backup; put a copy of the file back.", file)
-		} else {
-			add(cluster.HistoryMissing, "%s lacks records and is being repaired.", file)
-		}
-	}
+	problems = append(problems, s.state.historyProblems()...)
 
-	// Raft tries again only after a while, but a gap that is closed hinders no snapshot any more.
+	// Raft tries again only after a while, but a gap hinders no snapshot once it is closed or the level raised.
 	failure := s.state.snapshotFailure.Load()
-	if failure != nil && (len(gaps) > 0 || !errors.Is(*failure, citylog.ErrGap)) {
+	isHindered := len(s.state.logs.Gaps()) > 0 && s.state.segments.View().Raised == 0
+	if failure != nil && (isHindered || !errors.Is(*failure, citylog.ErrGap)) {
 		add(cluster.SnapshotsFailing, "Its last snapshot failed, so its Raft log grows; the node's log says why.")
 	}
 	return problems

@@ -13,10 +13,12 @@ import (
 // opened again in the same process.
 type metrics struct {
 	*prometheus.Registry
-	factory   promauto.Factory
-	apply     prometheus.Histogram
-	store     prometheus.Histogram
-	incidents *prometheus.CounterVec
+	factory     promauto.Factory
+	apply       prometheus.Histogram
+	store       prometheus.Histogram
+	incidents   *prometheus.CounterVec
+	earlyKeys   prometheus.Counter
+	earlyKeyAge prometheus.Gauge
 }
 
 // latencies are buckets from 10 µs to 2.6 s.
@@ -38,6 +40,15 @@ func newMetrics() *metrics {
 	for _, kind := range cluster.IncidentKinds() {
 		m.incidents.WithLabelValues(kind.String())
 	}
+
+	m.earlyKeys = m.factory.NewCounter(prometheus.CounterOpts{
+		Name: "dems_node_keys_forgotten_early_total",
+		Help: "Idempotency keys that a full table has forgotten before their 24 hours, since the node started.",
+	})
+	m.earlyKeyAge = m.factory.NewGauge(prometheus.GaugeOpts{
+		Name: "dems_node_key_forgotten_early_age_seconds",
+		Help: "Age of the last key that was forgotten early; 0 if none was since the node started.",
+	})
 	return m
 }
 
@@ -58,6 +69,7 @@ func (m *metrics) watch(s *server) error {
 	gauge("queries_waiting", "Query calls being served.", nil, func() float64 { return float64(len(s.queries)) })
 	gauge("recent_votes_bytes", "Results kept for recent votes.", nil,
 		func() float64 { return float64(s.state.recent.size()) })
+	m.watchHistory(s.state, gauge)
 	m.MustRegister(cityLogSizes(s.state))
 	for _, code := range cluster.ProblemCodes() {
 		if code != cluster.Unreachable && code != cluster.CutOff { // only front ends see these
@@ -74,13 +86,31 @@ func (m *metrics) watch(s *server) error {
 	return nil
 }
 
+// watchHistory adds the metrics of the history.
+func (m *metrics) watchHistory(s *stateMachine, gauge func(string, string, prometheus.Labels, func() float64)) {
+	gauge("history_segments", "Sealed segments that the history has.", nil,
+		func() float64 { return float64(len(s.segments.View().Sealed)) })
+	gauge("history_missing_segments", "Sealed segments that the node lacks.", nil, func() float64 {
+		gaps := s.segments.Gaps()
+		return float64(len(gaps.Missing) + len(gaps.Lost))
+	})
+	gauge("history_bytes", "Size of the files of sealed segments.", nil,
+		func() float64 { return float64(s.segments.Size()) })
+	gauge("city_log_rendered_index", "Log index up to which all city logs are written, from level 2 on.", nil,
+		func() float64 { return float64(s.renderer.Rendered()) })
+
+	m.factory.NewCounterFunc(prometheus.CounterOpts{
+		Name: "dems_node_history_fetched_segments_total", Help: "Segments that the node has fetched from its peers.",
+	}, func() float64 { return float64(s.segments.Repaired()) })
+}
+
 // cityLogSizes has a gauge for each city that the state has when the metrics are read.
 func cityLogSizes(state *stateMachine) prometheus.CollectorFunc {
 	description := prometheus.NewDesc("dems_node_city_log_bytes", "Size of a city log.", []string{"city"}, nil)
 
 	return func(gauges chan<- prometheus.Metric) {
 		for _, named := range state.cities() {
-			size := float64(state.logs.Size(named.City))
+			size := float64(state.cityLogSize(named.City))
 			gauges <- prometheus.MustNewConstMetric(description, prometheus.GaugeValue, size, named.City.String())
 		}
 	}

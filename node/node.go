@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/wait"
-	"dems/node/citylog"
 	"dems/node/election"
 	"dems/node/repair"
 	"dems/node/storage"
@@ -129,7 +127,7 @@ func (r *replica) openState(measured *metrics) error {
 	r.state = &stateMachine{
 		lifecycle: r.lifecycle, config: &r.config, folder: r.folder, metrics: measured,
 		node:   cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation},
-		recent: newRecentVotes(), history: newHistory(historyStates), machine: fsm.New(r.config.Cities),
+		recent: newRecentVotes(), past: newPastStates(maxPastStates), machine: fsm.New(r.config.Cities),
 		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
 		applied: appliedIndex{advanced: wait.NewSignal()}, keepTopology: r.peers.keep,
 	}
@@ -149,7 +147,7 @@ func (r *replica) openState(measured *metrics) error {
 		}
 		r.begin = machine.Index()
 		r.state.machine = machine
-		r.state.history.restored(machine.Index(), machine.Digest())
+		r.state.past.restored(machine.Index(), machine.Digest())
 		r.state.applied.advance(machine.Index())
 		r.state.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 	}
@@ -158,12 +156,7 @@ func (r *replica) openState(measured *metrics) error {
 	if extent := r.folder.Extent; extent.ConfigurationIndex > 0 {
 		r.state.configurations.logged.set(extent.ConfigurationIndex, extent.Configuration)
 	}
-	var err error
-	r.state.logs, err = citylog.Open(citylog.Config{
-		Dir: filepath.Join(r.config.DataDir, storage.CityLogFolder), Cities: r.state.cities(), State: r.state,
-		Directory: r.peers, Logger: r.config.Logger,
-	})
-	return err
+	return r.openHistory()
 }
 
 // revoked closes the connections and refuses the tokens that were revoked.

@@ -30,6 +30,12 @@ func (n *Node) Run(ctx context.Context) error {
 			n.fail(storage.WriteError("city log", n.config.DataDir, err))
 		}
 	})
+	writing.Go(func() {
+		if err := n.state.segments.Run(logs); err != nil {
+			n.fail(storage.WriteError("history", n.config.DataDir, err))
+		}
+	})
+	writing.Go(func() { n.state.renderer.Run(logs) })
 	background.Go(func() {
 		select {
 		case <-n.config.Endpoint.Failed():

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -228,7 +227,7 @@ func (s *server) Results(_ context.Context, session, number uint64) (cluster.Bat
 }
 
 func (s *server) StateAt(_ context.Context, index uint64) (cluster.Digest, error) {
-	digest, known := s.state.history.at(index)
+	digest, known := s.state.past.at(index)
 	if err := s.gone(); err != nil { // perhaps while it was being looked up
 		return cluster.Digest{}, err
 	}
@@ -236,21 +235,6 @@ func (s *server) StateAt(_ context.Context, index uint64) (cluster.Digest, error
 		return cluster.Digest{}, cluster.NewReplicaError(cluster.NotReady, errNotApplied)
 	}
 	return digest, nil
-}
-
-func (s *server) CityLog(_ context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error) {
-	if err := s.gone(); err != nil {
-		return cluster.CityLogPage{}, err
-	}
-	if !s.state.cities().Has(city) {
-		return cluster.CityLogPage{}, cluster.NewReplicaError(cluster.BadRequest,
-			fmt.Errorf("there is no city %q", city))
-	}
-	page, err := s.state.logs.Page(city, first, math.MaxUint64, maxBytes)
-	if err != nil {
-		return cluster.CityLogPage{}, cluster.NewReplicaError(cluster.NotReady, err)
-	}
-	return page, nil
 }
 
 func (s *server) Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error) {

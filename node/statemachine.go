@@ -15,6 +15,8 @@ import (
 	"dems/fsm"
 	"dems/node/citylog"
 	"dems/node/election"
+	"dems/node/internal/history"
+	"dems/node/internal/render"
 	"dems/node/storage"
 	"dems/quorum"
 
@@ -26,14 +28,16 @@ import (
 // snapshot. It implements raft.BatchingFSM.
 type stateMachine struct {
 	*lifecycle
-	config  *Config
-	node    cluster.Incarnation
-	folder  *storage.Folder
-	logs    *citylog.Logs
-	recent  *recentVotes
-	history *history
-	faults  *faults
-	metrics *metrics
+	config   *Config
+	node     cluster.Incarnation
+	folder   *storage.Folder
+	logs     *citylog.Logs // the records of level 1, and of reads
+	segments *history.Store
+	renderer *render.Renderer
+	recent   *recentVotes
+	past     *pastStates
+	faults   *faults
+	metrics  *metrics
 	// membersChanged is called after entries that may concern the cluster's members.
 	membersChanged func()
 	// keepTopology is called with every new topology.
@@ -48,6 +52,9 @@ type stateMachine struct {
 	configurations configurations
 	// applied is the last entry whose votes can be read and whose records the city logs were given.
 	applied appliedIndex
+	// archived is the records of level 1 that logs were told to keep, if isArchived.
+	archived   []cluster.Level1Log
+	isArchived bool
 	// snapshotFailure is why the last snapshot was not kept; nil if it was.
 	snapshotFailure atomic.Pointer[error]
 
@@ -64,12 +71,6 @@ type response struct {
 }
 
 func (r *response) Entry() (index, term uint64) { return r.ballot.vote.Index, r.term }
-
-func (s *stateMachine) CityLog(city dems.City) (records uint64, chain cluster.Digest) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.machine.CityLog(city)
-}
 
 // cities returns the cities of the state. The caller must not change them.
 func (s *stateMachine) cities() dems.Cities {
@@ -135,25 +136,32 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 		ballots = append(ballots, b)
 		records = append(records, applied.Records...)
 		s.notify(entry, &applied)
+		if len(applied.Sealed) > 0 {
+			s.segments.AwaitRoom()
+		}
 	}
 	if len(ballots) > 0 && !s.hasFailed() {
 		s.recent.publish(ballots)
 		s.logs.Append(records)
+		s.archive()
 		s.applied.advance(ballots[len(ballots)-1].vote.Index)
 	}
 	return responses
 }
 
-// notify counts incidents, follows the topology, applies revocations and wakes the replica manager.
+// notify keeps the metrics, follows the topology, applies revocations and wakes the replica manager.
 func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	for i := range applied.Incidents {
 		if !s.isReplayed(entry) {
 			s.metrics.incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
 		}
 	}
+	if applied.EarlyKeys > 0 && !s.isReplayed(entry) {
+		s.metrics.earlyKeys.Add(float64(applied.EarlyKeys))
+		s.metrics.earlyKeyAge.Set(applied.EarlyKeyAge.Seconds())
+	}
 	if applied.Topology == entry.Index {
 		s.followTopology()
-		s.logs.Add(s.cities())
 	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
@@ -191,6 +199,7 @@ func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 	}
 	if err == nil {
 		s.pictures.follow(entry, s.machine)
+		s.segments.Follow(s.machine.History(), applied.Sealed)
 	}
 	s.metrics.apply.Observe(time.Since(start).Seconds())
 	switch {
@@ -212,7 +221,7 @@ func (s *stateMachine) ballot(entry *raft.Log, applied *fsm.Applied) ballot {
 		Node: s.node.Node, Incarnation: s.node.Number, Index: entry.Index, Session: applied.Session,
 		Batch: applied.Batch, Results: applied.ResultDigest, State: applied.StateDigest, Topology: applied.Topology,
 	}}
-	s.history.add(entry.Index, applied.StateDigest)
+	s.past.add(entry.Index, applied.StateDigest)
 	if applied.Kind == cluster.BatchEntry {
 		s.faults.spoil(applied.Commands, &b)
 	}
@@ -266,14 +275,22 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 		s.fail(err)
 		return err
 	}
+	// The node must not look complete with a state whose segments it lacks.
+	if err := s.segments.Restored(machine.History()); err != nil {
+		s.fail(err)
+		return err
+	}
 	s.mu.Lock()
 	s.machine, s.pictures = machine, pictures{}
 	s.configurations.applied.set(received.ConfigurationIndex, received.Configuration)
 	s.mu.Unlock()
-	s.history.restored(machine.Index(), machine.Digest())
+	s.past.restored(machine.Index(), machine.Digest())
 	s.followTopology()
-	s.logs.Add(machine.Cities())
-	s.logs.Restored(machine)
+	if machine.History().Raised == 0 {
+		s.logs.Add(machine.Cities())
+	}
+	s.logs.Restored(recordsOf(machine))
+	s.archive()
 	s.snapshotFailure.Store(nil)
 	s.revoke()
 	s.applied.advance(machine.Index())
@@ -332,7 +349,7 @@ func (s *snapshot) persist(sink raft.SnapshotSink) error {
 func (s *snapshot) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, persistTimeout)
 	defer cancel()
-	if err := s.of.logs.Sync(ctx, s); err != nil {
+	if err := s.of.syncHistory(ctx, s.Snapshot); err != nil {
 		return err
 	}
 	if again := s.Recompute(); again != s.Digest() {

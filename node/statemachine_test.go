@@ -15,6 +15,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/node/citylog"
+	"dems/node/internal/history"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -36,7 +37,7 @@ func newFixture(t *testing.T) *fixture {
 	}
 	f := &fixture{&stateMachine{
 		lifecycle: phase, config: &Config{Cities: dems.DefaultCities(), Logger: quiet}, node: cluster.Incarnation{Node: "n1", Number: 1},
-		folder: folder, recent: newRecentVotes(), history: newHistory(historyStates), membersChanged: func() {}, revoked: func(map[string]time.Time) {},
+		folder: folder, recent: newRecentVotes(), past: newPastStates(maxPastStates), membersChanged: func() {}, revoked: func(map[string]time.Time) {},
 		metrics: newMetrics(), machine: fsm.New(dems.DefaultCities()),
 	}}
 	f.confirm = func(context.Context, time.Duration, []cluster.Member, uint64, cluster.Digest, bool) error { return nil }
@@ -44,6 +45,9 @@ func newFixture(t *testing.T) *fixture {
 		Dir: filepath.Join(dir, "logs"), Cities: dems.DefaultCities(), State: f.stateMachine, Logger: quiet,
 	})
 	if err != nil {
+		t.Fatal(err)
+	}
+	if f.segments, err = history.Open(history.Config{DataDir: dir, Logger: quiet}, cluster.History{}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background()) // t.Context ends before cleanups run

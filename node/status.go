@@ -24,9 +24,6 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 	if status.Fresh {
 		status.Founders = s.config.founders()
 	}
-	for _, gap := range s.state.logs.Gaps() {
-		status.Gaps = append(status.Gaps, gap.File)
-	}
 
 	var known quorum.Configuration
 	err := s.state.viewForAnswer(func(machine *fsm.Machine) {
@@ -40,6 +37,7 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 		return cluster.NodeStatus{}, err
 	}
 
+	status.Gaps = s.state.gaps() // of the state above, or a later one
 	status.Configuration = max(known.Index, known.Topology.Index)
 	if known.Topology.Index >= status.Topology.Index {
 		status.Topology = known.Topology

@@ -163,14 +163,11 @@ func (w *webCertificate) Reload() (changed bool, err error) {
 // NotAfter implements certificate.
 func (w *webCertificate) NotAfter() time.Time { return w.current.Load().Leaf.NotAfter }
 
-// protect has a server show the certificate, if there is one. HTTP/2 stays off: a front end bounds
-// what a client may take by its connections.
+// protect has a server show the certificate, if there is one.
 func (w *webCertificate) protect(server *http.Server) {
 	if w == nil {
 		return
 	}
-	server.Protocols = new(http.Protocols)
-	server.Protocols.SetHTTP1(true)
 	server.TLSConfig = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return w.current.Load(), nil },

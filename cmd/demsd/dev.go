@@ -42,6 +42,7 @@ type dev struct {
 	citiesGiven             bool   // else the cities of an existing folder replace the default
 	level                   string // of the logs
 	foundingLevel           int
+	cityLogBytes            int64
 	stdout, stderr          io.Writer
 }
 
@@ -81,6 +82,7 @@ another process uses that folder. It never starts a removed node.`,
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored folder has its own")
 	addLevelFlag(command, &d.foundingLevel)
+	addCityLogSizeFlag(command, &d.cityLogBytes)
 	return command
 }
 
@@ -418,6 +420,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 		return []string{
 			"node", "--id", string(id), "--data-dir", d.nodeDir(id), "--listen", listen,
 			"--peers", strings.Join(peers, ","), "--pki-dir", d.pkiDir(), "--cities", d.cities,
+			"--city-log-max-size", strconv.FormatInt(d.cityLogBytes, 10),
 			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--enable-faults",
 			"--literal-cities", // checkMarker has checked them
 		}

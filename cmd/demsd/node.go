@@ -76,6 +76,7 @@ with status 5.`,
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster, the same for every founder; later, use demsctl city add")
 	addLevelFlag(command, &flags.level)
+	addCityLogSizeFlag(command, &flags.CityLogBytes)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
 		"once removed, close port and folder but do not exit: for containers that are always restarted")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
@@ -86,9 +87,9 @@ with status 5.`,
 	set.DurationVar(&flags.SnapshotInterval, "snapshot-interval", flags.SnapshotInterval,
 		"how often, times 1 to 2, the node looks whether a snapshot is due")
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
-		"how many log entries since the last snapshot make one due")
+		"how many log entries since the last snapshot make one due; 8 MiB of entries do, too")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
-		"how many log entries stay behind a snapshot for lagging nodes")
+		"how many log entries stay behind a snapshot for lagging nodes, within 8 MiB")
 	return command
 }
 

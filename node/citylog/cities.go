@@ -2,9 +2,6 @@ package citylog
 
 import (
 	"context"
-	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"dems"
@@ -52,8 +49,8 @@ func (l *Logs) add(ctx context.Context, request *addRequest) error {
 
 // open opens the logs of some cities, and makes the names of their files durable.
 func (l *Logs) open(cities dems.Cities) error {
-	dir := l.config.Dir
-	if err := errors.Join(os.MkdirAll(dir, 0o700), durable.SyncFolder(filepath.Dir(dir))); err != nil {
+	dir := l.dir()
+	if err := durable.MakeFolder(dir); err != nil {
 		return err
 	}
 
@@ -76,6 +73,9 @@ func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 	}
 	if err := l.compare(ctx, log, state); err != nil {
 		return err
+	}
+	if log.writer != nil {
+		log.gap.Store(nil) // of the time before a move
 	}
 
 	l.doubt(log) // opening has read only what follows the last checkpoint

@@ -19,6 +19,7 @@ const inspectInterval = time.Second
 type Gap struct {
 	File    string // its name in the folder of the logs
 	Lasting bool   // several attempts to repair it have failed
+	Lost    bool   // in the last one, every peer has answered and none had the records
 }
 
 // Gaps returns the logs that lack records. It is safe for concurrent use.
@@ -31,8 +32,8 @@ func (l *Logs) Gaps() (gaps []Gap) {
 	return gaps
 }
 
-func (r *readable) showGap(lasting bool) {
-	r.gap.Store(&Gap{File: filepath.Base(r.path), Lasting: lasting})
+func (r *readable) showGap(lasting, lost bool) {
+	r.gap.Store(&Gap{File: filepath.Base(r.path), Lasting: lasting, Lost: lost})
 }
 
 // inspect starts the repair of every log whose file is not as it was written.

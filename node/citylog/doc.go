@@ -2,6 +2,9 @@
 // ordered operation, and DIR/<CITY>.index, with checkpoints that say how many records lie before an
 // offset. Records are numbered from 0 and are the same on every node.
 //
+// These are the records of level 1. At the raise they move to another folder, where they are kept and
+// repaired in the same way, and no more are added.
+//
 // Reads are the node's own. Their records go into DIR/<CITY>.reads.log, which is bounded and never
 // made durable.
 //

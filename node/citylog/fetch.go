@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"dems"
@@ -52,6 +53,9 @@ var errMismatch = errors.New("fetched records have another chain digest")
 // errNotFetched means that no peer has supplied the missing records.
 var errNotFetched = errors.New("no peer has supplied the records")
 
+// errUnasked means that a peer may have the records: it did not answer, or they could not be stored.
+var errUnasked = errors.New("a peer could not be asked")
+
 // fetch appends the records to a log that the replicated state counts and the log does not have. It
 // tries until it has them or ctx ends. It needs no peer if a file of this node reaches the wanted
 // position; the caller then compares the two.
@@ -68,11 +72,11 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 		}
 
 		if attempt%20 == 1 { // at once would complain of peers that are just starting
-			l.config.Logger.Warn("city log history cannot be fetched; until it is, no snapshot is taken",
+			l.config.Logger.Warn("city log history cannot be fetched",
 				"city", writer.city, "path", writer.path, "from", writer.end.records, "error", err)
 		}
-		if attempt == lastingAttempts {
-			writer.showGap(true)
+		if attempt >= lastingAttempts {
+			writer.showGap(true, errors.Is(err, errNotFetched) && !errors.Is(err, errUnasked))
 		}
 		if !wait.For(ctx, pause) {
 			return nil
@@ -115,9 +119,9 @@ func (l *Logs) fetchOnce(ctx context.Context, writer *writer, attempt int, nextW
 func (l *Logs) fetchFile(
 	ctx context.Context, source Source, city dems.City, from, to position,
 ) (*os.File, error) {
-	file, err := os.CreateTemp(l.config.Dir, city.String()+".fetch-*")
+	file, err := os.CreateTemp(filepath.Dir(l.find(city).path), city.String()+".fetch-*")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", errUnasked, err)
 	}
 	writer := bufio.NewWriterSize(file, bufferBytes)
 	err = os.Remove(file.Name())
@@ -149,7 +153,7 @@ func fetchFrom(ctx context.Context, source Source, city dems.City, from, to posi
 			}
 			end = end.after(line)
 			if _, err := writer.Write(line); err != nil {
-				return err
+				return fmt.Errorf("%w: %w", errUnasked, err)
 			}
 		}
 	}
@@ -164,7 +168,9 @@ func fetchPage(ctx context.Context, source Source, city dems.City, first uint64)
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	page, err := source.CityLog(ctx, city, first, MaxPageBytes)
-	switch {
+	switch kind := cluster.KindOf(err); {
+	case err != nil && kind != cluster.NotReady && kind != cluster.BadRequest:
+		return nil, fmt.Errorf("%w: %w", errUnasked, err)
 	case err != nil:
 		return nil, err
 	case page.First != first:

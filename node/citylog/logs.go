@@ -42,6 +42,10 @@ type Config struct {
 	// Directory replaces Sources, unless it is nil.
 	Directory cluster.Directory
 	Logger    *slog.Logger
+	// Archive is where Archive puts the ordered records. Records of reads stay in Dir.
+	Archive string
+	// Archived says that the ordered records belong into Archive already. Open moves those that are not.
+	Archived bool
 }
 
 // State is the replicated state, which knows what the city logs have to hold.
@@ -52,25 +56,29 @@ type State interface {
 
 // Logs are the city logs of one node.
 type Logs struct {
-	config  Config
-	logs    atomic.Pointer[[]*log] // only grows, so that positions keep their places
-	start   []position             // of the state when the logs were opened
-	queue   chan message
-	fetched chan fetched
-	reads   chan []Read
-	doubts  wait.Signal    // for verify
-	done    chan struct{}  // closed when Run has ended
-	group   sync.WaitGroup // the goroutines that Run starts
-	held    int            // heldBytes
+	config   Config
+	logs     atomic.Pointer[[]*log] // only Archive takes logs out
+	asked    *archiveRequest        // that has ended the writing; only Run uses it
+	start    map[dems.City]position // of the state when the logs were opened
+	queue    chan message
+	fetched  chan fetched
+	reads    chan []Read
+	doubts   wait.Signal    // for verify
+	done     chan struct{}  // closed when Run has ended
+	group    sync.WaitGroup // the goroutines that Run starts
+	held     int            // heldBytes
+	archived bool           // the ordered records are in Config.Archive; only Open and Run use it
+	moved    atomic.Bool    // they were compared with the state there, too
 }
 
 // message is records to append, the state of a snapshot that was installed, or a request to make
-// records durable or to add cities.
+// records durable, to add cities or to archive.
 type message struct {
 	records  []fsm.Record
-	restored []position // by log
+	restored map[dems.City]position
 	sync     *syncRequest
 	add      *addRequest
+	archive  *archiveRequest
 }
 
 type syncRequest struct {
@@ -95,6 +103,11 @@ func Open(config Config) (*Logs, error) {
 		reads: make(chan []Read, queueLimit), done: make(chan struct{}), held: heldBytes, doubts: wait.NewSignal(),
 	}
 	l.logs.Store(new([]*log))
+	if config.Archived {
+		if err := l.finishMove(); err != nil {
+			return nil, fmt.Errorf("city logs: %w", err)
+		}
+	}
 	if err := l.open(config.Cities); err != nil {
 		return nil, errors.Join(fmt.Errorf("city logs: %w", err), l.Close())
 	}
@@ -139,15 +152,17 @@ func (l *Logs) Restored(state State) {
 	_ = send(context.Background(), l, l.queue, message{restored: l.positions(state)})
 }
 
-func (l *Logs) positions(state State) []position {
-	all := make([]position, len(l.all()))
-	for i, log := range l.all() {
-		all[i].records, all[i].chain = state.CityLog(log.city)
+func (l *Logs) positions(state State) map[dems.City]position {
+	all := make(map[dems.City]position)
+	for _, log := range l.all() {
+		records, chain := state.CityLog(log.city)
+		all[log.city] = position{records, chain}
 	}
 	return all
 }
 
-// Sync makes every record durable that the state counts. It returns ErrGap while some are missing.
+// Sync makes every record durable that the state counts. It returns ErrGap while some are missing;
+// the other logs are durable then.
 func (l *Logs) Sync(ctx context.Context, state State) error {
 	request := &syncRequest{state: state, reply: make(chan error, 1)}
 	if err := send(ctx, l, l.queue, message{sync: request}); err != nil {

@@ -97,6 +97,9 @@ func (r *readLog) write() (err error) {
 		r.file = nil
 	}
 	if r.file == nil && err == nil {
+		err = os.MkdirAll(filepath.Dir(r.path), 0o700) // it may have been deleted with the file
+	}
+	if r.file == nil && err == nil {
 		if r.file, err = os.OpenFile(r.path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err == nil {
 			r.size, err = r.file.Seek(0, io.SeekEnd)
 		}

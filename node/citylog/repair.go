@@ -64,12 +64,7 @@ func (w *writer) rebuild(keep int64) error {
 
 // copyTo writes the first bytes of the open file to another one, durably.
 func (w *writer) copyTo(path string, size int64) error {
-	dir := filepath.Dir(path)
-	err := os.Mkdir(dir, 0o700) // it may have been deleted with the log
-	if err == nil {
-		err = durable.SyncFolder(filepath.Dir(dir))
-	}
-	if err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil { // it may have been deleted with the log
 		return err
 	}
 

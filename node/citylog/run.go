@@ -2,24 +2,50 @@ package citylog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
+	"dems"
 	"dems/fsm"
 )
 
 // Run writes the logs until ctx ends. It then writes what is queued, makes everything durable, and
 // closes the files. It returns early if a write fails. Later records are lost then, so the node
 // must stop.
-func (l *Logs) Run(ctx context.Context) (err error) {
+func (l *Logs) Run(ctx context.Context) error {
+	var reading sync.WaitGroup
+	reads, stop := context.WithCancel(context.Background())
+	reading.Go(func() { l.writeReads(reads) })
+	defer func() {
+		close(l.done)
+		stop()
+		reading.Wait()
+	}()
+
+	for {
+		l.asked = nil
+		if err := l.keep(ctx); err != nil || l.asked == nil {
+			return err
+		}
+
+		if err := l.archive(l.asked.keep); err != nil {
+			_ = l.Close() // some are closed already
+			return err
+		}
+		l.start = l.positions(l.config.State) // no record follows
+	}
+}
+
+// keep writes the logs in their present folder, until ctx ends or they are to be archived. It closes them.
+func (l *Logs) keep(ctx context.Context) (err error) {
 	working, stop := context.WithCancel(context.Background())
-	l.group.Go(func() { l.writeReads(working) })
 	l.group.Go(func() { l.verify(working) })
 	defer func() {
 		stop()
-		close(l.done)
 		l.group.Wait()
 		for len(l.fetched) > 0 {
 			f := <-l.fetched
@@ -27,15 +53,40 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, l.Close())
 	}()
-	for i, log := range l.all() {
-		if err := l.begin(working, log, l.start[i]); err != nil {
+
+	for _, log := range l.all() {
+		if err := l.begin(working, log, l.start[log.city]); err != nil {
 			return err
 		}
 	}
+	if l.archived {
+		l.moved.Store(true) // not before the gaps show
+	}
 
+	err = l.serve(ctx, working)
+	if errors.Is(context.Cause(ctx), ErrAbandoned) {
+		l.asked = nil
+		return nil
+	}
+	for err == nil && len(l.queue) > 0 {
+		err = l.handle(working, <-l.queue)
+	}
+	if err != nil && !errors.Is(err, errArchive) {
+		return err
+	}
+
+	if err := l.inspect(working); err != nil { // a file that was deleted is lost once it is closed
+		return err
+	}
+	return l.each((*writer).sync)
+}
+
+// serve handles messages until ctx ends. The goroutines that it starts end with working.
+func (l *Logs) serve(ctx, working context.Context) (err error) {
 	inspections := time.NewTicker(inspectInterval)
 	defer inspections.Stop()
-	for ctx.Err() == nil {
+
+	for ctx.Err() == nil && err == nil {
 		select {
 		case <-ctx.Done():
 		case m := <-l.queue:
@@ -48,22 +99,8 @@ func (l *Logs) Run(ctx context.Context) (err error) {
 		if err == nil && len(l.queue) == 0 {
 			err = l.each((*writer).flush)
 		}
-		if err != nil {
-			return err
-		}
 	}
-	if errors.Is(context.Cause(ctx), ErrAbandoned) {
-		return nil
-	}
-	for len(l.queue) > 0 {
-		if err := l.handle(working, <-l.queue); err != nil {
-			return err
-		}
-	}
-	if err := l.inspect(working); err != nil { // a file that was deleted is lost once it is closed
-		return err
-	}
-	return l.each((*writer).sync)
+	return err
 }
 
 func (l *Logs) handle(ctx context.Context, m message) error {
@@ -71,6 +108,10 @@ func (l *Logs) handle(ctx context.Context, m message) error {
 		if err := l.record(ctx, record); err != nil {
 			return err
 		}
+	}
+	if m.archive != nil && !l.isArchived(m.archive.keep) {
+		l.asked = m.archive
+		return errArchive
 	}
 	if m.add != nil {
 		return l.add(ctx, m.add)
@@ -129,10 +170,10 @@ func (l *Logs) confirm(ctx context.Context, log *log, record fsm.Record) error {
 }
 
 // compareAll compares the logs with the replicated state after a snapshot was installed.
-func (l *Logs) compareAll(ctx context.Context, state []position) (err error) {
-	for i, log := range l.all() {
+func (l *Logs) compareAll(ctx context.Context, state map[dems.City]position) (err error) {
+	for _, log := range l.all() {
 		if err == nil {
-			err = l.compare(ctx, log, state[i])
+			err = l.compare(ctx, log, state[log.city])
 		}
 	}
 	return err
@@ -190,7 +231,7 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 		return err
 	}
 	log.writer, log.replay, log.restored = nil, nil, wanted
-	log.showGap(false)
+	log.showGap(false, false)
 	l.config.Logger.Info("fetching city log history", "city", log.city, "path", log.path, "from", writer.end.records)
 	l.group.Go(func() { l.fetched <- fetched{log, writer, l.fetch(ctx, writer, wanted)} })
 	return nil
@@ -224,16 +265,18 @@ func (l *Logs) sync(ctx context.Context, state State) error {
 		return err
 	}
 
+	var gap error
 	for _, log := range l.all() {
 		if records, _ := state.CityLog(log.city); log.writer == nil || log.writer.end.records < records {
 			if err := l.startFetching(ctx, log, nil); err != nil {
 				return err
 			}
-			return fmt.Errorf("%s: %w", log.path, ErrGap)
+			gap = cmp.Or(gap, fmt.Errorf("%s: %w", log.path, ErrGap))
+			continue
 		}
 		if err := log.writer.sync(); err != nil {
 			return err
 		}
 	}
-	return nil
+	return gap
 }

@@ -1,12 +1,10 @@
 package testcluster
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"time"
 
-	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -113,18 +111,6 @@ func Registration(id string, session uint64) []byte {
 		}})
 }
 
-// CityLog returns all ordered records of a city on a node.
-func CityLog(ctx context.Context, from cluster.Replica, city dems.City) ([]byte, error) {
-	var all []byte
-	for {
-		page, err := from.CityLog(ctx, city, uint64(bytes.Count(all, []byte{'\n'})), 1<<20)
-		if err != nil || len(page.Records) == 0 {
-			return all, err
-		}
-		all = append(all, page.Records...)
-	}
-}
-
 // WaitEqual waits until all running nodes have applied everything and have equal city logs. It
 // fails the test at once if two nodes have different states at one index.
 func (c *Cluster) WaitEqual() {
@@ -145,30 +131,6 @@ func (c *Cluster) equalStates(context.Context) error {
 	}
 	if len(digests) > 1 {
 		return fmt.Errorf("different indexes: %v", digests)
-	}
-	return nil
-}
-
-func (c *Cluster) equalLogs(ctx context.Context) error {
-	cities := dems.DefaultCities()
-	for id := range c.members {
-		if present, err := dems.ParseCities(c.Status(id).Topology.Cities); err == nil { // none at level 1
-			cities = present
-		}
-	}
-
-	for _, named := range cities {
-		logs := make(map[string]cluster.NodeID)
-		for id := range c.members {
-			records, err := CityLog(ctx, c.Node(id), named.City)
-			if err != nil {
-				return fmt.Errorf("%s: %w", id, err)
-			}
-			logs[string(records)] = id
-		}
-		if len(logs) > 1 {
-			return fmt.Errorf("%d logs of %s", len(logs), named.City)
-		}
 	}
 	return nil
 }

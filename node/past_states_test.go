@@ -13,10 +13,10 @@ func digestOf(number uint64) cluster.Digest {
 	return cluster.Digest{byte(number), byte(number >> 8), 1}
 }
 
-func TestHistoryForgetsTheOldest(t *testing.T) {
-	h := newHistory(4)
+func TestPastStatesForgetsTheOldest(t *testing.T) {
+	h := newPastStates(4)
 	if _, known := h.at(0); known {
-		t.Error("an empty history knows something")
+		t.Error("empty states know something")
 	}
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
 		h.add(index, digestOf(index))
@@ -30,8 +30,8 @@ func TestHistoryForgetsTheOldest(t *testing.T) {
 	}
 }
 
-func TestHistoryAfterChanges(t *testing.T) {
-	h := newHistory(4)
+func TestPastStatesAfterChanges(t *testing.T) {
+	h := newPastStates(4)
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
 		h.add(index, digestOf(index))
 	}
@@ -51,12 +51,12 @@ func TestHistoryAfterChanges(t *testing.T) {
 	}
 }
 
-// TestHistoryLikeAMap compares a history with a map that forgets nothing.
-func TestHistoryLikeAMap(t *testing.T) {
+// TestPastStatesLikeAMap compares the states with a map that forgets nothing.
+func TestPastStatesLikeAMap(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := 1 + random.IntN(9)
-		h, all, order, index := newHistory(size), make(map[uint64]cluster.Digest), []uint64(nil), uint64(0)
+		h, all, order, index := newPastStates(size), make(map[uint64]cluster.Digest), []uint64(nil), uint64(0)
 		for step := range uint64(60) {
 			restored := random.IntN(10) == 0
 			if gap := random.Uint64N(3); gap > 0 || restored {
@@ -86,8 +86,8 @@ func TestHistoryLikeAMap(t *testing.T) {
 }
 
 func TestStateAtOfANodeThatHasFailedOrStopped(t *testing.T) {
-	n := newServer(&replica{lifecycle: newLifecycle(), state: &stateMachine{history: newHistory(2)}})
-	n.state.history.add(7, digestOf(7))
+	n := newServer(&replica{lifecycle: newLifecycle(), state: &stateMachine{past: newPastStates(2)}})
+	n.state.past.add(7, digestOf(7))
 	expect := func(index uint64, want cluster.Digest, because error) {
 		t.Helper()
 		got, err := n.StateAt(t.Context(), index)

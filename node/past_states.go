@@ -6,12 +6,12 @@ import (
 	"dems/cluster"
 )
 
-// historyStates is how many state digests a node keeps: seconds at full load, hours at little. It
+// maxPastStates is how many state digests a node keeps: seconds at full load, hours at little. It
 // bounds how late a peer may ask. Each takes 24 bytes.
-const historyStates = 65536
+const maxPastStates = 65536
 
-// history remembers the digests of the states that this node has been in.
-type history struct {
+// pastStates remembers the digests of the states that this node has been in.
+type pastStates struct {
 	mu     sync.Mutex
 	states []stateDigest // index % their number holds the state at that index
 }
@@ -22,22 +22,22 @@ type stateDigest struct {
 	digest cluster.Digest
 }
 
-func newHistory(size int) *history { return &history{states: make([]stateDigest, size)} }
+func newPastStates(size int) *pastStates { return &pastStates{states: make([]stateDigest, size)} }
 
-func (h *history) slotLocked(index uint64) *stateDigest {
+func (h *pastStates) slotLocked(index uint64) *stateDigest {
 	return &h.states[index%uint64(len(h.states))]
 }
 
 // add notes the state after an entry. A second state with the same index replaces the first: memory
 // had changed by itself.
-func (h *history) add(index uint64, digest cluster.Digest) {
+func (h *pastStates) add(index uint64, digest cluster.Digest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	*h.slotLocked(index) = stateDigest{index, digest}
 }
 
 // restored notes the state of a snapshot that was installed. It forgets all states before.
-func (h *history) restored(index uint64, digest cluster.Digest) {
+func (h *pastStates) restored(index uint64, digest cluster.Digest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clear(h.states)
@@ -46,7 +46,7 @@ func (h *history) restored(index uint64, digest cluster.Digest) {
 
 // at returns the digest of the state after the entry with an index, and whether the node remembers
 // it. Entries that only Raft sees have none.
-func (h *history) at(index uint64) (cluster.Digest, bool) {
+func (h *pastStates) at(index uint64) (cluster.Digest, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if held := h.slotLocked(index); index > 0 && held.index == index {

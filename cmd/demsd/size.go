@@ -1,0 +1,41 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"dems/node"
+)
+
+// byteSize is a flag's number of bytes, as people write it: 500MB, 1.5 GiB, 64k.
+type byteSize int64
+
+func (s *byteSize) Type() string { return "size" }
+
+func (s *byteSize) String() string { return humanize.IBytes(uint64(*s)) }
+
+func (s *byteSize) Set(text string) error {
+	size, err := humanize.ParseBytes(text)
+
+	// The library drops commas, and would take 1,5 GB for 15 GB.
+	if err != nil || size > math.MaxInt64 || strings.Contains(text, ",") {
+		return errors.New("write a size, as in 500MB or 1.5GiB")
+	}
+	if size < node.MinCityLogBytes {
+		return fmt.Errorf("the least size is %s", humanize.IBytes(node.MinCityLogBytes))
+	}
+
+	*s = byteSize(size)
+	return nil
+}
+
+func addCityLogSizeFlag(command *cobra.Command, size *int64) {
+	*size = node.DefaultConfig().CityLogBytes
+	command.Flags().Var((*byteSize)(size), "city-log-max-size",
+		"from level 2 on, how large a city's log files get together; the history keeps every record")
+}

@@ -1,0 +1,178 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/segment"
+	"dems/internal/wait"
+)
+
+const (
+	fetchTimeout  = 5 * time.Second // for one segment from one peer
+	fetchPauseMin = 100 * time.Millisecond
+	fetchPauseMax = 5 * time.Second
+	// The pause between two searches for lost segments is at least lostShare times the search.
+	lostShare = 50
+)
+
+// ErrLost means that every node has answered that it lacks a segment.
+var ErrLost = errors.New("no node has it any more")
+
+// silence is the peers that have failed during one round. Waiting for them with every segment would
+// take hours.
+type silence map[cluster.NodeID]bool
+
+// fetchMissing fetches what the node lacks until ctx ends.
+func (s *Store) fetchMissing(ctx context.Context) {
+	for pause := fetchPauseMin; ctx.Err() == nil; {
+		gaps := s.Gaps()
+		if len(gaps.Missing)+len(gaps.Lost) == 0 {
+			pause = fetchPauseMin
+			s.lacking.Wait(ctx, time.Hour)
+			continue
+		}
+		if !s.config.Ready() {
+			wait.For(ctx, fetchPauseMin)
+			continue
+		}
+
+		start := time.Now()
+		err := s.fetchAll(ctx, slices.Concat(gaps.Lost, gaps.Missing))
+		switch {
+		case err == nil:
+			s.config.Logger.Info("history was fetched", "segments", len(gaps.Missing)+len(gaps.Lost))
+		case len(gaps.Missing) == 0:
+			s.lacking.Wait(ctx, max(fetchPauseMax, lostShare*min(time.Since(start), fetchTimeout)))
+		default:
+			if pause < fetchPauseMax && 2*pause >= fetchPauseMax { // at once would complain of starting peers
+				s.config.Logger.Warn("history cannot be fetched", "error", err)
+			}
+			wait.For(ctx, pause)
+			pause = min(2*pause, fetchPauseMax)
+		}
+	}
+}
+
+// fetchAll tries each segment once, the last first: consumers want the newest. It returns the last error.
+func (s *Store) fetchAll(ctx context.Context, segments []cluster.Segment) (failure error) {
+	silent := make(silence)
+	for _, wanted := range slices.Backward(segments) {
+		start := time.Now()
+		_, _, err := s.own(wanted) // somebody may have put a copy back
+		if errors.Is(err, errLacks) {
+			_, _, err = s.fetch(ctx, wanted, silent)
+		}
+		if err == nil && s.lacks(wanted) {
+			err = fmt.Errorf("segment %d could not be stored", wanted.Number)
+		}
+		if err != nil {
+			failure = err
+		}
+
+		// Bookings keep at least half of the disk's time.
+		if !wait.For(ctx, min(time.Since(start), fetchPauseMin)) {
+			return ctx.Err()
+		}
+	}
+	return failure
+}
+
+func (s *Store) lacks(of cluster.Segment) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	_, isMissing := s.missing[of.Number]
+	return isMissing
+}
+
+// fetch asks one peer after another for a segment, and stores the first copy that has its digest.
+func (s *Store) fetch(ctx context.Context, of cluster.Segment, silent silence) (packed, facts []byte, err error) {
+	var doubt error // why a peer may have the segment after all
+	for _, id := range s.sources() {
+		if silent[id] {
+			doubt = fmt.Errorf("segment %d: node %s does not answer", of.Number, id)
+			continue
+		}
+
+		packed, facts, err := s.ask(ctx, id, of)
+		if err == nil {
+			s.source.Store(&id)
+			s.keep(of, packed)
+			return packed, facts, nil
+		}
+
+		// Other bytes prove no loss: the peer's state may be wrong, or this node's.
+		if kind := cluster.KindOf(err); kind != cluster.BadRequest {
+			doubt = fmt.Errorf("segment %d from node %s: %w", of.Number, id, err)
+			silent[id] = kind != cluster.NotReady && !errors.Is(err, segment.ErrDamaged)
+		}
+	}
+
+	if doubt != nil {
+		return nil, nil, doubt
+	}
+	s.noteLost(of)
+	return nil, nil, fmt.Errorf("segment %d: %w", of.Number, ErrLost)
+}
+
+// sources returns the peers, first the one that has supplied a segment last.
+func (s *Store) sources() []cluster.NodeID {
+	ids, _ := s.config.Peers.Peers()
+	first := 0
+	if last := s.source.Load(); last != nil {
+		first = max(0, slices.Index(ids, *last))
+	}
+	return slices.Concat(ids[first:], ids[:first])
+}
+
+func (s *Store) ask(ctx context.Context, id cluster.NodeID, of cluster.Segment) (packed, facts []byte, err error) {
+	peer, ok := s.config.Peers.Peer(id).(cluster.SegmentServer)
+	if !ok {
+		return nil, nil, errors.New("it is no peer any more")
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	if packed, err = peer.Segment(ctx, of.Number); err != nil {
+		return nil, nil, err
+	}
+
+	facts, err = segment.Unpack(packed, of)
+	return packed, facts, err
+}
+
+// keep stores a verified segment if the node still lacks it. After a failure it goes on lacking it.
+func (s *Store) keep(of cluster.Segment, packed []byte) {
+	s.writing <- struct{}{}
+	defer func() { <-s.writing }()
+
+	select {
+	case <-s.done: // the folder may belong to the next incarnation
+		return
+	default:
+	}
+	if !s.lacks(of) {
+		return
+	}
+
+	if err := WriteFile(s.config.DataDir, of, packed); err != nil {
+		s.config.Logger.Debug("a fetched segment cannot be stored", "error", err)
+		return
+	}
+	s.repaired.Add(1)
+	s.notePresent(of)
+}
+
+func (s *Store) noteLost(of cluster.Segment) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if _, isMissing := s.missing[of.Number]; isMissing {
+		s.missing[of.Number] = true
+	}
+}

@@ -1,0 +1,90 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"dems/cluster"
+	"dems/internal/durable"
+	"dems/internal/segment"
+	"dems/node/storage"
+)
+
+const extension = ".zst"
+
+// Name returns the name of a segment's file.
+func Name(of cluster.Segment) string {
+	return fmt.Sprintf("%010d-%x%s", of.Number, of.Digest[:8], extension)
+}
+
+// numberOf returns the number of the segment that a file is named for, also while it is written.
+func numberOf(name string) (uint64, bool) {
+	digits, rest, _ := strings.Cut(strings.TrimSuffix(name, ".tmp"), "-")
+	number, err := strconv.ParseUint(digits, 10, 64)
+	return number, err == nil && len(rest) == 16+len(extension) && strings.HasSuffix(rest, extension)
+}
+
+// Path returns the file of a segment in a data folder.
+func Path(dataDir string, of cluster.Segment) string {
+	return filepath.Join(dataDir, storage.HistoryFolder, Name(of))
+}
+
+// ReadFile returns a segment of a data folder, packed and unpacked. The error names the file. It is
+// fs.ErrNotExist for a missing file, and segment.ErrDamaged for one with other bytes.
+func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err error) {
+	file, err := os.Open(Path(dataDir, of))
+	if err != nil {
+		return nil, nil, err
+	}
+	defer file.Close() // only read
+
+	info, err := file.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	packed = make([]byte, min(info.Size(), cluster.MaxPackedBytes))
+	if _, err := io.ReadFull(file, packed); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+
+	facts, err = segment.Unpack(packed, of)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	return packed, facts, nil
+}
+
+// WriteFile stores a packed segment in a data folder, durably. The caller has verified it.
+func WriteFile(dataDir string, of cluster.Segment, packed []byte) error {
+	path := Path(dataDir, of)
+	err := durable.Write(path, 0o600, packed)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return durable.Write(path, 0o600, packed)
+}
+
+// listFiles returns the names in the history folder. It reads no file.
+func listFiles(dataDir string) (map[string]bool, error) {
+	entries, err := os.ReadDir(filepath.Join(dataDir, storage.HistoryFolder))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	names := make(map[string]bool, len(entries))
+	for _, entry := range entries {
+		names[entry.Name()] = true
+	}
+	return names, nil
+}

@@ -1,0 +1,125 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/node/storage"
+)
+
+const (
+	// renderTimeout is how long trimmed files wait for the city logs to have their records.
+	renderTimeout = 10 * time.Second
+	sweepPauseMin = 100 * time.Millisecond
+	sweepPauseMax = time.Minute // each attempt computes the digest of the state
+)
+
+// sweep deletes the files that have left the history, until ctx ends.
+func (s *Store) sweep(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.dropped:
+		}
+
+		for !s.config.Ready() && wait.For(ctx, sweepPauseMin) {
+		}
+		for pause := sweepPauseMin; ctx.Err() == nil; pause = min(2*pause, sweepPauseMax) {
+			err := s.sweepOnce(ctx)
+			if err == nil {
+				break
+			}
+			if pause == sweepPauseMax {
+				s.config.Logger.Warn("trimmed history is not deleted yet", "error", err)
+			}
+			wait.For(ctx, pause)
+		}
+	}
+}
+
+func (s *Store) sweepOnce(ctx context.Context) error {
+	view := s.View()
+	if err := s.Sync(ctx, view.Open.Number); err != nil {
+		return err
+	}
+	paths, err := s.needless(&view.History)
+	if err != nil || len(paths)+len(view.Trimmed) == 0 {
+		return err
+	}
+
+	confirmed, err := s.config.Confirmed(ctx)
+	if err != nil {
+		return err
+	}
+	for start := time.Now(); !s.config.Rendered(confirmed.Version) && time.Since(start) < renderTimeout; {
+		if !wait.For(ctx, sweepPauseMin) {
+			return ctx.Err()
+		}
+	}
+	return s.delete(&confirmed)
+}
+
+// delete deletes the files that a confirmed history does not need. A crash may bring them back, and
+// the next start deletes them again.
+func (s *Store) delete(confirmed *cluster.History) error {
+	paths, err := s.needless(confirmed)
+	if err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	s.view.Trimmed = slices.DeleteFunc(slices.Clone(s.view.Trimmed), func(trimmed cluster.Segment) bool {
+		return trimmed.Number < confirmed.FirstKept()
+	})
+	s.mu.Unlock()
+
+	for _, path := range paths {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	if len(paths) > 0 {
+		s.config.Logger.Info("files that have left the history were deleted", "files", len(paths))
+	}
+	return nil
+}
+
+// needless returns the files of trimmed segments and level-1 records, and those of segments with other
+// digests. Files of later segments stay: the state will get there.
+func (s *Store) needless(state *cluster.History) (paths []string, err error) {
+	names, err := listFiles(s.config.DataDir)
+	if err != nil {
+		return nil, err
+	}
+
+	for name := range names {
+		number, isSegment := numberOf(name)
+		if !isSegment || number >= state.Open.Number {
+			continue
+		}
+
+		kept, isKept := state.Segment(number)
+		if !isKept || name != Name(kept) && name != Name(kept)+".tmp" {
+			paths = append(paths, filepath.Join(s.config.DataDir, storage.HistoryFolder, name))
+		}
+	}
+
+	level1 := filepath.Join(s.config.DataDir, storage.Level1Folder)
+	for _, log := range state.Level1 {
+		if log.Gone {
+			names, _ := fs.Glob(os.DirFS(level1), log.City.String()+".*") // the pattern is valid
+			for _, name := range names {
+				paths = append(paths, filepath.Join(level1, name))
+			}
+		}
+	}
+	return paths, nil
+}

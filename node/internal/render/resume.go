@@ -1,0 +1,110 @@
+package render
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"strconv"
+
+	"dems"
+)
+
+// The end of a file is read in a window that grows until it has all lines of the last entry.
+const (
+	windowMin = 64 << 10
+	windowMax = 16 << 20 // more than the lines of any entry
+)
+
+// resume finds out where the log goes on, and cuts off a line that a crash or a full disk has torn. No
+// record of this node is later than the entry with the index newest.
+func (l *log) resume(newest uint64) error {
+	file, err := create(l.path, os.O_RDWR)
+	if err != nil {
+		return err
+	}
+
+	found, err := readEnding(file)
+	if err == nil && found.size < found.torn {
+		err = file.Truncate(found.size)
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+
+	hasRecord := found.lines > 0 && found.index <= newest
+	switch {
+	case !hasRecord:
+	case found.isAll && l.First.From.Index == found.index: // the file began within that entry
+		l.Next = mark{From: l.First.From, Skip: l.First.Skip + found.lines}
+	default:
+		l.Next = mark{From: dems.Position{Index: found.index}, Skip: found.lines}
+	}
+	if hasRecord && l.Stage == unknown {
+		l.Stage = following
+	}
+
+	l.size, l.buffer, l.buffered = found.size, nil, l.Next
+	return nil
+}
+
+// ending describes the last records of a file.
+type ending struct {
+	index uint64 // of the last record's entry
+	lines int    // of that entry; 0 if the file has no record
+	isAll bool   // no record of another entry precedes them
+	size  int64  // up to the end of the last whole line
+	torn  int64  // with what follows that line
+}
+
+func readEnding(file *os.File) (ending, error) {
+	info, err := file.Stat()
+	if err != nil {
+		return ending{}, err
+	}
+
+	for window := int64(windowMin); ; window *= 2 {
+		offset := max(0, info.Size()-window)
+		data := make([]byte, info.Size()-offset)
+		if _, err := file.ReadAt(data, offset); err != nil {
+			return ending{}, err
+		}
+
+		found := parseEnding(data)
+		found.size, found.torn = offset+found.size, info.Size()
+		if !found.isAll || offset == 0 || window >= windowMax {
+			return found, nil
+		}
+	}
+}
+
+// parseEnding describes the last bytes of a file. It passes over lines that are no records.
+func parseEnding(data []byte) ending {
+	data = data[:bytes.LastIndexByte(data, '\n')+1]
+	found := ending{isAll: true, size: int64(len(data))}
+
+	for len(data) > 0 {
+		start := bytes.LastIndexByte(data[:len(data)-1], '\n') + 1
+		index, isRecord := indexOf(data[start:])
+		data = data[:start]
+
+		switch {
+		case !isRecord:
+		case found.lines == 0 || index == found.index:
+			found.index = index
+			found.lines++
+		default:
+			found.isAll = false
+			return found
+		}
+	}
+	return found
+}
+
+// indexOf returns the member "seq" of a record.
+func indexOf(line []byte) (index uint64, isRecord bool) {
+	_, rest, _ := bytes.Cut(line, []byte(`","seq":`))
+	digits, _, _ := bytes.Cut(rest, []byte{','})
+
+	index, err := strconv.ParseUint(string(digits), 10, 64)
+	return index, err == nil && bytes.HasPrefix(line, []byte(`{"time":"`)) && bytes.HasSuffix(line, []byte("}\n"))
+}
