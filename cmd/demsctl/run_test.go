@@ -101,7 +101,7 @@ func TestEveryCommandIsDescribed(t *testing.T) {
 }
 
 // TestExamples runs the examples of every command. It leaves out examples that need real processes or
-// never end.
+// never end, and those that TestSheetExamples runs.
 func TestExamples(t *testing.T) {
 	t.Chdir(t.TempDir())
 	tried := map[string]bool{}
@@ -116,7 +116,7 @@ func TestExamples(t *testing.T) {
 			runExample(t, words[1:])
 		}
 		for _, sub := range command.Commands() {
-			if name := sub.Name(); name != "drill" && name != "bench" && name != "shell" && name != "token" {
+			if !slices.Contains([]string{"drill", "bench", "shell", "token", "import", "export"}, sub.Name()) {
 				visit(sub)
 			}
 		}
