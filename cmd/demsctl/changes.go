@@ -167,6 +167,9 @@ func (p *program) changesQuery(
 			p.note(fmt.Sprintf("going on after %s, as the cursor says; --after is for a run without one.", query.After))
 		}
 	}
+	if place != nil && place.blank { // it may have been emptied by accident
+		p.note(fmt.Sprintf("%s has no position, so this run begins as a first one does.", f.cursor))
+	}
 
 	if f.city == "" {
 		return query, nil

@@ -161,6 +161,7 @@ func TestRelayRepeatsAChangeUntilItIsAccepted(t *testing.T) {
 
 	r.expect(t, 1, 2, 2, 3)
 	wantText(t, contentOf(t, r.cursor), "9.0 "+someCluster+"\n")
+	wantText(t, said, "has no position")
 	wantText(t, said, "500 Internal Server Error; trying again in ")
 	wantText(t, said, "has accepted the change 2.0")
 	if strings.Contains(said, "hidden") || strings.Contains(said, testSecret[6:]) {

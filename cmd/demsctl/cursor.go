@@ -28,6 +28,7 @@ type cursor struct {
 	lock     *os.File
 	position *dems.Position // nil: there is none yet
 	cluster  string         // "" if people have written the position alone
+	blank    bool           // the file was there without a position
 }
 
 // openCursor locks a cursor and reads it. A file that is missing or empty has no position.
@@ -105,6 +106,7 @@ func (c *cursor) parse(text string) bool {
 		words = append(words, strings.FieldsFunc(input.Unquote(line), input.IsSpace)...)
 	}
 	if len(words) == 0 {
+		c.blank = true
 		return true
 	}
 
