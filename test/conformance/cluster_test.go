@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"dems"
+	"dems/client"
 	"dems/cluster"
+	"dems/internal/wait"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
 )
@@ -23,6 +26,30 @@ func TestCluster(t *testing.T) {
 	Run(t, REST{BaseURL: server.URL, Client: server.Client()})
 	close(finished)
 	faults.Wait()
+	c.WaitEqual()
+}
+
+// TestLevel2 runs the cases of details, holds and waiting lists on three nodes, whose clocks judge the
+// sales windows.
+func TestLevel2(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	server := c.FrontEnd()
+
+	api, err := client.New(client.Config{
+		Endpoints: []string{server.URL}, RoundTripper: server.Client().Transport, Timeout: time.Minute,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = wait.While(t.Context(), dems.UpgradeBlocked, time.Minute, func() error {
+		_, err := api.UpgradeCluster(t.Context())
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	RunLevel2(t, REST{BaseURL: server.URL, Client: server.Client()})
 	c.WaitEqual()
 }
 

@@ -20,7 +20,7 @@ import (
 	"dems"
 )
 
-//go:embed testdata/*.jsonl
+//go:embed testdata/*.jsonl testdata/level2/*.jsonl
 var files embed.FS
 
 // Case is a sequence of steps that starts without events.
@@ -63,10 +63,12 @@ type Answer struct {
 	Sequence uint64 // the log index that ordered the operation, where there is HTTP
 }
 
-// Cases returns every case.
-func Cases() ([]Case, error) {
+// Cases returns every case that holds at all levels.
+func Cases() ([]Case, error) { return casesIn("testdata") }
+
+func casesIn(folder string) ([]Case, error) {
 	var cases []Case
-	names, err := fs.Glob(files, "testdata/*.jsonl")
+	names, err := fs.Glob(files, folder+"/*.jsonl")
 	for _, name := range names {
 		data, err := files.ReadFile(name)
 		if err != nil {
@@ -100,7 +102,18 @@ func decode(data []byte, into any) error {
 // Run runs every case, each as a subtest, one after the other.
 func Run(t *testing.T, target REST) {
 	t.Helper()
-	cases, err := Cases()
+	runFolder(t, target, "testdata")
+}
+
+// RunLevel2 is Run for the cases that need level 2.
+func RunLevel2(t *testing.T, target REST) {
+	t.Helper()
+	runFolder(t, target, "testdata/level2")
+}
+
+func runFolder(t *testing.T, target REST, folder string) {
+	t.Helper()
+	cases, err := casesIn(folder)
 	if err != nil {
 		t.Fatal(err)
 	}

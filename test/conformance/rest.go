@@ -31,8 +31,10 @@ func (r REST) Do(ctx context.Context, as string, operation Operation) (Answer, e
 		return Answer{}, err
 	}
 	request.Header.Set("Dems-User", as)
-	if key, found := operation["key"]; found {
-		request.Header.Set("Idempotency-Key", fmt.Sprint(key))
+	for member, header := range headers {
+		if value, found := operation[member]; found {
+			request.Header.Set(header, fmt.Sprint(value))
+		}
 	}
 	response, err := r.Client.Do(request)
 	if err != nil {
@@ -69,7 +71,8 @@ func checkContentType(response *http.Response, answer Answer) error {
 // requests maps each operation to the method, the address, whose parts in braces are parameters,
 // and the parameters of the body. All other parameters go into the query.
 var requests = map[string][]string{
-	"addEvent":              {http.MethodPut, "/v1/events/{eventType}/{eventID}", "capacity"},
+	"addEvent": {http.MethodPut, "/v1/events/{eventType}/{eventID}", "capacity",
+		"title", "venue", "description", "startTime", "endTime", "opens", "closes", "offerSeconds"},
 	"removeEvent":           {http.MethodDelete, "/v1/events/{eventType}/{eventID}"},
 	"listEventAvailability": {http.MethodGet, "/v1/events/{eventType}"},
 	"getEvent":              {http.MethodGet, "/v1/events/{eventType}/{eventID}"},
@@ -78,7 +81,16 @@ var requests = map[string][]string{
 	"cancelEvent":           {http.MethodDelete, "/v1/customers/{customerID}/bookings/{eventID}"},
 	"swapEvent": {http.MethodPost, "/v1/customers/{customerID}/swaps",
 		"newEventID", "newEventType", "oldEventID", "oldEventType"},
+
+	"holdSeat":      {http.MethodPost, "/v1/customers/{customerID}/holds", "eventID", "eventType", "seconds"},
+	"releaseHold":   {http.MethodDelete, "/v1/customers/{customerID}/holds/{eventType}/{eventID}"},
+	"joinWaitlist":  {http.MethodPost, "/v1/customers/{customerID}/waits", "eventID", "eventType"},
+	"leaveWaitlist": {http.MethodDelete, "/v1/customers/{customerID}/waits/{eventType}/{eventID}"},
+	"listWaitlist":  {http.MethodGet, "/v1/events/{eventType}/{eventID}/waits"},
 }
+
+// headers maps the members of an operation that are headers to their names.
+var headers = map[string]string{"key": "Idempotency-Key", "ifMatch": "If-Match", "ifNoneMatch": "If-None-Match"}
 
 var inBraces = regexp.MustCompile(`{(\w+)}`)
 
@@ -93,7 +105,7 @@ func (r REST) request(ctx context.Context, operation Operation) (*http.Request, 
 		switch {
 		case slices.Contains(form[2:], name):
 			body[name] = value
-		case name != "op" && name != "key" && !strings.Contains(form[1], "{"+name+"}"):
+		case name != "op" && headers[name] == "" && !strings.Contains(form[1], "{"+name+"}"):
 			query.Set(name, fmt.Sprint(value))
 		}
 	}
