@@ -80,8 +80,13 @@ func (c *Cluster) register(id, address string) error {
 	return err
 }
 
-// applyLocked applies an entry.
+// applyLocked applies an entry. From level 2 on, a batch is stamped with the time of its command.
 func (c *Cluster) applyLocked(entry cluster.Entry) (fsm.Applied, error) {
+	if entry.Kind == cluster.BatchEntry && c.machine.Level() > cluster.Level1 {
+		now := entry.Batch.Commands[0].Time
+		entry.Time = cluster.Time{AtLeast: now, AtMost: now}
+	}
+
 	applied, err := c.machine.Apply(c.machine.Index()+1, cluster.AppendEntry(nil, &entry))
 	if err == nil && applied.Refused != "" {
 		err = errors.New(applied.Refused)
