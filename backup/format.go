@@ -10,10 +10,16 @@ import (
 )
 
 const (
-	magic      = "DEMSBACK\x02" // the last byte is the version
-	headBytes  = 16 << 10       // more than MaxCities of the longest names need
-	pieceBytes = 256 << 10      // the most that is written at once
-	lineBytes  = 64 << 10       // a record of a city log is shorter
+	magic      = "DEMSBACK" // a byte with the version follows
+	headBytes  = 16 << 10   // more than MaxCities of the longest names need
+	pieceBytes = 256 << 10  // the most that is written at once
+	lineBytes  = 64 << 10   // a record of a city log is shorter
+)
+
+// The versions of the format.
+const (
+	plainVersion = 2 // a state of level 1 with all records of its city logs
+	partsVersion = 3 // any state, with as much of its history as there is
 )
 
 // ErrDamaged means that the data is not a whole backup as it was written, unless the error
@@ -35,11 +41,17 @@ type Head struct {
 	ID     cluster.BackupID
 	Cities dems.Cities
 	Logs   []fsm.CityLog // in the order of the cities
+	// Parts says that the history follows in parts, of which any may be missing. Level 2 needs that,
+	// and version 0.1.0 cannot read it.
+	Parts bool
 }
 
 // HeadOf returns the head of a backup of a snapshot.
 func HeadOf(snapshot *fsm.Snapshot) Head {
-	return Head{ID: snapshot.BackupID(), Cities: snapshot.Cities(), Logs: snapshot.Logs()}
+	return Head{
+		ID: snapshot.BackupID(), Cities: snapshot.Cities(), Logs: snapshot.Logs(),
+		Parts: snapshot.Level() >= cluster.Level2,
+	}
 }
 
 // Describes returns an error unless the head is that of a backup of this state.
@@ -74,6 +86,9 @@ func headFields(c *cluster.Codec, h *Head) {
 		c.Fixed(h.Logs[i].Chain[:])
 	}
 }
+
+// isRecord reports whether a line, which is not empty, can be a record of a city log.
+func isRecord(line []byte) bool { return len(line) <= lineBytes && line[len(line)-1] == '\n' }
 
 // progress is how far the records of the city logs have come. It checks them against the head.
 type progress struct {

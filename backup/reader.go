@@ -3,7 +3,6 @@ package backup
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -13,22 +12,23 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/fsm"
 )
 
-// Reader reads a backup and checks it: the head, then the state, then the records, and that nothing
-// follows. Data that it returned before it found damage may be damaged, too. Only io.EOF of Records
-// says that everything was right. Errors wrap ErrDamaged, or are those of the source.
+// Reader reads a backup and checks it: the head, then the state, then the history, and that nothing
+// follows. Data that it returned before it found damage may be damaged, too. Only io.EOF of Records, or
+// the success of History, says that everything was right. Errors wrap ErrDamaged, or are those of the
+// source.
 type Reader struct {
 	from     *bufio.Reader
 	hasher   hash.Hash // of everything read
 	size     int64     // of that, in bytes
 	head     Head
 	progress progress
-	piece    int    // what is left of the current piece of the state, in bytes
-	records  bool   // the state is read
-	lines    []byte // returned last
-	err      error  // the first one; io.EOF after the end
+	piece    int     // what is left of the current piece of the state, in bytes
+	records  bool    // the state is read
+	lines    []byte  // returned last
+	part     rawPart // read last
+	err      error   // the first one; io.EOF after the end
 
 	converter *converter // nil unless the source is a backup of 0efb4f2
 }
@@ -41,19 +41,21 @@ func NewReader(from io.Reader) (*Reader, error) {
 		return nil, err
 	}
 
-	start := r.read(len(magic))
-	switch name := magic[:len(magic)-1]; {
-	case r.err != nil:
+	start := r.read(len(magic) + 1)
+	if r.err != nil {
 		return nil, r.err
-	case string(start[:len(name)]) != name:
-		return nil, damaged("this is no backup")
-	case start[len(name)] > magic[len(name)]:
-		return nil, newerError{fmt.Errorf("the backup has version %d of the format: %w", start[len(name)],
-			cluster.ErrNewer)}
-	case string(start) != magic:
-		return nil, damaged("it has version %d of the format, and this program reads only version %d", start[len(name)],
-			magic[len(name)])
 	}
+	version := start[len(magic)]
+	switch {
+	case string(start[:len(magic)]) != magic:
+		return nil, damaged("this is no backup")
+	case version > partsVersion:
+		return nil, newerError{fmt.Errorf("the backup has version %d of the format: %w", version, cluster.ErrNewer)}
+	case version < plainVersion:
+		return nil, damaged("it has version %d of the format, and this program reads versions %d and %d", version,
+			plainVersion, partsVersion)
+	}
+
 	length := r.length()
 	if length > headBytes {
 		return nil, damaged("its head has %d bytes", length)
@@ -66,7 +68,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 	if r.head, err = cluster.Decode(data, "its head", headFields); err != nil {
 		return nil, damaged("%v", err)
 	}
-	r.progress.logs = r.head.Logs
+	r.progress.logs, r.head.Parts = r.head.Logs, version == partsVersion
 	return r, nil
 }
 
@@ -98,10 +100,13 @@ func (s stateReader) Read(data []byte) (int, error) {
 
 // Records returns the next records: whole lines of a city's log, which are valid until the next
 // call. It skips what is left of the state. At the end, if everything was right, it returns io.EOF.
+// If the head has Parts, it returns only records of level 1, and checks them only by the checksum.
 func (r *Reader) Records() (city dems.City, lines []byte, err error) {
-	if !r.records {
-		_, _ = io.Copy(io.Discard, r.State()) // r.err has the error
+	if r.head.Parts {
+		return r.recordsOfParts()
 	}
+
+	r.skipState()
 	r.lines = r.lines[:0]
 	for r.err == nil && len(r.lines) < pieceBytes {
 		next, more, err := r.progress.next()
@@ -121,6 +126,12 @@ func (r *Reader) Records() (city dems.City, lines []byte, err error) {
 		return dems.City{}, nil, r.err
 	}
 	return city, r.lines, nil
+}
+
+func (r *Reader) skipState() {
+	if !r.records {
+		_, _ = io.Copy(io.Discard, r.State()) // r.err has the error
+	}
 }
 
 // line reads a record.
@@ -187,44 +198,17 @@ func (r *Reader) take(data []byte, err error) {
 }
 
 // skipRest reads to the end. It returns nil if everything was right.
-func (r *Reader) skipRest() (err error) {
-	for err == nil {
-		_, _, err = r.Records()
+func (r *Reader) skipRest() error {
+	for r.err == nil {
+		if r.head.Parts {
+			r.nextPart()
+		} else {
+			_, _, _ = r.Records() // r.err has the error
+		}
 	}
-	if errors.Is(err, io.EOF) {
+
+	if errors.Is(r.err, io.EOF) {
 		return nil
 	}
-	return err
-}
-
-// Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
-// and the size in bytes. It takes as much memory as the state.
-func Verify(from io.Reader) (Head, int64, error) {
-	r, err := NewReader(from)
-	if err != nil {
-		return Head{}, 0, err
-	}
-	machine, err := fsm.Restore(r.State(), r.head.Cities)
-	if err == nil && machine.Cities().String() != r.head.Cities.String() { // from level 2 on, it has its own
-		err = damaged("its head and its state differ about the cities")
-	}
-	if err == nil {
-		err = r.head.Describes(machine.BackupID(), machine.Logs())
-	}
-	switch {
-	case r.err != nil:
-		err = r.err // the more precise error
-	case errors.Is(err, cluster.ErrNewer):
-		// Only the checksum tells a newer state from one whose version is damaged.
-		err = cmp.Or(r.skipRest(), error(newerError{fmt.Errorf("the state in the backup: %w", cluster.ErrNewer)}))
-	case errors.Is(err, fsm.ErrSnapshot):
-		err = damaged("its state: %v", err)
-	}
-	if err == nil {
-		err = r.skipRest()
-	}
-	if err != nil {
-		return Head{}, 0, err
-	}
-	return r.head, r.sourceSize(), nil
+	return r.err
 }

@@ -15,12 +15,13 @@ import (
 )
 
 // Writer writes a backup: first the state, then the records of each city's log, in the order of the
-// cities. It writes a little more than 256 KiB at once at most. After an error it writes nothing
-// more.
+// cities. If the head has Parts, Level1 and Segment take the place of Records. It writes a little more
+// than 256 KiB at once at most. After an error it writes nothing more.
 type Writer struct {
 	to       io.Writer
 	hasher   hash.Hash
 	progress progress
+	parts    bool  // of the head
 	state    bool  // some of the state was written
 	records  bool  // the state is complete
 	err      error // the first one
@@ -28,8 +29,13 @@ type Writer struct {
 
 // NewWriter writes the head.
 func NewWriter(to io.Writer, head Head) (*Writer, error) {
-	w := &Writer{to: to, hasher: sha256.New(), progress: progress{logs: head.Logs}}
-	w.write([]byte(magic))
+	w := &Writer{to: to, hasher: sha256.New(), parts: head.Parts}
+	version := byte(partsVersion)
+	if !head.Parts {
+		version, w.progress.logs = plainVersion, head.Logs
+	}
+
+	w.write(append([]byte(magic), version))
 	w.piece(cluster.Append(nil, &head, headFields))
 	return w, w.err
 }
@@ -75,7 +81,7 @@ func (w *Writer) Records(city dems.City, lines []byte) error {
 			w.fail(err)
 		case !more || next != city:
 			w.fail(fmt.Errorf("a record of %s is not the next one", city))
-		case len(line) > lineBytes || line[len(line)-1] != '\n':
+		case !isRecord(line):
 			w.fail(fmt.Errorf("record %d of %s is no line", w.progress.done.Records, city))
 		default:
 			w.progress.add(line)
@@ -87,8 +93,8 @@ func (w *Writer) Records(city dems.City, lines []byte) error {
 	return w.err
 }
 
-// Close writes the end, if everything that the head names is there. It does not close what is
-// written to.
+// Close writes the end. Without Parts, all records that the head names must be there. It does not
+// close what is written to.
 func (w *Writer) Close() error {
 	w.endState()
 	if city, more, err := w.progress.next(); err != nil {
@@ -96,6 +102,10 @@ func (w *Writer) Close() error {
 	} else if more {
 		w.fail(fmt.Errorf("records of %s are missing", city))
 	}
+	if w.parts {
+		w.write([]byte{endPart})
+	}
+
 	w.write(w.hasher.Sum(nil))
 	err := w.err
 	w.fail(errors.New("it is closed"))

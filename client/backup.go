@@ -32,20 +32,27 @@ type SaveOptions struct {
 	// Progress is called now and then with the number of bytes received, on the goroutine of the
 	// call. Nil: no calls.
 	Progress func(bytes int64)
+	// NoHistory leaves out the sealed segments of the history and the records of level 1. The error is
+	// UpgradeRequired at level 1.
+	NoHistory bool
 }
 
 // BackupView describes a backup. All of it was checked.
 type BackupView struct {
 	ID       cluster.BackupID
 	Cities   dems.Cities
-	Records  []uint64 // of the cities' logs, in the order of the cities
+	Records  []uint64 // that the cities' logs have had, in the order of the cities
 	Bytes    int64
 	Agreeing int // of Asked nodes had that state at that index; 0 for a file
 	Asked    int
 	Endpoint string // the front end that sent it; "" for a file
+	Level    cluster.Level
+	// History says how much of the history the backup holds. It lacks some if that was asked for, or if
+	// no node could supply it.
+	History backup.Coverage
 }
 
-// SaveBackup saves a backup in a file: the state and the city logs, with everything that was
+// SaveBackup saves a backup in a file: the state and the history, with everything that was
 // acknowledged before the call. The file appears when the backup is complete, has the digest that a
 // majority of the nodes confirmed, and is on the disk. If anything fails before, or ctx ends,
 // nothing is left. It takes as much memory as the state. Config.Timeout bounds how long nothing may
@@ -83,17 +90,21 @@ func VerifyBackup(path string) (*BackupView, error) {
 		return nil, err
 	}
 	defer file.Close() // only read
-	head, size, err := backup.Verify(bufio.NewReaderSize(file, saveBuffer))
+	contents, err := backup.Inspect(bufio.NewReaderSize(file, saveBuffer))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return viewOf(&head, size), nil
+	return viewOf(&contents), nil
 }
 
-func viewOf(head *backup.Head, size int64) *BackupView {
-	view := &BackupView{ID: head.ID, Cities: head.Cities, Bytes: size}
-	for i := range head.Logs {
-		view.Records = append(view.Records, head.Logs[i].Records)
+func viewOf(contents *backup.Contents) *BackupView {
+	head := &contents.Head
+	view := &BackupView{
+		ID: head.ID, Cities: head.Cities, Bytes: contents.Bytes, Level: contents.Level, History: contents.Coverage,
+	}
+	for _, log := range head.Logs {
+		newest := contents.History.Open.City(log.City)
+		view.Records = append(view.Records, max(log.Records, newest.First+newest.Records))
 	}
 	return view
 }
@@ -152,7 +163,12 @@ func (s *saving) run(ctx context.Context) (*BackupView, error) {
 	timeout := s.client.config.Timeout
 	s.stall = time.AfterFunc(timeout, func() { cancel(errStalled) })
 	defer s.stall.Stop()
-	_, err := s.client.do(ctx, &request{method: http.MethodGet, path: "/v1/snapshot", accept: streamType, take: s.take})
+
+	path := "/v1/snapshot"
+	if s.options.NoHistory {
+		path += "?history=false"
+	}
+	_, err := s.client.do(ctx, &request{method: http.MethodGet, path: path, accept: streamType, take: s.take})
 	if s.err == nil && err == nil {
 		s.err = s.file.Sync()
 	}
@@ -193,7 +209,7 @@ func (s *saving) copy(answer *http.Response) error {
 		return s.err
 	}
 	s.to = bufio.NewWriterSize(s.file, saveBuffer)
-	head, size, err := backup.Verify(io.TeeReader(answer.Body, s))
+	contents, err := backup.Inspect(io.TeeReader(answer.Body, s))
 	if err != nil {
 		return err
 	}
@@ -202,10 +218,10 @@ func (s *saving) copy(answer *http.Response) error {
 	}
 	promised := cluster.BackupID{Index: headerNumber(answer.Header, "Dems-Sequence")}
 	promised.Digest, _ = cluster.ParseDigest(answer.Header.Get("Dems-Digest"))
-	if head.ID != promised {
-		return fmt.Errorf("the nodes have confirmed %s, but the backup is %s", promised, head.ID)
+	if contents.Head.ID != promised {
+		return fmt.Errorf("the nodes have confirmed %s, but the backup is %s", promised, contents.Head.ID)
 	}
-	s.view = viewOf(&head, size)
+	s.view = viewOf(&contents)
 	voted := newReply(new(request), &response{header: answer.Header})
 	s.view.Agreeing, s.view.Asked = voted.Agreeing, voted.Asked
 	return nil

@@ -10,7 +10,7 @@ import (
 	"dems/quorum"
 )
 
-// Changer is a Cluster whose level, nodes and cities can change. Core implements it.
+// Changer is a Cluster whose level, nodes, cities and history can change. Core implements it.
 type Changer interface {
 	// Change has the leader order a change, and returns when a majority confirms it. A node joins or
 	// leaves afterwards, as Status shows. Repeating a change does no harm. Errors are MalformedRequest,
@@ -71,7 +71,7 @@ func (c *Core) askChange(ctx context.Context, leader *node, change *cluster.Chan
 	case change.Kind == cluster.Raise:
 		return quorum.UpgradeBlocked(c.blockingNodes(ctx, &status)...), nil
 	default:
-		return quorum.UpgradeRequired(), nil
+		return quorum.UpgradeRequiredFor(change.Kind), nil
 	}
 
 	changed, err := changer.Change(ctx, *change)

@@ -67,11 +67,33 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 		return changed, nil
 	}
 
+	if change.Kind == cluster.TrimHistory {
+		return s.trim(ctx, change)
+	}
+
 	change.Level = cluster.MaxLevel
 	if err := s.orderChange(ctx, change); err != nil {
 		return cluster.Changed{}, err
 	}
 	changed.Index = s.peers.Topology().Index
+	return changed, nil
+}
+
+// trim orders a trim and says what it has dropped. The caller has the turn, so no other trim comes between.
+func (s *server) trim(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	var before, after cluster.History
+	s.state.view(func(machine *fsm.Machine) { before = machine.History() })
+	if err := s.orderChange(ctx, change); err != nil {
+		return cluster.Changed{}, err
+	}
+
+	var index uint64
+	s.state.view(func(machine *fsm.Machine) { index, after = machine.Index(), machine.History() })
+	changed := cluster.Changed{Index: s.peers.Topology().Index, Trimmed: cluster.TrimBetween(&before, &after)}
+	changed.Trimmed.Index = index
+
+	s.config.Logger.Info("the history was trimmed", "before", change.Before, "by", change.By,
+		"segments", changed.Trimmed.Segments, "after", changed.Trimmed.After)
 	return changed, nil
 }
 
@@ -104,14 +126,20 @@ func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
 	return quorum.Sighting{Status: status, Stranger: transport.Stranger(err)}
 }
 
-// orderChange completes a change and has it appended. A raise gets a new ID, which only counts if
-// the cluster has none, and the addresses of this node's flags.
+// orderChange completes a change and has it appended. A raise gets the addresses of this node's flags.
+// It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID.
 func (s *server) orderChange(ctx context.Context, change cluster.Change) error {
 	change.Time = s.manager.Now()
 	change.Cluster = s.folder.Log.LoggedCluster() // all raises of a log have one ID
 	if change.Cluster.IsZero() {
 		_, _ = rand.Read(change.Cluster[:]) // never fails
 	}
+
+	change.KeepFrom, change.LostLogs = 0, nil
+	if lacks := s.folder.Marker.Lacks; lacks != nil {
+		change.KeepFrom, change.LostLogs = lacks.KeepFrom, lacks.Logs
+	}
+
 	change.Sites = nil
 	for _, id := range s.config.founders() {
 		change.Sites = append(change.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: s.config.Peers[id]})

@@ -28,7 +28,7 @@ func recoverLegacy(ctx context.Context, dir string, to io.Writer) (Recovered, er
 		return Recovered{}, err
 	}
 	for _, log := range r.state.Logs() {
-		file, err := openFilteredFile(ctx, dir, log, legacy.OrderedRecords)
+		file, err := openFilteredFile(ctx, cityLogPath(dir, log.City), log, legacy.OrderedRecords)
 		if err != nil {
 			return Recovered{}, err
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"math"
 	"os"
 	"path/filepath"
@@ -34,36 +35,60 @@ type recordFile struct {
 	reader  *bufio.Reader
 	right   uint64   // how many records at the start of the file are known to be right
 	rebuilt [][]byte // the records after those
+	lost    error    // why the records up to the snapshot cannot be read; nil if they can
 }
 
 // recordFilter returns the ordered records of a file.
 type recordFilter func(file io.Reader) io.Reader
 
-// openRecordFile opens a city log of a data folder and checks that it begins with the records that a
-// state counts.
+// openRecordFile opens the level-1 records of a city in a data folder, and checks that they begin with
+// those that a state counts. A file that is missing or damaged is no error, but lost.
 func openRecordFile(ctx context.Context, dir string, state fsm.CityLog) (*recordFile, error) {
-	return openFilteredFile(ctx, dir, state, func(file io.Reader) io.Reader { return file })
+	return openFilteredFile(ctx, level1Path(dir, state.City), state, func(file io.Reader) io.Reader { return file })
+}
+
+// level1Path returns the file with the level-1 records of a city. They move at the raise, and a crash may
+// have come first. A file of that name that is rendered from the history has no index beside it.
+func level1Path(dir string, city dems.City) string {
+	moved := filepath.Join(dir, storage.Level1Folder, city.String()+".log")
+	if _, err := os.Stat(moved); err == nil {
+		return moved
+	}
+
+	level, _ := storage.StoredLevel(dir) // the folder has been checked
+	_, err := os.Stat(filepath.Join(dir, storage.CityLogFolder, city.String()+".index"))
+	if level >= cluster.Level2 && err != nil {
+		return moved
+	}
+	return cityLogPath(dir, city)
+}
+
+func cityLogPath(dir string, city dems.City) string {
+	return filepath.Join(dir, storage.CityLogFolder, city.String()+".log")
 }
 
 // openFilteredFile is openRecordFile for a file that has other lines between the records.
-func openFilteredFile(ctx context.Context, dir string, state fsm.CityLog, filter recordFilter) (*recordFile, error) {
-	path := filepath.Join(dir, storage.CityLogFolder, state.City.String()+".log")
+func openFilteredFile(ctx context.Context, path string, state fsm.CityLog, filter recordFilter) (*recordFile, error) {
 	f := &recordFile{city: state.City, path: path, filter: filter}
 	file, err := os.Open(f.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && state.Records == 0:
 		return f, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("city log %s is missing, and its first %d records are needed", f.path, state.Records)
-	case err != nil:
+		f.lost = fmt.Errorf("city log %s is missing, and its first %d records are in no other file", path, state.Records)
+		return f, nil
+	case err != nil: // the file may be intact
 		return nil, fmt.Errorf("city log: %w", err)
 	}
 
 	f.file = file
 	f.reader = bufio.NewReaderSize(filter(&interruptible{ctx, file}), recordBuffer)
 	if err := f.check(state); err != nil {
+		f.lost = fmt.Errorf("city log %s: %w", f.path, err)
+	}
+	if err := ctx.Err(); err != nil {
 		f.close()
-		return nil, fmt.Errorf("city log %s: %w", f.path, err)
+		return nil, err
 	}
 	return f, nil
 }
@@ -104,6 +129,10 @@ func (f *recordFile) check(state fsm.CityLog) error {
 
 // add takes the next record, as the Raft log gives it.
 func (f *recordFile) add(record []byte) {
+	if f.lost != nil {
+		return
+	}
+
 	if len(f.rebuilt) == 0 {
 		line, err := f.readLine()
 		if err == nil && bytes.Equal(line, record) {
@@ -117,6 +146,8 @@ func (f *recordFile) add(record []byte) {
 // difference says, after the last add, how the file differs from the records; "" if it does not.
 func (f *recordFile) difference() string {
 	switch {
+	case f.lost != nil:
+		return fmt.Sprintf("%v; the backup is without the records of %s", f.lost, f.city)
 	case len(f.rebuilt) > 0 && f.file == nil:
 		return fmt.Sprintf("city log %s is missing; all its records were rebuilt from the Raft log", f.path)
 	case len(f.rebuilt) > 0:
@@ -131,23 +162,38 @@ func (f *recordFile) difference() string {
 		f.path, f.right+1)
 }
 
-// writeTo writes all records into a backup, which verifies their chain digest again.
-func (f *recordFile) writeTo(ctx context.Context, w *backup.Writer) error {
-	if f.file != nil {
-		f.reader.Reset(f.filter(&interruptible{ctx, io.NewSectionReader(f.file, 0, math.MaxInt64)}))
-	}
-	for range f.right {
-		line, err := f.readLine()
-		if err != nil {
-			return fmt.Errorf("city log %s: %w", f.path, err)
+// records yields all records, after the last add. The backup verifies their chain digest again.
+func (f *recordFile) records(ctx context.Context) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		if f.file != nil {
+			f.reader.Reset(f.filter(&interruptible{ctx, io.NewSectionReader(f.file, 0, math.MaxInt64)}))
 		}
-		if err := w.Records(f.city, line); err != nil {
-			return err
+		for range f.right {
+			line, err := f.readLine()
+			if err != nil {
+				yield(nil, fmt.Errorf("city log %s: %w", f.path, err))
+				return
+			}
+			if !yield(line, nil) {
+				return
+			}
 		}
-	}
 
-	for _, line := range f.rebuilt {
-		if err := w.Records(f.city, line); err != nil {
+		for _, line := range f.rebuilt {
+			if !yield(line, nil) {
+				return
+			}
+		}
+	}
+}
+
+// writeTo writes all records into a backup without parts.
+func (f *recordFile) writeTo(ctx context.Context, w *backup.Writer) error {
+	for line, err := range f.records(ctx) {
+		if err == nil {
+			err = w.Records(f.city, line)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dems"
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
@@ -29,7 +30,9 @@ type Recovered struct {
 // that continue it. No majority has confirmed this state. Later operations may be missing, and the last
 // ones may never have been acknowledged.
 //
-// Recover changes nothing in the folder and starts no goroutine. It checks everything before it writes
+// The backup is without city logs and segments that are missing or damaged, and a note names each file.
+//
+// Recover changes nothing in the folder and starts no goroutine. It checks the state before it writes
 // anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
 // and storage.ErrNoData if the folder is empty.
 func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
@@ -43,7 +46,7 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	}
 	defer folder.Close() // only read
 
-	r := recovery{dir: dir, machine: fsm.New(folder.Cities)}
+	r := recovery{dir: dir, machine: fsm.New(folder.Cities), segments: segmentFiles{dir: dir}}
 	defer r.close()
 	if err := folder.ReadSnapshot(r.restore); err != nil {
 		return Recovered{}, err
@@ -51,7 +54,7 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	if err := r.openLogs(ctx); err != nil {
 		return Recovered{}, err
 	}
-	err = folder.ReadEntries(ctx, func(entry *raft.Log) error { return r.apply(ctx, entry) })
+	err = folder.ReadEntries(ctx, r.apply)
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -65,39 +68,53 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 	if state.Clock() > 0 {
 		recovered.LastOperation = time.UnixMilli(int64(state.Clock())).UTC()
 	}
+
+	history := backup.HistoryOf(state)
 	for _, file := range r.logs {
-		if note := file.difference(); note != "" {
+		isDropped := slices.ContainsFunc(history.Level1, func(l cluster.Level1Log) bool {
+			return l.City == file.city && l.Gone
+		})
+		if note := file.difference(); note != "" && !isDropped {
 			recovered.Notes = append(recovered.Notes, note)
 		}
+		recovered.Head.Parts = recovered.Head.Parts || file.lost != nil
 	}
 
-	if err := r.write(ctx, state, to); err != nil {
+	notes, err := r.write(ctx, &recovered.Head, state, to)
+	if err != nil {
 		return Recovered{}, err
 	}
+	recovered.Notes = append(recovered.Notes, notes...)
 	return recovered, nil
 }
 
-// recovery is a state and its city logs while they are read from a data folder.
+// recovery is a state and its history while they are read from a data folder.
 type recovery struct {
-	dir     string
-	machine *fsm.Machine
-	logs    []*recordFile // in the order of the cities
+	dir      string
+	machine  *fsm.Machine
+	logs     []*recordFile // of level 1, in the order of the cities
+	segments segmentFiles
 }
 
-// openLogs opens the logs of the cities that are new in the state.
+// openLogs opens the level-1 records that the state counts.
 func (r *recovery) openLogs(ctx context.Context) error {
-	for i, log := range r.machine.Logs() {
-		if i < len(r.logs) && r.logs[i].city == log.City {
+	for _, log := range backup.HistoryOf(r.machine).Level1 {
+		if log.Gone {
 			continue
 		}
 
-		file, err := openRecordFile(ctx, r.dir, log)
+		file, err := openRecordFile(ctx, r.dir, fsm.CityLog{City: log.City, Records: log.Records, Chain: log.Chain})
 		if err != nil {
 			return err
 		}
-		r.logs = slices.Insert(r.logs, i, file)
+		r.logs = append(r.logs, file)
 	}
 	return nil
+}
+
+// logOf returns a city's level-1 records, which the state counts.
+func (r *recovery) logOf(city dems.City) *recordFile {
+	return r.logs[slices.IndexFunc(r.logs, func(file *recordFile) bool { return file.city == city })]
 }
 
 func (r *recovery) close() {
@@ -116,7 +133,7 @@ func (r *recovery) restore(snapshot io.Reader) (index uint64, err error) {
 }
 
 // apply applies the two types of entries that Raft gives to the state machine of a running node.
-func (r *recovery) apply(ctx context.Context, entry *raft.Log) (err error) {
+func (r *recovery) apply(entry *raft.Log) (err error) {
 	var applied fsm.Applied
 	switch entry.Type {
 	case raft.LogCommand:
@@ -128,34 +145,44 @@ func (r *recovery) apply(ctx context.Context, entry *raft.Log) (err error) {
 	if err != nil {
 		return err
 	}
-	if applied.Kind == cluster.ChangeEntry {
-		return r.openLogs(ctx)
-	}
 
 	for _, record := range applied.Records {
-		r.logs[r.machine.Cities().Index(record.City)].add(record.Line)
+		r.logOf(record.City).add(record.Line)
 	}
+	r.segments.add(applied.Sealed)
 	return nil
 }
 
-func (r *recovery) write(ctx context.Context, state *fsm.Snapshot, to io.Writer) error {
+// write writes the backup, and returns the notes on segments.
+func (r *recovery) write(ctx context.Context, head *backup.Head, state *fsm.Snapshot, to io.Writer) ([]string, error) {
 	buffered := bufio.NewWriterSize(to, recordBuffer)
-	w, err := backup.NewWriter(buffered, backup.HeadOf(state))
+	w, err := backup.NewWriter(buffered, *head)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if _, err := state.WriteTo(w.State()); err != nil {
+		return nil, err
 	}
 
-	if _, err := state.WriteTo(w.State()); err != nil {
-		return err
-	}
-	for _, file := range r.logs {
-		if err := file.writeTo(ctx, w); err != nil {
-			return err
+	history := backup.HistoryOf(state)
+	for _, log := range backup.Level1Logs(&history) {
+		switch file := r.logOf(log.City); {
+		case !head.Parts:
+			err = file.writeTo(ctx, w)
+		case file.lost == nil:
+			err = w.Level1(log, file.records(ctx))
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 
-	if err := w.Close(); err != nil {
-		return err
+	notes, err := r.segments.writeTo(ctx, w, history.Sealed)
+	if err == nil {
+		err = w.Close()
 	}
-	return buffered.Flush()
+	if err != nil {
+		return nil, err
+	}
+	return notes, buffered.Flush()
 }

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dems/backup"
+	"dems/cluster"
 	"dems/node"
 	"dems/node/storage"
 	"dems/test/testcluster"
@@ -97,12 +99,12 @@ func TestRecoverGivesTheClustersBackup(t *testing.T) {
 	})
 }
 
-// survivorFolder returns a folder with two snapshots and a log tail, and its backup. Most records of
+// survivorFolder returns a folder of level 1 with two snapshots and a log tail, and its backup. Most records of
 // Montreal lie before the newest snapshot, all of Toronto after it.
 func survivorFolder(t *testing.T) (dir string, want []byte) {
 	dir = t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		compact := func(config *node.Config) { config.TrailingLogs = 1 }
+		compact := func(config *node.Config) { config.TrailingLogs, config.Level = 1, cluster.Level1 }
 		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: compact})
 		c.OpenSession(session)
 		for number := 1; number <= 10; number++ {
@@ -126,8 +128,8 @@ func survivorFolder(t *testing.T) (dir string, want []byte) {
 	return dir, want
 }
 
-// TestRecoverNamesDamage expects the name of the file in every case: in a note beside the whole backup
-// if the damage does no harm, else in the error.
+// TestRecoverNamesDamage expects the name of the file in every case: in a note beside the backup
+// if the state is whole, else in the error.
 func TestRecoverNamesDamage(t *testing.T) {
 	t.Parallel()
 	source, want := survivorFolder(t)
@@ -156,34 +158,35 @@ func TestRecoverNamesDamage(t *testing.T) {
 	halve := edit(func(data []byte) []byte { return data[:len(data)/2] })
 	cut := func(size int) func(string) error { return edit(func(data []byte) []byte { return data[:size] }) }
 
+	const fails, withoutLog, harmless = 0, 1, 2
 	for _, test := range []struct {
 		file, how string
 		damage    func(path string) error
-		harmless  bool
+		outcome   int
 	}{
-		{"node.json", "missing", os.Remove, false},
-		{"node.json", "cut", halve, false},
-		{"node.json", "newer", replace(`"format": 2`, `"format": 99`), false},
-		{"node.json", "no cities", replace("MTL=", "?"), false},
-		{"raft.db", "missing", os.Remove, false},
-		{"raft.db", "empty", cut(0), false},
-		{"raft.db", "cut", cut(2 * os.Getpagesize()), false},
-		{"raft.db", "changed", replace("in-the-tail", "in-the-tale"), false},
-		{"snapshots", "missing", os.RemoveAll, false},
-		{state, "missing", os.Remove, false},
-		{state, "cut", halve, false},
-		{state, "older", edit(func([]byte) []byte { return older }), false},
-		{meta, "missing", os.Remove, true},
-		{meta, "cut", halve, true},
-		{"logs/MTL.log", "missing", os.Remove, false},
-		{"logs/MTL.log", "cut", halve, false},
-		{"logs/MTL.log", "changed", replace("MTLC0003", "MTLC0004"), false},
-		{"logs/MTL.log", "zeroed", edit(func([]byte) []byte { return make([]byte, 1<<17) }), false},
-		{"logs/MTL.log", "torn", edit(func(data []byte) []byte { return data[:len(data)-9] }), true},
-		{"logs/MTL.log", "ahead", edit(func(data []byte) []byte { return append(data, data...) }), true},
-		{"logs/TOR.log", "missing", os.Remove, true},
-		{"logs/TOR.log", "behind", cut(0), true},
-		{"logs/TOR.log", "changed", replace("TORM0001", "TORM0002"), true},
+		{"node.json", "missing", os.Remove, fails},
+		{"node.json", "cut", halve, fails},
+		{"node.json", "newer", replace(`"format": 1`, `"format": 99`), fails},
+		{"node.json", "no cities", replace("MTL=", "?"), fails},
+		{"raft.db", "missing", os.Remove, fails},
+		{"raft.db", "empty", cut(0), fails},
+		{"raft.db", "cut", cut(2 * os.Getpagesize()), fails},
+		{"raft.db", "changed", replace("in-the-tail", "in-the-tale"), fails},
+		{"snapshots", "missing", os.RemoveAll, fails},
+		{state, "missing", os.Remove, fails},
+		{state, "cut", halve, fails},
+		{state, "older", edit(func([]byte) []byte { return older }), fails},
+		{meta, "missing", os.Remove, harmless},
+		{meta, "cut", halve, harmless},
+		{"logs/MTL.log", "missing", os.Remove, withoutLog},
+		{"logs/MTL.log", "cut", halve, withoutLog},
+		{"logs/MTL.log", "changed", replace("MTLC0003", "MTLC0004"), withoutLog},
+		{"logs/MTL.log", "zeroed", edit(func([]byte) []byte { return make([]byte, 1<<17) }), withoutLog},
+		{"logs/MTL.log", "torn", edit(func(data []byte) []byte { return data[:len(data)-9] }), harmless},
+		{"logs/MTL.log", "ahead", edit(func(data []byte) []byte { return append(data, data...) }), harmless},
+		{"logs/TOR.log", "missing", os.Remove, harmless},
+		{"logs/TOR.log", "behind", cut(0), harmless},
+		{"logs/TOR.log", "changed", replace("TORM0001", "TORM0002"), harmless},
 	} {
 		t.Run(filepath.Base(test.file)+" "+test.how, func(t *testing.T) {
 			dir := t.TempDir()
@@ -199,10 +202,15 @@ func TestRecoverNamesDamage(t *testing.T) {
 			switch {
 			case !strings.Contains(said, path) || strings.Contains(said, storage.ErrReplace.Error()):
 				t.Errorf("said %s", said)
-			case test.harmless && (err != nil || !bytes.Equal(data, want)):
+			case test.outcome == harmless && (err != nil || !bytes.Equal(data, want)):
 				t.Errorf("not the whole backup: %s", said)
-			case !test.harmless && (err == nil || len(data) > 0):
+			case test.outcome == fails && (err == nil || len(data) > 0):
 				t.Errorf("wrote %d bytes: %s", len(data), said)
+			case test.outcome == withoutLog:
+				contents, err := backup.Inspect(bytes.NewReader(data))
+				if err != nil || fmt.Sprint(contents.Coverage.LostLogs) != "[MTL]" || got.Bookings != 12 {
+					t.Errorf("%+v, %v: %s", contents.Coverage, err, said)
+				}
 			}
 		})
 	}

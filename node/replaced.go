@@ -5,13 +5,14 @@ import (
 	"path/filepath"
 	"time"
 
+	"dems/backup"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/storage"
 )
 
 // replacedRetryMax bounds the pause between attempts to delete the former data. Each attempt may read
-// all city logs.
+// all history.
 const replacedRetryMax = 5 * time.Minute
 
 // expireReplaced deletes the data of an earlier incarnation after its day, or earlier if the disk is
@@ -55,8 +56,8 @@ func (r *replica) isCheckedVoter() bool {
 	return r.ready.Load() && r.state.isVoter() && !roster.IsConvicted(r.config.ID)
 }
 
-// checkComplete returns an error unless a majority confirms this node's state now, and the files of
-// its city logs hold every record up to that state.
+// checkComplete returns an error unless a majority confirms this node's state now, and its files hold all
+// history up to that state. The former data may have the only copy of history that all nodes lack.
 func (r *replica) checkComplete(ctx context.Context) error {
 	taken, err := r.state.take(ctx)
 	if err != nil {
@@ -70,12 +71,17 @@ func (r *replica) checkComplete(ctx context.Context) error {
 		return err
 	}
 
-	for _, log := range taken.Logs() {
+	history := backup.HistoryOf(taken)
+	for _, log := range backup.Level1Logs(&history) {
 		file, err := openRecordFile(ctx, r.config.DataDir, log)
 		if err != nil {
 			return err
 		}
+
 		file.close()
+		if file.lost != nil {
+			return file.lost
+		}
 	}
-	return nil
+	return r.state.segments.Verify(ctx, history)
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dems/cluster"
 	"dems/node"
 	"dems/node/storage"
 	"dems/test/testcluster"
@@ -22,10 +23,14 @@ type formerData struct {
 }
 
 func replaceSecond(t *testing.T, failpoint func(step string)) *formerData {
+	return replaceSecondAt(t, cluster.MaxLevel, failpoint)
+}
+
+func replaceSecondAt(t *testing.T, level cluster.Level, failpoint func(step string)) *formerData {
 	f := &formerData{t: t}
 	f.short.Store("")
 	f.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-		config.Failpoint = failpoint
+		config.Level, config.Failpoint = level, failpoint
 		if config.ID == "n2" {
 			config.ShortOf = func() string { return f.short.Load().(string) }
 		}
@@ -99,10 +104,10 @@ func TestFormerDataWaitsForAMajority(t *testing.T) {
 	})
 }
 
-func TestFormerDataWaitsForHistory(t *testing.T) {
+func TestFormerDataWaitsForCityLogs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := replaceSecond(t, nil)
+		f := replaceSecondAt(t, cluster.Level1, nil)
 		for _, id := range f.IDs() {
 			file, err := os.OpenFile(filepath.Join(f.Dir(id), storage.CityLogFolder, "MTL.log"), os.O_WRONLY, 0)
 			if err != nil {

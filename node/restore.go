@@ -9,6 +9,8 @@ import (
 
 	"dems"
 	"dems/backup"
+	"dems/cluster"
+	"dems/node/internal/history"
 	"dems/node/storage"
 )
 
@@ -23,26 +25,35 @@ const readBuffer = 1 << 20
 // Restore reads the backup twice: it checks everything, as a starting node does, before it writes
 // anything. It takes as much memory as the state.
 func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Head, error) {
+	contents, err := RestoreContents(ctx, from, cities, dir)
+	return contents.Head, err
+}
+
+// RestoreContents is Restore with a description of the history that the cluster will have.
+func RestoreContents(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	source, err := begin(ctx, from)
 	if err != nil {
-		return backup.Head{}, err
+		return backup.Contents{}, err
 	}
-	head, _, err := backup.Verify(source)
+
+	contents, err := backup.Inspect(source)
+	head := &contents.Head
 	if err == nil && len(cities) > 0 && cities.String() != head.Cities.String() {
 		err = fmt.Errorf("the backup is of a cluster with the cities %s, not %s: "+
 			"the cities of a cluster do not change in a restore", head.Cities, cities)
 	}
 	if err != nil {
-		return backup.Head{}, err
+		return backup.Contents{}, err
 	}
+
 	restoration, err := storage.BeginRestore(ctx, dir, head.ID, head.Cities)
 	if err != nil {
-		return backup.Head{}, err
+		return backup.Contents{}, err
 	}
-	if err := fill(ctx, restoration, from, &head); err != nil {
-		return backup.Head{}, errors.Join(err, restoration.Abort())
+	if err := fill(ctx, restoration, dir, from, &contents); err != nil {
+		return backup.Contents{}, errors.Join(err, restoration.Abort())
 	}
-	return head, restoration.Finish()
+	return contents, restoration.Finish()
 }
 
 // begin returns a backup from its beginning on.
@@ -53,7 +64,8 @@ func begin(ctx context.Context, from io.ReadSeeker) (io.Reader, error) {
 	return bufio.NewReaderSize(&interruptible{ctx, from}, readBuffer), nil
 }
 
-func fill(ctx context.Context, restoration *storage.Restoration, from io.ReadSeeker, head *backup.Head) error {
+func fill(ctx context.Context, restoration *storage.Restoration, dir string, from io.ReadSeeker,
+	contents *backup.Contents) error {
 	source, err := begin(ctx, from)
 	if err != nil {
 		return err
@@ -63,7 +75,7 @@ func fill(ctx context.Context, restoration *storage.Restoration, from io.ReadSee
 		return err
 	}
 	again := r.Head()
-	if err := again.Describes(head.ID, head.Logs); err != nil {
+	if err := again.Describes(contents.Head.ID, contents.Head.Logs); err != nil {
 		return fmt.Errorf("the backup was changed while it was restored: %w", err)
 	}
 	err = restoration.State(func(w io.Writer) error {
@@ -73,18 +85,22 @@ func fill(ctx context.Context, restoration *storage.Restoration, from io.ReadSee
 	if err != nil {
 		return err
 	}
-	for {
-		city, lines, err := r.Records()
-		if errors.Is(err, io.EOF) {
-			return nil
+
+	contents.Coverage, err = r.History(&contents.History, func(part *backup.Part) error {
+		switch {
+		case part.Packed != nil:
+			return history.WriteFile(dir, part.Segment, part.Packed)
+		case part.Void:
+			return restoration.DropRecords(part.City)
 		}
-		if err == nil {
-			err = restoration.Records(city, lines)
-		}
-		if err != nil {
-			return err
-		}
+		return restoration.Records(part.City, part.Lines)
+	})
+
+	// At level 1 the state cannot forget records. The cluster reports them as lost.
+	if err != nil || contents.Coverage.IsWhole() || contents.Level == cluster.Level1 {
+		return err
 	}
+	return restoration.Lack(storage.Lacks{KeepFrom: contents.Coverage.KeepFrom, Logs: contents.Coverage.LostLogs})
 }
 
 // interruptible is a reader that fails once its context has ended.

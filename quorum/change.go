@@ -21,7 +21,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	case change.Kind == cluster.Raise:
 		return v.checkRaise()
 	case v.Topology.Cluster.IsZero():
-		return UpgradeRequired()
+		return UpgradeRequiredFor(change.Kind)
+	case change.Kind == cluster.TrimHistory:
+		return cluster.Changed{}
 	case change.Kind == cluster.PutNode:
 		return v.checkPutNode(change.Node, change.Address, found)
 	case change.Kind == cluster.RemoveNode:
@@ -40,6 +42,15 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 func UpgradeRequired() cluster.Changed {
 	return cluster.Refusef(dems.UpgradeRequired,
 		"Nodes and cities change from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
+}
+
+// UpgradeRequiredFor returns the answer to a kind of change at level 1.
+func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
+	if kind != cluster.TrimHistory {
+		return UpgradeRequired()
+	}
+	return cluster.Refusef(dems.UpgradeRequired,
+		"History is trimmed from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
 }
 
 // UpgradeBlocked returns the answer to a raise that some servers block, each with its reason.

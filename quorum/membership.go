@@ -166,16 +166,37 @@ func (v *View) isHealthy(id cluster.NodeID) bool {
 	return id == v.Self || status.Leader == v.Self && status.Applied >= v.Topology.Index
 }
 
-// lacksHistory reports whether a node lacks a log that another member has whole.
+// lacksHistory reports whether a node lacks history that another member has.
 func (v *View) lacksHistory(id cluster.NodeID) bool {
-	for _, gap := range v.gapsOf(id) {
-		for _, other := range v.Members {
-			if v.answers(&other) && !slices.Contains(v.gapsOf(other.ID), gap) {
-				return true
-			}
-		}
+	return slices.ContainsFunc(v.gapsOf(id), v.AnybodyHas)
+}
+
+// AnybodyHas reports whether a member that answers has some of the history that an entry of
+// NodeStatus.Gaps names.
+func (v *View) AnybodyHas(gap string) bool {
+	return slices.ContainsFunc(v.Members, func(member cluster.Member) bool {
+		return v.answers(&member) && !cluster.LacksAll(v.gapsOf(member.ID), gap)
+	})
+}
+
+// awaitsHistory returns why a voter is not emptied yet, or "". A replaced node votes before it has the
+// history, so replacing one node after another could empty the last copy.
+func (v *View) awaitsHistory(id cluster.NodeID) string {
+	voters := VotersOf(v.Members)
+	if v.Topology.Level < cluster.Level2 || !voters.Has(id) {
+		return ""
 	}
-	return false
+
+	others := v.votersBesides(id)
+	fetching := slices.DeleteFunc(slices.Clone(others), func(other cluster.NodeID) bool { return !v.lacksHistory(other) })
+	whole := slices.DeleteFunc(others, func(other cluster.NodeID) bool {
+		member := v.member(other)
+		return !v.answers(&member) || v.lacksHistory(other)
+	})
+	if len(fetching) > 0 && len(whole) < voters.Majority() {
+		return fmt.Sprintf("the voters %v do not have all history yet", fetching)
+	}
+	return ""
 }
 
 func (v *View) gapsOf(id cluster.NodeID) []string {

@@ -45,6 +45,14 @@ func addFact(v *View, node cluster.NodeID, what string) {
 		status.Leader = ""
 	case "lacks history":
 		status.Gaps = []string{"MTL.log"}
+	case "lacks old segments":
+		status.Gaps = cluster.SegmentGaps([]uint64{1, 2, 3})
+	case "lacks a segment":
+		status.Gaps = cluster.SegmentGaps([]uint64{2})
+	case "lacks another":
+		status.Gaps = cluster.SegmentGaps([]uint64{7})
+	case "by hand":
+		v.MemberStatuses[at].Condition, v.MemberStatuses[at].ByHand = cluster.Convicted, true
 	case "empty":
 		status.Fresh, status.Topology = true, cluster.Topology{}
 	case "old":
@@ -97,6 +105,16 @@ func TestPlanOfChanges(t *testing.T) {
 		"it has the only history": {leaderView("1 2-", "n1 lacks history"), "wait n2", "history"},
 		"nobody has the history":  {leaderView("1 2-", "n1 lacks history", "n2 lacks history"), "remove n2", ""},
 		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
+
+		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
+		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "history"},
+		"it lacks more":        {leaderView("1 2-", "n1 lacks a segment", "n2 lacks old segments"), "remove n2", ""},
+		"each lacks another":   {leaderView("1 2-", "n1 lacks a segment", "n2 lacks another"), "wait n2", "history"},
+
+		"by hand while one fetches": {leaderView("1 2 3", "n2 by hand", "n3 lacks a segment"), "wait n2", "[n3] do not"},
+		"by hand with enough":       {leaderView("1 2 3 4 5", "n2 by hand", "n3 lacks a segment"), "remove n2", ""},
+		"by hand the fetching one":  {leaderView("1 2 3", "n2 by hand", "n2 lacks a segment"), "remove n2", ""},
+		"wrong while one fetches":   {leaderView("1 2 3", "n2 convicted", "n3 lacks a segment"), "remove n2", ""},
 	} {
 		step := Plan(test.view)
 		got := strings.TrimSpace(fmt.Sprintf("%s %s %s", step.Action, step.Node, step.To))

@@ -65,6 +65,9 @@ func planReplacement(v *View) Step {
 		if step.Reason = v.CannotSpare(convicted.Node, convicted.ByHand); convicted.Node == v.Self {
 			step.Reason = "no other node can lead"
 		}
+		if step.Reason == "" && convicted.ByHand { // a wrong node may withhold history, and must not stay for it
+			step.Reason = v.awaitsHistory(convicted.Node)
+		}
 		if step.Reason == "" {
 			return step
 		}

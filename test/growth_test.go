@@ -34,7 +34,7 @@ type growth struct {
 
 	mu     sync.Mutex
 	memory map[string][]int64 // private bytes, by process; only of processes that never restart
-	disk   map[string][]int64 // bytes of Raft log, snapshots and all else in a node's folder, without its city logs
+	disk   map[string][]int64 // bytes of Raft log, snapshots and all else in a node's folder, without its history and city logs
 	seen   map[string]bool    // snapshots, as NODE/NAME
 }
 
@@ -75,7 +75,7 @@ func (g *growth) measure(steady []string) {
 				return nil
 			case err != nil:
 				return err
-			case entry.IsDir() && filepath.Dir(path) == folder && entry.Name() == "logs":
+			case entry.IsDir() && filepath.Dir(path) == folder && (entry.Name() == "logs" || entry.Name() == "history"):
 				return fs.SkipDir
 			case path == filepath.Join(folder, "replaced"): // appears once, with city logs, and does not grow
 				return fs.SkipDir

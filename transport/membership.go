@@ -180,5 +180,6 @@ func changedFields(c *cluster.Codec, changed *cluster.Changed) {
 	c.Flag(&changed.Created)
 	cluster.Byte(c, &changed.Code)
 	cluster.Text(c, &changed.Detail, maxDetailBytes)
+	cluster.TrimmedFields(c, &changed.Trimmed)
 	c.Check(changed.Code.Valid() && isLine(changed.Detail), "an impossible refusal")
 }

@@ -1,6 +1,86 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
 
-// historyCommands returns the commands that manage the history.
-func (p *program) historyCommands() []*cobra.Command { return nil }
+	"github.com/spf13/cobra"
+
+	"dems/client"
+	"dems/cluster"
+	"dems/internal/commandline"
+)
+
+// historyCommands returns the commands that change the history.
+func (p *program) historyCommands() []*cobra.Command {
+	command := &cobra.Command{
+		Use:     "history",
+		Short:   "Drop old history",
+		Example: "  demsctl history trim --before 2026-01-31 --yes",
+	}
+	command.AddCommand(p.historyTrimCommand())
+	return []*cobra.Command{command}
+}
+
+func (p *program) historyTrimCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "trim --before TIME --yes",
+		Short: "Drop the history before a time, on all nodes and for good",
+		Long: `Drop the history before a time, on all nodes and for good. Events, bookings and idempotency keys
+stay. demsctl log and the feed of changes no longer have what was dropped, and a consumer that has
+not read it gets history_gone. Save a backup first if you may need it.
+
+Only whole segments are dropped, so some records before TIME may stay. TIME is a date, a date with a
+time of day, or an age such as 90d. Without a zone it is in this machine's.`,
+		Example: `  demsctl history trim --before 2026-01-31 --yes
+  demsctl history trim --before 2026-01-31T18:00:00Z --yes
+  demsctl history trim --before 400d --yes`,
+	}
+	text := command.Flags().String("before", "", "drop what is older than this `TIME` (required)")
+	yes := command.Flags().Bool("yes", false, "confirm that the history is dropped for good")
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if *text == "" {
+			return errors.New("--before is missing: write demsctl history trim --before 2026-01-31 --yes")
+		}
+		before, err := commandline.ParseMoment(*text, time.Now())
+		if err != nil {
+			return fmt.Errorf("--before %.64q: %w", *text, err)
+		}
+
+		if !*yes {
+			return fmt.Errorf("nothing was dropped: confirm with --yes that the history before %s is dropped for good",
+				describeTrimTime(before))
+		}
+		return show(p, func(api *client.Client, ctx context.Context) (*client.Trimmed, error) {
+			return api.TrimHistory(ctx, before)
+		}, writeTrimmed)(command, nil)
+	}
+	return command
+}
+
+func describeTrimTime(before time.Time) string {
+	text := before.UTC().Format(time.RFC3339)
+	if before.After(time.Now()) {
+		text += " (in the future, so all of it)"
+	}
+	return text
+}
+
+func writeTrimmed(page io.Writer, trimmed *client.Trimmed) {
+	before := describeTrimTime(trimmed.Before)
+	if trimmed.Segments == 0 && trimmed.Level1Records == 0 {
+		fmt.Fprintf(page, "Nothing was dropped: no whole segment that is kept lies before %s\n", before)
+	} else {
+		fmt.Fprintf(page, "Trimmed: the history before %s\n", before)
+		fmt.Fprintf(page, "SEGMENTS\t%d\nRECORDS\t%d\n", trimmed.Segments, trimmed.Records)
+	}
+	if trimmed.Level1Records > 0 {
+		fmt.Fprintf(page, "LEVEL-1 RECORDS\t%d\n", trimmed.Level1Records)
+	}
+
+	fmt.Fprintf(page, "The history %s.\n", cluster.DescribeBeginning(trimmed.After, trimmed.Oldest))
+}

@@ -40,7 +40,7 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			return err
 		}
 		if !patience.wait {
-			p.noteTwoVoters(command.Context(), api, id)
+			p.noteGrowth(command.Context(), api, id)
 			return p.emit(accepted.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Accepted: %s is being added\n", id)
 			})
@@ -53,12 +53,27 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			return err
 		}
 
-		p.noteTwoVoters(ctx, api, id)
+		p.noteGrowth(ctx, api, id)
 		return p.emitValue(node, func(page io.Writer) {
 			fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node))
 		})
 	}
 	return command
+}
+
+// noteGrowth warns after an addition. A sole founder has no peer to tell it that its cluster exists.
+func (p *program) noteGrowth(ctx context.Context, api *client.Client, added cluster.NodeID) {
+	p.noteTwoVoters(ctx, api, added)
+
+	view, err := api.ClusterStatus(ctx)
+	if err != nil { // the change has succeeded all the same
+		return
+	}
+	others := slices.DeleteFunc(view.Nodes, func(node cluster.NodeView) bool { return node.ID == added })
+	if len(others) == 1 {
+		p.note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends. A node that names "+
+			"only itself founds a new, empty cluster if it loses its folder.", others[0].ID))
+	}
 }
 
 func (p *program) clusterMoveCommand() *cobra.Command {

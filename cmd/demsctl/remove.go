@@ -58,7 +58,7 @@ waits until the node is gone. If it ends before that, the exit status is 4, and 
 
 		accepted, err := api.RemoveNode(command.Context(), id)
 		if err != nil {
-			return err
+			return explainUnknownNode(err, id)
 		}
 
 		p.noteTwoVoters(command.Context(), api, id)
@@ -93,7 +93,7 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 		_, err = api.RemoveNode(ctx, id)
 	}
 	if err != nil {
-		return err
+		return explainUnknownNode(err, id)
 	}
 
 	for node, err := range watchNode(waiting, api, id) {
@@ -110,6 +110,14 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 	}
 	return failuref(dems.Indeterminate,
 		"%s is not gone yet. %s A removal goes on by itself: look at demsctl cluster status.", id, progress.last)
+}
+
+// explainUnknownNode points to a command where the front end points to a route.
+func explainUnknownNode(err error, id cluster.NodeID) error {
+	if dems.CodeOf(err) != dems.NotFound {
+		return err
+	}
+	return failuref(dems.NotFound, "There is no node %s; demsctl cluster status lists the nodes.", id)
 }
 
 // awaitedForRemoval returns the other voters that catch up or fetch history. It reports whether

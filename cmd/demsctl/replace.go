@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,7 +46,10 @@ func (p *program) clusterReplaceCommand() *cobra.Command {
 		Long: `Remove a node, empty it and add it again with the state of the others, whether or not
 it was found wrong. A node in quarantine is let in again. It waits until the node votes again under
 its next incarnation, and shows the progress if standard error is a terminal. If it ends before
-that, by --wait-timeout or a signal, the exit status is 4, and the replacement goes on.`,
+that, by --wait-timeout or a signal, the exit status is 4, and the replacement goes on.
+
+The node is emptied only once a majority of the voters has all history without it. Afterwards it
+votes as soon as its state is checked, and fetches the history in the background.`,
 		Example: `  demsctl cluster replace n2
   demsctl cluster replace n2 --wait=false`,
 	}
@@ -97,7 +101,8 @@ func (p *program) replace(ctx context.Context, api *client.Client, id cluster.No
 			return nil, err
 		}
 		if node := nodeOf(view, id); node != nil {
-			if now := describeNode(node); now != last {
+			now := describeNode(node) + describeFetching(view, node)
+			if now != last {
 				if last = now; p.chatty {
 					fmt.Fprintf(p.stderr, "demsctl: %s is %s\n", id, printable(now))
 				}
@@ -112,6 +117,21 @@ func (p *program) replace(ctx context.Context, api *client.Client, id cluster.No
 					"cluster status.", id, last)}
 		}
 	}
+}
+
+// describeFetching names the nodes whose history a replacement may be waiting for; "" if there are none.
+func describeFetching(view *client.ClusterView, replaced *cluster.NodeView) string {
+	var fetching []string
+	for _, node := range view.Nodes {
+		if node.ID != replaced.ID && node.Problems.Has(cluster.HistoryMissing) {
+			fetching = append(fetching, string(node.ID))
+		}
+	}
+
+	if len(fetching) == 0 || replaced.State != cluster.Incorrect {
+		return ""
+	}
+	return ", while history is being fetched by " + strings.Join(fetching, ", ")
 }
 
 // nextIncarnation returns the least incarnation under which a node can vote after it was replaced.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dems"
 	"dems/client"
+	"dems/cluster"
 )
 
 const (
@@ -35,15 +37,20 @@ func (p *program) snapshotSaveCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a backup whose digest a majority of the nodes confirms",
-		Long: `Save a backup: events, bookings, idempotency keys, incidents and city logs, as of one
-moment, with everything that was acknowledged before. The cluster goes on meanwhile. FILE appears
-when the backup is complete, has the digest that a majority of the nodes has confirmed, and is on the
-disk; if anything fails before, or it is interrupted, nothing is left. demsd restore makes a new
-cluster from it. --timeout (default here 1m) is how long nothing may come.`,
+		Long: `Save a backup: events, bookings, holds, waiting lists, idempotency keys, incidents and the
+history, as of one moment, with everything that was acknowledged before. The cluster goes on
+meanwhile. FILE appears when the backup is complete, has the digest that a majority of the nodes has
+confirmed, and is on the disk; if anything fails before, or it is interrupted, nothing is left.
+demsd restore makes a new cluster from it. --timeout (default here 1m) is how long nothing may come.
+
+History that no node can supply is left out, with a warning on standard error.`,
 		Example: `  demsctl snapshot save tonight.backup
+  demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
 	}
 	force := command.Flags().Bool("force", false, "replace FILE if it is there, once the new backup is whole")
+	noHistory := command.Flags().Bool("no-history", false,
+		"leave out the history but for its newest records (from level 2 on)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if !command.Flags().Changed("timeout") {
 			p.timeout = backupTimeout
@@ -60,7 +67,7 @@ cluster from it. --timeout (default here 1m) is how long nothing may come.`,
 			}
 		}
 		view, err := api.SaveBackup(command.Context(), arguments[0],
-			client.SaveOptions{Overwrite: *force, Progress: progress})
+			client.SaveOptions{Overwrite: *force, Progress: progress, NoHistory: *noHistory})
 		if !printed.IsZero() {
 			fmt.Fprintln(p.stderr)
 		}
@@ -69,6 +76,11 @@ cluster from it. --timeout (default here 1m) is how long nothing may come.`,
 		}
 		if err != nil {
 			return err
+		}
+
+		if !*noHistory && !view.History.IsWhole() {
+			fmt.Fprintf(p.stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
+				"demsctl cluster status\n", view.History.Lack())
 		}
 		return p.emitBackup(arguments[0], view)
 	}
@@ -80,9 +92,9 @@ func (p *program) snapshotVerifyCommand() *cobra.Command {
 		Use:   "verify FILE",
 		Short: "Check a backup, without a cluster",
 		Long: `Check all of a backup: every checksum, that the digest formed from its records is the
-one that it carries, and that the city logs are the ones that its state knows of. It asks no front
-end: saving the backup made sure that a majority of the nodes had that state. It ends with status 2
-where the file is damaged or is no backup.`,
+one that it carries, and that its history is the one that its state knows of. It says which history
+the backup is without. It asks no front end: saving the backup made sure that a majority of the
+nodes had that state. It ends with status 2 where the file is damaged or is no backup.`,
 		Example: `  demsctl snapshot verify tonight.backup
   demsctl snapshot verify tonight.backup -o json`,
 		RunE: func(_ *cobra.Command, arguments []string) error {
@@ -115,12 +127,44 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 		Votes    string            `json:"votes,omitempty"`
 		Cities   string            `json:"cities"`
 		Records  map[string]uint64 `json:"records"` // of the city logs
-	}{path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records}
+		History  *backupHistory    `json:"history,omitzero"`
+	}{path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records, historyOf(view)}
+
 	return p.emitValue(saved, func(page io.Writer) {
 		fmt.Fprintf(page, "FILE\t%s\nSEQUENCE\t%d\nDIGEST\t%s\nBYTES\t%d\n", path, view.ID.Index,
 			view.ID.Digest, view.Bytes)
 		if votes != "" {
 			fmt.Fprintf(page, "VOTES\t%s\n", votes)
 		}
+		writeCoverage(page, view)
 	})
+}
+
+// backupHistory is the history of a backup, for programs.
+type backupHistory struct {
+	Whole    bool          `json:"whole"`
+	Segments uint64        `json:"segments"`
+	Missing  uint64        `json:"missing"`
+	LostLogs []dems.City   `json:"lostLogs"`
+	After    dems.Position `json:"after"`
+	Oldest   time.Time     `json:"oldest,omitzero"`
+}
+
+// historyOf returns nil for a whole backup of level 1.
+func historyOf(view *client.BackupView) *backupHistory {
+	c := &view.History
+	if view.Level < cluster.Level2 && c.IsWhole() {
+		return nil
+	}
+	return &backupHistory{c.IsWhole(), c.Segments, c.Missing, c.LostLogs, c.After, c.Oldest.UTC()}
+}
+
+func writeCoverage(page io.Writer, view *client.BackupView) {
+	coverage := &view.History
+	if view.Level >= cluster.Level2 {
+		fmt.Fprintf(page, "HISTORY\t%s\n", cluster.DescribeBeginning(coverage.After, coverage.Oldest))
+	}
+	if !coverage.IsWhole() {
+		fmt.Fprintf(page, "NOTE\t%s\n", coverage.Lack())
+	}
 }

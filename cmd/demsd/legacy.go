@@ -152,7 +152,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	}
 
 	folder := func(i int) string { return filepath.Join(dir, new(dev).nodeID(i)) }
-	var restored backup.Head
+	var restored backup.Contents
 	var err error
 	for i := range nodes {
 		restored, err = restoreFolder(command.Context(), from, folder(i), flagText(command, "cities"))
@@ -168,7 +168,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	_, err = fmt.Fprintf(command.OutOrStdout(), `restored: index %d, digest %s, into %d nodes' folders in %s%s
 Next:
   demsd dev --data-dir %s --nodes %d
-`, restored.ID.Index, restored.ID.Digest, nodes, dir, conversionNote(from), quote.Shell(dir), nodes)
+`, restored.Head.ID.Index, restored.Head.ID.Digest, nodes, dir, restoreNotes(from, &restored), quote.Shell(dir), nodes)
 	return err
 }
 

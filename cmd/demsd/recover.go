@@ -35,6 +35,9 @@ continue it. demsd restore makes a new cluster from that backup.
 No majority has confirmed this state: later operations may be missing, and the last ones may never
 have been acknowledged. While a majority runs, use demsctl snapshot save.
 
+If a city log or a segment of the history is missing or damaged, recover names the file and writes
+the backup without it.
+
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
 reads that folder too, even while the node runs. It also converts a folder of DEMS 0efb4f2.
 
@@ -125,11 +128,18 @@ func recoverToFile(ctx context.Context, dataDir, to string) (node.Recovered, err
 	}
 
 	runtime.GC() // Verify builds the state again, and two may not fit into memory
-	if _, _, err := backup.Verify(io.NewSectionReader(file, 0, math.MaxInt64)); err != nil {
+	contents, err := backup.Inspect(io.NewSectionReader(file, 0, math.MaxInt64))
+	if err != nil {
 		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
 	}
 	if err := ctx.Err(); err != nil {
 		return node.Recovered{}, err
+	}
+
+	recovered.Notes = append(recovered.Notes, historyNotes(&contents)...)
+	if !contents.Coverage.IsWhole() {
+		recovered.Notes = append(recovered.Notes,
+			`to keep that history, see "A damaged folder" in docs/operating/backup-and-recovery.md`)
 	}
 	return recovered, publishBackup(file.Name(), to)
 }

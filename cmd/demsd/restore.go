@@ -13,7 +13,6 @@ import (
 	"dems/cluster"
 	"dems/internal/quote"
 	"dems/node"
-	"dems/node/storage"
 )
 
 func newRestoreCommand() *cobra.Command {
@@ -30,7 +29,8 @@ none, is refused.
 Everything in the backup is checked before anything is written. The folder must be empty or not
 exist; if this is interrupted, run it again.
 
-Events, bookings, idempotency keys, incidents and city logs are as they were. The new cluster has
+Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
+were. If the backup is without some history, the cluster's begins after that. The new cluster has
 the level of the backup, and its own ID, nodes, front ends and sessions. A backup of DEMS 0efb4f2 is
 converted to level 1.`,
 		Example: `  demsd restore --from tonight.backup --data-dir data/n1
@@ -49,24 +49,24 @@ converted to level 1.`,
 }
 
 // restoreFolder makes one data folder. Wanted is the value of --cities.
-func restoreFolder(ctx context.Context, from, dataDir, wanted string) (backup.Head, error) {
+func restoreFolder(ctx context.Context, from, dataDir, wanted string) (backup.Contents, error) {
 	var cities dems.Cities
 	var err error
 	if wanted != "" {
 		if cities, err = parseCities(wanted); err != nil {
-			return backup.Head{}, usageError{fmt.Errorf("--cities: %w", err)}
+			return backup.Contents{}, usageError{fmt.Errorf("--cities: %w", err)}
 		}
 	}
 
 	file, err := os.Open(from)
 	if err != nil {
-		return backup.Head{}, fmt.Errorf("backup: %w", err)
+		return backup.Contents{}, fmt.Errorf("backup: %w", err)
 	}
 	defer file.Close() // only read
 
-	restored, err := node.Restore(ctx, file, cities, dataDir)
+	restored, err := node.RestoreContents(ctx, file, cities, dataDir)
 	if err != nil {
-		return backup.Head{}, fmt.Errorf("restore %s: %w", from, err)
+		return backup.Contents{}, fmt.Errorf("restore %s: %w", from, err)
 	}
 	return restored, nil
 }
@@ -77,18 +77,40 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 		return err
 	}
 
-	level, err := storage.StoredLevel(dataDir) // from level 2 on, a node takes the cities from its folder
-	if err != nil {
-		return err
+	// From level 2 on, a node takes the cities from its folder.
+	flags := "--data-dir " + quote.Shell(dataDir)
+	if restored.Level == cluster.Level1 && restored.Head.Cities.String() != dems.DefaultCities().String() {
+		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
 	}
 
-	flags := "--data-dir " + quote.Shell(dataDir)
-	if level == cluster.Level1 && restored.Cities.String() != dems.DefaultCities().String() {
-		flags += " --cities " + quote.Shell(restored.Cities.String())
-	}
 	_, err = fmt.Fprintf(stdout, `restored: index %d, digest %s, into %s%s
 Next: restore the same backup for every other node of the new cluster, into a folder of its own. Then start them all:
   demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
-`, restored.ID.Index, restored.ID.Digest, dataDir, conversionNote(from), flags)
+`, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, &restored), flags)
 	return err
+}
+
+// restoreNotes returns further lines on a backup that was restored, or "".
+func restoreNotes(path string, restored *backup.Contents) string {
+	notes := conversionNote(path)
+	for _, note := range historyNotes(restored) {
+		notes += "\nnote: " + note
+	}
+	return notes
+}
+
+// historyNotes describes the history of a cluster that is restored from a backup, unless it has all
+// that the old one had.
+func historyNotes(contents *backup.Contents) []string {
+	coverage := &contents.Coverage
+	switch {
+	case coverage.IsWhole():
+		return nil
+	case contents.Level == cluster.Level1:
+		return []string{coverage.Lack(), "a cluster at level 1 takes no snapshots without them: " +
+			"once the restored one runs, raise it with demsctl cluster upgrade --yes"}
+	}
+	return []string{
+		coverage.Lack(), "the history of the restored cluster " + cluster.DescribeBeginning(coverage.After, coverage.Oldest),
+	}
 }

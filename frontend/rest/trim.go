@@ -1,4 +1,73 @@
 package rest
 
-// historyRoutes returns the route that trims the history.
-func historyRoutes() []route { return nil }
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/input"
+)
+
+// maxTrimAhead is how far in the future the time of a trim may lie. Clocks and time zones differ by
+// less. A later time is more likely a mistyped year than the wish to drop everything.
+const maxTrimAhead = 25 * time.Hour
+
+// trimBody is the body of POST /v1/history/trim.
+type trimBody struct {
+	Before string `json:"before"`
+}
+
+// historyRoutes returns the routes that change the history.
+func historyRoutes() []route {
+	return []route{
+		{method: http.MethodPost, path: "/v1/history/trim", may: operators, audited: true, body: bodyOf[trimBody],
+			serve: (*Handler).trim},
+	}
+}
+
+// trim drops the history before a time on all nodes.
+func (h *Handler) trim(ctx context.Context, x *exchange) error {
+	text := input.Trim(x.body.(*trimBody).Before)
+	x.asked = []any{"before", text[:min(len(text), cluster.MaxNameBytes)]}
+
+	before, err := trimTime(text, h.config.Now())
+	if err != nil {
+		return err
+	}
+
+	changed, err := h.change(ctx, x, cluster.Change{Kind: cluster.TrimHistory, Before: before})
+	trimmed := &changed.Trimmed
+	x.describe(&frontend.Reply{Sequence: trimmed.Index})
+	return x.answer(struct {
+		Outcome       string        `json:"outcome"`
+		Before        time.Time     `json:"before"`
+		Segments      uint64        `json:"segments"`
+		Records       uint64        `json:"records"`
+		Level1Records uint64        `json:"level1Records"`
+		After         dems.Position `json:"after"`
+		Oldest        time.Time     `json:"oldest,omitzero"`
+	}{
+		"trimmed", before, trimmed.Segments, trimmed.Records, trimmed.Level1Records, trimmed.After,
+		trimmed.Oldest.UTC(),
+	}, err)
+}
+
+// trimTime parses the time of a trim.
+func trimTime(text string, now time.Time) (time.Time, error) {
+	before, err := time.Parse(time.RFC3339, strings.Replace(strings.ToUpper(text), " ", "T", 1))
+	switch {
+	case text == "":
+		return time.Time{}, malformed(`before is missing; send {"before":"2026-01-31T00:00:00Z"}.`)
+	case err != nil || before.UnixMilli() <= 0:
+		return time.Time{}, malformed("before is %s; write a time after 1970 with its zone, as in "+
+			"2026-01-31T00:00:00Z.", shown(text))
+	case before.After(now.Add(maxTrimAhead)):
+		return time.Time{}, dems.Errorf(dems.MalformedRequest, "%s lies in the future, so nothing was dropped. "+
+			"Check the date; to drop all history, name the present time.", before.UTC().Format(time.RFC3339))
+	}
+	return before.UTC().Truncate(time.Millisecond), nil
+}

@@ -42,6 +42,11 @@ func usedFolder(t *testing.T, incarnation uint64) string {
 	for _, name := range []string{"MTL.log", "MTL.index", "OTW.log", "OTW.log.damaged", "OTW.fetch-1234"} {
 		write(t, filepath.Join(dir, CityLogFolder, name), "old records")
 	}
+	if err := os.MkdirAll(filepath.Join(dir, Level1Folder), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	write(t, filepath.Join(dir, HistoryFolder, "1.zst"), "old facts")
+	write(t, filepath.Join(dir, Level1Folder, "MTL.log"), "older records")
 	for _, name := range keptFiles {
 		write(t, filepath.Join(dir, name), "stays")
 	}

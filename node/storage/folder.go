@@ -105,6 +105,7 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		marker = Marker{Format: markerFormat, ID: config.ID, Incarnation: 1, Cities: config.Cities.String()}
 		if restored != nil {
 			marker.Format, marker.Cities, marker.Backup = restored.Format, restored.Cities, restored.Backup
+			marker.Lacks = restored.Lacks
 		}
 	}
 	if err := marker.check(&config); err != nil {

@@ -28,6 +28,8 @@ type Marker struct {
 	Cities      string         `json:"cities"`      // as dems.Cities.String; a log without a snapshot begins with them
 	// Backup is what the cluster was restored from. Nodes with different ones do not connect.
 	Backup cluster.BackupID `json:"backup,omitzero"`
+	// Lacks is the history that was not in that backup; nil if all was, or in a later incarnation.
+	Lacks *Lacks `json:"lacks,omitzero"`
 	// FoundingLevel is the level at which the node wants the cluster to begin that it has founded.
 	FoundingLevel cluster.Level `json:"foundingLevel,omitzero"`
 	Added         bool          `json:"added,omitzero"` // an operator has added the node to a running cluster

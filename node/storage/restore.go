@@ -40,6 +40,14 @@ type restoration struct {
 	Format int              `json:"format"` // the level of the state; it becomes the format of node.json
 	Backup cluster.BackupID `json:"backup"`
 	Cities string           `json:"cities"`
+	Lacks  *Lacks           `json:"lacks,omitzero"`
+}
+
+// Lacks is the history that a backup of level 2 has lacked. The first leader of the restored cluster
+// has it dropped from the state.
+type Lacks struct {
+	KeepFrom uint64      `json:"keepFrom,omitzero"` // the number after that of the last missing segment
+	Logs     []dems.City `json:"logs,omitempty"`    // whose level-1 records are missing
 }
 
 // readRestoration reads restored.json, nil if there is none. A folder that was not filled to its
@@ -71,7 +79,9 @@ func readRestoration(dir string) (*restoration, error) {
 type Restoration struct {
 	dir    string
 	backup cluster.BackupID
-	cities string // as dems.Cities.String
+	cities string        // as dems.Cities.String
+	level  cluster.Level // of the state, once it is written
+	lacks  *Lacks
 	store  *raft.FileSnapshotStore
 	lock   *os.File
 }
@@ -87,7 +97,7 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 	if err != nil {
 		return nil, err
 	}
-	r := &Restoration{dir: dir, backup: backup, cities: cities.String(), lock: lock}
+	r := &Restoration{dir: dir, backup: backup, cities: cities.String(), level: cluster.Level1, lock: lock}
 	if err = checkEmpty(dir); err == nil {
 		err = r.begin()
 	}
@@ -99,7 +109,7 @@ func BeginRestore(ctx context.Context, dir string, backup cluster.BackupID, citi
 
 // begin marks the folder, and deletes what an interrupted restoration has left.
 func (r *Restoration) begin() error {
-	err := r.mark(cluster.Level1)
+	err := r.mark()
 	if err == nil {
 		err = errors.Join(r.deleteContent(), os.Mkdir(filepath.Join(r.dir, CityLogFolder), 0o700))
 	}
@@ -112,9 +122,9 @@ func (r *Restoration) begin() error {
 	return nil
 }
 
-// mark writes restoring.json for a state of a level.
-func (r *Restoration) mark(level cluster.Level) error {
-	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(level), r.backup, r.cities}))
+// mark writes restoring.json.
+func (r *Restoration) mark() error {
+	return replaceFile(r.dir, restoringFile, encodeJSON(restoration{int(r.level), r.backup, r.cities, r.lacks}))
 }
 
 // checkEmpty makes sure that a folder holds nothing but what an interrupted restoration has left.
@@ -158,7 +168,8 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 		}
 	}
 	if err == nil && head.level() > cluster.Level1 {
-		err = r.mark(head.level())
+		r.level = head.level()
+		err = errors.Join(r.mark(), os.MkdirAll(filepath.Join(r.dir, Level1Folder), 0o700))
 	}
 	if err != nil {
 		return fmt.Errorf("restore into data folder %s: %w", r.dir, err)
@@ -166,15 +177,31 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 	return nil
 }
 
-// Records adds the next records of a city, whole lines, to its log.
+// Records adds the next level-1 records of a city, whole lines, to its log. The state comes first.
 func (r *Restoration) Records(city dems.City, lines []byte) error {
-	path := filepath.Join(r.dir, CityLogFolder, city.String()+".log")
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	file, err := os.OpenFile(r.logOf(city), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(lines)
 	return errors.Join(err, file.Close())
+}
+
+// DropRecords deletes the records that a city has so far.
+func (r *Restoration) DropRecords(city dems.City) error { return os.RemoveAll(r.logOf(city)) }
+
+func (r *Restoration) logOf(city dems.City) string {
+	folder := CityLogFolder
+	if r.level > cluster.Level1 {
+		folder = Level1Folder
+	}
+	return filepath.Join(r.dir, folder, city.String()+".log")
+}
+
+// Lack records the history that the backup lacks.
+func (r *Restoration) Lack(lacks Lacks) error {
+	r.lacks = &lacks
+	return r.mark()
 }
 
 // Finish makes the folder one that a node can be started with. After an error a node can start with

@@ -216,12 +216,16 @@ func TestRestorationIsWholeOrNothing(t *testing.T) {
 	}
 	expect(t, config(dir), "was interrupted: restore it again")
 	write(t, filepath.Join(dir, CityLogFolder, "OTW.log"), "half of it")
+	if err := os.Mkdir(filepath.Join(dir, HistoryFolder), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	write(t, filepath.Join(dir, HistoryFolder, "1.zst"), "half of it")
 	write(t, filepath.Join(dir, restoringFile+".tmp"), "half")
 	write(t, filepath.Join(dir, probePrefix+"1"), "")
 	if err := beginRestoration(t, dir).Finish(); err != nil {
 		t.Fatal(err)
 	}
-	if _, found := content(t, dir)["logs/OTW.log"]; found {
+	if left := content(t, dir); left["logs/OTW.log"] != "" || left["history/1.zst"] != "" {
 		t.Error("something is left of the first try")
 	}
 	mustClose(t, expectRestored(t, dir))
@@ -475,7 +479,8 @@ func TestPeersOfDifferentClustersProveNothing(t *testing.T) {
 // TestRestoredFileBytes pins the form that docs/internals/formats.md shows.
 func TestRestoredFileBytes(t *testing.T) {
 	digest, _ := cluster.ParseDigest("00112233445566778899aabbccddeeff")
-	got := encodeJSON(restoration{restorationFormat, cluster.BackupID{Index: 812, Digest: digest}, dems.DefaultCities().String()})
+	id := cluster.BackupID{Index: 812, Digest: digest}
+	got := encodeJSON(restoration{restorationFormat, id, dems.DefaultCities().String(), nil})
 	want := `{
   "format": 1,
   "backup": {
@@ -492,7 +497,8 @@ func TestRestoredFileBytes(t *testing.T) {
 
 // FuzzRestoration shows that every restored.json that is accepted is exactly what would be written.
 func FuzzRestoration(f *testing.F) {
-	f.Add(encodeJSON(restoration{restorationFormat, testBackup, dems.DefaultCities().String()}))
+	f.Add(encodeJSON(restoration{restorationFormat, testBackup, dems.DefaultCities().String(), nil}))
+	f.Add(encodeJSON(restoration{2, testBackup, "TOR=Toronto", &Lacks{KeepFrom: 4, Logs: []dems.City{{'T', 'O', 'R'}}}}))
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		dir := t.TempDir()

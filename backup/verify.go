@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+
+	"dems/cluster"
+	"dems/fsm"
+)
+
+// Contents describes a backup that was checked.
+type Contents struct {
+	Head     Head
+	Bytes    int64
+	Level    cluster.Level
+	History  cluster.History // of the state
+	Coverage Coverage
+}
+
+// Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
+// and the size in bytes. It takes as much memory as the state.
+func Verify(from io.Reader) (Head, int64, error) {
+	contents, err := Inspect(from)
+	return contents.Head, contents.Bytes, err
+}
+
+// Inspect is Verify with a description of the history, which it reads one segment at a time.
+func Inspect(from io.Reader) (Contents, error) {
+	r, err := NewReader(from)
+	if err != nil {
+		return Contents{}, err
+	}
+	machine, err := r.checkState()
+	if err != nil {
+		return Contents{}, err
+	}
+
+	contents := Contents{Head: r.head, Level: machine.Level(), History: HistoryOf(machine)}
+	contents.Coverage, err = r.History(&contents.History, func(*Part) error { return nil })
+	if err != nil {
+		return Contents{}, err
+	}
+
+	contents.Bytes = r.sourceSize()
+	return contents, nil
+}
+
+// checkState builds the state and compares it with the head.
+func (r *Reader) checkState() (*fsm.Machine, error) {
+	machine, err := fsm.Restore(r.State(), r.head.Cities)
+	switch {
+	case r.err != nil:
+		return nil, r.err // the more precise error
+	case errors.Is(err, cluster.ErrNewer):
+		// Only the checksum tells a newer state from one whose version is damaged.
+		return nil, cmp.Or(r.skipRest(), error(newerError{fmt.Errorf("the state in the backup: %w", cluster.ErrNewer)}))
+	case errors.Is(err, fsm.ErrSnapshot):
+		return nil, damaged("its state: %v", err)
+	case err != nil:
+		return nil, err
+	case machine.Cities().String() != r.head.Cities.String(): // from level 2 on, it has its own
+		return nil, damaged("its head and its state differ about the cities")
+	case machine.Level() >= cluster.Level2 && !r.head.Parts:
+		return nil, damaged("its state is of level %d, and its format of level 1", machine.Level())
+	}
+	return machine, r.head.Describes(machine.BackupID(), machine.Logs())
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/test/fakecluster"
+)
+
+func TestHistoryTrim(t *testing.T) {
+	for name, test := range map[string]struct {
+		arguments []string
+		level1    bool
+		status    int
+		says      string
+	}{
+		"no time":     {[]string{"--yes"}, false, exitUsage, "--before is missing"},
+		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, exitUsage, "year first"},
+		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, exitUsage, "before 2020-01-31T18:00:00Z"},
+		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, exitUsage, "in the future, so all of it"},
+		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, exitUsage, "lies in the future"},
+		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, exitRefused, "upgrade_required"},
+		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, exitDone, "Nothing was dropped"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fake, frontEnd := fakecluster.New(t)
+			if !test.level1 {
+				if _, err := fake.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			synctest.Test(t, func(t *testing.T) {
+				var output strings.Builder
+				arguments := append([]string{"history", "trim"}, test.arguments...)
+				status := runInBubble(t.Context(), t, arguments, &output, &output, environment(t, frontEnd), frontEnd)
+				if status != test.status || !strings.Contains(output.String(), test.says) {
+					t.Errorf("exit status %d: %s", status, &output)
+				}
+			})
+		})
+	}
+}
+
+func TestTrimSaysWhatIsGone(t *testing.T) {
+	var page strings.Builder
+	writeTrimmed(&page, &client.Trimmed{
+		Before: time.Date(2020, 1, 31, 0, 0, 0, 0, time.UTC), Segments: 2, Records: 70, Level1Records: 5,
+		After: dems.Position{Index: 812, Place: 17}, Oldest: time.Date(2020, 1, 30, 9, 0, 0, 0, time.UTC),
+	})
+
+	want := "Trimmed: the history before 2020-01-31T00:00:00Z\nSEGMENTS\t2\nRECORDS\t70\nLEVEL-1 RECORDS\t5\n" +
+		"The history begins after position 812.17, at 2020-01-30T09:00:00Z.\n"
+	if page.String() != want {
+		t.Error(page.String())
+	}
+}

@@ -1,0 +1,67 @@
+package rest
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+)
+
+func TestTrim(t *testing.T) {
+	var got []cluster.Change
+	h := newRESTTest(&restFake{change: func(change cluster.Change) (cluster.Changed, error) {
+		got = append(got, change)
+		return cluster.Changed{Index: 4, Trimmed: cluster.Trimmed{
+			Index: 900, Segments: 2, Records: 70, After: dems.Position{Index: 812, Place: 17},
+			Oldest: time.Date(2020, 1, 30, 0, 0, 0, 0, time.UTC),
+		}}, nil
+	}})
+	trim := func(body string) (*http.Response, string) {
+		return send(t, h, call{method: "POST", target: "/v1/history/trim", body: body})
+	}
+
+	response, body := trim(`{"before":" 2020-01-31 18:00:00.0009+01:00\r"}`)
+	want := `{"outcome":"trimmed","before":"2020-01-31T17:00:00Z","segments":2,"records":70,"level1Records":0,` +
+		`"after":"812.17","oldest":"2020-01-30T00:00:00Z"}`
+	if body != want || response.Header.Get("Dems-Sequence") != "900" || got[0].Kind != cluster.TrimHistory ||
+		!got[0].Before.Equal(time.Date(2020, 1, 31, 17, 0, 0, 0, time.UTC)) {
+		t.Errorf("%+v: %s", got, body)
+	}
+
+	for bad, says := range map[string]string{
+		`{}`:                                "before is missing",
+		`{"before":"2020-01-31"}`:           "with its zone",
+		`{"before":"0001-01-01T00:00:00Z"}`: "after 1970",
+		`{"before":"2962-01-31T00:00:00Z"}`: "lies in the future",
+	} {
+		response, body := trim(bad)
+		if response.StatusCode != http.StatusBadRequest || !strings.Contains(body, says) || len(got) != 1 {
+			t.Errorf("%s: %d %s", bad, response.StatusCode, body)
+		}
+	}
+}
+
+// savingFake is a front end that gives backups without history, too.
+type savingFake struct{ *restFake }
+
+func (savingFake) BackupState(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
+	return fakeBackup(nil, "state").Backup(ctx, begin)
+}
+
+func TestSnapshotWithoutHistory(t *testing.T) {
+	h := NewHandler(savingFake{fakeBackup(nil, "everything")}, Config{})
+	for value, want := range map[string]string{
+		"true": "everything", "False": "state", "0": "state", "": "write true or false", "some": "write true or false",
+	} {
+		_, body := send(t, h, call{method: "GET", target: "/v1/snapshot?history=" + value})
+		if !strings.Contains(body, want) {
+			t.Errorf("%q: %s", value, body)
+		}
+	}
+}
