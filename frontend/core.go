@@ -81,6 +81,7 @@ type Core struct {
 	judge    *judge
 	proposer *proposer
 	reader   *reader
+	follower *follower
 	writes   writeOutcomes
 
 	lastBackup atomic.Pointer[node]        // the node that gave the last backup, or a part of it
@@ -103,6 +104,7 @@ func NewCore(config Config) (*Core, error) {
 	c.members = newMembers(&config, c.metrics, c.judge)
 	c.proposer = newProposer(common, c.judge)
 	c.reader = newReader(common, c.proposer)
+	c.follower = newFollower(common, &c.proposer.acknowledged, newSegmentCache(common))
 	if config.Metrics != nil {
 		config.Metrics.MustRegister(healthMetrics{c})
 	}
@@ -118,6 +120,7 @@ func (c *Core) Run(ctx context.Context) {
 	c.workers.open()
 	c.members.start()
 	c.workers.start(c.proposer.run)
+	c.workers.start(c.follower.run)
 	c.workers.start(func(ctx context.Context) { c.Cities(ctx) })
 	if c.config.Revoked != nil {
 		c.workers.start(c.watchRevocations)

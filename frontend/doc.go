@@ -17,17 +17,27 @@
 //   - judge.ballot (judge.go) compares each node's vote with the decision. reporter.add
 //     (reports.go) reports nodes that were wrong.
 //
+// Core.DoSome (stream.go) puts the next lines of a batch stream into the queue as one request.
+//
 // # The path of a read
 //
 //   - Core.Read calls reader.read (reader.go), which asks every voter through its queue
 //     (node_queue.go).
 //   - reading.tally (reading.go) looks for a majority with the same answer for the same version.
 //
-// Both rely on members (members.go), which polls the nodes and knows the voters and the leader.
+// # The path of a change
+//
+//   - Core.Changes (feed_changes.go) waits for the follower (feed_follower.go), which asks the voters
+//     what follows the history that it knows (feed_history.go).
+//   - Sealed segments come from one node, and are checked by their confirmed digests (feed_segments.go).
+//   - Core.Export (feed_export.go) does the same with the parts of an export.
+//
+// All rely on members (members.go), which polls the nodes and knows the voters and the leader.
 //
 // # Goroutines
 //
 // Core.Run starts goroutines, and returns when they have ended: one that polls each node, one that
-// forms batches and takes them to a majority, one that receives the votes of each node, and one for
-// each proposal or query. A method that asks all nodes, such as Status, waits for its own.
+// forms batches and takes them to a majority, one that receives the votes of each node, one that
+// follows the history, and one for each proposal, query or segment. A method that asks all nodes,
+// such as Status, waits for its own.
 package frontend

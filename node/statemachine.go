@@ -61,6 +61,8 @@ type stateMachine struct {
 	mu       sync.RWMutex
 	machine  *fsm.Machine
 	pictures pictures
+
+	exports exports
 }
 
 // response is what a proposal's future carries. It implements election.Response.
@@ -200,6 +202,7 @@ func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 	if err == nil {
 		s.pictures.follow(entry, s.machine)
 		s.segments.Follow(s.machine.History(), applied.Sealed)
+		s.exports.follow(s.machine)
 	}
 	s.metrics.apply.Observe(time.Since(start).Seconds())
 	switch {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -18,7 +19,7 @@ func (p *program) logCommand() *cobra.Command {
 		Short: "Print a city's log: its ordered operations",
 		Long: `Print the ordered operations in a city's log, as a majority of the nodes has them.
 With -o json the records are printed as they stand in the log, a line each. --timeout is for one
-page of the log.`,
+page of the log. Records that were trimmed or lost are named on standard error.`,
 		Example: `  demsctl log TOR
   demsctl log Toronto --from 1000 -o json
   demsctl log TOR --follow`,
@@ -50,9 +51,18 @@ page of the log.`,
 func (p *program) printLog(ctx context.Context, api *client.Client, city dems.City, from *uint64) error {
 	for total := *from + 1; *from < total; {
 		page, err := api.CityLog(ctx, city, *from)
-		if err != nil || len(page.Records) == 0 {
+		if err != nil {
 			return err
 		}
+
+		if page.First > *from {
+			fmt.Fprintf(p.stderr, "demsctl: records %d to %d of %s were trimmed or lost\n", *from, page.First-1, city)
+			*from = page.First
+		}
+		if len(page.Records) == 0 {
+			return nil
+		}
+
 		total = page.Total
 		var text strings.Builder
 		for _, record := range page.Records {
@@ -80,7 +90,7 @@ func (p *program) formatRecord(record []byte) string {
 	if err := json.Unmarshal(record, &r, json.MatchCaseInsensitiveNames(true)); err != nil || r.Op == "" {
 		return printable(string(record))
 	}
-	who := r.By
+	who := cmp.Or(r.By, "time") // nobody asks for a timed change
 	if r.CustomerID != "" && r.CustomerID != r.By {
 		who += " for " + r.CustomerID
 	}

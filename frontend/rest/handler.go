@@ -40,6 +40,7 @@ type Handler struct {
 	large     *slots
 	snapshots *slots
 	batches   *batches
+	feed      *feedLimits
 	watchers  chan struct{}   // holds one for each request for votes, up to maxWatchers
 	running   context.Context // ends when the server begins to shut down
 	stop      context.CancelFunc
@@ -60,6 +61,7 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 	h.origins, _ = newOrigins(config.Origins) // Validate has returned the error
 	h.audit = newAuditTrail(h.config)
 	h.batches = newBatches(h.config.Registry)
+	h.feed = newFeedLimits(h.config.Registry)
 	h.metrics = newRESTMetrics(h.config.Registry, h.places.count)
 	for _, r := range append(routes(), consoleRoutes()...) {
 		if r.drill && !h.config.EnableFaults {

@@ -35,6 +35,7 @@ func (h *Handler) votes(ctx context.Context, x *exchange) error {
 	defer cancel()
 	defer context.AfterFunc(h.running, cancel)()
 	x.header.Set("Content-Type", linesType)
+	x.header.Set("X-Accel-Buffering", "no")
 	if err := x.flush(); err != nil || x.request.Method == http.MethodHead {
 		return err
 	}
@@ -53,11 +54,31 @@ func (h *Handler) votes(ctx context.Context, x *exchange) error {
 }
 
 // flush sends what has been written so far to a client that waits for more.
-func (r *response) flush() error {
+func (r *response) flush() error { return r.flushUntil(context.Background()) }
+
+// flushUntil is flush for a stream that ends with a context. From then on, a client that does not read has
+// only stallTimeout left.
+func (r *response) flushUntil(ctx context.Context) error {
+	// Where deadlines fail, nothing cuts the answer off. None may stay: HTTP/2 would end a quiet stream.
 	connection := http.NewResponseController(r.writer)
-	_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // where it fails, nothing cuts the answer off
-	if err := r.send(); err != nil {
-		return err
+	_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout))
+
+	hurried := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(hurried)
+		_ = connection.SetWriteDeadline(time.Now().Add(stallTimeout))
+	})
+
+	err := r.send()
+	if err == nil {
+		err = connection.Flush()
 	}
-	return connection.Flush()
+
+	if !stop() {
+		<-hurried
+	}
+	if err == nil {
+		_ = connection.SetWriteDeadline(time.Time{})
+	}
+	return err
 }

@@ -1,0 +1,153 @@
+package dems_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"dems"
+	"dems/test/draw"
+)
+
+func TestPositions(t *testing.T) {
+	for text, want := range map[string]dems.Position{
+		"0": {}, "0.0": {}, "812.0": {Index: 812}, " 812.17\n": {Index: 812, Place: 17},
+	} {
+		got, ok := dems.ParsePosition(text)
+		again, _ := dems.ParsePosition(got.String())
+		if !ok || got != want || again != want {
+			t.Errorf("%q is %v (%v), and then %v; want %v", text, got, ok, again, want)
+		}
+	}
+
+	for _, text := range []string{"", "812", "812.", ".17", "1.2.3", "-1.0", "+1.0", "1.-1", "1,5", "1.4294967296"} {
+		if got, ok := dems.ParsePosition(text); ok {
+			t.Errorf("%q is read as %v", text, got)
+		}
+	}
+
+	if (dems.Position{Index: 9, Place: 10}).Compare(dems.Position{Index: 9, Place: 9}) <= 0 {
+		t.Error("9.10 does not follow 9.9")
+	}
+}
+
+// exampleChanges are as the feed shows them.
+var exampleChanges = map[string]string{
+	"details": `{"id":"7.0","time":"2031-01-02T03:04:05.678Z","op":"addEvent","by":"TORM0001","key":"a\"b\\",` +
+		`"eventID":"TORM100531","eventType":"seminar","capacity":3,"title":"<Ü>\"","venue":null,"ifMatch":"4",` +
+		`"outcome":"updated","revision":5,"effects":[{"customerID":"MTLC0001","eventID":"TORM100531",` +
+		`"eventType":"seminar","outcome":"held","reason":"waitlist","expires":"2031-01-02T03:05:05Z"}]}`,
+	"removal": `{"id":"812.17","time":"2031-01-02T03:04:05Z","op":"removeEvent","by":"TORM0001","key":"secret",` +
+		`"eventID":"TORM100531","eventType":"seminar","bookings":"rebook","outcome":"removed","affected":[` +
+		`{"customerID":"MTLC0001","outcome":"rebooked","eventID":"TORA100531"},` +
+		`{"customerID":"OTWC0002","outcome":"cancelled"}]}`,
+	"swap": `{"id":"9.1","time":"2031-01-02T03:04:05Z","op":"swapEvent","by":"OTWC0002","key":"secret",` +
+		`"customerID":"OTWC0002","newEventID":"OTWE110531","newEventType":"conference","oldEventID":"TORM100531",` +
+		`"oldEventType":"seminar","outcome":"swapped","effects":[{"customerID":"MTLC0001","eventID":"TORM100531",` +
+		`"eventType":"seminar","outcome":"booked","reason":"waitlist"}]}`,
+	"hold": `{"id":"9.2","time":"2031-01-02T03:04:05Z","op":"holdSeat","by":"MTLC0001","key":"own",` +
+		`"customerID":"MTLC0001","eventID":"TORM100531","eventType":"seminar","seconds":60,"outcome":"held",` +
+		`"expires":"2031-01-02T03:05:05Z"}`,
+	"expiry": `{"id":"9.3","time":"2031-01-02T03:04:05Z","op":"expireHold","customerID":"OTWC0002",` +
+		`"eventID":"TORM100531","eventType":"seminar","outcome":"released"}`,
+}
+
+func exampleChange(t *testing.T, name string) *dems.Change {
+	var change dems.Change
+	if err := json.Unmarshal([]byte(exampleChanges[name]), &change); err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return &change
+}
+
+func TestChangesInJSON(t *testing.T) {
+	for name, want := range exampleChanges {
+		var spilled bytes.Buffer
+		rest := exampleChange(t, name).AppendJSON(nil, func(part []byte) []byte {
+			spilled.Write(part)
+			return part[:0]
+		})
+
+		if got := spilled.String() + string(rest); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, want)
+		}
+	}
+}
+
+func TestCustomersSeeNothingOfOthers(t *testing.T) {
+	customer, _ := dems.ParseUserID("MTLC0001")
+	for name := range exampleChanges {
+		change := exampleChange(t, name)
+		seen := change.SeenBy(customer)
+		text := string(seen.AppendJSON(nil, nil))
+
+		for _, hidden := range []string{"OTW", "secret", "conference", "ifMatch"} {
+			if strings.Contains(text, hidden) {
+				t.Errorf("%s shows %s: %s", name, hidden, text)
+			}
+		}
+		if own := strings.Count(exampleChanges[name], "MTLC0001"); strings.Count(text, "MTLC0001") != own {
+			t.Errorf("%s hides the customer's own seats: %s", name, text)
+		}
+		if string(change.AppendJSON(nil, nil)) != exampleChanges[name] {
+			t.Errorf("%s was changed for everybody", name)
+		}
+	}
+
+	if seen := exampleChange(t, "hold").SeenBy(customer); seen.Key != "own" {
+		t.Errorf("the customer's own key is %q", seen.Key)
+	}
+}
+
+func TestChangeFilters(t *testing.T) {
+	for _, c := range []struct {
+		change, city, eventType, id, customer string
+		want                                  bool
+	}{
+		{change: "expiry", want: true},
+		{change: "swap", city: "TOR", want: true},
+		{change: "swap", city: "OTW", want: true},
+		{change: "swap", city: "MTL"},
+		{change: "swap", city: "OTW", eventType: "seminar"},
+		{change: "swap", customer: "MTLC0001", id: "TORM100531", want: true},
+		{change: "swap", customer: "MTLC0001", id: "OTWE110531"},
+		{change: "removal", id: "TORA100531", want: true},
+		{change: "removal", customer: "OTWC0002", id: "TORM100531", want: true},
+		{change: "removal", customer: "OTWC0002", id: "TORA100531"},
+		{change: "removal", customer: "OTWC0003"},
+	} {
+		var filter dems.ChangeFilter
+		filter.City, _ = dems.ParseCity(c.city)
+		filter.Type, _ = dems.ParseEventType(c.eventType)
+		filter.ID, _ = dems.ParseEventID(c.id)
+		filter.Customer, _ = dems.ParseUserID(c.customer)
+
+		if got := filter.Matches(exampleChange(t, c.change)); got != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestExportLinesAreReadBack(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		seat := dems.ExportLine{Event: dems.EventView{Key: draw.Event(t)}, Customer: draw.User(t, dems.Customer)}
+		booking, hold, wait := seat, seat, seat
+		booking.Kind = dems.ExportBooking
+		hold.Kind, hold.Expires, hold.Offer = dems.ExportHold, time.UnixMilli(1e12+1).UTC(), true
+		wait.Kind, wait.Position = dems.ExportWait, 7
+
+		event := dems.ExportLine{Kind: dems.ExportEvent, Event: draw.EventView(t)}
+		for _, line := range []dems.ExportLine{event, booking, hold, wait} {
+			var again dems.ExportLine
+			text := line.AppendJSON(nil)
+			if err := json.Unmarshal(text, &again); err != nil || !reflect.DeepEqual(again, line) {
+				t.Fatalf("%s is read as %+v, %v", text, again, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,230 @@
+package frontend
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// followInterval is how often the nodes are asked for news while consumers wait for some. Each consumer
+	// wakes that often, however many changes are made.
+	followInterval = 100 * time.Millisecond
+	// refreshTimeout is how long the follower tries to have the history confirmed before consumers get an error.
+	refreshTimeout = 4 * time.Second
+	// firstPatience is how long the follower waits for more nodes when those of a majority are not equally
+	// far, or differ. It doubles with each round.
+	firstPatience = 5 * time.Millisecond
+	// followerRest is how long segments stay in the cache after the last consumer has left.
+	followerRest = time.Minute
+)
+
+// follower learns the history from a majority, for all consumers of a front end. It asks the nodes nothing
+// unless a consumer waits, and it never waits for a consumer.
+type follower struct {
+	*common
+	acknowledged *atomic.Uint64 // the proposer's
+	segments     *segmentCache
+	known        atomic.Pointer[knownHistory] // never nil
+	wanted       wait.Signal                  // somebody waits for the next refresh
+	urgent       wait.Signal                  // and not merely for news
+
+	mu   sync.Mutex
+	next *refresh // has not begun; nil while nobody waits
+}
+
+// refresh is one attempt to learn the history up to every write that was acknowledged when it began.
+type refresh struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+func newFollower(c *common, acknowledged *atomic.Uint64, segments *segmentCache) *follower {
+	f := &follower{
+		common: c, acknowledged: acknowledged, segments: segments, wanted: wait.NewSignal(), urgent: wait.NewSignal(),
+	}
+	f.known.Store(new(knownHistory))
+	return f
+}
+
+// fresh returns the history with every write that was acknowledged before the call.
+func (f *follower) fresh(ctx context.Context) (*knownHistory, error) {
+	next := f.join()
+	f.urgent.Set()
+	return f.await(ctx, next)
+}
+
+// later is fresh for consumers that wait for news. It takes up to followInterval longer.
+func (f *follower) later(ctx context.Context) (*knownHistory, error) { return f.await(ctx, f.join()) }
+
+func (f *follower) join() *refresh {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if f.next == nil {
+		f.next = &refresh{done: make(chan struct{})}
+		f.wanted.Set()
+	}
+	return f.next
+}
+
+func (f *follower) await(ctx context.Context, r *refresh) (*knownHistory, error) {
+	select {
+	case <-r.done:
+		return f.known.Load(), r.err
+	case <-ctx.Done():
+		return nil, f.members.unavailable()
+	case <-f.workers.ctx.Done():
+		return nil, errStopping()
+	}
+}
+
+func errStopping() error {
+	return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
+}
+
+// run makes the refreshes that consumers wait for, until ctx ends.
+func (f *follower) run(ctx context.Context) {
+	for f.awaitConsumer(ctx) && f.urgent.Wait(ctx, followInterval) {
+		f.mu.Lock()
+		r := f.next
+		f.next = nil
+		f.mu.Unlock()
+
+		r.err = f.refresh(ctx)
+		close(r.done)
+	}
+}
+
+// awaitConsumer waits until a refresh is wanted. It reports false if ctx ends first.
+func (f *follower) awaitConsumer(ctx context.Context) bool {
+	rest := time.NewTimer(followerRest)
+	defer rest.Stop()
+
+	for {
+		select {
+		case <-f.wanted:
+			return true
+		case <-rest.C:
+			f.segments.clear()
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// refresh asks the voters, in rounds, until a majority has confirmed all that can have been acknowledged.
+func (f *follower) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+
+	goal := cluster.HistoryMark{Segment: math.MaxUint64}
+	answered := false
+	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, nodeTimeout/2) {
+		before := f.known.Load()
+		known, replies := f.round(ctx, before, &goal, patience)
+		f.known.Store(known)
+		if known.mark.Compare(goal) >= 0 {
+			return nil
+		}
+
+		if ctx.Err() == nil {
+			answered = replies
+		}
+		if known.mark == before.mark {
+			f.members.refresh()
+			wait.For(ctx, min(patience, refreshInterval))
+		}
+	}
+
+	if answered {
+		return dems.Errorf(dems.NoMajority, "The nodes that answer differ in their history; try again later.")
+	}
+	return f.members.unavailable()
+}
+
+// round asks the voters of one view what follows the known history. It returns the history with what a
+// majority confirms, and whether a majority has answered. It lowers the goal to what they can have acknowledged.
+func (f *follower) round(
+	ctx context.Context, before *knownHistory, goal *cluster.HistoryMark, patience time.Duration,
+) (known *knownHistory, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+
+	view := f.members.view()
+	request := cluster.HistoryRequest{MinIndex: f.minIndex(view, before), Known: before.mark}
+	ask := func(ctx context.Context, n *node) (cluster.HistoryReply, error) {
+		source, err := feedSourceOf(n)
+		if err != nil {
+			return cluster.HistoryReply{}, err
+		}
+		return source.HistorySince(ctx, request)
+	}
+
+	var replies quorum.HistoryReplies
+	var news cluster.HistoryNews
+	var confirmed bool
+	for n, got := range askNodes(ctx, f.workers, view.voters, ask) {
+		if got.err != nil || !f.counts(view, n, got.value.Witness) {
+			continue
+		}
+
+		replies = append(replies, &got.value)
+		if len(replies) < view.majority() {
+			continue
+		}
+		if len(replies) == view.majority() {
+			defer time.AfterFunc(patience, cancel).Stop()
+		}
+
+		if acknowledged := replies.Acknowledged(view.majority()); acknowledged.Compare(*goal) < 0 {
+			*goal = acknowledged
+		}
+		news, confirmed = replies.Confirm(request, view.majority())
+		if confirmed && news.End(before.mark).Compare(*goal) >= 0 {
+			break
+		}
+	}
+
+	if !confirmed {
+		// Nodes differ in what they have trimmed. Consumers must not take the old origin for the present one.
+		*goal = cluster.HistoryMark{Segment: math.MaxUint64}
+		return before, len(replies) >= view.majority()
+	}
+
+	known = before.with(&news)
+	atLeast, atMost := replies.Applied(view.majority())
+	known.applied, known.ordered = max(before.applied, atLeast), atMost
+	return known, true
+}
+
+// minIndex returns the index that nodes have to apply before they answer. That of the topology covers what
+// former voters have acknowledged.
+func (f *follower) minIndex(view *view, known *knownHistory) uint64 {
+	return max(f.acknowledged.Load(), view.configuration.Topology.Index, known.applied)
+}
+
+// counts reports whether an answer of a node counts among those of a view's voters.
+func (f *follower) counts(view *view, n *node, witness cluster.Witness) bool {
+	if quorum.Outdates(witness.Topology, view.configuration.Index) {
+		f.members.refresh()
+		return false
+	}
+	return view.counts(n, witness.Node, witness.Incarnation) &&
+		f.members.view().counts(n, witness.Node, witness.Incarnation)
+}
+
+func feedSourceOf(n *node) (cluster.FeedSource, error) {
+	source, ok := n.replica.(cluster.FeedSource)
+	if !ok {
+		return nil, cluster.NewReplicaError(cluster.BadRequest, errNoHistory)
+	}
+	return source, nil
+}

@@ -1,0 +1,166 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/access"
+	"dems/frontend"
+)
+
+const (
+	// defaultChanges and maxChanges are how many changes a page has at most.
+	defaultChanges, maxChanges = 1000, 10_000
+	// maxRecentChanges is the largest value of the parameter last.
+	maxRecentChanges = 1000
+	// maxWait is how long a request may wait for a change.
+	maxWait = 5 * time.Minute
+)
+
+// changesQuery returns what a request for changes asks for, narrowed to what its role may see.
+func (h *Handler) changesQuery(ctx context.Context, x *exchange) (query frontend.ChangesQuery, err error) {
+	if err := x.parseStart(&query); err != nil {
+		return query, err
+	}
+
+	query.Limit, err = x.count("limit", defaultChanges, maxChanges)
+	if err != nil {
+		return query, err
+	}
+
+	query.Wait, err = x.waitTime()
+	if err != nil {
+		return query, err
+	}
+
+	query.Filter, err = h.changeFilter(ctx, x)
+	return query, err
+}
+
+// parseStart reads where the changes begin. A client that resumes a stream repeats its query, so the header
+// stands over it.
+func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
+	after := strings.TrimSpace(x.query.Get("after"))
+	switch {
+	case x.query.Has("after") && x.query.Has("last"):
+		return malformed("Send after or last, not both.")
+	case x.query.Has("last"):
+		query.Start = frontend.StartRecent
+		query.Recent, err = x.count("last", 0, maxRecentChanges)
+	case strings.EqualFold(after, "now"):
+		query.Start = frontend.StartRecent
+	case x.query.Has("after"):
+		query.Start = frontend.StartAfter
+		query.After, err = parsePosition(after, "after is the id of a change, as in 812.17, or 0, or now")
+	}
+
+	if resumed := x.request.Header.Get("Last-Event-Id"); resumed != "" && err == nil {
+		query.Start = frontend.StartAfter
+		query.After, err = parsePosition(resumed, "Last-Event-ID is the id of an event, as in 812.17")
+	}
+	return err
+}
+
+func parsePosition(text, advice string) (dems.Position, error) {
+	position, ok := dems.ParsePosition(text)
+	if !ok {
+		return position, malformed("%s is no position: %s.", shown(text), advice)
+	}
+	return position, nil
+}
+
+// count returns a query parameter that counts changes.
+func (x *exchange) count(name string, absent, most int) (int, error) {
+	if !x.query.Has(name) {
+		return absent, nil
+	}
+
+	count, err := strconv.Atoi(strings.TrimSpace(x.query.Get(name)))
+	if err != nil || count < 1 || count > most {
+		return 0, malformed("%s is a whole number from 1 to %d.", name, most)
+	}
+	return count, nil
+}
+
+// waitTime returns the query parameter wait. A bare number is seconds.
+func (x *exchange) waitTime() (time.Duration, error) {
+	if !x.query.Has("wait") {
+		return 0, nil
+	}
+
+	text := strings.TrimSpace(x.query.Get("wait"))
+	if strings.Trim(text, "0123456789.") == "" {
+		text += "s"
+	}
+
+	duration, err := time.ParseDuration(text)
+	if err != nil || duration < 0 || duration > maxWait {
+		return 0, malformed("wait is a time of at most %d minutes, as in 30s.", maxWait/time.Minute)
+	}
+	return duration, nil
+}
+
+// changeFilter returns the filter of a request, narrowed to what its role may see.
+func (h *Handler) changeFilter(ctx context.Context, x *exchange) (filter dems.ChangeFilter, err error) {
+	ctx, cancel := context.WithTimeout(ctx, h.config.Deadline)
+	defer cancel()
+
+	if _, ok := dems.ParseUserID(x.by); h.config.Verify == nil && x.by != "" && !ok {
+		return filter, &dems.Error{Code: dems.InvalidUserID}
+	}
+
+	// Malformed values are refused below.
+	filter.City, _ = dems.ParseCity(x.parameter("city"))
+	filter.ID, _ = dems.ParseEventID(x.parameter("eventID"))
+	filter.Customer, _ = dems.ParseUserID(x.parameter("customerID"))
+	cities, err := h.cities(ctx, filter.City, filter.ID.City, filter.Customer.City)
+	if err != nil {
+		return filter, err
+	}
+	if err := x.checkSeat(cities); err != nil {
+		return filter, err
+	}
+
+	browse, err := cities.ParseBrowse(dems.Request{City: x.parameter("city"), EventType: x.parameter("eventType")})
+	if err != nil {
+		return filter, err
+	}
+
+	filter.Type = browse.Type
+	return narrow(filter, x.who)
+}
+
+// checkSeat refuses the parameters customerID and eventID as an operation would, with its explanation.
+func (x *exchange) checkSeat(cities dems.Cities) error {
+	city := cities[0].City.String()
+	_, err := cities.Parse(dems.Request{
+		Op: dems.GetBooking.String(), By: city + "M0000",
+		CustomerID: cmp.Or(x.parameter("customerID"), city+"C0000"),
+		EventID:    cmp.Or(x.parameter("eventID"), city+"M010100"),
+	})
+	return err
+}
+
+// narrow keeps a customer to its own changes and a manager to its own city.
+func narrow(filter dems.ChangeFilter, who access.Identity) (dems.ChangeFilter, error) {
+	own := who.User
+	switch who.Role {
+	case access.Customer:
+		if cmp.Or(filter.Customer, own) != own {
+			return filter, dems.Errorf(dems.ForbiddenCustomer,
+				"Customers follow their own changes only; leave customerID out.")
+		}
+		filter.Customer = own
+	case access.Manager:
+		if cmp.Or(filter.City, own.City) != own.City || cmp.Or(filter.ID.City, own.City) != own.City {
+			return filter, dems.Errorf(dems.ForbiddenCity,
+				"Managers follow and export the events of their own city only; ask an auditor for another one.")
+		}
+		filter.City = own.City
+	}
+	return filter, nil
+}

@@ -1,0 +1,113 @@
+package quorum
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"dems/cluster"
+)
+
+// The history only grows, so what one correct node has begins what another has. Nodes need not be at the
+// same index to confirm it.
+
+// HistoryReplies are the replies of different voters to one request, at least those of a majority.
+type HistoryReplies []*cluster.HistoryReply
+
+// Confirm returns the longest continuation of the history with which the replies of a majority begin. Its
+// tail may end within a fact. It reports false if no majority has the same origin.
+func (r HistoryReplies) Confirm(request cluster.HistoryRequest, majority int) (cluster.HistoryNews, bool) {
+	for _, candidate := range r {
+		same := slices.DeleteFunc(slices.Clone(r), func(other *cluster.HistoryReply) bool {
+			return !other.Origin.Equal(&candidate.Origin)
+		})
+		if len(same) >= majority {
+			return same.confirmAfterOrigin(request, majority), true
+		}
+	}
+	return cluster.HistoryNews{}, false
+}
+
+// confirmAfterOrigin is Confirm for replies with the same origin.
+func (r HistoryReplies) confirmAfterOrigin(request cluster.HistoryRequest, majority int) cluster.HistoryNews {
+	news := cluster.HistoryNews{Origin: r[0].Origin}
+
+	var sealed [][]cluster.Segment
+	for _, reply := range r {
+		sealed = append(sealed, reply.Sealed)
+	}
+	news.Sealed = agreedPrefix(sealed, majority, isSameSegment)
+
+	open := max(request.Known.Segment, news.Origin.Segment) + uint64(len(news.Sealed))
+	var tails [][]byte
+	for _, reply := range r {
+		if reply.End.Segment == open {
+			tails = append(tails, reply.Tail)
+		}
+	}
+	news.Tail = agreedPrefix(tails, majority, func(a, b *byte) bool { return *a == *b })
+	return news
+}
+
+func isSameSegment(a, b *cluster.Segment) bool {
+	return bytes.Equal(cluster.Append(nil, a, cluster.SegmentFields), cluster.Append(nil, b, cluster.SegmentFields))
+}
+
+// agreedPrefix returns the longest list with which a majority of the lists begins.
+func agreedPrefix[T any](lists [][]T, majority int, equal func(a, b *T) bool) (longest []T) {
+	if len(lists) < majority {
+		return nil
+	}
+
+	shared := make([]int, len(lists))
+	for _, candidate := range lists {
+		if len(candidate) <= len(longest) {
+			continue
+		}
+
+		for i, other := range lists {
+			shared[i] = 0
+			for shared[i] < min(len(candidate), len(other)) && equal(&candidate[shared[i]], &other[shared[i]]) {
+				shared[i]++
+			}
+		}
+
+		slices.Sort(shared)
+		if agreed := shared[len(shared)-majority]; agreed > len(longest) {
+			longest = candidate[:agreed]
+		}
+	}
+	return longest
+}
+
+// Acknowledged returns a mark beyond which nothing lies that was acknowledged before the request. A
+// majority has applied every such write, so each majority has a node whose history reaches it. Further
+// replies can only lower the mark, and so take the effect from one that claims too much.
+func (r HistoryReplies) Acknowledged(majority int) cluster.HistoryMark {
+	ends := make([]cluster.HistoryMark, len(r))
+	for i, reply := range r {
+		ends[i] = reply.End
+	}
+
+	slices.SortFunc(ends, cluster.HistoryMark.Compare)
+	return ends[majority-1]
+}
+
+// Applied returns an index that a majority has applied, and one beyond which no majority had applied
+// anything before the request.
+func (r HistoryReplies) Applied(majority int) (atLeast, atMost uint64) {
+	sorted := slices.SortedFunc(slices.Values(r), func(a, b *cluster.HistoryReply) int {
+		return cmp.Compare(a.Applied, b.Applied)
+	})
+	return sorted[len(sorted)-majority].Applied, sorted[majority-1].Applied
+}
+
+// AgreeingExports returns how many of the voters' exports are the same as one of them.
+func AgreeingExports(exports []*cluster.ExportSummary, one *cluster.ExportSummary) (agreeing int) {
+	for _, other := range exports {
+		if other.Position == one.Position && slices.Equal(other.Parts, one.Parts) {
+			agreeing++
+		}
+	}
+	return agreeing
+}

@@ -1,0 +1,143 @@
+package fakecluster
+
+import (
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/wait"
+)
+
+// pollInterval is how often a request that waits for a change looks for one.
+const pollInterval = 10 * time.Millisecond
+
+var _ frontend.Feed = (*Cluster)(nil)
+
+// Changes implements frontend.Feed, after a raise. The cluster keeps no sealed segments, so a test can follow
+// only the first few thousand operations.
+func (c *Cluster) Changes(ctx context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
+	deadline := time.Now().Add(query.Wait)
+	for {
+		page, err := c.page(&query)
+		if err != nil || page.Count > 0 || !time.Now().Before(deadline) || !wait.For(ctx, pollInterval) {
+			return page, err
+		}
+		query.Start, query.After, query.Continues = frontend.StartAfter, page.End, true
+	}
+}
+
+func (c *Cluster) page(query *frontend.ChangesQuery) (frontend.ChangePage, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	history, page := c.machine.History(), frontend.ChangePage{Cluster: c.machine.Topology().Cluster}
+	if !query.Continues {
+		if err := c.feedFailureLocked(); err != nil {
+			return page, err
+		}
+	}
+
+	var all []dems.Change
+	for fact, err := range cluster.Facts(history.Tail) {
+		if err != nil || len(history.Sealed) > 0 {
+			return page, dems.Errorf(dems.Internal, "The fake cluster lacks facts: %v.", err)
+		}
+		if change, changed := fact.Change(); changed {
+			all = append(all, change)
+		}
+	}
+
+	page.After = startOf(query, all, history.Floor)
+	if page.After.Compare(history.Floor) < 0 || page.After.Index > c.machine.Index() {
+		return page, &dems.Error{Code: dems.HistoryGone}
+	}
+
+	fill(&page, query, all)
+	return page, nil
+}
+
+// startOf returns the position after which the page of a query begins.
+func startOf(query *frontend.ChangesQuery, all []dems.Change, floor dems.Position) dems.Position {
+	switch query.Start {
+	case frontend.StartAfter:
+		return query.After
+	case frontend.StartRecent:
+		wanted := query.Recent
+		for _, change := range slices.Backward(all) {
+			if wanted == 0 {
+				return change.ID
+			}
+			if query.Filter.Matches(&change) {
+				wanted--
+			}
+		}
+	}
+	return floor
+}
+
+// fill gives a page that has its beginning the changes that a query asks for.
+func fill(page *frontend.ChangePage, query *frontend.ChangesQuery, all []dems.Change) {
+	var matching []dems.Change
+	page.End = page.After
+	for _, change := range all {
+		switch {
+		case change.ID.Compare(page.After) <= 0:
+			continue
+		case len(matching) == query.Limit:
+			page.More = true
+			continue
+		case query.Filter.Matches(&change):
+			matching = append(matching, change)
+		}
+		page.End = change.ID
+	}
+
+	page.Count = len(matching)
+	page.Changes = func(yield func(*dems.Change, error) bool) {
+		for i := range matching {
+			if !yield(&matching[i], nil) {
+				return
+			}
+		}
+	}
+}
+
+// Export implements frontend.Feed, after a raise.
+func (c *Cluster) Export(_ context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error {
+	c.mu.Lock()
+	picture, id, err := c.machine.Picture(), c.machine.Topology().Cluster, c.feedFailureLocked()
+	c.mu.Unlock()
+	if err != nil {
+		return err
+	}
+
+	var lines []byte
+	for line := range picture.Export(city) {
+		lines = append(line.AppendJSON(lines), '\n')
+	}
+
+	to, err := begin(frontend.Export{
+		Cluster: id, Position: picture.LastChange(), Bytes: int64(len(lines)), Agreeing: 3, Asked: 3,
+	})
+	if err != nil {
+		return err
+	}
+
+	_, err = to.Write(lines)
+	return err
+}
+
+// feedFailureLocked returns the failure that Fail has set, or UpgradeRequired at level 1.
+func (c *Cluster) feedFailureLocked() error {
+	if err := c.failureLocked(); err != nil {
+		return err
+	}
+	if c.machine.Level() == cluster.Level1 {
+		return &dems.Error{Code: dems.UpgradeRequired}
+	}
+	return nil
+}
