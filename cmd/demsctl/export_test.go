@@ -8,7 +8,8 @@ import (
 // The tables of a city with awkward texts, as export writes them.
 const (
 	awkwardEvents = eventHeader +
-		"TORM040331,seminar,3,'=1+1,''x,\"one\ntwo\r\nthree\",09:00,00:00,2031-01-01T05:00:00Z,2031-03-04T14:00:00.5Z,60\n" +
+		"TORM040331,seminar,3,'=1+1,''x,\"one\ntwo\r\nthree\"," +
+		"09:00,00:00,2031-01-01T05:00:00Z,2031-03-04T14:00:00.5Z,60\n" +
 		"TORA040331,conference,1000000,<script>,\"Café \"\"Zoë\"\"; 東京\",_x0041_,,,,,\n" +
 		"TORE040331,tradeshow,1,007,\" 1 \",'-,,,,,\n"
 	awkwardBookings = "customerID,eventID,eventType\n" +

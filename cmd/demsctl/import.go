@@ -31,8 +31,10 @@ func (p *program) importCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Add events or bookings from CSV, TSV, xlsx or NDJSON",
-		Long: fmt.Sprintf(`Read a table of events or of bookings, or operations in NDJSON. FILE - is standard input. A table
-with a column customerID holds bookings; any other holds events, of the manager's own city.
+		Long: fmt.Sprintf(`Read a table of events or of bookings, or operations in NDJSON.
+
+FILE - is standard input. A table with a column customerID holds bookings; any other holds events
+of the manager's own city.
 
 A row names its event by eventID, or by date with slot or startTime, and perhaps city. The other
 columns are eventType, capacity, title, venue, description, endTime, opens, closes and offerSeconds.

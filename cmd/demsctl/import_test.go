@@ -117,7 +117,8 @@ func TestImportSendsNothingOfAFileWithProblems(t *testing.T) {
 
 func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	b := newBoxOffice(t)
-	const events = "date;slot;city;type;seats\n4 March 2031;morning;Montréal;seminar;5\n4 March 2031;morning;;seminar;2\n"
+	const events = "date;slot;city;type;seats\n4 March 2031;morning;Montréal;seminar;5\n" +
+		"4 March 2031;morning;;seminar;2\n"
 
 	for _, line := range []string{"import - --dry-run", "import -"} {
 		stdout, _ := b.run(exitRefused, line, events)

@@ -28,9 +28,9 @@ func TestCounts(t *testing.T) {
 
 func TestTimesOfDay(t *testing.T) {
 	for text, want := range map[string]string{
-		"19:00": "19:00", "9:05": "09:05", "19:00:00.000": "19:00", "19.30": "19:30", "19h": "19:00", "19 h 30": "19:30",
+		"19:00": "19:00", "9:05": "09:05", "19:00:00.000": "19:00", "19.30": "19:30", "19h": "19:00",
 		"7:00 PM": "19:00", "7pm": "19:00", "7:00\u202fp.m.": "19:00", "12:00 AM": "00:00", "12:30 pm": "12:30",
-		"Noon": "12:00", "19:30 Uhr": "19:30",
+		"19 h 30": "19:30", "Noon": "12:00", "19:30 Uhr": "19:30",
 
 		"7": "", "1900": "", "19.3": "", "0.25": "", "25:00": "", "19:60": "", "19:00 am": "", "7-9 pm": "", "": "",
 	} {
@@ -77,8 +77,8 @@ func TestEveryDayInEverySpelling(t *testing.T) {
 
 	rapid.Check(t, func(t *rapid.T) {
 		zone := time.FixedZone("", rapid.IntRange(-48, 56).Draw(t, "quarters")*15*60)
-		want := time.Date(2000, 1, rapid.IntRange(1, 36525).Draw(t, "day"), 0, rapid.IntRange(0, 1439).Draw(t, "minute"),
-			0, 0, zone)
+		days, minutes := rapid.IntRange(1, 36525).Draw(t, "day"), rapid.IntRange(0, 1439).Draw(t, "minute")
+		want := time.Date(2000, 1, days, 0, minutes, 0, 0, zone)
 		clock := rapid.SampledFrom(clocks).Draw(t, "clock")
 
 		for order, layouts := range dates {

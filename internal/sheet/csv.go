@@ -100,7 +100,10 @@ func (r *csvReader) endRow(row line, end int) {
 // readCell returns a cell and the byte that ended it.
 func (r *csvReader) readCell() (cell, int, error) {
 	r.buffer = r.buffer[:0]
+
+	spaced := false
 	for r.skip(' ') {
+		spaced = true
 	}
 
 	quoted := r.skip('"')
@@ -119,11 +122,12 @@ func (r *csvReader) readCell() (cell, int, error) {
 	inside, after := r.buffer[:inner], r.buffer[inner:]
 	switch {
 	case !quoted:
-		return cell{text: string(after)}, end, nil
+		return cell{text: string(after), spaced: spaced}, end, nil
 	case len(bytes.TrimSpace(after)) == 0:
 		return cell{text: string(inside), exact: true}, end, nil
-	case r.separator == '\t' && !bytes.ContainsAny(inside, "\"\t\r\n") && !bytes.HasSuffix(after, []byte(`"`)):
-		// TSV is mostly written without quoting, so the quotes of `"Hamlet" live` are text.
+	case !bytes.ContainsAny(inside, "\"\r\n"+string(r.separator)) && bytes.Count(after, []byte(`"`))%2 == 0 &&
+		!bytes.HasSuffix(after, []byte(`"`)):
+		// TSV and typed files have no quoting, so the quotes of `"Hamlet" live` are text.
 		return cell{text: `"` + string(inside) + `"` + string(after)}, end, nil
 	}
 	return cell{}, 0, errors.New(`text follows the closing quote; put the whole cell in quotes, and double those in it`)

@@ -74,7 +74,9 @@ func TestTables(t *testing.T) {
 		"event,title,room\nTORM040331,'=1+1,''x":         id + "|=1+1|'x",
 		"event,title,room\nTORM040331,'Tis,=1+1":         id + "|'Tis|=1+1",
 		"event;seats\nTORM040331;1.200":                  id + "|1200",
-		"event,title,name\nTORM040331,a,b":               id + "|a\nnote: ignoring columns: \"name\"",
+		"day,date,slot\nTue,2031-03-04,M":                id + "\nnote: ignoring columns: \"day\"",
+		"event,seats,title\nTORM040331,３０,Jazz,":         id + "|30|Jazz",
+		"\"Spring\" 2031\nevent\nTORM040331":             id,
 		",event\n0,TORM040331":                           id + "\nnote: ignoring column A, which has no heading",
 		"customer,event,name\nmtlc0001,TORM040331,Zoë":   id + "|MTLC0001\nnote: ignoring columns: \"name\"",
 		"customer,event,date\nMTLC0001,TORM040331,today": id + "|MTLC0001",
@@ -97,9 +99,12 @@ func TestTables(t *testing.T) {
 		"":                                            "error: the file is empty",
 		"TORM040331,3":                                `error: no header was found: row 1 has "TORM040331", "3"`,
 		"title,seats\nJazz,3":                         "error: neither a column eventID nor a column date",
-		"event,room,location\n":                       `error: the columns "room" (B) and "location" (C) both give the venue`,
+		"event,room,location\n":                       `error: "room" (B) and "location" (C) both give the venue`,
 		"event,seats\nTORM040331,1,200":               `error: row 2, column C, value "200": the row has more cells`,
 		"event,seats\n\nTORM040331,1.200":             `error: row 3, column seats, value "1.200": the point may mark`,
+		"event,seats,title\nTORM040331,1,200,":        `error: value "200": the row has more cells`,
+		"event,title,room\nTORM040331,Jazz, Blues,":   `error: value "Blues": the row has more cells`,
+		"event,capacity,seats\n":                      "error: both give the capacity",
 		"event,seats\nTORM040331,3\nTotal,3":          `error: row 3, column event, value "Total"`,
 		"event,title\nTORM040331,\"a\nTORE040331,b":   "error: the quote that opens this cell is never closed",
 		"event,title\nTORM040331,\"a \"b\"\"":         "error: text follows the closing quote",
@@ -111,16 +116,16 @@ func TestTables(t *testing.T) {
 		"event,date\nTORM040331,2031-03-05":           "error: the event ID has another date",
 		"event,slot\nTORM040331,evening":              "error: the event ID has another slot",
 		"event,city\nTORM040331,OTW":                  "error: the event ID has another city",
-		"event,opens\nTORM040331,2031-03-01 09:00":    "error: column opens, value \"2031-03-01 09:00\": write date, time and offset",
+		"event,opens\nTORM040331,2031-03-01 09:00":    "error: write date, time and offset",
 		"date\n2031-03-04":                            "error: the time is missing",
 		"date,time\n2031-03-04,7":                     `error: column time, value "7": write a time of day`,
 		"date,time\n2031-03-04 9:00,10:00":            "error: the column date has another time",
 		"date\n2031-03-04T19:00:00Z":                  "error: this is UTC",
 		"date,slot\n03/04/2031,M":                     "error: 3 April 2031 or 4 March 2031: give --date-order",
-		"date,slot\n13/04/2031,M\n04/14/2031,M":       "error: row 3, column date, value \"04/14/2031\": the file mixes",
-		"date,time\n2031-03-04,9:00\n2031-03-04,10am": "error: row 3, column date, value \"2031-03-04\": row 2 is for " + id,
+		"date,slot\n13/04/2031,M\n04/14/2031,M":       "error: mixes the orders of day and month: row 2 has dmy",
+		"date,time\n2031-03-04,9:00\n2031-03-04,10am": `error: value "2031-03-04": row 2 is for ` + id,
 
-		"event,title\nTORM040331,Caf\xe9\nTORE040331,Café": "error: line 3 has UTF-8, and line 2 has bytes that are not",
+		"event,title\nTORM040331,Caf\xe9\nTORE040331,Café": "error: line 3 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,Caf\x8e":                  "error: line 2 is neither UTF-8 nor Windows-1252",
 		"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1":                 "error: an .xls file",
 		"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR":              "error: neither text nor a workbook",
@@ -175,7 +180,8 @@ func TestLimitsOfText(t *testing.T) {
 	}
 
 	full := &File{Rows: MaxRows}
-	if err := full.readText(text{io.NewSectionReader(strings.NewReader(plainTable), 0, 99), encoding.Nop}, ""); err != errRows {
+	more := text{io.NewSectionReader(strings.NewReader(plainTable), 0, int64(len(plainTable))), encoding.Nop}
+	if err := full.readText(more, ""); err != errRows {
 		t.Errorf("a row too many: %v", err)
 	}
 

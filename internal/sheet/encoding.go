@@ -47,7 +47,7 @@ func decode(file *io.SectionReader, start []byte) (text, error) {
 		return text{file, wide}, nil
 	}
 	if bytes.IndexByte(start, 0) >= 0 {
-		return text{}, errors.New("the file is neither text nor a workbook; " + saveAs)
+		return text{}, errors.New("the file has zero bytes, so it is neither text nor a workbook; " + saveAs)
 	}
 
 	narrow, err := narrowEncoding(io.NewSectionReader(file, 0, file.Size()))
@@ -125,7 +125,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		return nil, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
 			firstUTF8, firstOther, saveAsUTF8)
 	case firstUnknown != 0:
-		return nil, fmt.Errorf("the encoding of line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
+		return nil, fmt.Errorf("line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
 	}
 	return charmap.Windows1252, nil
 }

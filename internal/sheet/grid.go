@@ -28,8 +28,9 @@ type line struct {
 }
 
 type cell struct {
-	text  string
-	exact bool // spaces around the text belong to it
+	text   string
+	exact  bool // spaces around the text belong to it
+	spaced bool // a space stood between the separator and the text
 }
 
 // trimmed returns the text without spaces that are only layout.

@@ -178,8 +178,8 @@ type header struct {
 	ignored []string         // headings that are not read
 }
 
-// newHeader reads a header. A column's own name wins over another name, as Date over Day with the day
-// of the week. Two other names, as Location and Room, leave the choice to the user.
+// newHeader reads a header. Of two columns for one value, as Venue and Room, the user must choose. But
+// Day beside Date is the day of the week, and Event or Customer beside an ID is a name.
 func newHeader(row line) (*header, error) {
 	var candidates [columnCount][]int
 	for i, c := range row.cells {
@@ -195,12 +195,8 @@ func newHeader(row line) (*header, error) {
 			continue
 		}
 
-		own := slices.DeleteFunc(slices.Clone(indexes), func(i int) bool {
-			found, _ := headingOf(row.cells[i])
-			return found.rank > 0
-		})
-		if len(own) > 0 {
-			indexes = own
+		if c := column(c); c == colDate || c == colEventID || c == colCustomer {
+			indexes = firstNamed(row, indexes)
 		}
 		if len(indexes) > 1 {
 			return nil, fmt.Errorf("row %d: the columns %s (%s) and %s (%s) both give the %s; rename or remove one",
@@ -216,6 +212,17 @@ func newHeader(row line) (*header, error) {
 		}
 	}
 	return h, nil
+}
+
+// firstNamed returns those of some headings whose name comes first among the names of their column.
+func firstNamed(row line, indexes []int) []int {
+	rank := func(index int) int {
+		found, _ := headingOf(row.cells[index])
+		return found.rank
+	}
+
+	first := rank(slices.MinFunc(indexes, func(a, b int) int { return rank(a) - rank(b) }))
+	return slices.DeleteFunc(indexes, func(index int) bool { return rank(index) > first })
 }
 
 func (h *header) has(c column) bool { return h.index[c] >= 0 }

@@ -13,6 +13,12 @@ const (
 
 	// maxLoadedBytes bounds the parts of a workbook that excelize keeps in memory, such as pictures.
 	maxLoadedBytes = 64 << 20
+	// maxSharedStrings bounds the different texts of a workbook. excelize keeps 40 bytes for each.
+	maxSharedStrings = 5_000_000
+	// maxSheetCells bounds the cells of a sheet, with the empty ones before the last of each row.
+	maxSheetCells = 100_000_000
+	// maxDepth bounds the nesting of a workbook's XML.
+	maxDepth = 100
 	// maxRowBytes bounds a row of text. It ends the search for a quote that is never closed.
 	maxRowBytes = 1 << 20
 	// maxLineBytes is the longest line that a batch stream takes.

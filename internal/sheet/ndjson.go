@@ -36,7 +36,7 @@ func decodeLine(text string) (request dems.Request, err error) {
 	var members map[string]jsontext.Value
 	err = json.Unmarshal([]byte(text), &members)
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return request, fmt.Errorf("this is not one whole JSON object (%w); write each on a line of its own", broken.Err)
+		return request, fmt.Errorf("this is not one whole JSON object (%w); write one a line", broken.Err)
 	}
 	if err != nil {
 		return request, errors.New("write one JSON object a line")
@@ -65,7 +65,8 @@ func decodeLine(text string) (request dems.Request, err error) {
 	}
 
 	if len(members) > 0 {
-		return request, fmt.Errorf("%s has no parameter %s", op, excerpt(slices.Min(slices.Collect(maps.Keys(members)))))
+		unknown := slices.Sorted(maps.Keys(members))
+		return request, fmt.Errorf("%s has no parameter %s", op, excerpt(unknown[0]))
 	}
 	return request, nil
 }

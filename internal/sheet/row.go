@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
+
+	"golang.org/x/text/width"
 
 	"dems"
 	"dems/internal/input"
@@ -55,7 +58,14 @@ func (f *File) parse(r *record, options *Options) (command dems.Command, problem
 	return command, problem
 }
 
-func (p *rowParser) text(c column) string { return input.Trim(p.record.Cells[c]) }
+// text returns a cell that is parsed. Keyboards for Japanese and Chinese type digits in full width.
+func (p *rowParser) text(c column) string {
+	text := input.Trim(p.record.Cells[c])
+	if utf8.RuneCountInString(text) == len(text) {
+		return text
+	}
+	return width.Fold.String(text)
+}
 
 // check notes an error, if there is one, as the problem of a column.
 func (p *rowParser) check(c column, err error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,6 +66,7 @@ type surveyor struct {
 	formats map[string]bool // whether a style has a number format
 	err     error
 
+	cells, width     int // with a value, or before one in their row: of the rows so far, of the current row
 	row, index       int // of the current cell
 	cellType, style  string
 	formula, inValue bool
@@ -78,6 +80,10 @@ func (w *workbook) survey(sheet string) (*survey, error) {
 
 	if err := cmp.Or(w.walk(w.sheets[sheet], s.visit), s.err); err != nil {
 		return nil, damaged(err)
+	}
+
+	if s.cells+s.width > maxSheetCells {
+		return nil, fmt.Errorf("the sheet has too many cells: the limit is %d; remove columns", maxSheetCells)
 	}
 
 	for _, spans := range s.merged {
@@ -131,6 +137,7 @@ func (s *surveyor) startRow(element xml.StartElement) {
 		s.err = errors.New("its rows are out of order, or beyond the limit of 1048576 rows a sheet")
 	}
 	s.row, s.index = number, -1
+	s.cells, s.width = s.cells+s.width, 0
 
 	if hidden := attribute(element, "hidden"); hidden == "1" || hidden == "true" {
 		s.hidden++
@@ -152,6 +159,10 @@ func (s *surveyor) startCell(element xml.StartElement) {
 }
 
 func (s *surveyor) endCell() {
+	if s.hasValue || s.formula {
+		s.width = s.index + 1
+	}
+
 	kind := plainCell
 	switch {
 	case s.formula && (!s.hasValue || len(s.value) == 0 && s.cellType != "str" && s.cellType != "inlineStr"):

@@ -3,6 +3,7 @@ package sheet
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -103,21 +104,60 @@ func (r *tableReader) add(row line) error {
 // checkWidth looks at the cells without a heading. In text, a cell beyond the header means that an
 // unquoted separator has shifted the row. Other such cells are remarks.
 func (r *tableReader) checkWidth(row line) *Problem {
+	if r.file.Format == CSV && len(row.cells) > len(r.cells) {
+		if at := r.findSplit(row); at >= 0 {
+			return r.tooWide(row, at)
+		}
+	}
+
 	for i, c := range row.cells {
 		if !filled(c) || i < len(r.cells) && filled(r.cells[i]) {
 			continue
 		}
 
-		if i >= len(r.cells) && r.file.Format == CSV {
-			return &Problem{Column: columnLetters(i), Value: c.trimmed(), Cause: fmt.Sprintf(
-				"the row has more cells than the header's %d; put a cell that has the separator in quotes", len(r.cells))}
-		}
 		if !r.unnamed[i] {
 			r.unnamed[i] = true
 			r.file.note("ignoring column %s, which has no heading", columnLetters(i))
 		}
 	}
 	return nil
+}
+
+var (
+	leadingDigits = regexp.MustCompile(`^\d{1,3}$`)
+	digitGroup    = regexp.MustCompile(`^\d{3}$`)
+)
+
+// findSplit returns the index of a cell that shows that a row is shifted, or -1. The cells beyond the
+// header may all be empty: some programs end every row with a separator, and so does a shifted row
+// whose last column is empty. Then the signs are the 200 of 1,200 and the space of "Jazz, Blues".
+func (r *tableReader) findSplit(row line) int {
+	if beyond := slices.IndexFunc(row.cells[len(r.cells):], filled); beyond >= 0 {
+		return len(r.cells) + beyond
+	}
+
+	for _, c := range []column{colCapacity, colOfferSeconds} {
+		at := r.index[c]
+		if at >= 0 && !r.decimalComma && leadingDigits.MatchString(row.cells[at].text) &&
+			digitGroup.MatchString(row.cells[at+1].text) {
+			return at + 1
+		}
+	}
+
+	if slices.ContainsFunc(r.cells, func(c cell) bool { return c.spaced }) {
+		return -1
+	}
+	for _, c := range []column{colTitle, colVenue, colDescription} {
+		if at := r.index[c]; at >= 0 && row.cells[at+1].spaced && filled(row.cells[at+1]) {
+			return at + 1
+		}
+	}
+	return -1
+}
+
+func (r *tableReader) tooWide(row line, at int) *Problem {
+	return &Problem{Column: columnLetters(at), Value: row.cells[at].trimmed(), Cause: fmt.Sprintf(
+		"the row has more cells than the header's %d; put a cell that has the separator in quotes", len(r.cells))}
 }
 
 // observeDates looks for the first date that proves the order of day and month.

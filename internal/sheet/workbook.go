@@ -58,6 +58,11 @@ func openWorkbook(source *io.SectionReader, filePath string) (*workbook, error) 
 		w.close()
 		return nil, damaged(err)
 	}
+
+	if w.strings > maxSharedStrings {
+		w.close()
+		return nil, fmt.Errorf("the workbook has too many texts: the limit is %d; save it as CSV", maxSharedStrings)
+	}
 	return w, nil
 }
 
@@ -173,7 +178,7 @@ func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
 	decoder := xml.NewDecoder(bounded)
 	decoder.CharsetReader = w.file.CharsetReader
 
-	for {
+	for depth := 0; depth <= maxDepth; {
 		token, err := decoder.Token()
 		if err == io.EOF {
 			return nil
@@ -181,8 +186,16 @@ func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", part.Name, err)
 		}
+
+		switch token.(type) {
+		case xml.StartElement:
+			depth++
+		case xml.EndElement:
+			depth--
+		}
 		visit(token)
 	}
+	return fmt.Errorf("%s is nested too deeply", part.Name)
 }
 
 // tokenLimit fails at a text that no cell can have, before a decoder holds all of it in memory.

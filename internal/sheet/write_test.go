@@ -46,7 +46,8 @@ func drawEvent(t *rapid.T, number int) dems.ExportLine {
 		City: dems.City{'T', 'O', 'R'}, Slot: dems.Evening, Date: dems.Date{Year: uint8(number), Month: 3, Day: 4},
 	}}
 	capacity := rapid.Uint32Range(1, dems.MaxCapacity).Draw(t, "capacity")
-	return dems.ExportLine{Kind: dems.ExportEvent, Event: dems.EventView{Key: key, Capacity: capacity, Details: &details}}
+	event := dems.EventView{Key: key, Capacity: capacity, Details: &details}
+	return dems.ExportLine{Kind: dems.ExportEvent, Event: event}
 }
 
 // exported returns the file with some lines. A sheet takes three rows and the header.

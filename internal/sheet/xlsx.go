@@ -84,7 +84,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	case kind == errorCell:
 		return text, errors.New("the formula of this cell has failed")
 	case kind == uncomputedCell:
-		return "", errors.New("the result of this cell's formula was not saved; open the file in a spreadsheet and save it")
+		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
 	case kind == booleanCell || kind == formattedCell && as.isText():
 		return r.shown(row.number, index)
 	case !slices.Contains(momentColumns, as):

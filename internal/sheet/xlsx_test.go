@@ -121,8 +121,15 @@ func TestCellsOfOtherKinds(t *testing.T) {
 	table(3, 9).expect("bad XML", "error: damaged", "<v>9</v>", "<v>&</v>")
 	table(3, 9).expect("lost text", "error: damaged", `<c r="C4"><v>9</v>`, `<c r="C4" t="s"><v>99</v>`)
 	table(3, 9).expect("rows out of order", "error: damaged", `<row r="4"`, `<row r="2"`)
+	table(3, 9).expect("deep", "error: nested too deeply", "<v>9</v>", strings.Repeat("<a>", maxDepth))
+	table(3, 9).expect("wide", "error: too many cells", "</sheetData>", wideRows(maxSheetCells/16384+1)+"</sheetData>")
 	table(3, 9).expect("hidden", id+"|3|9\nnote: sheet \"Sheet1\" has hidden rows; they are read, too",
 		`<row r="4"`, `<row hidden="1" r="4"`)
+}
+
+// wideRows returns the XML of rows that have a cell in the last column.
+func wideRows(count int) string {
+	return strings.Repeat(`<row><c r="XFD1"><v>1</v></c></row>`, count)
 }
 
 func TestMergedCellsHoldForAllTheirRows(t *testing.T) {
