@@ -52,6 +52,7 @@ func newAged(t testing.TB, segments, perDay int) *aged {
 	when := time.UnixMilli(int64(m.Clock()))
 	apply(cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
 		Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{1}, Time: when,
+		Sites: []cluster.Site{{Node: "n1", Phase: cluster.Joined, Address: "n1:7000"}},
 	}})
 
 	manager, _ := dems.ParseUserID("TORM0001")

@@ -148,6 +148,9 @@ func losePowerWith(t *testing.T, bug planted.Bug) error {
 	if bug != planted.UnsyncedLog {
 		b.environment = append(b.environment, frequentSnapshots...)
 	}
+	if bug == planted.UnsyncedCityLog { // from level 2 on, nothing depends on these files
+		b.environment = append(b.environment, "DEMSD_LEVEL=1")
+	}
 	b.found()
 
 	if bug == planted.UnsyncedLog {
@@ -306,7 +309,7 @@ func (b *blackout) checkRecovery() error {
 	return b.checkCityLog()
 }
 
-// checkCityLog checks that some node has all records that the snapshots count. Nodes write the records
+// checkCityLog checks that some node has all level-1 records that the snapshots count. Nodes write the records
 // after their snapshot again, and can get earlier ones only from each other.
 func (b *blackout) checkCityLog() error {
 	b.t.Helper()
@@ -351,5 +354,5 @@ func (b *blackout) expectRecovery() {
 		mustSucceed(b.t, os.Symlink(b.mountPoint(name), filepath.Join(mounted.dataDir, name)))
 	}
 	mounted.expectEqualCityLogs()
-	b.saveBackup(filepath.Join(b.t.TempDir(), "backup")) // checks every record against the state's digest
+	b.saveBackup(filepath.Join(b.t.TempDir(), "backup")) // checks that all history is there, with its digests
 }

@@ -15,7 +15,6 @@ import (
 	"dems/cluster"
 	"dems/node"
 	"dems/node/storage"
-	"dems/test/testcluster"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -72,7 +71,7 @@ func (s *site) cityFile(id cluster.NodeID, name string) string {
 	return filepath.Join(s.Dir(id), storage.CityLogFolder, name)
 }
 
-// awaitBranches books once more, and waits until every node has each booking once in its file and serves it.
+// awaitBranches books once more, and waits until every node has each booking once in its file.
 func (s *site) awaitBranches(branches ...*branch) {
 	s.t.Helper()
 	cities, err := s.core.FreshCities(s.t.Context())
@@ -91,15 +90,9 @@ func (s *site) awaitBranches(branches ...*branch) {
 }
 
 func (s *site) checkBranchLog(ctx context.Context, id cluster.NodeID, b *branch) error {
-	served, err := testcluster.CityLog(ctx, s.Node(id), b.City)
-	if err != nil {
-		return err
-	}
-
-	stored, err := os.ReadFile(s.cityFile(id, b.City.String()+".log"))
-	bookings := bytes.Count(stored, []byte(`"bookEvent"`))
-	if err != nil || bookings != b.booked || !bytes.Equal(served, stored) {
-		return fmt.Errorf("%d of %d bookings, %d of %d bytes served: %v", bookings, b.booked, len(served), len(stored), err)
+	records, err := s.ReadCityLog(ctx, id, b.City)
+	if bookings := bytes.Count(records, []byte(`"bookEvent"`)); err != nil || bookings != b.booked {
+		return fmt.Errorf("%d of %d bookings: %v", bookings, b.booked, err)
 	}
 	return nil
 }
@@ -142,26 +135,25 @@ func TestCitiesReachEveryNode(t *testing.T) {
 	}
 }
 
-func TestReplayRepairsTheLogOfANewCity(t *testing.T) {
+func TestNewCityGoesOnAfterItsLogIsRotated(t *testing.T) {
 	run(t, 1, withoutSnapshots, func(s *site) {
 		van := s.openBranch(vancouver)
+		s.awaitBranches(van)
 		s.StopNode("n1")
 
 		path := s.cityFile("n1", "VAN.log")
-		right, err := os.ReadFile(path)
-		if err == nil {
-			err = os.WriteFile(path, bytes.Replace(right, []byte("bookEvent"), []byte("lookEvent"), 1), 0o600)
-		}
-		if err == nil {
-			err = os.Remove(s.cityFile("n1", "VAN.index")) // only the replayed records show the damage
-		}
-		if err != nil {
-			s.t.Fatal(err)
-		}
-
+		s.must(os.Rename(path, path+".1"))
 		s.StartNode("n1")
 		s.awaitHealth()
-		s.awaitBranches(van)
+		s.bookAt(van, 2)
+
+		s.Eventually("the new file has the new bookings", func(context.Context) error {
+			records, err := os.ReadFile(path)
+			if bookings := bytes.Count(records, []byte(`"bookEvent"`)); bookings != 2 {
+				return fmt.Errorf("%d bookings: %v", bookings, err)
+			}
+			return nil
+		})
 	})
 }
 

@@ -24,6 +24,16 @@ import (
 // day returns the noon of a day, counted from the start of virtual time.
 func day(number int) time.Time { return time.Date(2000, 1, 1+number, 12, 0, 0, 0, time.UTC) }
 
+// ahead sets a node's clock so far ahead that it takes the commands of the next days.
+func ahead(config *node.Config) {
+	config.Now = func() time.Time { return time.Now().AddDate(0, 0, 10) }
+}
+
+func aheadAtLevel1(config *node.Config) {
+	ahead(config)
+	atLevel1(config)
+}
+
 // age seals segments, each with some changes of one day, and waits until snapshots have them.
 func (s *site) age(segments int) {
 	s.t.Helper()
@@ -181,7 +191,7 @@ func (s *site) openBoxOffice() (expect func(*site)) {
 }
 
 func TestBackupCarriesTheHistory(t *testing.T) {
-	run(t, 3, atLevel1, func(s *site) {
+	run(t, 3, aheadAtLevel1, func(s *site) {
 		s.raiseAndAge()
 		expectBoxOffice := s.openBoxOffice()
 		level1, err := os.ReadFile(s.level1File("n1"))
@@ -209,7 +219,7 @@ func TestBackupCarriesTheHistory(t *testing.T) {
 }
 
 func TestBackupWithoutHistory(t *testing.T) {
-	run(t, 1, atLevel1, func(s *site) {
+	run(t, 1, aheadAtLevel1, func(s *site) {
 		var saved bytes.Buffer
 		save := func() error {
 			return s.core.BackupState(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil })
@@ -237,7 +247,7 @@ func TestBackupWithoutHistory(t *testing.T) {
 }
 
 func TestHistoryThatAllNodesHaveLost(t *testing.T) {
-	run(t, 3, atLevel1, func(s *site) {
+	run(t, 3, aheadAtLevel1, func(s *site) {
 		s.raiseAndAge()
 		s.whileStopped(func(id cluster.NodeID) error {
 			return errors.Join(os.Remove(s.segmentFiles(id)[1]), os.Remove(s.level1File(id)))
@@ -258,7 +268,7 @@ func TestHistoryThatAllNodesHaveLost(t *testing.T) {
 }
 
 func TestCityLogThatAllNodesHaveLost(t *testing.T) {
-	run(t, 3, atLevel1, func(s *site) {
+	run(t, 3, aheadAtLevel1, func(s *site) {
 		s.age(0)
 		s.whileStopped(func(id cluster.NodeID) error {
 			return os.Remove(filepath.Join(s.Dir(id), storage.CityLogFolder, "MTL.log"))
@@ -284,7 +294,7 @@ func TestCityLogThatAllNodesHaveLost(t *testing.T) {
 }
 
 func TestTrim(t *testing.T) {
-	run(t, 3, atLevel1, func(s *site) {
+	run(t, 3, aheadAtLevel1, func(s *site) {
 		trim := func(before time.Time) cluster.Trimmed {
 			changed, err := s.core.Change(s.t.Context(), cluster.Change{Kind: cluster.TrimHistory, Before: before})
 			s.must(err)
@@ -317,7 +327,7 @@ func TestTrim(t *testing.T) {
 }
 
 func TestRecoverWithoutDamagedHistory(t *testing.T) {
-	run(t, 1, atLevel1, func(s *site) {
+	run(t, 1, aheadAtLevel1, func(s *site) {
 		s.raiseAndAge()
 		expectBoxOffice := s.openBoxOffice()
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: day(4)})
@@ -359,7 +369,7 @@ func TestRecoverWithoutDamagedHistory(t *testing.T) {
 
 // TestRecoverAcrossTheRaise reads a folder whose snapshot is of level 1 and whose log has the raise.
 func TestRecoverAcrossTheRaise(t *testing.T) {
-	run(t, 1, atLevel1, func(s *site) {
+	run(t, 1, aheadAtLevel1, func(s *site) {
 		s.age(0)
 		s.book(s.core)
 		s.change(cluster.Change{Kind: cluster.Raise})
@@ -392,7 +402,7 @@ func (s *site) hinder(id cluster.NodeID, name string) (allow func()) {
 }
 
 func TestChangesWaitForHistory(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	run(t, 3, ahead, func(s *site) {
 		s.age(3)
 		first := filepath.Base(s.segmentFiles("n1")[0])
 
@@ -425,7 +435,7 @@ func TestChangesWaitForHistory(t *testing.T) {
 }
 
 func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	run(t, 3, ahead, func(s *site) {
 		s.age(2)
 		s.convict("n2")
 		isKept := func() bool {
