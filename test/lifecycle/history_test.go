@@ -183,7 +183,7 @@ func (s *site) openBoxOffice() (expect func(*site)) {
 		}
 
 		s.do(dems.Command{Op: dems.ReleaseHold, By: customer(1), Customer: customer(1), Event: full})
-		got, err = ask(s.core, dems.Command{Op: dems.ListWaitlist, By: manager, Event: full})
+		got, err = ask(s.core, dems.Command{Op: dems.ListWaitlist, By: manager, Event: full, Limit: 10})
 		if waits := got.Result.Waits; err != nil || len(waits) != 1 || waits[0].Customer != customer(2) {
 			s.t.Errorf("after the release: %+v, %v", waits, err)
 		}
