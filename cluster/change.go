@@ -145,7 +145,9 @@ func ChangeFields(c *Codec, change *Change) {
 		c.Fixed(change.Cluster[:])
 		List(c, &change.Sites, MaxRegistrations, 1, siteFields)
 		c.Uint(&change.KeepFrom)
-		List(c, &change.LostLogs, dems.MaxCities, len(dems.City{}), func(c *Codec, city *dems.City) { c.Fixed(city[:]) })
+		List(c, &change.LostLogs, dems.MaxCities, len(dems.City{}), func(c *Codec, city *dems.City) {
+			c.Fixed(city[:])
+		})
 	case PutNode:
 		c.Node(&change.Node)
 		Text(c, &change.Address, MaxNameBytes)

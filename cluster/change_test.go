@@ -64,7 +64,8 @@ func TestChangeBytes(t *testing.T) {
 
 	for want, change := range map[string]cluster.Change{
 		"\x01\x02al\x05\x020123456789abcdef" + sitesBytes + "\x07\x01MTL": {
-			Kind: cluster.Raise, Level: 2, Cluster: id, Sites: sites, KeepFrom: 7, LostLogs: []dems.City{{'M', 'T', 'L'}},
+			Kind: cluster.Raise, Level: 2, Cluster: id, Sites: sites,
+			KeepFrom: 7, LostLogs: []dems.City{{'M', 'T', 'L'}},
 		},
 
 		"\x02\x02al\x05\x02n4\x03a:1":   {Kind: cluster.PutNode, Node: "n4", Address: "a:1"},

@@ -18,9 +18,11 @@ import (
 
 // drawFact draws a fact whose result repeats some parts of its command.
 func drawFact(t *rapid.T) cluster.Fact {
+	index, place := rapid.Uint64().Draw(t, "index"), rapid.Uint32Range(0, 5000).Draw(t, "place")
+	mutations := rapid.Custom(draw.Command).Filter(func(c dems.Command) bool { return c.Op.Mutates() })
 	f := cluster.Fact{
-		ID:      dems.Position{Index: rapid.Uint64().Draw(t, "index"), Place: rapid.Uint32Range(0, 5000).Draw(t, "place")},
-		Command: rapid.Custom(draw.Command).Filter(func(c dems.Command) bool { return c.Op.Mutates() }).Draw(t, "command"),
+		ID:      dems.Position{Index: index, Place: place},
+		Command: mutations.Draw(t, "command"),
 		Result:  draw.Result(t),
 		Effects: draw.List(t, "effects", draw.SeatEffect),
 	}

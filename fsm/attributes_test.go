@@ -25,7 +25,9 @@ func TestAttributes(t *testing.T) {
 	}
 
 	for field := range reflect.TypeFor[attributes]().Fields() {
-		without := event{version: added.version, captioned: added.captioned, key: added.key, attributes: added.attributes}
+		without := event{
+			version: added.version, captioned: added.captioned, key: added.key, attributes: added.attributes,
+		}
 		address := reflect.ValueOf(&without.attributes).Elem().FieldByIndex(field.Index).Addr()
 		reflect.NewAt(field.Type, address.UnsafePointer()).Elem().SetZero() // the field is unexported
 

@@ -172,7 +172,9 @@ func benchmarkApply(b *testing.B, batch int, w workload) {
 func BenchmarkApplyBooking(b *testing.B) {
 	for _, batch := range []int{1, 64, cluster.MaxBatchCommands} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) { benchmarkApply(b, batch, workload{}) })
-		b.Run(fmt.Sprintf("batch=%d/keys", batch), func(b *testing.B) { benchmarkApply(b, batch, workload{keys: true}) })
+		b.Run(fmt.Sprintf("batch=%d/keys", batch), func(b *testing.B) {
+			benchmarkApply(b, batch, workload{keys: true})
+		})
 		b.Run(fmt.Sprintf("batch=%d/level2", batch), func(b *testing.B) {
 			benchmarkApply(b, batch, workload{level2: true})
 		})

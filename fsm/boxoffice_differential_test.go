@@ -200,7 +200,8 @@ func (c *comparison) compareVersions() {
 		event := c.popularEvent()
 		by := dems.UserID{City: event.ID.City, Role: dems.Manager}
 		for _, query := range []dems.Command{
-			{Op: dems.GetBookingSchedule, By: by, Customer: c.customer()}, {Op: dems.PreviewRemoval, By: by, Event: event},
+			{Op: dems.GetBookingSchedule, By: by, Customer: c.customer()},
+			{Op: dems.PreviewRemoval, By: by, Event: event},
 			{Op: dems.ListWaitlist, By: by, Event: event, Limit: 2}, {Op: dems.GetEvent, By: by, Event: event},
 		} {
 			c.watched[query] = version{}
@@ -211,7 +212,8 @@ func (c *comparison) compareVersions() {
 		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
 		changed := before.result != nil && !bytes.Equal(answer.Result, before.result)
 		if answer.Version < before.number || changed && answer.Version <= c.looked {
-			c.t.Fatalf("at %d %+v has version %d; at %d it had %d", c.index, query, answer.Version, c.looked, before.number)
+			c.t.Fatalf("at %d %+v has version %d; at %d it had %d",
+				c.index, query, answer.Version, c.looked, before.number)
 		}
 		c.watched[query] = version{answer.Version, answer.Result}
 	}

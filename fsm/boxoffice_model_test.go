@@ -96,8 +96,8 @@ func (m *model) holdSeat(c dems.Command) dems.Result {
 		return refused(code)
 	}
 
-	own := slices.DeleteFunc(slices.Clone(m.holds), func(h dems.Hold) bool { return h.Customer != c.Customer || h.Offer })
-	if len(own) == 10 {
+	exempt := func(h dems.Hold) bool { return h.Customer != c.Customer || h.Offer }
+	if len(slices.DeleteFunc(slices.Clone(m.holds), exempt)) == 10 {
 		return refused(dems.TooManyHolds)
 	}
 

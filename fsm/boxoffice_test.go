@@ -108,7 +108,8 @@ func TestLevel2CommandsAtLevel1HaveNoEffect(t *testing.T) {
 	list := dems.Command{Op: dems.ListWaitlist, By: user("TORM0001"), Event: conditional.Event, Limit: 1}
 	_, before := h.query(dems.UpgradeRequired, list)
 	h.stamped = true
-	if h.tick(0); h.last.Refused == "" || h.machine.now != (confirmedTime{}) {
+	h.tick(0)
+	if h.last.Refused == "" || h.machine.now != (confirmedTime{}) {
 		t.Error("a time was accepted")
 	}
 

@@ -32,7 +32,8 @@ func (e *event) export(yield func(dems.ExportLine) bool) bool {
 		return put(dems.ExportLine{Kind: dems.ExportBooking, Customer: user})
 	})
 	e.holds.Scan(func(_ uint64, h hold) bool {
-		return put(dems.ExportLine{Kind: dems.ExportHold, Customer: h.user, Expires: instant(h.expires), Offer: h.offer})
+		expires := instant(h.expires)
+		return put(dems.ExportLine{Kind: dems.ExportHold, Customer: h.user, Expires: expires, Offer: h.offer})
 	})
 
 	position := uint32(0)

@@ -116,7 +116,8 @@ func (m *Machine) hold(state *cityState, e *event, h hold) *event {
 
 	home := m.city(h.user.City)
 	c := m.openCustomer(home, h.user, m.customer(h.user))
-	if _, replaced := c.holds.Set(order, h); replaced {
+	_, replaced := c.holds.Set(order, h)
+	if replaced {
 		m.fail("%s holds %s twice", h.user, e.key)
 	}
 	home.sum.add(h.hash(holdIndexSeed, order))
@@ -127,7 +128,8 @@ func (m *Machine) hold(state *cityState, e *event, h hold) *event {
 // unhold removes a hold. It returns the event, which may be a copy.
 func (m *Machine) unhold(state *cityState, e *event, h hold) *event {
 	e = m.openEvent(state, e)
-	if removed, _ := e.holds.Delete(h.number); removed != h {
+	removed, _ := e.holds.Delete(h.number)
+	if removed != h {
 		m.fail("hold %d of %s is not that of %s", h.number, e.key, h.user)
 	}
 	m.closeEvent(state, e)
@@ -143,7 +145,8 @@ func (m *Machine) forgetHold(state *cityState, key dems.EventKey, h hold) {
 
 	home := m.city(h.user.City)
 	c := m.openCustomer(home, h.user, m.customer(h.user))
-	if removed, _ := c.holds.Delete(order); removed != h {
+	removed, _ := c.holds.Delete(order)
+	if removed != h {
 		m.fail("%s does not have hold %d of %s", h.user, h.number, key)
 	}
 	home.sum.remove(h.hash(holdIndexSeed, order))

@@ -104,7 +104,8 @@ func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 func (m *model) execute(c dems.Command) dems.Result {
 	manager := c.By.String()[3] == 'M'
 	switch c.Op.String() {
-	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval", "listWaitlist":
+	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval",
+		"listWaitlist":
 		if !manager {
 			return refused(dems.ForbiddenRole)
 		}

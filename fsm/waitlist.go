@@ -27,7 +27,8 @@ func (e *event) position(number uint64) uint32 {
 	low, high := 0, e.waits.Len()
 	for low < high {
 		middle := (low + high) / 2
-		if there, _, _ := e.waits.GetAt(middle); there < number {
+		there, _, _ := e.waits.GetAt(middle)
+		if there < number {
 			low = middle + 1
 		} else {
 			high = middle
@@ -175,7 +176,8 @@ func (m *Machine) wait(state *cityState, e *event, user dems.UserID) *event {
 // unwait removes a wait. It returns the event, which may be a copy.
 func (m *Machine) unwait(state *cityState, e *event, number uint64, user dems.UserID) *event {
 	e = m.openEvent(state, e)
-	if removed, _ := e.waits.Delete(number); removed != user {
+	removed, _ := e.waits.Delete(number)
+	if removed != user {
 		m.fail("wait %d for %s is not that of %s", number, e.key, user)
 	}
 	m.closeEvent(state, e)
@@ -190,7 +192,8 @@ func (m *Machine) forgetWait(state *cityState, key dems.EventKey, number uint64,
 
 	home := m.city(user.City)
 	c := m.openCustomer(home, user, m.customer(user))
-	if removed, _ := c.waits.Delete(order); removed != number {
+	removed, _ := c.waits.Delete(order)
+	if removed != number {
 		m.fail("%s does not have wait %d for %s", user, number, key)
 	}
 	home.sum.remove(waitHash(waitIndexSeed, order, number, user))
