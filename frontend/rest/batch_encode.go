@@ -56,7 +56,7 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 	case command.Op == dems.BookEvent || command.Op == dems.CancelEvent:
 		a.bookingBody(result)
 	default:
-		a.value(result.Body(command.Op))
+		a.value(resultBody(command.Op, result))
 	}
 	a.text("}\n")
 }

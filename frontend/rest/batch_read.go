@@ -9,6 +9,9 @@ import (
 	"dems/internal/input"
 )
 
+// maxDiscardedBytes is how much of a request is read after its stream has ended.
+const maxDiscardedBytes = 64 << 20
+
 // lineReader reads the lines of a stream, checks their syntax, and puts them into the inbox.
 type lineReader struct {
 	*batchStream
@@ -27,7 +30,7 @@ func (r *lineReader) run() {
 	defer r.mayRespond.Set()
 
 	r.readLines()
-	_, _ = io.Copy(io.Discard, r.batchStream)
+	_, _ = io.CopyN(io.Discard, r.batchStream, maxDiscardedBytes)
 }
 
 // readLines reads lines until the request or the stream ends.

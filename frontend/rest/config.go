@@ -34,10 +34,13 @@ const (
 	// maxStreamsOfConnection is how many requests an HTTP/2 connection carries at once. Clients open
 	// another for more, so the limits on connections bound the requests that are still arriving.
 	maxStreamsOfConnection = 32
-	// streamWindowBytes is how much of a request HTTP/2 buffers, and connectionWindowBytes how much of
-	// all on a connection. A user's stalled batches take half of that at most, so other requests pass.
-	streamWindowBytes     = 240 << 10
-	connectionWindowBytes = 2 * maxBatchesOfOne * streamWindowBytes
+	// streamWindowBytes is how much of a request HTTP/2 buffers: 10,000 bookings with the longest keys.
+	// net/http queues a stream's window updates behind its response, so a client that does not read can
+	// send no more than that.
+	streamWindowBytes = 3 << 20
+	// connectionWindowBytes is how much it buffers for a connection. Other requests pass a user's
+	// stalled batches.
+	connectionWindowBytes = (maxBatchesOfOne + 1) * streamWindowBytes
 	// retryAfterSeconds is what Retry-After says: about one election, after which a second try is
 	// worth its while.
 	retryAfterSeconds = "1"

@@ -1,0 +1,274 @@
+package rest
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/access"
+	"dems/frontend"
+)
+
+// batchServer is a server on pipes, with a client of one version of HTTP.
+type batchServer struct {
+	t       *testing.T
+	handler *Handler
+	client  *http.Client
+}
+
+// overBothProtocols runs a test in virtual time, over HTTP/1.1 and over HTTP/2.
+func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Config, test func(s *batchServer)) {
+	for _, name := range []string{"HTTP1", "HTTP2"} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := NewHandler(cluster(), config)
+				connect := serveHandler(t, h, config)
+				transport := &http.Transport{
+					Protocols:   new(http.Protocols),
+					DialContext: func(context.Context, string, string) (net.Conn, error) { return connect().Conn, nil },
+					HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10},
+				}
+				transport.Protocols.SetHTTP1(name == "HTTP1")
+				transport.Protocols.SetUnencryptedHTTP2(name == "HTTP2")
+
+				t.Cleanup(func() { time.Sleep(time.Second) }) // net/http pauses before it closes a connection
+				test(&batchServer{t, h, &http.Client{Transport: transport}})
+			})
+		})
+	}
+}
+
+func plainFake() frontend.Cluster { return &restFake{} }
+
+// dialogue is a stream that is open in both directions.
+type dialogue struct {
+	t        *testing.T
+	response *http.Response
+	lines    *io.PipeWriter
+	answers  *bufio.Reader
+}
+
+func (s *batchServer) open(user string) *dialogue {
+	s.t.Helper()
+	body, lines := io.Pipe()
+	request, _ := http.NewRequest(http.MethodPost, "http://localhost"+batchPath, body)
+	request.Header = http.Header{"Content-Type": {linesType}, "Dems-User": {user}, "Authorization": {"Bearer t"}}
+
+	response, err := s.client.Do(request)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() {
+		lines.Close()
+		response.Body.Close()
+	})
+	return &dialogue{s.t, response, lines, bufio.NewReader(response.Body)}
+}
+
+// ask sends a line, whose answer has to come at once.
+func (d *dialogue) ask(want string) {
+	d.t.Helper()
+	started := time.Now()
+	fmt.Fprintln(d.lines, bookLine)
+
+	text, err := d.answers.ReadString('\n')
+	if err != nil || time.Since(started) > 0 {
+		d.t.Fatalf("%v after %v", err, time.Since(started))
+	}
+	wantAnswers(d.t, decodeAnswers(d.t, text), want)
+}
+
+// wantEnd reads the rest of the response, which has to be complete.
+func (d *dialogue) wantEnd(want string) {
+	d.t.Helper()
+	text, err := io.ReadAll(d.answers)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	wantAnswers(d.t, decodeAnswers(d.t, string(text)), want)
+}
+
+func TestStreamOutlivesTimeoutsUntilItIsIdle(t *testing.T) {
+	overBothProtocols(t, plainFake, Config{}, func(s *batchServer) {
+		d := s.open("TORM0001")
+		for line := 1; line <= 3; line++ {
+			d.ask(fmt.Sprint(line, ":201"))
+			time.Sleep(batchIdleTimeout - 5*time.Second)
+		}
+
+		started := time.Now()
+		d.wantEnd("4:503")
+		if waited := time.Since(started); waited > 10*time.Second {
+			s.t.Errorf("the end took %v", waited)
+		}
+	})
+}
+
+func TestStreamEndsAtShutdown(t *testing.T) {
+	overBothProtocols(t, plainFake, Config{}, func(s *batchServer) {
+		d := s.open("TORM0001")
+		d.ask("1:201")
+		s.handler.stop()
+		d.wantEnd("2:503")
+	})
+}
+
+func TestStreamEndsWithItsToken(t *testing.T) {
+	var isVoid atomic.Bool
+	config := Config{Verify: func(string) (access.Identity, error) {
+		if isVoid.Load() {
+			return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
+		}
+		return userIdentity("TORM0001"), nil
+	}}
+
+	overBothProtocols(t, plainFake, config, func(s *batchServer) {
+		isVoid.Store(false)
+		busy, idle := s.open("TORM0001"), s.open("TORM0001")
+		busy.ask("1:201")
+
+		isVoid.Store(true)
+		busy.ask("2:401")
+		busy.wantEnd("")
+		idle.wantEnd("1:401")
+	})
+}
+
+func TestStreamsAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(&restFake{})
+		connect := serveHandler(t, h, Config{})
+		t.Cleanup(func() { time.Sleep(time.Second) })
+		open := func(user, want int) *wire {
+			w := connect()
+			w.write(strings.Replace(batchHead("1.1", "Transfer-Encoding: chunked"), "0001", fmt.Sprintf("%04d", user), 1))
+			if response, err := http.ReadResponse(w.reader, nil); err != nil || response.StatusCode != want {
+				t.Fatalf("user %d: got %+v and %v, want %d", user, response, err, want)
+			}
+			return w
+		}
+
+		var last *wire
+		for user := range maxBatches / maxBatchesOfOne {
+			for range maxBatchesOfOne {
+				last = open(user, http.StatusOK)
+			}
+			open(user, http.StatusTooManyRequests)
+		}
+		open(99, http.StatusTooManyRequests)
+
+		single := validCalls["bookEvent"]
+		single.user = "TORM0001"
+		if response, body := send(t, h, single); response.StatusCode != http.StatusCreated {
+			t.Errorf("a single request beside the streams of its user: %s", body)
+		}
+
+		last.Close()
+		time.Sleep(time.Second)
+		open(99, http.StatusOK)
+	})
+}
+
+// pagesFake answers with pages of about 30 KB, so that few lines fill the buffer.
+func pagesFake() frontend.Cluster {
+	return &restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+		reply := agreed(command)
+		reply.Result.Event.Details = &dems.Details{Description: strings.Repeat("x", 32<<10)}
+		return reply, nil
+	}}
+}
+
+func TestStreamOfAClientThatDoesNotRead(t *testing.T) {
+	const line = `{"op":"getEvent","eventID":"TORM100519","eventType":"seminar"}` + "\n"
+
+	overBothProtocols(t, pagesFake, Config{}, func(s *batchServer) {
+		d := s.open("TORM0001")
+		go io.WriteString(d.lines, strings.Repeat(line, 20_000))
+		time.Sleep(time.Minute)
+
+		answered := len(s.handler.cluster.(*restFake).seen()) * (32 << 10)
+		if answered < maxAnswerBytes*9/10 || answered > maxAnswerBytes+256<<10 {
+			s.t.Errorf("%d bytes of answers wait", answered)
+		}
+
+		time.Sleep(batchIdleTimeout)
+		if open := s.handler.batches.count(); open != 0 {
+			s.t.Errorf("%v streams are open", open)
+		}
+		if _, err := io.Copy(io.Discard, d.answers); err == nil {
+			s.t.Error("the response looks complete")
+		}
+	})
+}
+
+func TestStalledStreamsLetOtherRequestsPass(t *testing.T) {
+	const line = `{"op":"getEvent","eventID":"TORM100519","eventType":"seminar"}` + "\n"
+	lines := strings.Repeat(line, 600) + strings.Repeat(bookLine+strings.Repeat(" ", 60_000)+"\n", 100)
+
+	overBothProtocols(t, pagesFake, Config{}, func(s *batchServer) {
+		for range 2 { // more than net/http's own window of a connection
+			go io.WriteString(s.open("TORM0001").lines, lines)
+		}
+		time.Sleep(time.Second)
+		s.open("TORM0001").ask("1:201")
+	})
+}
+
+func TestClientSendsAllBeforeItReads(t *testing.T) {
+	overBothProtocols(t, func() frontend.Cluster { return &streamFake{} }, Config{}, func(s *batchServer) {
+		const lines = 10_000
+		d := s.open("TORM0001")
+		if _, err := io.Copy(d.lines, bookLines(lines)); err != nil {
+			s.t.Fatal(err)
+		}
+		d.lines.Close()
+
+		text, err := io.ReadAll(d.answers)
+		if got := strings.Count(string(text), `"status":201`); got != lines || err != nil {
+			s.t.Errorf("%d answers and %v", got, err)
+		}
+	})
+}
+
+func batchHead(version, header string) string {
+	return "POST /v1/batch HTTP/" + version + "\r\nHost: localhost\r\nDems-User: TORM0001\r\n" +
+		"Content-Type: application/x-ndjson\r\n" + header + "\r\n\r\n"
+}
+
+// A proxy gets no response before the end of its request. A client that waits for one still does.
+func TestResponseWaitsForARequestOfKnownLength(t *testing.T) {
+	length := fmt.Sprint("Content-Length: ", 2*len(bookLine)+1)
+	for _, test := range []struct {
+		version, rest, want string
+		held                time.Duration
+	}{
+		{"1.0", bookLine, "1:201 2:201", 0},
+		{"1.1", bookLine, "1:201 2:201", 0},
+		{"1.0", "", "1:201 2:503", proxyTimeout},
+		{"1.1", "", "1:201 2:503", 500 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, started := serve(t, &restFake{}, Config{})(), time.Now()
+			t.Cleanup(func() { time.Sleep(time.Second) })
+			w.write(batchHead(test.version, length) + bookLine + "\n")
+			time.AfterFunc(300*time.Millisecond, func() { w.write(test.rest) })
+
+			_, _ = w.reader.Peek(1)
+			if held := time.Since(started); held != max(test.held, 300*time.Millisecond) {
+				t.Errorf("%+v: the response began after %v", test, held)
+			}
+			_, _, body := w.read(http.MethodPost)
+			wantAnswers(t, decodeAnswers(t, body), test.want)
+			w.expectEnd()
+		})
+	}
+}

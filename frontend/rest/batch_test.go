@@ -1,0 +1,310 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/frontend"
+	"dems/test/draw"
+)
+
+const bookLine = `{"op":"bookEvent","customerID":"MTLC0001","eventID":"TORM100519","eventType":"seminar"}`
+
+// lineAnswer is an answer of a batch.
+type lineAnswer struct {
+	Line     int            `json:"line"`
+	Status   int            `json:"status"`
+	Sequence uint64         `json:"sequence"`
+	Votes    string         `json:"votes"`
+	Replayed bool           `json:"replayed"`
+	Body     jsontext.Value `json:"body"`
+}
+
+func (a lineAnswer) String() string { return fmt.Sprint(a.Line, ":", a.Status) }
+
+func decodeAnswers(t *testing.T, text string) (answers []lineAnswer) {
+	t.Helper()
+	for line := range strings.Lines(text) {
+		var answer lineAnswer
+		if err := json.Unmarshal([]byte(line), &answer, json.RejectUnknownMembers(true)); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		answers = append(answers, answer)
+	}
+	return answers
+}
+
+func batchCall(body string) call {
+	return call{method: "POST", target: batchPath, user: "TORM0001", contentType: linesType, body: body}
+}
+
+// sendBatch returns the answers to a batch. It checks that openapi.json describes them.
+func sendBatch(t *testing.T, fake *restFake, body string) []lineAnswer {
+	t.Helper()
+	response, text := send(t, newRESTTest(fake), batchCall(body))
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("status %d: %s", response.StatusCode, text)
+	}
+	return decodeAnswers(t, text)
+}
+
+func wantAnswers(t *testing.T, got []lineAnswer, want string) {
+	t.Helper()
+	if fmt.Sprint(got) != "["+want+"]" {
+		t.Fatalf("answers %v, want [%s]", got, want)
+	}
+}
+
+func lineOf(command *dems.Command) string {
+	return fmt.Sprintf(`{"op":%q%s}`, command.Op, command.AppendMembers(nil, command.Op.Parameters()))
+}
+
+// Every operation, written as the logs have it, becomes its command and gets the single request's answer.
+func TestLinesAreSingleRequests(t *testing.T) {
+	for _, op := range dems.Ops() {
+		for _, code := range []dems.Code{dems.OK, dems.EventFull, dems.InvalidCapacity} {
+			command, err := draw.Cities.Parse(draw.ExtendedRequest(op))
+			if err != nil {
+				t.Fatal(err)
+			}
+			reply := agreed(command)
+			reply.Result.Code, reply.Result.Replayed = code, code == dems.EventFull
+			fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { return reply, nil }}
+
+			single := &exchange{response: response{header: http.Header{}, status: http.StatusOK}}
+			if err := single.reply(&command, &reply); err != nil {
+				t.Fatal(err)
+			}
+
+			for _, got := range sendBatch(t, fake, strings.Repeat(lineOf(&command)+"\n", 2)) {
+				if got.Status != single.status || string(got.Body) != string(single.output) || got.Sequence != 812 ||
+					got.Votes != "2/3" || got.Replayed != reply.Result.Replayed {
+					t.Errorf("%s: got %#v, want %d %s", op, got, single.status, single.output)
+				}
+			}
+			if len(fake.commands) != 2 || lineOf(&fake.commands[1]) != lineOf(&command) ||
+				fake.commands[1].By != command.By || fake.commands[1].Time.UnixMilli() != restTime.UnixMilli() {
+				t.Errorf("%s: the cluster got %+v", op, fake.commands)
+			}
+		}
+	}
+}
+
+func TestLineClearsDetailsAndHasAKey(t *testing.T) {
+	fake := &restFake{}
+	sendBatch(t, fake,
+		`{"key":"k\u0031","title":null,"ifMatch":7,"eventID":"torm100519","eventType":"seminar","op":"addEvent"}`)
+
+	got := fake.command(t)
+	if got.Key != "k1" || got.If.Revision != 7 || *got.Patch != *dems.NewPatch(dems.Details{}, dems.ParamTitle) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestBatchAsPeopleSaveIt(t *testing.T) {
+	longest := bookLine + strings.Repeat(" ", maxLineBytes-len(bookLine))
+	text := "\ufeff" + bookLine + "\r\n\r\n  \n" + longest + "\r\n" + longest + " \n" + longest + longest + "\n" + bookLine
+
+	wantAnswers(t, sendBatch(t, &restFake{}, text), "1:201 4:201 5:413 6:413 7:201")
+	wantAnswers(t, sendBatch(t, &restFake{}, ""), "")
+}
+
+// badLines has lines with a part of their problem.
+var badLines = map[string]string{
+	`bookEvent`:                             "not valid JSON",
+	`[` + bookLine + `]`:                    "one JSON object",
+	`{"op":"bookEvent",`:                    "ends inside",
+	bookLine + `,`:                          "goes on after",
+	bookLine + bookLine:                     "goes on after",
+	"{\"op\":\"\xff\"}":                     "invalid UTF-8",
+	`{}`:                                    "needs the field",
+	`{"op":"BookEvent"}`:                    "no operation",
+	`{"op":"bookEvent"}`:                    "customerID is missing",
+	`{"op":"bookEvent","\u006fp":"x"}`:      "twice",
+	`{"op":"bookEvent","capacity":1}`:       "does not take",
+	`{"op":"bookEvent","by":"TORM0002"}`:    "does not take",
+	`{"op":"bookEvent","eventID":null}`:     "is null",
+	`{"op":"bookEvent","eventID":{"a":1}}`:  "a JSON string",
+	`{"op":"addEvent","capacity":"3"}`:      "a JSON number",
+	`{"op":"browseEvents","available":"1"}`: "true or false",
+	`{"op":"browseEvents","city":""}`:       "city is one of",
+
+	strings.Replace(bookLine, "TORM", "NYCM", 1):                                     "no city NYC",
+	strings.Replace(bookLine, "}", `,"key":""}`, 1):                                  "invalid_idempotency_key",
+	`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar","ifMatch":""}`: "ifMatch",
+}
+
+func TestBadLineGetsItsOwnError(t *testing.T) {
+	for line, want := range badLines {
+		answers := sendBatch(t, &restFake{}, bookLine+"\n"+line+"\n"+bookLine)
+
+		wantAnswers(t, answers, "1:201 2:400 3:201")
+		if !strings.Contains(string(answers[1].Body), want) {
+			t.Errorf("%s: got %s, want %q", line, answers[1].Body, want)
+		}
+	}
+}
+
+func TestStreamEndsAtItsFirstFailure(t *testing.T) {
+	for code, want := range map[dems.Code]string{
+		dems.RateLimited: "1:201 2:429", dems.Unavailable: "1:201 2:503", dems.NoMajority: "1:201 2:503",
+		dems.Indeterminate: "1:201 2:504", dems.Internal: "1:201 2:500", dems.UpgradeRequired: "1:201 2:409 3:400 4:201",
+	} {
+		fake := &restFake{}
+		fake.answer = func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+			if len(fake.seen()) == 2 {
+				return frontend.Reply{}, &dems.Error{Code: code}
+			}
+			return agreed(command), nil
+		}
+
+		answers := sendBatch(t, fake, bookLine+"\n"+bookLine+"\n?\n"+bookLine)
+		wantAnswers(t, answers, want)
+		if len(answers) == 2 && len(fake.seen()) != 2 {
+			t.Errorf("%s: a later line reached the cluster", code)
+		}
+	}
+}
+
+// streamFake is a cluster that executes streams. Its pages lag behind.
+type streamFake struct {
+	restFake
+	sizes []int
+	pages uint64
+}
+
+func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (frontend.Replies, error) {
+	replies := frontend.Replies{Results: make([]dems.Result, len(commands)), Sequence: 3, Agreeing: 2, Asked: 3}
+	for i := range commands {
+		replies.Results[i] = agreed(commands[i]).Result
+	}
+	f.sizes = append(f.sizes, len(commands))
+	return replies, nil
+}
+
+func (f *streamFake) Browse(context.Context, dems.Browse) (frontend.Reply, error) {
+	f.pages++
+	return frontend.Reply{Sequence: f.pages}, nil
+}
+
+// A page shows the lines before it and none after it. A bad line does not divide a batch.
+func TestLineBrowsesInItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := &streamFake{}
+		x := &exchange{request: batchCall("").request()}
+		e := newLineExecutor(newBatchStream(t.Context(), NewHandler(fake, Config{}), x))
+		defer e.abort(nil)
+
+		e.execute(lines{
+			all: []line{
+				{number: 1}, {number: 2, err: malformed("No.")}, {number: 3},
+				{number: 4, browse: &dems.Browse{Limit: 1}}, {number: 5},
+			},
+			commands: slices.Repeat([]dems.Command{draw.Example(t, dems.BookEvent)}, 3),
+		})
+		e.send()
+
+		piece, _ := e.outbox.next()
+		answers := decodeAnswers(t, string(piece))
+		wantAnswers(t, answers, "1:201 2:400 3:201 4:200 5:201")
+		if answers[3].Sequence != 3 || !slices.Equal(fake.sizes, []int{2, 1}) {
+			t.Errorf("the page is of index %d, and the batches have %v", answers[3].Sequence, fake.sizes)
+		}
+	})
+}
+
+func TestBatchIsRefusedAsAWhole(t *testing.T) {
+	for want, change := range map[int]func(*call){
+		http.StatusUnauthorized:         func(c *call) { c.user = "" },
+		http.StatusBadRequest:           func(c *call) { c.user = "NYCM0001" },
+		http.StatusUnsupportedMediaType: func(c *call) { c.contentType = jsonType },
+		http.StatusOK:                   func(c *call) { c.contentType += "; charset=UTF-8" },
+	} {
+		c := batchCall(bookLine)
+		change(&c)
+		if response, body := send(t, newRESTTest(&restFake{}), c); response.StatusCode != want {
+			t.Errorf("status %d, want %d: %s", response.StatusCode, want, body)
+		}
+	}
+}
+
+// The decoder agrees with the library, and a command that is written again is the same.
+func FuzzLineDecoder(f *testing.F) {
+	for line := range badLines {
+		f.Add([]byte(line))
+	}
+	for _, op := range dems.Ops() {
+		command, _ := draw.Cities.Parse(draw.ExtendedRequest(op))
+		f.Add([]byte(lineOf(&command)))
+	}
+
+	var d lineDecoder
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var members map[string]jsontext.Value
+		isObject := json.Unmarshal(data, &members) == nil && members != nil
+
+		request, err := d.decode(data)
+		if err != nil {
+			if dems.CodeOf(err) != dems.MalformedRequest || isObject && strings.Contains(err.Error(), "not valid JSON:") {
+				t.Fatalf("refused with %v", err)
+			}
+			return
+		}
+		if !isObject || len(members) != len(d.members) {
+			t.Fatalf("the library reads %v, the decoder %v", members, d.members)
+		}
+
+		request.By = "TORM0001"
+		command, err := draw.Cities.Parse(*request)
+		if err != nil {
+			return
+		}
+		request, err = d.decode([]byte(lineOf(&command)))
+		if err != nil {
+			t.Fatalf("%s: %v", lineOf(&command), err)
+		}
+		request.By = "TORM0001"
+		if again, err := draw.Cities.Parse(*request); err != nil || lineOf(&again) != lineOf(&command) {
+			t.Fatalf("%s became %s, %v", lineOf(&command), lineOf(&again), err)
+		}
+	})
+}
+
+// repeated is an endless text.
+type repeated struct {
+	text string
+	read int
+}
+
+func (r *repeated) Read(buffer []byte) (int, error) {
+	count := copy(buffer, r.text[r.read%len(r.text):])
+	r.read += count
+	return count, nil
+}
+
+// bookLines returns a batch of bookings.
+func bookLines(count int) io.Reader {
+	return io.LimitReader(&repeated{text: strings.Repeat(bookLine+"\n", 256)}, int64(count*(len(bookLine)+1)))
+}
+
+// BenchmarkBatchLine measures what the REST layer spends on a line.
+func BenchmarkBatchLine(b *testing.B) {
+	request := batchCall("").request()
+	request.Body, request.ContentLength = io.NopCloser(bookLines(b.N)), -1
+	recorder := httptest.NewRecorder()
+	recorder.Body = nil
+
+	b.ReportAllocs()
+	NewHandler(&streamFake{}, Config{}).ServeHTTP(recorder, request)
+}
