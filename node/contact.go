@@ -40,18 +40,17 @@ func (s *server) keepContact(ctx context.Context) {
 	var warned time.Time
 	for wait.For(ctx, contactInterval) {
 		known := s.peers.Topology()
+		if err := s.checkDouble(ctx, &known); err != nil {
+			s.fail(err)
+			return
+		}
+
 		phase := known.Site(s.config.ID).Phase
-		if s.raft().Leader() != "" && phase != cluster.Leaving && phase != cluster.Removed && !s.mayBeDouble(&known) {
+		if s.raft().Leader() != "" && phase != cluster.Leaving && phase != cluster.Removed {
 			continue
 		}
 
 		statuses, strangers := s.lookAround(ctx)
-		if s.mayBeDouble(&known) && quorum.IsDouble(&known, strangers) {
-			s.fail(fmt.Errorf("data folder %s is of a new cluster of this node alone, but the nodes %v dial it as a "+
-				"member of theirs: if it has lost its folder, move the new one away, name all members in --peers, and %w",
-				s.config.DataDir, strangers, storage.ErrReplace))
-			return
-		}
 		if quorum.IsAstray(&known, strangers) {
 			s.fail(fmt.Errorf("the nodes %v belong to another cluster than data folder %s, which is of cluster %s: "+
 				"start this node with its own folder, or with an empty one and %w",
@@ -83,12 +82,6 @@ func (s *server) keepContact(ctx context.Context) {
 		}
 		s.fail(errors.Join(s.removedError(), err))
 	}
-}
-
-// mayBeDouble reports whether this node has founded an empty cluster alone, and other nodes dial it.
-func (s *server) mayBeDouble(known *cluster.Topology) bool {
-	return len(known.Sites) == 1 && s.folder.Marker.Backup == cluster.BackupID{} &&
-		len(s.config.Endpoint.CallingNodes()) > 0
 }
 
 // lookAround asks every node that it can find for its status: its peers, those of its flags, and

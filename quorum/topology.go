@@ -115,10 +115,20 @@ func lastNode(
 }
 
 // IsDouble reports whether a node has founded a cluster alone, in place of the one that it belongs to:
-// it never had a peer, and nodes of another cluster dial it as one of theirs. One such node may be
-// astray itself.
-func IsDouble(t *cluster.Topology, strangers []cluster.NodeID) bool {
-	return len(t.Sites) == 1 && len(strangers) >= leastWitnesses
+// it never had a peer, and nodes of another cluster dial it as one that has joined theirs. callers has
+// their topologies. One such node may be astray itself.
+func IsDouble(t *cluster.Topology, callers []cluster.Topology) bool {
+	if len(t.Sites) != 1 {
+		return false
+	}
+
+	witnesses := 0
+	for _, theirs := range callers {
+		if theirs.Cluster != t.Cluster && theirs.Site(t.Sites[0].Node).Phase == cluster.Joined {
+			witnesses++
+		}
+	}
+	return witnesses >= leastWitnesses
 }
 
 // IsAstray reports whether a majority of a topology's nodes answers as nodes of another cluster. The
