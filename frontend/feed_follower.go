@@ -130,6 +130,7 @@ func (f *follower) refresh(ctx context.Context) error {
 	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, nodeTimeout/2) {
 		before := f.known.Load()
 		known, replies := f.round(ctx, before, &goal, patience)
+		f.segments.open.Store(known.mark.Segment)
 		f.known.Store(known)
 		if known.mark.Compare(goal) >= 0 {
 			return nil

@@ -22,8 +22,8 @@ const (
 	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is about
 	// 40 segments, and more than one filtered request looks at.
 	segmentCacheBytes = 64 << 20
-	// maxSegmentLoads is how many segments are fetched at once. More wait, so consumers that catch up cannot
-	// take all processors or the connections to the nodes.
+	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
+	// cannot take all processors or the connections to the nodes.
 	maxSegmentLoads = 4
 	// fetchTimeout bounds fetching one segment, or one part of an export, from all nodes together.
 	fetchTimeout = 8 * time.Second
@@ -36,6 +36,7 @@ type segmentCache struct {
 	*common
 	sources *sources
 	loads   chan struct{} // holds one for each fetch, up to maxSegmentLoads
+	open    atomic.Uint64 // number of the open segment
 
 	mu    sync.Mutex
 	held  map[uint64]*cachedSegment // by number
@@ -131,11 +132,14 @@ func (c *segmentCache) shrinkLocked(bytes int) {
 
 // load takes a segment from any node whose copy has the confirmed digest.
 func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, into *cachedSegment) (err error) {
-	select {
-	case c.loads <- struct{}{}:
-		defer func() { <-c.loads }()
-	case <-ctx.Done():
-		return errStopping()
+	// Live consumers need the segments that were just sealed, and must not wait behind those that catch up.
+	if described.Number+maxSegmentLoads < c.open.Load() {
+		select {
+		case c.loads <- struct{}{}:
+			defer func() { <-c.loads }()
+		case <-ctx.Done():
+			return errStopping()
+		}
 	}
 
 	into.facts, err = c.sources.fetch(ctx, c.members.view().voters, func(ctx context.Context, n *node) ([]byte, error) {

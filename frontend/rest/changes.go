@@ -107,13 +107,9 @@ func (h *Handler) changes(ctx context.Context, x *exchange) error {
 	return c.servePage(ctx)
 }
 
-// servePage answers with one page, once that has a change or the consumer has waited long enough.
+// servePage answers with one page.
 func (c *consumer) servePage(ctx context.Context) error {
-	deadline := time.Now().Add(c.query.Wait)
-	page, err := c.next(ctx, c.query.Wait)
-	for err == nil && page.Count == 0 && !page.More && time.Now().Before(deadline) {
-		page, err = c.next(ctx, time.Until(deadline))
-	}
+	page, err := c.await(ctx)
 	if err != nil {
 		return err
 	}
@@ -138,6 +134,24 @@ func (c *consumer) servePage(ctx context.Context) error {
 	}
 	return nil
 }
+
+// await returns the first page that has a change or ends early, or an empty one when the time is over.
+func (c *consumer) await(ctx context.Context) (frontend.ChangePage, error) {
+	deadline := time.Now().Add(c.query.Wait)
+	page, err := c.next(ctx, 0)
+	for err == nil && page.Count == 0 && !page.More && time.Now().Before(deadline) {
+		empty := page
+		page, err = c.next(ctx, time.Until(deadline))
+		if err != nil && c.hasLeft() {
+			return empty, nil
+		}
+	}
+	return page, err
+}
+
+// hasLeft reports whether the client is gone. That is how waiting usually ends, so metrics and logs must not
+// show it as a failure.
+func (c *consumer) hasLeft() bool { return c.request.Context().Err() != nil }
 
 // next returns the page after the last one, if the token is still valid then.
 func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.ChangePage, error) {

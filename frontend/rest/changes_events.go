@@ -111,8 +111,11 @@ func (s *eventStream) appendID(id dems.Position, after string) {
 
 // end tells people who read along why the stream ends.
 func (s *eventStream) end(ctx context.Context, cause error) error {
-	if s.broken != nil {
+	switch {
+	case s.broken != nil:
 		return s.broken
+	case s.hasLeft():
+		return nil
 	}
 
 	s.output = append(s.output, ": end "+dems.CodeOf(cause).String()+"\n\n"...)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -173,14 +174,16 @@ func (f *front) load(seed uint64) (stop func() int) {
 // exports that are made under load, while a node fails.
 func TestExportAndFeedGiveTheState(t *testing.T) {
 	failures := map[string]func(*site){
-		"wrong-results": func(s *site) { s.inject("n1", cluster.WrongResults) },
-		"wrong-state":   func(s *site) { s.inject("n1", cluster.WrongState) },
-		"killed leader": func(s *site) { s.KillNode(s.WaitLeader()) },
-		"growth": func(s *site) {
+		"wrong-state": func(s *site) { s.inject("n1", cluster.WrongState) },
+	}
+	if os.Getenv("DEMS_RELIABILITY") == "full" {
+		failures["wrong-results"] = func(s *site) { s.inject("n1", cluster.WrongResults) }
+		failures["killed leader"] = func(s *site) { s.KillNode(s.WaitLeader()) }
+		failures["growth"] = func(s *site) {
 			s.Place("n4", "n4:7000")
 			s.change(cluster.Change{Kind: cluster.PutNode, Node: "n4", Address: "n4:7000"})
 			s.StartNode("n4")
-		},
+		}
 	}
 
 	for seed, name := range slices.Sorted(maps.Keys(failures)) {
@@ -210,7 +213,7 @@ func followThrough(s *site, seed uint64, fail func(*site)) {
 	}
 
 	succeeded := stop()
-	time.Sleep(10 * time.Second) // holds and offers expire
+	time.Sleep(7 * time.Second) // holds and offers expire
 	lines, _ := s.pages(auditor, position, "")
 	changes := linesOf[dems.Change](s.t, append(followed, lines...))
 	_, state := s.get(http.StatusOK, auditor, "/v1/export")

@@ -139,6 +139,18 @@ func TestLaggingNodeHidesNothing(t *testing.T) {
 	})
 }
 
+// TestFormerVotersDoNotCount has two nodes answer under a topology that the front end does not know.
+func TestFormerVotersDoNotCount(t *testing.T) {
+	run(t, cluster.Level2, func(s *site) {
+		s.get(http.StatusOK, auditor, "/v1/changes")
+
+		later := meddled{history: func(_ cluster.HistoryRequest, reply *cluster.HistoryReply) { reply.Topology += 9 }}
+		s.meddle("n1", later)
+		s.meddle("n2", later)
+		s.refused(http.StatusServiceUnavailable, dems.Unavailable, auditor, "/v1/changes")
+	})
+}
+
 func TestNodesAreAskedOnlyWhileSomebodyListens(t *testing.T) {
 	run(t, cluster.Level2, func(s *site) {
 		s.do(adding(toronto, 5))
