@@ -122,7 +122,8 @@ func (c *Client) batch(ctx context.Context, fill func(w *window, id string) erro
 // run sends lines until all are answered.
 func (b *batch) run(ctx context.Context) error {
 	for {
-		switch pending, ended, err := b.window.await(); {
+		pending, ended, err := b.window.await()
+		switch {
 		case pending:
 			if err := b.advance(ctx); err != nil {
 				return err

@@ -40,7 +40,7 @@ func addCommands(w *window, id string, commands iter.Seq[dems.Command]) {
 
 		text = append(text[:0], `{"op":"`...)
 		text = append(text, command.Op.String()...)
-		text = command.AppendMembers(append(text, '"'), command.Op.Parameters())
+		text = command.AppendMembers(append(text, '"'), command.Op.Parameters()|command.Extensions())
 		if command.Op.Mutates() {
 			line.key = command.Key
 			if line.key == "" {

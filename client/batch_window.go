@@ -56,21 +56,33 @@ func (w *window) add(line batchLine) bool {
 	return true
 }
 
-// update makes a change for which somebody may wait.
+// update changes the flags of a batchBody.
 func (w *window) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	change()
 	w.changed.Broadcast()
-	w.hasRoom.Broadcast()
 }
 
 // end notes that the source has no more lines.
-func (w *window) end(err error) { w.update(func() { w.ended, w.err = !w.isClosed, err }) }
+func (w *window) end(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.ended, w.err = !w.isClosed, err // a source that was stopped may have had more
+	w.changed.Broadcast()
+}
 
 // close ends all waiting. No line is added afterwards.
-func (w *window) close() { w.update(func() { w.isClosed = true }) }
+func (w *window) close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.isClosed = true
+	w.changed.Broadcast()
+	w.hasRoom.Broadcast()
+}
 
 // await waits until a line is unanswered, the source has ended, or the window is closed.
 func (w *window) await() (pending, ended bool, err error) {
@@ -114,7 +126,8 @@ func (b *batchBody) Read(buffer []byte) (int, error) {
 	defer w.mu.Unlock()
 
 	for !b.isClosed {
-		if count := b.fillLocked(buffer); count > 0 || len(buffer) == 0 {
+		count := w.fillLocked(b, buffer)
+		if count > 0 || len(buffer) == 0 {
 			return count, nil
 		}
 		if b.isLeaving || w.ended && b.sent == w.removed+len(w.lines) {
@@ -126,9 +139,8 @@ func (b *batchBody) Read(buffer []byte) (int, error) {
 	return 0, http.ErrBodyReadAfterClose
 }
 
-// fillLocked copies as much as may be sent now.
-func (b *batchBody) fillLocked(buffer []byte) (count int) {
-	w := b.window
+// fillLocked copies as much as a body may send now.
+func (w *window) fillLocked(b *batchBody, buffer []byte) (count int) {
 	for count < len(buffer) && !b.hasEnded {
 		if b.rest == "" {
 			next := b.sent - w.removed

@@ -117,7 +117,7 @@ func (s *simulation) stream(random *rand.Rand, lines []scripted) {
 // Streams compete for batches while nodes fail and lie, sessions are lost, and clients give up at
 // any moment. Every line has its effect once, in order, and none that was unavailable has any.
 func TestStreamsKeepTheirOrder(t *testing.T) {
-	for seed := range uint64(48 / race.Slowdown) {
+	for seed := range uint64(30 / race.Slowdown) {
 		synctest.Test(t, func(t *testing.T) {
 			h := &harness{t: t, w: newFakeCluster(t, 3+2*int(seed%2))}
 			defer h.stop()

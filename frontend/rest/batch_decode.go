@@ -54,7 +54,8 @@ func (d *lineDecoder) decode(data []byte) (*dems.Request, error) {
 
 	for i := range d.members {
 		var err error
-		switch m := &d.members[i]; {
+		m := &d.members[i]
+		switch {
 		case i == at:
 		case m.name == "key":
 			err = d.setKey(op, m)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -237,6 +238,23 @@ func TestClientSendsAllBeforeItReads(t *testing.T) {
 			s.t.Errorf("%d answers and %v", got, err)
 		}
 	})
+}
+
+func TestBatchOverHTTP2WithTLS(t *testing.T) {
+	server := httptest.NewUnstartedServer(nil)
+	server.Config, server.EnableHTTP2 = NewServer(newRESTTest(&restFake{}), Config{}), true
+	server.StartTLS()
+	defer server.Close()
+
+	request, _ := http.NewRequest(http.MethodPost, server.URL+batchPath, bookLines(2))
+	request.Header = http.Header{"Content-Type": {linesType}, "Dems-User": {"TORM0001"}}
+	response, err := server.Client().Do(request)
+	if err != nil || response.ProtoMajor != 2 {
+		t.Fatalf("got %+v and %v", response, err)
+	}
+	defer response.Body.Close()
+
+	(&dialogue{t: t, answers: bufio.NewReader(response.Body)}).wantEnd("1:201 2:201")
 }
 
 func batchHead(version, header string) string {
