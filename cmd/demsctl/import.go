@@ -60,7 +60,11 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.BoolVar(&given.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		return p.importFile(command.Context(), arguments[0], given)
+		err := p.importFile(command.Context(), arguments[0], given)
+		if _, answered := errors.AsType[*client.Error](err); !answered && errors.Is(err, context.Canceled) {
+			return &client.Error{Code: dems.Unavailable, Detail: "The import was interrupted; nothing was sent."}
+		}
+		return err
 	}
 	return command
 }
@@ -91,7 +95,7 @@ func (p *program) importFile(ctx context.Context, path string, flags importFlags
 	meter := p.newMeter()
 	defer meter.clear()
 
-	file, err := p.openTable(path, flags.sheet, meter)
+	file, err := p.openTable(ctx, path, flags.sheet, meter)
 	if err != nil {
 		return err
 	}
@@ -123,7 +127,7 @@ func (p *program) importFile(ctx context.Context, path string, flags importFlags
 }
 
 // openTable reads a file, or standard input for "-", and prints its notes.
-func (p *program) openTable(path, sheetName string, meter *meter) (*sheet.File, error) {
+func (p *program) openTable(ctx context.Context, path, sheetName string, meter *meter) (*sheet.File, error) {
 	var source io.Reader = p.stdin
 	if path != "-" {
 		opened, err := os.Open(path)
@@ -136,7 +140,7 @@ func (p *program) openTable(path, sheetName string, meter *meter) (*sheet.File, 
 		meter.show("reading %s", path)
 	}
 
-	file, err := sheet.Open(source, path, sheetName)
+	file, err := sheet.Open(ctx, source, path, sheetName)
 	meter.clear()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sourceName(path), err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"sync"
 
 	"github.com/go-json-experiment/json"
@@ -23,13 +24,9 @@ type stepQueue struct {
 }
 
 // commands returns the commands of the steps that change something.
-func (q *stepQueue) commands(ctx context.Context, plan *sheet.Plan) func(func(dems.Command) bool) {
+func (q *stepQueue) commands(plan *sheet.Plan) iter.Seq[dems.Command] {
 	return func(yield func(dems.Command) bool) {
 		for step, err := range plan.Steps() {
-			if err == nil {
-				err = context.Cause(ctx)
-			}
-
 			q.put(step, err)
 			if err != nil || !step.Unchanged && !yield(step.Command) {
 				return
@@ -70,7 +67,7 @@ func (q *stepQueue) take() (step sheet.Step, unchanged int, err error) {
 func (j *importJob) send(ctx context.Context) error {
 	var queue stepQueue
 
-	for answer, err := range j.api.Batch(ctx, queue.commands(ctx, j.plan)) {
+	for answer, err := range j.api.Batch(ctx, queue.commands(j.plan)) {
 		step, unchanged, _ := queue.take()
 		j.report.Unchanged += unchanged
 		if err == nil {

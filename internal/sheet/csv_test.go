@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"bufio"
+	"context"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -175,7 +176,7 @@ func TestLimitsOfText(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if _, err := Open(large, "large.csv", ""); !errors.Is(err, errFileSize) {
+	if _, err := Open(t.Context(), large, "large.csv", ""); !errors.Is(err, errFileSize) {
 		t.Errorf("a large file: %v", err)
 	}
 
@@ -193,6 +194,25 @@ func TestLimitsOfText(t *testing.T) {
 
 	bad := "event\n" + strings.Repeat("x\n", maxProblems+7)
 	expect(t, "problems", reading([]byte(bad), "", testOptions()), "error: \nand 7 more")
+}
+
+func TestReadingEndsWithTheContext(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	file, err := Open(ctx, strings.NewReader(plainTable), "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	stop()
+
+	if _, err := file.Check(testOptions()); !errors.Is(err, context.Canceled) {
+		t.Errorf("Check: %v", err)
+	}
+	for _, data := range []string{plainTable, string(newBook(t, []any{"event"}).bytes())} {
+		if _, err := Open(ctx, strings.NewReader(data), "", ""); !errors.Is(err, context.Canceled) {
+			t.Errorf("Open: %v", err)
+		}
+	}
 }
 
 func TestSpoolKeepsWhatDoesNotFitIntoMemory(t *testing.T) {

@@ -3,6 +3,7 @@ package sheet
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type File struct {
 	// Notes name what was left out or assumed, each once.
 	Notes []string
 
+	stopped func() error // the Err of the context
 	tables  []table
 	records spool
 	encoder *gob.Encoder // writes to records while the file is being read
@@ -54,8 +56,9 @@ type record struct {
 // Open reads a file to its end. Its content decides the format; the name only helps with NDJSON. Of a
 // workbook it reads the named sheet, or without a name every visible sheet that has a header.
 //
-// The error is about the file as a whole. Check finds the problems of rows.
-func Open(source io.Reader, name, sheet string) (*File, error) {
+// The error is about the file as a whole. Check finds the problems of rows. When the context ends, so
+// do Open and all later passes over the rows.
+func Open(ctx context.Context, source io.Reader, name, sheet string) (*File, error) {
 	var copied spool
 	defer copied.close()
 
@@ -64,7 +67,7 @@ func Open(source io.Reader, name, sheet string) (*File, error) {
 		return nil, err
 	}
 
-	f := &File{moments: make(moments)}
+	f := &File{stopped: ctx.Err, moments: make(moments)}
 	buffered := bufio.NewWriterSize(&f.records, 64<<10)
 	f.encoder = gob.NewEncoder(buffered)
 
@@ -163,7 +166,7 @@ func (f *File) readLines(source io.Reader) error {
 }
 
 func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) error {
-	book, err := openWorkbook(contents, path)
+	book, err := openWorkbook(contents, path, f.stopped)
 	if err != nil {
 		return err
 	}
@@ -249,7 +252,7 @@ func (f *File) add(r *record) error {
 	if f.Rows > MaxRows {
 		return errRows
 	}
-	return f.encoder.Encode(r)
+	return cmp.Or(f.stopped(), f.encoder.Encode(r))
 }
 
 // all returns the records in their order.
@@ -258,6 +261,11 @@ func (f *File) all() iter.Seq2[*record, error] {
 		decoder := gob.NewDecoder(bufio.NewReaderSize(f.records.contents(), 64<<10))
 
 		for range f.Rows {
+			if err := f.stopped(); err != nil {
+				yield(nil, err)
+				return
+			}
+
 			r := new(record)
 			if err := decoder.Decode(r); err != nil {
 				yield(nil, fmt.Errorf("read the temporary copy of the rows: %w", err))

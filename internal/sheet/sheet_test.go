@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -26,7 +27,7 @@ func testOptions() Options {
 
 // commandsOf returns the commands and the notes of a file.
 func commandsOf(data []byte, name, sheet string, options Options) ([]dems.Command, []string, error) {
-	file, err := Open(bytes.NewReader(data), name, sheet)
+	file, err := Open(context.Background(), bytes.NewReader(data), name, sheet)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,16 +28,17 @@ type workbook struct {
 	strings  int                  // how many shared strings there are
 	date1904 bool
 	exact    bool // DEMS wrote it
+	stopped  func() error
 }
 
 // openWorkbook opens an archive. With the path of the file, excelize need not hold it in memory.
-func openWorkbook(source *io.SectionReader, filePath string) (*workbook, error) {
+func openWorkbook(source *io.SectionReader, filePath string, stopped func() error) (*workbook, error) {
 	archive, err := zip.NewReader(source, source.Size())
 	if err != nil {
 		return nil, damaged(err)
 	}
 
-	w := &workbook{parts: make(map[string]*zip.File)}
+	w := &workbook{stopped: stopped, parts: make(map[string]*zip.File)}
 	for _, part := range archive.File {
 		w.parts[strings.ToLower(strings.ReplaceAll(part.Name, `\`, "/"))] = part
 	}
@@ -183,7 +184,7 @@ func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
 		if err == io.EOF {
 			return nil
 		}
-		if err != nil {
+		if err := cmp.Or(err, w.stopped()); err != nil {
 			return fmt.Errorf("%s: %w", part.Name, err)
 		}
 
