@@ -40,6 +40,21 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has the problem {{ $labels.code }}; see demsctl cluster status."
 
+      - alert: DemsHistoryLost
+        expr: max without (instance, node, code) (dems_frontend_node_problem{code="history_lost"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node has a part of the history; see demsctl cluster status."
+
+      - alert: DemsKeysForgottenEarly
+        expr: >-
+          min without (instance)
+          (dems_node_key_forgotten_early_age_seconds < 3600 and increase(dems_node_keys_forgotten_early_total[15m]) > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: "Idempotency keys are forgotten within an hour; a late retry is executed again."
+
       - alert: DemsIncident
         expr: >-
           max without (instance)

@@ -133,3 +133,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: "The log of a is too slow, and audit lines are lost."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_node_problem{instance="a",node="n1",code="history_lost"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_lost"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="history_missing"}', values: 1x40}
+    alert_rule_test:
+      - {alertname: DemsHistoryLost, eval_time: 10m, exp_alerts: []}
+      - alertname: DemsHistoryLost
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "No node has a part of the history; see demsctl cluster status."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_node_keys_forgotten_early_total{instance="a"}', values: 0x4 1+1x9 10x30}
+      - {series: 'dems_node_key_forgotten_early_age_seconds{instance="a"}', values: 0x4 50000x4 168x35}
+    alert_rule_test:
+      - {alertname: DemsKeysForgottenEarly, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsKeysForgottenEarly
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "Idempotency keys are forgotten within an hour; a late retry is executed again."}
+      - {alertname: DemsKeysForgottenEarly, eval_time: 40m, exp_alerts: []}
