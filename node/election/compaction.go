@@ -65,9 +65,11 @@ func (c *compaction) noteState() {
 	}
 }
 
+// SnapshotDue returns how many bytes of entries make a snapshot due after one of some bytes.
+func (s *Settings) SnapshotDue(state uint64) uint64 { return max(s.SnapshotBytes, state/stateShare) }
+
 func (c *compaction) isDue() bool {
-	limit := c.config.SnapshotBytes
-	return limit > 0 && c.applied.Load() >= max(limit, c.state.Load()/stateShare)
+	return c.config.SnapshotBytes > 0 && c.applied.Load() >= c.config.SnapshotDue(c.state.Load())
 }
 
 func (c *compaction) isOverdue() bool {
