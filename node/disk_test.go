@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -90,11 +91,11 @@ func TestDiskFullOfRaftLog(t *testing.T) {
 	})
 }
 
-// TestDiskFullOfCityLog makes every write to one city log fail as on a full disk.
+// TestDiskFullOfCityLog makes every write to one city log of level 1 fail as on a full disk.
 func TestDiskFullOfCityLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.New(t, testcluster.Config{})
+		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) { config.Level = cluster.Level1 }})
 		path := filepath.Join(c.Dir("n1"), "logs", "MTL.log")
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)

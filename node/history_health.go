@@ -48,10 +48,10 @@ func level1Problem(gap citylog.Gap, isRaised bool) cluster.Problem {
 	switch {
 	case isRaised && gap.Lost:
 		return cluster.Problemf(cluster.HistoryLost,
-			"No node has all records of %s any more. Put a copy back, or trim the history.", file)
+			"No node has all records of %s any more. Put a copy back, or trim the history up to the raise.", file)
 	case !isRaised && gap.Lasting:
 		return cluster.Problemf(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node "+
-			"takes no snapshot and gives no backup; put a copy of the file back, or raise the level.", file)
+			"takes no snapshot; put a copy of the file back, or raise the level.", file)
 	}
 	return cluster.Problemf(cluster.HistoryMissing, "%s lacks records and is being repaired.", file)
 }

@@ -35,27 +35,17 @@ func snapshotsOften(config *node.Config) {
 // puts garbage where unwritten blocks may be.
 func losePower(t *testing.T, random *rand.Rand, dir string) {
 	t.Helper()
-	indexes, err := filepath.Glob(filepath.Join(dir, "logs", "*.index"))
-	if err != nil || len(indexes) == 0 {
-		t.Fatalf("no city logs: %v", err)
-	}
-	for _, index := range indexes {
-		data, err := os.ReadFile(index)
-		if err != nil {
-			t.Fatal(err)
-		}
-		durable := 0
-		lines := strings.Split(strings.TrimSpace(string(data)), "\n")
-		if fields := strings.Fields(lines[len(lines)-1]); len(lines) > 1 {
-			if durable, err = strconv.Atoi(fields[2]); err != nil {
-				t.Fatal(err)
-			}
-		}
-		path := strings.TrimSuffix(index, "index") + "log"
+	for _, named := range dems.DefaultCities() {
+		path := filepath.Join(dir, "logs", named.City.String()+".log")
 		records, err := os.ReadFile(path)
+		if errors.Is(err, os.ErrNotExist) { // nothing was rendered yet
+			continue
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		durable := durableBytes(t, path, records)
 		cut := durable + random.IntN(len(records)-durable+1)
 		torn := append(records[:cut:cut], make([]byte, random.IntN(2)*random.IntN(4096))...)
 		if err := os.WriteFile(path, torn, 0o600); err != nil {
@@ -64,14 +54,47 @@ func losePower(t *testing.T, random *rand.Rand, dir string) {
 	}
 }
 
+// durableBytes returns how much of a city log is durable: at level 1 what its index counts, and later
+// its first line.
+func durableBytes(t *testing.T, path string, records []byte) int {
+	t.Helper()
+	index, err := os.ReadFile(strings.TrimSuffix(path, "log") + "index")
+	if err != nil {
+		return bytes.IndexByte(records, '\n') + 1
+	}
+
+	lines := strings.Split(strings.TrimSpace(string(index)), "\n")
+	if len(lines) == 1 {
+		return 0
+	}
+	durable, err := strconv.Atoi(strings.Fields(lines[len(lines)-1])[2])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return durable
+}
+
+// atEachLevel runs a test in virtual time, with clusters that are founded at each level.
+func atEachLevel(t *testing.T, change func(*node.Config), test func(*testing.T, *testcluster.Cluster)) {
+	for level := cluster.Level1; level <= cluster.MaxLevel; level++ {
+		t.Run(fmt.Sprintf("level %d", level), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				test(t, testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+					change(config)
+					config.Level = level
+				}}))
+			})
+		})
+	}
+}
+
 // TestCrashesLoseNothing kills nodes between batches, a minority or all of them, and cuts what was
 // not yet durable. Every acknowledged booking is there afterwards, once, and all city logs are
 // equal.
 func TestCrashesLoseNothing(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	atEachLevel(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
 		random := rand.New(rand.NewPCG(5, 6))
-		c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10_000)))
 		number := 1
@@ -99,7 +122,7 @@ func TestCrashesLoseNothing(t *testing.T) {
 			}
 		}
 		c.WaitEqual()
-		records, err := testcluster.CityLog(t.Context(), c.Node("n1"), dems.City{'M', 'T', 'L'})
+		records, err := c.ReadCityLog(t.Context(), "n1", dems.City{'M', 'T', 'L'})
 		if booked := bytes.Count(records, []byte(`"outcome":"booked"`)); err != nil || booked != number-1 {
 			t.Fatalf("%d bookings in the city log, want %d, %v", booked, number-1, err)
 		}
@@ -113,8 +136,7 @@ func TestCrashesLoseNothing(t *testing.T) {
 // leader's snapshot, and the older records of the city logs from its peers.
 func TestReturningNodeInstallsSnapshot(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Config{Change: snapshotsOften})
+	atEachLevel(t, snapshotsOften, func(t *testing.T, c *testcluster.Cluster) {
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10_000)))
 		c.WaitEqual()

@@ -91,6 +91,7 @@ func (p *child) end(signal syscall.Signal) error {
 type processCluster struct {
 	members
 	environment []string
+	nodeFlags   []string          // besides those that every node needs
 	addresses   map[string]string // where each node listens
 	urls        map[string]string // of the front ends besides fe1
 	disks       bool              // each node has its own disk
@@ -206,6 +207,7 @@ func (c *processCluster) commandOf(name string) []string {
 		}
 		args = []string{"node", "--id", name, "--data-dir", folder, "--listen", address, "--peers", strings.Join(reach, ","),
 			"--pki-dir", c.pki(), "--enable-faults"}
+		args = append(args, c.nodeFlags...)
 	}
 	program := demsd()
 	if other, found := c.programs[name]; found {

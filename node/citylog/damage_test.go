@@ -129,7 +129,7 @@ func TestNobodyHasTheRecords(t *testing.T) {
 
 		logs.Append(state.at(25).records(20, 25))
 		time.Sleep(time.Minute)
-		if gaps := logs.Gaps(); !slices.Equal(gaps, []Gap{{File: "MTL.log", Lasting: true}}) {
+		if gaps := logs.Gaps(); !slices.Equal(gaps, []Gap{{File: "MTL.log", Lasting: true, Lost: true}}) {
 			t.Errorf("gaps %v", gaps)
 		}
 

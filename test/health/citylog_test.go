@@ -21,6 +21,12 @@ func frequentSnapshots(config *node.Config) {
 	config.SnapshotInterval, config.SnapshotThreshold = 200*time.Millisecond, 2
 }
 
+// atLevel1 is for the city logs of level 1, which are replicated data.
+func atLevel1(config *node.Config) {
+	frequentSnapshots(config)
+	config.Level = cluster.Level1
+}
+
 // startWithSnapshots starts nodes that have records which Raft does not replay.
 func (h *harness) startWithSnapshots() {
 	h.start()
@@ -46,7 +52,7 @@ func (h *harness) wantWhole() {
 }
 
 func TestCityLogIsRepairedFromAPeer(t *testing.T) {
-	simulate(t, frequentSnapshots, func(h *harness) {
+	simulate(t, atLevel1, func(h *harness) {
 		h.startWithSnapshots()
 		h.must(os.Truncate(h.cityLog("n1"), 0))
 		h.write(3)
@@ -62,7 +68,7 @@ func TestCityLogIsRepairedFromAPeer(t *testing.T) {
 }
 
 func TestCityLogRotatedOnAllRunningNodesComesBack(t *testing.T) {
-	simulate(t, frequentSnapshots, func(h *harness) {
+	simulate(t, atLevel1, func(h *harness) {
 		h.startWithSnapshots()
 		for _, id := range h.IDs() {
 			path := h.cityLog(id)
@@ -76,7 +82,7 @@ func TestCityLogRotatedOnAllRunningNodesComesBack(t *testing.T) {
 // The way out is that of docs/operating/monitoring.md.
 func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 	const lacking = "healthy history_missing snapshots_failing"
-	simulate(t, frequentSnapshots, func(h *harness) {
+	simulate(t, atLevel1, func(h *harness) {
 		h.startWithSnapshots()
 		copied := h.read(h.cityLog("n2"))
 		h.write(1) // between copying and truncating
@@ -88,8 +94,9 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
 		h.wantShown("n1", "history_missing", "logs/TOR.log")
 		h.wantShown("n2", "snapshots_failing", "snapshot")
-		_, refusal := get(h.handler, "/v1/snapshot")
-		h.wantLine(refusal, "unavailable", "logs/TOR.log")
+		if status, body := get(h.handler, "/v1/snapshot"); status != http.StatusOK || strings.Contains(body, copied) {
+			h.t.Errorf("no backup without the lost log: %d", status)
+		}
 		if status, body := get(h.handler, "/v1/logs/TOR"); status != http.StatusServiceUnavailable {
 			h.t.Errorf("a lost log is served: %d %q", status, body)
 		}
@@ -112,7 +119,7 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 }
 
 func TestCityLogComesBackFromABackup(t *testing.T) {
-	simulate(t, frequentSnapshots, func(h *harness) {
+	simulate(t, atLevel1, func(h *harness) {
 		h.startWithSnapshots()
 		_, backup := get(h.handler, "/v1/snapshot")
 		for _, id := range h.IDs() {

@@ -36,6 +36,7 @@ type harness struct {
 	logs    string // the folder with the log of each server
 	metrics map[cluster.NodeID]*prometheus.Registry
 	writes  uint32
+	shift   time.Duration // of the clock by which commands get their time
 }
 
 // simulate runs body with three nodes that are not started yet.
@@ -93,8 +94,8 @@ func (h *harness) write(records int) {
 		h.writes++
 		ctx, cancel := context.WithTimeout(h.t.Context(), 10*time.Second)
 		_, err := h.core.Do(ctx, dems.Command{
-			Op: dems.AddEvent, Time: time.Now(), By: by, Event: dems.EventKey{Type: dems.Seminar, ID: event},
-			Capacity: h.writes,
+			Op: dems.AddEvent, Time: time.Now().Add(h.shift), By: by, Capacity: h.writes,
+			Event: dems.EventKey{Type: dems.Seminar, ID: event},
 		})
 		cancel()
 		h.must(err)

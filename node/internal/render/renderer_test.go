@@ -1,0 +1,349 @@
+package render
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/node/citylog"
+	"dems/node/internal/history"
+)
+
+var toronto = dems.City{'T', 'O', 'R'}
+
+// past is a history of one city, and the lines that its log should have.
+type past struct {
+	state  cluster.History
+	sealed map[uint64][]byte
+	errors map[uint64]error // of segments
+	reads  int              // of segments
+	lines  [][]byte
+	level1 int // how many lines are from before the raise
+	gaps   []citylog.Gap
+}
+
+func newPast(level1 int) *past {
+	p := &past{sealed: make(map[uint64][]byte), errors: make(map[uint64]error), level1: level1}
+	for number := range level1 {
+		p.lines = append(p.lines, fmt.Appendf(nil, `{"time":"then","seq":%d,"op":"%0150d"}`+"\n", 1+number/2, number))
+	}
+
+	raised := uint64(level1 + 1)
+	p.state = cluster.History{Raised: raised, Version: raised, Open: cluster.Segment{Number: 1}}
+	if level1 > 0 {
+		p.state.Level1 = []cluster.Level1Log{{City: toronto, Records: uint64(level1)}}
+	}
+	return p
+}
+
+// entry adds an entry with some facts.
+func (p *past) entry(facts int) {
+	event, _ := dems.ParseEventID("TORM100530")
+	by, _ := dems.ParseUserID("TORM0001")
+	open := &p.state.Open
+
+	p.state.Version++
+	for place := range facts {
+		fact := cluster.Fact{
+			ID:     dems.Position{Index: p.state.Version, Place: uint32(place)},
+			Result: dems.Result{Sequence: p.state.Version, Code: dems.EventFull},
+			Command: dems.Command{
+				Op: dems.AddEvent, Time: time.UnixMilli(1).UTC(), By: by, Capacity: uint32(len(p.lines) + 1),
+				Event: dems.EventKey{Type: dems.Seminar, ID: event},
+			},
+		}
+		if open.Records == 0 {
+			open.First = fact.ID
+		}
+
+		open.Last, open.Records = fact.ID, open.Records+1
+		p.state.Tail = cluster.AppendFact(p.state.Tail, &fact)
+		p.lines = append(p.lines, cluster.AppendCityRecord(nil, &fact))
+	}
+	open.Cities = []cluster.CityRecords{{City: toronto, Records: open.Records}}
+}
+
+func (p *past) seal() {
+	if open := p.state.Open; open.Records > 0 {
+		p.sealed[open.Number], p.state.Sealed = p.state.Tail, append(p.state.Sealed, open)
+		p.state.Open, p.state.Tail = cluster.Segment{Number: open.Number + 1}, nil
+	}
+}
+
+func (p *past) View() history.View { return history.View{History: p.state} }
+
+func (p *past) Changed() wait.Signal { return nil }
+
+func (p *past) Facts(_ context.Context, of cluster.Segment) ([]byte, error) {
+	p.reads++
+	if err := p.errors[of.Number]; err != nil {
+		return nil, err
+	}
+	return p.sealed[of.Number], nil
+}
+
+func (p *past) Moved() bool { return true }
+
+func (p *past) Gaps() []citylog.Gap { return p.gaps }
+
+func (p *past) Page(_ dems.City, first, end uint64, _ int) (cluster.CityLogPage, error) {
+	if err := p.errors[0]; err != nil && first > 0 {
+		return cluster.CityLogPage{}, err
+	}
+	return cluster.CityLogPage{First: first, Records: bytes.Join(p.lines[first:min(end, first+3)], nil)}, nil
+}
+
+// node is a renderer that can be started again.
+type node struct {
+	*Renderer
+	t    *testing.T
+	path string
+}
+
+func newNode(t *testing.T, p *past, maxBytes int64) *node {
+	dir := t.TempDir()
+	r := New(Config{
+		Dir: filepath.Join(dir, "logs"), Cursor: filepath.Join(dir, "history", "cursor"), MaxBytes: maxBytes,
+		History: p, Level1: p, Cities: func() dems.Cities { return dems.Cities{{City: toronto}} },
+		Ready: func() bool { return true }, Logger: slog.New(slog.DiscardHandler),
+	})
+	return &node{r, t, r.Path(toronto)}
+}
+
+func (n *node) restart() { n.Renderer = New(n.config) }
+
+func (n *node) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *node) catchUp() {
+	n.t.Helper()
+	time.Sleep(retryPause)
+	if !n.round(n.t.Context()) {
+		n.t.Fatal("the round is not complete")
+	}
+}
+
+func read(path string) []byte {
+	data, _ := os.ReadFile(path) // a missing file has no lines
+	return data
+}
+
+func (n *node) want(lines ...[]byte) {
+	n.t.Helper()
+	if got := read(n.path); !bytes.Equal(got, bytes.Join(lines, nil)) {
+		n.t.Fatalf("the log has\n%s\nwant\n%s", got, bytes.Join(lines, nil))
+	}
+}
+
+// grow adds some entries.
+func grow(p *past, random *rand.Rand) {
+	for range 1 + random.IntN(3) {
+		p.entry(1 + random.IntN(12))
+		if random.IntN(3) == 0 {
+			p.seal()
+		}
+	}
+}
+
+func forSeeds(t *testing.T, body func(t *testing.T, random *rand.Rand)) {
+	for seed := range uint64(10) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { body(t, rand.New(rand.NewPCG(seed, 22))) })
+		})
+	}
+}
+
+// What was taken away and what is there are together every record once.
+func TestRotationsAndCrashesLeaveEveryRecordOnce(t *testing.T) {
+	forSeeds(t, func(t *testing.T, random *rand.Rand) {
+		p := newPast(random.IntN(10))
+		n := newNode(t, p, 1<<30)
+
+		var taken []byte
+		for range 40 {
+			cursor, before := read(n.config.Cursor), len(read(n.path))
+			grow(p, random)
+			n.catchUp()
+
+			log := read(n.path)
+			if !bytes.Equal(slices.Concat(taken, log), bytes.Join(p.lines, nil)) {
+				t.Fatalf("taken away\n%s\nleft\n%s", taken, log)
+			}
+
+			switch action := random.IntN(7); {
+			case action < 3:
+				n.must([]func() error{
+					func() error { return os.Rename(n.path, n.path+".1") },
+					func() error { return os.Truncate(n.path, 0) },
+					func() error { return os.RemoveAll(n.config.Dir) },
+				}[action]())
+				taken = append(taken, log...)
+			case action == 3 && before > 0: // killed while writing
+				n.must(os.Truncate(n.path, int64(before+random.IntN(len(log)-before+1))))
+				n.must(os.WriteFile(n.config.Cursor, cursor, 0o600))
+				n.restart()
+			case action == 4 && before > 0: // the power fails, and only the cursor has reached the disk
+				n.must(os.Truncate(n.path, int64(before)))
+				n.restart()
+			case action == 5:
+				n.must(os.WriteFile(n.config.Cursor, cursor[:len(cursor)/2], 0o600))
+				n.restart()
+				n.catchUp()
+			}
+			if random.IntN(2) == 0 {
+				n.restart()
+			}
+		}
+	})
+}
+
+// One node renders entry by entry and one is restarted. Files end within entries.
+func TestFilesAreBoundedAndEqual(t *testing.T) {
+	forSeeds(t, func(t *testing.T, random *rand.Rand) {
+		p, limit := newPast(random.IntN(10)), 6000+random.Int64N(6000)
+		steady, restarted := newNode(t, p, limit), newNode(t, p, limit)
+
+		for range 30 {
+			p.entry(1 + random.IntN(25))
+			if random.IntN(2) == 0 {
+				p.seal()
+			}
+			steady.catchUp()
+			restarted.restart()
+			restarted.catchUp()
+
+			old, log, all := read(steady.path+oldSuffix), read(steady.path), bytes.Join(p.lines, nil)
+			both := slices.Concat(old, log)
+			if !bytes.HasSuffix(all, both) || len(both) > int(limit) || len(both) < min(len(all), int(limit/2)-300) {
+				t.Fatalf("with a limit of %d the files are\n%s\nand\n%s", limit, old, log)
+			}
+
+			restarted.want(log)
+			if !bytes.Equal(read(restarted.path+oldSuffix), old) {
+				t.Fatal("the older files differ")
+			}
+		}
+	})
+}
+
+func TestHistoryThatDoesNotFitIsNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPast(100)
+		p.errors[0] = errors.New("level 1 was read")
+		for range 500 {
+			p.entry(10)
+			p.seal()
+		}
+
+		n := newNode(t, p, 10_000)
+		n.catchUp()
+
+		both := slices.Concat(read(n.path+oldSuffix), read(n.path))
+		if p.reads > 9 || len(both) < 4700 || !bytes.HasSuffix(bytes.Join(p.lines, nil), both) {
+			t.Errorf("%d segments were read for\n%s", p.reads, both)
+		}
+		if shortest := len(p.lines[100]); shortest < minLineBytes {
+			t.Errorf("a line has %d bytes", shortest)
+		}
+	})
+}
+
+func TestLogWaitsForMissingHistoryButNotForLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPast(5)
+		for range 3 {
+			p.entry(1)
+			p.seal()
+		}
+		n := newNode(t, p, 1<<20)
+		expectIncomplete := func(lines ...[]byte) {
+			t.Helper()
+			time.Sleep(retryPause)
+			if n.round(t.Context()) || n.Rendered() != 0 {
+				t.Fatal("the round is complete")
+			}
+			n.want(lines...)
+		}
+
+		p.gaps = []citylog.Gap{{File: "TOR.log", Lasting: true}}
+		expectIncomplete()
+
+		p.gaps, p.errors[0] = nil, errors.New("garbled")
+		expectIncomplete()
+		n.must(os.WriteFile(n.path, p.lines[0], 0o600)) // as a crash in the middle of the copy leaves it
+		n.restart()
+
+		p.errors = map[uint64]error{2: errors.New("no answer")}
+		expectIncomplete(p.lines[:6]...)
+
+		p.errors[2] = history.ErrLost
+		n.catchUp()
+		n.want(slices.Concat(p.lines[:6], p.lines[7:])...)
+
+		p.errors, p.gaps = nil, []citylog.Gap{{File: "TOR.log", Lasting: true, Lost: true}}
+		n = newNode(t, p, 1<<20)
+		n.catchUp()
+		n.want(p.lines[5:]...)
+	})
+}
+
+func TestForeignContentHoldsNothingUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPast(0)
+		n := newNode(t, p, 1<<20)
+		p.entry(2)
+		n.catchUp()
+
+		// Somebody cuts the file within a line.
+		n.must(os.Truncate(n.path, 10))
+		p.entry(1)
+		n.catchUp()
+		n.want(p.lines[0][:10], []byte("\n"), p.lines[2])
+
+		// The file of another cluster, which is further.
+		foreign := []byte(`{"time":"x","seq":9999,"op":"addEvent"}` + "\na note\n")
+		n.must(os.WriteFile(n.path, foreign, 0o600))
+		n.restart()
+		p.entry(1)
+		n.catchUp()
+		n.want(foreign, p.lines[3])
+
+		// The name cannot be written for a while.
+		n.must(errors.Join(os.Remove(n.path), os.Mkdir(n.path, 0o700)))
+		p.entry(2)
+		if n.round(t.Context()) {
+			t.Fatal("the round is complete")
+		}
+		n.must(os.Remove(n.path))
+		n.catchUp()
+		n.want(p.lines[4:]...)
+	})
+}
+
+func FuzzParseEnding(f *testing.F) {
+	f.Add(append(bytes.Join(newPast(3).lines, nil), "torn"...))
+
+	f.Fuzz(func(t *testing.T, data []byte) {
+		found := parseEnding(data)
+		whole, rest := data[:found.size], data[found.size:]
+		if found.lines > bytes.Count(whole, []byte{'\n'}) || bytes.Contains(rest, []byte{'\n'}) {
+			t.Fatalf("%+v", found)
+		}
+	})
+}

@@ -1,0 +1,381 @@
+package health_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+)
+
+var toronto = dems.City{'T', 'O', 'R'}
+
+// seal adds a record that is a day later than those before, which seals their segment.
+func (h *harness) seal() {
+	h.t.Helper()
+	h.shift += cluster.SegmentSpan
+	h.write(1)
+}
+
+// startWithSegments starts nodes with three sealed segments, which Raft does not replay.
+func (h *harness) startWithSegments() {
+	h.t.Helper()
+	h.shift = -10 * cluster.SegmentSpan // nodes refuse commands from the future
+	h.start()
+	for range 3 {
+		h.write(3)
+		h.seal()
+	}
+
+	h.write(3)
+	time.Sleep(time.Second)
+	if files := h.segments("n1"); len(files) != 3 {
+		h.t.Fatalf("the segments are %v", files)
+	}
+}
+
+func (h *harness) segments(id cluster.NodeID) []string {
+	paths, err := filepath.Glob(filepath.Join(h.Dir(id), "history", "*.zst"))
+	h.must(err)
+	return paths
+}
+
+func (h *harness) level1(id cluster.NodeID) string {
+	return filepath.Join(h.Dir(id), "history", "level1", "TOR.log")
+}
+
+// packed returns the content of all segments of a node.
+func (h *harness) packed(id cluster.NodeID) (all []string) {
+	for _, path := range h.segments(id) {
+		data, _ := os.ReadFile(path) // it may have been trimmed just now
+		all = append(all, string(data))
+	}
+	return all
+}
+
+func (h *harness) awaitSegments(id cluster.NodeID, want []string) {
+	h.t.Helper()
+	h.Eventually("the segments of "+string(id), func(context.Context) error {
+		if got := h.packed(id); !slices.Equal(got, want) {
+			time.Sleep(100 * time.Millisecond)
+			return fmt.Errorf("it has %v", h.segments(id))
+		}
+		return nil
+	})
+}
+
+func (h *harness) change(change cluster.Change) {
+	h.t.Helper()
+	changed, err := h.core.Change(h.t.Context(), change)
+	if err != nil || changed.Code != dems.OK {
+		h.t.Fatalf("%+v, %v", changed, err)
+	}
+}
+
+func (h *harness) trim() {
+	h.t.Helper()
+	h.change(cluster.Change{Kind: cluster.TrimHistory, Before: time.Now().Add(h.shift + time.Millisecond)})
+}
+
+// replace has a node replaced, and waits until it votes.
+func (h *harness) replace(id cluster.NodeID) {
+	h.t.Helper()
+	before := h.Status(id).Incarnation
+	h.must(h.core.Replace(h.t.Context(), id))
+
+	h.Eventually("the next incarnation votes", func(ctx context.Context) error {
+		status, _ := h.Node("n1").Status(ctx)
+		for _, member := range status.Members {
+			if member.ID == id && member.Incarnation > before && member.Suffrage == cluster.Voter {
+				return nil
+			}
+		}
+		return fmt.Errorf("%+v", status.Members)
+	})
+}
+
+// wantSnapshots checks that all nodes take a snapshot.
+func (h *harness) wantSnapshots() {
+	h.t.Helper()
+	pattern := filepath.Join(filepath.Dir(h.Dir("n1")), "n?", "snapshots", "*")
+	before, _ := filepath.Glob(pattern)
+	h.write(3)
+	time.Sleep(time.Second)
+
+	after, _ := filepath.Glob(pattern)
+	after = slices.DeleteFunc(after, func(path string) bool { return slices.Contains(before, path) })
+	for _, id := range h.IDs() {
+		h.wantLine(strings.Join(after, "\n"), h.Dir(id))
+	}
+}
+
+func shortLog(config *node.Config) {
+	frequentSnapshots(config)
+	config.TrailingLogs = 1
+}
+
+func shortLogAtLevel1(config *node.Config) {
+	shortLog(config)
+	config.Level = cluster.Level1
+}
+
+func TestDamagedSegmentsAreRepaired(t *testing.T) {
+	simulate(t, shortLog, func(h *harness) {
+		h.startWithSegments()
+		want, files := h.packed("n1"), h.segments("n2")
+
+		// The first peer that n2 asks has a damaged copy, too.
+		h.must(os.WriteFile(h.segments("n1")[0], []byte(want[1]), 0o600))
+		h.must(errors.Join(os.Remove(files[0]), os.Truncate(files[1], 10)))
+
+		// A bit flips, and neither size nor time show it.
+		info, err := os.Stat(files[2])
+		flipped := []byte(want[2])
+		flipped[len(flipped)/2] ^= 1
+		h.must(errors.Join(err, os.WriteFile(files[2], flipped, 0o600)))
+		h.must(os.Chtimes(files[2], info.ModTime(), info.ModTime()))
+
+		h.awaitSegments("n1", want)
+		h.awaitSegments("n2", want)
+		h.wantLine(h.read(h.logs, "n2"), "level=ERROR", "damaged", files[2])
+		h.wantMetric("n2", "dems_node_history_fetched_segments_total 3")
+
+		h.StopNode("n3")
+		h.must(os.RemoveAll(filepath.Join(h.Dir("n3"), "history")))
+		h.StartNode("n3")
+		h.awaitSegments("n3", want)
+		h.write(1)
+		h.wantWhole()
+	})
+}
+
+func TestCrashLosesNoSegment(t *testing.T) {
+	simulate(t, nil, func(h *harness) {
+		h.startWithSegments()
+		want := h.packed("n1")
+
+		for _, id := range h.IDs() {
+			h.KillNode(id)
+			files := h.segments(id)
+			h.must(errors.Join(os.Remove(files[2]), os.Rename(files[1], files[1]+".tmp"), os.Truncate(files[0], 0)))
+		}
+		for _, id := range h.IDs() {
+			h.StartNode(id)
+		}
+
+		for _, id := range h.IDs() {
+			h.awaitSegments(id, want)
+		}
+		h.write(1)
+		h.wantWhole()
+	})
+}
+
+func TestReplacedNodeVotesBeforeItHasTheHistory(t *testing.T) {
+	simulate(t, shortLog, func(h *harness) {
+		h.startWithSegments()
+		want := h.packed("n1")
+
+		// Only n2 has the segments, and it sends wrong ones.
+		h.must(h.Node("n2").Inject(h.t.Context(), cluster.Fault{Kind: cluster.WrongResults}))
+		h.must(os.Remove(h.segments("n1")[0]))
+		h.replace("n3")
+		h.awaitStates("healthy history_missing, healthy, healthy history_missing")
+		h.wantShown("n3", "history_missing", "history/0000000001-")
+		h.wantMetric("n3", "dems_node_history_missing_segments 1")
+		if gaps := h.Status("n3").Gaps; !slices.Equal(gaps, cluster.SegmentGaps([]uint64{1})) {
+			h.t.Errorf("the gaps are %q", gaps)
+		}
+
+		h.must(h.Node("n2").Inject(h.t.Context(), cluster.Fault{Kind: cluster.NoFault}))
+		h.awaitSegments("n3", want)
+		h.awaitSegments("n1", want)
+		h.wantWhole()
+	})
+}
+
+func TestSegmentLostEverywhere(t *testing.T) {
+	const lost = "healthy history_lost"
+	simulate(t, shortLog, func(h *harness) {
+		h.startWithSegments()
+		want, path := h.packed("n1"), h.segments("n1")[0]
+		lose := func() {
+			for _, id := range h.IDs() {
+				h.must(os.Remove(h.segments(id)[0]))
+			}
+			h.awaitStates(lost + ", " + lost + ", " + lost)
+		}
+
+		lose()
+		h.wantShown("n2", "history_lost", filepath.Base(path))
+		h.wantSnapshots()
+
+		h.must(os.WriteFile(path, []byte(want[0]), 0o600))
+		h.awaitSegments("n3", want)
+		h.wantWhole()
+
+		// A replaced node's log has what is left.
+		lose()
+		h.replace("n3")
+		h.awaitStates(lost + ", " + lost + ", " + lost)
+		if got, all := h.read(h.cityLog("n3")), h.read(h.cityLog("n1")); !strings.HasSuffix(all, got) ||
+			strings.Count(got, "\n") != int(h.writes)-4 {
+			h.t.Errorf("n3 has\n%s\nof\n%s", got, all)
+		}
+
+		h.trim()
+		h.awaitStates(allHealthy)
+	})
+}
+
+func TestTrimDeletesSegmentsAndLeavesTheCityLogs(t *testing.T) {
+	simulate(t, nil, func(h *harness) {
+		h.startWithSegments()
+		kept := h.packed("n1")[2:]
+
+		h.StopNode("n3")
+		thirdDay := time.Now().Add(h.shift - cluster.SegmentSpan - time.Hour)
+		h.change(cluster.Change{Kind: cluster.TrimHistory, Before: thirdDay})
+		h.awaitSegments("n1", kept)
+		h.awaitSegments("n2", kept)
+
+		h.write(2) // n3 learns of these records together with their trim
+		h.trim()
+		h.StartNode("n3")
+		for _, id := range h.IDs() {
+			h.awaitSegments(id, nil)
+		}
+
+		// The replay seals them again.
+		h.KillNode("n2")
+		h.StartNode("n2")
+		h.write(1)
+		h.wantWhole()
+		h.awaitSegments("n2", nil)
+	})
+}
+
+func TestCityLogsMayBeRotated(t *testing.T) {
+	simulate(t, shortLog, func(h *harness) {
+		h.startWithSegments()
+		for _, rotate := range []func(path string) error{
+			func(path string) error { return os.Rename(path, path+".1") },
+			func(path string) error { return os.Truncate(path, 0) },
+			func(path string) error { return os.RemoveAll(filepath.Dir(path)) },
+		} {
+			for _, id := range h.IDs() {
+				h.must(rotate(h.cityLog(id)))
+			}
+			h.KillNode("n2")
+			h.StartNode("n2")
+			h.wantSnapshots()
+
+			h.awaitStates(allHealthy)
+			for _, id := range h.IDs() {
+				if log := h.read(h.cityLog(id)); strings.Count(log, "\n") != 3 || log != h.read(h.cityLog("n1")) {
+					h.t.Fatalf("%s has\n%s", id, log)
+				}
+			}
+		}
+
+		h.replace("n3")
+		h.awaitStates(allHealthy)
+		time.Sleep(time.Second)
+		if log := h.read(h.cityLog("n3")); strings.Count(log, "\n") != int(h.writes) {
+			h.t.Errorf("after %d writes the replaced node has\n%s", h.writes, log)
+		}
+	})
+}
+
+func TestLevel1RecordsMoveAtTheRaise(t *testing.T) {
+	simulate(t, shortLogAtLevel1, func(h *harness) {
+		h.startWithSnapshots()
+		before := h.read(h.cityLog("n1"))
+
+		h.change(cluster.Change{Kind: cluster.Raise})
+		h.KillNode("n2")
+		h.write(5)
+		h.StartNode("n2")
+		h.wantWhole()
+
+		h.replace("n3")
+		h.must(os.Truncate(h.level1("n2"), 100))
+		h.wantWhole()
+
+		for _, id := range h.IDs() {
+			page, err := h.Node(id).CityLog(h.t.Context(), toronto, 0, 1<<20)
+			if err != nil || !bytes.Equal(page.Records, []byte(before)) || h.read(h.level1(id)) != before {
+				h.t.Errorf("%s serves %q, %v", id, page.Records, err)
+			}
+		}
+		h.wantLine(h.read(h.cityLog("n3"))[:len(before)], `"capacity":11`)
+
+		h.trim()
+		h.wantWhole()
+		for _, id := range h.IDs() {
+			if _, err := os.Stat(h.level1(id)); !errors.Is(err, os.ErrNotExist) {
+				h.t.Errorf("%s keeps trimmed records: %v", id, err)
+			}
+		}
+	})
+}
+
+func TestRaiseIsLearnedFromASnapshot(t *testing.T) {
+	simulate(t, shortLogAtLevel1, func(h *harness) {
+		h.startWithSnapshots()
+
+		// The raise needs every node's answer, so n3 gets the folder that it had earlier.
+		h.StopNode("n3")
+		earlier := filepath.Join(h.t.TempDir(), "n3")
+		h.must(os.CopyFS(earlier, os.DirFS(h.Dir("n3"))))
+		h.StartNode("n3")
+		h.awaitStates(allHealthy)
+
+		h.write(3)
+		h.change(cluster.Change{Kind: cluster.Raise})
+		h.StopNode("n3")
+		h.must(errors.Join(os.RemoveAll(h.Dir("n3")), os.Rename(earlier, h.Dir("n3"))))
+		h.write(5)
+		time.Sleep(time.Second)
+
+		h.must(h.core.Transfer(h.t.Context(), "n2")) // n1 remembers how far n3 was
+		h.StartNode("n3")
+		h.wantWhole()
+		h.wantLine(h.read(h.logs, "n3"), "installed a snapshot")
+		if got := h.read(h.level1("n3")); got != h.read(h.level1("n1")) {
+			h.t.Errorf("n3 has\n%s", got)
+		}
+	})
+}
+
+func TestRaiseWithoutLevel1Records(t *testing.T) {
+	const lacking, lost = "healthy history_missing snapshots_failing", "healthy history_lost"
+	simulate(t, atLevel1, func(h *harness) {
+		h.startWithSnapshots()
+		for _, id := range h.IDs() {
+			h.must(os.Truncate(h.cityLog(id), 0))
+		}
+		h.write(5)
+		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
+
+		h.change(cluster.Change{Kind: cluster.Raise})
+		h.awaitStates(lost + ", " + lost + ", " + lost)
+		h.wantShown("n1", "history_lost", "history/level1/TOR.log")
+		h.wantSnapshots()
+		if log := h.read(h.cityLog("n2")); strings.Count(log, "\n") != 3 {
+			h.t.Errorf("n2 has\n%s", log)
+		}
+
+		h.trim()
+		h.awaitStates(allHealthy)
+	})
+}
