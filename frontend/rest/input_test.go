@@ -76,6 +76,9 @@ func badAddresses(name string, valid call) (bad []badCall) {
 	return bad
 }
 
+// acceptedByChanges are the queries of badQueries that mean something to /v1/changes. A plus is a space.
+var acceptedByChanges = []string{"after=1.5", "wait=1.5", "wait=+1", "last=+1", "limit=+1"}
+
 func badQueries(name string, r *route, valid call) (bad []badCall) {
 	path, _, _ := strings.Cut(valid.target, "?")
 	queries := []string{"surprise=1", "surprise", "=", "%zz=1", "surprise=%", "a=1;b=2", "%00", "eventID=TORM100519", "name[]=go_goroutines"}
@@ -101,8 +104,13 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 			want = dems.InvalidUserID
 		}
 		values := values
-		if parameter == "q" { // nearly any text is one
+		switch {
+		case parameter == "q": // nearly any text is one
 			values = []string{"%FF", "a%00", "a%0Ab", strings.Repeat("9", 201)}
+		case name == "getChanges":
+			values = slices.DeleteFunc(slices.Clone(values), func(value string) bool {
+				return slices.Contains(acceptedByChanges, parameter+"="+value)
+			})
 		}
 		for _, value := range values {
 			isFlag := parameter == "available" || parameter == "history"
@@ -413,7 +421,7 @@ func TestCitiesUnknown(t *testing.T) {
 		for name, c := range validCalls {
 			fake := &restFake{unknown: true}
 			response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
-			needs := c.user != "" || name == "getCityLog" || name == "browseEvents"
+			needs := c.user != "" || slices.Contains([]string{"getCityLog", "browseEvents", "getChanges", "export"}, name)
 			if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
 				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())
 			}
