@@ -45,19 +45,27 @@ func (c *historyCopy) run(ctx context.Context, kept cluster.History) error {
 	}
 
 	for _, sealed := range kept.Sealed {
-		var packed []byte
-		err := c.obtain(ctx, cluster.SegmentGaps([]uint64{sealed.Number})[0], func() (err error) {
-			packed, err = c.state.segments.Packed(ctx, sealed)
-			return sourceError(err)
-		})
-		if err == nil {
-			err = c.to.Segment(sealed.Number, packed)
-		}
-		if err != nil {
+		if err := c.copySegment(ctx, sealed); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *historyCopy) copySegment(ctx context.Context, sealed cluster.Segment) error {
+	if present := c.state.segments.View(); sealed.Number < present.FirstKept() {
+		return nil // a trim has overtaken the backup
+	}
+
+	var packed []byte
+	err := c.obtain(ctx, cluster.SegmentGaps([]uint64{sealed.Number})[0], func() (err error) {
+		packed, err = c.state.segments.Packed(ctx, sealed)
+		return sourceError(err)
+	})
+	if err != nil {
+		return err
+	}
+	return c.to.Segment(sealed.Number, packed)
 }
 
 func sourceError(err error) error {

@@ -38,11 +38,11 @@ func save(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex u
 	return saved, data.Bytes()
 }
 
-// TestAllNodesGiveTheSameBackup takes a backup of the same state from every node.
+// TestAllNodesGiveTheSameBackup takes a backup of the same state of level 1 from every node.
 func TestAllNodesGiveTheSameBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Config{})
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Level = cluster.Level1 }})
 		c.OpenSession(session)
 		for number := range 20 {
 			c.Propose(batch(number+1, append(bookings(number, 50), addEvent("MTL", 400), addEvent("TOR", 7))...))
@@ -62,7 +62,7 @@ func TestAllNodesGiveTheSameBackup(t *testing.T) {
 		})
 		for _, id := range c.IDs() {
 			head, _, err := backup.Verify(bytes.NewReader(taken[id]))
-			if err != nil || head.ID != first || head.Logs[0].Records == 0 {
+			if err != nil || head.ID != first || head.Logs[0].Records == 0 || head.Parts {
 				t.Fatalf("%s: %+v, not %v: %v", id, head, first, err)
 			}
 			if !bytes.Equal(taken[id], taken["n1"]) {

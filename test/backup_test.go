@@ -231,3 +231,43 @@ func TestBackupOfAWrongNode(t *testing.T) {
 		t.Errorf("%v", event)
 	}
 }
+
+// TestBackupOfLostHistory follows an operator whose only node has lost its first segment.
+func TestBackupOfLostHistory(t *testing.T) {
+	t.Parallel()
+	old := startDevOf(t, 1, t.TempDir())
+	old.demsctl("bench", "--batch", "--operations", "9000", "--events", "5", "--warmup", "0s")
+
+	var segments []string
+	eventually(t, readyDeadline, "a sealed segment", func() error {
+		segments, _ = filepath.Glob(filepath.Join(old.dataDir, "n1", "history", "*.zst"))
+		if len(segments) == 0 {
+			return os.ErrNotExist
+		}
+		return nil
+	})
+	mustSucceed(t, os.Remove(segments[0]))
+
+	saved := filepath.Join(t.TempDir(), "tonight.backup")
+	got := old.try("snapshot", "save", saved)
+	if got.status != 0 || !strings.Contains(got.stderr, "warning: the backup is without 1 of") {
+		t.Fatal(got)
+	}
+	if got := old.try("snapshot", "save", "--no-history", saved+".small"); got.status != 0 || got.stderr != "" {
+		t.Error(got)
+	}
+	if got := old.try("history", "trim", "--before", "now", "--yes"); !strings.HasPrefix(got.stdout, "Trimmed") {
+		t.Error(got)
+	}
+	old.saveBackup(saved + ".trimmed") // without a warning
+
+	folder := filepath.Join(t.TempDir(), "dev")
+	got = runProgram(t, demsd(), "restore", "--from", saved, "--data-dir", filepath.Join(folder, "n1"))
+	if got.status != 0 || !strings.Contains(got.stdout, "the history of the restored cluster begins after position") {
+		t.Fatal(got)
+	}
+
+	restored := startDevOf(t, 1, folder)
+	expectRefusal(t, restored.try("changes", "--after", "0"), 1, "history_gone")
+	restored.demsctl("log", "MTL")
+}

@@ -156,6 +156,17 @@ func (s *site) expectBeginning(promised *backup.Coverage, segments uint64) {
 	if !got.IsWhole() || got.Segments != segments || got.After != promised.After || !got.Oldest.Equal(promised.Oldest) {
 		s.t.Errorf("%+v, restored from %+v", got, promised)
 	}
+
+	before := dems.Position{Index: promised.After.Index - 1}
+	query := frontend.ChangesQuery{Start: frontend.StartAfter, After: before, Limit: 1000}
+	if _, err := s.core.Changes(s.t.Context(), query); dems.CodeOf(err) != dems.HistoryGone {
+		s.t.Errorf("the changes after %s: %v", before, err)
+	}
+
+	query.After = promised.After
+	if page, err := s.core.Changes(s.t.Context(), query); err != nil || page.Count < 45 {
+		s.t.Errorf("%d changes after %s: %v", page.Count, query.After, err)
+	}
 }
 
 // openBoxOffice makes a full event with details, a hold and a waiting list. It returns a check of them.
@@ -458,6 +469,28 @@ func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
 		s.awaitProblems()
 		if isKept() && isKept() {
 			s.t.Error("the former data is still kept")
+		}
+	})
+}
+
+func TestTrimOvertakesABackup(t *testing.T) {
+	run(t, 1, ahead, func(s *site) {
+		s.age(3)
+
+		var saved []byte
+		var trimmed time.Time
+		s.must(s.Node("n1").Backup(s.t.Context(), 0, func(part cluster.BackupPart) error {
+			if saved = append(saved, part.Data...); len(saved) > 0 && trimmed.IsZero() {
+				s.change(cluster.Change{Kind: cluster.TrimHistory, Before: day(1).Add(time.Hour)})
+				time.Sleep(time.Second) // the files are deleted
+				trimmed = time.Now()
+			}
+			return nil
+		}))
+
+		got := s.inspect(saved).Coverage
+		if got.KeepFrom != 3 || got.Segments != 1 || time.Since(trimmed) > 0 {
+			s.t.Errorf("after %v: %+v", time.Since(trimmed), got)
 		}
 	})
 }
