@@ -7,7 +7,7 @@ import (
 
 // Change is one successful operation, or something that time did, with all its consequences. To follow
 // the state, apply the operation, then Affected, then Effects. Its lists are shared, so they must not
-// be changed.
+// be changed. Its JSON is not that of its fields: read it with ParseChange of package client.
 type Change struct {
 	ID Position
 	// Command is the operation. A cancellation has its event's type, and addEvent the capacity that it

@@ -1,7 +1,6 @@
 package dems
 
 import (
-	"encoding/json"
 	"strconv"
 	"time"
 )
@@ -123,111 +122,5 @@ func appendKey(dst []byte, key string) []byte {
 	return append(dst, '"')
 }
 
-// MarshalJSON returns the change as the feed shows it.
+// MarshalJSON returns the change as the feed shows it. ParseChange of package client is the inverse.
 func (c Change) MarshalJSON() ([]byte, error) { return c.AppendJSON(nil, nil), nil }
-
-// changeBody is a change in JSON, without the details of addEvent.
-type changeBody struct {
-	ID          Position       `json:"id"`
-	Time        time.Time      `json:"time"`
-	Op          string         `json:"op"`
-	By          UserID         `json:"by"`
-	Key         string         `json:"key"`
-	Customer    UserID         `json:"customerID"`
-	EventID     EventID        `json:"eventID"`
-	EventType   EventType      `json:"eventType"`
-	NewID       EventID        `json:"newEventID"`
-	NewType     EventType      `json:"newEventType"`
-	OldID       EventID        `json:"oldEventID"`
-	OldType     EventType      `json:"oldEventType"`
-	Capacity    uint32         `json:"capacity"`
-	Bookings    BookingPolicy  `json:"bookings"`
-	Seconds     uint32         `json:"seconds"`
-	IfMatch     string         `json:"ifMatch"`
-	IfNoneMatch string         `json:"ifNoneMatch"`
-	Outcome     Outcome        `json:"outcome"`
-	Revision    uint64         `json:"revision"`
-	Position    uint32         `json:"position"`
-	Expires     time.Time      `json:"expires"`
-	Affected    []AffectedBody `json:"affected"`
-	Effects     []EffectBody   `json:"effects"`
-}
-
-// UnmarshalJSON is the inverse of MarshalJSON. It ignores members that it does not know.
-func (c *Change) UnmarshalJSON(data []byte) error {
-	var body changeBody
-	if err := json.Unmarshal(data, &body); err != nil {
-		return err
-	}
-
-	change := body.change()
-	if timed := Timed(body.Op); timed == ExpireHold || timed == CloseSales {
-		change.Timed = timed
-	} else if err := change.Op.UnmarshalText([]byte(body.Op)); err != nil {
-		return err
-	}
-	if !change.If.parseMatch(body.IfMatch) || !change.If.parseNoneMatch(body.IfNoneMatch) {
-		return newError(MalformedRequest, "The precondition of a change cannot be read.")
-	}
-
-	if change.Op == AddEvent {
-		patch, err := unmarshalPatch(data)
-		if err != nil {
-			return err
-		}
-		change.Patch = patch
-	}
-
-	*c = change
-	return nil
-}
-
-// change returns the members that need no parsing.
-func (b *changeBody) change() Change {
-	c := Change{
-		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
-		Command: Command{
-			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
-			Seconds: b.Seconds, Event: EventKey{b.EventType, b.EventID}, OldEvent: EventKey{b.OldType, b.OldID},
-		},
-	}
-	if b.NewType != 0 {
-		c.Event = EventKey{b.NewType, b.NewID}
-	}
-
-	for _, a := range b.Affected {
-		affected := Affected{Customer: a.Customer, Outcome: a.Outcome}
-		if a.Outcome == Rebooked {
-			affected.Event = EventKey{c.Event.Type, a.ID}
-		}
-		c.Affected = append(c.Affected, affected)
-	}
-	for _, e := range b.Effects {
-		c.Effects = append(c.Effects, SeatEffect{
-			Customer: e.Customer, Event: EventKey{e.Type, e.ID}, Outcome: e.Outcome, Reason: e.Reason,
-			Expires: e.Expires,
-		})
-	}
-	return c
-}
-
-// unmarshalPatch returns the details that an object names, null ones included, or nil if it names none.
-func unmarshalPatch(data []byte) (*Patch, error) {
-	var details Details
-	if err := json.Unmarshal(data, &details); err != nil {
-		return nil, err
-	}
-
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(data, &members); err != nil {
-		return nil, err
-	}
-
-	var named []Parameter
-	for p := range DetailParameters.All() {
-		if _, found := members[p.String()]; found {
-			named = append(named, p)
-		}
-	}
-	return NewPatch(details, named...), nil
-}

@@ -2,7 +2,6 @@ package dems_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dems"
+	"dems/client"
 	"dems/test/draw"
 )
 
@@ -58,8 +58,8 @@ var exampleChanges = map[string]string{
 }
 
 func exampleChange(t *testing.T, name string) *dems.Change {
-	var change dems.Change
-	if err := json.Unmarshal([]byte(exampleChanges[name]), &change); err != nil {
+	change, err := client.ParseChange([]byte(exampleChanges[name]))
+	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
 	return &change
@@ -143,9 +143,9 @@ func TestExportLinesAreReadBack(t *testing.T) {
 
 		event := dems.ExportLine{Kind: dems.ExportEvent, Event: draw.EventView(t)}
 		for _, line := range []dems.ExportLine{event, booking, hold, wait} {
-			var again dems.ExportLine
 			text := line.AppendJSON(nil)
-			if err := json.Unmarshal(text, &again); err != nil || !reflect.DeepEqual(again, line) {
+			again, err := client.ParseExportLine(text)
+			if err != nil || !reflect.DeepEqual(again, line) {
 				t.Fatalf("%s is read as %+v, %v", text, again, err)
 			}
 		}

@@ -1,9 +1,6 @@
 package dems
 
-import (
-	"encoding/json"
-	"time"
-)
+import "time"
 
 // ExportKind says what a line of an export describes.
 type ExportKind string
@@ -78,32 +75,5 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	return appendNumberMember(dst, "revision", e.Revision)
 }
 
-// MarshalJSON returns the line as an export has it.
+// MarshalJSON returns the line as an export has it. ParseExportLine of package client is the inverse.
 func (l ExportLine) MarshalJSON() ([]byte, error) { return l.AppendJSON(nil), nil }
-
-// UnmarshalJSON is the inverse of MarshalJSON. It ignores members that it does not know.
-func (l *ExportLine) UnmarshalJSON(data []byte) error {
-	var body struct {
-		EventBody
-		Kind     ExportKind `json:"kind"`
-		Customer UserID     `json:"customerID"`
-		Expires  time.Time  `json:"expires"`
-		Offer    bool       `json:"offer"`
-		Position uint32     `json:"position"`
-	}
-	if err := json.Unmarshal(data, &body); err != nil {
-		return err
-	}
-
-	*l = ExportLine{
-		Kind: body.Kind, Customer: body.Customer, Expires: body.Expires, Offer: body.Offer, Position: body.Position,
-		Event: EventView{
-			Key: body.Key(), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held, Waiting: body.Waiting,
-			Revision: body.Revision,
-		},
-	}
-	if body.Details != (Details{}) {
-		l.Event.Details = new(body.Details)
-	}
-	return nil
-}

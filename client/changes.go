@@ -14,8 +14,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"dems"
 	"dems/internal/wait"
 )
@@ -236,8 +234,8 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 // decode reads the changes of a page, and checks that none repeats or lies beyond the page's position.
 func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 	for line := range bytes.Lines(body) {
-		var change dems.Change
-		if err := json.Unmarshal(line, &change); err != nil {
+		change, err := ParseChange(line)
+		if err != nil {
 			return err
 		}
 		if after != nil && change.ID.Compare(*after) <= 0 {

@@ -8,8 +8,6 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/go-json-experiment/json"
-
 	"dems"
 )
 
@@ -85,8 +83,8 @@ func (e *exporting) read(body *bufio.Reader) error {
 			return err
 		}
 
-		var line dems.ExportLine
-		if err := json.Unmarshal(text, &line); err != nil {
+		line, err := ParseExportLine(text)
+		if err != nil {
 			return err
 		}
 

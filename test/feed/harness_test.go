@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +16,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/client"
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
@@ -167,11 +167,11 @@ func (f *front) refused(status int, code dems.Code, token, target string) {
 	}
 }
 
-func linesOf[T any](t testing.TB, body []byte) (values []T) {
+func linesOf[T any](t testing.TB, body []byte, parse func([]byte) (T, error)) (values []T) {
 	t.Helper()
 	for line := range bytes.Lines(body) {
-		var value T
-		if err := json.Unmarshal(line, &value); err != nil {
+		value, err := parse(line)
+		if err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
 		values = append(values, value)
@@ -199,7 +199,7 @@ func (f *front) pages(token, after, query string) (lines []byte, end string) {
 func (f *front) changes(token, query string) []dems.Change {
 	f.t.Helper()
 	_, body := f.get(http.StatusOK, token, "/v1/changes?"+query)
-	return linesOf[dems.Change](f.t, body)
+	return linesOf(f.t, body, client.ParseChange)
 }
 
 // stream reads server-sent events.

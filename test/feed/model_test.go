@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/client"
 	"dems/cluster"
 )
 
@@ -215,7 +216,7 @@ func followThrough(s *site, seed uint64, fail func(*site)) {
 	succeeded := stop()
 	time.Sleep(7 * time.Second) // holds and offers expire
 	lines, _ := s.pages(auditor, position, "")
-	changes := linesOf[dems.Change](s.t, append(followed, lines...))
+	changes := linesOf(s.t, append(followed, lines...), client.ParseChange)
 	_, state := s.get(http.StatusOK, auditor, "/v1/export")
 
 	rebuilt, requested := model{}, 0
@@ -231,10 +232,10 @@ func followThrough(s *site, seed uint64, fail func(*site)) {
 
 	for position, export := range exports {
 		continued := model{}
-		continued.load(linesOf[dems.ExportLine](s.t, export))
+		continued.load(linesOf(s.t, export, client.ParseExportLine))
 
 		lines, _ := fronts[1].pages(auditor, position, "&limit=10000")
-		for _, change := range linesOf[dems.Change](s.t, lines) {
+		for _, change := range linesOf(s.t, lines, client.ParseChange) {
 			continued.apply(&change)
 		}
 		if got := continued.export(); !bytes.Equal(got, state) {
