@@ -95,7 +95,7 @@ func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results
 		cluster.ResultFields(results, result)
 		return
 	}
-	name, fingerprint := nameOfKey(command.By, command.Key), fingerprintOf(command)
+	name, fingerprint := nameOfKey(command.By, command.Key), m.fingerprintOf(command)
 	stored, found := m.keys.find(m.keyOwner(command.By), name)
 	if found {
 		m.replay(stored, fingerprint, result)

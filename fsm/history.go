@@ -49,7 +49,7 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 
 	before := len(h.Tail)
 	f.ID.Index, f.Effects = m.index, m.effects
-	c := cluster.NewWriter(h.Tail)
+	c := m.writerOf(h.Tail)
 	cluster.FactFields(c, f)
 	h.Tail, m.effects = c.Data(), m.effects[:0]
 

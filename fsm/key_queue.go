@@ -65,8 +65,11 @@ type keyChunk struct {
 	records []byte // never empty
 }
 
-// keyChunkBytes is the size of the largest chunks, unless one record is larger.
-const keyChunkBytes = 64 << 10
+// The sizes of a queue's first chunk and of its largest, unless one record is larger.
+const (
+	firstKeyChunkBytes = 128
+	keyChunkBytes      = 64 << 10
+)
 
 // find returns the record with a name. The receiver may be nil.
 func (q *keyQueue) find(name keyName) (keyRecord, bool) {
@@ -103,7 +106,7 @@ func (q *keyQueue) push(record []byte) {
 
 	place := last.place + uint32(len(last.records))
 	if len(record) > cap(last.records)-len(last.records) {
-		size := max(len(record), min(keyChunkBytes, q.bytes/2))
+		size := max(len(record), min(keyChunkBytes, firstKeyChunkBytes+q.bytes/2))
 		q.chunks = append(q.chunks, keyChunk{place: place, records: slices.Grow([]byte(nil), size)})
 	}
 

@@ -28,13 +28,14 @@ func nameOfKey(user dems.UserID, key string) keyName {
 
 // fingerprintOf returns the hash of a command without its time and key. It detects a key that is
 // used for another request.
-func fingerprintOf(command *dems.Command) uint64 {
+func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 	request := *command
 	request.Time, request.Key = time.Time{}, ""
-	var buffer [64]byte
-	c := cluster.NewWriter(buffer[:0])
+
+	c := m.writerOf(m.encoded[:0])
 	cluster.CommandFields(c, &request)
-	return xxh3.HashSeed(c.Data(), keySeed)
+	m.encoded = c.Data()
+	return xxh3.HashSeed(m.encoded, keySeed)
 }
 
 // keyTable is the idempotency keys. A full table forgets the oldest key of the user who has most, so

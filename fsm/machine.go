@@ -26,6 +26,8 @@ type Machine struct {
 
 	effects   []dems.SeatEffect // since the last fact
 	timedWork int               // how many more holds and waits may end because their time is over
+	writer    cluster.Codec     // see writerOf
+	encoded   []byte            // memory for the last request that had a key
 }
 
 // typeCount is the length of arrays indexed by event type; element 0 is unused.
@@ -170,4 +172,11 @@ func (m *Machine) fail(format string, arguments ...any) {
 	if m.failure == nil {
 		m.failure = fmt.Errorf("index %d: %w: %s", m.index, errInvariant, fmt.Sprintf(format, arguments...))
 	}
+}
+
+// writerOf returns a codec that appends to dst, until the next call. Codecs escape to the heap, and
+// each command needs two.
+func (m *Machine) writerOf(dst []byte) *cluster.Codec {
+	m.writer = *cluster.NewWriter(dst)
+	return &m.writer
 }
