@@ -29,7 +29,8 @@ func turns(t *testing.T, count int, taken *atomic.Int64) iter.Seq[dems.Command] 
 		command := dems.Command{Op: dems.AddEvent, Event: event, Capacity: 1}
 		for i := 0; i < count && yield(command); i++ {
 			taken.Add(1)
-			command = dems.Command{Op: []dems.Op{dems.BookEvent, dems.CancelEvent}[i%2], Customer: customer, Event: event}
+			op := []dems.Op{dems.BookEvent, dems.CancelEvent}[i%2]
+			command = dems.Command{Op: op, Customer: customer, Event: event}
 			command.Customer.Number = uint16(i / 2 % 10_000)
 		}
 	}
@@ -106,7 +107,8 @@ func TestBatchLines(t *testing.T) {
 	s.frontEnds[0].Fault(fakecluster.CutAfter)
 
 	var got []string
-	for answer, err := range s.BatchLines(t.Context(), io.MultiReader(strings.NewReader(text), iotest.ErrReader(broken))) {
+	source := io.MultiReader(strings.NewReader(text), iotest.ErrReader(broken))
+	for answer, err := range s.BatchLines(t.Context(), source) {
 		got = append(got, fmt.Sprint(answer.Line, answer.Status, answer.Replayed, errors.Is(err, broken)))
 		if answer.Line == 1 {
 			result, err := answer.Result()

@@ -32,7 +32,8 @@ func seatTurns(day uint8, count int) iter.Seq[dems.Command] {
 		command := dems.Command{Op: dems.AddEvent, Event: event, Capacity: 1}
 		for i := 0; i < count && yield(command); i++ {
 			customer := dems.UserID{City: id.City, Role: dems.Customer, Number: uint16(i / 2 % 10_000)}
-			command = dems.Command{Op: []dems.Op{dems.BookEvent, dems.CancelEvent}[i%2], Customer: customer, Event: event}
+			op := []dems.Op{dems.BookEvent, dems.CancelEvent}[i%2]
+			command = dems.Command{Op: op, Customer: customer, Event: event}
 		}
 	}
 }

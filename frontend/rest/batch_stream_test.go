@@ -151,7 +151,8 @@ func TestStreamsAreLimited(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Second) })
 		open := func(user, want int) *wire {
 			w := connect()
-			w.write(strings.Replace(batchHead("1.1", "Transfer-Encoding: chunked"), "0001", fmt.Sprintf("%04d", user), 1))
+			head := batchHead("1.1", "Transfer-Encoding: chunked")
+			w.write(strings.Replace(head, "0001", fmt.Sprintf("%04d", user), 1))
 			if response, err := http.ReadResponse(w.reader, nil); err != nil || response.StatusCode != want {
 				t.Fatalf("user %d: got %+v and %v, want %d", user, response, err, want)
 			}

@@ -114,7 +114,8 @@ func TestLineClearsDetailsAndHasAKey(t *testing.T) {
 
 func TestBatchAsPeopleSaveIt(t *testing.T) {
 	longest := bookLine + strings.Repeat(" ", maxLineBytes-len(bookLine))
-	text := "\ufeff" + bookLine + "\r\n\r\n  \n" + longest + "\r\n" + longest + " \n" + longest + longest + "\n" + bookLine
+	text := "\ufeff" + bookLine + "\r\n\r\n  \n" + longest + "\r\n" +
+		longest + " \n" + longest + longest + "\n" + bookLine
 
 	wantAnswers(t, sendBatch(t, &restFake{}, text), "1:201 4:201 5:413 6:413 7:201")
 	wantAnswers(t, sendBatch(t, &restFake{}, ""), "")
@@ -159,7 +160,8 @@ func TestBadLineGetsItsOwnError(t *testing.T) {
 func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 	for code, want := range map[dems.Code]string{
 		dems.RateLimited: "1:201 2:429", dems.Unavailable: "1:201 2:503", dems.NoMajority: "1:201 2:503",
-		dems.Indeterminate: "1:201 2:504", dems.Internal: "1:201 2:500", dems.UpgradeRequired: "1:201 2:409 3:400 4:201",
+		dems.Indeterminate: "1:201 2:504", dems.Internal: "1:201 2:500",
+		dems.UpgradeRequired: "1:201 2:409 3:400 4:201",
 	} {
 		fake := &restFake{}
 		fake.answer = func(_ context.Context, command dems.Command) (frontend.Reply, error) {
@@ -256,7 +258,8 @@ func FuzzLineDecoder(f *testing.F) {
 
 		request, err := d.decode(data)
 		if err != nil {
-			if dems.CodeOf(err) != dems.MalformedRequest || isObject && strings.Contains(err.Error(), "not valid JSON:") {
+			isBroken := strings.Contains(err.Error(), "not valid JSON:")
+			if dems.CodeOf(err) != dems.MalformedRequest || isObject && isBroken {
 				t.Fatalf("refused with %v", err)
 			}
 			return
