@@ -3,6 +3,7 @@
 package test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,20 +17,18 @@ import (
 	"dems/internal/sheet"
 )
 
+var importRows = flag.Int("import-rows", 1_000_000, "rows of the large tables of BenchmarkImport")
+
 // BenchmarkImport imports a table, and one with ten times the rows, each into a new cluster of three
 // nodes. It reports both times, their ratio, and the most memory that demsctl had, also when it
-// imported the large table again. With -short the tables have a twentieth of the rows.
+// imported the large table again.
 //
 // One city has 328,725 possible events, so only a table of bookings reaches a million rows.
 func BenchmarkImport(b *testing.B) {
 	for _, table := range []struct {
 		kind dems.ExportKind
 		rows int
-	}{{dems.ExportBooking, 1_000_000}, {dems.ExportEvent, 320_000}} {
-		if testing.Short() {
-			table.rows /= 20
-		}
-
+	}{{dems.ExportBooking, *importRows}, {dems.ExportEvent, min(*importRows, 320_000)}} {
 		for _, format := range []sheet.Format{sheet.CSV, sheet.XLSX} {
 			b.Run(fmt.Sprintf("%ss/%s/%d", table.kind, format, table.rows), func(b *testing.B) {
 				for b.Loop() {
