@@ -85,7 +85,9 @@ func (c *members) soldSeats() string {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return string(body)
+
+	// An older front end lacks the first two members, and level 1 the third.
+	return strings.NewReplacer(`,"held":0,"waiting":0`, "", `,"revision":1`, "").Replace(string(body))
 }
 
 // sellSeats books seats on all nodes. It returns a check that another cluster has the same bookings, in
