@@ -139,7 +139,7 @@ func (c *members) postTurns(url string, day uint8, count int) {
 func TestStreamBehindNginx(t *testing.T) {
 	page, err := os.ReadFile("../docs/coding/batch.md")
 	mustSucceed(t, err)
-	manual := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(page)[1]
+	manual := regexp.MustCompile("(?s)```text\n(location .*?)```").FindSubmatch(page)[1]
 
 	c := startProcesses(t, 1)
 	for i, proxy := range []struct {
