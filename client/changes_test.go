@@ -173,7 +173,10 @@ func TestFollowerStops(t *testing.T) {
 		code    dems.Code
 		changed bool
 	}{
-		"trimmed": {second: func() *http.Response { return problemAnswer(410, dems.HistoryGone) }, code: dems.HistoryGone},
+		"trimmed": {
+			func() *http.Response { return problemAnswer(410, dems.HistoryGone) },
+			dems.HistoryGone, false,
+		},
 		"restored, and behind": {
 			func() *http.Response { return problemAnswer(410, dems.HistoryGone, "Dems-Cluster", "c2") },
 			dems.HistoryGone, true,
@@ -184,7 +187,10 @@ func TestFollowerStops(t *testing.T) {
 			},
 			dems.HistoryGone, true,
 		},
-		"revoked": {func() *http.Response { return problemAnswer(401, dems.Unauthenticated) }, dems.Unauthenticated, false},
+		"revoked": {
+			func() *http.Response { return problemAnswer(401, dems.Unauthenticated) },
+			dems.Unauthenticated, false,
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			api := clientOf(t, func(request *http.Request) (*http.Response, error) {
@@ -195,7 +201,8 @@ func TestFollowerStops(t *testing.T) {
 			}, nil)
 
 			got, err := indexesOf(t, api, client.ChangesQuery{Follow: true, Limit: 1}, 2)
-			if len(got) != 1 || dems.CodeOf(err) != test.code || errors.Is(err, client.ErrClusterChanged) != test.changed {
+			changed := errors.Is(err, client.ErrClusterChanged)
+			if len(got) != 1 || dems.CodeOf(err) != test.code || changed != test.changed {
 				t.Errorf("%s: %v, %v", name, got, err)
 			}
 		})

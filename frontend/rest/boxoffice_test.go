@@ -114,7 +114,9 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 }
 
 func TestEventsShowDetailsAndRevision(t *testing.T) {
-	event := dems.EventView{Key: seminar, Capacity: 3, Booked: 1, Held: 2, Waiting: 4, Revision: 7, Details: &allDetails}
+	event := dems.EventView{
+		Key: seminar, Capacity: 3, Booked: 1, Held: 2, Waiting: 4, Revision: 7, Details: &allDetails,
+	}
 
 	for name, outcome := range map[string]dems.Outcome{"addEvent": dems.Updated, "getEvent": dems.NoOutcome} {
 		response, body := send(t, answering(dems.Result{Outcome: outcome, Event: event}), validCalls[name])

@@ -12,17 +12,19 @@ import (
 // Changes implements frontend.Feed. The page has a change with every kind of member.
 func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
 	f.called("Changes")
+	manager := userIdentity("TORM2345").User
 	end := dems.Position{Index: 813, Place: 2}
 	changes := []dems.Change{
 		{
 			ID: dems.Position{Index: 813}, Outcome: dems.Updated, Revision: 7,
 			Command: dems.Command{
-				Op: dems.AddEvent, Time: restTime, By: userIdentity("TORM2345").User, Key: "k", Event: seminar,
+				Op: dems.AddEvent, Time: restTime, By: manager, Key: "k", Event: seminar,
 				Capacity: 3, Patch: dems.NewPatch(allDetails, dems.ParamVenue), If: dems.Precondition{Revision: 6},
 			},
-			Effects: []dems.SeatEffect{
-				{Customer: montrealer, Event: seminar, Outcome: dems.Held, Reason: dems.ReasonWaitlist, Expires: restTime},
-			},
+			Effects: []dems.SeatEffect{{
+				Customer: montrealer, Event: seminar, Outcome: dems.Held,
+				Reason: dems.ReasonWaitlist, Expires: restTime,
+			}},
 		},
 		{
 			ID: dems.Position{Index: 813, Place: 1}, Outcome: dems.Held, Expires: restTime,
@@ -32,7 +34,7 @@ func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (fron
 		},
 		{
 			ID: end, Outcome: dems.Removed,
-			Command:  dems.Command{Op: dems.RemoveEvent, Time: restTime, By: userIdentity("TORM2345").User, Event: seminar},
+			Command:  dems.Command{Op: dems.RemoveEvent, Time: restTime, By: manager, Event: seminar},
 			Affected: []dems.Affected{{Customer: montrealer, Outcome: dems.Cancelled}},
 		},
 	}
@@ -50,7 +52,9 @@ func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (fron
 // Export implements frontend.Feed. The export has a line of every kind.
 func (f *restFake) Export(_ context.Context, _ dems.City, begin func(frontend.Export) (io.Writer, error)) error {
 	f.called("Export")
-	event := dems.EventView{Key: seminar, Capacity: 2, Booked: 1, Held: 1, Waiting: 1, Revision: 7, Details: &allDetails}
+	event := dems.EventView{
+		Key: seminar, Capacity: 2, Booked: 1, Held: 1, Waiting: 1, Revision: 7, Details: &allDetails,
+	}
 
 	var text []byte
 	for _, line := range []dems.ExportLine{

@@ -213,7 +213,8 @@ func agreed(command dems.Command) frontend.Reply {
 	result := dems.Result{}
 	switch command.Op {
 	case dems.AddEvent:
-		result.Outcome, result.Event = dems.Created, dems.EventView{Key: command.Event, Capacity: max(command.Capacity, 1)}
+		result.Outcome = dems.Created
+		result.Event = dems.EventView{Key: command.Event, Capacity: max(command.Capacity, 1)}
 	case dems.RemoveEvent:
 		result.Outcome, result.Event = dems.Removed, event
 	case dems.ListEventAvailability:

@@ -364,7 +364,8 @@ func TestWrongMethods(t *testing.T) {
 // TestUnknownPaths tries paths that do not exist. Later versions may add some of them.
 func TestUnknownPaths(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	for _, target := range []string{"/v1", "/v1/", "/v1/history", "/v1/incidents/7", "/v1/changes/7", "/v1/faults/n1", "/v1/cluster/nodes", "/v1/cities",
+	for _, target := range []string{"/v1", "/v1/", "/v1/history", "/v1/incidents/7", "/v1/changes/7",
+		"/v1/faults/n1", "/v1/cluster/nodes", "/v1/cities",
 		"/v1/cluster/nodes/n1/remove", "/v1/cluster/nodes//replace",
 		"/v1/customers", "/v1/customers/MTLC0001", "/v1/customers/MTLC0001/swaps/1", "/v2/registry", "/favicon.ico", "/readyz/verbose",
 		"/v1/registry/..", "/v1/cluster/../registry", "/livez%2F", "/v1/events/seminar/TORM100519/more", "/v1/customers/MTLC0001/bookings/TORM100519/x"} {
@@ -421,7 +422,8 @@ func TestCitiesUnknown(t *testing.T) {
 		for name, c := range validCalls {
 			fake := &restFake{unknown: true}
 			response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
-			needs := c.user != "" || slices.Contains([]string{"getCityLog", "browseEvents", "getChanges", "export"}, name)
+			others := []string{"getCityLog", "browseEvents", "getChanges", "export"}
+			needs := c.user != "" || slices.Contains(others, name)
 			if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
 				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())
 			}

@@ -35,8 +35,8 @@ func TestStatuses(t *testing.T) {
 		404: "event_not_found not_booked not_found not_held not_waiting",
 		410: "history_gone", 412: "precondition_failed",
 		405: "method_not_allowed", 413: "payload_too_large", 415: "unsupported_media_type",
-		409: "already_booked event_full monthly_limit capacity_below_booked has_bookings ambiguous_event_type same_event " +
-			"sales_closed already_held too_many_holds already_waiting seats_available waitlist_full",
+		409: "already_booked event_full monthly_limit capacity_below_booked has_bookings ambiguous_event_type " +
+			"same_event sales_closed already_held too_many_holds already_waiting seats_available waitlist_full",
 		422: "idempotency_key_reused", 429: "rate_limited", 503: "unavailable no_majority", 504: "indeterminate", 500: "internal",
 	} {
 		for name := range strings.FieldsSeq(names) {
