@@ -3,7 +3,6 @@
 package test
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"dems"
+	"dems/client"
 	"dems/test/conformance"
 )
 
@@ -155,8 +155,8 @@ func (c *members) expectPackagedRelay(file string) {
 
 	hook := next()
 	close(hook.accept)
-	var change dems.Change
-	if err := json.Unmarshal([]byte(hook.body), &change); err != nil || change.Op != dems.AddEvent {
+	change, err := client.ParseChange([]byte(hook.body))
+	if err != nil || change.Op != dems.AddEvent {
 		t.Errorf("the relay of the package sends %s: %v", hook.body, err)
 	}
 }
