@@ -46,6 +46,12 @@ func (d *drill) checkSize() error {
 	return nil
 }
 
+// level returns the level that the cluster was last seen at.
+func (d *drill) level() (level cluster.Level) {
+	d.watch.read(func(o *observation) { level = o.view.Level })
+	return level
+}
+
 // followMembers narrows the target to the cluster's nodes, which change from level 2 on.
 func (d *drill) followMembers() error {
 	var status cluster.Status

@@ -16,18 +16,18 @@ import (
 )
 
 type Config struct {
-	Scenario  string         // one of Scenarios, or All
+	Scenario  string         // one of Scenarios, All, or OnSale
 	Target    target.Cluster // the processes of the cluster that the endpoints lead to
 	Endpoints []string       // URLs of front ends
 	// Token returns the bearer tokens of the users whom the drill plays, and of an operator, as
 	// client.Config has it. Nil where authentication is off.
 	Token func(dems.UserID) (string, error)
-	// Rounds is how many rounds each scenario has. Default 3; with a Duration, as many as fit.
+	// Rounds is how many rounds each scenario has. Default 3, in a sale 1; with a Duration, as many as fit.
 	Rounds int
 	// Duration is how long rounds begin; 0: until there were Rounds. The last one is finished.
 	Duration time.Duration
 	Seed     uint64 // of the choice of failures and requests; 0: a random one
-	Clients  int    // each with one request at a time; 0: the default of package traffic
+	Clients  int    // each with one request at a time; 0: the default of package traffic, in a sale 256
 	// Rate is how many operations begin in a second, by all clients together. 0: 400, or less
 	// if a Duration would have more operations than a history holds.
 	Rate    float64
@@ -38,6 +38,8 @@ type Config struct {
 	Doing   func(string)  // called with what the drill does next; nil: it is not
 	Round   func(report.Round)
 	RootCAs *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
+	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats.
+	Customers, Seats int
 }
 
 const (
@@ -58,8 +60,8 @@ func (c Config) Validate() error {
 			wrong = append(wrong, fmt.Errorf("drill: "+format, arguments...))
 		}
 	}
-	check(c.Scenario == All || slices.Contains(Scenarios(), c.Scenario), "%q is no scenario: write %s or %s",
-		c.Scenario, strings.Join(Scenarios(), ", "), All)
+	check(slices.Contains(append(Scenarios(), OnSale, All), c.Scenario), "%q is no scenario: write %s or %s",
+		c.Scenario, strings.Join(append(Scenarios(), OnSale), ", "), All)
 	check(c.Rounds >= 0, "rounds: 1 or more")
 	check(c.Duration >= 0 && c.Duration <= maxDuration, "duration: up to %v", maxDuration)
 	check(c.Clients >= 0, "clients: more than none")
@@ -67,12 +69,23 @@ func (c Config) Validate() error {
 	check(c.Rate*c.Duration.Seconds() <= maxOfHistory, "%v operations a second for %v are more than the %d that a "+
 		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)
 	check(c.Timeout >= 0, "timeout: above zero")
+
+	customers, seats := cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
+	check(seats > 0 && customers/2 >= seats && customers <= dems.MaxWaiting, "%d customers for %d seats: a sale "+
+		"needs a seat, two customers for each, and at most %d customers", customers, seats, dems.MaxWaiting)
 	return errors.Join(wrong...)
 }
 
 func (c Config) withDefaults() Config {
 	if c.Rounds == 0 && c.Duration == 0 {
 		c.Rounds = defaultRounds
+		if c.Scenario == OnSale {
+			c.Rounds = 1
+		}
+	}
+	if c.Scenario == OnSale {
+		c.Clients = cmp.Or(c.Clients, saleClients)
+		c.Customers, c.Seats = cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
 	}
 	c.Seed = cmp.Or(c.Seed, traffic.NewSeed())
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)

@@ -1,11 +1,11 @@
 // Package drill breaks a cluster on purpose while clients use it, and reports what they saw.
 //
-// It owns the scenarios, the watch over the cluster, and the verdict. Package traffic has the
-// clients, package target the processes, and package linearizability the check of histories. A
-// drill never breaks two things at once, and breaks nothing before the cluster is whole. Every
-// round repairs what it broke, however it ends.
+// It owns the scenarios, the watch over the cluster, the consumer of its changes, and the verdict.
+// Package traffic has the clients, package target the processes, and package linearizability the check
+// of histories. A drill never breaks two things at once, and breaks nothing before the cluster is whole.
+// Every round repairs what it broke, however it ends.
 //
-// Run starts goroutines for the clients, the watch and the progress, and waits for all of them.
+// Run starts goroutines for the clients, the watch and the consumer, and waits for all of them.
 package drill
 
 import (
@@ -49,8 +49,12 @@ type drill struct {
 	recorder  *history.Recorder
 	random    *rand.Rand
 	watch     *watch
+	feeds     []feed // one for each front end
 
 	load     load
+	sale     *traffic.Sale                // the load, if it is a sale
+	consumer *consumer                    // nil at level 1
+	unfollow func()                       // stops the consumer
 	removals map[cluster.NodeID]int       // within the last hour
 	byHand   map[cluster.Incarnation]bool // replaced by hand, after a quarantine
 	found    [invariantCount]report.Invariant
@@ -74,14 +78,25 @@ func Run(ctx context.Context, config Config) (*report.Report, error) {
 		return nil, err
 	}
 	config = config.withDefaults()
-	front, err := client.New(client.Config{
+	connection := client.Config{
 		Endpoints: config.Endpoints, Token: config.Token, Timeout: config.Timeout, RootCAs: config.RootCAs,
-	})
+	}
+
+	front, err := client.New(connection)
 	if err != nil {
 		return nil, err
 	}
 	defer front.Close()
-	return newDrill(config, front).run(ctx)
+
+	feeds, closeFeeds, err := openFeeds(connection)
+	if err != nil {
+		return nil, err
+	}
+	defer closeFeeds()
+
+	d := newDrill(config, front)
+	d.feeds = feeds
+	return d.run(ctx)
 }
 
 func newDrill(config Config, front *client.Client) *drill {
@@ -91,9 +106,14 @@ func newDrill(config Config, front *client.Client) *drill {
 		byHand: make(map[cluster.Incarnation]bool), found: invariants,
 	}
 	d.prepare = func(ctx context.Context) (load, error) {
-		return traffic.Prepare(ctx, traffic.Config{
+		clients := traffic.Config{
 			API: front, Recorder: d.recorder, Clients: config.Clients, Rate: config.Rate, Seed: config.Seed,
-		})
+			BoxOffice: d.level() >= cluster.Level2,
+		}
+		if config.Scenario == OnSale {
+			return d.prepareSale(ctx, clients)
+		}
+		return traffic.Prepare(ctx, clients)
 	}
 	d.watch = newWatch(front, d.recorder.Elapsed)
 	return d
@@ -108,6 +128,10 @@ func (d *drill) run(ctx context.Context) (*report.Report, error) {
 		return nil, err
 	}
 	files, err := newFolder(d.Keep)
+	if err != nil {
+		return nil, err
+	}
+	d.unfollow, err = d.follow(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +178,7 @@ func (d *drill) drive(ctx context.Context) {
 		end(err)
 	})
 	d.does("warming up")
-	err := inOrder(rounds, pause(warmUp), d.awaitAnswers, d.awaitWhole, d.rounds)
+	err := inOrder(rounds, pause(warmUp), d.awaitAnswers, d.awaitWhole, d.rounds, d.awaitSoldOut)
 	switch {
 	case ctx.Err() != nil:
 		d.note("The drill was interrupted after %d rounds.", len(d.report.Rounds))
@@ -257,6 +281,13 @@ func (d *drill) settle(ctx context.Context) {
 	d.does("comparing the states of all nodes")
 	if err := d.awaitWhole(ctx); err != nil { // the watch compares what it sees of them
 		d.found[differingStates].Break("at the end: %v", err)
+	}
+	d.unfollow()
+	if d.consumer != nil {
+		d.does("comparing the changes with the state")
+		if err := d.consumer.compare(ctx); err != nil {
+			d.found[notDone].Break("the changes could not be compared with the state: %v", err)
+		}
 	}
 	if err := d.watch.readIncidents(ctx); err != nil {
 		d.found[notDone].Break("the last incidents could not be read: %v", err)

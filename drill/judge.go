@@ -70,8 +70,7 @@ func Judge(ctx context.Context, operations []history.Operation) Judgement {
 		},
 		Wrong: report.Invariant{Name: "wrong answers", Meaning: "The clients of each group of events got answers " +
 			"that one server could have given, doing one thing after the other."},
-		Order: report.Invariant{Name: "log out of order", Meaning: "An operation that was answered before a change " +
-			"was sent comes before that change in the log."},
+		Order:      judgeOrder(operations),
 		Violations: found.Violations,
 	}
 	for _, undecided := range found.Undecided[:min(len(found.Undecided), maxExamples)] {
@@ -80,10 +79,16 @@ func Judge(ctx context.Context, operations []history.Operation) Judgement {
 	for _, violation := range found.Violations {
 		j.Wrong.Break("%s", violation)
 	}
-	for _, disorder := range linearizability.CheckSequences(operations) {
-		j.Order.Break("%s", disorder)
-	}
 	return j
+}
+
+func judgeOrder(operations []history.Operation) report.Invariant {
+	order := report.Invariant{Name: "log out of order", Meaning: "An operation that was answered before a change " +
+		"was sent comes before that change in the log."}
+	for _, disorder := range linearizability.CheckSequences(operations) {
+		order.Break("%s", disorder)
+	}
+	return order
 }
 
 // conclude completes the report and sets its verdict.
@@ -105,7 +110,18 @@ func (d *drill) conclude(operations []history.Operation, judged Judgement) {
 		d.found[notDone].Break("nothing was broken, so the drill shows nothing")
 	}
 	d.report.Notes = append(d.report.Notes, d.load.Notes()...)
-	d.report.Invariants = append(append(d.load.Findings(), judged.Wrong, judged.Order), d.found[:]...)
+
+	found := d.load.Findings()
+	if d.sale == nil {
+		found = append(found, judged.Wrong)
+	} else {
+		d.concludeSale()
+	}
+	found = append(found, judged.Order)
+	if d.consumer != nil {
+		found = append(found, d.consumer.findings(operations)...)
+	}
+	d.report.Invariants = append(found, d.found[:]...)
 	d.report.Decide()
 }
 

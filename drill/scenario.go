@@ -48,10 +48,13 @@ var scenarios = []scenario{
 
 // chosen returns the scenarios with that name.
 func chosen(name string) []scenario {
+	if name == OnSale {
+		return saleScenarios()
+	}
 	return slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return name != All && name != s.name })
 }
 
-// Scenarios returns the names of all scenarios.
+// Scenarios returns the names of the scenarios that All stands for.
 func Scenarios() []string {
 	var names []string
 	for _, s := range scenarios {
@@ -62,6 +65,9 @@ func Scenarios() []string {
 
 // About describes a scenario for people.
 func About(name string) string {
+	if name == OnSale {
+		return aboutSale
+	}
 	for _, s := range chosen(name) {
 		return s.about
 	}

@@ -91,6 +91,9 @@ func TestDrill(t *testing.T) {
 			if r.Operations.Acknowledged == 0 || r.Operations.Failed+r.Operations.Unknown != 0 || r.Writes.LongestPauseMS <= 0 || r.Reads.LongestPauseMS <= 0 {
 				t.Errorf("%+v, %+v, %+v", r.Operations, r.Writes, r.Reads)
 			}
+			if !slices.ContainsFunc(r.Invariants, func(i report.Invariant) bool { return i.Name == "consumer differs" }) {
+				t.Errorf("no consumer has followed: %+v", r.Invariants)
+			}
 			if r.Histories.Checked == 0 || r.Histories.Undecided != 0 || len(r.Slices) == 0 || len(r.Leaders) == 0 || len(r.Nodes) != 3 {
 				t.Errorf("%+v, %d slices, leaders %+v, nodes %q", r.Histories, len(r.Slices), r.Leaders, r.Nodes)
 			}
@@ -105,6 +108,34 @@ func TestDrill(t *testing.T) {
 			t.Errorf("drills have left events behind: %v", got)
 		}
 	}
+}
+
+// TestDrillOnSale sells a few seats. At full scale it has the default size.
+func TestDrillOnSale(t *testing.T) {
+	t.Parallel()
+	customers, seats, clients := 600, 30, "16"
+	if os.Getenv("DEMS_RELIABILITY") == "full" {
+		customers, seats, clients = 20_000, 1_000, "256"
+	}
+
+	c := startDev(t, t.TempDir())
+	got, r := c.drill("on-sale", "--customers", strconv.Itoa(customers), "--seats", strconv.Itoa(seats),
+		"--clients", clients, "--rate", "100")
+	if r == nil {
+		t.Fatal(got)
+	}
+	if got.status != 0 || !r.Passed {
+		t.Fatalf("exit status %d, %+v\n%s", got.status, r.Invariants, got.stderr)
+	}
+
+	sale := r.Sale
+	if sale.Sold != seats || sale.Arrived != customers || sale.Joined < customers/2 || sale.Offers*sale.Expired == 0 {
+		t.Errorf("%+v", sale)
+	}
+	if len(r.Rounds) != 2 || r.Rounds[0].ElectMS == 0 || r.Rounds[1].ConvictMS == 0 {
+		t.Errorf("%+v", r.Rounds)
+	}
+	t.Log(sale)
 }
 
 func count(milliseconds float64) int {
@@ -217,6 +248,7 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 		{planted.DoubleVote, "wrong-results", 6, "wrong answers"},
 		{planted.LostRecord, "leader-kill", 1, "double-applied"},
 		{planted.MonthlyLimit, "slow-network", 2, "wrong answers"},
+		{planted.EarlyExpiry, "slow-network", 1, "changes against the rules"},
 	} {
 		t.Run(string(test.bug), func(t *testing.T) {
 			c := startDevWith(t, program, 3, t.TempDir(), "DEMS_BUG="+string(test.bug))

@@ -40,13 +40,16 @@ func (p *program) drillCommand() *cobra.Command {
 		more   drillFlags
 	)
 	flags := command.Flags()
-	flags.IntVar(&config.Rounds, "rounds", 3, "rounds of each scenario; with --duration, unless given, as many as fit")
+	flags.IntVar(&config.Rounds, "rounds", 3,
+		"rounds of each scenario; unless given, as many as fit into --duration, and 1 for on-sale")
 	flags.DurationVar(&config.Duration, "duration", 0,
 		"begin rounds for so long, up to 24h; with --rounds, whichever ends first")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the failures and the requests of clients; 0: a random one")
-	flags.IntVar(&config.Clients, "clients", 24, "clients, each with one request at a time")
+	flags.IntVar(&config.Clients, "clients", 24, "clients, each with one request at a time; unless given, 256 for on-sale")
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
+	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers, "on-sale: customers who want a seat")
+	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats, "on-sale: seats of the event")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
 		"data folder of the demsd dev on this machine whose nodes are broken")
 	flags.StringVar(&more.project, "compose", "",
@@ -55,11 +58,21 @@ func (p *program) drillCommand() *cobra.Command {
 		"folder for the report and the history (default ./dems-drill-YYYYMMDD-HHMMSS)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		config.Scenario = strings.ToLower(arguments[0])
-		if config.Duration != 0 && !flags.Changed("rounds") {
+		isSale := config.Scenario == drill.OnSale
+		if (config.Duration != 0 || isSale) && !flags.Changed("rounds") {
 			config.Rounds = 0
+		}
+		if !isSale && (flags.Changed("customers") || flags.Changed("seats")) {
+			return errors.New("--customers and --seats are for the scenario " + drill.OnSale)
+		}
+		if config.Customers == 0 || config.Seats == 0 {
+			return errors.New("--customers and --seats: write 1 or more")
 		}
 		if config.Clients == 0 {
 			return errors.New("--clients 0: a drill needs clients")
+		}
+		if isSale && !flags.Changed("clients") {
+			config.Clients = 0
 		}
 		if flags.Changed("rounds") && config.Rounds < 1 {
 			return fmt.Errorf("--rounds %d: write 1 or more", config.Rounds)
@@ -86,6 +99,7 @@ func (p *program) drillCommand() *cobra.Command {
 const drillExamples = `  demsd dev --data-dir /tmp/dems                                      # in another terminal
   demsctl drill leader-kill --rounds 10 --data-dir /tmp/dems
   demsctl drill all --duration 10m --data-dir /tmp/dems
+  demsctl drill on-sale --data-dir /tmp/dems
   demsctl drill partition --rounds 4 --compose dems                   # a cluster of DEMSD_ENABLE_FAULTS=true make up
   demsctl drill all --seed 42 --keep /tmp/drill --data-dir /tmp/dems  # the same failures as with seed 42 before`
 
@@ -101,12 +115,14 @@ is one of
 		text.WriteString(fold(fmt.Sprintf("  %-15s  ", name), drill.About(name)) + "\n")
 	}
 	fmt.Fprintf(&text, "  %-15s  does all of them, in turns.\n", drill.All)
+	text.WriteString(fold(fmt.Sprintf("  %-15s  ", drill.OnSale), drill.About(drill.OnSale)) + "\n")
 	text.WriteString(`
 A round begins when every node is a healthy voter. It breaks something, waits
 for the effect and until clients are answered, mends it, and ends when every node is a healthy voter
 again. At the end clients learn the outcome of every request and read everything, the states of all
 nodes are compared, the history of every group of events is checked for linearizability, and the
-clients' events are removed.
+clients' events are removed. At level 2 clients also hold seats and wait for them, and a consumer
+rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export.
 
 The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose
 brought up (--compose), and --endpoint leads to a front end of that cluster. All scenarios but those

@@ -31,6 +31,9 @@ func describeRound(round *report.Round) string {
 func writeDrill(page io.Writer, r *report.Report) {
 	fmt.Fprintf(page, "Drill %s, %d rounds in %.0f s, seed %d\n%s\n\n", r.Scenario, len(r.Rounds), r.Seconds, r.Seed,
 		r.Cluster)
+	if r.Sale != nil {
+		fmt.Fprintf(page, "%s\n\n", fold("", r.Sale.String()))
+	}
 	fmt.Fprintln(page, "Median/largest times of the rounds, and their longest pauses, in ms:")
 	fmt.Fprintln(page, "SCENARIO\tROUNDS\tELECTED\tCONVICTED\tREPAIRED\tWRITES\tREADS")
 	for _, s := range r.Summaries() {

@@ -34,6 +34,7 @@ type Operation struct {
 	Outcome Outcome       `json:"outcome"`
 	Result  dems.Result   `json:"result,omitzero"` // lists have the events of the group alone
 	Error   string        `json:"error,omitempty"` // the client's error, if there was no answer
+	Sent    time.Time     `json:"sent,omitzero"`   // the call by the client's clock, which says when holds are due
 }
 
 // String describes an operation, with command and result as they stand in a file.

@@ -45,6 +45,9 @@ func TestRecorder(t *testing.T) {
 			Number: 4, Group: 9, Client: 6, Call: 2 * time.Second, Return: 5 * time.Second, Outcome: Unknown,
 			Command: dems.Command{Op: dems.GetEvent}, Error: "there was no answer yet",
 		}}
+		for i := range want {
+			want[i].Sent = r.Began().Add(want[i].Call)
+		}
 		if difference := cmp.Diff(want, r.Operations()); difference != "" {
 			t.Errorf("operations (-want +got):\n%s", difference)
 		}

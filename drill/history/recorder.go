@@ -38,9 +38,11 @@ func (r *Recorder) Begin(group, client int, command dems.Command) *Pending {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts.Tried++
-	call := r.Elapsed()
+	now := time.Now()
+	call := now.Sub(r.began)
 	p := &Pending{recorder: r, Operation: Operation{
 		Number: r.counts.Tried, Group: group, Client: client, Call: call, Return: call, Command: command,
+		Sent: now.UTC(),
 	}}
 	r.pending = append(r.pending, p)
 	return p

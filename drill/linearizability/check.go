@@ -9,6 +9,9 @@
 // of a customer, and no event ID that a customer books, and no booking may move to an event of
 // another group. The traffic takes care of that.
 //
+// A hold may end between any two operations once it is due by the clients' clock, so that clock must
+// not be behind the cluster's. Sales must neither open nor close by themselves during a history.
+//
 // The search is quick where the log's order explains the answers. Operations whose outcome stays
 // unknown make it long: within the default bounds, a group of 300 operations by 8 clients may have
 // about 30 of them, or 15 if it has a violation.

@@ -43,13 +43,16 @@ func (v *Violation) explain(ctx context.Context, g group, options Options) {
 			furthest, v.Unplaced = order, left
 		}
 	}
-	at := &position{}
+	at := start()
+	again := newSearch(context.Background(), v.Operations, v.AlongLog, Options{}.withDefaults()) // s may be spent
 	for _, place := range furthest {
-		at = s.step(at, &s.operations[place])
+		at = cmp.Or(again.step(at, &again.operations[place]), at)
 	}
-	_, rules := at.state.do(&v.Unplaced.Command)
+	command := v.Unplaced.Command
+	command.Time = v.Unplaced.Sent
+	_, rules := at.possible[0].state.do(&command)
 	v.Explanation = fmt.Sprintf("One explains %d of %d, and then this does not fit: %s. There the state is: %s. The "+
-		"rules answer: %s.", at.answered, s.answered, &v.Unplaced, at.state, history.JSON(rules))
+		"rules answer: %s.", at.answered, s.answered, &v.Unplaced, at.possible[0].state, history.JSON(rules))
 }
 
 // firstLeftOut returns the operation that was answered first of those that are missing in an order.
@@ -80,7 +83,7 @@ func (v Violation) WriteHTML(ctx context.Context, w io.Writer) error {
 	return porcupine.Visualize(shown.model(), info, w)
 }
 
-// String returns the events with who has booked them, in booking order.
+// String returns the events with who has booked them, in booking order, who holds and who waits.
 func (s state) String() string {
 	if len(s) == 0 {
 		return "no events"
@@ -90,6 +93,12 @@ func (s state) String() string {
 		text := fmt.Sprintf("%s %d of %d", e.key, len(e.bookings), e.capacity)
 		if len(e.bookings) > 0 {
 			text += fmt.Sprintf(" %v", e.bookings)
+		}
+		if len(e.holds) > 0 {
+			text += fmt.Sprintf(", held %v", e.holds)
+		}
+		if len(e.waits) > 0 {
+			text += fmt.Sprintf(", waiting %v", e.waits)
 		}
 		list = append(list, text)
 	}

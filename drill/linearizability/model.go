@@ -1,14 +1,17 @@
 package linearizability
 
 import (
+	"cmp"
 	"hash/maphash"
 	"slices"
+	"time"
 
 	"dems"
 )
 
 // The rules as the specification has them. They share no code with the state machine, so that its
-// mistakes show, and are meant to be obviously right. Commands have been checked for syntax.
+// mistakes show, and are meant to be obviously right. Commands have been checked for syntax. Their
+// time is that of their call.
 
 // state is the events of one group and who has booked them, in chronological order. It is a value:
 // operations return another one.
@@ -19,6 +22,11 @@ type event struct {
 	key      dems.EventKey
 	capacity uint32
 	bookings []dems.UserID // in booking order
+	holds    []hold        // by customer
+	waits    []dems.UserID // the first is next
+	details  *dems.Details // nil if none is set
+	revision uint64        // the last one that an answer has shown
+	revised  bool          // it has a higher revision now, which no answer has shown
 }
 
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
@@ -35,7 +43,7 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 	case dems.RemoveEvent:
 		return s.remove(c)
 	case dems.BookEvent:
-		if code := s.bookable(c.Customer, c.Event); code != dems.OK {
+		if code := s.bookable(c); code != dems.OK {
 			return s, refused(code)
 		}
 		return s.book(c.Customer, c.Event), dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer}
@@ -51,7 +59,17 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 	case dems.ListEventAvailability:
 		return s, dems.Result{Type: c.Event.Type, Events: s.list(c.Event.Type)}
 	case dems.GetBookingSchedule:
-		return s, dems.Result{Customer: c.Customer, Bookings: s.schedule(c.Customer)}
+		return s, s.schedule(c.Customer)
+	case dems.HoldSeat:
+		return s.hold(c)
+	case dems.ReleaseHold:
+		return s.release(c)
+	case dems.JoinWaitlist:
+		return s.join(c)
+	case dems.LeaveWaitlist:
+		return s.leave(c)
+	case dems.ListWaitlist:
+		return s, s.waitlist(c)
 	}
 	return s, refused(dems.MalformedRequest)
 }
@@ -59,7 +77,7 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 // permitted checks role, city and customer.
 func permitted(c *dems.Command) dems.Code {
 	switch c.Op {
-	case dems.AddEvent, dems.RemoveEvent:
+	case dems.AddEvent, dems.RemoveEvent, dems.ListWaitlist:
 		if c.By.Role != dems.Manager {
 			return dems.ForbiddenRole
 		}
@@ -79,33 +97,52 @@ func permitted(c *dems.Command) dems.Code {
 }
 
 func (s state) add(c *dems.Command) (state, dems.Result) {
+	before := s.find(c.Event)
+	if !meets(before, c.If) {
+		return s, refused(dems.PreconditionFailed)
+	}
+
 	e, outcome := event{key: c.Event}, dems.Created
-	if before := s.find(c.Event); before != nil {
+	if before != nil {
 		e, outcome = *before, dems.Updated
 	}
-	if uint32(len(e.bookings)) > c.Capacity {
+	e.capacity, e.details, e.revised = cmp.Or(c.Capacity, e.capacity), patched(e.details, c.Patch), true
+
+	switch {
+	case e.capacity == 0:
+		return s, refused(dems.InvalidCapacity)
+	case e.hasEmptyWindow():
+		return s, refused(dems.MalformedRequest)
+	case e.free() < 0:
 		return s, refused(dems.CapacityBelowBooked)
 	}
-	e.capacity = c.Capacity
-	return s.with(e), dems.Result{Outcome: outcome, Event: e.view()}
+
+	if e.hasClosed(c.Time) {
+		e.waits = nil
+	}
+	s = s.with(e).serve(e.key, c.Time)
+	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view()}
 }
 
 // remove removes an event. Each booking moves, in booking order, to the next later event of the
 // type in the city that takes it, if that is what is wanted and there is one.
 func (s state) remove(c *dems.Command) (state, dems.Result) {
 	removed := s.find(c.Event)
-	if removed == nil {
+	switch {
+	case !meets(removed, c.If):
+		return s, refused(dems.PreconditionFailed)
+	case removed == nil:
 		return s, refused(dems.EventNotFound)
-	}
-	if c.Bookings == dems.Refuse && len(removed.bookings) > 0 {
+	case c.Bookings == dems.Refuse && len(removed.bookings)+len(removed.holds) > 0:
 		return s, refused(dems.HasBookings)
 	}
-	result := dems.Result{Outcome: dems.Removed, Event: removed.view()}
+
+	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: removed.released()}
 	s = s.without(removed.key)
 	for _, customer := range removed.bookings {
 		affected := dems.Affected{Customer: customer, Outcome: dems.Cancelled}
 		if c.Bookings == dems.Rebook {
-			if e := s.nextFor(customer, removed.key); e != nil {
+			if e := s.nextFor(customer, removed.key, c.Time); e != nil {
 				s = s.book(customer, e.key)
 				affected.Outcome, affected.Event = dems.Rebooked, e.key
 			}
@@ -115,11 +152,13 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	return s, result
 }
 
-// nextFor returns the next event of the removed one's type and city that the customer can book.
-func (s state) nextFor(customer dems.UserID, removed dems.EventKey) *event {
+// nextFor returns the next event of the removed one's type and city that the customer could book
+// itself, and does not hold.
+func (s state) nextFor(customer dems.UserID, removed dems.EventKey, now time.Time) *event {
 	for _, e := range s {
-		if e.key.Type == removed.Type && e.key.ID.City == removed.ID.City && e.key.Compare(removed) > 0 &&
-			s.bookable(customer, e.key) == dems.OK {
+		isLater := e.key.Type == removed.Type && e.key.ID.City == removed.ID.City && e.key.Compare(removed) > 0
+		booking := dems.Command{Time: now, By: customer, Customer: customer, Event: e.key}
+		if isLater && !e.heldBy(customer) && s.bookable(&booking) == dems.OK {
 			return e
 		}
 	}
@@ -137,8 +176,8 @@ func (s state) cancel(c *dems.Command) (state, dems.Result) {
 	case 0:
 		return s, refused(dems.NotBooked)
 	case 1:
-		return s.unbook(c.Customer, held[0]), dems.Result{Outcome: dems.Cancelled, Booking: held[0],
-			Customer: c.Customer}
+		return s.unbook(c.Customer, held[0]).serve(held[0], c.Time),
+			dems.Result{Outcome: dems.Cancelled, Booking: held[0], Customer: c.Customer}
 	}
 	return s, refused(dems.AmbiguousEventType)
 }
@@ -152,24 +191,29 @@ func (s state) swap(c *dems.Command) (state, dems.Result) {
 		return s, refused(dems.SameEvent)
 	}
 	left := s.unbook(c.Customer, c.OldEvent)
-	if code := left.bookable(c.Customer, c.Event); code != dems.OK {
+	if code := left.bookable(c); code != dems.OK {
 		return s, refused(code)
 	}
-	return left.book(c.Customer, c.Event),
+	return left.book(c.Customer, c.Event).serve(c.OldEvent, c.Time),
 		dems.Result{Outcome: dems.Swapped, Booking: c.Event, Old: c.OldEvent, Customer: c.Customer}
 }
 
-// bookable checks existence, duplicate, capacity and monthly limit.
-func (s state) bookable(customer dems.UserID, key dems.EventKey) dems.Code {
-	e := s.find(key)
+// bookable checks existence, duplicate, sales window, capacity and monthly limit for the event and the
+// customer of a command. A hold has passed the last three already.
+func (s state) bookable(c *dems.Command) dems.Code {
+	e := s.find(c.Event)
 	switch {
 	case e == nil:
 		return dems.EventNotFound
-	case e.bookedBy(customer):
+	case e.bookedBy(c.Customer):
 		return dems.AlreadyBooked
-	case uint32(len(e.bookings)) >= e.capacity:
+	case e.heldBy(c.Customer):
+		return dems.OK
+	case c.By.Role != dems.Manager && !e.isOnSale(c.Time):
+		return dems.SalesClosed
+	case e.free() <= 0:
 		return dems.EventFull
-	case foreign(customer, key) && s.foreignInMonth(customer, key.ID.Date) >= 3:
+	case s.barred(c.Customer, c.Event):
 		return dems.MonthlyLimit
 	}
 	return dems.OK
@@ -177,15 +221,17 @@ func (s state) bookable(customer dems.UserID, key dems.EventKey) dems.Code {
 
 func foreign(customer dems.UserID, key dems.EventKey) bool { return customer.City != key.ID.City }
 
-func (s state) foreignInMonth(customer dems.UserID, date dems.Date) int {
-	count := 0
+// barred reports whether the monthly limit keeps a customer from a seat of an event.
+func (s state) barred(customer dems.UserID, key dems.EventKey) bool {
+	seats, date := 0, key.ID.Date
 	for _, e := range s {
 		of := e.key.ID.Date
-		if of.Year == date.Year && of.Month == date.Month && foreign(customer, e.key) && e.bookedBy(customer) {
-			count++
+		isSeated := e.bookedBy(customer) || e.heldBy(customer)
+		if of.Year == date.Year && of.Month == date.Month && foreign(customer, e.key) && isSeated {
+			seats++
 		}
 	}
-	return count
+	return foreign(customer, key) && seats >= 3
 }
 
 func (s state) list(eventType dems.EventType) []dems.EventView {
@@ -198,20 +244,37 @@ func (s state) list(eventType dems.EventType) []dems.EventView {
 	return views
 }
 
-func (s state) schedule(customer dems.UserID) []dems.EventKey {
-	var keys []dems.EventKey
+func (s state) schedule(customer dems.UserID) dems.Result {
+	result := dems.Result{Customer: customer}
 	for _, e := range s {
-		if e.bookedBy(customer) {
-			keys = append(keys, e.key)
+		switch {
+		case e.bookedBy(customer):
+			result.Bookings = append(result.Bookings, e.key)
+		case e.heldBy(customer):
+			result.Holds = append(result.Holds, e.holdOf(customer))
+		case e.awaitedBy(customer):
+			result.Waits = append(result.Waits, e.waitOf(customer))
+		default:
+			continue
+		}
+
+		if caption := e.caption(); caption != (dems.Caption{}) {
+			result.Captions = append(result.Captions, dems.EventCaption{Event: e.key, Caption: caption})
 		}
 	}
-	return keys
+	return result
 }
 
 func (e *event) bookedBy(customer dems.UserID) bool { return slices.Contains(e.bookings, customer) }
 
+func (e *event) free() int { return int(e.capacity) - len(e.bookings) - len(e.holds) }
+
+// view returns the event without its revision, which the rules do not predict.
 func (e *event) view() dems.EventView {
-	return dems.EventView{Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings))}
+	return dems.EventView{
+		Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(len(e.holds)),
+		Waiting: uint32(len(e.waits)), Details: e.details,
+	}
 }
 
 func (s state) find(key dems.EventKey) *event {
@@ -223,10 +286,11 @@ func (s state) find(key dems.EventKey) *event {
 	return nil
 }
 
-// book and unbook return the state with one booking more, or less. The event exists.
+// book and unbook return the state with one booking more, or less. The event exists. A booking takes
+// the place of the customer's hold.
 func (s state) book(customer dems.UserID, key dems.EventKey) state {
 	e := *s.find(key)
-	e.bookings = append(slices.Clip(e.bookings), customer)
+	e.bookings, e.holds = append(slices.Clip(e.bookings), customer), e.holdsWithout(customer)
 	return s.with(e)
 }
 
@@ -255,7 +319,9 @@ func (s state) without(key dems.EventKey) state {
 // and the same in memory.
 func (s state) equal(other state) bool {
 	return slices.EqualFunc(s, other, func(a, b *event) bool {
-		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings)
+		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings) &&
+			slices.Equal(a.holds, b.holds) && slices.Equal(a.waits, b.waits) &&
+			valueOf(a.details) == valueOf(b.details) && a.revision == b.revision && a.revised == b.revised
 	})
 }
 
@@ -266,6 +332,12 @@ func (s state) hash(seed maphash.Seed) (sum uint64) {
 		sum = 31*sum + uint64(e.capacity)
 		for _, customer := range e.bookings {
 			sum = 31*sum + maphash.Comparable(seed, customer)
+		}
+		for _, h := range e.holds {
+			sum = 37*sum + maphash.Comparable(seed, h)
+		}
+		for _, customer := range e.waits {
+			sum = 41*sum + maphash.Comparable(seed, customer)
 		}
 	}
 	return sum

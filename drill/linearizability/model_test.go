@@ -69,7 +69,7 @@ func TestModelAgainstStateMachine(t *testing.T) {
 func TestEqual(t *testing.T) {
 	w := newWorld(0, rand.New(rand.NewPCG(3, 0)))
 	with := func(s state, at int, capacity uint32, customers ...dems.UserID) state {
-		return s.with(event{w.events[at], capacity, customers})
+		return s.with(event{key: w.events[at], capacity: capacity, bookings: customers})
 	}
 	base := with(nil, 0, 3, w.customers[:2]...)
 	if again := with(nil, 0, 3, w.customers[0], w.customers[1]); !base.equal(again) {

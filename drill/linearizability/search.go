@@ -2,7 +2,6 @@ package linearizability
 
 import (
 	"context"
-	"hash/maphash"
 	"math"
 	"runtime"
 	"slices"
@@ -63,16 +62,21 @@ func (s *search) spent() bool {
 // input is an operation as the model is given it.
 type input struct {
 	*history.Operation
-	ordered bool // it is an answered mutation with a sequence
-	earlier int  // ordered ones that have smaller sequences
+	timed   dems.Command // with the time of the call
+	latest  instant      // at which it takes effect
+	ordered bool         // it is an answered mutation with a sequence
+	earlier int          // ordered ones that have smaller sequences
 }
 
 // position is how far an order has come.
 type position struct {
-	state    state
+	possible possibilities
 	answered int // how many answered operations are placed
 	ordered  int // how many of them are ordered
 }
+
+// start is the position before the first operation.
+func start() *position { return &position{possible: possibilities{{since: math.MinInt64}}} }
 
 func newSearch(ctx context.Context, operations []history.Operation, alongLog bool, options Options) *search {
 	s := &search{
@@ -81,8 +85,10 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 	}
 	var sequences []uint64
 	for i := range operations {
-		o := input{Operation: &operations[i]}
+		o := input{Operation: &operations[i], timed: operations[i].Command, latest: math.MaxInt64}
+		o.timed.Time = o.Sent
 		if o.Outcome == history.Answered {
+			o.latest = instantOf(o.Sent.Add(o.Return - o.Call))
 			s.answered++
 			if o.ordered = o.Command.Op.Mutates() && o.Result.Sequence != 0; o.ordered {
 				sequences = append(sequences, o.Result.Sequence)
@@ -101,9 +107,8 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 
 // model returns the search as Porcupine wants it. An operation is an input; its answer is in it.
 func (s *search) model() porcupine.Model {
-	seed := maphash.MakeSeed()
 	return porcupine.Model{
-		Init: func() any { return &position{} },
+		Init: func() any { return start() },
 		Step: func(at, operation, _ any) (bool, any) {
 			if s.spent() {
 				return false, nil
@@ -112,13 +117,13 @@ func (s *search) model() porcupine.Model {
 			if next == nil {
 				return false, nil
 			}
-			s.memory -= stepBytes + int64(len(s.operations))/8
+			s.memory -= next.possible.bytes() + int64(len(s.operations))/8
 			return true, next
 		},
-		Equal:             func(a, b any) bool { return a.(*position).state.equal(b.(*position).state) },
-		Hash:              func(at any) uint64 { return at.(*position).state.hash(seed) },
+		Equal:             func(a, b any) bool { return a.(*position).possible.equal(b.(*position).possible) },
+		Hash:              func(at any) uint64 { return at.(*position).possible.hash() },
 		DescribeOperation: func(operation, _ any) string { return operation.(*input).String() },
-		DescribeState:     func(at any) string { return at.(*position).state.String() },
+		DescribeState:     func(at any) string { return at.(*position).possible.String() },
 	}
 }
 
@@ -136,30 +141,27 @@ func (s *search) step(at *position, o *input) *position {
 	case s.alongLog && o.ordered && at.ordered < o.earlier:
 		return nil
 	}
+
 	next := *at
-	var result dems.Result
-	next.state, result = at.state.do(&o.Command)
-	if unknown {
-		if next.state.equal(at.state) {
-			return nil
+	next.possible = nil
+	for _, before := range at.possible.until(o.latest, s.spent) {
+		after, fits := before.state.take(o)
+		if fits {
+			next.possible = next.possible.with(after, before.since)
 		}
-		return &next
 	}
-	if !sameAnswer(&result, &o.Result) {
+
+	if len(next.possible) == 0 {
 		return nil
+	}
+	if unknown {
+		return &next
 	}
 	next.answered++
 	if o.ordered {
 		next.ordered++
 	}
 	return &next
-}
-
-// sameAnswer compares what the model knows of two results: neither sequences nor replays.
-func sameAnswer(a, b *dems.Result) bool {
-	return a.Code == b.Code && a.Outcome == b.Outcome && a.Event == b.Event && a.Booking == b.Booking &&
-		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type &&
-		slices.Equal(a.Affected, b.Affected) && slices.Equal(a.Events, b.Events) && slices.Equal(a.Bookings, b.Bookings)
 }
 
 // history returns the operations for Porcupine. An unknown one may take effect at any later time.

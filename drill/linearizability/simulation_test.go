@@ -17,6 +17,7 @@ type server struct {
 	t       testing.TB
 	machine *fsm.Machine
 	batches uint64
+	now     time.Time // the stamp of entries; zero at level 1
 }
 
 const testSession = 1
@@ -28,12 +29,32 @@ func newServer(t testing.TB) *server {
 	return s
 }
 
-func (s *server) apply(entry *cluster.Entry) []byte {
-	applied, err := s.machine.Apply(s.machine.Index()+1, cluster.AppendEntry(nil, entry))
+// raise takes the server to level 2.
+func (s *server) raise() {
+	members := []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}}
+	if _, err := s.machine.ApplyConfiguration(s.machine.Index()+1, time.Time{}, members); err != nil {
+		s.t.Fatal(err)
+	}
+
+	s.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
+		Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{1},
+		Sites: []cluster.Site{{Node: "n1", Address: "n1:7000", Phase: cluster.Joined}},
+	}})
+}
+
+func (s *server) apply(entry *cluster.Entry) []byte { return s.applyWhole(entry).Results }
+
+func (s *server) applyWhole(entry *cluster.Entry) fsm.Applied {
+	data := cluster.AppendEntry(nil, entry)
+	if !s.now.IsZero() {
+		data = cluster.Stamp(data, cluster.Time{AtLeast: s.now, AtMost: s.now})
+	}
+
+	applied, err := s.machine.Apply(s.machine.Index()+1, data)
 	if err != nil || applied.Refused != "" {
 		s.t.Fatalf("%v %s", err, applied.Refused)
 	}
-	return applied.Results
+	return applied
 }
 
 // do executes a command: in a batch of its own if it mutates, else as a query.

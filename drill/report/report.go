@@ -38,6 +38,25 @@ type Report struct {
 	Incidents  []Incident     `json:"incidents"`
 	Kept       []string       `json:"kept"`            // files that belong to the report
 	Notes      []string       `json:"notes,omitempty"` // what a reader should know besides
+	Sale       *Sale          `json:"sale,omitzero"`   // of the scenario on-sale
+}
+
+// Sale is how the seats of one event were sold, as its changes show it.
+type Sale struct {
+	Customers  int     `json:"customers"`
+	Seats      int     `json:"seats"`
+	Arrived    int     `json:"arrived"` // customers that have asked
+	Joined     int     `json:"joined"`  // the waiting list; a customer who was too late joins again
+	Offers     int     `json:"offers"`
+	Expired    int     `json:"expired"` // holds and offers
+	Sold       int     `json:"sold"`
+	LastSoldAt float64 `json:"lastSoldAt"` // seconds
+}
+
+// String returns the figures in a sentence.
+func (s *Sale) String() string {
+	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined the waiting list, "+
+		"%d got an offer, and %d holds expired.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)
 }
 
 // Invariant is something that has to hold whatever is broken.

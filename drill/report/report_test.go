@@ -72,6 +72,7 @@ func fullReport() *Report {
 		Leaders:   []Leader{{Node: "n2", Term: 3, From: 0.1, To: 2}},
 		Incidents: []Incident{{At: 2.5, Sequence: 17, Kind: "suspicion", Node: "n2", By: "n1", Detail: "n2 does not answer"}},
 		Kept:      []string{"history.bin"}, Notes: []string{"interrupted"},
+		Sale: &Sale{Customers: 9, Seats: 3, Arrived: 9, Joined: 6, Offers: 2, Expired: 2, Sold: 3, LastSoldAt: 8.5},
 	}
 }
 

@@ -27,18 +27,33 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 		return attemptOf(c, err)
 	}
 	got := attempt{outcome: history.Answered, result: resultOf(c, &answer.ResultBody)}
-	if !fits(c, &got.result) || !reflect.DeepEqual(got.result.Body(c.Op), answer.ResultBody) {
+	if !fits(c, &got.result) || !sameBody(got.result.Body(c.Op), answer.ResultBody) {
 		got.problem = "impossible answer " + string(answer.Body)
 	}
 	got.result.Sequence, got.result.Replayed = answer.Sequence, answer.Replayed
 	return got
 }
 
+// sameBody reports whether an answer has the expected body. Older front ends leave out the lists of the
+// box office.
+func sameBody(want, got dems.ResultBody) bool {
+	if len(want.Holds)+len(want.Waits)+len(want.Released)+len(got.Holds)+len(got.Waits)+len(got.Released) == 0 {
+		want.Holds, want.Waits, want.Released = got.Holds, got.Waits, got.Released
+	}
+	return reflect.DeepEqual(want, got)
+}
+
 // resultOf returns the result from which the front end made an answer. If the answer contradicts
 // itself, or has fields of another operation, the result's body differs from it.
 func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	view := func(e dems.EventBody) dems.EventView {
-		return dems.EventView{Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked}
+		v := dems.EventView{
+			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
+		}
+		if e.Details != (dems.Details{}) {
+			v.Details = &e.Details
+		}
+		return v
 	}
 	key := func(b dems.BookingBody) dems.EventKey { return dems.EventKey{Type: b.Type, ID: b.ID} }
 	r := dems.Result{
@@ -62,7 +77,41 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		}
 		r.Affected = append(r.Affected, affected)
 	}
+	addPlaces(&r, c, body)
 	return r
+}
+
+// addPlaces adds the holds, waits and captions of an answer to its result.
+func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
+	captioned := func(event dems.EventKey, caption dems.Caption) dems.EventKey {
+		if caption != (dems.Caption{}) {
+			r.Captions = append(r.Captions, dems.EventCaption{Event: event, Caption: caption})
+		}
+		return event
+	}
+	for i, booking := range body.Bookings {
+		captioned(r.Bookings[i], booking.Caption)
+	}
+
+	for _, h := range append(slices.Clip(body.Holds), body.Hold) {
+		if h != (dems.HoldBody{}) {
+			event := captioned(dems.EventKey{Type: h.Type, ID: h.ID}, h.Caption)
+			r.Holds = append(r.Holds, dems.Hold{Customer: h.Customer, Event: event, Expires: h.Expires, Offer: h.Offer})
+		}
+	}
+	for _, w := range append(slices.Clip(body.Waits), body.Wait) {
+		if w != (dems.WaitBody{}) {
+			event := captioned(cmp.Or(dems.EventKey{Type: w.Type, ID: w.ID}, c.Event), w.Caption)
+			r.Waits = append(r.Waits, dems.Wait{Customer: w.Customer, Event: event, Position: w.Position})
+		}
+	}
+
+	for _, e := range body.Released {
+		r.Released = append(r.Released, dems.SeatEffect{
+			Customer: e.Customer, Event: dems.EventKey{Type: e.Type, ID: e.ID}, Outcome: e.Outcome, Reason: e.Reason,
+			Expires: e.Expires,
+		})
+	}
 }
 
 // fits reports whether an answer is about what was asked, and its outcome is one that the operation
@@ -73,13 +122,24 @@ func fits(c *dems.Command, r *dems.Result) bool {
 		booking.Type = 0
 	}
 	isBooking := booking == c.Event && r.Old == c.OldEvent && r.Customer == c.Customer
+	isHold := len(r.Holds) == 1 && r.Holds[0].Event == c.Event && r.Holds[0].Customer == c.Customer
+	isWait := len(r.Waits) == 1 && r.Waits[0].Event == c.Event && r.Waits[0].Customer == c.Customer
+
 	switch c.Op {
+	case dems.HoldSeat:
+		return isHold && r.Outcome == dems.Held
+	case dems.ReleaseHold:
+		return isHold && r.Outcome == dems.Released
+	case dems.JoinWaitlist:
+		return isWait && r.Outcome == dems.Waiting
+	case dems.LeaveWaitlist:
+		return isWait && r.Outcome == dems.Left
 	case dems.AddEvent:
 		return isEvent && (r.Outcome == dems.Created || r.Outcome == dems.Updated)
 	case dems.RemoveEvent:
 		return isEvent && r.Outcome == dems.Removed && !slices.ContainsFunc(r.Affected,
 			func(a dems.Affected) bool { return a.Outcome != dems.Rebooked && a.Outcome != dems.Cancelled })
-	case dems.GetEvent:
+	case dems.GetEvent, dems.ListWaitlist:
 		return isEvent
 	case dems.ListEventAvailability:
 		return r.Type == c.Event.Type &&
@@ -106,7 +166,7 @@ func attemptOf(c *dems.Command, err error) attempt {
 	got := attempt{outcome: history.Unknown, err: err}
 	failure, ok := errors.AsType[*client.Error](err)
 	switch {
-	case ok && slices.Contains(refusals, failure.Code):
+	case ok && (slices.Contains(refusals, failure.Code) || slices.Contains(officeRefusals, failure.Code)):
 		return attempt{outcome: history.Answered, result: dems.Result{Code: failure.Code, Sequence: failure.Sequence}}
 	case ok && (failure.Code == dems.Unavailable || failure.Code == dems.RateLimited):
 		got.outcome = history.Failed

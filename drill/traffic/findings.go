@@ -24,8 +24,8 @@ var invariants = [findingCount]report.Invariant{
 	lost: {Name: "lost", Meaning: "Every booking that was acknowledged is there at the end."},
 	doubled: {Name: "double-applied", Meaning: "Every request takes effect once, however often it is sent: nobody " +
 		"holds two seats of an event, and asking again under a key brings the same answer."},
-	oversold: {Name: "oversold", Meaning: "No event ever has more bookings than seats, and the seats taken are those " +
-		"in the schedules."},
+	oversold: {Name: "oversold", Meaning: "No event ever has more bookings and holds than seats, and the seats " +
+		"taken are those in the schedules."},
 	impossible: {Name: "impossible answers", Meaning: "Every answer can be read, is about what was asked, and is one " +
 		"that the rules can give; none says that the front end failed inside."},
 }
@@ -49,8 +49,13 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 	unique := k.group.unique != nil
 	seen := make(map[dems.EventKey]bool)
 	for _, view := range append(slices.Clone(r.Events), r.Event) {
-		if view.Booked > view.Capacity {
+		switch taken := view.Booked + view.Held; {
+		case view.Booked > view.Capacity:
 			t.found(oversold, k, "%s has %d bookings for %d seats", view.Key, view.Booked, view.Capacity)
+		case taken > view.Capacity:
+			t.found(oversold, k, "%s has %d bookings and holds for %d seats", view.Key, taken, view.Capacity)
+		case taken < view.Capacity && view.Waiting > 0:
+			t.found(impossible, k, "%s has a free seat while %d wait", view.Key, view.Waiting)
 		}
 		if seen[view.Key] {
 			t.found(impossible, k, "it lists %s twice", view.Key)
@@ -86,7 +91,9 @@ func (t *Traffic) conclude(g *group) {
 		}
 	}
 	for _, key := range g.events {
-		if booked := int(g.last[readEvent(key)].Event.Booked); booked != shown[key] && g.unsettled() == 0 {
+		last := g.last[readEvent(key)].Event
+		mayGrow := last.Held > 0 && last.Waiting > 0 // a hold may expire before the schedules are read
+		if booked := int(last.Booked); booked != shown[key] && g.unsettled() == 0 && !mayGrow {
 			t.found(oversold, g, "at the end %s has %d bookings, but schedules show %d", key, booked, shown[key])
 		}
 	}

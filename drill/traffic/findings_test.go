@@ -92,7 +92,7 @@ func TestFindings(t *testing.T) {
 					if request.Method == http.MethodGet && strings.HasSuffix(request.URL.Path, "/bookings") &&
 						answer.StatusCode == 200 {
 						body := bodyOf(answer)
-						start, end := strings.Index(body, "[")+1, strings.LastIndex(body, "]")
+						start, end := strings.Index(body, "[")+1, strings.Index(body, "]")
 						if start < end {
 							return answerOf(200, body[:end]+","+body[start:])
 						}

@@ -18,6 +18,7 @@ type group struct {
 	customers  []dems.UserID
 	operations int     // besides those that make the events
 	unique     *unique // nil: the group is contended
+	office     *office // nil: the group has no details, holds and waiting lists
 	opened     atomic.Bool
 	recent     atomic.Pointer[dems.Command] // the last booking of a contended group; it may be gone again
 
@@ -35,7 +36,12 @@ func (g *group) opening(event dems.EventKey, random *rand.Rand) dems.Command {
 	if g.unique == nil {
 		capacity = 1 + random.Uint32N(maxSeats)
 	}
-	return dems.Command{Op: dems.AddEvent, By: anyManager(event.ID.City, random), Event: event, Capacity: capacity}
+
+	command := dems.Command{Op: dems.AddEvent, By: anyManager(event.ID.City, random), Event: event, Capacity: capacity}
+	if g.office != nil {
+		furnish(&command, random)
+	}
+	return command
 }
 
 func (g *group) choose(number int, random *rand.Rand) dems.Command {
@@ -46,6 +52,10 @@ func (g *group) choose(number int, random *rand.Rand) dems.Command {
 }
 
 func (g *group) learn(number int, k *task) {
+	if g.office != nil {
+		g.office.learn(k)
+	}
+
 	booked := k.Command.Op == dems.BookEvent || k.Command.Op == dems.SwapEvent
 	switch {
 	case g.unique != nil && booked:
@@ -57,11 +67,17 @@ func (g *group) learn(number int, k *task) {
 
 // cut returns a result without the events of other groups.
 func (g *group) cut(result dems.Result) dems.Result {
-	result.Events = slices.DeleteFunc(slices.Clone(result.Events),
-		func(v dems.EventView) bool { return !slices.Contains(g.events, v.Key) })
-	result.Bookings = slices.DeleteFunc(slices.Clone(result.Bookings),
-		func(k dems.EventKey) bool { return !slices.Contains(g.events, k) })
+	result.Events = ofGroup(g, result.Events, func(v dems.EventView) dems.EventKey { return v.Key })
+	result.Bookings = ofGroup(g, result.Bookings, func(k dems.EventKey) dems.EventKey { return k })
+	result.Holds = ofGroup(g, result.Holds, func(h dems.Hold) dems.EventKey { return h.Event })
+	result.Waits = ofGroup(g, result.Waits, func(w dems.Wait) dems.EventKey { return w.Event })
+	result.Captions = ofGroup(g, result.Captions, func(c dems.EventCaption) dems.EventKey { return c.Event })
 	return result
+}
+
+// ofGroup returns a new list of the elements that are about the events of a group.
+func ofGroup[T any](g *group, list []T, event func(T) dems.EventKey) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(one T) bool { return !slices.Contains(g.events, event(one)) })
 }
 
 // leave takes an operation of unknown outcome for which nobody asks any more.

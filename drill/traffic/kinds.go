@@ -33,6 +33,9 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		}
 		g := t.newGroup(events, contendedCustomersOf(t.calendar.cities, number, before))
 		g.operations = max(0, t.GroupOperations-len(events))
+		if t.BoxOffice && (number+before)%2 == 0 {
+			g.office = newOffice()
+		}
 		before++
 		return g, true
 	}
@@ -58,10 +61,15 @@ var mix = slices.Concat(
 
 // chooseContended returns any command about the group.
 func (g *group) chooseContended(random *rand.Rand) dems.Command {
+	ops := mix
+	if g.office != nil {
+		ops = officeMix
+	}
+
 	event := g.events[random.IntN(len(g.events))]
 	// The first customers ask more often, so that some are at their monthly limit.
 	customer := g.customers[min(random.IntN(len(g.customers)), random.IntN(len(g.customers)))]
-	command := dems.Command{Op: mix[random.IntN(len(mix))], Event: event}
+	command := dems.Command{Op: ops[random.IntN(len(ops))], Event: event}
 	switch command.Op {
 	case dems.AddEvent:
 		command.Capacity = 1 + random.Uint32N(maxSeats)
@@ -87,6 +95,9 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 		if command.Customer = customer; random.IntN(4) > 0 {
 			command.By = customer
 		}
+	}
+	if g.office != nil {
+		g.office.vary(&command, random)
 	}
 	if random.IntN(12) == 0 { // somebody who mostly may not
 		command.By = g.customers[random.IntN(len(g.customers))]

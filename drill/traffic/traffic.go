@@ -54,6 +54,7 @@ type Config struct {
 	Seed            uint64 // decides what is asked for, as far as that does not depend on answers
 	GroupOperations int    // of a contended group; default 250. Long histories take long to judge
 	MaxOperations   uint64 // default MaxOperations
+	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -143,17 +144,24 @@ type until struct{ begin, calls context.Context }
 
 // Run has clients work until ctx ends, or earlier with ErrFull, and waits for the last answers.
 func (t *Traffic) Run(ctx context.Context) error {
+	return t.run(ctx, func(u until) {
+		var running sync.WaitGroup
+		for _, team := range t.teams {
+			running.Go(func() { team.run(u) })
+		}
+		running.Wait()
+	})
+}
+
+// run calls work, which has to return soon after the end of its contexts.
+func (t *Traffic) run(ctx context.Context, work func(until)) error {
 	begin, full := context.WithCancelCause(ctx)
 	defer full(nil)
 	calls, cut := context.WithCancel(context.WithoutCancel(ctx))
 	defer cut()
 	context.AfterFunc(begin, func() { time.AfterFunc(answerTimeout, cut) })
 	t.full = full
-	var running sync.WaitGroup
-	for _, team := range t.teams {
-		running.Go(func() { team.run(until{begin, calls}) })
-	}
-	running.Wait()
+	work(until{begin, calls})
 	if errors.Is(context.Cause(begin), ErrFull) {
 		return ErrFull
 	}

@@ -1,0 +1,76 @@
+package linearizability
+
+import (
+	"time"
+
+	"dems"
+)
+
+// meets reports whether an event, or nil for none, meets a precondition. Clients name only revisions
+// that they have seen.
+func meets(e *event, condition dems.Precondition) bool {
+	switch {
+	case e == nil:
+		return !condition.Exists && condition.Revision == 0
+	case condition.Absent:
+		return false
+	}
+	return condition.Revision == 0 || condition.Revision == e.revision && !e.revised
+}
+
+// patched returns details with the fields that a patch names. It returns nil if none is set.
+func patched(before *dems.Details, patch *dems.Patch) *dems.Details {
+	if patch == nil {
+		return before
+	}
+
+	d, given, set := valueOf(before), &patch.Details, patch.Set
+	replace(&d.Title, given.Title, set.Has(dems.ParamTitle))
+	replace(&d.Venue, given.Venue, set.Has(dems.ParamVenue))
+	replace(&d.Description, given.Description, set.Has(dems.ParamDescription))
+	replace(&d.StartTime, given.StartTime, set.Has(dems.ParamStartTime))
+	replace(&d.EndTime, given.EndTime, set.Has(dems.ParamEndTime))
+	replace(&d.Opens, given.Opens, set.Has(dems.ParamOpens))
+	replace(&d.Closes, given.Closes, set.Has(dems.ParamCloses))
+	replace(&d.OfferSeconds, given.OfferSeconds, set.Has(dems.ParamOfferSeconds))
+
+	if d == (dems.Details{}) {
+		return nil
+	}
+	return &d
+}
+
+func replace[T any](field *T, value T, isNamed bool) {
+	if isNamed {
+		*field = value
+	}
+}
+
+// valueOf returns details that == compares. Those of nil are zero.
+func valueOf(details *dems.Details) dems.Details {
+	if details == nil {
+		return dems.Details{}
+	}
+
+	d := *details
+	d.Opens, d.Closes = d.Opens.UTC(), d.Closes.UTC()
+	return d
+}
+
+func (e *event) caption() dems.Caption {
+	d := valueOf(e.details)
+	return dems.Caption{Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime}
+}
+
+func (e *event) hasEmptyWindow() bool {
+	d := valueOf(e.details)
+	return !d.Opens.IsZero() && !d.Closes.IsZero() && !d.Opens.Before(d.Closes)
+}
+
+func (e *event) hasClosed(now time.Time) bool {
+	return e.details != nil && !e.details.Closes.IsZero() && !now.Before(e.details.Closes)
+}
+
+func (e *event) isOnSale(now time.Time) bool {
+	return e.details == nil || !now.Before(e.details.Opens) && !e.hasClosed(now)
+}

@@ -1,0 +1,134 @@
+package traffic
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"dems"
+	"dems/drill/history"
+)
+
+// officeMix is a hundred operations that the clients of a group with a box office choose from.
+var officeMix = slices.Concat(
+	slices.Repeat([]dems.Op{dems.BookEvent}, 17), slices.Repeat([]dems.Op{dems.CancelEvent}, 10),
+	slices.Repeat([]dems.Op{dems.SwapEvent}, 6), slices.Repeat([]dems.Op{dems.AddEvent}, 9),
+	slices.Repeat([]dems.Op{dems.RemoveEvent}, 3), slices.Repeat([]dems.Op{dems.GetBookingSchedule}, 8),
+	slices.Repeat([]dems.Op{dems.GetEvent}, 3), slices.Repeat([]dems.Op{dems.ListEventAvailability}, 2),
+	slices.Repeat([]dems.Op{dems.HoldSeat}, 14), slices.Repeat([]dems.Op{dems.ReleaseHold}, 4),
+	slices.Repeat([]dems.Op{dems.JoinWaitlist}, 18), slices.Repeat([]dems.Op{dems.LeaveWaitlist}, 3),
+	slices.Repeat([]dems.Op{dems.ListWaitlist}, 3),
+)
+
+// officeRefusals are the codes by which the rules of the box office refuse.
+var officeRefusals = []dems.Code{
+	dems.PreconditionFailed, dems.SalesClosed, dems.AlreadyHeld, dems.NotHeld, dems.TooManyHolds, dems.AlreadyWaiting,
+	dems.NotWaiting, dems.SeatsAvailable, dems.WaitlistFull,
+}
+
+// holdSeconds are the lengths of holds. Most end while their group is at work.
+var holdSeconds = []uint32{1, 1, 2, 30}
+
+// windows are sales windows. None opens or closes while a drill runs, which the model of the rules needs.
+var windows = []dems.Details{
+	{}, {}, {Opens: yearBegins(1990), Closes: yearBegins(9000)}, {Closes: yearBegins(1990)}, {Opens: yearBegins(9000)},
+}
+
+// office is what the clients of a group have seen of its box office. It is safe for concurrent use.
+type office struct {
+	mu        sync.Mutex
+	revisions map[dems.EventKey]uint64
+	hold      dems.Hold // the last one, as is wait; they may have ended
+	wait      dems.Wait
+}
+
+func newOffice() *office { return &office{revisions: make(map[dems.EventKey]uint64)} }
+
+// furnish gives a new event a title and so few seats that lists form. Every second one makes offers.
+func furnish(c *dems.Command, random *rand.Rand) {
+	c.Capacity = 1 + random.Uint32N(2)
+	c.Patch = dems.NewPatch(dems.Details{Title: `Café "Zoë"; 東京`, OfferSeconds: random.Uint32N(2)})
+}
+
+func (o *office) learn(k *task) {
+	if k.Outcome != history.Answered {
+		return
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	if event := k.Result.Event; event.Revision != 0 {
+		o.revisions[event.Key] = event.Revision
+	}
+	if len(k.Result.Holds) > 0 {
+		o.hold = k.Result.Holds[0]
+	}
+	if len(k.Result.Waits) > 0 {
+		o.wait = k.Result.Waits[0]
+	}
+}
+
+// vary adds the parameters of the box office to a command, or aims it at a known hold or wait.
+func (o *office) vary(c *dems.Command, random *rand.Rand) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	switch c.Op {
+	case dems.AddEvent:
+		c.Capacity, c.Patch, c.If = min(c.Capacity, 1+random.Uint32N(maxSeats)), anyPatch(random), o.anyCondition(c, random)
+		if c.Patch != nil && (c.If.Exists || c.If.Revision != 0) && random.IntN(2) == 0 {
+			c.Capacity = 0
+		}
+	case dems.RemoveEvent:
+		c.If.Revision = o.anyCondition(c, random).Revision
+	case dems.HoldSeat:
+		c.Seconds = holdSeconds[random.IntN(len(holdSeconds))]
+	case dems.ListWaitlist:
+		c.Limit = dems.DefaultPage
+	case dems.BookEvent:
+		aim(c, o.hold.Customer, o.hold.Event, random.IntN(6) == 0)
+	case dems.ReleaseHold:
+		aim(c, o.hold.Customer, o.hold.Event, random.IntN(3) > 0)
+	case dems.LeaveWaitlist:
+		aim(c, o.wait.Customer, o.wait.Event, random.IntN(2) == 0)
+	}
+}
+
+// aim has a customer ask for an event, if that is wanted and there is such a customer.
+func aim(c *dems.Command, customer dems.UserID, event dems.EventKey, isWanted bool) {
+	if isWanted && customer != (dems.UserID{}) {
+		c.By, c.Customer, c.Event = customer, customer, event
+	}
+}
+
+// anyCondition returns a precondition, or none. It names only a revision that an answer has shown.
+func (o *office) anyCondition(c *dems.Command, random *rand.Rand) dems.Precondition {
+	switch random.IntN(8) {
+	case 0:
+		return dems.Precondition{Absent: true}
+	case 1:
+		return dems.Precondition{Exists: true}
+	case 2, 3:
+		return dems.Precondition{Revision: o.revisions[c.Event]}
+	}
+	return dems.Precondition{}
+}
+
+// anyPatch returns a patch that sets or clears some details, or nil.
+func anyPatch(random *rand.Rand) *dems.Patch {
+	text := fmt.Sprintf("=%d+<b>", random.IntN(100))
+	switch random.IntN(6) {
+	case 0:
+		return dems.NewPatch(dems.Details{Title: text, Description: text + "\nfor all"}, dems.ParamVenue)
+	case 1:
+		start := dems.NewTimeOfDay(random.IntN(24), random.IntN(60))
+		return dems.NewPatch(dems.Details{Venue: text, StartTime: start}, dems.ParamTitle, dems.ParamEndTime)
+	case 2:
+		return dems.NewPatch(dems.Details{OfferSeconds: random.Uint32N(3)}, dems.ParamOfferSeconds)
+	case 3:
+		return dems.NewPatch(windows[random.IntN(len(windows))], dems.ParamOpens, dems.ParamCloses)
+	}
+	return nil
+}
