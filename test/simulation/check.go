@@ -3,7 +3,6 @@ package simulation
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 // replay applies the log to the reference machine.
 type replay struct {
 	*history
+	books
 	machine *fsm.Machine
 	reads   []read            // not checked yet, sorted by index
 	effects map[string][]byte // the results of requests, by key
@@ -48,6 +48,7 @@ func (h *history) check() error {
 		}
 	}
 	slices.SortFunc(r.reads, func(a, b read) int { return cmp.Compare(a.index, b.index) })
+	slices.SortStableFunc(h.exports, func(a, b export) int { return a.position.Compare(b.position) })
 	for _, index := range slices.Sorted(maps.Keys(h.entries)) {
 		if err := r.checkReads(index); err != nil {
 			return err
@@ -64,7 +65,7 @@ func (h *history) check() error {
 			return err
 		}
 	}
-	return r.machine.CheckInvariants()
+	return cmp.Or(r.machine.CheckInvariants(), r.broken, r.checkFeed())
 }
 
 // apply applies an entry and checks its effects.
@@ -94,6 +95,9 @@ func (r *replay) apply(e *entry) error {
 		return r.errorf(e.at, "all nodes end with state %s at %d instead of %s",
 			r.healthy.Digest, e.Index, applied.StateDigest)
 	}
+	if r.broken == nil {
+		r.broken = r.checkFacts(e, &applied)
+	}
 	return cmp.Or(r.checkMembers(e, applied.Incidents), r.checkChange(e, &before))
 }
 
@@ -105,6 +109,7 @@ func (r *replay) checkEffects(e *entry, commands []dems.Command, results []dems.
 		if key == "" {
 			continue
 		}
+		r.broken = cmp.Or(r.broken, r.checkStream(e, &commands[i], &result))
 		result.Replayed = false
 		if before, known := r.effects[key]; known && !bytes.Equal(before, encode(result)) {
 			return r.errorf(e.at, "%s has another result at %d than before: %+v", key, e.Index, result)
@@ -178,7 +183,7 @@ func (r *replay) checkOrdered(a *answer) error {
 // outcome identifies a command and its result, whenever it was sent.
 func outcome(command dems.Command, result dems.Result) string {
 	command.Time, result.Replayed = time.Time{}, false
-	return fmt.Sprintf("%+v %x", command, encode(result))
+	return jsonOf(command) + string(encode(result))
 }
 
 func encode(result dems.Result) []byte { return cluster.AppendResults(nil, []dems.Result{result}) }

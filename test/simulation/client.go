@@ -22,6 +22,7 @@ const (
 type client struct {
 	simulation *simulation
 	frontEnd   *frontend.Core
+	skew       time.Duration // of the front end's clock
 	number     int
 	random     *rand.Rand
 }
@@ -33,31 +34,36 @@ func newClient(s *simulation, number int) *client {
 	}
 }
 
-// run sends requests until the context ends. It sends a request up to three times under the same
-// key until there is an answer.
+// run sends requests until the context ends.
 func (c *client) run(ctx context.Context) {
 	for sent := 0; ctx.Err() == nil; sent++ {
 		command := c.command()
 		if command.Op.Mutates() {
 			command.Key = fmt.Sprintf("client-%d-%d", c.number, sent)
 		}
-		floor := c.simulation.history.acknowledged()
-		for range 3 {
-			asking, cancel := context.WithTimeout(ctx, answerTimeout)
-			err := c.ask(asking, &command, floor)
-			cancel()
-			if err == nil || ctx.Err() != nil {
-				break
-			}
-		}
+		_ = c.insist(ctx, &command)
 		time.Sleep(time.Duration(c.random.IntN(100)) * time.Millisecond)
 	}
+}
+
+// insist sends a request up to three times under the same key, until there is an answer.
+func (c *client) insist(ctx context.Context, command *dems.Command) (err error) {
+	floor := c.simulation.history.acknowledged()
+	for range 3 {
+		asking, cancel := context.WithTimeout(ctx, answerTimeout)
+		err = c.ask(asking, command, floor)
+		cancel()
+		if err == nil || ctx.Err() != nil || dems.CodeOf(err) == dems.UpgradeRequired {
+			break
+		}
+	}
+	return err
 }
 
 // ask sends a request once and records the answer. Floor is the highest index of an answer that
 // came before the first attempt.
 func (c *client) ask(ctx context.Context, command *dems.Command, floor uint64) error {
-	command.Time = time.Now().UTC().Truncate(time.Millisecond)
+	c.simulation.history.stamp(command, c.skew)
 	ask := c.frontEnd.Read
 	if command.Op.Mutates() {
 		ask = c.frontEnd.Do

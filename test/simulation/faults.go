@@ -27,7 +27,7 @@ const (
 // injectFaults injects one fault after the other. At no time is more than a minority of the nodes
 // wrong. Each step has its own random numbers, so it does not depend on the outcome of earlier
 // ones.
-func (s *simulation) injectFaults(ctx context.Context) {
+func (s *simulation) injectFaults(ctx context.Context, o *office) {
 	steps := faultSteps
 	if at := s.random.IntN(scenarioShare * len(scenarios)); at < len(scenarios) {
 		steps /= 3
@@ -40,6 +40,7 @@ func (s *simulation) injectFaults(ctx context.Context) {
 		time.Sleep(time.Duration(random.Int64N(int64(2 * faultInterval))))
 		s.supervise()
 		s.changeSomething(ctx, s.stream(changeStreams+uint64(step)))
+		o.disturb(ctx, s.stream(disturbanceStreams+uint64(step)))
 		id := s.IDs()[random.IntN(len(s.IDs()))]
 		if !s.down[id] {
 			s.hostile.attack(ctx, attackNames()[random.IntN(len(attackNames()))], id)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -20,6 +21,7 @@ import (
 type history struct {
 	start  time.Time
 	logger *slog.Logger
+	voters atomic.Int64 // at present
 
 	mu       sync.Mutex
 	entries  map[uint64]*entry // by index
@@ -34,6 +36,11 @@ type history struct {
 	closed   bool               // the cluster has ended
 	healthy  cluster.NodeStatus // of a node, when all were last healthy and equal
 	problem  error              // the first one found during the run
+
+	sent    map[string]time.Time   // when each key was first sent
+	records map[dems.City][][]byte // the city logs
+	pages   []page
+	exports []export
 }
 
 // state is the digest of a node's state.
@@ -77,6 +84,7 @@ func newHistory(logger *slog.Logger) *history {
 		start: time.Now(), entries: make(map[uint64]*entry), wrong: make(map[cluster.Incarnation]bool),
 		gone: make(map[cluster.Incarnation]bool), copies: make(map[cluster.NodeID]logCopy),
 		present: fsm.New(dems.DefaultCities()), logger: logger,
+		sent: make(map[string]time.Time), records: make(map[dems.City][][]byte),
 	}
 }
 
@@ -106,6 +114,11 @@ func (h *history) applied(id cluster.NodeID, got node.AppliedEntry) {
 // advanceLocked applies a new entry to the present state, and traces its changes.
 func (h *history) advanceLocked(e *entry) {
 	applied, _ := e.applyTo(h.present) // check reports the error
+	h.renderLocked(&applied)
+	if e.Data == nil {
+		h.voters.Store(int64(len(quorum.VotersOf(e.Members))))
+	}
+
 	for _, incident := range applied.Incidents {
 		if incident.Kind == cluster.ChangeIncident {
 			h.logger.Info("the log has a change", "index", e.Index, "node", incident.Node, "detail", incident.Detail)

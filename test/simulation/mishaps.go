@@ -35,8 +35,14 @@ const (
 	courseStream
 	rebuildStream
 	growthStream
+	officeStream
+	sellerStream
+	streamerStream
+	consumerStream
+	damageStream
 
-	changeStreams = 3000 // and the following ones, one for each step
+	changeStreams      = 3000 // and the following ones, one for each step
+	disturbanceStreams = 4000 // the same
 )
 
 func (s *simulation) stream(number uint64) *rand.Rand {
@@ -272,7 +278,7 @@ func (s *simulation) killOneOfTheHealthy(ctx context.Context, id cluster.NodeID)
 	if err := s.probe(ctx); err != nil {
 		return fmt.Errorf("all nodes were called healthy, and %s was killed: %w", id, err)
 	}
-	return nil
+	return s.awaitFiles(s.examineSegments)
 }
 
 // await reports whether a condition holds in time. Meanwhile it restarts nodes that end by themselves.

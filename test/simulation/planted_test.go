@@ -40,6 +40,9 @@ var findings = map[planted.Bug]struct {
 	planted.MajorityFounding: {[]uint64{26, 53, 74}, Options{}, `deletes the last copy`},
 	planted.SnapshotGap:      {[]uint64{20, 41, 121}, Options{}, `were called healthy|not all nodes are healthy`},
 	planted.FormerMembers:    {[]uint64{12, 100}, Options{}, `which does not hold at|which is no majority`},
+
+	planted.Overtaken:   {[]uint64{0, 1, 2, 3}, Options{}, `is overtaken`},
+	planted.EarlyExpiry: {[]uint64{0, 1, 2, 3}, Options{}, `the hold ends \S+ early`},
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds

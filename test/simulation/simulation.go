@@ -5,9 +5,13 @@
 // last fault the cluster has RecoveryTime to become healthy again. Then it may lose folders, or
 // answers around a snapshot, or large packets. Last, a node is killed while all are called healthy.
 //
+// Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
+// changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
+// rotated.
+//
 // Every node reports the entries that it applies. After a run they are applied to a reference
 // machine. It checks every answer to a client, every node's state at every index, every conviction
-// and every folder that was emptied.
+// and every folder that was emptied. A ledger, which shares no code with it, checks its changes.
 //
 // A seed repeats its faults and its commands, but not how goroutines are scheduled: a failure may
 // need several runs to show again. Each run starts the goroutines of its cluster and those of its
@@ -23,6 +27,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +93,8 @@ type simulation struct {
 	installed int                     // machines so far, besides the founders'
 	clients   int                     // started so far
 	probes    int                     // sent so far
+
+	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
 
 // Run runs a simulation in its own bubble.
@@ -146,6 +153,7 @@ func (s *simulation) configure(config *node.Config) {
 	}
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
+	config.Now = func() time.Time { return s.now(id) }
 	config.Applied = func(entry node.AppliedEntry) { s.history.applied(id, entry) }
 }
 
@@ -173,15 +181,18 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
 	}
 	stopClients := s.startClients(ctx)
+	office := s.openOffice(ctx)
+	defer office.close()
 	if s.options.Wrong > 0 {
 		s.makeManyWrong(ctx)
 	} else {
-		s.injectFaults(ctx)
+		s.injectFaults(ctx, office)
 	}
 	s.endFaults(ctx)
 	healed := time.Now()
 	time.Sleep(time.Duration(s.random.IntN(1000)) * time.Millisecond)
 	stopClients()
+	office.dismiss()
 	if err := s.awaitHealth(ctx, RecoveryTime-time.Since(healed)); err != nil {
 		return 0, fmt.Errorf("%v after all faults were over: %w", RecoveryTime, err)
 	}
@@ -189,6 +200,10 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	if err := s.probe(ctx); err != nil {
 		return 0, err
 	}
+	if err := office.conclude(ctx); err != nil {
+		return 0, err
+	}
+	office.close()
 	if err := s.regrow(ctx); err != nil {
 		return 0, err
 	}

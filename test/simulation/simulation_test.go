@@ -55,6 +55,10 @@ var events = []string{
 	"the MTU falls", "stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed",
 	"Its addition is withdrawn", "this node is being removed", "a removed node has ended", "is added as",
 	"is renamed to", "one node is left", "a front end wakes", "nodes are exchanged",
+	"a node's clock is wrong", "a front end's clock is wrong", "a stream is interrupted",
+	"a line of a stream is replayed", "a consumer begins with an export", "is trimmed", "a segment is damaged",
+	"city logs are rotated", "reason=expired", "reason=sales_closed", "reason=event_removed",
+	"reason=waitlist outcome=booked", "reason=waitlist outcome=held",
 }
 
 // TestSeeds plays many seeds, or the one that is given.

@@ -1,0 +1,182 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/ledger"
+)
+
+// books follow the replay of the log with the changes that it gives.
+type books struct {
+	ledger   *ledger.Ledger // nil at level 1
+	changes  []dems.Change
+	ends     map[seat]time.Time // of the last hold
+	streamed int                // mutations of streams that were executed
+	broken   error              // the first promise; errors of the cluster itself explain more, and come first
+}
+
+type seat struct {
+	customer dems.UserID
+	event    dems.EventKey
+}
+
+// checkStream checks that the lines of streams are executed once, and in their order.
+func (r *replay) checkStream(e *entry, command *dems.Command, result *dems.Result) error {
+	if !strings.HasPrefix(command.Key, streamKey) || result.Replayed {
+		return nil
+	}
+
+	if next := fmt.Sprint(streamKey, r.streamed); command.Key != next {
+		return r.errorf(e.at, "the line %s is executed at %d, where %s is next", command.Key, e.Index, next)
+	}
+	r.streamed++
+	return nil
+}
+
+// checkFacts checks the changes of an entry against the promises of the box office, by the true time.
+func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
+	if r.ledger == nil && r.machine.Level() > cluster.Level1 {
+		r.ends = make(map[seat]time.Time)
+		r.ledger, err = ledger.New(dems.Position{}, exportOf(r.machine))
+	}
+	if err != nil || r.ledger == nil {
+		return err
+	}
+
+	for fact, err := range cluster.Facts(applied.Facts) {
+		if err == nil {
+			err = r.checkFact(fact, e.at)
+		}
+		if err != nil {
+			return r.errorf(e.at, "the entry at %d: %v", e.Index, err)
+		}
+	}
+	return nil
+}
+
+// checkFact checks a fact that was first applied at some true time.
+func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
+	op, window := fact.Command.Op, r.ledger.Event(fact.Command.Event).Body().Details
+	hasClosed := !window.Closes.IsZero() && !now.Before(window.Closes)
+	switch code := fact.Result.Code; {
+	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed:
+		return fmt.Errorf("the sales of %s close early", fact.Command.Event)
+	case code == dems.OK && (op == dems.HoldSeat || op == dems.JoinWaitlist) && now.Before(window.Opens):
+		return fmt.Errorf("the sales of %s open early", fact.Command.Event)
+	}
+
+	change, isChange := fact.Change()
+	if !isChange {
+		return nil
+	}
+	if err := r.checkExports(change.ID); err != nil {
+		return err
+	}
+	r.changes = append(r.changes, change)
+
+	change.Time = now
+	if err := r.ledger.Apply(&change); err != nil {
+		return err
+	}
+	return r.checkLengths(&change)
+}
+
+// checkLengths checks that the holds of a change last as long as promised, from what has caused them.
+func (r *replay) checkLengths(c *dems.Change) error {
+	from := r.sent[c.Key]
+	if c.Timed != "" {
+		from = r.ends[seat{c.Customer, c.Event}]
+	}
+
+	begun := slices.Clone(c.Effects)
+	if c.Op == dems.HoldSeat {
+		begun = append(begun, dems.SeatEffect{Customer: c.Customer, Event: c.Event, Expires: c.Expires})
+	}
+
+	for _, hold := range begun {
+		if hold.Expires.IsZero() {
+			continue
+		}
+
+		seconds := c.Seconds
+		if hold.Outcome == dems.Held {
+			seconds = r.ledger.Event(hold.Event).Body().OfferSeconds
+		}
+		if lasts := hold.Expires.Sub(from); lasts < time.Duration(seconds)*time.Second {
+			return fmt.Errorf("the hold of %s on %s lasts %v instead of %d s", hold.Customer, hold.Event, lasts, seconds)
+		}
+		r.ends[seat{hold.Customer, hold.Event}] = hold.Expires
+	}
+	return nil
+}
+
+// checkExports compares the exports from before a position with the ledger.
+func (r *replay) checkExports(before dems.Position) error {
+	for ; len(r.exports) > 0 && r.exports[0].position.Compare(before) < 0; r.exports = r.exports[1:] {
+		got := &r.exports[0]
+		if differences := r.ledger.Differences(got.lines); differences != nil {
+			return r.errorf(got.at, "the export at %s is not the state there: %s", got.position, differences[0])
+		}
+	}
+	return nil
+}
+
+// checkFeed checks, after the last entry, that the changes lead to the state, and that each page has
+// exactly those between its ends.
+func (r *replay) checkFeed() error {
+	if r.ledger == nil {
+		return nil
+	}
+	if err := r.checkExports(dems.Position{Index: r.last + 1}); err != nil {
+		return err
+	}
+	if differences := r.ledger.Differences(exportOf(r.machine)); differences != nil {
+		return fmt.Errorf("the changes of the log lead to another state than the log: %s", differences[0])
+	}
+
+	for i := range r.pages {
+		if problem := r.judgePage(&r.pages[i]); problem != "" {
+			return r.errorf(r.pages[i].at, "the page after %s %s", r.pages[i].after, problem)
+		}
+	}
+	return nil
+}
+
+// judgePage returns what is wrong with a page, or "".
+func (r *replay) judgePage(p *page) string {
+	if p.isGone {
+		if floor := r.machine.History().Floor; p.after.Compare(floor) >= 0 {
+			return fmt.Sprintf("is gone, although only the changes up to %s are", floor)
+		}
+		return ""
+	}
+	if p.end.Compare(p.after) < 0 {
+		return fmt.Sprintf("ends at %s", p.end)
+	}
+
+	got := p.changes
+	for i := range r.changes {
+		switch want := &r.changes[i]; {
+		case want.ID.Compare(p.after) <= 0:
+		case want.ID.Compare(p.end) > 0:
+			if want.ID.Index <= p.floor {
+				return fmt.Sprintf("claims to be the last, and lacks %s, which was acknowledged", want.ID)
+			}
+		case len(got) == 0 || got[0] != jsonOf(want):
+			return fmt.Sprintf("has %.300q instead of %.300s", got[:min(1, len(got))], jsonOf(want))
+		default:
+			got = got[1:]
+		}
+	}
+
+	if len(got) > 0 {
+		return fmt.Sprintf("has %.300s, which the log does not give there", got[0])
+	}
+	return ""
+}

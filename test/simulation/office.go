@@ -1,0 +1,214 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/wait"
+	"dems/transport"
+)
+
+const (
+	// officeFrontEnd is a front end that only the box office uses. It is killed, and its clock is wrong.
+	officeFrontEnd = "fe3"
+	// officeEvents are enough for the monthly limit, and officeCustomers enough for waiting lists.
+	officeEvents    = 4
+	officeCustomers = 5
+)
+
+// office is the users that work beside the plain clients until the cluster has recovered: one who holds
+// seats and waits for them, one who sends streams, and a consumer of the changes. They have events and
+// random numbers of their own, so they change no answer to the plain clients.
+type office struct {
+	*simulation
+	skew     time.Duration                    // of the clock of officeFrontEnd
+	cores    atomic.Pointer[[]*frontend.Core] // the first is officeFrontEnd
+	kill     func()                           // ends officeFrontEnd
+	streamer *streamer
+	consumer *consumer
+	dismiss  func() // ends the users and waits for them
+
+	damaged cluster.NodeID // the only node whose segments are damaged
+	rotated bool           // some node's city logs were
+}
+
+// openOffice starts the users. Close has to be called.
+func (s *simulation) openOffice(ctx context.Context) *office {
+	random := s.stream(officeStream)
+	o := &office{simulation: s, kill: func() {}, damaged: s.shuffled(random)[0]}
+	if s.course() != keptLow {
+		o.setClocks(random)
+	}
+	o.restartFrontEnd()
+	o.streamer, o.consumer = newStreamer(o), newConsumer(o)
+
+	working, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { o.streamer.run(working) })
+	if s.course() != keptLow {
+		running.Go(func() { o.sell(working) })
+		running.Go(func() { o.consumer.run(working) })
+	}
+
+	o.dismiss = func() {
+		cancel()
+		running.Wait()
+	}
+	return o
+}
+
+// close ends the users and their front end, and sets the clocks right.
+func (o *office) close() {
+	o.dismiss()
+	o.kill()
+	o.wrongClock.Store(nil)
+}
+
+// restartFrontEnd kills officeFrontEnd, and starts it over the present nodes.
+func (o *office) restartFrontEnd() {
+	o.kill()
+
+	var addresses []string
+	for _, id := range o.IDs() {
+		addresses = append(addresses, o.Address(id))
+	}
+	endpoint := o.Endpoint(transport.RoleFrontEnd, officeFrontEnd)
+	core, err := frontend.NewCore(frontend.Config{
+		ID: officeFrontEnd, Address: "http://" + officeFrontEnd, Version: "test", Nodes: addresses,
+		Logger: o.logger.With("on", officeFrontEnd),
+		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
+	})
+	if err != nil {
+		panic(err) // the configuration is constant
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { core.Run(ctx) })
+
+	o.kill = sync.OnceFunc(func() {
+		o.Unplug(officeFrontEnd)
+		cancel()
+		running.Wait()
+		_ = endpoint.Close() // always nil
+	})
+	o.cores.Store(new(slices.Concat([]*frontend.Core{core}, o.frontEnds)))
+}
+
+// frontEnd returns any front end, and how wrong its clock is. Every second time it is officeFrontEnd.
+func (o *office) frontEnd(random *rand.Rand) (*frontend.Core, time.Duration) {
+	cores := *o.cores.Load()
+	if random.IntN(2) == 0 {
+		return cores[0], o.skew
+	}
+	return cores[1+random.IntN(len(cores)-1)], 0
+}
+
+// sell sends requests of the box office until ctx ends. At level 1 most are refused by the front end.
+func (o *office) sell(ctx context.Context) {
+	random := o.stream(sellerStream)
+	for sent := 0; wait.For(ctx, upTo(random, 100*time.Millisecond)); sent++ {
+		command := officeCommand(random)
+		if command.Op.Mutates() {
+			command.Key = fmt.Sprint("office-", sent)
+		}
+
+		c := client{simulation: o.simulation}
+		c.frontEnd, c.skew = o.frontEnd(random)
+		c.insist(ctx, &command)
+	}
+}
+
+// officeEvent returns an event of a type that the plain clients do not use. All are in one city and month.
+func officeEvent(number int) dems.EventKey {
+	event := testEvent(0)
+	event.Type, event.ID.Date.Month, event.ID.Date.Day = dems.EventTypes[2], 6, uint8(1+number)
+	return event
+}
+
+// officeCommand draws a command. Holds, offers and sales windows are so short that they end during a run.
+func officeCommand(random *rand.Rand) dems.Command {
+	event := officeEvent(min(random.IntN(officeEvents), random.IntN(officeEvents)))
+	customer := testCustomer(100 + random.IntN(officeCustomers))
+	command := dems.Command{By: customer, Customer: customer, Event: event}
+
+	switch choice := random.IntN(32); {
+	case choice < 5:
+		return officePut(event, random)
+	case choice < 10:
+		command.Op, command.Seconds = dems.HoldSeat, 1+random.Uint32N(2)
+	case choice < 19:
+		command.Op = dems.JoinWaitlist
+	case choice < 22:
+		command.Op = dems.BookEvent
+	case choice < 26:
+		command.Op = dems.CancelEvent
+	case choice < 27:
+		command.Op, command.OldEvent = dems.SwapEvent, officeEvent(random.IntN(officeEvents))
+	case choice < 29:
+		command.Op = []dems.Op{dems.ReleaseHold, dems.LeaveWaitlist}[random.IntN(2)]
+	case choice < 30:
+		command.Op, command.Event = dems.GetBookingSchedule, dems.EventKey{}
+	case choice < 31:
+		return dems.Command{Op: dems.ListWaitlist, By: managerOf(event), Event: event, Limit: dems.DefaultPage}
+	default:
+		return dems.Command{Op: dems.RemoveEvent, By: managerOf(event), Event: event}
+	}
+	return command
+}
+
+func officePut(event dems.EventKey, random *rand.Rand) dems.Command {
+	details := dems.Details{OfferSeconds: random.Uint32N(2)}
+	switch random.IntN(6) {
+	case 0:
+		details.Opens = time.Now().Add(upTo(random, time.Second))
+	case 1, 2:
+		details.Closes = time.Now().Add(upTo(random, 2*time.Second))
+	}
+
+	return dems.Command{
+		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1 + random.Uint32N(4)/3,
+		Patch: dems.NewPatch(details, dems.ParamOpens, dems.ParamCloses, dems.ParamOfferSeconds),
+		If:    dems.Precondition{Absent: random.IntN(2) == 0},
+	}
+}
+
+// disturb adds one of the faults that concern the box office and the history, or none.
+func (o *office) disturb(ctx context.Context, random *rand.Rand) {
+	choice := random.IntN(12)
+	switch {
+	case choice == 0:
+		o.interruptStream(ctx, random)
+	case !o.history.isRaised():
+	case choice == 1:
+		o.trim(ctx, random)
+	case choice < 4:
+		o.rotateLogs(random)
+	case choice < 8:
+		o.damageSegment(random)
+	}
+}
+
+// conclude checks what has to hold in a cluster that has recovered.
+func (o *office) conclude(ctx context.Context) error {
+	o.restartFrontEnd() // it knows the present nodes, and has no segment in its cache
+	if err := o.streamer.finish(ctx); err != nil || !o.history.isRaised() {
+		return err
+	}
+
+	o.damageSegment(o.stream(damageStream))
+	for _, check := range []func(context.Context) error{o.checkExpiry, o.consumer.finish, o.checkHistory} {
+		if err := check(ctx); err != nil {
+			return fmt.Errorf("the cluster is healthy, but %w", err)
+		}
+	}
+	return nil
+}

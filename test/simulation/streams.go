@@ -1,0 +1,155 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/test/faultnet"
+)
+
+const (
+	// streamKey begins the keys of a streamer. A number follows that counts its mutations.
+	streamKey = "stream-"
+	// streamLines is the length of a stream, and mostLines how many of them are offered at once.
+	streamLines = 16
+	mostLines   = 8
+	// streamDelay is the distance of officeFrontEnd from the nodes when it is to be killed in mid-stream.
+	streamDelay = 5 * time.Millisecond
+)
+
+// wordy is the longest description. The history has it twice for each event that gets it.
+var wordy = strings.Repeat("🎟", dems.MaxDescriptionCharacters)
+
+// streamer sends one batch stream after the other. It resumes a broken one at any front end.
+type streamer struct {
+	*office
+	random   *rand.Rand
+	lines    []dems.Command // of the present stream, without an answer
+	floor    uint64         // the highest index of an answer before it began
+	keys     int
+	segments int           // how many more it fills
+	sending  chan struct{} // gets a value, if somebody waits, when lines are sent
+}
+
+func newStreamer(o *office) *streamer {
+	random := o.stream(streamerStream)
+	return &streamer{office: o, random: random, segments: random.IntN(3), sending: make(chan struct{})}
+}
+
+func (s *streamer) run(ctx context.Context) {
+	for wait.For(ctx, upTo(s.random, faultInterval)) {
+		if len(s.lines) == 0 {
+			s.begin()
+		}
+		_ = s.send(ctx) // the same lines are sent again
+	}
+}
+
+// begin draws the lines of a stream. Some streams are so wordy that they fill a segment.
+func (s *streamer) begin() {
+	isRaised := s.history.isRaised()
+	if isRaised && s.segments > 0 && s.random.IntN(3) > 0 {
+		s.segments--
+		s.lines = filler()
+	}
+	for len(s.lines) < streamLines {
+		if command := officeCommand(s.random); isRaised || command.Level() == 1 {
+			s.lines = append(s.lines, command)
+		}
+	}
+
+	for i := range s.lines {
+		if s.lines[i].Op.Mutates() {
+			s.lines[i].Key = fmt.Sprint(streamKey, s.keys)
+			s.keys++
+		}
+	}
+	s.floor = s.history.acknowledged()
+}
+
+// filler returns commands whose facts fill a segment, and that leave no event.
+func filler() []dems.Command {
+	event := officeEvent(officeEvents)
+	put := dems.Command{
+		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1,
+		Patch: dems.NewPatch(dems.Details{Description: wordy}),
+	}
+	remove := dems.Command{Op: dems.RemoveEvent, By: put.By, Event: event}
+	return append(slices.Repeat([]dems.Command{put}, cluster.SegmentBytes/(2*len(wordy))+1), remove)
+}
+
+// send offers some lines to a front end, and records the answers.
+func (s *streamer) send(ctx context.Context) error {
+	core, skew := s.frontEnd(s.random)
+	offered := slices.Clone(s.lines[:min(len(s.lines), mostLines/2+s.random.IntN(mostLines))])
+	for i := range offered {
+		s.history.stamp(&offered[i], skew)
+	}
+
+	if core == (*s.cores.Load())[0] {
+		select {
+		case s.sending <- struct{}{}:
+		default:
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	replies, err := core.DoSome(ctx, offered)
+
+	for i, result := range replies.Results {
+		got := answer{command: offered[i], floor: s.floor, at: time.Now()}
+		got.reply.Result, got.reply.Sequence = result, replies.Sequence
+		got.reply.Agreeing, got.reply.Asked = replies.Agreeing, replies.Asked
+		s.history.answered(got)
+
+		if result.Replayed {
+			s.logger.Info("a line of a stream is replayed")
+		}
+	}
+	s.lines = s.lines[len(replies.Results):]
+	return err
+}
+
+// finish sends the rest of the last stream. Run has to have ended.
+func (s *streamer) finish(ctx context.Context) error {
+	for deadline := time.Now().Add(probeTimeout); len(s.lines) > 0; {
+		if err := s.send(ctx); err != nil && (time.Now().After(deadline) || !wait.For(ctx, pollInterval)) {
+			return fmt.Errorf("the cluster is healthy, but a stream cannot be resumed: %w", err)
+		}
+	}
+	return nil
+}
+
+// interruptStream kills officeFrontEnd, the leader or both while lines are on their way. They start again at once.
+func (o *office) interruptStream(ctx context.Context, random *rand.Rand) {
+	for _, id := range o.IDs() {
+		o.Network.SetLink(o.Address(id), officeFrontEnd+":7000", faultnet.Link{Delay: streamDelay})
+	}
+
+	select {
+	case <-o.streamer.sending:
+	case <-time.After(faultInterval):
+		return
+	}
+	time.Sleep(upTo(random, streamDelay))
+
+	victims := random.IntN(3)
+	o.logger.Info("a stream is interrupted", "front end", victims != 0, "leader", victims != 1)
+	if victims != 0 {
+		o.restartFrontEnd()
+	}
+
+	leader := o.statusOf(ctx, o.shuffled(random)[0]).Leader
+	if victims != 1 && slices.Contains(o.running(), leader) && !o.lying[leader] {
+		o.stop(leader, true)
+		o.start(leader)
+	}
+}
