@@ -34,7 +34,8 @@ func HistoryOf(state State) cluster.History {
 
 	var history cluster.History
 	for _, log := range state.Logs() {
-		history.Level1 = append(history.Level1, cluster.Level1Log{City: log.City, Records: log.Records, Chain: log.Chain})
+		kept := cluster.Level1Log{City: log.City, Records: log.Records, Chain: log.Chain}
+		history.Level1 = append(history.Level1, kept)
 	}
 	return history
 }

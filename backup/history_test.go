@@ -64,7 +64,8 @@ func newAged(t testing.TB, segments, perDay int) *aged {
 		commands := []dems.Command{{Op: dems.AddEvent, By: manager, Event: event, Capacity: uint32(1 + day), Time: when}}
 		for number := range perDay {
 			user := dems.UserID{City: manager.City, Role: dems.Customer, Number: uint16(number)}
-			commands = append(commands, dems.Command{Op: dems.BookEvent, By: user, Customer: user, Event: event, Time: when})
+			booking := dems.Command{Op: dems.BookEvent, By: user, Customer: user, Event: event, Time: when}
+			commands = append(commands, booking)
 		}
 		apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
 			Session: 7, Number: uint64(6 + day), Commands: commands,
@@ -236,8 +237,8 @@ func TestWrongPartsAreFound(t *testing.T) {
 	for name, fill := range map[string]func(w *backup.Writer) error{
 		"another's bytes": func(w *backup.Writer) error { return w.Segment(1, a.packed[2]) },
 		"no zstd":         func(w *backup.Writer) error { return w.Segment(1, []byte("facts")) },
-		"twice":           func(w *backup.Writer) error { return errors.Join(a.everything(w), w.Segment(3, a.packed[3])) },
-		"descending":      func(w *backup.Writer) error { return errors.Join(w.Segment(2, nil), w.Segment(1, a.packed[1])) },
+		"twice":           func(w *backup.Writer) error { return errors.Join(a.everything(w), w.Segment(3, nil)) },
+		"descending":      func(w *backup.Writer) error { return errors.Join(w.Segment(2, nil), w.Segment(1, nil)) },
 		"the open one":    func(w *backup.Writer) error { return w.Segment(4, segment.Pack(a.history.Tail)) },
 		"other records":   other(log.City),
 		"another city":    other(dems.City{'V', 'A', 'N'}),

@@ -42,7 +42,8 @@ func save(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex u
 func TestAllNodesGiveTheSameBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Level = cluster.Level1 }})
+		atLevel1 := func(config *node.Config) { config.Level = cluster.Level1 }
+		c := testcluster.Start(t, testcluster.Config{Change: atLevel1})
 		c.OpenSession(session)
 		for number := range 20 {
 			c.Propose(batch(number+1, append(bookings(number, 50), addEvent("MTL", 400), addEvent("TOR", 7))...))

@@ -187,13 +187,18 @@ func (v *View) awaitsHistory(id cluster.NodeID) string {
 		return ""
 	}
 
-	others := v.votersBesides(id)
-	fetching := slices.DeleteFunc(slices.Clone(others), func(other cluster.NodeID) bool { return !v.lacksHistory(other) })
-	whole := slices.DeleteFunc(others, func(other cluster.NodeID) bool {
+	var fetching []cluster.NodeID
+	whole := 0
+	for _, other := range v.votersBesides(id) {
 		member := v.member(other)
-		return !v.answers(&member) || v.lacksHistory(other)
-	})
-	if len(fetching) > 0 && len(whole) < voters.Majority() {
+		if v.lacksHistory(other) {
+			fetching = append(fetching, other)
+		} else if v.answers(&member) {
+			whole++
+		}
+	}
+
+	if len(fetching) > 0 && whole < voters.Majority() {
 		return fmt.Sprintf("the voters %v do not have all history yet", fetching)
 	}
 	return ""

@@ -107,7 +107,7 @@ func TestPlanOfChanges(t *testing.T) {
 		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
 
 		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
-		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "history"},
+		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "all"},
 		"it lacks more":        {leaderView("1 2-", "n1 lacks a segment", "n2 lacks old segments"), "remove n2", ""},
 		"each lacks another":   {leaderView("1 2-", "n1 lacks a segment", "n2 lacks another"), "wait n2", "history"},
 

@@ -34,7 +34,7 @@ type growth struct {
 
 	mu     sync.Mutex
 	memory map[string][]int64 // private bytes, by process; only of processes that never restart
-	disk   map[string][]int64 // bytes of Raft log, snapshots and all else in a node's folder, without its history and city logs
+	disk   map[string][]int64 // bytes of a node's folder, without its history and city logs
 	seen   map[string]bool    // snapshots, as NODE/NAME
 }
 

@@ -35,12 +35,19 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 		}
 
 		id := nodeID(arguments[0])
-		api, accepted, err := p.putNode(command.Context(), id, arguments[1], checkAdd)
+		var before *client.ClusterView
+		check := func(change *cluster.Change, view *client.ClusterView) error {
+			before = view
+			return checkAdd(change, nodeOf(view, id))
+		}
+		api, accepted, err := p.putNode(command.Context(), id, arguments[1], check)
 		if err != nil {
 			return err
 		}
+
+		p.noteSoleFounder(before)
 		if !patience.wait {
-			p.noteGrowth(command.Context(), api, id)
+			p.noteTwoVoters(command.Context(), api, id)
 			return p.emit(accepted.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Accepted: %s is being added\n", id)
 			})
@@ -53,7 +60,7 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			return err
 		}
 
-		p.noteGrowth(ctx, api, id)
+		p.noteTwoVoters(ctx, api, id)
 		return p.emitValue(node, func(page io.Writer) {
 			fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node))
 		})
@@ -61,18 +68,12 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 	return command
 }
 
-// noteGrowth warns after an addition. A sole founder has no peer to tell it that its cluster exists.
-func (p *program) noteGrowth(ctx context.Context, api *client.Client, added cluster.NodeID) {
-	p.noteTwoVoters(ctx, api, added)
-
-	view, err := api.ClusterStatus(ctx)
-	if err != nil { // the change has succeeded all the same
-		return
-	}
-	others := slices.DeleteFunc(view.Nodes, func(node cluster.NodeView) bool { return node.ID == added })
-	if len(others) == 1 {
+// noteSoleFounder warns if a node was added to a cluster of one. That one has no peer to tell it that
+// its cluster exists.
+func (p *program) noteSoleFounder(before *client.ClusterView) {
+	if before != nil && len(before.Nodes) == 1 {
 		p.note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends. A node that names "+
-			"only itself founds a new, empty cluster if it loses its folder.", others[0].ID))
+			"only itself founds a new, empty cluster if it loses its folder.", before.Nodes[0].ID))
 	}
 }
 
@@ -99,9 +100,9 @@ before or after this command. The other nodes and the front ends follow by thems
 func nodeID(argument string) cluster.NodeID { return cluster.NodeID(strings.ToLower(argument)) }
 
 // putNode gives a node an address. One route adds and moves, so check makes sure that a mistyped ID
-// does not turn the one into the other. It gets the node that has the ID now, or nil.
+// does not turn the one into the other. It gets the present nodes.
 func (p *program) putNode(ctx context.Context, id cluster.NodeID, address string,
-	check func(*cluster.Change, *cluster.NodeView) error) (*client.Client, *client.NodeChange, error) {
+	check func(*cluster.Change, *client.ClusterView) error) (*client.Client, *client.NodeChange, error) {
 	change := cluster.Change{Kind: cluster.PutNode, Node: id, Address: address}
 	if err := change.Check(); err != nil {
 		return nil, nil, err
@@ -117,7 +118,7 @@ func (p *program) putNode(ctx context.Context, id cluster.NodeID, address string
 	}
 	view, err := api.ClusterStatus(ctx)
 	if err == nil && view.Level >= cluster.Level2 { // else the refusal names the upgrade
-		err = check(&change, nodeOf(view, id))
+		err = check(&change, view)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -136,8 +137,8 @@ func checkAdd(change *cluster.Change, node *cluster.NodeView) error {
 		"move that member with demsctl cluster move %s %s.", node.ID, node.Address, node.ID, change.Address)
 }
 
-func checkMove(change *cluster.Change, node *cluster.NodeView) error {
-	if node != nil {
+func checkMove(change *cluster.Change, view *client.ClusterView) error {
+	if nodeOf(view, change.Node) != nil {
 		return nil
 	}
 	return failuref(dems.NotFound,

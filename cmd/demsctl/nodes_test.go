@@ -75,3 +75,15 @@ func TestNoUpgradeIsDueBesideAnOldNode(t *testing.T) {
 		t.Error(page.String())
 	}
 }
+
+func TestGrowingFromOneNodeNamesTheFlags(t *testing.T) {
+	for nodes, isNoted := range map[int]bool{1: true, 2: false} {
+		var said strings.Builder
+		view := cluster.Status{Nodes: []cluster.NodeView{{ID: "n1"}, {ID: "n2"}}[:nodes]}
+		(&program{stderr: &said}).noteSoleFounder(&client.ClusterView{Status: view})
+
+		if strings.Contains(said.String(), "--peers of n1") != isNoted {
+			t.Errorf("%d nodes: %q", nodes, &said)
+		}
+	}
+}

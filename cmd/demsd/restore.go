@@ -110,7 +110,7 @@ func historyNotes(contents *backup.Contents) []string {
 		return []string{coverage.Lack(), "a cluster at level 1 takes no snapshots without them: " +
 			"once the restored one runs, raise it with demsctl cluster upgrade --yes"}
 	}
-	return []string{
-		coverage.Lack(), "the history of the restored cluster " + cluster.DescribeBeginning(coverage.After, coverage.Oldest),
-	}
+
+	beginning := cluster.DescribeBeginning(coverage.After, coverage.Oldest)
+	return []string{coverage.Lack(), "the history of the restored cluster " + beginning}
 }

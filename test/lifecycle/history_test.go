@@ -243,8 +243,8 @@ func TestBackupWithoutHistory(t *testing.T) {
 		expectBoxOffice := s.openBoxOffice()
 		s.must(save())
 		contents := s.inspect(saved.Bytes())
-		promised := contents.Coverage
-		if promised.Missing != 3 || len(promised.LostLogs) != 1 || promised.After != contents.History.Sealed[2].LastChange {
+		promised, last := contents.Coverage, contents.History.Sealed[2]
+		if promised.Missing != 3 || len(promised.LostLogs) != 1 || promised.After != last.LastChange {
 			s.t.Fatalf("%+v", promised)
 		}
 
