@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems"
+	api "dems/client"
 	"dems/frontend"
 	"dems/internal/ledger"
 	"dems/internal/wait"
@@ -115,8 +116,8 @@ func (c *consumer) readPage(
 		}
 
 		text := jsonOf(change)
-		var decoded dems.Change
-		if err := decoded.UnmarshalJSON([]byte(text)); err != nil {
+		decoded, err := api.ParseChange([]byte(text))
+		if err != nil {
 			c.history.fail("the change %s cannot be read: %v", text, err)
 		}
 		got.changes, changes = append(got.changes, text), append(changes, decoded)
@@ -138,8 +139,8 @@ func (c *consumer) readExport(ctx context.Context, core *frontend.Core) (got exp
 	}
 
 	for data := range bytes.Lines(text.Bytes()) {
-		var line dems.ExportLine
-		if err := line.UnmarshalJSON(data); err != nil {
+		line, err := api.ParseExportLine(data)
+		if err != nil {
 			c.history.fail("the line %s of an export cannot be read: %v", data, err)
 		}
 		got.lines = append(got.lines, line)
