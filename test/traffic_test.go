@@ -56,6 +56,7 @@ type traffic struct {
 	writers    []*writer
 	every      time.Duration // least time between the requests of a writer; 0: no pause after an answer
 	keepWrites bool          // writers remember their writes
+	older      bool          // a target may be of version 0.1.0
 	begun      atomic.Int64
 	done       atomic.Int64
 	wrong      problems // answers that differ from the model's
@@ -346,6 +347,9 @@ func (w *writer) ask(as string, operation conformance.Operation) {
 	}
 	w.mu.Unlock()
 	w.traffic.done.Add(1)
+	if w.traffic.older {
+		dropNewerMembers(expected.Body)
+	}
 	if problem := compare(expected, answer); problem != "" {
 		w.traffic.wrong.add("%v by %s: %s", operation, as, problem)
 	}

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"crypto/rand"
 	"errors"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/planted"
+	"dems/test/conformance"
 )
 
 const (
@@ -79,6 +81,29 @@ func (c *processCluster) switchTo(program, name string) {
 // shortLogs has nodes take snapshots and cut their logs within a short test.
 var shortLogs = []string{
 	"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100",
+}
+
+// newOlderTraffic is newTrafficFrom for front ends of which one is of the release.
+func newOlderTraffic(t *testing.T, first, writers int, targets ...conformance.REST) *traffic {
+	tr := &traffic{every: scale(10*time.Millisecond, 0), t: t, targets: targets, run: rand.Text(), older: true}
+	return tr.prepare(first, writers)
+}
+
+// dropNewerMembers removes the members from an answer that the release does not send.
+func dropNewerMembers(body any) {
+	switch body := body.(type) {
+	case map[string]any:
+		for _, name := range []string{"held", "waiting", "holds", "waits", "released"} {
+			delete(body, name)
+		}
+		for _, value := range body {
+			dropNewerMembers(value)
+		}
+	case []any:
+		for _, value := range body {
+			dropNewerMembers(value)
+		}
+	}
 }
 
 // rollingUpgrade is a cluster of the release, with a second front end of this version.
@@ -180,7 +205,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}}
 	c.startAll()
 	expectSeatsAndKeysIn := c.sellSeats()
-	before := newTraffic(t, trafficWriters/2, c.rest())
+	before := newOlderTraffic(t, 0, trafficWriters/2, c.rest())
 	before.start()
 	before.waitFor(2000)
 
@@ -188,7 +213,7 @@ func TestRollingUpgrade(t *testing.T) {
 	c.newer.waitHealthy(readyDeadline)
 	after := newTrafficFrom(t, trafficWriters/2, trafficWriters/2, c.newer.rest())
 	before.finish()
-	c.steady, c.struck = []*traffic{before, after}, newTrafficFrom(t, trafficWriters, 4, c.rest(), c.newer.rest())
+	c.steady, c.struck = []*traffic{before, after}, newOlderTraffic(t, trafficWriters, 4, c.rest(), c.newer.rest())
 	versions, err := c.versions()
 	if err != nil || versions["n1"] != oldVersion || versions["fe1"] != oldVersion || versions["fe2"] == oldVersion {
 		t.Fatalf("%v, %v: no mixture of versions", versions, err)

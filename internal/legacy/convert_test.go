@@ -235,8 +235,8 @@ func TestDamagedFolders(t *testing.T) {
 		{"killed", "logs/TOR.log", replace("getBookingSchedule", "\x00"), "", "converted"},
 		{"log-only", "logs", os.RemoveAll, "", "TOR.log is missing"},
 		{"killed", "snapshots/*/meta.json", os.Remove, "", "meta.json is damaged"},
-		{"killed", "logs/TOR.log", replace("TORC0001", "TORC0002"), "TOR.log: it is damaged", ""},
-		{"killed", "logs/TOR.log", os.Remove, "TOR.log is missing", ""},
+		{"killed", "logs/TOR.log", replace("TORC0001", "TORC0002"), "", "TOR.log: it is damaged"},
+		{"killed", "logs/TOR.log", os.Remove, "", "TOR.log is missing"},
 		{"killed", "snapshots/*/state.bin", replace("TORC", "TORX"), "state.bin is damaged", ""},
 		{"killed", "snapshots", os.RemoveAll, "the snapshot before it is missing", ""},
 		{"killed", "raft.db", replace("k30", "k99"), "raft.db is corrupt at index", ""},
@@ -264,6 +264,12 @@ func TestDamagedFolders(t *testing.T) {
 			}
 		case err != nil || !strings.Contains(fmt.Sprint(recovered.Notes), test.note):
 			t.Errorf("%+v: %q, %v", test, recovered.Notes, err)
+		case recovered.Head.Parts:
+			lost := must(backup.Inspect(&data)).Coverage.LostLogs
+			if test.folder != "killed" || fmt.Sprint(lost) != "[TOR]" || !strings.HasPrefix(test.note, "TOR.log") ||
+				strings.Contains(test.note, "ends or differs") {
+				t.Errorf("%+v: the backup is without the records of %v", test, lost)
+			}
 		default:
 			wantWhole(t, data.Bytes(), "saved")
 		}
