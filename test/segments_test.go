@@ -23,16 +23,16 @@ var toronto = dems.City{'T', 'O', 'R'}
 // fillSegments orders enough operations in Toronto to seal a segment.
 func (c *members) fillSegments() {
 	c.t.Helper()
-	api, err := client.New(client.Config{Endpoints: []string{c.url}, Token: c.tokens()})
+	by, _ := dems.ParseUserID("TORM0001")
+	api, err := client.New(client.Config{Endpoints: []string{c.url}, User: by, Token: c.tokens()})
 	mustSucceed(c.t, err)
 	defer api.Close()
 
-	by, _ := dems.ParseUserID("TORM0001")
 	id, _ := dems.ParseEventID("TORM311299")
 	commands := func(yield func(dems.Command) bool) {
 		for number := range cluster.SegmentBytes / 100 {
 			command := dems.Command{
-				Op: dems.AddEvent, By: by, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: 1,
+				Op: dems.AddEvent, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: 1,
 				Key: fmt.Sprintf("%080d-%d", number, time.Now().UnixNano()),
 			}
 			if !yield(command) {

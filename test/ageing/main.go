@@ -77,7 +77,7 @@ func (v version) measure(ctx context.Context, dir string, rounds int, table *tab
 	c, err := startCluster(ctx, program, dir)
 	defer c.close()
 	if err != nil {
-		return err
+		return fmt.Errorf("%w\n%s", err, c.lastLines())
 	}
 
 	for _, text := range input.List(v.sizes) {

@@ -13,6 +13,9 @@ import (
 	"syscall"
 	"time"
 
+	"dems"
+	"dems/access"
+	"dems/client"
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/election"
@@ -21,7 +24,7 @@ import (
 
 const (
 	pollInterval = 10 * time.Millisecond
-	stepTimeout  = 10 * time.Minute
+	stepTimeout  = 2 * time.Minute
 	// settleTime is left to what a node does in the background, before something is measured.
 	settleTime = 2 * time.Second
 )
@@ -60,7 +63,8 @@ func startCluster(ctx context.Context, program, dir string) (*nodes, error) {
 // connect makes certificates, addresses and clients.
 func (c *nodes) connect() error {
 	pki := filepath.Join(c.dir, "pki")
-	err := errors.Join(transport.CreateAuthority(pki), transport.Issue(pki, pki, transport.RoleFrontEnd, frontEnd))
+	err := errors.Join(transport.CreateAuthority(pki), transport.Issue(pki, pki, transport.RoleFrontEnd, frontEnd),
+		access.CreateKey(pki, pki, "tokens"))
 	if err != nil {
 		return err
 	}
@@ -203,8 +207,17 @@ func (c *nodes) replace(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 
+	sign, err := client.SignedTokens(filepath.Join(c.dir, "pki", "tokens.key"), "ageing")
+	if err != nil {
+		return 0, err
+	}
+	token, err := sign(dems.UserID{}) // an operator's
+	if err != nil {
+		return 0, err
+	}
+
 	start := time.Now()
-	if err := c.clients[c.leader].Replace(ctx, id); err != nil {
+	if err := c.clients[c.leader].Replace(access.WithBearer(ctx, token), id); err != nil {
 		return 0, err
 	}
 	err = c.awaitWhole(ctx, id, func(status *cluster.NodeStatus) bool { return status.Incarnation > incarnation })
