@@ -36,7 +36,7 @@ type consumer struct {
 	cluster string
 	ledger  *ledger.Ledger
 	keyed   map[string]told // the changes by their keys
-	isLost  bool            // it has stopped before the end
+	isLost  bool            // it could not read to the end
 
 	missed, rules, differs report.Invariant
 }
@@ -108,7 +108,8 @@ func (c *consumer) read(ctx context.Context, from feed, until *dems.Position) er
 func (c *consumer) take(change *dems.Change) {
 	_, isRepeated := c.keyed[change.By.String()+change.Key]
 	if isRepeated || change.ID.Compare(c.ledger.Position()) <= 0 {
-		c.missed.Break("the change %s, with the key %q, comes again after %s", change.ID, change.Key, c.ledger.Position())
+		c.missed.Break("the change %s, with the key %q, comes again after %s",
+			change.ID, change.Key, c.ledger.Position())
 		return
 	}
 	if change.Key != "" {

@@ -62,7 +62,8 @@ func (f *fakeFeed) Export(_ context.Context, each func(dems.ExportLine) error) (
 func soldOut() (*fakeFeed, []history.Operation) {
 	city := dems.DefaultCities()[0].City
 	event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{City: city, Slot: dems.Morning}}
-	first, second := dems.UserID{City: city, Role: dems.Customer, Number: 1}, dems.UserID{City: city, Role: dems.Customer}
+	first := dems.UserID{City: city, Role: dems.Customer, Number: 1}
+	second := dems.UserID{City: city, Role: dems.Customer, Number: 2}
 	expires := time.Now().Add(time.Second)
 
 	f := &fakeFeed{
@@ -84,7 +85,8 @@ func soldOut() (*fakeFeed, []history.Operation) {
 		c := &f.changes[i]
 		c.ID.Index, c.Event = uint64(i+1), event
 		result := dems.Result{Outcome: c.Outcome, Sequence: c.ID.Index, Holds: []dems.Hold{{Expires: c.Expires}}}
-		operations = append(operations, history.Operation{Command: c.Command, Outcome: history.Answered, Result: result})
+		answered := history.Operation{Command: c.Command, Outcome: history.Answered, Result: result}
+		operations = append(operations, answered)
 	}
 	return f, operations
 }
@@ -101,7 +103,9 @@ func TestConsumer(t *testing.T) {
 			f.changes = append(f.changes, f.changes[2])
 			f.changes[3].ID.Index++
 		}, []string{missed}},
-		"a refusal":      {func(_ *fakeFeed, o []history.Operation) { o[2].Result.Code = dems.EventFull }, []string{missed}},
+		"a refusal": {func(_ *fakeFeed, o []history.Operation) {
+			o[2].Result.Code = dems.EventFull
+		}, []string{missed}},
 		"another answer": {func(_ *fakeFeed, o []history.Operation) { o[1].Result.Holds = nil }, []string{missed}},
 		"oversold": {func(f *fakeFeed, _ []history.Operation) {
 			f.changes[0].Capacity, f.export[0].Event.Capacity = 1, 1

@@ -91,7 +91,8 @@ func TestDrill(t *testing.T) {
 			if r.Operations.Acknowledged == 0 || r.Operations.Failed+r.Operations.Unknown != 0 || r.Writes.LongestPauseMS <= 0 || r.Reads.LongestPauseMS <= 0 {
 				t.Errorf("%+v, %+v, %+v", r.Operations, r.Writes, r.Reads)
 			}
-			if !slices.ContainsFunc(r.Invariants, func(i report.Invariant) bool { return i.Name == "consumer differs" }) {
+			isConsumer := func(i report.Invariant) bool { return i.Name == "consumer differs" }
+			if !slices.ContainsFunc(r.Invariants, isConsumer) {
 				t.Errorf("no consumer has followed: %+v", r.Invariants)
 			}
 			if r.Histories.Checked == 0 || r.Histories.Undecided != 0 || len(r.Slices) == 0 || len(r.Leaders) == 0 || len(r.Nodes) != 3 {

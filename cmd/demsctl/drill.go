@@ -45,7 +45,8 @@ func (p *program) drillCommand() *cobra.Command {
 	flags.DurationVar(&config.Duration, "duration", 0,
 		"begin rounds for so long, up to 24h; with --rounds, whichever ends first")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the failures and the requests of clients; 0: a random one")
-	flags.IntVar(&config.Clients, "clients", 24, "clients, each with one request at a time; unless given, 256 for on-sale")
+	flags.IntVar(&config.Clients, "clients", 24,
+		"clients, each with one request at a time; unless given, 256 for on-sale")
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers, "on-sale: customers who want a seat")

@@ -137,10 +137,11 @@ func TestBoxOfficeAgainstStateMachine(t *testing.T) {
 // TestBoxOfficeViolations alters one answer of a story in which a hold expires and the first of two in
 // line gets an offer.
 func TestBoxOfficeViolations(t *testing.T) {
+	late := began.Add(time.Hour)
 	const put, hold, join, offer, event = 0, 1, 3, 4, 5
 	for name, alter := range map[string]func(operations []history.Operation){
 		"":                        func([]history.Operation) {},
-		"the hold ends early":     func(o []history.Operation) { o[hold].Result.Holds[0].Expires = began.Add(time.Hour) },
+		"the hold ends early":     func(o []history.Operation) { o[hold].Result.Holds[0].Expires = late },
 		"the hold is too short":   func(o []history.Operation) { o[hold].Result.Holds[0].Expires = began },
 		"the offer is too short":  func(o []history.Operation) { o[offer].Result.Holds[0].Expires = o[offer].Sent },
 		"the position is wrong":   func(o []history.Operation) { o[join].Result.Waits[0].Position = 1 },

@@ -56,7 +56,8 @@ type Sale struct {
 // String returns the figures in a sentence.
 func (s *Sale) String() string {
 	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined the waiting list, "+
-		"%d got an offer, and %d holds expired.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)
+		"%d got an offer, and %d holds expired.",
+		s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)
 }
 
 // Invariant is something that has to hold whatever is broken.

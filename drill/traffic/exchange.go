@@ -48,7 +48,8 @@ func sameBody(want, got dems.ResultBody) bool {
 func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	view := func(e dems.EventBody) dems.EventView {
 		v := dems.EventView{
-			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
+			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked,
+			Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
 		}
 		if e.Details != (dems.Details{}) {
 			v.Details = &e.Details

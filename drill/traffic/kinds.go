@@ -61,12 +61,11 @@ var mix = slices.Concat(
 
 // chooseContended returns any command about the group.
 func (g *group) chooseContended(random *rand.Rand) dems.Command {
-	ops := mix
+	ops, event := mix, g.events[random.IntN(len(g.events))]
 	if g.office != nil {
-		ops = officeMix
+		ops, event = officeMix, g.office.favour(event, random)
 	}
 
-	event := g.events[random.IntN(len(g.events))]
 	// The first customers ask more often, so that some are at their monthly limit.
 	customer := g.customers[min(random.IntN(len(g.customers)), random.IntN(len(g.customers)))]
 	command := dems.Command{Op: ops[random.IntN(len(ops))], Event: event}

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -70,6 +71,17 @@ func (o *office) learn(k *task) {
 	}
 }
 
+// favour returns an event or, every second time, the last one that had a list. So lists get long, and are served.
+func (o *office) favour(event dems.EventKey, random *rand.Rand) dems.EventKey {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	if random.IntN(2) == 0 {
+		return cmp.Or(o.wait.Event, event)
+	}
+	return event
+}
+
 // vary adds the parameters of the box office to a command, or aims it at a known hold or wait.
 func (o *office) vary(c *dems.Command, random *rand.Rand) {
 	o.mu.Lock()
@@ -77,7 +89,8 @@ func (o *office) vary(c *dems.Command, random *rand.Rand) {
 
 	switch c.Op {
 	case dems.AddEvent:
-		c.Capacity, c.Patch, c.If = min(c.Capacity, 1+random.Uint32N(maxSeats)), anyPatch(random), o.anyCondition(c, random)
+		c.Capacity = min(c.Capacity, 1+random.Uint32N(maxSeats))
+		c.Patch, c.If = anyPatch(random), o.anyCondition(c, random)
 		if c.Patch != nil && (c.If.Exists || c.If.Revision != 0) && random.IntN(2) == 0 {
 			c.Capacity = 0
 		}

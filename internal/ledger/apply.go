@@ -41,7 +41,8 @@ func (l *Ledger) Apply(c *dems.Change) error {
 	}
 
 	if len(l.problems) > 0 {
-		return fmt.Errorf("the change %s, %s: %s", c.ID, c.Name(), strings.Join(l.problems[:min(len(l.problems), 3)], "; "))
+		first := l.problems[:min(len(l.problems), 3)]
+		return fmt.Errorf("the change %s, %s: %s", c.ID, c.Name(), strings.Join(first, "; "))
 	}
 	return nil
 }

@@ -13,7 +13,8 @@ var (
 	noon    = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 	toronto = dems.City{'T', 'O', 'R'}
 	seminar = dems.EventKey{
-		Type: dems.Seminar, ID: dems.EventID{City: toronto, Slot: dems.Morning, Date: dems.Date{Year: 31, Month: 1, Day: 1}},
+		Type: dems.Seminar,
+		ID:   dems.EventID{City: toronto, Slot: dems.Morning, Date: dems.Date{Year: 31, Month: 1, Day: 1}},
 	}
 )
 

@@ -109,7 +109,8 @@ func (r *replay) checkLengths(c *dems.Change) error {
 			seconds = r.ledger.Event(hold.Event).Body().OfferSeconds
 		}
 		if lasts := hold.Expires.Sub(from); lasts < time.Duration(seconds)*time.Second {
-			return fmt.Errorf("the hold of %s on %s lasts %v instead of %d s", hold.Customer, hold.Event, lasts, seconds)
+			return fmt.Errorf("the hold of %s on %s lasts %v instead of %d s",
+				hold.Customer, hold.Event, lasts, seconds)
 		}
 		r.ends[seat{hold.Customer, hold.Event}] = hold.Expires
 	}
