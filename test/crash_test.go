@@ -5,6 +5,7 @@ package test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -182,7 +183,7 @@ func (c *members) orderedRecords(node string, city dems.City) []byte {
 	c.t.Helper()
 	name := filepath.Join(c.dataDir, node, "logs", city.String()+".log")
 	data, err := os.ReadFile(name)
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a replaced node makes the file when it has caught up
 		c.t.Fatal(err)
 	}
 	data = data[:bytes.LastIndexByte(data, '\n')+1] // the node may be writing the rest
@@ -190,14 +191,16 @@ func (c *members) orderedRecords(node string, city dems.City) []byte {
 	last := uint64(0)
 	for line := range bytes.Lines(data) {
 		var record cityRecord
-		if err := json.Unmarshal(line, &record); err != nil || record.Time == "" || record.By == "" || record.Status == "" {
+		err := json.Unmarshal(line, &record)
+		isTimed := record.Op == string(dems.ExpireHold) || record.Op == string(dems.CloseSales)
+		if err != nil || record.Time == "" || record.By == "" && !isTimed || record.Status == "" {
 			c.t.Fatalf("%s: %q: %v", name, line, err)
 		}
 		op, known := dems.ParseOp(record.Op)
-		if !known {
+		if !known && !isTimed {
 			c.t.Fatalf("%s: %q: unknown operation", name, line)
 		}
-		if !op.Mutates() {
+		if known && !op.Mutates() {
 			continue
 		}
 		if record.Seq < last {

@@ -80,9 +80,13 @@ func (c *members) expectEqualSegments(some bool) {
 func (c *members) expectLogsOfTheHistory() {
 	c.t.Helper()
 	eventually(c.t, stepDeadline, "the logs have the history", func() error {
-		status, want, err := c.get("/v1/logs/TOR")
-		if status != http.StatusOK {
-			return errors.Join(err, fmt.Errorf("status %d: %s", status, want))
+		var want []byte
+		for more := true; more; {
+			status, page, err := c.get(fmt.Sprint("/v1/logs/TOR?from=", bytes.Count(want, []byte{'\n'})))
+			if status != http.StatusOK {
+				return errors.Join(err, fmt.Errorf("status %d: %s", status, page))
+			}
+			want, more = append(want, page...), len(page) > 0
 		}
 
 		for _, node := range c.nodes {
