@@ -58,7 +58,8 @@ func run(ctx context.Context, parent string, rounds int, own, other version) (er
 
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()
-	fmt.Fprintln(table, "version\toperations\tfilled/s\treplacement\trestart\tmemory\traft.db\tsnapshot\tsealed/operation")
+	fmt.Fprintln(table,
+		"version\toperations\tfilled/s\treplacement\trestart\tmemory\traft.db\tsnapshot\tsealed/operation")
 
 	err = own.measure(ctx, filepath.Join(dir, "own"), rounds, table)
 	if err == nil && other.commit != "" {
