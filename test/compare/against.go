@@ -11,13 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"text/tabwriter"
-	"time"
 )
 
 // figures are the measurements of one version of DEMS in one round.
 type figures struct {
 	idle            float64 // percent of one core
 	bookings, reads float64 // per second
+	p99             float64 // of these bookings, in milliseconds
+	single          float64 // a booking on an idle cluster, the median in milliseconds
+	stream          float64 // bookings per second in one batch stream; only of the working tree
 	pause           float64 // of writes after the leader's death, the median in milliseconds
 }
 
@@ -26,15 +28,15 @@ type turn [2]figures
 
 // runAgainst measures the working tree and another commit in turns. They alternate in going first.
 func runAgainst(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
-	tree := &programs{settings: s, stderr: stderr, bin: filepath.Join(dir, "tree")}
-	other := &programs{settings: s, stderr: stderr, bin: filepath.Join(dir, "other")}
-	source := filepath.Join(dir, "source")
-	if err := checkOut(ctx, s.against, source); err != nil {
+	tree, err := treePrograms(ctx, s, dir, stderr)
+	if err != nil {
 		return err
 	}
-	if err := errors.Join(tree.build(ctx, workingTree), other.build(ctx, source)); err != nil {
+	other, err := commitPrograms(ctx, s, dir, stderr)
+	if err != nil {
 		return err
 	}
+
 	versions, turns := []*programs{tree, other}, make([]turn, s.rounds)
 	for round := range turns {
 		fmt.Fprintf(stderr, "round %d of %d\n", round+1, s.rounds)
@@ -47,6 +49,19 @@ func runAgainst(ctx context.Context, s settings, dir string, stdout, stderr io.W
 		}
 	}
 	return writeTurns(stdout, s.against, turns)
+}
+
+// commitPrograms returns the programs of the other commit. It builds them in dir unless -against-bin has them.
+func commitPrograms(ctx context.Context, s settings, dir string, stderr io.Writer) (*programs, error) {
+	if s.againstBin != "" {
+		return builtPrograms(s, s.againstBin, stderr)
+	}
+
+	source := filepath.Join(dir, "source")
+	if err := checkOut(ctx, s.against, source); err != nil {
+		return nil, err
+	}
+	return buildPrograms(ctx, s, source, filepath.Join(dir, "other"), stderr)
 }
 
 // checkOut puts the files of a commit into a new folder.
@@ -66,20 +81,16 @@ func checkOut(ctx context.Context, commit, dir string) error {
 // The older one can speak to both.
 func (p *programs) figures(ctx context.Context, generator *programs, dir string) (f figures, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	data, events := filepath.Join(dir, "load"), strconv.Itoa(p.events)
-	err = p.withDEMS(ctx, data, func(url string) (err error) {
-		if f.idle, err = idleCost(ctx, data, p.duration); err != nil {
-			return err
-		}
-		if f.bookings, err = generator.bench(ctx, url, []string{"--events", events}); err != nil {
-			return err
-		}
-		f.reads, err = generator.bench(ctx, url, []string{"--events", events, "--mix", "read"})
+
+	data := filepath.Join(dir, "load")
+	err = p.withDEMS(ctx, data, members, func(url string) (err error) {
+		f, err = p.loadFigures(ctx, generator, data, url)
 		return err
 	})
 	if err != nil || p.kills == 0 {
 		return f, err
 	}
+
 	killed, err := p.drill(ctx, dir)
 	if err != nil {
 		return f, err
@@ -88,69 +99,61 @@ func (p *programs) figures(ctx context.Context, generator *programs, dir string)
 	return f, nil
 }
 
-// idleCost returns the percentage of one core that the servers of a development cluster use.
-func idleCost(ctx context.Context, dataDir string, duration time.Duration) (float64, error) {
-	before, err := processorTime(dataDir)
+// loadFigures measures all but the pause. The loads that store most come last, so that both versions
+// begin each with the same state.
+func (p *programs) loadFigures(ctx context.Context, generator *programs, dataDir, url string) (f figures, err error) {
+	if err := awaitQuiet(ctx, dataDir); err != nil {
+		return f, err
+	}
+	if f.idle, err = idleCost(ctx, dataDir, p.duration); err != nil {
+		return f, err
+	}
+
+	single, err := generator.benchSingle(ctx, url)
 	if err != nil {
-		return 0, err
+		return f, err
 	}
-	select {
-	case <-ctx.Done():
-		return 0, ctx.Err()
-	case <-time.After(duration):
+	events := strconv.Itoa(p.events)
+	reads, err := generator.bench(ctx, url, "--keep", "--events", events, "--mix", "read")
+	if err != nil {
+		return f, err
 	}
-	after, err := processorTime(dataDir)
-	return 100 * float64(after-before) / float64(duration), err
-}
+	bookings, err := generator.bench(ctx, url, "--keep", "--events", events)
+	if err != nil {
+		return f, err
+	}
+	f.single, f.reads, f.bookings, f.p99 = single.Latency.P50, reads.Rate, bookings.Rate, bookings.Latency.P99
 
-// processorTime returns the time that the servers of a development cluster have run. It needs
-// Linux.
-func processorTime(dataDir string) (sum time.Duration, err error) {
-	servers, _ := filepath.Glob(filepath.Join(dataDir, "*", "pid"))
-	for _, server := range servers {
-		pid, err := firstNumber(server)
-		if err != nil {
-			return 0, err
-		}
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
-		for _, thread := range threads {
-			nanoseconds, err := firstNumber(thread)
-			if err != nil {
-				return 0, err
-			}
-			sum += time.Duration(nanoseconds)
-		}
+	if p == generator {
+		return f, nil // the commit may have no batch streams
 	}
-	if sum == 0 {
-		return 0, fmt.Errorf("/proc has no processor time of the servers in %s; measure on Linux", dataDir)
-	}
-	return sum, nil
-}
-
-// firstNumber returns the number with which a file begins.
-func firstNumber(path string) (number int64, err error) {
-	data, err := os.ReadFile(path)
-	if err == nil {
-		_, err = fmt.Sscan(string(data), &number)
-	}
-	return number, err
+	stream, err := p.benchStream(ctx, url, "--keep", "--events", events)
+	f.stream = stream.Rate
+	return f, err
 }
 
 // writeTurns prints medians. The range of the ratios within a round shows the noise.
 func writeTurns(w io.Writer, commit string, turns []turn) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "\tthis tree\t%s\tratio\trange\n", commit)
-	row := func(name string, of func(figures) float64) {
+
+	beside := func(name string, ofTree, ofCommit func(figures) float64) {
 		var ratios []float64
 		for _, t := range turns {
-			ratios = append(ratios, of(t[0])/of(t[1]))
+			ratios = append(ratios, ofTree(t[0])/ofCommit(t[1]))
 		}
 		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%.2f to %.2f\n", name,
-			median(turns, func(t turn) float64 { return of(t[0]) }),
-			median(turns, func(t turn) float64 { return of(t[1]) }),
+			median(turns, func(t turn) float64 { return ofTree(t[0]) }),
+			median(turns, func(t turn) float64 { return ofCommit(t[1]) }),
 			median(ratios, func(ratio float64) float64 { return ratio }), slices.Min(ratios), slices.Max(ratios))
 	}
-	row("bookings/s", func(f figures) float64 { return f.bookings })
+	row := func(name string, of func(figures) float64) { beside(name, of, of) }
+
+	bookings := func(f figures) float64 { return f.bookings }
+	row("bookings/s", bookings)
+	row("their p99 in ms", func(f figures) float64 { return f.p99 })
+	row("one booking on an idle cluster, ms", func(f figures) float64 { return f.single })
+	beside("one stream, beside the commit's bookings/s", func(f figures) float64 { return f.stream }, bookings)
 	row("verified reads/s", func(f figures) float64 { return f.reads })
 	row("idle, % of a core", func(f figures) float64 { return f.idle })
 	if turns[0][0].pause > 0 {

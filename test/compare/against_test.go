@@ -16,3 +16,23 @@ func TestWriteTurns(t *testing.T) {
 		t.Errorf("%v:\n%s", err, &table)
 	}
 }
+
+func TestStreamIsComparedWithSingleRequests(t *testing.T) {
+	var table strings.Builder
+	err := writeTurns(&table, "abc", []turn{{
+		{bookings: 20, p99: 9, single: 2, stream: 150, pause: 80}, {bookings: 10, p99: 12, single: 4, pause: 100},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := strings.Join(strings.Fields(table.String()), " ")
+	for _, want := range []string{
+		"p99 in ms 9.0 12.0 0.75", "idle cluster, ms 2.0 4.0 0.50", "commit's bookings/s 150.0 10.0 15.00",
+		"pause in ms 80.0 100.0 0.80",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, &table)
+		}
+	}
+}

@@ -49,8 +49,8 @@ type kills struct {
 // runKills kills the leader of a DEMS cluster and of an etcd cluster, one after the other, both
 // under the same load.
 func runKills(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
-	p := &programs{settings: s, stderr: stderr, bin: filepath.Join(dir, "bin")}
-	if err := p.build(ctx, workingTree); err != nil {
+	p, err := treePrograms(ctx, s, dir, stderr)
+	if err != nil {
 		return err
 	}
 	dems, err := p.drill(ctx, filepath.Join(dir, "dems"))
@@ -73,10 +73,10 @@ func runKills(ctx context.Context, s settings, dir string, stdout, stderr io.Wri
 func (p *programs) drill(ctx context.Context, dir string) (kills, error) {
 	result := kills{System: "DEMS"}
 	data := filepath.Join(dir, "data")
-	err := p.withDEMS(ctx, data, func(url string) error {
+	err := p.withDEMS(ctx, data, members, func(url string) error {
 		args := []string{"drill", "leader-kill", "--endpoint", url, "--data-dir", data, "--keep", filepath.Join(dir, "kept"), "-o", "json",
 			"--rounds", strconv.Itoa(p.kills), "--clients", strconv.Itoa(killClients), "--rate", strconv.Itoa(killRate)}
-		command := exec.CommandContext(ctx, filepath.Join(p.bin, "demsctl"), args...)
+		command := exec.CommandContext(ctx, filepath.Join(p.folder, "demsctl"), args...)
 		var output bytes.Buffer
 		command.Stdout, command.Stderr = &output, p.stderr
 		if err := command.Run(); err != nil {

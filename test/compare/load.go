@@ -16,8 +16,6 @@ const (
 	// capacity is the seats of every event: more than are ever booked, so that every booking
 	// succeeds.
 	capacity = 1_000_000_000
-	// warmUp is how long the load runs before it is measured.
-	warmUp = time.Second
 	// requestTimeout is how long one booking may take with its retries.
 	requestTimeout = 30 * time.Second
 )
@@ -62,7 +60,7 @@ func (l *load) run(ctx context.Context) (report, error) {
 			return report{}, err
 		}
 	}
-	begin := time.Now().Add(warmUp)
+	begin := time.Now().Add(l.settings.warmUp())
 	end := begin.Add(l.settings.duration)
 	var running sync.WaitGroup
 	for _, w := range workers {

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// shortDuration is the default duration of runs that consist of many measurements.
+const shortDuration = 2 * time.Second
+
+// settings is what the command line says.
+type settings struct {
+	duration    time.Duration
+	connections int
+	events      int
+	dir         string
+	bin         string
+	read        string
+	json        bool
+	rounds      int
+	kills       int
+
+	against, againstBin string
+
+	curves, plot bool
+	points       counts // of connections
+	roundTrip    time.Duration
+	data         string
+
+	stored bool
+	sizes  counts // of bookings
+}
+
+func parseSettings(args []string, stderr io.Writer) (settings, error) {
+	s := settings{points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000}}
+	flags := s.flags()
+	flags.SetOutput(stderr)
+	if err := flags.Parse(args); err != nil {
+		return s, err
+	}
+	if flags.NArg() > 0 {
+		return s, fmt.Errorf("unexpected argument %q; -h lists the flags", flags.Arg(0))
+	}
+
+	given := make(map[string]bool)
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if !given["duration"] && (s.curves || s.stored || s.against != "") {
+		s.duration = shortDuration
+	}
+	if !given["kills"] && s.against != "" {
+		s.kills = 3
+	}
+	if s.rounds == 0 && s.against != "" {
+		s.rounds = 3
+	}
+	if s.rounds == 0 && s.curves {
+		s.rounds = 2
+	}
+	return s, s.validate()
+}
+
+func (s *settings) flags() *flag.FlagSet {
+	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
+	flags.DurationVar(&s.duration, "duration", 10*time.Second,
+		"how long each scenario is measured; with -against, -curves and -stored the default is "+shortDuration.String())
+	flags.IntVar(&s.connections, "connections", 64,
+		"clients, each with a connection of its own and one booking at a time")
+	flags.IntVar(&s.events, "events", 1000, "events of the first scenario; the second has one")
+	flags.StringVar(&s.dir, "dir", "/var/tmp", "where the data folders are made; it belongs on a real disk")
+	flags.StringVar(&s.bin, "bin", "", "a `folder` with demsd and demsctl, to use instead of building the working tree")
+	flags.StringVar(&s.read, "read", "serializable", "how an event is read first: serializable (any member's state, "+
+		"cheap; the transaction checks it) or linearizable")
+	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
+	flags.IntVar(&s.rounds, "rounds", 0,
+		"measure DEMS and etcd in turn, so often, and report medians and ratios; with -against 3, with -curves 2")
+	flags.IntVar(&s.kills, "kills", 0,
+		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
+
+	flags.StringVar(&s.against, "against", "",
+		"a `commit`: -rounds and -kills compare the working tree with it, not with etcd")
+	flags.StringVar(&s.againstBin, "against-bin", "",
+		"a `folder` with demsd and demsctl of that commit, to use instead of building them")
+
+	flags.BoolVar(&s.curves, "curves", false, "measure latency against throughput, write it to -data, and do -plot")
+	flags.BoolVar(&s.plot, "plot", false, "draw -data into an SVG file beside it, and print its table")
+	flags.Var(&s.points, "points", "the `numbers` of connections of -curves")
+	flags.DurationVar(&s.roundTrip, "round-trip", 10*time.Millisecond, "between the distant nodes of -curves")
+	flags.StringVar(&s.data, "data", filepath.Join(workingTree, "docs", "performance.csv"),
+		"the `file` with the measurements of -curves")
+
+	flags.BoolVar(&s.stored, "stored", false, "fill a cluster, and measure it and a node's memory at each of -sizes")
+	flags.Var(&s.sizes, "sizes", "the `numbers` of bookings of -stored")
+	return flags
+}
+
+func (s *settings) validate() error {
+	modes := 0
+	for _, chosen := range []bool{s.curves, s.plot, s.stored, s.against != ""} {
+		if chosen {
+			modes++
+		}
+	}
+
+	switch {
+	case modes > 1:
+		return errors.New("choose one of -against, -curves, -plot and -stored")
+	case s.duration <= 0 || s.connections < 1 || s.events < 1:
+		return errors.New("-duration, -connections and -events must be above zero")
+	case s.rounds < 0 || s.kills < 0:
+		return errors.New("-rounds and -kills cannot be negative")
+	case s.read != "serializable" && s.read != "linearizable":
+		return fmt.Errorf("-read %q: use serializable or linearizable", s.read)
+	case s.againstBin != "" && s.against == "":
+		return errors.New("-against-bin needs -against, which names the commit")
+	case s.roundTrip <= 0 || s.roundTrip%(2*time.Millisecond) != 0:
+		return fmt.Errorf("-round-trip %v: use an even number of milliseconds, half for each way", s.roundTrip)
+	case !strings.EqualFold(filepath.Ext(s.data), ".csv"):
+		return fmt.Errorf("-data %s: name a .csv file", s.data)
+	}
+	return nil
+}
+
+// warmUp returns how long a load runs before it is measured.
+func (s *settings) warmUp() time.Duration { return min(time.Second, s.duration/4) }
+
+// warnOfDistortions names circumstances under which the figures are not those of a real cluster.
+func (s *settings) warnOfDistortions(stderr io.Writer) {
+	const tmpfs = 0x01021994 // on Linux
+
+	var system syscall.Statfs_t
+	if syscall.Statfs(s.dir, &system) == nil && system.Type == tmpfs {
+		fmt.Fprintf(stderr, "warning: %s is in memory, where fsync costs nothing; choose another -dir\n", s.dir)
+	}
+
+	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT"} {
+		if value := os.Getenv(name); value != "" {
+			fmt.Fprintf(stderr, "warning: the servers inherit %s=%s\n", name, value)
+		}
+	}
+}
+
+// counts is a flag with positive numbers, separated by commas. It keeps them in ascending order.
+type counts []int
+
+func (c *counts) String() string {
+	var texts []string
+	for _, count := range *c {
+		texts = append(texts, strconv.Itoa(count))
+	}
+	return strings.Join(texts, ",")
+}
+
+func (c *counts) Set(list string) error {
+	var parsed counts
+	for text := range strings.SplitSeq(list, ",") {
+		count, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil || count < 1 {
+			return fmt.Errorf("%q is not a number above zero", text)
+		}
+		parsed = append(parsed, count)
+	}
+
+	slices.Sort(parsed)
+	*c = slices.Compact(parsed)
+	return nil
+}

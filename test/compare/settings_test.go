@@ -1,0 +1,51 @@
+package main
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDefaultsOfModes(t *testing.T) {
+	type sizes struct {
+		duration      time.Duration
+		rounds, kills int
+	}
+	for args, want := range map[string]sizes{
+		"":             {10 * time.Second, 0, 0},
+		"-curves":      {2 * time.Second, 2, 0},
+		"-stored":      {2 * time.Second, 0, 0},
+		"-against abc": {2 * time.Second, 3, 3},
+		"-against abc -duration 10s -rounds 1 -kills 0": {10 * time.Second, 1, 0},
+	} {
+		s, err := parseSettings(strings.Fields(args), io.Discard)
+		if got := (sizes{s.duration, s.rounds, s.kills}); err != nil || got != want {
+			t.Errorf("%q: got %v, %v; want %v", args, got, err, want)
+		}
+	}
+}
+
+func TestCounts(t *testing.T) {
+	s, err := parseSettings([]string{"-points", "64, 1,8,64"}, io.Discard)
+	if err != nil || !slices.Equal(s.points, counts{1, 8, 64}) {
+		t.Errorf("got %v, %v", s.points, err)
+	}
+}
+
+func TestWrongSettings(t *testing.T) {
+	for args, want := range map[string]string{
+		"-curves -stored":  "choose one",
+		"-against-bin old": "needs -against",
+		"-points 1,0":      `"0" is not a number above zero`,
+		"-sizes 1,000,000": `"000" is not a number above zero`,
+		"-round-trip 5ms":  "even number",
+		"-data curves.svg": ".csv",
+	} {
+		_, err := parseSettings(strings.Fields(args), io.Discard)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+}
