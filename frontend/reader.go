@@ -44,7 +44,7 @@ type reader struct {
 	*common
 	proposer *proposer
 	queues   nodeQueues[*reading]
-	lists    nodeQueues[*reading] // for lists of events: one may take as long as a thousand other reads
+	lists    nodeQueues[*reading] // for long reads: one may take as long as a thousand other reads
 	retries  chan struct{}        // slots for retryLimit
 }
 
@@ -56,6 +56,13 @@ func newReader(c *common, p *proposer) *reader {
 	}
 	r.queues, r.lists = queues(cluster.MaxQueries), queues(1)
 	return r
+}
+
+// isLong reports whether the answer to a query may have megabytes: a list of all events of a type, or
+// a large page of events with descriptions. Such a read cannot be done within readTimeout, and asking
+// again only adds to the load.
+func isLong(query *cluster.Query) bool {
+	return query.IsList() || query.Kind == cluster.BrowseQuery && query.Browse.Limit > dems.DefaultPage
 }
 
 var errUndecided = errors.New("no majority gave the same answer for the same version")
@@ -92,7 +99,7 @@ func (r *reader) readUnder(ctx context.Context, view *view, query cluster.Query)
 	}
 	timeout := time.NewTimer(readTimeout)
 	defer timeout.Stop()
-	if query.IsList() { // it may wait behind other lists, so its time starts with the answers
+	if isLong(&query) { // it may wait behind other long reads, so its time starts with the answers
 		timeout.Stop()
 	}
 	var retrying context.Context // ends with the read
@@ -112,7 +119,7 @@ func (r *reader) readUnder(ctx context.Context, view *view, query cluster.Query)
 				}
 				return right.Result, reply, nil
 			}
-			if query.IsList() {
+			if isLong(&query) {
 				timeout.Reset(nodeTimeout)
 			}
 			lagging := q.lagging(view)
@@ -170,7 +177,7 @@ func (r *reader) judge(query *cluster.Query, right *cluster.Answer, got *quorum.
 // enqueue has a node asked for a read, together with others that wait for the node.
 func (r *reader) enqueue(n *node, q *reading) {
 	queues := &r.queues
-	if q.query.IsList() {
+	if isLong(&q.query) {
 		queues = &r.lists
 	}
 	if !queues.add(n, q) {
@@ -244,7 +251,7 @@ func (r *reader) retryLagging(ctx context.Context, v *view, lagging []quorum.Rea
 			query.From = again.Version
 		}
 		timeout := retryTimeout
-		if query.IsList() {
+		if isLong(&query) {
 			timeout = nodeTimeout
 		}
 		r.workers.startLimited(r.retries, func(context.Context) {

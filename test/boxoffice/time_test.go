@@ -38,6 +38,7 @@ func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office))
 		o.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
 			ahead := clocks[string(config.ID)]
 			config.Level, config.Now = level, func() time.Time { return time.Now().Add(ahead) }
+			config.EnableFaults = true
 		}})
 		o.core = o.Core("fe1")
 

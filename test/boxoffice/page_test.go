@@ -1,0 +1,30 @@
+package boxoffice
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// TestLargePageMayTakeLong has the nodes answer as slowly as they send megabytes of descriptions.
+func TestLargePageMayTakeLong(t *testing.T) {
+	run(t, cluster.Level2, nil, func(o *office) {
+		for _, id := range o.IDs() {
+			err := o.Node(id).Inject(o.t.Context(), cluster.Fault{Kind: cluster.Slow, Delay: 450 * time.Millisecond})
+			if err != nil {
+				o.t.Fatal(err)
+			}
+		}
+
+		ctx, cancel := context.WithTimeout(o.t.Context(), 5*time.Second)
+		defer cancel()
+
+		reply, err := o.core.Browse(ctx, dems.Browse{Limit: dems.MaxPage})
+		if err != nil || len(reply.Result.Events) != 1 {
+			o.t.Errorf("%d events, %v", len(reply.Result.Events), err)
+		}
+	})
+}
