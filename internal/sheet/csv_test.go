@@ -136,6 +136,40 @@ func TestTables(t *testing.T) {
 	}
 }
 
+func TestWindows1252ThatIsValidUTF8(t *testing.T) {
+	const note = "\nnote: the file is not UTF-8 and is read as Windows-1252"
+
+	for _, titles := range [][2]string{
+		{"JOSÉ’S", "Jazz"}, {"CAFÉ\u00a0: jazz", "Zoë"}, {"Zoë", "Viel Spaß…"}, {"MENÜ®", "OLÉ…"},
+	} {
+		text := "event,title\nTORM040331," + titles[0] + "\nTORE040331," + titles[1]
+		want := "seminar/TORM040331|" + titles[0] + "\nseminar/TORE040331|" + titles[1]
+
+		expect(t, "Windows-1252", reading([]byte(encoded(charmap.Windows1252, text)), "", testOptions()), want+note)
+		expect(t, "UTF-8", reading([]byte(text), "", testOptions()), want)
+	}
+
+	for _, title := range []string{"Kɔfi", "ERDŐS", "BUCUREȘTI", "CŒUR", "ABɒ é"} {
+		got := reading([]byte("event,title\nTORM040331,"+title), "", testOptions())
+		expect(t, "UTF-8", got, "seminar/TORM040331|"+title)
+	}
+}
+
+func TestRowThatNamesAnotherOperationIsRefused(t *testing.T) {
+	const id, note = "seminar/TORM040331", "\nnote: ignoring columns: \"op\""
+
+	for text, want := range map[string]string{
+		"op,event,customer\nbookEvent,TORM040331,MTLC0001":   id + "|MTLC0001" + note,
+		"op,event\naddEvent,TORM040331":                      id + note,
+		"op,event\n27,TORM040331":                            id + note,
+		"event,op\nTORM040331":                               id + note,
+		"op,event,customer\ncancelEvent,TORM040331,MTLC0001": `error: row 2, column op, value "cancelEvent"`,
+		"op,event\nremoveEvent,TORM040331":                   "error: every row of this table is addEvent",
+	} {
+		expect(t, text, reading([]byte(text), "", testOptions()), want)
+	}
+}
+
 func TestDateOrderOverridesTheFile(t *testing.T) {
 	options := testOptions()
 	options.DateOrder = MonthFirst

@@ -144,13 +144,23 @@ func parseOffset(text string) (time.Duration, error) {
 	return offset, nil
 }
 
-// The names in English and French. Three letters or more of a name stand for it.
+// The names in English, French, German, Spanish, Italian and Dutch. Three letters or more of a name
+// stand for it.
 var (
 	monthNames = strings.Fields(`january february march april may june july august september october november december
-		janvier février mars avril mai juin juillet août septembre octobre novembre décembre`)
+		janvier février mars avril mai juin juillet août septembre octobre novembre décembre
+		januar februar märz april mai juni juli august september oktober november dezember
+		enero febrero marzo abril mayo junio julio agosto septiembre octubre noviembre diciembre
+		gennaio febbraio marzo aprile maggio giugno luglio agosto settembre ottobre novembre dicembre
+		januari februari maart april mei juni juli augustus september oktober november december`)
 	weekdayNames = strings.Fields(`sunday monday tuesday wednesday thursday friday saturday
-		dimanche lundi mardi mercredi jeudi vendredi samedi`)
-	withoutAccents = strings.NewReplacer("é", "e", "û", "u")
+		dimanche lundi mardi mercredi jeudi vendredi samedi
+		sonntag montag dienstag mittwoch donnerstag freitag samstag
+		domingo lunes martes miércoles jueves viernes sábado
+		domenica lunedì martedì mercoledì giovedì venerdì sabato
+		zondag maandag dinsdag woensdag donderdag vrijdag zaterdag`)
+	// plainSpelling removes accents, and spells out the abbreviations that do not begin their names.
+	plainSpelling = strings.NewReplacer("é", "e", "û", "u", "ä", "a", "á", "a", "ì", "i", "mrz", "marz", "mrt", "maart")
 )
 
 // lookUp returns the position, modulo cycle, of the names that begin with a word. It returns -1 if
@@ -158,7 +168,7 @@ var (
 func lookUp(names []string, cycle int, word string) int {
 	found := -1
 	for i, name := range names {
-		if len(word) < 3 || !strings.HasPrefix(withoutAccents.Replace(name), withoutAccents.Replace(word)) {
+		if len(word) < 3 || !strings.HasPrefix(plainSpelling.Replace(name), plainSpelling.Replace(word)) {
 			continue
 		}
 		if found >= 0 && found != i%cycle {
@@ -178,6 +188,7 @@ type dateParts struct {
 
 func splitDate(text string) (dateParts, bool) {
 	parts := dateParts{weekday: -1}
+	monthAsWeekday := -1 // the "mar" of "mar. 4 févr." is a Tuesday, which only the second name shows
 
 	for _, token := range dateTokens.FindAllString(text, -1) {
 		if token[0] >= '0' && token[0] <= '9' {
@@ -188,10 +199,12 @@ func splitDate(text string) (dateParts, bool) {
 		month, weekday := lookUp(monthNames, 12, token), lookUp(weekdayNames, 7, token)
 		switch {
 		case month >= 0 && parts.month == 0:
-			parts.month = month + 1
+			parts.month, monthAsWeekday = month+1, weekday
+		case month >= 0 && monthAsWeekday >= 0 && parts.weekday < 0:
+			parts.month, parts.weekday = month+1, monthAsWeekday
 		case weekday >= 0 && parts.weekday < 0:
 			parts.weekday = weekday
-		case !slices.Contains([]string{"of", "the", "le", "年", "月", "日"}, token):
+		case !slices.Contains([]string{"of", "the", "le", "de", "年", "月", "日"}, token):
 			return parts, false
 		}
 	}

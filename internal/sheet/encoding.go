@@ -81,6 +81,9 @@ func wideEncoding(start []byte) encoding.Encoding {
 var (
 	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 never has these bytes.
 	typicalUTF8 = regexp.MustCompile("[À-ÿ\u2010-\u2027\ufeff]")
+	// accidentalUTF8 matches Windows-1252 that is valid UTF-8, too: a word that ends in a capital with an
+	// accent or in ß, and then punctuation. CAFÉ’S would be read as CAFɒS.
+	accidentalUTF8 = regexp.MustCompile(`(?:[A-Z]{2}[ÈÉËÓÖÚÜ]|[a-z]ß)[…‘’“”–—\x{a0}«»®]`)
 	// otherCodePage matches what is left when another code page is read as Windows-1252: undefined
 	// bytes, the accents of Mac Roman and DOS, and words of another alphabet.
 	otherCodePage = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}]|\p{Ll}[Ž‚ƒˆŠ]|\pL[‡„]\pL|[À-ÖØ-öø-ÿ]{5}`)
@@ -90,13 +93,18 @@ var (
 // be on the last line. A file that has both is refused: one part would be misread.
 func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 	var firstUTF8, firstOther, firstUnknown int
+	accidents := false
 
 	lines := newLineScanner(source, maxRowBytes)
 	number := 1
 	for ; lines.Scan(); number++ {
 		line := lines.Bytes()
 		if utf8.Valid(line) {
-			if firstUTF8 == 0 && utf8.RuneCount(line) < len(line) {
+			switch {
+			case firstUTF8 != 0 || isASCII(line):
+			case isASCII(accidentalUTF8.ReplaceAll(fromWindows1252(line), nil)):
+				accidents = true
+			default:
 				firstUTF8 = number
 			}
 			continue
@@ -108,8 +116,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		if firstUTF8 == 0 && typicalUTF8.Match(line) {
 			firstUTF8 = number
 		}
-		decoded, _ := charmap.Windows1252.NewDecoder().Bytes(line) // it replaces what it cannot decode
-		if firstUnknown == 0 && otherCodePage.Match(decoded) {
+		if firstUnknown == 0 && otherCodePage.Match(fromWindows1252(line)) {
 			firstUnknown = number
 		}
 	}
@@ -119,7 +126,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		return nil, fmt.Errorf("line %d is too long: the limit is %d MiB", number, maxRowBytes>>20)
 	case lines.Err() != nil:
 		return nil, lines.Err()
-	case firstOther == 0:
+	case firstOther == 0 && (firstUTF8 != 0 || !accidents):
 		return encoding.Nop, nil
 	case firstUTF8 != 0:
 		return nil, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
@@ -128,6 +135,14 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		return nil, fmt.Errorf("line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
 	}
 	return charmap.Windows1252, nil
+}
+
+// isASCII reports whether valid UTF-8 has only characters of one byte.
+func isASCII(text []byte) bool { return utf8.RuneCount(text) == len(text) }
+
+func fromWindows1252(text []byte) []byte {
+	decoded, _ := charmap.Windows1252.NewDecoder().Bytes(text) // it replaces what it cannot decode
+	return decoded
 }
 
 // newLineScanner returns a scanner of lines that end with LF, CRLF or CR.

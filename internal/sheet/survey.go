@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,7 @@ type cellKind uint8
 const (
 	plainCell      cellKind = iota
 	formattedCell           // a number with a format
+	momentCell              // a number with the format of a date or a time
 	booleanCell             // stored as 0 or 1
 	errorCell               // such as #N/A
 	uncomputedCell          // a formula whose result was not saved
@@ -63,7 +65,7 @@ func (s *survey) continues(row, index int) bool {
 type surveyor struct {
 	survey
 	book    *workbook
-	formats map[string]bool // whether a style has a number format
+	formats map[string]cellKind // of a number, by its style
 	err     error
 
 	cells, width     int // with a value, or before one in their row: of the rows so far, of the current row
@@ -75,7 +77,7 @@ type surveyor struct {
 }
 
 func (w *workbook) survey(sheet string) (*survey, error) {
-	s := &surveyor{book: w, formats: make(map[string]bool)}
+	s := &surveyor{book: w, formats: make(map[string]cellKind)}
 	s.merged = make(map[int][]span)
 
 	if err := cmp.Or(w.walk(w.sheets[sheet], s.visit), s.err); err != nil {
@@ -177,8 +179,8 @@ func (s *surveyor) endCell() {
 		if err != nil || index < 0 || index >= s.book.strings {
 			s.err = errors.New("the text of a cell is missing")
 		}
-	case (s.cellType == "" || s.cellType == "n" || s.cellType == "d") && s.hasFormat(s.style):
-		kind = formattedCell
+	case s.cellType == "" || s.cellType == "n" || s.cellType == "d":
+		kind = s.numberKind(s.style)
 	}
 
 	if kind != plainCell && s.err == nil {
@@ -186,18 +188,38 @@ func (s *surveyor) endCell() {
 	}
 }
 
-func (s *surveyor) hasFormat(style string) bool {
-	formatted, known := s.formats[style]
+// numberKind returns the kind of a number that has a style.
+func (s *surveyor) numberKind(style string) cellKind {
+	kind, known := s.formats[style]
 	if known {
-		return formatted
+		return kind
 	}
 
 	id, _ := strconv.Atoi(style)
 	found, err := s.book.file.GetStyle(id)
-	if err != nil {
-		return false
+	switch {
+	case err != nil:
+		return plainCell
+	case showsMoment(found):
+		kind = momentCell
+	case found.NumFmt != 0 || found.CustomNumFmt != nil:
+		kind = formattedCell
 	}
 
-	s.formats[style] = found.NumFmt != 0 || found.CustomNumFmt != nil
-	return s.formats[style]
+	s.formats[style] = kind
+	return kind
+}
+
+// formatLiterals matches the parts of a number format that stand for themselves, or name a colour or
+// a country.
+var formatLiterals = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
+
+// showsMoment reports whether a style shows numbers as dates or times.
+func showsMoment(style *excelize.Style) bool {
+	if style.CustomNumFmt == nil { // the numbers of the built-in formats are those of ECMA-376
+		return style.NumFmt >= 14 && style.NumFmt <= 22 || style.NumFmt >= 45 && style.NumFmt <= 47
+	}
+
+	code := strings.ToLower(formatLiterals.ReplaceAllString(*style.CustomNumFmt, ""))
+	return strings.ContainsAny(code, "dmyh") && !strings.ContainsAny(code, "0#?")
 }

@@ -1,11 +1,14 @@
 package sheet
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
+
+	"dems"
 )
 
 // tableReader turns the rows below a header into records.
@@ -15,6 +18,7 @@ type tableReader struct {
 	table
 	above   [columnCount]string // the cells of the last row that had them, for merged cells
 	unnamed map[int]bool        // the columns without a heading that were noted
+	opIndex int                 // of the column op, or -1
 }
 
 // readTable finds the header of a grid and adds the rows below it.
@@ -36,6 +40,8 @@ func (f *File) readTable(source grid, t table) error {
 	f.tables = append(f.tables, t)
 
 	r := &tableReader{file: f, source: source, table: t, unnamed: make(map[int]bool)}
+	r.opIndex = slices.IndexFunc(t.cells, func(c cell) bool { return foldName(c.text) == "op" })
+
 	for _, row := range rows[at+1:] {
 		if err := r.add(row); err != nil {
 			return err
@@ -79,7 +85,7 @@ func (r *tableReader) add(row line) error {
 	}
 
 	added := &record{Table: len(r.file.tables) - 1, Number: row.number}
-	added.Problem = r.checkWidth(row)
+	added.Problem = cmp.Or(r.checkWidth(row), r.checkOperation(row))
 
 	for c, index := range r.index {
 		var err error
@@ -99,6 +105,26 @@ func (r *tableReader) add(row line) error {
 	r.above = added.Cells
 	r.file.observeDates(added)
 	return r.file.add(added)
+}
+
+// checkOperation refuses a row that names another operation than its table stands for, as a table
+// made from NDJSON or from the changes may. A row that says cancelEvent must not book a seat.
+func (r *tableReader) checkOperation(row line) *Problem {
+	if r.opIndex < 0 || r.opIndex >= len(row.cells) {
+		return nil
+	}
+
+	done := dems.AddEvent
+	if r.hasBookings() {
+		done = dems.BookEvent
+	}
+
+	text := row.cells[r.opIndex].trimmed()
+	if named, known := dems.ParseOp(text); !known || named == done {
+		return nil
+	}
+	return &Problem{Column: r.cells[r.opIndex].trimmed(), Value: text,
+		Cause: fmt.Sprintf("every row of this table is %s; write other operations as NDJSON", done)}
 }
 
 // checkWidth looks at the cells without a heading. In text, a cell beyond the header means that an

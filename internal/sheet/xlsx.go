@@ -79,13 +79,17 @@ func (r *sheetReader) continues(row line, index int) bool {
 func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	text := row.cells[index].trimmed()
 	kind := r.survey.kind(row.number, index)
+	formatted := kind == formattedCell || kind == momentCell
 
 	switch {
 	case kind == errorCell:
 		return text, errors.New("the formula of this cell has failed")
 	case kind == uncomputedCell:
 		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
-	case kind == booleanCell || kind == formattedCell && as.isText():
+	case kind == momentCell && (as == colCapacity || as == colOfferSeconds): // 4 March 2031 is not 47911 seats
+		shown, _ := r.shown(row.number, index)
+		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
+	case kind == booleanCell || formatted && as.isText():
 		return r.shown(row.number, index)
 	case !slices.Contains(momentColumns, as):
 		return text, nil
@@ -94,7 +98,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	if spelled, ok := spellSerial(text, r.book.date1904); ok {
 		return spelled, nil
 	}
-	if kind == formattedCell && (as == colStartTime || as == colEndTime) { // 24:00, or 19.30 with two decimals
+	if formatted && (as == colStartTime || as == colEndTime) { // 24:00, or 19.30 with two decimals
 		return r.shown(row.number, index)
 	}
 	return text, nil

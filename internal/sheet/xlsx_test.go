@@ -111,6 +111,15 @@ func TestCellsOfOtherKinds(t *testing.T) {
 	table(3, " '=1+1 ").expect("apostrophe", id+"|3|'=1+1")
 	table(true, "a").expect("boolean seats", `error: sheet "Sheet1", row 4, column seats, value "TRUE"`)
 	table(30.4, "a").format("B4", "0").expect("rounded", `error: value "30.4"`)
+	table(30, "a").format("B4", `[Red]0\ "admitted"`).expect("seats with a unit", id+"|30|a")
+	table(fourthOfMarch, "a").format("B4", "d-mmm").expect("date as seats", `error: value "4-Mar": the cell is a date`)
+	table(3, fourthOfMarch).format("C4", "d-mmm").expect("date as title", id+"|3|4-Mar")
+
+	builtIn := table(fourthOfMarch, "a")
+	shortDate, err := builtIn.NewStyle(&excelize.Style{NumFmt: 14})
+	builtIn.must(err)
+	builtIn.must(builtIn.SetCellStyle("Sheet1", "B4", "B4", shortDate))
+	builtIn.expect("built-in date as seats", "error: the cell is a date")
 
 	table(3, 9).expect("formula", id+"|3|9", "<v>3</v>", "<f>1+2</f><v>3</v>")
 	table(3, 9).expect("empty result", id+"|3", `<c r="C4"><v>9</v>`, `<c r="C4" t="str"><f>""</f><v></v>`)
