@@ -3,12 +3,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"dems"
@@ -27,7 +29,7 @@ func main() {
 	log.SetFlags(0)
 
 	var o order
-	endpoint := flag.String("endpoint", "http://127.0.0.1:8080", "URL of a front end")
+	endpoints := flag.String("endpoint", defaultEndpoints(), "URLs of front ends, with commas between them")
 	flag.StringVar(&o.number, "order", "", "the shop's order number")
 	flag.TextVar(&o.customer, "customer", o.customer, "who buys, as in TORC0001")
 	flag.TextVar(&o.event, "event", o.event, "the event, as in seminar/TORE040331")
@@ -37,17 +39,22 @@ func main() {
 	if o.number == "" || !o.customer.IsCustomer() || !o.event.Valid() {
 		log.Fatal("give -order, -customer and -event")
 	}
-	if err := run(*endpoint, o); err != nil {
+	if err := run(strings.Split(*endpoints, ","), o); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(endpoint string, o order) error {
+// defaultEndpoints returns the front ends that demsctl would use.
+func defaultEndpoints() string {
+	return cmp.Or(os.Getenv("DEMS_ENDPOINTS"), "http://127.0.0.1:8080")
+}
+
+func run(endpoints []string, o order) error {
 	token, err := client.TokensFromEnvironment(os.Getenv) // demsd dev needs none
 	if err != nil {
 		return err
 	}
-	api, err := client.New(client.Config{Endpoints: []string{endpoint}, User: o.customer, Token: token})
+	api, err := client.New(client.Config{Endpoints: endpoints, User: o.customer, Token: token})
 	if err != nil {
 		return err
 	}
