@@ -169,6 +169,8 @@ type importJob struct {
 	plan *sheet.Plan // from prepare on
 	// For a dry run: the events that exist and that rows would change or book.
 	present map[dems.EventKey]dems.EventView
+	// For a dry run: the cluster is at level 1.
+	needsUpgrade bool
 }
 
 // prepare checks the file and compares it with the cluster. It changes nothing.

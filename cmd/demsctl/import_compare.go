@@ -42,10 +42,15 @@ func (j *importJob) compare(ctx context.Context) error {
 		}
 	}
 
-	if j.report.dryRun {
-		return j.compareOtherBookings(ctx)
+	if !j.report.dryRun {
+		return nil
 	}
-	return nil
+
+	// The level is shown to operators only, but a search needs level 2. Another error leaves it unknown.
+	_, err := j.api.Browse(ctx, dems.Browse{City: j.api.User().City, Query: "e", Limit: 1})
+	j.needsUpgrade = dems.CodeOf(err) == dems.UpgradeRequired
+
+	return j.compareOtherBookings(ctx)
 }
 
 func (j *importJob) manages(event dems.EventKey) bool {

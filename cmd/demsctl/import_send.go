@@ -126,6 +126,9 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 
 	explained := *failed
 	explained.Key = "" // import takes no key
+	if failed.Code == dems.Indeterminate {
+		explained.Detail = "Some rows got no answer, and may have been done."
+	}
 	explained.Detail += " " + advice
 	return &explained
 }
@@ -145,21 +148,28 @@ func (j *importJob) preview() error {
 			created[event] = true
 		}
 
+		details := step.Command.Patch.Apply(present.Body().Details)
 		refusal := dems.OK
 		switch {
 		case step.Unchanged:
 			j.report.Unchanged++
 			continue
+		case j.needsUpgrade && step.Command.Level() > 1:
+			refusal = dems.UpgradeRequired
+		case step.Expected == dems.Booked && !j.api.User().IsManager() && step.Command.Customer != j.api.User():
+			refusal = dems.ForbiddenCustomer
 		case step.Expected == dems.Created && !j.manages(event):
 			refusal = dems.ForbiddenCity
 		case step.Expected == dems.Booked && j.manages(event) && !exists && !created[event]:
 			refusal = dems.EventNotFound
+		case details.Validate() != nil: // the row's closes does not fit the event's opens, or the reverse
+			refusal = dems.MalformedRequest
 		case step.Command.Capacity != 0 && step.Command.Capacity < present.Booked+present.Held:
 			refusal = dems.CapacityBelowBooked
 		}
 
 		if refusal != dems.OK {
-			err = j.report.refuse(step, refusal, refusal.Advice())
+			err = j.report.refuse(step, refusal, step.Command.Advice(refusal))
 		} else {
 			err = j.report.announce(step, present)
 		}

@@ -10,6 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/internal/sheet"
+	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -186,6 +191,40 @@ func TestImportOfDetailsAtLevel1NamesTheUpgrade(t *testing.T) {
 
 	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
 	wantText(t, stdout, "Imported: 1 created, 1 refused.\n")
+}
+
+func TestDryRunForeseesRefusals(t *testing.T) {
+	t.Parallel()
+
+	const line, table = "import - --type seminar --capacity 3 --dry-run", "event,title\nTORM040331,Jazz\nTORA040331,\n"
+	atLevel1 := func(config *node.Config) { config.Level = cluster.Level1 }
+	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel1}).FrontEnd().URL)
+
+	stdout, _ := b.run(exitRefused, line, table)
+	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
+	wantText(t, stdout, "It would be: 1 created, 1 refused.\n")
+
+	stdout, _ = b.as("TORC0001").run(exitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
+	wantText(t, stdout, "row 3: refused seminar/TORA040331 for TORC0002: forbidden_customer: ")
+	wantText(t, stdout, "It would be: 1 booked, 1 refused.\n")
+
+	b = b.raised().as("MTLM0001")
+	b.run(exitDone, line, "event,title\nMTLM040331,Jazz\n")
+
+	b.run(exitDone, "event add seminar/MTLM040331 --capacity 3 --opens 2031-02-01T00:00:00Z", "")
+	stdout, _ = b.run(exitRefused, line, "event,closes\nMTLM040331,2031-01-01T00:00:00Z\n")
+	wantText(t, stdout, "row 2: refused seminar/MTLM040331: malformed_request: opens must precede closes")
+}
+
+func TestUnansweredImportAsksForNoKey(t *testing.T) {
+	job := &importJob{file: &sheet.File{Format: sheet.CSV}}
+	cause := &client.Error{Code: dems.Indeterminate, Detail: dems.Indeterminate.Advice(), Key: "k"}
+
+	got := job.interrupted(sheet.Place{Row: 7}, cause).Error()
+	wantText(t, got, "may have been done. The import stopped at row 7. The same command does the rest.")
+	if strings.Contains(got, "key") {
+		t.Errorf("import takes no key, but the advice is %q", got)
+	}
 }
 
 // manyEvents returns a table with more events than import asks for one by one.
