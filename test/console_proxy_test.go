@@ -152,8 +152,8 @@ func (p *consoleProxy) expectChanges(want int) {
 	}
 }
 
-// must sends a request to the front end, past the proxy.
-func (p *consoleProxy) must(user, method, path, body string) {
+// must sends a request to the front end, past the proxy, and returns the answer.
+func (p *consoleProxy) must(user, method, path, body string) string {
 	p.t.Helper()
 	request := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
 	request.Header.Set("Dems-User", user)
@@ -164,6 +164,7 @@ func (p *consoleProxy) must(user, method, path, body string) {
 	if answer.Code >= 300 {
 		p.t.Fatalf("%s %s: %s", method, path, answer.Body)
 	}
+	return answer.Body.String()
 }
 
 // add adds an event such as seminar/TORM200533. Customers of its city book it, from number 1 on.
@@ -232,6 +233,15 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"changes of nodes", testPageChangesNodes},
 		{"changes of cities", testPageChangesCities},
 		{"count of members", testPageCountsMembers},
+		{"level 1", testPageAtLevel1},
+		{"waiting and offers", testPageWaitsForOffer},
+		{"search and sales", testPageSearch},
+		{"news", testPageNews},
+		{"calendar file", testPageCalendarFile},
+		{"colleague edits", testPageColleagueEdits},
+		{"colleague adds", testPageColleagueAdds},
+		{"lists of an event", testPageEventLists},
+		{"month of titles", testPageTitledMonth},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))

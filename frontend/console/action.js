@@ -17,10 +17,12 @@ const retryTimeout = 60_000;
  * @property {string} method
  * @property {string} path
  * @property {object} [body]
+ * @property {Record<string, string>} [headers] preconditions
  * @property {'blob'} [as]
  * @property {boolean} [once] the route ignores idempotency keys, so the request must not be repeated
  * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened
+ * @property {(failure: Failure) => boolean | Promise<boolean>} [refused] reports whether the view shows the refusal
  */
 
 /**
@@ -115,8 +117,8 @@ export class Action {
   }
 
   /** @param {Order} order */
-  async #deliver({method, path, body, as, once, done}) {
-    const headers = once ? undefined : {'Idempotency-Key': this.#key};
+  async #deliver({method, path, body, headers: conditions, as, once, done, refused}) {
+    const headers = once ? conditions : {...conditions, 'Idempotency-Key': this.#key};
     const giveUpAt = Date.now() + retryTimeout;
 
     while (!this.api.ended.aborted) {
@@ -133,7 +135,7 @@ export class Action {
       if (method !== 'GET' && this.#leavesDoubt(answer)) {
         this.state = 'unknown';
       } else if (isLast) {
-        this.state = 'refused';
+        this.state = await refused?.(answer) ? 'idle' : 'refused';
       }
       if (isLast) {
         return;
@@ -157,5 +159,5 @@ export class Action {
 
 /** @param {Order | undefined} order */
 function requestOf(order) {
-  return JSON.stringify([order?.method, order?.path, order?.body]);
+  return JSON.stringify([order?.method, order?.path, order?.body, order?.headers]);
 }

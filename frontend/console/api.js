@@ -1,5 +1,6 @@
 // The REST interface, which is all that the console knows of the cluster. Views use it through Action and Load.
 
+import {Clock} from './clock.js';
 import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
 
@@ -11,11 +12,13 @@ const root = new URL('../', import.meta.url);
  * @property {object} [body]
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'blob' | 'stream'} [as] how the answer is read; default json
+ * @property {'json' | 'text' | 'blob' | 'stream' | 'lines'} [as] how the answer is read; default json
  */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
 export class Api {
+  clock = new Clock();
+
   /**
    * @param {import('./credentials.js').Credentials} credentials
    * @param {AbortSignal} ended
@@ -36,6 +39,7 @@ export class Api {
    */
   async ask(method, path, options = {}) {
     const proof = await this.credentials.current();
+    const sent = performance.now();
     let response = await this.#send(method, path, proof, options);
     if (response.status === 401) {
       const renewed = await this.credentials.replace(proof);
@@ -52,12 +56,13 @@ export class Api {
       throw failure;
     }
 
-    const {as = 'json'} = options;
     if (response.headers.get('Content-Type')?.startsWith('text/html')) {
       throw new Failure('A web page answers in place of the front end.');
     }
+
+    this.clock.learn(response.headers.get('Date'), sent);
     try {
-      return as === 'stream' ? response.body : await response[as]();
+      return await contentOf(response, options);
     } catch {
       throw new Failure('The answer of the front end is incomplete.');
     }
@@ -95,6 +100,18 @@ export class Api {
       throw new Failure('This front end does not answer.');
     }
   }
+}
+
+/**
+ * @param {Response} response
+ * @param {Options} options
+ */
+async function contentOf(response, {as = 'json'}) {
+  if (as === 'lines') {
+    const lines = (await response.text()).split('\n').filter(Boolean);
+    return {headers: response.headers, lines: lines.map((line) => JSON.parse(line))};
+  }
+  return as === 'stream' ? response.body : response[as]();
 }
 
 /** @param {Response} response */

@@ -1,5 +1,6 @@
 // A city's month: a grid of weeks, or a list of days where the screen is narrow.
 
+import {demand, timeAndPlace} from './captions.js';
 import {html} from './markup.js';
 import {day, daysOf, keyOf, readEvent, today, types, when} from './words.js';
 
@@ -56,13 +57,19 @@ function cell(date, events, chosen) {
  * @param {string} [chosen]
  */
 function entry(event, chosen) {
-  const {eventType, eventID, date, booked, capacity, available} = event;
+  const {eventType, eventID, date, title, booked, capacity, available} = event;
   const key = keyOf(event);
-  const label = `${types[eventType]}, ${when(eventID)}, ${booked} of ${capacity} booked`;
+  const place = timeAndPlace(event);
+  const more = demand(event);
+  const parts = [title, types[eventType], when(eventID), place, `${booked} of ${capacity} booked`, more];
+  const label = parts.filter(Boolean).join(', ');
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="${!available && 'full'}"
       aria-pressed="${String(key === chosen)}" aria-label="${label}${date < today() && ', past'}">
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
+      ${title && html`<b class="brief" dir="auto" title="${title}">${title}</b>`}
+      ${place && html`<small class="brief" title="${place}">${place}</small>`}
       <span class="t">${types[eventType]}</span><span>${booked}/<wbr>${capacity}</span>
+      ${more && html`<small>${more}</small>`}
     </button>`;
 }

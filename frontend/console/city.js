@@ -128,7 +128,7 @@ export class CityView {
 
   #watchPanel() {
     if (this.panel instanceof EventPanel) {
-      this.panel.details.watch(800, either(this.#viewLeft, this.#panelClosed.signal));
+      this.panel.watch(either(this.#viewLeft, this.#panelClosed.signal));
     }
   }
 

@@ -4,6 +4,9 @@
 // console.js makes a Session (session.js) and its views for each user. A view reads through Load (load.js), writes
 // through Action (action.js), and shows the states of both with parts.js. All addresses are relative, so a proxy may
 // serve the page under any path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
+//
+// Details, holds, waiting lists and changes are offered only at level 2: where Session.hasBoxOffice is true, or an
+// event has a revision. Their deadlines go by the servers' time (clock.js).
 package console
 
 import (

@@ -1,6 +1,7 @@
 // What an operator can do to the cluster.
 
 import {Action} from './action.js';
+import {download} from './files.js';
 import {html} from './markup.js';
 import {blockedIf, choices, confirmation, outcome} from './parts.js';
 import {Sample} from './sample.js';
@@ -42,7 +43,7 @@ export class Controls {
       path: '/v1/snapshot',
       as: 'blob',
       once: true,
-      done: (content) => ({title: `Saved as ${download(content)}.`}),
+      done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
     }),
     dismiss: () => this.action.dismiss(),
   };
@@ -151,14 +152,11 @@ export class Controls {
 }
 
 /**
- * download has the browser save a backup, and returns the name of the file.
+ * saveBackup has the browser save a backup, and returns the name of the file.
  * @param {Blob} content
  */
-function download(content) {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(content);
-  link.download = `dems-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.backup`;
-  link.click();
-  URL.revokeObjectURL(link.href);
-  return link.download;
+function saveBackup(content) {
+  const name = `dems-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.backup`;
+  download(name, content);
+  return name;
 }

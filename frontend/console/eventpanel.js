@@ -1,9 +1,14 @@
-// The panel in which a manager sees who has booked an event, changes its seats, and removes it.
+// The panel in which a manager sees who has booked an event, changes it, and removes it.
 
+import {about, caption, demand, endings, timeAndPlace} from './captions.js';
+import {DoorList} from './doorlist.js';
+import {Editor} from './editor.js';
 import {focusOn} from './input.js';
 import {Load, always} from './load.js';
 import {html} from './markup.js';
 import {blockedIf, choices, confirmation, loaded, note, pastTag} from './parts.js';
+import {Recent} from './recent.js';
+import {Waitlist} from './waitlist.js';
 import {count, eventOf, isPast, types, whenBeside, whenInFull} from './words.js';
 
 const pageSize = 200;
@@ -21,11 +26,12 @@ const fates = {
 
 /**
  * @typedef {object} Details
- * @property {{capacity: number, booked: number}} event
+ * @property {import('./types.js').Event} event
  * @property {{customerID: string}[]} bookings one page of them
  * @property {string} [next]
  * @property {string[]} cursors where each page up to this one begins, without the first
  * @property {Affected[]} preview what a removal with rebooking would do, for all bookings
+ * @property {import('./types.js').Effect[]} released the holds and waits that a removal would end
  * @property {string} basis what was known when the preview was made
  */
 
@@ -33,13 +39,22 @@ export class EventPanel {
   /** @type {string[]} those of the page of bookings that is wanted */
   cursors = [];
   isConfirming = false;
+  /** @type {number | undefined} that of the event when the removal was asked for */
+  askedRevision = undefined;
+
+  editor = new Editor(this);
+  waitlist = new Waitlist(this);
+  doorList = new DoorList(this);
+  recent = new Recent(this);
 
   /** @type {Load<boolean, Details>} */
   details = new Load(always, (_, signal, previous) => this.#load(signal, previous));
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
-    save: (form) => this.#save(Number(new FormData(form).get('capacity'))),
+    ...this.editor.handlers,
+    ...this.waitlist.handlers,
+    ...this.doorList.handlers,
     page: (button) => {
       const {cursors, next = ''} = this.details.value ?? {cursors: []};
       this.cursors = button.value === 'next' ? [...cursors, next] : cursors.slice(0, -1);
@@ -51,12 +66,16 @@ export class EventPanel {
     },
     remove: () => {
       this.isConfirming = true;
+      this.askedRevision = this.event?.revision;
+      this.editor.overtaken = undefined;
     },
     keep: () => {
+      const opener = this.editor.overtaken ? '#seats' : '[data-do=remove]';
       this.isConfirming = false;
-      focusOn('[data-do=remove]');
+      this.editor.overtaken = undefined;
+      focusOn(opener);
     },
-    confirm: () => this.details.value && this.#remove(this.details.value),
+    confirm: () => this.editor.overtaken ? this.editor.save() : this.details.value && this.#remove(this.details.value),
   };
 
   /**
@@ -74,6 +93,18 @@ export class EventPanel {
     this.fate = isPast(eventID) ? 'cancel' : 'rebook';
   }
 
+  /** @returns {import('./types.js').Event | undefined} */
+  get event() {
+    return this.details.value?.event;
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.details.watch(800, signal);
+    this.waitlist.page.watch(800, signal);
+    this.recent.changes.watch(1000, signal);
+  }
+
   /**
    * @param {AbortSignal} signal
    * @param {Details} [previous]
@@ -88,52 +119,47 @@ export class EventPanel {
     if (previous?.basis === basis) {
       return {...previous, cursors};
     }
-    const {affected = []} = await api.get(`${this.path}/removal`, {bookings: 'rebook'}, signal);
-    return {...page, cursors, basis, preview: affected};
-  }
-
-  /** @param {number} capacity */
-  #save(capacity) {
-    return this.view.send({
-      what: `Saving ${this.type}, ${whenInFull(this.id)}, with ${count(capacity, 'seat')}`,
-      method: 'PUT',
-      path: this.path,
-      body: {capacity},
-      done: async ({outcome}) => {
-        await this.details.refresh();
-        if (outcome === 'created') {
-          return {title: 'The event is there again.', text: 'Somebody had removed it, with its bookings.'};
-        }
-        return {title: 'The number of seats is changed.', text: 'Everybody sees it at once.'};
-      },
-    });
+    const {affected = [], released = []} = await api.get(`${this.path}/removal`, {bookings: 'rebook'}, signal);
+    return {...page, cursors, basis, preview: affected, released};
   }
 
   /** @param {Details} details */
-  #remove({preview}) {
+  #remove({preview, released}) {
     // Consent to remove an empty event does not cover a booking that has come since.
-    const fate = preview.length === 0 ? 'refuse' : this.fate;
+    const fate = preview.length + released.length === 0 ? 'refuse' : this.fate;
     this.isConfirming = false;
     return this.view.send({
       what: `Removing ${this.type}, ${whenInFull(this.id)}`,
       method: 'DELETE',
       path: `${this.path}?bookings=${fate}`,
-      done: ({affected = []}) => {
+      headers: this.askedRevision ? {'If-Match': `"${this.askedRevision}"`} : undefined,
+      done: ({affected = [], released: ended = []}) => {
         if (this.view.panel === this) {
           this.view.open(undefined);
         }
         const moved = countMoved(affected);
         const text = `${count(moved, 'booking')} moved, ${affected.length - moved} cancelled.`;
-        return {title: 'The event is removed.', text};
+        return {title: 'The event is removed.', text: ended.length > 0 ? `${text} ${endings(ended)} ended.` : text};
       },
     });
   }
 
   render() {
     const isGone = this.details.failure?.code === 'event_not_found';
+    const parts = (/** @type {Details} */ all) => [
+      this.#facts(all.event),
+      this.editor.render(all.event),
+      this.#people(all),
+      this.waitlist.render(),
+      this.#removal(all),
+      this.recent.render(),
+    ];
+
+    // What a manager has typed outlasts the event.
+    const {base} = this.editor;
     const content = isGone ?
-      note({key: 'gone', title: 'This event is no longer there.'}) :
-      loaded(this.details, 'the bookings', (all) => [this.#seats(all), this.#people(all), this.#removal(all)]);
+      [note({key: 'gone', title: 'This event is no longer there.'}), base && this.editor.render(base)] :
+      loaded(this.details, 'the bookings', parts);
     return html`
       <div class="panel" data-key="event ${this.key}">
         <div class="head">
@@ -145,18 +171,13 @@ export class EventPanel {
       </div>`;
   }
 
-  /** @param {Details} details */
-  #seats({event: {booked, capacity}}) {
+  /** @param {import('./types.js').Event} event */
+  #facts(event) {
+    const seats = `${event.booked.toLocaleString('en')} of ${count(event.capacity, 'seat')} booked`;
     return html`
-      <form data-submit="save">
-        <p>${booked.toLocaleString('en')} of ${count(capacity, 'seat')} booked</p>
-        <p class="row">
-          <label class="lab" for="seats">Seats</label>
-          <input id="seats" type="number" name="capacity" min="${Math.max(booked, 1)}" max="1000000"
-            value="${capacity}" required>
-          <button ${blockedIf(this.view.action.busy)}>Save</button>
-        </p>
-      </form>`;
+      ${(event.title || timeAndPlace(event)) && html`<p class="caption" data-key="caption">${caption(event)}</p>`}
+      ${about(event, this.view.session.api.clock.now())}
+      <p data-key="seats">${[seats, demand(event)].filter(Boolean).join(', ')}</p>`;
   }
 
   /** @param {Details} details */
@@ -170,7 +191,7 @@ export class EventPanel {
       </li>`);
 
     return html`
-      <section>
+      <section data-key="people">
         <div class="head"><h2>Who has booked</h2><span class="soft small">if you remove it</span></div>
         ${event.booked === 0 ? html`<p class="soft">Nobody yet.</p>` : html`
           <ol class="people" data-key="from ${first}" tabindex="0" aria-label="Who has booked">${rows}</ol>`}
@@ -180,6 +201,7 @@ export class EventPanel {
             <span>Page ${cursors.length + 1} of ${pages}</span>
             <button data-do="page" value="next" ${blockedIf(!next)}>Next</button>
           </p>`}
+        ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}
       </section>`;
   }
 
@@ -195,27 +217,31 @@ export class EventPanel {
   }
 
   /** @param {Details} details */
-  #removal({preview}) {
+  #removal({preview, released}) {
     const moved = this.fate === 'rebook' ? countMoved(preview) : 0;
     const cancelled = preview.length - moved;
-    const isRefused = this.fate === 'refuse' && preview.length > 0;
+    const isRefused = this.fate === 'refuse' && (preview.length > 0 || Boolean(this.event?.held));
     const isPossible = !isRefused && this.details.state === 'loaded';
     const words = preview.length > 0 && !isRefused ? `Remove it, move ${moved}, cancel ${cancelled}` : 'Remove it';
     const effect = preview.length > 0 ? `${moved} will be moved, ${cancelled} cancelled. ` : '';
+    const ends = released.length > 0 ? `${endings(released)} will end. ` : '';
+    const name = [this.event?.title, whenInFull(this.id)].filter(Boolean).join(', ');
     const question = this.isConfirming && isPossible && confirmation({
       title: `Remove this ${this.type.toLowerCase()} with ${count(preview.length, 'booking')}?`,
-      text: `${whenInFull(this.id)}. ${effect}This cannot be undone.`,
+      text: `${name}. ${effect}${ends}This cannot be undone.`,
       yes: `Remove it with ${count(preview.length, 'booking')}`,
       blocked: this.view.action.busy,
     });
 
     return html`
-      <section>
+      <section data-key="removal">
         <div class="head"><h2>Remove this event</h2></div>
         <fieldset class="opts">
           <legend class="gone">What to do with the bookings</legend>
           ${choices('fate', fates, this.fate, 'fate')}
         </fieldset>
+        ${ends && html`
+          <p class="row" data-key="ends">${isRefused ? 'Bookings and holds prevent the removal.' : ends}</p>`}
         <p>
           <button class="${!question && 'main'}" data-do="remove" ${!isPossible && html`disabled`}
             ${blockedIf(this.view.action.busy)}>${words}</button>

@@ -1,20 +1,27 @@
 // The customer's view: booking, swapping and cancelling. Managers use it for anybody.
 
 import {Action} from './action.js';
+import {caption, kindOf, labelOf, salesAt} from './captions.js';
+import {Claims} from './claims.js';
+import {calendarEntry, download} from './files.js';
 import {focusOn} from './input.js';
 import {Listing} from './listing.js';
 import {Load} from './load.js';
-import {html} from './markup.js';
+import {changed, html} from './markup.js';
+import {News} from './news.js';
 import {blockedIf, loaded, note, outcome, pastTag} from './parts.js';
-import {eventOf, isPast, keyOf, monthName, readEvent, today, types, when, whenBeside, whenInFull} from './words.js';
+import {repeat} from './time.js';
+import {eventOf, isPast, keyOf, monthName, readEvent, today, types, whenBeside, whenInFull} from './words.js';
 
 /** foreignLimit is how many events outside the home city a customer may book in a month. */
 const foreignLimit = 3;
 
 /** Another event is offered after refusals with these codes. */
-const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit'];
+const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
 
 /** @typedef {import('./types.js').EventKey} EventKey */
+/** @typedef {import('./types.js').Captioned} Captioned */
+/** @typedef {import('./types.js').Schedule} Schedule */
 /** @typedef {{event: EventKey, code: string, city: string}} Miss An event that cannot be had, and where to look on. */
 
 export class EventsView {
@@ -30,10 +37,8 @@ export class EventsView {
   /** askedAt is the key of the row in which the user last asked for something. */
   askedAt = '';
 
-  /** @type {Load<string, {bookings: EventKey[]}>} */
-  schedule = new Load(
-    () => this.customer || undefined,
-    (customer, signal) => this.session.api.get(`/v1/customers/${customer}/bookings`, {}, signal));
+  /** @type {Load<string, Schedule>} */
+  schedule = new Load(() => this.customer || undefined, (customer, signal) => this.#loadSchedule(customer, signal));
   /** @type {Load<Miss, {next?: EventKey}>} */
   offer = new Load(() => this.miss, (miss, signal) => this.#findNext(miss, signal));
 
@@ -42,10 +47,13 @@ export class EventsView {
     this.session = session;
     this.listing = new Listing(session);
     this.action = new Action(session.api);
+    this.claims = new Claims(this);
+    this.news = new News(this);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.listing.handlers,
+      ...this.claims.handlers,
       customer: (input) => this.#bookFor(input),
       book: (button) => this.#book(eventOf(button.value), button.dataset.from ?? button.value),
       next: (button) => {
@@ -55,12 +63,22 @@ export class EventsView {
       swap: (button) => {
         this.swapping = eventOf(button.value);
         this.giving = undefined;
+        this.claims.leaving = undefined;
       },
       cancel: (button) => {
         this.giving = eventOf(button.value);
         this.swapping = undefined;
+        this.claims.leaving = undefined;
       },
-      keep: () => this.#dropIntentions(),
+      keep: () => {
+        this.claims.stay();
+        this.dropIntentions();
+      },
+      calendar: (button) => this.#addToCalendar(eventOf(button.value)),
+      read: () => {
+        this.news.dismiss();
+        document.getElementById('main')?.focus({preventScroll: true});
+      },
       give: () => this.giving && this.#giveBack(this.giving),
       retry: () => this.action.retry(),
       dismiss: () => {
@@ -81,20 +99,47 @@ export class EventsView {
     this.listing.start(signal);
     this.schedule.watch(400, signal);
     this.offer.watch(1000, signal);
+    this.news.unread.watch(700, signal);
+    repeat(500, signal, () => this.#showsTime() && changed());
+  }
+
+  /** showsTime reports whether the page changes as time passes. */
+  #showsTime() {
+    return this.claims.holds.length > 0 || this.listing.events.value?.events.some(({opens, closes}) => opens || closes);
+  }
+
+  /**
+   * @param {string} customer
+   * @param {AbortSignal} signal
+   * @returns {Promise<Schedule>}
+   */
+  async #loadSchedule(customer, signal) {
+    /** @type {Schedule} */
+    const schedule = await this.session.api.get(`/v1/customers/${customer}/bookings`, {}, signal);
+    const {bookings, holds = [], waits = []} = schedule;
+    this.news.remember([...bookings, ...holds, ...waits]);
+    return {bookings, holds, waits};
+  }
+
+  /** @param {EventKey} event */
+  #addToCalendar(event) {
+    const about = {customer: this.customer, kind: kindOf(this.session, event), now: this.session.api.clock.now()};
+    download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(this.#captioned(event), about));
   }
 
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
     // A field that names nobody must not go on booking for the customer before.
     this.bookingFor = input.reportValidity() ? input.value.toUpperCase() : '';
-    this.#dropIntentions();
+    this.dropIntentions();
     this.action.moveOn();
   }
 
-  #dropIntentions() {
+  dropIntentions() {
     this.swapping = undefined;
     this.giving = undefined;
     this.miss = undefined;
+    this.claims.leaving = undefined;
   }
 
   /**
@@ -105,14 +150,14 @@ export class EventsView {
     const {swapping: old, customer} = this;
     this.askedAt = row;
     if (old) {
-      await this.#send(`Swapping to ${this.#label(event)}`, 'POST', 'swaps', {
+      await this.send(`Swapping to ${this.label(event)}`, 'POST', 'swaps', {
         newEventID: event.eventID,
         newEventType: event.eventType,
         oldEventID: old.eventID,
         oldEventType: old.eventType,
       });
     } else {
-      await this.#send(`Booking ${this.#label(event)}`, 'POST', 'bookings', event);
+      await this.send(`Booking ${this.label(event)}`, 'POST', 'bookings', event);
     }
 
     const code = this.action.failure?.code ?? '';
@@ -125,7 +170,7 @@ export class EventsView {
   #giveBack(booking) {
     this.askedAt = '';
     const path = `bookings/${booking.eventID}?eventType=${booking.eventType}`;
-    return this.#send(`Cancelling ${this.#label(booking)}`, 'DELETE', path);
+    return this.send(`Cancelling ${this.label(booking)}`, 'DELETE', path);
   }
 
   /**
@@ -134,7 +179,7 @@ export class EventsView {
    * @param {string} path below the customer's
    * @param {object} [body]
    */
-  #send(doing, method, path, body) {
+  send(doing, method, path, body) {
     const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
     this.miss = undefined;
     return this.action.send({
@@ -142,11 +187,11 @@ export class EventsView {
       method,
       path: `/v1/customers/${this.customer}/${path}`,
       body,
-      done: async () => {
-        this.#dropIntentions();
+      done: async ({wait}) => {
+        this.dropIntentions();
         this.listing.events.refresh();
         await this.schedule.refresh();
-        return {title: 'Done.', text: `${what}.`};
+        return {title: 'Done.', text: path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`};
       },
     });
   }
@@ -173,7 +218,15 @@ export class EventsView {
     /** @type {import('./types.js').EventPage} */
     const {events} = await this.session.api.get('/v1/events', query, signal);
     const later = events.filter((one) => one.date > date || readEvent(one.eventID).slot > slot);
-    return {next: later.find((one) => !this.#hasBooked(one))};
+    return {next: later.find((one) => !this.#hasBooked(one) && this.#salesOf(one) === 'open')};
+  }
+
+  /**
+   * salesOf returns whether the user can book an event now. Managers book outside the sales window, too.
+   * @param {Captioned} event
+   */
+  #salesOf(event) {
+    return this.session.role === 'manager' ? 'open' : salesAt(event, this.session.api.clock.now());
   }
 
   /** @param {EventKey} event */
@@ -181,14 +234,22 @@ export class EventsView {
     return this.schedule.value?.bookings.some((booking) => keyOf(booking) === keyOf(event));
   }
 
-  /** @param {EventKey} event */
-  #name({eventType, eventID}) {
-    return `${types[eventType]}, ${this.session.cityName(readEvent(eventID).city)}`;
+  /**
+   * captioned returns an event with the details that the page has of it.
+   * @param {EventKey} event
+   * @returns {Captioned}
+   */
+  #captioned(event) {
+    const {schedule, claims, listing} = this;
+    const own = [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
+    const known = [...own, ...listing.events.value?.events ?? []];
+    return known.find((one) => keyOf(one) === keyOf(event)) ?? event;
   }
 
   /** @param {EventKey} event */
-  #label(event) {
-    return `${this.#name(event)}, ${when(event.eventID)}`;
+  label(event) {
+    const isBare = Object.keys(event).every((name) => name === 'eventType' || name === 'eventID');
+    return labelOf(this.session, isBare ? this.#captioned(event) : event);
   }
 
   render() {
@@ -201,18 +262,22 @@ export class EventsView {
     const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
     const listing = this.listing.render((event) => ({
       button: this.#rowButton(event),
-      below: keyOf(event) === this.askedAt && refusal,
+      standing: this.claims.standing(event),
+      below: [this.claims.question(event, 'row'), keyOf(event) === this.askedAt && refusal],
     }));
 
     return html`
       <h1 class="gone">Events</h1>
+      ${this.news.render()}
       ${isManager && this.#customerField()}
       ${this.swapping && this.#swapBar(this.swapping)}
       <div class="two">
         <div class="side">
+          ${this.claims.renderHolds()}
           ${this.customer ? this.#bookings() : !isManager && html`<p><a href="#who">Say who you are</a> to book.</p>`}
+          ${this.claims.renderWaits()}
         </div>
-        <div>${listing}</div>
+        <div class="${this.session.hasBoxOffice && 'box-office'}">${listing}</div>
       </div>
       <div class="outcome">
         ${!hasRow && refusal}
@@ -235,7 +300,7 @@ export class EventsView {
     return html`
       <div class="swapbar" data-key="swap">
         <p>
-          <b>Swapping ${this.#label(booking)}.</b>
+          <b>Swapping ${this.label(booking)}.</b>
           Choose what you want instead. The seat is kept until the new one is there.
         </p>
         <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
@@ -251,11 +316,26 @@ export class EventsView {
       return html`<span class="yours">${this.bookingFor ? 'Booked' : 'Yours'}</span>`;
     }
 
+    if (this.claims.waitOn(event)) {
+      return html`<span class="options">${this.claims.leaveButton(event, 'row')}</span>`;
+    }
+
+    const isHeld = Boolean(this.claims.holdOn(event));
+    const sales = this.#salesOf(event);
+    if (sales !== 'open' && !isHeld) {
+      return html`<span class="shut">${sales === 'early' ? 'Not on sale yet' : 'Sales closed'}</span>`;
+    }
+
+    const hasSeat = isHeld || event.available > 0;
     const take = this.swapping ? 'Swap to this' : 'Book';
-    const words = event.available ? take : 'Next free';
-    return html`
-      <button data-do="${event.available ? 'book' : 'next'}" value="${keyOf(event)}" ${blockedIf(this.action.busy)}
-        aria-label="${words}: ${this.#label(event)}">${words}</button>`;
+    const words = hasSeat ? take : 'Next free';
+    const button = html`
+      <button data-do="${hasSeat ? 'book' : 'next'}" value="${keyOf(event)}" ${blockedIf(this.action.busy)}
+        aria-label="${words}: ${this.label(event)}">${words}</button>`;
+
+    const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
+    const mayWait = !hasSeat && event.revision && isOnSale && !this.swapping && !isPast(event.eventID);
+    return mayWait ? html`<span class="options">${this.claims.joinButton(event)}${button}</span>` : button;
   }
 
   /** @param {Miss} miss */
@@ -265,6 +345,7 @@ export class EventsView {
     const title = {
       event_full: `This ${type} is full.`,
       event_not_found: `This ${type} is no longer there.`,
+      sales_closed: `This ${type} is not on sale now: its sales have closed, or have not opened yet.`,
     }[code] ?? `${foreignLimit} events outside ${cityName} in a month are the limit.`;
     const advice = code === 'monthly_limit' ? 'Swap one of them, or stay at home.' : 'Your bookings are as they were.';
 
@@ -286,26 +367,26 @@ export class EventsView {
 
   #bookings() {
     return html`
-      <section>
+      <section class="bookings" data-key="bookings">
         <div class="head">
-          <h2>${this.bookingFor ? `Bookings of ${this.bookingFor}` : 'Your bookings'}</h2>
+          <h2 tabindex="-1">${this.bookingFor ? `Bookings of ${this.bookingFor}` : 'Your bookings'}</h2>
           <span class="soft">${this.schedule.value?.bookings.length}</span>
         </div>
         ${loaded(this.schedule, 'the bookings', ({bookings}) => {
           const coming = bookings.filter(({eventID}) => !isPast(eventID));
           const past = bookings.filter(({eventID}) => isPast(eventID));
           return html`
-            ${this.#allowance(bookings)}
+            ${this.#allowance([...bookings, ...this.claims.holds])}
             <ul class="tickets">${[...coming, ...past].map((booking) => this.#ticket(booking))}</ul>`;
         })}
       </section>`;
   }
 
-  /** @param {EventKey[]} bookings */
-  #allowance(bookings) {
+  /** @param {EventKey[]} seats bookings and holds, which count alike */
+  #allowance(seats) {
     const home = this.customer.slice(0, 3);
     const {month} = this.listing;
-    const events = bookings.map(({eventID}) => readEvent(eventID));
+    const events = seats.map(({eventID}) => readEvent(eventID));
     const away = events.filter(({date, city}) => date.startsWith(month) && city !== home).length;
     const pips = Array.from({length: foreignLimit}, (_, index) => html`<i class="${index < away && 'on'}"></i>`);
     return html`
@@ -318,7 +399,7 @@ export class EventsView {
       </div>`;
   }
 
-  /** @param {EventKey} booking */
+  /** @param {Captioned} booking */
   #ticket(booking) {
     const {eventID} = booking;
     const key = keyOf(booking);
@@ -333,14 +414,17 @@ export class EventsView {
         <button class="quiet" data-do="keep" autofocus ${blocked}>Keep it</button>`,
     });
     const buttons = Object.entries({swap: 'Swap', cancel: 'Cancel'}).map(([name, words]) => html`
-      <button class="quiet" data-do="${name}" value="${key}" aria-label="${words} ${this.#label(booking)}"
+      <button class="quiet" data-do="${name}" value="${key}" aria-label="${words} ${this.label(booking)}"
         ${blocked}>${words}</button>`);
+    const toCalendar = this.session.hasBoxOffice && !isPast(eventID) && html`
+      <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${this.label(booking)}"
+        >Add to calendar</button>`;
 
     return html`
       <li class="ticket ${isPicked && 'picked'} ${isPast(eventID) && 'past'}" data-key="${key}">
         <p><b>${whenInFull(eventID)}</b> ${pastTag(eventID)}</p>
-        <p>${this.#name(booking)} <span class="id">${eventID}</span></p>
-        ${question || html`<p class="do">${buttons}</p>`}
+        <p>${caption(booking)} ${kindOf(this.session, booking)} <span class="id">${eventID}</span></p>
+        ${question || html`<p class="do">${buttons}${toCalendar}</p>`}
       </li>`;
   }
 }

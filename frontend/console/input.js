@@ -3,13 +3,15 @@
 import {changed} from './markup.js';
 
 /**
- * listen calls the handler that an element names in data-do, data-change or data-submit, and has the page drawn.
+ * listen calls the handler that an element names in data-do, data-input, data-change or data-submit, and has the page
+ * drawn.
  * @param {() => import('./types.js').Handlers} handlers returns those of the view that is shown
  */
 export function listen(handlers) {
   ignoreStrayClicks();
 
-  for (const [type, attribute] of [['click', 'data-do'], ['change', 'data-change'], ['submit', 'data-submit']]) {
+  const attributes = {click: 'data-do', input: 'data-input', change: 'data-change', submit: 'data-submit'};
+  for (const [type, attribute] of Object.entries(attributes)) {
     document.addEventListener(type, async (event) => {
       const element = /** @type {Element} */ (event.target).closest(`[${attribute}]`);
       const handler = handlers()[element?.getAttribute(attribute) ?? ''];

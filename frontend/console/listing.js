@@ -1,8 +1,11 @@
 // The events of a month as customers search them.
 
+import {about, caption, demand} from './captions.js';
+import {focusOn} from './input.js';
 import {Load, always} from './load.js';
 import {html} from './markup.js';
 import {loaded, note, pastTag} from './parts.js';
+import {pause} from './time.js';
 import {
   canHaveEvents, count, day, daysOf, isPast, keyOf, monthName, monthOffset, readEvent, slots, today, types,
 } from './words.js';
@@ -10,15 +13,22 @@ import {
 /** pageSize is the most that the REST interface allows, and more than three cities have in a month. */
 const pageSize = 1000;
 
+/** typingPause is how many milliseconds after a key the search follows. */
+const typingPause = 200;
+
 /** @typedef {import('./types.js').EventPage} EventPage */
 /** @typedef {import('./types.js').Listed} Listed */
-/** @typedef {(event: Listed) => {button: unknown, below: unknown}} Extras What the view adds to a row. */
+/** @typedef {(event: Listed) => {button: unknown, standing: unknown, below: unknown}} Extras What a view adds. */
+
+const moreButton = html`<p><button data-do="more">Show more events</button></p>`;
 
 const thisMonth = () => today().slice(0, 7);
 
 export class Listing {
   /** @type {Record<string, string>} */
   filter = {eventType: '', city: '', month: '', available: ''};
+  /** search is a part of a title or venue. It looks beyond the month. */
+  search = '';
   showsEarlierDays = false;
   pages = 1;
 
@@ -32,6 +42,16 @@ export class Listing {
     filter: (control) => {
       this.filter[control.name] = control.value;
       this.pages = 1;
+    },
+    search: async (form) => {
+      await pause(typingPause);
+      this.search = String(new FormData(form).get('q')).replaceAll('\t', ' ').trim();
+      this.pages = 1;
+    },
+    clear: () => {
+      this.search = '';
+      focusOn('#search');
+      /** @type {HTMLFormElement | null} */ (document.querySelector('form.search'))?.reset();
     },
     earlier: () => {
       this.showsEarlierDays = !this.showsEarlierDays;
@@ -61,8 +81,10 @@ export class Listing {
 
   /** @param {Extras} extras */
   render(extras) {
-    const events = () => loaded(this.events, 'the events', (page) => this.#days(page, extras));
-    return html`${this.#question()}${loaded(this.opening, 'the events', events)}`;
+    const events = () => loaded(this.events, 'the events', (page) => {
+      return this.search ? this.#found(page, extras) : this.#days(page, extras);
+    });
+    return html`${this.#question()}${this.#searchField()}${loaded(this.opening, 'the events', events)}`;
   }
 
   /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
@@ -86,7 +108,17 @@ export class Listing {
   #query() {
     const {eventType, city, available} = this.filter;
     const dates = this.#dates();
-    return this.opening.value && {eventType, city, available, from: dates[0], until: dates[dates.length - 1]};
+
+    /** @type {Record<string, string>} */
+    const range = this.search ?
+      {q: this.search, from: this.#searchFrom()} :
+      {from: dates[0], until: dates[dates.length - 1]};
+    return this.opening.value && {eventType, city, available, ...range};
+  }
+
+  /** searchFrom returns today, or the first day that was listed if the user has been looking back. */
+  #searchFrom() {
+    return [today(), this.#dates()[0]].sort()[0];
   }
 
   /**
@@ -108,12 +140,13 @@ export class Listing {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
     const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
     const plurals = Object.entries(types).map(([type, name]) => [type, `${name.toLowerCase()}s`]);
-    const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01');
+    const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
+    const monthSelect = this.#select('month', 'Month', months.map((month) => [month, monthName(month)]));
     return html`
       <form class="ask-line" aria-label="Which events">
         Show ${this.#select('eventType', 'Event type', [['', 'all events'], ...plurals])}
         in ${this.#select('city', 'City', [['', 'all cities'], ...Object.entries(this.session.cities)])}
-        in ${this.#select('month', 'Month', months.map((month) => [month, monthName(month)]))},
+        in ${this.search ? html`<span data-key="any">any month</span>` : monthSelect},
         ${this.#select('available', 'Free seats', [['', 'full or not'], ['true', 'with a free seat']])}.
       </form>
       ${hasEarlierDays && html`
@@ -121,6 +154,15 @@ export class Listing {
           ${this.showsEarlierDays ? 'The whole month.' : 'From today.'}
           <button class="quiet" data-do="earlier">${this.showsEarlierDays ? 'Hide' : 'Show'} earlier days</button>
         </p>`}`;
+  }
+
+  #searchField() {
+    return this.session.hasBoxOffice && html`
+      <form class="search" role="search" data-key="search" data-input="search" data-submit="search">
+        <label for="search">Search</label>
+        <input id="search" type="search" name="q" value="${this.search}" placeholder="Title or venue" maxlength="200"
+          autocomplete="off">
+      </form>`;
   }
 
   /**
@@ -131,8 +173,9 @@ export class Listing {
   #select(name, label, options) {
     const chosen = name === 'month' ? this.month : this.filter[name];
     return html`
-      <select name="${name}" aria-label="${label}" data-change="filter">${options.map(([value, title]) => html`
-        <option data-key="is ${value}" value="${value}" ${value === chosen && html`selected`}>${title}</option>`)}
+      <select name="${name}" aria-label="${label}" data-key="${name}" data-change="filter">
+        ${options.map(([value, title]) => html`
+          <option data-key="is ${value}" value="${value}" ${value === chosen && html`selected`}>${title}</option>`)}
       </select>`;
   }
 
@@ -147,12 +190,38 @@ export class Listing {
     return html`
       <nav class="days" aria-label="Days of ${monthName(this.month)}">${days.map(dayButton)}</nav>
       ${events.length === 0 && this.#nothing()}
-      ${days.filter(({all}) => all.length > 0).map(({date, all}) => html`
-        <section class="day" id="${date}" data-key="${date}">
-          <h2>${day(date)}</h2>
-          <div>${all.map((event) => this.#row(event, extras))}</div>
-        </section>`)}
-      ${next && html`<p><button data-do="more">Show more events</button></p>`}`;
+      ${days.filter(({all}) => all.length > 0).map((one) => this.#day(one, extras))}
+      ${next && moreButton}`;
+  }
+
+  /**
+   * @param {EventPage} page
+   * @param {Extras} extras
+   */
+  #found({events, next}, extras) {
+    const dates = [...new Set(events.map(({date}) => date))];
+    const first = this.#searchFrom();
+    const from = first === today() ? 'today' : monthName(first.slice(0, 7));
+    const number = events.length === 0 ? 'No event' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
+    return html`
+      <p class="found" data-key="found">
+        <span role="status">${number} with that in title or venue, from ${from} on.</span>
+        <button class="quiet" data-do="clear">Clear the search</button>
+      </p>
+      ${dates.map((date) => this.#day({date, all: events.filter((event) => event.date === date)}, extras))}
+      ${next && moreButton}`;
+  }
+
+  /**
+   * @param {{date: string, all: Listed[]}} events
+   * @param {Extras} extras
+   */
+  #day({date, all}, extras) {
+    return html`
+      <section class="day" id="${date}" data-key="${date}">
+        <h2>${day(date)}${this.search && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
+        <div>${all.map((event) => this.#row(event, extras))}</div>
+      </section>`;
   }
 
   #nothing() {
@@ -172,21 +241,24 @@ export class Listing {
    * @param {Extras} extras
    */
   #row(event, extras) {
-    const {eventID, eventType, city, capacity, booked, available} = event;
+    const {eventID, eventType, city, title, capacity, available} = event;
     const {slot} = readEvent(eventID);
-    const {button, below} = extras(event);
+    const {button, standing, below} = extras(event);
+    const type = title ? types[eventType] : html`<b>${types[eventType]}</b>`;
     const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
     return html`
       <div class="ev ${!available && 'full'} ${isPast(eventID) && 'past'}" data-key="${keyOf(event)}">
         <span class="slot">${slotIcon(slot)}${slots[slot]}</span>
         <span class="what">
-          <span><b>${types[eventType]}</b>, ${this.session.cityName(city)} ${pastTag(eventID)}</span>
+          <span>${caption(event)}${type}, ${this.session.cityName(city)} ${pastTag(eventID)}</span>
           <span class="id">${eventID}</span>
         </span>
         <span class="seats">
           <span>${available ? free : html`<b>Full</b>, ${count(capacity, 'seat')}`}</span>
-          <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
+          <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
+          ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
         </span>
+        ${about(event, this.session.api.clock.now())}
         ${button || html`<span></span>`}
       </div>
       ${below}`;

@@ -6,6 +6,21 @@ import {isPast} from './words.js';
 /** @typedef {import('./action.js').Action} Action */
 
 /**
+ * reasons replace those details of refusals that are written for programmers.
+ * @type {Record<string, string>}
+ */
+const reasons = {
+  already_held: 'A seat of this event is held already. Book it or release it.',
+  already_waiting: 'The place on this waiting list is there already.',
+  not_held: 'The seat is no longer held. The hold has expired, or was booked or released elsewhere.',
+  not_waiting: 'The place on the waiting list is no longer there. Its turn may have come; look at the bookings.',
+  precondition_failed: 'Somebody else has changed or removed this event meanwhile. Look at it again first.',
+  sales_closed: 'This event is not on sale now: its sales have closed, or have not opened yet.',
+  seats_available: 'A seat has become free, so there is no need to wait. Book it instead.',
+  waitlist_full: 'The waiting list is full. Choose another event, or ask again later.',
+};
+
+/**
  * note says what has happened, and offers ways to go on.
  * @param {{key: string, title: string, text?: unknown, refused?: boolean, buttons?: unknown}} parts
  */
@@ -54,7 +69,7 @@ export function outcome({state, busy, order, failure, result}) {
       return note({key, ...result});
     case 'refused': {
       const title = `That was ${failure?.isOutage ? 'not done' : 'refused'}, and nothing has changed.`;
-      return note({key, title, text: failure?.message, refused: true, buttons: leave});
+      return note({key, title, text: reasons[failure?.code ?? ''] ?? failure?.message, refused: true, buttons: leave});
     }
     case 'unknown': {
       const text = `${order?.what}: the outcome is unknown.`;
@@ -74,7 +89,7 @@ export function outcome({state, busy, order, failure, result}) {
 /**
  * confirmation asks before something is destroyed. The view handles confirm and keep. The harmless answer has the
  * focus, so that a key that is pressed twice destroys nothing.
- * @param {{title: string, text: string, yes: string, blocked: boolean}} parts
+ * @param {{title: string, text: unknown, yes: string, blocked: boolean}} parts
  */
 export function confirmation({title, text, yes, blocked}) {
   const buttons = html`

@@ -1,9 +1,10 @@
 // The time from signing in to signing out.
 
 import {Api} from './api.js';
+import {Failure, asFailure} from './failure.js';
 import {Load, always} from './load.js';
 
-/** citiesInterval is how soon a city shows that an operator has added or renamed, in milliseconds. */
+/** citiesInterval is how soon an operator's upgrade, new city or new name shows, in milliseconds. */
 const citiesInterval = 3000;
 
 /**
@@ -25,17 +26,39 @@ export class Session {
     this.identity = new Load(always, () => this.api.get('/v1/identity'));
     /** @type {Load<true, {cities: {city: string, name: string}[]}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
+    /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
+    this.boxOffice = new Load(() => this.isKnown || undefined, async (_, __, had) => had || this.#findBoxOffice());
   }
 
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
     this.registry.watch(citiesInterval, this.#ended.signal);
+    this.boxOffice.watch(citiesInterval, this.#ended.signal);
   }
 
   end() {
     this.#ended.abort();
     this.credentials.forget();
+  }
+
+  /** findBoxOffice asks in ways that every role may: only auditors and operators can read the level itself. */
+  async #findBoxOffice() {
+    const {events} = await this.api.get('/v1/events', {limit: 1});
+    if (events.length > 0) {
+      return 'revision' in events[0];
+    }
+
+    const answer = await this.api.ask('GET', '/v1/changes?after=now', {as: 'lines'}).catch(asFailure);
+    if (answer instanceof Failure && answer.isOutage) {
+      throw answer;
+    }
+    return !(answer instanceof Failure);
+  }
+
+  /** @returns {boolean} whether the cluster is known to have details, holds, waiting lists and changes */
+  get hasBoxOffice() {
+    return this.boxOffice.value === true;
   }
 
   /** isBelieved reports whether authentication is off. Then everybody may run the cluster, too. */

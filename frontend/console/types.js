@@ -8,12 +8,49 @@
  * @property {Handlers} handlers
  */
 
-/** @typedef {Record<string, (element: any) => unknown>} Handlers By data-do, data-change or data-submit. */
+/** @typedef {Record<string, (element: any) => unknown>} Handlers By the names that input.js reads. */
 
 /** @typedef {{eventType: string, eventID: string}} EventKey */
-/** @typedef {EventKey & {city: string, date: string, capacity: number, booked: number, available: number}} Listed */
+
+/**
+ * @typedef {object} Details What a manager may set from level 2 on.
+ * @property {string} [title]
+ * @property {string} [venue]
+ * @property {string} [description]
+ * @property {string} [startTime]
+ * @property {string} [endTime]
+ * @property {string} [opens]
+ * @property {string} [closes]
+ * @property {number} [offerSeconds]
+ */
+
+/** @typedef {EventKey & Details} Captioned */
+/** @typedef {{capacity: number, booked: number, available: number, held?: number, waiting?: number}} Seats */
+/** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
+/** @typedef {Event & {date: string}} Listed */
 /** @typedef {{events: Listed[], next?: string}} EventPage */
 /** @typedef {{customerID: string, outcome: string, eventID?: string}} Affected */
+/** @typedef {Captioned & {expires: string, offer?: boolean}} Hold */
+/** @typedef {Captioned & {position: number}} Wait */
+/** @typedef {{bookings: Captioned[], holds?: Hold[], waits?: Wait[]}} Schedule */
+/** @typedef {EventKey & {customerID: string, outcome: string, reason: string}} Effect */
+
+/**
+ * @typedef {object} Change A line of the change feed. It also has the other parameters of its operation.
+ * @property {string} id
+ * @property {string} time
+ * @property {string} op
+ * @property {string} [outcome]
+ * @property {string} [by]
+ * @property {string} [customerID]
+ * @property {number} [capacity]
+ * @property {string} [oldEventType]
+ * @property {string} [oldEventID]
+ * @property {string} [newEventType]
+ * @property {string} [newEventID]
+ * @property {Affected[]} [affected]
+ * @property {Effect[]} [effects]
+ */
 
 /**
  * @typedef {object} SignIn An identity provider.

@@ -1,0 +1,143 @@
+// The details of an event in words: title, venue, times, sales window and counts.
+
+import {html} from './markup.js';
+import {count, readEvent, types, when} from './words.js';
+
+/** @typedef {import('./types.js').Captioned} Captioned */
+/** @typedef {import('./types.js').Details} Details */
+
+/** shortDescription is how many characters of a description are shown without asking. */
+const shortDescription = 160;
+
+const momentFormat = new Intl.DateTimeFormat('en-GB', {
+  day: 'numeric', month: 'short', year: 'numeric', hour: '2-digit', minute: '2-digit', timeZoneName: 'short',
+});
+
+/**
+ * moment returns an instant in the browser's time zone: 10 May 2027, 14:05 CEST.
+ * @param {string} time
+ */
+export function moment(time) {
+  return momentFormat.format(new Date(time));
+}
+
+/**
+ * duration returns the largest unit of a time, and the next one: 9 min 5 s.
+ * @param {number} seconds
+ */
+export function duration(seconds) {
+  const parts = /** @type {const} */ ([
+    [Math.floor(seconds / 86_400), 'd'],
+    [Math.floor(seconds / 3600) % 24, 'h'],
+    [Math.floor(seconds / 60) % 60, 'min'],
+    [Math.floor(seconds) % 60, 's'],
+  ]);
+  const first = parts.findIndex(([number]) => number > 0);
+  return first < 0 ? '0 s' : parts.slice(first, first + 2).map((part) => part.join(' ')).join(' ');
+}
+
+/**
+ * kindOf returns type and city: Seminar, Toronto.
+ * @param {import('./session.js').Session} session
+ * @param {import('./types.js').EventKey} event
+ */
+export function kindOf(session, {eventType, eventID}) {
+  return `${types[eventType]}, ${session.cityName(readEvent(eventID).city)}`;
+}
+
+/**
+ * labelOf names an event in a sentence: Night Sky, Seminar, Toronto, Mon 10 May, morning.
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
+ */
+export function labelOf(session, event) {
+  return [event.title, kindOf(session, event), when(event.eventID)].filter(Boolean).join(', ');
+}
+
+/**
+ * timeAndPlace returns times and venue, as far as they are set: 19:00–21:00, Harbour Hall.
+ * @param {Details} details
+ */
+export function timeAndPlace({startTime, endTime, venue}) {
+  const times = startTime ? [startTime, endTime].filter(Boolean).join('–') : endTime && `until ${endTime}`;
+  return [times, venue].filter(Boolean).join(', ');
+}
+
+/**
+ * caption shows title, times and venue, a line each.
+ * @param {Details} details
+ */
+export function caption(details) {
+  const place = timeAndPlace(details);
+  return html`
+    ${details.title && html`<b class="named"><bdi>${details.title}</bdi></b>`}
+    ${place && html`<span class="place">${place}</span>`}`;
+}
+
+/**
+ * demand returns the counts beside the bookings: 2 held, 5 waiting.
+ * @param {{held?: number, waiting?: number}} event
+ */
+export function demand({held, waiting}) {
+  const counts = Object.entries({held, waiting}).filter(([, number]) => number);
+  return counts.map(([word, number]) => `${number?.toLocaleString('en')} ${word}`).join(', ');
+}
+
+/**
+ * salesAt returns where a time lies in the sales window.
+ * @param {Details} details
+ * @param {number} now
+ * @returns {'early' | 'open' | 'closed'}
+ */
+export function salesAt({opens, closes}, now) {
+  if (opens && now < Date.parse(opens)) {
+    return 'early';
+  }
+  return closes && now >= Date.parse(closes) ? 'closed' : 'open';
+}
+
+/**
+ * salesWindow returns a sentence about the sales window, if there is one.
+ * @param {Details} details
+ * @param {number} now
+ */
+export function salesWindow(details, now) {
+  const {opens = '', closes = ''} = details;
+  const until = closes && ` until ${moment(closes)}`;
+  switch (salesAt(details, now)) {
+    case 'early':
+      return `On sale from ${moment(opens)}${until}.`;
+    case 'closed':
+      return `Sales closed on ${moment(closes)}.`;
+    default:
+      return until ? `On sale${until}.` : opens && `On sale since ${moment(opens)}.`;
+  }
+}
+
+/**
+ * about shows description and sales window. A long description is folded.
+ * @param {Details} details
+ * @param {number} now
+ */
+export function about(details, now) {
+  const {description = ''} = details;
+  const sales = salesWindow(details, now);
+  const text = html`<p class="description" dir="auto">${description}</p>`;
+  const isLong = description.length > shortDescription || description.split('\n').length > 3;
+  return (description || sales) && html`
+    <div class="about" data-key="about">
+      ${isLong ? html`<details><summary>Description</summary>${text}</details>` : description && text}
+      ${sales && html`<p class="soft">${sales}</p>`}
+    </div>`;
+}
+
+/**
+ * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list.
+ * @param {import('./types.js').Effect[]} released
+ */
+export function endings(released) {
+  const holds = released.filter(({outcome}) => outcome === 'released').length;
+  const waits = released.length - holds;
+  const parts = [holds && count(holds, 'hold'), waits && `${count(waits, 'place')} on the waiting list`];
+  return parts.filter(Boolean).join(' and ');
+}

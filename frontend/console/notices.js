@@ -1,0 +1,106 @@
+// What a change means for one customer.
+
+import {eventOf, keyOf} from './words.js';
+
+/** @typedef {import('./types.js').Captioned} Captioned */
+/** @typedef {import('./types.js').Change} Change */
+
+/**
+ * @typedef {object} Notice Something that happened to a customer's seat, and that the customer has not asked for.
+ * @property {string} key
+ * @property {string} time
+ * @property {string} kind a key of sentences
+ * @property {Captioned} event
+ * @property {Captioned} [target] where a booking has moved
+ * @property {string} [by]
+ */
+
+const dropped = 'You are off the waiting list.';
+
+/**
+ * sentences has a headline and a cause for each kind of notice: an operation of somebody else, the fate of a booking
+ * in a removal, or the outcome and reason of an effect.
+ * @type {Record<string, (by?: string) => [string, string]>}
+ */
+export const sentences = {
+  'bookEvent': (by) => ['A seat was booked for you.', `${by} booked it.`],
+  'cancelEvent': (by) => ['Your booking was cancelled.', `${by} cancelled it.`],
+  'swapEvent': (by) => ['Your booking was moved.', `${by} moved it.`],
+  'holdSeat': (by) => ['A seat is held for you.', `${by} asked for it.`],
+  'releaseHold': (by) => ['Your hold was released.', `${by} released it.`],
+  'joinWaitlist': (by) => ['You are on a waiting list.', `${by} put you on it.`],
+  'leaveWaitlist': (by) => [dropped, `${by} took you off it.`],
+  'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
+  'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
+  'booked waitlist': () => ['You have a seat.', 'It was your turn on the waiting list, and it is booked.'],
+  'held waitlist': () => ['A seat is offered to you.', 'It is your turn on the waiting list. Book it in time.'],
+  'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
+  'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
+  'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
+  'left sales_closed': () => [dropped, 'Sales have closed.'],
+  'left event_removed': () => [dropped, 'The event was removed.'],
+};
+
+/**
+ * isOffer reports whether a notice tells of a held seat.
+ * @param {Notice} notice
+ */
+export function isOffer({kind}) {
+  return kind === 'held waitlist' || kind === 'holdSeat';
+}
+
+/**
+ * withChange returns the notices after a change. An offer goes with the next news of its event, and every notice goes
+ * once the customer has acted on the event.
+ * @param {Notice[]} notices oldest first
+ * @param {Change} change
+ * @param {string} customer
+ */
+export function withChange(notices, change, customer) {
+  const added = noticesOf(change, customer);
+  const actedOn = change.by === customer ? eventsOf(change).map(keyOf) : [];
+  const toldOf = added.flatMap(({event, target}) => [event, target ?? event]).map(keyOf);
+
+  const isOutdated = (/** @type {Notice} */ notice) => {
+    const key = keyOf(notice.event);
+    return actedOn.includes(key) || (isOffer(notice) && toldOf.includes(key));
+  };
+  return [...notices.filter((notice) => !isOutdated(notice)), ...added];
+}
+
+/**
+ * eventsOf returns the event of an operation, or the old and the new one of a swap.
+ * @param {Change} change
+ * @returns {import('./types.js').EventKey[]}
+ */
+export function eventsOf(change) {
+  if (change.op === 'swapEvent') {
+    return [`${change.oldEventType}/${change.oldEventID}`, `${change.newEventType}/${change.newEventID}`].map(eventOf);
+  }
+  return [eventOf(keyOf(change))];
+}
+
+/**
+ * @param {Change} change
+ * @param {string} customer
+ * @returns {Notice[]}
+ */
+function noticesOf(change, customer) {
+  const {id, time, op, by, affected = [], effects = []} = change;
+  const isOwn = (/** @type {{customerID?: string}} */ part) => part.customerID === customer;
+  const [event, target] = eventsOf(change);
+
+  const asked = isOwn(change) && by !== customer ? [{kind: op, event, target}] : [];
+  const fates = affected.filter(isOwn).map(({outcome, eventID}) => ({
+    kind: outcome,
+    event,
+    target: eventID ? {eventType: event.eventType, eventID} : undefined,
+  }));
+  const followed = effects.filter(isOwn).map(({outcome, reason, eventType, eventID}) => ({
+    kind: `${outcome} ${reason}`,
+    event: {eventType, eventID},
+  }));
+
+  const known = [...asked, ...fates, ...followed].filter(({kind}) => kind in sentences);
+  return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
+}
