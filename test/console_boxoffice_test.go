@@ -182,10 +182,10 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 	p.put(friday, eventFields{"closes": "2001-01-01T12:00:00Z"})
 	release()
 	w.shows("This seminar is not on sale now")
-	w.shows("No later seminar in Toronto")
+	w.shows("with a free seat is on Wed 1 Feb 2034, evening.") // Saturday's is not on sale
 }
 
-// testPageNews changes a customer's seats while the page is open, while it is cut off, and while it is closed.
+// testPageNews changes a customer's seats while the page is open, and between two visits.
 func testPageNews(t *testing.T, p *consoleProxy) {
 	p.raise()
 	p.add(friday, 5, 2)
@@ -210,9 +210,8 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 	p.on("GET /v1/changes", dropConnection)
 	w.shows("Could not load the news")
 	p.cancel("TORC0001", saturday)
-	w.do(chromedp.Navigate(p.url + "/healthz"))
+	w.do(chromedp.Reload())
 	p.on("GET /v1/changes", passOn)
-	w.do(chromedp.Navigate(p.url + "/"))
 	w.shows("Your booking was cancelled.\nGlass, Seminar, Toronto, Sat 21 May, morning. TORM0002 cancelled it.")
 	w.has(1, ".news li")
 

@@ -249,7 +249,7 @@ func testPageTitledMonth(_ *testing.T, p *consoleProxy) {
 		w.hasOnScreen(".news li")
 		w.inspect("titled-news")
 		w.click("Got it")
-		evaluate[bool](w, `document.querySelector('.ask-line').scrollIntoView(), true`)
+		evaluate[bool](w, `document.getElementById('2033-05-16').scrollIntoView(), true`)
 		w.inspect("titled-events")
 		w.click("TORC0001 customer") // this view asks for nothing while the next window works
 	}

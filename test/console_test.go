@@ -78,6 +78,11 @@ func testCustomers(t *testing.T, c *devCluster, keys, phone *window) {
 	phone.expectUsable("a refusal")
 	phone.click("Book Thu 13 Jan, evening")
 	phone.until(`document.querySelectorAll('.yours').length === 4`)
+
+	hold := conformance.Operation{"op": "holdSeat", "customerID": "TORC0001", "seconds": 1}
+	c.must("TORC0001", seminar("TORM100133", hold))
+	keys.shows("Your hold has expired.")
+	keys.press("Got it")
 }
 
 // testManager adds, reads and removes events, without a mouse.

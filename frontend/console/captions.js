@@ -64,14 +64,16 @@ export function timeAndPlace({startTime, endTime, venue}) {
 }
 
 /**
- * caption shows title, times and venue, a line each.
+ * caption shows the title, and times and venue below it.
  * @param {Details} details
  */
 export function caption(details) {
   const place = timeAndPlace(details);
-  return html`
-    ${details.title && html`<b class="named"><bdi>${details.title}</bdi></b>`}
-    ${place && html`<span class="place">${place}</span>`}`;
+  return (details.title || place) && html`
+    <p class="caption" data-key="caption">
+      ${details.title && html`<b class="named"><bdi>${details.title}</bdi></b>`}
+      ${place && html`<span class="place">${place}</span>`}
+    </p>`;
 }
 
 /**

@@ -195,7 +195,8 @@ export class Claims {
         <ul class="claims">${claims.map((claim) => html`
           <li data-key="${keyOf(claim)}">
             <p><b>${whenInFull(claim.eventID)}</b></p>
-            <p>${caption(claim)} ${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
+            ${caption(claim)}
+            <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
             ${rest(claim)}
           </li>`)}
         </ul>

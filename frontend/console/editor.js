@@ -43,6 +43,10 @@ export class Editor {
     this.panel = panel;
   }
 
+  get view() {
+    return this.panel.view;
+  }
+
   /** @param {HTMLFormElement} form */
   #read(form) {
     const base = this.base ?? this.panel.event;
@@ -84,6 +88,10 @@ export class Editor {
       },
       refused: (failure) => failure.code === 'precondition_failed' && this.#catchUp(),
     });
+
+    if (this.overtaken) {
+      document.querySelector('[data-key="note confirmation"]')?.scrollIntoView({block: 'nearest'});
+    }
   }
 
   /**
@@ -108,10 +116,6 @@ export class Editor {
     if (document.activeElement === document.body) {
       focusOn('[data-do=edit]');
     }
-  }
-
-  get view() {
-    return this.panel.view;
   }
 
   /** catchUp puts the edits on top of what a colleague has saved, and reports whether it shows that. */
@@ -180,7 +184,7 @@ export class Editor {
     const changes = differences(before, after);
     return note({
       key: 'confirmation',
-      title: 'Somebody else has changed this event, so yours is not saved.',
+      title: 'Somebody else has changed this event, so your edit is not saved.',
       text: [
         changes.length > 0 ? changes : 'Its values are the same as before. ',
         'What you typed is still in the form. Saving replaces only the fields that you have edited.',

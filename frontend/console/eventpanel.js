@@ -1,6 +1,6 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
-import {about, caption, demand, endings, timeAndPlace} from './captions.js';
+import {about, caption, demand, endings} from './captions.js';
 import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
 import {focusOn} from './input.js';
@@ -175,7 +175,7 @@ export class EventPanel {
   #facts(event) {
     const seats = `${event.booked.toLocaleString('en')} of ${count(event.capacity, 'seat')} booked`;
     return html`
-      ${(event.title || timeAndPlace(event)) && html`<p class="caption" data-key="caption">${caption(event)}</p>`}
+      ${caption(event)}
       ${about(event, this.view.session.api.clock.now())}
       <p data-key="seats">${[seats, demand(event)].filter(Boolean).join(', ')}</p>`;
   }

@@ -423,7 +423,8 @@ export class EventsView {
     return html`
       <li class="ticket ${isPicked && 'picked'} ${isPast(eventID) && 'past'}" data-key="${key}">
         <p><b>${whenInFull(eventID)}</b> ${pastTag(eventID)}</p>
-        <p>${caption(booking)} ${kindOf(this.session, booking)} <span class="id">${eventID}</span></p>
+        ${caption(booking)}
+        <p>${kindOf(this.session, booking)} <span class="id">${eventID}</span></p>
         ${question || html`<p class="do">${buttons}${toCalendar}</p>`}
       </li>`;
   }

@@ -248,9 +248,10 @@ export class Listing {
     const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
     return html`
       <div class="ev ${!available && 'full'} ${isPast(eventID) && 'past'}" data-key="${keyOf(event)}">
+        ${caption(event)}
         <span class="slot">${slotIcon(slot)}${slots[slot]}</span>
         <span class="what">
-          <span>${caption(event)}${type}, ${this.session.cityName(city)} ${pastTag(eventID)}</span>
+          <span>${type}, ${this.session.cityName(city)} ${pastTag(eventID)}</span>
           <span class="id">${eventID}</span>
         </span>
         <span class="seats">

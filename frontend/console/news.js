@@ -164,7 +164,10 @@ export class News {
               The history no longer reaches back to your last visit. Your bookings are shown as they are now.
             </li>`}
         </ul>
-        <p class="do"><button data-do="read">Got it</button></p>
+        <p class="row">
+          <button data-do="read">Got it</button>
+          ${notices.length > 1 && html`<span class="soft">${notices.length} notices</span>`}
+        </p>
       </div>`;
 
     return this.#customer() && html`
