@@ -39,7 +39,8 @@ type page struct {
 func (p *page) isOld() bool {
 	select {
 	case <-p.ready:
-		return time.Since(p.asked) >= pageLifetime
+		// A search that follows the raise must not get the refusal of one that came before it.
+		return time.Since(p.asked) >= pageLifetime || dems.CodeOf(p.err) == dems.UpgradeRequired
 	default:
 		return false
 	}
