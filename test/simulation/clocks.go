@@ -55,7 +55,7 @@ func (o *office) setClocks(random *rand.Rand) {
 // checkExpiry holds a seat for a second. That hold and all earlier ones have to end in time.
 func (o *office) checkExpiry(ctx context.Context) error {
 	if o.wrongClock.Load() != nil {
-		time.Sleep(clockMemory)
+		time.Sleep(clockMemory - time.Since(o.dismissed))
 	}
 
 	event, customer := officeEvent(officeEvents+1), testCustomer(200)

@@ -93,6 +93,27 @@ func (o *office) damageSegment(random *rand.Rand) {
 	}
 }
 
+// checkServed asks the damaged node for every segment. It may lack one, but must not send a wrong one.
+func (o *office) checkServed(ctx context.Context) error {
+	if !slices.Contains(o.running(), o.damaged) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	for _, sealed := range o.history.kept().Sealed {
+		packed, err := o.Replica(o.damaged).Segment(ctx, sealed.Number)
+		if err != nil {
+			continue
+		}
+		if _, err := segment.Unpack(packed, sealed); err != nil {
+			return fmt.Errorf("%s sends segment %d: %w", o.damaged, sealed.Number, err)
+		}
+	}
+	return nil
+}
+
 // checkHistory checks that every node comes to have the history and the city logs, and that a front end
 // gives the logs.
 func (o *office) checkHistory(ctx context.Context) error {

@@ -34,10 +34,12 @@ type office struct {
 	kill     func()                           // ends officeFrontEnd
 	streamer *streamer
 	consumer *consumer
-	dismiss  func() // ends the users and waits for them
+	quit     func() // ends the users and waits for them
 
 	damaged cluster.NodeID // the only node whose segments are damaged
 	rotated bool           // some node's city logs were
+
+	dismissed time.Time
 }
 
 // openOffice starts the users. Close has to be called.
@@ -58,17 +60,23 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 		running.Go(func() { o.consumer.run(working) })
 	}
 
-	o.dismiss = func() {
+	o.quit = func() {
 		cancel()
 		running.Wait()
 	}
 	return o
 }
 
-// close ends the users and their front end, and sets the clocks right.
+// dismiss ends the users and their front end, once the faults are over.
+func (o *office) dismiss() {
+	o.quit()
+	o.kill()
+	o.dismissed = time.Now()
+}
+
+// close ends all that the office has started, and sets the clocks right.
 func (o *office) close() {
 	o.dismiss()
-	o.kill()
 	o.wrongClock.Store(nil)
 }
 
@@ -205,7 +213,8 @@ func (o *office) conclude(ctx context.Context) error {
 	}
 
 	o.damageSegment(o.stream(damageStream))
-	for _, check := range []func(context.Context) error{o.checkExpiry, o.consumer.finish, o.checkHistory} {
+	checks := []func(context.Context) error{o.consumer.finish, o.checkServed, o.checkExpiry, o.checkHistory}
+	for _, check := range checks {
 		if err := check(ctx); err != nil {
 			return fmt.Errorf("the cluster is healthy, but %w", err)
 		}

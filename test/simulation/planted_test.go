@@ -34,7 +34,7 @@ var findings = map[planted.Bug]struct {
 	// ever.
 	planted.Unproven:    {[]uint64{8, 4, 17}, Options{}, `was never made wrong and has state|ready false`},
 	planted.Stranded:    {[]uint64{3, 7}, Options{}, `fe2 does not answer`},
-	planted.Unforgiving: {[]uint64{3, 0, 1, 2}, Options{Nodes: 3, Wrong: 2}, `faults were over: n\d\.\d is convicted`},
+	planted.Unforgiving: {[]uint64{3, 0, 3, 1}, Options{Nodes: 3, Wrong: 2}, `faults were over: n\d\.\d is convicted`},
 
 	// These seeds stay at level 1. At level 2 the cluster's ID protects the survivor.
 	planted.MajorityFounding: {[]uint64{26, 53, 74}, Options{}, `deletes the last copy`},

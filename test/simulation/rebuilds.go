@@ -27,7 +27,11 @@ func (s *simulation) rebuild(ctx context.Context) bool {
 		return false
 	}
 
-	s.raise(ctx)
+	// A leader whose clock was just set back refuses the new token until it has compared clocks.
+	s.await(startTimeout, pollInterval, func() bool {
+		s.raise(ctx)
+		return s.history.isRaised()
+	})
 	rebuilds[at](s, ctx, random)
 	return true
 }

@@ -17,14 +17,13 @@ import (
 const (
 	// streamKey begins the keys of a streamer. A number follows that counts its mutations.
 	streamKey = "stream-"
-	// streamLines is the length of a stream, and mostLines how many of them are offered at once.
+	// streamLines is the length of a stream, and how many lines are offered at once at most.
 	streamLines = 16
-	mostLines   = 8
 	// streamDelay is the distance of officeFrontEnd from the nodes when it is to be killed in mid-stream.
 	streamDelay = 5 * time.Millisecond
 )
 
-// wordy is the longest description. The history has it twice for each event that gets it.
+// wordy is the longest description.
 var wordy = strings.Repeat("🎟", dems.MaxDescriptionCharacters)
 
 // streamer sends one batch stream after the other. It resumes a broken one at any front end.
@@ -44,7 +43,7 @@ func newStreamer(o *office) *streamer {
 }
 
 func (s *streamer) run(ctx context.Context) {
-	for wait.For(ctx, upTo(s.random, faultInterval)) {
+	for wait.For(ctx, upTo(s.random, 2*faultInterval)) {
 		if len(s.lines) == 0 {
 			s.begin()
 		}
@@ -55,7 +54,7 @@ func (s *streamer) run(ctx context.Context) {
 // begin draws the lines of a stream. Some streams are so wordy that they fill a segment.
 func (s *streamer) begin() {
 	isRaised := s.history.isRaised()
-	if isRaised && s.segments > 0 && s.random.IntN(3) > 0 {
+	if isRaised && s.segments > 0 {
 		s.segments--
 		s.lines = filler()
 	}
@@ -74,21 +73,20 @@ func (s *streamer) begin() {
 	s.floor = s.history.acknowledged()
 }
 
-// filler returns commands whose facts fill a segment, and that leave no event.
+// filler returns commands whose facts fill a segment. They are refused, so the state stays small.
 func filler() []dems.Command {
 	event := officeEvent(officeEvents)
 	put := dems.Command{
 		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1,
-		Patch: dems.NewPatch(dems.Details{Description: wordy}),
+		Patch: dems.NewPatch(dems.Details{Description: wordy}), If: dems.Precondition{Exists: true},
 	}
-	remove := dems.Command{Op: dems.RemoveEvent, By: put.By, Event: event}
-	return append(slices.Repeat([]dems.Command{put}, cluster.SegmentBytes/(2*len(wordy))+1), remove)
+	return slices.Repeat([]dems.Command{put}, cluster.SegmentBytes/len(wordy)+1)
 }
 
 // send offers some lines to a front end, and records the answers.
 func (s *streamer) send(ctx context.Context) error {
 	core, skew := s.frontEnd(s.random)
-	offered := slices.Clone(s.lines[:min(len(s.lines), mostLines/2+s.random.IntN(mostLines))])
+	offered := slices.Clone(s.lines[:min(len(s.lines), 1+s.random.IntN(streamLines))])
 	for i := range offered {
 		s.history.stamp(&offered[i], skew)
 	}
@@ -136,7 +134,7 @@ func (o *office) interruptStream(ctx context.Context, random *rand.Rand) {
 
 	select {
 	case <-o.streamer.sending:
-	case <-time.After(faultInterval):
+	case <-time.After(2 * faultInterval):
 		return
 	}
 	time.Sleep(upTo(random, streamDelay))
