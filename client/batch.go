@@ -174,7 +174,7 @@ func (b *batch) advance(ctx context.Context) error {
 				last = failed.err // an attempt that only ran out of time says less than an earlier answer
 			}
 			if failed.again == never {
-				return b.giveUp(ctx, last)
+				return explainOlder(b.giveUp(ctx, last), dems.UpgradeRequired)
 			}
 
 			hopeless := failed.refused && c.config.FailFast && b.doubtful == 0

@@ -102,15 +102,15 @@ func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, e
 	return trimmed, explainOlder(err, dems.UpgradeRequired)
 }
 
-// explainOlder replaces the answer of a front end that lacks the route of a change by a refusal with
-// a code. Such an answer has no detail of its own.
+// explainOlder replaces the answer of a front end that lacks a route by a refusal with a code. Such an
+// answer has no detail of its own.
 func explainOlder(err error, code dems.Code) error {
 	failed, ok := errors.AsType[*Error](err)
 	if !ok || failed.Code != dems.NotFound || failed.Detail != dems.NotFound.Advice() {
 		return err
 	}
 
-	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Detail: fmt.Sprintf(
+	return &Error{Code: code, Status: failed.Status, Endpoint: failed.Endpoint, Key: failed.Key, Detail: fmt.Sprintf(
 		"The front end at %s does not know this request. Run the new version on every node and front end, "+
 			"then demsctl cluster upgrade --yes.", failed.Endpoint)}
 }

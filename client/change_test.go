@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"encoding/json"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -51,6 +52,7 @@ func TestOlderFrontEndIsNamed(t *testing.T) {
 
 	config := client.DefaultConfig()
 	config.Endpoints = []string{older.URL}
+	config.User = userID(t, "TORM0001")
 	api, err := client.New(config)
 	if err != nil {
 		t.Fatal(err)
@@ -62,4 +64,16 @@ func TestOlderFrontEndIsNamed(t *testing.T) {
 	}
 	_, err = api.PutCity(t.Context(), vancouver, "Vancouver")
 	wantError(t, err, dems.UpgradeRequired)
+
+	_, err = api.Export(t.Context(), nil)
+	wantError(t, err, dems.UpgradeRequired)
+	wantError(t, lastError(api.Changes(t.Context(), client.ChangesQuery{Follow: true})), dems.UpgradeRequired)
+	wantError(t, lastError(api.BatchLines(t.Context(), strings.NewReader("{}"))), dems.UpgradeRequired)
+}
+
+func lastError[T any](items iter.Seq2[T, error]) (last error) {
+	for _, err := range items {
+		last = err
+	}
+	return last
 }

@@ -168,7 +168,7 @@ func (f *feed) ask(ctx context.Context) (page *ChangePage, err error) {
 		return failed
 	}
 	err = f.client.doStream(ctx, r)
-	return page, err
+	return page, explainOlder(err, dems.UpgradeRequired)
 }
 
 func (q *ChangesQuery) values() url.Values {

@@ -38,7 +38,7 @@ func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (
 		return nil, e.stopped
 	}
 	if err != nil {
-		return nil, err
+		return nil, explainOlder(err, dems.UpgradeRequired)
 	}
 	return &e.Exported, nil
 }
