@@ -109,7 +109,16 @@ func (c *Core) renderedRecords(ctx context.Context, log *cityHistory, first uint
 		}
 
 		cached, err := c.follower.segments.get(ctx, &sealed[i])
-		if err != nil {
+		switch {
+		case err == nil:
+		case len(page.Records) > 0: // the next page gets the error
+			return page, nil
+		case dems.CodeOf(err) == dems.Unavailable && ctx.Err() == nil:
+			next := records.First + records.Records
+			return cluster.CityLogPage{}, dems.Errorf(dems.Unavailable, "No node gives the records %d to %d now; "+
+				"try again later, or begin at record %d. GET /v1/cluster shows whether the nodes have lost them.",
+				records.First, next-1, next)
+		default:
 			return cluster.CityLogPage{}, err
 		}
 

@@ -35,7 +35,11 @@ func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, err
 
 	found := &scan{filter: query.Filter, limit: max(query.Limit, 1), bounded: !query.Filter.IsZero(), at: after}
 	for {
-		if err := c.follower.scan(ctx, history, found); err != nil {
+		err = c.follower.scan(ctx, history, found)
+		if dems.CodeOf(err) == dems.Unavailable && found.count > 0 {
+			break // the page ends before the segment that no node gives, and the next one gets the error
+		}
+		if err != nil {
 			return ChangePage{Cluster: id}, err
 		}
 		if found.count > 0 || found.stopsShort(history) || !time.Now().Before(deadline) {

@@ -37,6 +37,7 @@ type segmentCache struct {
 	sources *sources
 	loads   chan struct{} // holds one for each fetch, up to maxSegmentLoads
 	open    atomic.Uint64 // number of the open segment
+	failing atomic.Uint64 // number of the segment whose failure was logged last, until it is fetched
 
 	mu    sync.Mutex
 	held  map[uint64]*cachedSegment // by number
@@ -146,12 +147,15 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 		return c.ask(ctx, n, described)
 	})
 	if err != nil {
-		c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
+		if c.failing.Swap(described.Number) != described.Number { // consumers ask again and again
+			c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
+		}
 		return dems.Errorf(dems.Unavailable, "No node gives the history from %s to %s now; try again later. "+
 			"GET /v1/cluster shows whether the nodes have lost it.",
 			described.First, described.Last)
 	}
 
+	c.failing.CompareAndSwap(described.Number, 0)
 	into.changes = make([]dems.Change, 0, described.Records)
 	for fact, err := range cluster.Facts(into.facts) {
 		if err != nil {

@@ -257,6 +257,46 @@ func TestBackupWithoutHistory(t *testing.T) {
 	})
 }
 
+func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
+	run(t, 3, ahead, func(s *site) {
+		s.age(3)
+		sealed := s.Node("n1").History().Sealed
+		s.whileStopped(func(id cluster.NodeID) error { return os.Remove(s.segmentFiles(id)[1]) })
+		s.awaitProblems(cluster.HistoryLost)
+
+		query := frontend.ChangesQuery{Start: frontend.StartAfter, Limit: 1000}
+		page, err := s.core.Changes(s.t.Context(), query)
+		if err != nil || page.End != sealed[0].LastChange || !page.More {
+			s.t.Errorf("the changes before the gap: %+v, %v", page, err)
+		}
+		query.After = sealed[0].LastChange
+		if _, err := s.core.Changes(s.t.Context(), query); dems.CodeOf(err) != dems.Unavailable {
+			s.t.Errorf("the changes in the gap: %v", err)
+		}
+
+		city := event.ID.City
+		lost := sealed[1].City(city)
+		records, err := s.core.CityLog(s.t.Context(), city, 0)
+		if err != nil || uint64(bytes.Count(records.Records, []byte("\n"))) != lost.First {
+			s.t.Errorf("the records before the gap: %q, %v", records.Records, err)
+		}
+
+		next := lost.First + lost.Records
+		_, err = s.core.CityLog(s.t.Context(), city, lost.First)
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("begin at record %d.", next)) {
+			s.t.Errorf("the records in the gap: %v", err)
+		}
+		records, err = s.core.CityLog(s.t.Context(), city, next)
+		if err != nil || next+uint64(bytes.Count(records.Records, []byte("\n"))) != records.Total {
+			s.t.Errorf("the records after the gap: %q, %v", records.Records, err)
+		}
+
+		if warnings := strings.Count(s.logged(), "no node gives a segment"); warnings != 1 {
+			s.t.Errorf("%d warnings about one segment", warnings)
+		}
+	})
+}
+
 func TestHistoryThatAllNodesHaveLost(t *testing.T) {
 	run(t, 3, aheadAtLevel1, func(s *site) {
 		s.raiseAndAge()
