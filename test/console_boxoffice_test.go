@@ -13,6 +13,10 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 	"github.com/chromedp/chromedp"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest"
 )
 
 const (
@@ -229,6 +233,32 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 		frontEnd.ServeHTTP(w, r)
 	})
 	w.shows("Some notices may be missing.")
+	w.has(2, ".news li")
+}
+
+// testPageNewsWithToken reads changes as a customer's token gets them: without the operations of other customers.
+func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.add(friday, 1, 1)
+	p.add(saturday, 1, 1)
+	p.claim("MTLC0001", "waits", friday)
+	p.claim("MTLC0001", "waits", saturday)
+
+	user, _ := dems.ParseUserID("MTLC0001")
+	guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
+		return access.Identity{Role: access.Customer, User: user, Expires: time.Now().Add(time.Hour)}, nil
+	}})
+	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		r.Header.Set("Authorization", "Bearer customer")
+		guarded.ServeHTTP(w, r)
+	})
+
+	w := p.open("MTLC0001", 1400)
+	w.has(2, ".waits li")
+	p.cancel("TORC0001", friday)
+	p.must("TORM0002", http.MethodDelete, "/v1/events/"+saturday, "")
+	w.shows("You have a seat.\nSeminar, Toronto, Fri 20 May, morning. It was your turn")
+	w.shows("You are off the waiting list.\nSeminar, Toronto, Sat 21 May, morning. The event was removed.")
 	w.has(2, ".news li")
 }
 

@@ -40,6 +40,7 @@ type consoleProxy struct {
 	t        *testing.T
 	browser  context.Context
 	url      string
+	cluster  *fakecluster.Cluster
 	frontEnd http.Handler
 
 	mu      sync.Mutex
@@ -54,7 +55,7 @@ func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config
 		t.Fatal(err)
 	}
 
-	p := &consoleProxy{t: t, browser: browser, frontEnd: rest.NewHandler(cluster, config)}
+	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
 	p.faults = map[string]proxyFault{}
 	server := httptest.NewUnstartedServer(http.StripPrefix(consolePrefix, p))
 	server.Config.SetKeepAlivesEnabled(false) // else the browser itself repeats a request whose connection is cut
@@ -237,6 +238,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"waiting and offers", testPageWaitsForOffer},
 		{"search and sales", testPageSearch},
 		{"news", testPageNews},
+		{"news with a token", testPageNewsWithToken},
 		{"calendar file", testPageCalendarFile},
 		{"colleague edits", testPageColleagueEdits},
 		{"colleague adds", testPageColleagueAdds},
