@@ -38,16 +38,8 @@ export class Api {
    * @returns {Promise<any>}
    */
   async ask(method, path, options = {}) {
-    const proof = await this.credentials.current();
     const sent = performance.now();
-    let response = await this.#send(method, path, proof, options);
-    if (response.status === 401) {
-      const renewed = await this.credentials.replace(proof);
-      if (renewed) {
-        response = await this.#send(method, path, renewed, options);
-      }
-    }
-
+    const response = await this.#sendWithProof(method, path, options);
     if (!response.ok) {
       const failure = await failureOf(response);
       if (response.status === 401 && !this.ended.aborted) {
@@ -78,6 +70,32 @@ export class Api {
     const given = Object.entries(parameters).filter(([, value]) => value);
     const query = new URLSearchParams(given.map(([name, value]) => [name, String(value)]));
     return this.ask('GET', `${path}?${query}`, {signal});
+  }
+
+  /**
+   * sendWithProof repeats a request whose token is rejected. Only the rejection of a token that was renewed for it is
+   * final: one that came while the request was under way may have ended, too.
+   * @param {string} method
+   * @param {string} path
+   * @param {Options} options
+   */
+  async #sendWithProof(method, path, options) {
+    let proof = await this.credentials.current();
+    let isFinal = false;
+
+    for (;;) {
+      const response = await this.#send(method, path, proof, options);
+      if (response.status !== 401 || isFinal) {
+        return response;
+      }
+
+      isFinal = this.credentials.headers === proof;
+      const renewed = await this.credentials.replace(proof);
+      if (!renewed) {
+        return response;
+      }
+      proof = renewed;
+    }
   }
 
   /**
