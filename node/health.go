@@ -55,7 +55,9 @@ func (s *server) localProblems() []cluster.Problem {
 			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
 	}
 
-	problems = append(problems, s.state.historyProblems()...)
+	if !s.awaitsDrop() {
+		problems = append(problems, s.state.historyProblems()...)
+	}
 
 	// Raft tries again only after a while, but a gap hinders no snapshot once it is closed or the level raised.
 	failure := s.state.snapshotFailure.Load()

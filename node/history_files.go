@@ -28,9 +28,10 @@ const cursorFile = "city-logs.cursor"
 func (r *replica) openHistory() (err error) {
 	s, dir := r.state, r.config.DataDir
 	state, peers := s.machine.History(), joinedPeers{r.peers}
+	isReady := func() bool { return r.ready.Load() && !r.awaitsDrop() }
 
 	s.segments, err = history.Open(history.Config{
-		DataDir: dir, Peers: peers, Logger: r.config.Logger, Ready: r.ready.Load, Confirmed: s.confirmedHistory,
+		DataDir: dir, Peers: peers, Logger: r.config.Logger, Ready: isReady, Confirmed: s.confirmedHistory,
 		Rendered: func(index uint64) bool { return s.renderer.Rendered() >= index },
 	}, state)
 	if err != nil {
@@ -49,6 +50,7 @@ func (r *replica) openHistory() (err error) {
 	s.logs, err = citylog.Open(citylog.Config{
 		Dir: filepath.Join(dir, storage.CityLogFolder), Cities: cities, State: s, Directory: peers,
 		Logger: r.config.Logger, Archive: filepath.Join(dir, storage.Level1Folder), Archived: wasRaised,
+		Postponed: r.awaitsDrop,
 	})
 	if err != nil {
 		return err
@@ -58,9 +60,15 @@ func (r *replica) openHistory() (err error) {
 		Dir: filepath.Join(dir, storage.CityLogFolder), Cursor: cursor,
 		MaxBytes: cmp.Or(r.config.CityLogBytes, DefaultConfig().CityLogBytes),
 		Logged:   max(r.folder.Extent.Last, r.begin), History: s.segments, Level1: s.logs, Cities: s.cities,
-		Ready: r.ready.Load, Logger: r.config.Logger,
+		Ready: isReady, Logger: r.config.Logger,
 	})
 	return nil
+}
+
+// awaitsDrop reports whether the state may still name history that the cluster's backup has lacked. The entry
+// that gives the cluster its ID drops that, and a restart replays it. Until then, nothing counts as missing.
+func (r *replica) awaitsDrop() bool {
+	return r.folder.Marker.Lacks != nil && (!r.ready.Load() || r.peers.Topology().Cluster.IsZero())
 }
 
 // History returns what the node's state knows of the history. The caller must not change its lists.

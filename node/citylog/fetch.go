@@ -65,6 +65,9 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 	for attempt := 0; ; attempt++ {
 		err := writer.repair(ctx)
 		if err == nil && (wanted == nil || writer.end.records < wanted.records) {
+			if !l.awaitTurn(ctx) {
+				return nil
+			}
 			err = l.fetchOnce(ctx, writer, attempt, nextWhole)
 		}
 		if !errors.Is(err, errNotFetched) && !errors.Is(err, errNotRebuilt) {
@@ -83,6 +86,16 @@ func (l *Logs) fetch(ctx context.Context, writer *writer, wanted *position) erro
 		}
 		pause = min(2*pause, fetchPauseMax)
 	}
+}
+
+// awaitTurn waits while fetching is postponed. It reports whether ctx is still alive.
+func (l *Logs) awaitTurn(ctx context.Context) bool {
+	for l.config.Postponed != nil && l.config.Postponed() {
+		if !wait.For(ctx, fetchPauseMin) {
+			return false
+		}
+	}
+	return true
 }
 
 // fetchOnce asks one peer after another until one has all missing records with the right chain digest.

@@ -46,6 +46,8 @@ type Config struct {
 	Archive string
 	// Archived says that the ordered records belong into Archive already. Open moves those that are not.
 	Archived bool
+	// Postponed reports whether missing records are not to be fetched yet. Nil: never.
+	Postponed func() bool
 }
 
 // State is the replicated state, which knows what the city logs have to hold.

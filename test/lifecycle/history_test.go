@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -229,6 +230,8 @@ func TestBackupCarriesTheHistory(t *testing.T) {
 	})
 }
 
+var historyComplaint = regexp.MustCompile(`level=(WARN|ERROR).*(history|city log).*`)
+
 func TestBackupWithoutHistory(t *testing.T) {
 	run(t, 1, aheadAtLevel1, func(s *site) {
 		var saved bytes.Buffer
@@ -248,9 +251,16 @@ func TestBackupWithoutHistory(t *testing.T) {
 			s.t.Fatalf("%+v", promised)
 		}
 
+		logger, before := s, len(s.logged()) // the restored cluster logs there, too
 		s = s.restore(saved.Bytes(), 3)
 		s.expectBeginning(&promised, 0)
 		expectBoxOffice(s)
+		s.restartAll()
+		s.expectBeginning(&promised, 0)
+		if complaint := historyComplaint.FindString(logger.logged()[before:]); complaint != "" {
+			s.t.Errorf("history that was left out on purpose is missed: %s", complaint)
+		}
+
 		s.convict("n2")
 		s.restartAll()
 		s.expectBeginning(&promised, 0)

@@ -235,9 +235,12 @@ func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, vi
 
 	switch {
 	case err == nil:
+	case ctx.Err() != nil:
+		return err
+	case segment.Number < view.FirstKept(): // it was trimmed, or left out of the cluster's backup
 	case errors.Is(err, history.ErrLost):
 		r.config.Logger.Warn("the city logs lack the records of a segment", "error", err)
-	case segment.Number >= view.FirstKept() || ctx.Err() != nil:
+	default:
 		return err
 	}
 
