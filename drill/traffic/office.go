@@ -90,12 +90,12 @@ func (o *office) vary(c *dems.Command, random *rand.Rand) {
 	switch c.Op {
 	case dems.AddEvent:
 		c.Capacity = min(c.Capacity, 1+random.Uint32N(maxSeats))
-		c.Patch, c.If = anyPatch(random), o.anyCondition(c, random)
+		c.Patch, c.If = anyPatch(random), o.anyConditionLocked(c, random)
 		if c.Patch != nil && (c.If.Exists || c.If.Revision != 0) && random.IntN(2) == 0 {
 			c.Capacity = 0
 		}
 	case dems.RemoveEvent:
-		c.If.Revision = o.anyCondition(c, random).Revision
+		c.If.Revision = o.anyConditionLocked(c, random).Revision
 	case dems.HoldSeat:
 		c.Seconds = holdSeconds[random.IntN(len(holdSeconds))]
 	case dems.ListWaitlist:
@@ -116,8 +116,8 @@ func aim(c *dems.Command, customer dems.UserID, event dems.EventKey, isWanted bo
 	}
 }
 
-// anyCondition returns a precondition, or none. It names only a revision that an answer has shown.
-func (o *office) anyCondition(c *dems.Command, random *rand.Rand) dems.Precondition {
+// anyConditionLocked returns a precondition, or none. It names only revisions that answers have shown.
+func (o *office) anyConditionLocked(c *dems.Command, random *rand.Rand) dems.Precondition {
 	switch random.IntN(8) {
 	case 0:
 		return dems.Precondition{Absent: true}

@@ -13,7 +13,7 @@ import (
 const (
 	// expiryTime is how late a hold may end while a majority with right clocks runs.
 	expiryTime = time.Second
-	// clockMemory is how long a leader may go by clocks that it read during the faults.
+	// clockMemory is how long a leader may go by clocks that it read before the cluster was healthy.
 	clockMemory = 2 * time.Second
 )
 
@@ -55,7 +55,7 @@ func (o *office) setClocks(random *rand.Rand) {
 // checkExpiry holds a seat for a second. That hold and all earlier ones have to end in time.
 func (o *office) checkExpiry(ctx context.Context) error {
 	if o.wrongClock.Load() != nil {
-		time.Sleep(clockMemory - time.Since(o.dismissed))
+		time.Sleep(clockMemory)
 	}
 
 	event, customer := officeEvent(officeEvents+1), testCustomer(200)

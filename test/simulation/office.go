@@ -38,8 +38,6 @@ type office struct {
 
 	damaged cluster.NodeID // the only node whose segments are damaged
 	rotated bool           // some node's city logs were
-
-	dismissed time.Time
 }
 
 // openOffice starts the users. Close has to be called.
@@ -71,7 +69,6 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 func (o *office) dismiss() {
 	o.quit()
 	o.kill()
-	o.dismissed = time.Now()
 }
 
 // close ends all that the office has started, and sets the clocks right.
