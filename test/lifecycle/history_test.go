@@ -517,7 +517,8 @@ func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
 		copied, err := os.ReadFile(filepath.Join(replaced, storage.HistoryFolder, filepath.Base(first)))
 		s.must(errors.Join(err, os.WriteFile(first, copied, 0o600)))
 		s.awaitProblems()
-		if isKept() && isKept() {
+		isKept() // lets time pass, in which the node verifies the copy
+		if isKept() {
 			s.t.Error("the former data is still kept")
 		}
 	})
