@@ -35,8 +35,9 @@ type voterClocks struct {
 
 	mu       sync.Mutex
 	readings map[cluster.NodeID]clockReading
-	asked    time.Time // when the last round ended
-	needed   time.Time // when confirm was last called
+	voters   []cluster.NodeID // of the last round; it stops at a majority of these
+	asked    time.Time        // when the last round ended
+	needed   time.Time        // when confirm was last called
 }
 
 // clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
@@ -91,7 +92,8 @@ func (c *voterClocks) present(voters []cluster.NodeID) (cluster.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if time.Since(c.asked) > readingLife {
+	// With other voters, the readings may make a majority only together with a wrong clock.
+	if time.Since(c.asked) > readingLife || !slices.Equal(c.voters, voters) {
 		return cluster.Time{}, false
 	}
 	return c.combine(c.readings, voters)
@@ -129,7 +131,7 @@ func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, rece
 	}
 
 	c.mu.Lock()
-	done := c.asked.After(called.Add(-recent))
+	done := c.asked.After(called.Add(-recent)) && slices.Equal(c.voters, voters)
 	c.mu.Unlock()
 	if done {
 		return
@@ -138,7 +140,7 @@ func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, rece
 	readings := c.gather(ctx, voters)
 	if _, ok := c.combine(readings, voters); ok {
 		c.mu.Lock()
-		c.readings, c.asked = readings, time.Now()
+		c.readings, c.voters, c.asked = readings, voters, time.Now()
 		c.mu.Unlock()
 	}
 }
