@@ -253,6 +253,7 @@ func (s *server) Report(ctx context.Context, report cluster.Report) error {
 	if _, err := s.running(); err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
+	s.state.recent.hurry() // the nodes judge by each other's votes
 	_, by, _ := transport.Caller(ctx)
 	return s.manager.Report(&report, by)
 }

@@ -165,6 +165,9 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 	if applied.Topology == entry.Index {
 		s.followTopology()
 	}
+	if applied.Kind == cluster.VerdictEntry && !s.isReplayed(entry) {
+		s.recent.hurry()
+	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
 	}

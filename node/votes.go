@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"sync"
+	"time"
 
 	"dems/cluster"
+	"dems/internal/wait"
 )
 
 const (
@@ -15,6 +17,10 @@ const (
 	maxRecentBytes   = 64 << 20
 	// maxReaders is how many servers read votes at once. The node refuses more.
 	maxReaders = 256
+	// gatherTime is how long votes are gathered for replica managers. No client waits for those.
+	gatherTime = 50 * time.Millisecond
+	// hurryTime is how long no votes are gathered after a sign that a node may be wrong.
+	hurryTime = 10 * time.Second
 )
 
 // ballot is this node's vote on one entry, with its results. It is never changed.
@@ -32,10 +38,35 @@ type recentVotes struct {
 	first   uint64        // number of the first of them, counted from the start of the node
 	bytes   int           // of their results
 	changed chan struct{} // closed when there are new ones
+	hurried time.Time     // when hurry was last called
+	hurries wait.Signal   // closed by the next call of hurry
 }
 
 func newRecentVotes() *recentVotes {
-	return &recentVotes{changed: make(chan struct{}), readers: make(chan struct{}, maxReaders)}
+	return &recentVotes{
+		changed: make(chan struct{}), hurries: wait.NewSignal(), readers: make(chan struct{}, maxReaders),
+	}
+}
+
+// hurry has the gathered votes sent at once, and those of the next hurryTime.
+func (r *recentVotes) hurry() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.hurried = time.Now()
+	close(r.hurries)
+	r.hurries = wait.NewSignal()
+}
+
+// gather waits for further votes, unless there is a reason to hurry.
+func (r *recentVotes) gather(ctx context.Context) {
+	r.mu.Lock()
+	hurried, hurries := r.hurried, r.hurries
+	r.mu.Unlock()
+
+	if time.Since(hurried) >= hurryTime {
+		hurries.Wait(ctx, gatherTime)
+	}
 }
 
 // publish adds ballots in the order of their indexes, and drops the oldest.
@@ -97,8 +128,8 @@ func (r *recentVotes) after(from uint64, isNew bool, wanted func(*cluster.Vote) 
 }
 
 // stream sends the recent votes on a session, and then every vote on it and on entries that belong
-// to no session. For session 0 it sends all votes. It ends when ctx ends, the node stops, or send
-// fails.
+// to no session. For session 0 it sends all votes, and gathers them. It ends when ctx ends, the node
+// stops, or send fails.
 func (r *recentVotes) stream(
 	ctx context.Context, stopped <-chan struct{}, session uint64, send func([]cluster.Vote) error,
 ) error {
@@ -123,6 +154,9 @@ func (r *recentVotes) stream(
 		}
 		select {
 		case <-changed:
+			if session == 0 {
+				r.gather(ctx)
+			}
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-stopped:

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dems/cluster"
 )
@@ -150,4 +151,40 @@ func TestStreamsEnd(t *testing.T) {
 	if err := r.stream(t.Context(), nil, 1, nil); !errors.Is(err, cluster.ErrBusy) {
 		t.Fatal(err)
 	}
+}
+
+func TestVotesForManagersAreGathered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRecentVotes()
+		messages := make(chan int, 10)
+		go r.stream(t.Context(), nil, 0, func(votes []cluster.Vote) error {
+			messages <- len(votes)
+			return nil
+		})
+		synctest.Wait()
+
+		expect := func(votes int, after time.Duration) {
+			t.Helper()
+			start := time.Now()
+			if got := <-messages; got != votes || time.Since(start) != after {
+				t.Fatalf("%d votes after %v, want %d after %v", got, time.Since(start), votes, after)
+			}
+		}
+
+		r.publish(ballots(1, 1, 1, 1))
+		synctest.Wait()
+		r.publish(ballots(1, 2, 2, 1))
+		expect(2, gatherTime)
+
+		r.publish(ballots(1, 3, 3, 1))
+		synctest.Wait()
+		r.hurry()
+		expect(1, 0)
+		r.publish(ballots(1, 4, 4, 1))
+		expect(1, 0)
+
+		time.Sleep(hurryTime)
+		r.publish(ballots(1, 5, 5, 1))
+		expect(1, gatherTime)
+	})
 }
