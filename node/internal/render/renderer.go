@@ -18,7 +18,9 @@ import (
 )
 
 const (
-	// roundPause lets the records of many entries share one write.
+	// gatherTime lets the records of many entries share one write, after their clients have the answers.
+	gatherTime = 50 * time.Millisecond
+	// roundPause is the least time between two rounds while a log lacks something.
 	roundPause = 10 * time.Millisecond
 	// retryPause is the time after which a log that lacks something is tried again.
 	retryPause = 250 * time.Millisecond
@@ -91,8 +93,8 @@ func (r *Renderer) Run(ctx context.Context) {
 		case ctx.Err() != nil:
 			isComplete = wasComplete
 		case isComplete:
-			wait.For(ctx, roundPause)
 			r.config.History.Changed().Wait(ctx, time.Hour)
+			wait.For(ctx, gatherTime)
 		default:
 			wait.For(ctx, roundPause)
 			r.config.History.Changed().Wait(ctx, retryPause/5)
