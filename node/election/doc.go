@@ -9,7 +9,7 @@
 //   - logger.go: the texts of its log
 //   - transport.go: a pipeline that blocks forever, and lost votes
 //   - inbox.go: entries and snapshots that a follower has already, and how far it commits
-//   - replication.go: a deposed leader that still sends, and a leader that sleeps
+//   - replication.go: a deposed leader that still sends, a leader that sleeps, and one that repeats itself
 //   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
 //   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
 //   - watchdog.go: failed writes, and a leader whose disk hangs

@@ -10,10 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// followerProbeInterval is how often the leader tries to reach a follower that does not answer.
-const followerProbeInterval = 50 * time.Millisecond
+const (
+	// followerProbeInterval is how often the leader tries to reach a follower that does not answer.
+	followerProbeInterval = 50 * time.Millisecond
+	// repeatInterval is how often a follower that answers its heartbeats is told the same commit again.
+	repeatInterval = time.Second
+)
 
-// replication is the transport as a leader uses it. It makes two changes.
+// replication is the transport as a leader uses it. It makes three changes.
 //
 // Nothing is sent for a term that is over. Raft's goroutine for a follower can outlive the term,
 // and would send the entries and snapshots of the next leader under the old term.
@@ -21,11 +25,16 @@ const followerProbeInterval = 50 * time.Millisecond
 // A message that fails returns only when the follower answers again. Raft doubles its pause after
 // each failure, up to 10 s, and nothing wakes it. A follower that is back would get heartbeats and
 // look healthy, but could not take part in a commit.
+//
+// A pipeline seldom repeats itself. Raft sends the commit index after every CommitTimeout, also if
+// nothing has changed. That would be half of the messages of an idle cluster.
 type replication struct {
 	*raftTransport
-	logger     hclog.Logger
-	compaction *compaction
-	raft       atomic.Pointer[raft.Raft] // nil until Raft has started
+	logger        hclog.Logger
+	compaction    *compaction
+	commitTimeout time.Duration
+	raft          atomic.Pointer[raft.Raft] // nil until Raft has started
+	failures      atomic.Uint64             // of messages outside pipelines, such as heartbeats
 }
 
 // isCurrent reports whether this node is still in a term. If so, a request that was made in the
@@ -54,6 +63,10 @@ func (r *replication) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 
 	r.compaction.noteEntries(id, request)
 	err := r.raftTransport.AppendEntries(id, target, request, response)
+	if err != nil {
+		r.failures.Add(1)
+	}
+
 	isHeartbeat := request.PrevLogEntry == 0 && len(request.Entries) == 0
 	if err != nil && !isHeartbeat {
 		r.awaitFollower(id, target, &raft.AppendEntriesRequest{
@@ -102,17 +115,30 @@ func (r *replication) AppendEntriesPipeline(id raft.ServerID, target raft.Server
 	if err != nil {
 		return nil, err
 	}
-	return termPipeline{inner, r, id}, nil
+	return &termPipeline{AppendPipeline: inner, of: r, to: id}, nil
 }
 
-// termPipeline is a pipeline that sends nothing for a term that is over.
+// termPipeline is a pipeline that sends nothing for a term that is over, and few repetitions. One
+// goroutine sends.
 type termPipeline struct {
 	raft.AppendPipeline
 	of *replication
 	to raft.ServerID
+
+	told    progress  // by the last request
+	toldAt  time.Time // when that was sent
+	askedAt time.Time // when Raft last gave a request, sent or not
 }
 
-func (p termPipeline) AppendEntries(
+// progress is what a request says about the leader's log.
+type progress struct {
+	last, committed uint64
+	failures        uint64 // after one, the follower may have restarted and forgotten the commit
+}
+
+// AppendEntries implements raft.AppendPipeline. It returns no future for a repetition that it drops.
+// Raft takes futures only from Consumer, so the request does not count as contact with the follower.
+func (p *termPipeline) AppendEntries(
 	request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) (raft.AppendFuture, error) {
 	if !p.of.isCurrent(request.Term) {
@@ -120,5 +146,19 @@ func (p termPipeline) AppendEntries(
 	}
 
 	p.of.compaction.noteEntries(p.to, request)
+	tells := progress{
+		last: request.PrevLogEntry + uint64(len(request.Entries)), committed: request.LeaderCommitIndex,
+		failures: p.of.failures.Load(),
+	}
+
+	// Only those of Raft's timer are dropped. Before a handover, Raft repeats without a pause until the
+	// follower has answered, and would spin.
+	byTimer := time.Since(p.askedAt) >= p.of.commitTimeout
+	p.askedAt = time.Now()
+	if byTimer && len(request.Entries) == 0 && tells == p.told && time.Since(p.toldAt) < repeatInterval {
+		return nil, nil
+	}
+
+	p.told, p.toldAt = tells, time.Now()
 	return p.AppendPipeline.AppendEntries(request, response)
 }

@@ -29,8 +29,8 @@ type Settings struct {
 	// LeaderLease is how long a leader goes on without hearing from a majority. At most
 	// HeartbeatTimeout. Default 400 ms.
 	LeaderLease time.Duration
-	// CommitTimeout, times 1 to 2, is how often an idle leader repeats what is committed. It only
-	// costs messages: followers learn of a new entry at once. Default 50 ms.
+	// CommitTimeout, times 1 to 2, is how soon an idle leader sends a commit that was not announced or
+	// that a follower has missed. Default 50 ms.
 	CommitTimeout time.Duration
 	// StallTimeout is how long one write to the Raft log may take. After it the disk counts as
 	// hanging, and the node stops behaving as a leader. Default 1 s. Danger: shorter than the
