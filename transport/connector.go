@@ -28,6 +28,19 @@ type connection struct {
 	err      error          // why there is none
 	// shown is the certificate with which this server dialled.
 	shown *identification
+	idle  chan *quic.Stream // kept for further calls
+}
+
+// maxIdleStreams is how many streams a connection keeps between calls.
+const maxIdleStreams = 4
+
+// keep keeps a stream whose call has succeeded, or ends it if enough are kept.
+func (c *connection) keep(stream *quic.Stream) {
+	select {
+	case c.idle <- stream:
+	default:
+		resetStream(stream)
+	}
 }
 
 // dead reports whether a connection is of no use any more.
@@ -68,7 +81,7 @@ func (c *connector) get(ctx context.Context) (*connection, error) {
 	}
 	c.mu.Lock()
 	if c.current == nil || c.current.dead() {
-		next := &connection{done: make(chan struct{})}
+		next := &connection{done: make(chan struct{}), idle: make(chan *quic.Stream, maxIdleStreams)}
 		if !c.endpoint.start(func() { c.dial(next) }) {
 			c.mu.Unlock()
 			return nil, errClosed
@@ -83,6 +96,27 @@ func (c *connector) get(ctx context.Context) (*connection, error) {
 	case <-ctx.Done():
 		return nil, fmt.Errorf("not yet connected: %w", ctx.Err())
 	}
+}
+
+// takeStream returns a stream for a call: one that was kept, or else a new one.
+func (c *connector) takeStream(ctx context.Context) (*quic.Stream, *connection, error) {
+	connection, err := c.get(ctx)
+	if err == nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+
+	select {
+	case stream := <-connection.idle:
+		if stream.Context().Err() == nil {
+			return stream, connection, nil
+		}
+		resetStream(stream)
+	default:
+	}
+	return c.openStream(ctx)
 }
 
 // openStream opens a stream, on a new connection if the one at hand turns out to be dead.

@@ -17,8 +17,12 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Each call is a QUIC stream of its own. The client sends one frame, the request, and the node
+// Each call has a QUIC stream to itself. The client sends one frame, the request, and the node
 // answers with frames until it ends the stream. To cancel a call, the client resets the stream.
+//
+// Opening and ending a stream takes more packets than a small call. So with a node that knows level
+// 2, the client does not end its side for a procedure with one reply. After a success the node then
+// waits for the next request on the same stream.
 //
 //	request  length, call, the procedure's request
 //	reply    length, kind (1 byte), the procedure's reply or the node's error
@@ -40,6 +44,7 @@ type procedure[Q, A any] struct {
 	request func(*cluster.Codec, *Q)
 	reply   func(*cluster.Codec, *A)
 	bearing bool // calls carry the token of their context
+	isUnary bool // a success has exactly one reply
 }
 
 // withToken declares that calls carry the token of their context. Others do not, because a hostile
@@ -52,6 +57,9 @@ func (p *procedure[Q, A]) withToken() *procedure[Q, A] {
 // procedures are all declared procedures, which nodes serve.
 var procedures = make(map[string]func(
 	ctx context.Context, handler cluster.Replica, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
+
+// unaries are the names of the procedures with one reply.
+var unaries = make(map[string]bool)
 
 // streaming declares a procedure with any number of replies.
 func streaming[Q, A any](
@@ -88,7 +96,10 @@ func unary[Q, A any](
 		}
 		return send(reply)
 	}
-	return streaming(name, request, reply, handle)
+
+	p := streaming(name, request, reply, handle)
+	p.isUnary, unaries[name] = true, true
+	return p
 }
 
 // command declares a procedure that either succeeds or fails.
@@ -147,17 +158,36 @@ func (e *Endpoint) serve(connection *quic.Conn, who caller) {
 	}
 }
 
+// answer answers the calls on a stream, or hands the stream to Raft.
 func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream) {
-	frame, err := readFrame(stream, maxRequestBytes)
-	request, called := cluster.NewReader(frame), call{}
-	request.Extended = who.extended
-	callFields(request, &called)
+	called, request, err := readRequest(stream, who)
 	if called.procedure == raftProcedure {
 		e.acceptRaft(who, &called, connection, stream, request)
 		return
 	}
+
 	defer stream.Close()
 	defer stream.CancelRead(streamClosed)
+	for e.answerCall(who, stream, called, request, err) && unaries[called.procedure] {
+		called, request, err = readRequest(stream, who)
+		if err == io.EOF {
+			return
+		}
+	}
+}
+
+// readRequest reads the next request of a stream. The codec is at the procedure's own fields.
+func readRequest(stream io.Reader, who caller) (called call, request *cluster.Codec, err error) {
+	frame, err := readFrame(stream, maxRequestBytes)
+	request = cluster.NewReader(frame)
+	request.Extended = who.extended
+	callFields(request, &called)
+	return called, request, err
+}
+
+// answerCall answers one request, or the error with which it was read. It reports whether the call
+// has succeeded.
+func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, request *cluster.Codec, err error) bool {
 	send := func(reply *cluster.Codec) error {
 		frame, err := finishFrame(reply, maxReplyBytes)
 		if err != nil {
@@ -187,6 +217,7 @@ func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream
 		failureFields(reply, failure)
 		send(reply)
 	}
+	return err == nil
 }
 
 // perform has the handler do what a request asks for.
@@ -267,21 +298,40 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	if err != nil {
 		return badRequest("%w", err)
 	}
-	stream, connection, err := r.connector.openStream(ctx)
+
+	stream, connection, err := r.connector.takeStream(ctx)
 	if err != nil {
 		return cluster.NewReplicaError(cluster.NotApplied, err)
 	}
-	cancel := func() {
+
+	stop := context.AfterFunc(ctx, func() { resetStream(stream) })
+	keeps := p.isUnary && connection.extended
+	err = p.exchange(ctx, r, connection, stream, frame, keeps, receive)
+
+	switch isIntact := stop(); {
+	case !keeps:
 		stream.CancelRead(streamClosed)
-		stream.CancelWrite(streamClosed)
+	case err == nil && isIntact:
+		connection.keep(stream)
+	default:
+		resetStream(stream)
 	}
-	defer stream.CancelRead(streamClosed)
-	defer context.AfterFunc(ctx, cancel)()
-	if _, err := stream.Write(frame); err != nil {
+	return err
+}
+
+// exchange sends a request and reads the replies: only one if the stream is to be kept.
+func (p *procedure[Q, A]) exchange(
+	ctx context.Context, r *Replica, connection *connection, stream *quic.Stream, request []byte, keeps bool,
+	receive func(A) error,
+) error {
+	if _, err := stream.Write(request); err != nil {
 		stream.CancelWrite(streamClosed)
 		return callError(ctx, cluster.NotApplied, err)
 	}
-	stream.Close()
+	if !keeps {
+		stream.Close()
+	}
+
 	replyFields := func(c *cluster.Codec, reply *A) {
 		c.Extended = connection.extended
 		p.reply(c, reply)
@@ -294,6 +344,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 		if err != nil {
 			return callError(ctx, cluster.UnknownOutcome, err)
 		}
+
 		var reply A
 		if err := readReply(frame, connection.node, &reply, replyFields); err != nil {
 			if connection.shown != r.endpoint.config.Credentials.current.Load() {
@@ -301,10 +352,16 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 			}
 			return err
 		}
-		if err := receive(reply); err != nil {
+		if err := receive(reply); err != nil || keeps {
 			return err
 		}
 	}
+}
+
+// resetStream ends both directions of a stream at once.
+func resetStream(stream *quic.Stream) {
+	stream.CancelRead(streamClosed)
+	stream.CancelWrite(streamClosed)
 }
 
 // callError says what is known after a call that the node did not answer.
