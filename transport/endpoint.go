@@ -50,16 +50,17 @@ type Endpoint struct {
 // Listen opens an endpoint. A front end's endpoint accepts nothing: it only dials.
 func Listen(config Config) (*Endpoint, error) {
 	config = config.withDefaults()
+	socket := direct(config.PacketConn)
 	e := &Endpoint{
 		config:      config,
-		transport:   &quic.Transport{Conn: config.PacketConn, StatelessResetKey: config.Credentials.resetKey()},
+		transport:   &quic.Transport{Conn: socket, StatelessResetKey: config.Credentials.resetKey()},
 		failed:      make(chan struct{}),
 		connections: make(map[*quic.Conn]caller),
 		outdated:    make(map[string]time.Time),
 	}
 	e.membership.Store(&membership{})
 	if config.Faulty {
-		e.network = faulty.New(config.PacketConn)
+		e.network = faulty.New(socket)
 		e.transport.Conn = e.network.Conn()
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())

@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"dems/cluster"
@@ -26,15 +27,35 @@ type conn struct {
 // udpConn is a conn that can do what makes quic-go fast: read many datagrams with one system call,
 // and send many with one, which the kernel divides.
 type udpConn struct {
-	*net.UDPConn
+	udpSocket
 	faulty *conn
+}
+
+// udpSocket is a *net.UDPConn, or something that stands in for one.
+type udpSocket interface {
+	net.Conn
+	net.PacketConn
+	syscall.Conn
+	SetReadBuffer(bytes int) error
+	SetWriteBuffer(bytes int) error
+	ReadMsgUDP(data, control []byte) (size, controlSize, flags int, from *net.UDPAddr, err error)
+	WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error)
+}
+
+// batchReader is a socket with its own way to read many datagrams.
+type batchReader interface {
+	ReadBatch(messages []ipv4.Message, flags int) (int, error)
 }
 
 // Conn returns the socket as it is on this network.
 func (n *Network) Conn() net.PacketConn {
 	c := &conn{PacketConn: n.socket, network: n}
-	if udp, ok := n.socket.(*net.UDPConn); ok {
-		c.readBatch = ipv4.NewPacketConn(udp).ReadBatch
+	if udp, ok := n.socket.(udpSocket); ok {
+		reader, ok := udp.(batchReader)
+		if !ok {
+			reader = ipv4.NewPacketConn(udp)
+		}
+		c.readBatch = reader.ReadBatch
 		return udpConn{udp, c}
 	}
 	c.readBatch = func(messages []ipv4.Message, _ int) (int, error) {
@@ -62,11 +83,11 @@ func (c *conn) WriteTo(data []byte, to net.Addr) (int, error) {
 func (c udpConn) WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error) {
 	lost, delay := c.faulty.network.fate(cluster.Outgoing, to)
 	if !lost && delay == 0 {
-		return c.UDPConn.WriteMsgUDP(data, control, to)
+		return c.udpSocket.WriteMsgUDP(data, control, to)
 	}
 	if !lost {
 		late, lateControl := slices.Clone(data), slices.Clone(control)
-		c.faulty.network.late.Add(delay, len(data), func() { c.UDPConn.WriteMsgUDP(late, lateControl, to) })
+		c.faulty.network.late.Add(delay, len(data), func() { c.udpSocket.WriteMsgUDP(late, lateControl, to) })
 	}
 	return len(data), len(control), nil
 }
