@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -117,7 +118,8 @@ func (d *dev) run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}}, frontEnds, l)
+	threads := threadsEach(len(l.own)+len(frontEnds), runtime.GOMAXPROCS(0))
+	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}, threads}, frontEnds, l)
 }
 
 // listNodes writes the file dev.nodes, from which drills learn which nodes dev restarts. It names the

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -46,6 +47,14 @@ type process struct {
 type supervisor struct {
 	executable string
 	inherited  []*os.File // open in every process
+	threads    int        // GOMAXPROCS of every process, unless the environment has one; 0: Go's default
+}
+
+// threadsEach returns how many threads each of some servers runs at once if they share the processors.
+// Idle threads look for work, and so take the processors from the other servers. At most half of
+// the servers are busy at the same moment.
+func threadsEach(servers, processors int) int {
+	return min(max(2*processors/servers, 1), processors)
 }
 
 // failure is the end of a process that exited by itself with an error, or could not be started. A
@@ -160,6 +169,9 @@ func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd,
 	command.ExtraFiles = s.inherited
 
 	command.Env = append(os.Environ(), lifelineVariable+"=stdin")
+	if s.threads > 0 && os.Getenv("GOMAXPROCS") == "" {
+		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(s.threads))
+	}
 	lifeline, err = command.StdinPipe()
 	return command, lifeline, err
 }

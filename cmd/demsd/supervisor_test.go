@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -108,6 +109,30 @@ func TestClosedTerminalEndsDevInOrder(t *testing.T) {
 	for _, server := range []string{"n1", "fe1"} {
 		if _, err := os.Stat(filepath.Join(folder, server, "pid")); err == nil {
 			t.Errorf("%s has left its pid file", server)
+		}
+	}
+}
+
+func TestServersShareTheProcessors(t *testing.T) {
+	for _, c := range []struct{ servers, processors, want int }{
+		{4, 1, 1}, {4, 2, 1}, {4, 8, 4}, {18, 8, 1}, {2, 8, 8}, {1, 8, 8},
+	} {
+		if got := threadsEach(c.servers, c.processors); got != c.want {
+			t.Errorf("%d servers on %d processors get %d threads, want %d", c.servers, c.processors, got, c.want)
+		}
+	}
+
+	for own, want := range map[string]string{"": "GOMAXPROCS=3", "7": "GOMAXPROCS=7"} {
+		t.Setenv("GOMAXPROCS", own)
+		s := &supervisor{executable: "demsd", threads: 3}
+		command, lifeline, err := s.command(t.Context(), process{args: func() []string { return nil }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		lifeline.Close()
+
+		if !slices.Contains(command.Environ(), want) {
+			t.Errorf("with GOMAXPROCS=%s, a server lacks %s", own, want)
 		}
 	}
 }
