@@ -18,14 +18,25 @@ const window = 2 * cluster.SegmentBytes
 // ErrDamaged means that bytes are not the segment that they are meant to be.
 var ErrDamaged = errors.New("it is damaged")
 
+// Packer compresses one segment after the other with the same tables, which are several times as
+// large as a segment. The zero value is ready to use.
+type Packer struct{ encoder *zstd.Encoder }
+
 // Pack compresses the facts of a segment.
-func Pack(facts []byte) []byte {
-	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(window))
-	if err != nil {
-		panic(err) // the options are constant
+func (p *Packer) Pack(facts []byte) []byte {
+	if p.encoder == nil {
+		encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(window),
+			zstd.WithEncoderLevel(zstd.SpeedFastest)) // the next level saves only 3 %
+		if err != nil {
+			panic(err) // the options are constant
+		}
+		p.encoder = encoder
 	}
-	return encoder.EncodeAll(facts, make([]byte, 0, len(facts)/2))
+	return p.encoder.EncodeAll(facts, make([]byte, 0, len(facts)/2))
 }
+
+// Pack compresses the facts of a single segment.
+func Pack(facts []byte) []byte { return new(Packer).Pack(facts) }
 
 // Unpack returns the facts of a segment, or ErrDamaged unless they have its size and digest. Whatever
 // packed holds, it expands no further than that size.

@@ -54,6 +54,8 @@ type Store struct {
 	dropped wait.Signal   // for sweep
 	changed wait.Signal   // for the reader of Changed
 
+	packer segment.Packer // used while writing is full
+
 	source   atomic.Pointer[cluster.NodeID] // the peer that has supplied a segment last
 	repaired atomic.Uint64                  // segments that were fetched and stored
 	size     atomic.Int64                   // of all files, when they were looked at last
@@ -286,7 +288,7 @@ func (s *Store) write(sealed *cluster.SealedSegment) error {
 	if _, _, err := ReadFile(dir, sealed.Segment); err == nil {
 		return durable.SyncFolder(filepath.Dir(Path(dir, sealed.Segment)))
 	}
-	return WriteFile(dir, sealed.Segment, segment.Pack(sealed.Facts))
+	return WriteFile(dir, sealed.Segment, s.packer.Pack(sealed.Facts))
 }
 
 // unwrittenLocked returns the facts of a segment that waits for the disk, or nil.
