@@ -52,6 +52,9 @@ type snapshotReader struct {
 
 	lastCustomer uint64        // UserID.Order of the last customer
 	named        dems.EventKey // the last event that a record of this kind has named, from level 2 on
+
+	resultReader cluster.Codec // for checkResult
+	result       dems.Result
 }
 
 func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {

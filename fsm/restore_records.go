@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 
 	"dems"
 	"dems/cluster"
@@ -135,7 +136,7 @@ func (in *snapshotReader) takeKeyOf(owner uint64, c *cluster.Codec) error {
 	if c.Err() != nil {
 		return nil
 	}
-	if _, err := cluster.DecodeResult(result); err != nil {
+	if err := in.checkResult(result); err != nil {
 		return bad("an idempotency key: %v", err)
 	}
 	_, found := m.keys.find(owner, name)
@@ -145,6 +146,17 @@ func (in *snapshotReader) takeKeyOf(owner uint64, c *cluster.Codec) error {
 	record := data[:len(data)-len(c.Data())]
 	m.keys.prepare(m.sessions.open)
 	m.keys.push(owner, record)
+	return nil
+}
+
+// checkResult returns the error of cluster.DecodeResult, without its garbage.
+func (in *snapshotReader) checkResult(encoded []byte) error {
+	in.resultReader, in.result = *cluster.NewReader(encoded), dems.Result{}
+	cluster.ResultFields(&in.resultReader, &in.result)
+
+	if err := in.resultReader.Finish(); err != nil {
+		return fmt.Errorf("result: %w", err)
+	}
 	return nil
 }
 
