@@ -116,7 +116,9 @@ func (r *batchRun) run() {
 		count := r.batch.tally(view)
 		switch {
 		case count.Won:
-			p.metrics.decided.Observe(time.Since(started).Seconds())
+			took := time.Since(started)
+			p.metrics.decided.Observe(took.Seconds())
+			r.session.linger.answering(len(r.batch.requests), p.queue.length(), took)
 			r.answerWhole(view, &count)
 			return
 		case r.isSplit(&count):

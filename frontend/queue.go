@@ -81,6 +81,7 @@ type queue struct {
 
 	mu       sync.Mutex
 	requests []*request
+	wanted   int // with fewer requests, filled is not set
 }
 
 // add appends a request. It reports false if too many wait.
@@ -91,7 +92,9 @@ func (q *queue) add(r *request) bool {
 		return false
 	}
 	q.requests = append(q.requests, r)
-	q.filled.Set()
+	if len(q.requests) >= q.wanted {
+		q.filled.Set()
+	}
 	return true
 }
 
@@ -163,16 +166,33 @@ func (q *queue) takeTurnsLocked() {
 	q.requests = slices.Concat(turns...)
 }
 
+func (q *queue) length() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.requests)
+}
+
 // wait waits for a request. It reports false if ctx ends first.
 func (q *queue) wait(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		q.mu.Lock()
-		empty := len(q.requests) == 0
-		q.mu.Unlock()
-		if !empty {
-			return true
+		if q.waitFor(ctx, 1, time.Minute) > 0 {
+			return ctx.Err() == nil
 		}
-		q.filled.Wait(ctx, time.Minute)
 	}
 	return false
+}
+
+// waitFor waits until some requests wait, for at most a duration, or until ctx ends. It returns how
+// many wait.
+func (q *queue) waitFor(ctx context.Context, wanted int, atMost time.Duration) int {
+	q.mu.Lock()
+	q.wanted = wanted
+	q.mu.Unlock()
+
+	for end := time.Now().Add(atMost); ; {
+		waiting, left := q.length(), time.Until(end)
+		if waiting >= wanted || left <= 0 || !q.filled.Wait(ctx, left) {
+			return waiting
+		}
+	}
 }

@@ -14,8 +14,8 @@ import (
 // number once, however often it is proposed. It takes the requests that wait, proposes them in
 // batches, and receives the nodes' votes.
 //
-// While a batch is in progress, the next one fills. So batches grow with the load, and no request
-// waits for others to fill a batch.
+// While a batch is in progress, the next one fills. So batches grow with the load. A request waits
+// for others only right after a batch; see linger.
 type session struct {
 	proposer *proposer
 	id       uint64
@@ -23,6 +23,7 @@ type session struct {
 
 	// These belong to run.
 	isLost     bool
+	linger     linger
 	lastSingle time.Time // when a batch last had a request that was not a stream's
 
 	mu           sync.Mutex
@@ -83,6 +84,7 @@ func (s *session) lost() {
 func (s *session) collect(ctx context.Context) []*request {
 	p := s.proposer
 	for p.queue.wait(ctx) {
+		s.linger.wait(ctx, &p.queue)
 		if view := p.members.view(); !view.hasLeader() {
 			p.members.refresh()
 			view.awaitChange(ctx)
