@@ -2,6 +2,7 @@ package election
 
 import (
 	"context"
+	"runtime"
 	"sync"
 
 	"dems/cluster"
@@ -13,7 +14,7 @@ import (
 // or, if none come, after CommitTimeout. Until then they do not apply the entry, and no majority
 // votes on it.
 //
-// When a proposal has been applied here and no other is in flight, the announcer sends every
+// When a proposal has been committed and no other is in flight, the announcer sends every
 // follower the AppendEntries without entries that Raft would send after CommitTimeout: the previous
 // entry is the committed one, and so is the leader's commit index. This stays true forever, so
 // late or repeated messages do no harm. A follower that does not have the entry yet refuses and
@@ -23,10 +24,11 @@ type announcer struct {
 	raft    *raft.Raft
 	network *raft.NetworkTransport
 
-	mu          sync.Mutex
-	mailboxes   map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
-	inFlight    int
-	unannounced notice
+	mu        sync.Mutex
+	mailboxes map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
+	inFlight  int
+	newest    notice // of all commits
+	announced uint64 // the index of the last notice that was posted
 }
 
 // notice says that the entry of that index and term is committed; index 0 says nothing.
@@ -63,10 +65,46 @@ func (a *announcer) end(committed notice) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.inFlight--
-	if committed.index > a.unannounced.index {
-		a.unannounced = committed
+	if committed.index > a.newest.index {
+		a.newest = committed
 	}
-	if a.inFlight > 0 || a.unannounced.index == 0 {
+	if a.inFlight == 0 {
+		a.postLocked()
+	}
+}
+
+// applying notes that entries are about to be applied here. It reports whether it announces them, as it
+// does if they can be all proposals in flight.
+func (a *announcer) applying(entries []*raft.Log) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	if a.inFlight == 0 || a.inFlight > len(entries) {
+		return false
+	}
+
+	last := entries[len(entries)-1]
+	a.newest = notice{last.Index, last.Term}
+	a.postLocked()
+	return true
+}
+
+// announcingMachine has followers apply entries while the leader does.
+type announcingMachine struct {
+	raft.BatchingFSM
+	announcer *announcer
+}
+
+func (m announcingMachine) ApplyBatch(entries []*raft.Log) []any {
+	if m.announcer.applying(entries) {
+		runtime.Gosched() // with a single thread, the notices would wait for the entries
+	}
+	return m.BatchingFSM.ApplyBatch(entries)
+}
+
+// postLocked has the newest commit announced, unless it was.
+func (a *announcer) postLocked() {
+	if a.newest.index <= a.announced {
 		return
 	}
 	for _, mailbox := range a.mailboxes {
@@ -74,9 +112,9 @@ func (a *announcer) end(committed notice) {
 		case <-mailbox: // an older one
 		default:
 		}
-		mailbox <- a.unannounced
+		mailbox <- a.newest
 	}
-	a.unannounced = notice{}
+	a.announced = a.newest.index
 }
 
 // announceTo sends notices to one peer until ctx ends.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"dems/cluster"
+
+	"github.com/hashicorp/raft"
 )
 
 func TestOnlyLastProposalIsAnnounced(t *testing.T) {
@@ -36,5 +38,30 @@ func TestOnlyLastProposalIsAnnounced(t *testing.T) {
 	a.end(notice{})
 	if n2, n3 := sent("n2"), sent("n3"); n2 != 7 || n3 != 7 || sent("n2") != 0 {
 		t.Fatalf("announced %d and %d, want 7", n2, n3)
+	}
+}
+
+func TestCommitIsAnnouncedBeforeItIsApplied(t *testing.T) {
+	a := newAnnouncer(&Config{}, nil, nil)
+	mailbox := a.mailbox("n2")
+	entries := []*raft.Log{{Index: 5, Term: 2}, {Index: 6, Term: 2}}
+
+	if a.applying(entries) || len(mailbox) > 0 {
+		t.Fatal("a node without proposals announces")
+	}
+
+	a.begin()
+	a.begin()
+	if a.applying(entries[:1]) || len(mailbox) > 0 {
+		t.Fatal("announced while another proposal is in flight")
+	}
+	if !a.applying(entries) || len(mailbox) == 0 || <-mailbox != (notice{6, 2}) {
+		t.Fatal("the last entry was not announced")
+	}
+
+	a.end(notice{5, 2})
+	a.end(notice{6, 2})
+	if len(mailbox) > 0 {
+		t.Errorf("%v was announced again", <-mailbox)
 	}
 }
