@@ -51,7 +51,7 @@ const (
 	// FormerMembers makes a front end that has missed a change count majorities by the former voters.
 	FormerMembers Bug = "former-members"
 	// Overtaken makes nodes give a freed seat to the last customer on the waiting list.
-	Overtaken Bug = "overtaken"
+	Overtaken Bug = "last-served-first"
 	// EarlyExpiry makes nodes end holds two seconds before they expire.
 	EarlyExpiry Bug = "early-expiry"
 )
