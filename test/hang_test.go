@@ -3,9 +3,12 @@
 package test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -78,7 +81,24 @@ func (c *members) suspend(name string) (resume func()) {
 		}
 	}
 	c.t.Cleanup(resume)
+
+	awaitStop(c.t, pid)
 	return resume
+}
+
+// awaitStop waits until all threads of a process have stopped. They run on for a moment after the signal.
+func awaitStop(t *testing.T, pid int) {
+	t.Helper()
+	eventually(t, 20*time.Second, "the process stops", func() error {
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		for _, thread := range threads {
+			status, _ := os.ReadFile(thread) // empty if the thread has ended
+			if len(status) > 0 && !bytes.Contains(status, []byte("State:\tT")) {
+				return fmt.Errorf("%s says that it runs", thread)
+			}
+		}
+		return err
+	})
 }
 
 // TestMajorityGone suspends two of three nodes: every request is answered in bounded time, with

@@ -39,8 +39,13 @@ func TestReleasedInterface(t *testing.T) {
 		report := runTool(t, source, apidiff, "-m", "-incompatible", exported, "dems")
 		offered := interfaceOf(t, source, programs)
 		for _, promise := range slices.Sorted(maps.Keys(promised)) {
-			if !offered[promise] {
+			if _, isDemand := demandOf(promise); !offered[promise] && !isDemand {
 				report += "\n- " + promise
+			}
+		}
+		for _, offer := range slices.Sorted(maps.Keys(offered)) {
+			if object, isDemand := demandOf(offer); isDemand && promised[object] && !promised[offer] {
+				report += "\n+ " + offer
 			}
 		}
 		return report
@@ -71,6 +76,13 @@ func TestReleasedInterface(t *testing.T) {
 	})
 }
 
+// demandOf reports whether a line says that a field of a request is required, and of which object.
+// Programs break when such a line is added, not when it is removed.
+func demandOf(line string) (object string, isDemand bool) {
+	object, _, isRequired := strings.Cut(line, " required ")
+	return object, isRequired && strings.Contains(object, " requestBody content ")
+}
+
 // breakingChanges are edits of the released source, one for each kind of promise.
 var breakingChanges = []struct{ file, from, to, reported string }{
 	{"test/race/off.go", "Slowdown", "slowdown", "Slowdown: removed"},
@@ -81,6 +93,7 @@ var breakingChanges = []struct{ file, from, to, reported string }{
 	{"client/userlog.go", `json:"response`, `json:"answer`, "user log of addEvent: response"},
 	{"frontend/rest/routes.go", `"/v1/votes"`, `"/v1/voices"`, `route="/v1/votes"`},
 	{"frontend/rest/openapi.json", `"strikes"`, `"misses"`, "properties nodes items properties strikes"},
+	{"frontend/rest/openapi.json", `"required": ["capacity"]`, `"required": ["capacity", "hall"]`, "required hall"},
 	{"frontend/rest/metrics.go", "_problems_total", "_errors_total", "metric dems_frontend_problems_total"},
 }
 

@@ -257,6 +257,8 @@ func (c *processCluster) suspend(name string) (resume func()) {
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		c.t.Fatal(err)
 	}
+
+	awaitStop(c.t, p.Pid)
 	return func() { _ = p.Signal(syscall.SIGCONT) } // it may have ended
 }
 
