@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +19,9 @@ const (
 	readingLife = 2 * time.Second
 	// clocksAgree is how far apart the bounds of a time may be for the other clocks not to matter.
 	clocksAgree = 50 * time.Millisecond
+	// maxDoubt is how far apart they may be for the readings to last. Wider ones come from a node that
+	// was slow or away, so they last only that long themselves: it may be back.
+	maxDoubt = 250 * time.Millisecond
 	// stragglerTimeout is how long the other voters are waited for if a majority has answered and
 	// disagrees.
 	stragglerTimeout = 100 * time.Millisecond
@@ -93,11 +97,16 @@ func (c *voterClocks) present(voters []cluster.NodeID) (cluster.Time, bool) {
 	defer c.mu.Unlock()
 
 	// With other voters, the readings may make a majority only together with a wrong clock.
-	if time.Since(c.asked) > readingLife || !slices.Equal(c.voters, voters) {
+	age := time.Since(c.asked)
+	if age > readingLife || !slices.Equal(c.voters, voters) {
 		return cluster.Time{}, false
 	}
-	return c.combine(c.readings, voters)
+
+	now, ok := c.combine(c.readings, voters)
+	return now, ok && (age <= maxDoubt || width(now) <= maxDoubt)
 }
+
+func width(t cluster.Time) time.Duration { return t.AtMost.Sub(t.AtLeast) }
 
 // combine returns the time by this node's clock and some readings.
 func (c *voterClocks) combine(readings map[cluster.NodeID]clockReading, voters []cluster.NodeID) (cluster.Time, bool) {
@@ -137,7 +146,12 @@ func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, rece
 		return
 	}
 
+	began := time.Now()
 	readings := c.gather(ctx, voters)
+	if time.Since(began) > maxDoubt { // answers that took long say little, and the next may be quick
+		maps.Copy(readings, c.gather(ctx, voters))
+	}
+
 	if _, ok := c.combine(readings, voters); ok {
 		c.mu.Lock()
 		c.readings, c.voters, c.asked = readings, voters, time.Now()
@@ -168,7 +182,7 @@ func (c *voterClocks) gather(ctx context.Context, voters []cluster.NodeID) map[c
 
 		readings[id] = *reading
 		now, ok := c.combine(readings, voters)
-		if ok && now.AtMost.Sub(now.AtLeast) <= clocksAgree {
+		if ok && width(now) <= clocksAgree {
 			break
 		}
 		if ok {

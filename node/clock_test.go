@@ -31,3 +31,47 @@ func TestClocksAreReadAgainForANewVoter(t *testing.T) {
 		}
 	})
 }
+
+// TestDoubtEndsWithItsCause has readings that are far apart for a while, and then peers that are right and quick.
+func TestDoubtEndsWithItsCause(t *testing.T) {
+	const outage = 1200 * time.Millisecond
+
+	for name, test := range map[string]struct {
+		early func(id cluster.NodeID) (time.Time, error)
+		pause time.Duration // from the first time to the one that has to be exact
+	}{
+		"the peers answer late": {early: func(cluster.NodeID) (time.Time, error) {
+			time.Sleep(outage)
+			return time.Now(), nil
+		}},
+		"one is away and one is wrong": {pause: outage, early: func(id cluster.NodeID) (time.Time, error) {
+			if id == "n2" {
+				return time.Time{}, errNoClocks
+			}
+			return time.Now().Add(time.Minute), nil
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began, voters := time.Now(), []cluster.NodeID{"n1", "n2", "n3"}
+				read := func(_ context.Context, id cluster.NodeID) (time.Time, error) {
+					if time.Since(began) < outage {
+						return test.early(id)
+					}
+					return time.Now(), nil
+				}
+				clocks := &voterClocks{self: "n1", own: time.Now, read: read, turn: make(chan struct{}, 1)}
+
+				if _, err := clocks.confirm(t.Context(), voters); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(test.pause)
+
+				got, err := clocks.confirm(t.Context(), voters)
+				if err != nil || width(got) > clocksAgree {
+					t.Errorf("%+v, %v", got, err)
+				}
+			})
+		})
+	}
+}
