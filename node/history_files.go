@@ -60,7 +60,7 @@ func (r *replica) openHistory() (err error) {
 		Dir: filepath.Join(dir, storage.CityLogFolder), Cursor: cursor,
 		MaxBytes: cmp.Or(r.config.CityLogBytes, DefaultConfig().CityLogBytes),
 		Logged:   max(r.folder.Extent.Last, r.begin), History: s.segments, Level1: s.logs, Cities: s.cities,
-		Ready: isReady, Logger: r.config.Logger,
+		Ready: isReady, Confirmed: r.isConfirmed, Logger: r.config.Logger,
 	})
 	return nil
 }

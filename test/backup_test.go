@@ -86,9 +86,13 @@ func TestBackupUnderLoad(t *testing.T) {
 	c.waitEqual(readyDeadline)
 	c.expectOnlyNewServers()
 	for city, want := range logs {
-		if got := c.orderedRecords("east", city); !bytes.Equal(got, want) {
-			t.Errorf("the log of %s has %d bytes, want %d; they differ from byte %d on", city, len(got), len(want), commonPrefix(got, want))
-		}
+		eventually(t, stepDeadline, "the log of "+city.String()+" is rendered", func() error {
+			if got := c.orderedRecords("east", city); !bytes.Equal(got, want) {
+				return fmt.Errorf("%d bytes, want %d; they differ from byte %d on",
+					len(got), len(want), commonPrefix(got, want))
+			}
+			return nil
+		})
 	}
 	tr.targets = []conformance.REST{c.rest()}
 	before, after := tr.rewind(saved.Sequence)

@@ -206,6 +206,7 @@ func TestBackupCarriesTheHistory(t *testing.T) {
 	run(t, 3, aheadAtLevel1, func(s *site) {
 		s.raiseAndAge()
 		expectBoxOffice := s.openBoxOffice()
+		s.WaitEqual() // n1 may lag, and saves what it has
 		level1, err := os.ReadFile(s.level1File("n1"))
 		s.must(err)
 

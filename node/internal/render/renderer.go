@@ -51,13 +51,18 @@ type Config struct {
 	Level1   Level1
 	Cities   func() dems.Cities // of the present state
 	Ready    func() bool        // reports whether the node has caught up, which is more urgent
-	Logger   *slog.Logger
+	// Confirmed reports whether a majority has had the node's present state. A restart repairs a wrong
+	// state, but not the lines that it gave. Nil: every state counts as confirmed.
+	Confirmed func(context.Context) bool
+	Logger    *slog.Logger
 }
 
 // Renderer writes the city logs of one node.
 type Renderer struct {
 	config   Config
 	rendered atomic.Uint64 // all logs have the facts up to this index
+
+	confirmed uint64 // the version of the history that a majority is known to have had
 
 	cursor *cursor
 	logs   map[dems.City]*log
@@ -121,6 +126,10 @@ func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	if !r.config.Ready() || !r.config.Level1.Moved() {
 		return false
 	}
+	if view.Version != r.confirmed && r.config.Confirmed != nil && !r.config.Confirmed(ctx) {
+		return false
+	}
+	r.confirmed = view.Version
 
 	for _, named := range r.config.Cities() {
 		r.activate(ctx, r.logOf(named.City), &view)
