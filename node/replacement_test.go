@@ -145,6 +145,7 @@ func TestWrongResultsAreReplaced(t *testing.T) {
 			}
 		}
 		propose(6)
+		c.WaitEqual() // the next fault is for the next batches
 		if s, err := memberStatus(t.Context(), c, accused, accused); err != nil || s.Condition != cluster.Correct || s.Incarnation != 1 {
 			t.Fatalf("after two wrong results: %+v, %v", s, err)
 		}
