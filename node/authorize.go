@@ -20,7 +20,7 @@ func (s *server) authorize(ctx context.Context, what string, roles ...access.Rol
 	if s.config.Verifier == nil {
 		return access.Identity{}, nil
 	}
-	who, err = s.config.Verifier.VerifyAt(access.Bearer(ctx), s.manager.Now())
+	who, err = s.verify(access.Bearer(ctx))
 	if err == nil && !s.ready.Load() {
 		return who, cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("%s: %w", what, errCatchingUp))
 	}
@@ -35,6 +35,19 @@ func (s *server) authorize(ctx context.Context, what string, roles ...access.Rol
 	}
 	s.config.Logger.Info(what, "by", via(ctx, who))
 	return who, nil
+}
+
+// verify checks a token by the majority's time. While that is in doubt, a token may also be valid by
+// the later clock, which never revives an expired one. Otherwise a slow node would lock out the
+// operator who comes to repair the others.
+func (s *server) verify(token string) (access.Identity, error) {
+	now := s.manager.Now()
+	if doubt := s.manager.ClockDoubt(); doubt > 0 {
+		if who, err := s.config.Verifier.VerifyAt(token, now.Add(doubt)); err == nil {
+			return who, nil
+		}
+	}
+	return s.config.Verifier.VerifyAt(token, now)
 }
 
 // via names a person and the server that calls for the person: alice via fe1.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -183,4 +184,43 @@ func TestStatusNamesShortResource(t *testing.T) {
 			})
 		}
 	})
+}
+
+// TestTokensWhileClocksAreInDoubt has two nodes of three whose clocks differ. Neither can tell which is right.
+func TestTokensWhileClocksAreInDoubt(t *testing.T) {
+	t.Parallel()
+	for name, skew := range map[string]time.Duration{"slow": -8 * time.Minute, "fast": 30 * 24 * time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := newTokens(t)
+				expired := k.as(operator("bob"))
+				time.Sleep(2 * time.Hour)
+
+				var skewOfN2 atomic.Int64
+				c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+					config.EnableFaults, config.Verifier = true, k.verifier()
+					if config.ID == "n2" {
+						config.Now = func() time.Time { return time.Now().Add(time.Duration(skewOfN2.Load())) }
+					}
+				}})
+				c.OpenSession(session)
+				c.StopNode("n3")
+				skewOfN2.Store(int64(skew))
+				time.Sleep(5 * time.Second)
+
+				asked := []cluster.NodeID{"n1"}
+				if skew < 0 {
+					asked = append(asked, "n2")
+				}
+				for _, id := range asked {
+					if err := c.Replica(id).Inject(k.as(operator("alice")), cluster.Fault{}); err != nil {
+						t.Errorf("%s refuses a new token: %v", id, err)
+					}
+					if err := c.Replica(id).Inject(expired, cluster.Fault{}); err == nil || !strings.Contains(err.Error(), "expired") {
+						t.Errorf("an expired token at %s: %v", id, err)
+					}
+				}
+			})
+		})
+	}
 }

@@ -7,7 +7,7 @@ import (
 
 // ClockError returns how far this server's clock is behind the median clock of the voters. ahead
 // holds how far each readable clock is ahead of this one, itself included with 0. The result is
-// unknown while the other clocks could change it.
+// unknown while the other clocks could change it. If a majority was read, it is an upper bound then.
 func ClockError(ahead []time.Duration, voters int) (behind time.Duration, known bool) {
 	majority := Majority(voters)
 	if len(ahead) < majority {

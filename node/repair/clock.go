@@ -21,7 +21,19 @@ func (m *Manager) compareClocks(statuses map[cluster.NodeID]cluster.NodeStatus, 
 	if known && time.Duration(m.behind.Swap(int64(behind))) != behind {
 		m.logger.Warn("this node's clock differs from the majority's: set it", "behind", behind)
 	}
+
+	var doubt time.Duration
+	if !known && len(ahead) >= voters.Majority() {
+		doubt = max(0, behind-time.Duration(m.behind.Load()))
+	}
+	if time.Duration(m.doubt.Swap(int64(doubt))) != doubt && doubt > 0 {
+		m.logger.Warn("another node's clock is ahead of this one's, and too few nodes answer to say which is "+
+			"right: set the clocks", "by", doubt)
+	}
 }
+
+// ClockDoubt returns by how much the time may be later than Now, because no majority of the clocks agrees.
+func (m *Manager) ClockDoubt() time.Duration { return time.Duration(m.doubt.Load()) }
 
 // Now returns the time as entries carry it: that of a majority.
 func (m *Manager) Now() time.Time {

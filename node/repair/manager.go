@@ -66,6 +66,7 @@ type Manager struct {
 	verdictDue     wait.Signal
 	notes          chan note
 	behind         atomic.Int64 // how far this node's clock is behind, a time.Duration
+	doubt          atomic.Int64 // how much further it may be behind while no majority agrees
 	heard          heard
 
 	mu       sync.Mutex
