@@ -25,9 +25,6 @@ var (
 	level    slog.Level
 )
 
-// shownLines is how many lines of a failing seed's trace are shown.
-const shownLines = 60
-
 func TestMain(m *testing.M) {
 	flag.TextVar(&level, "level", slog.LevelInfo, "with -seed: the least level of the lines in the trace")
 	if _, err := os.Stat("/dev/shm"); err == nil { // data folders in memory, where a sync costs nothing
@@ -159,8 +156,7 @@ func play(t *testing.T, options Options, then func(*Outcome)) {
 		t.Parallel()
 		outcome := Run(t, options)
 		if outcome.Err != nil {
-			lines := strings.SplitAfter(outcome.Trace, "\n")
-			fmt.Print(strings.Join(lines[max(0, len(lines)-shownLines):], ""))
+			fmt.Print(outcome.Trace) // all of it: the failure may not show again
 			t.Errorf("%v; go test -v -run TestSeeds ./test/simulation -args -seed %d -nodes %d -wrong %d",
 				outcome.Err, options.Seed, options.Nodes, options.Wrong)
 		}
