@@ -41,7 +41,6 @@ func (f *Finding) Who() cluster.Incarnation {
 type records struct {
 	voters map[cluster.NodeID]uint64 // incarnations
 	slots  []slot                    // index % Window holds the votes at that index
-	runs   map[cluster.NodeID]*run
 }
 
 // slot is the votes at one index, at most one of each node.
@@ -70,15 +69,9 @@ func (v *recordedVote) update(later *recordedVote) {
 	}
 }
 
-// run counts wrong votes in a row.
-type run struct {
-	index uint64 // of the last vote that counted
-	wrong int
-}
-
 // newRecords returns empty records without voters.
 func newRecords() *records {
-	return &records{slots: make([]slot, Window), runs: make(map[cluster.NodeID]*run)}
+	return &records{slots: make([]slot, Window)}
 }
 
 // SetVoters sets the voters to those of the newest applied configuration. It returns what the votes
@@ -90,11 +83,6 @@ func (r *records) SetVoters(members []cluster.Member) []Finding {
 	}
 	if maps.Equal(voters, r.voters) {
 		return nil
-	}
-	for id, incarnation := range r.voters {
-		if voters[id] != incarnation {
-			delete(r.runs, id)
-		}
 	}
 	r.voters = voters
 	var findings []Finding
@@ -177,10 +165,10 @@ func (r *records) judge(s *slot) []Finding {
 			continue
 		}
 		v.judged, v.wrongResults = true, wrong
-		if run := r.count(v.who.Node, s.index, wrong); wrong {
+		if wrong {
 			findings = append(findings, Finding{
 				Node: v.who.Node, Incarnation: v.who.Number, Index: s.index,
-				Expected: results, Answered: v.results, Run: run,
+				Expected: results, Answered: v.results, Run: r.runUpTo(v.who, s.index),
 			})
 		}
 	}
@@ -224,23 +212,21 @@ func (r *records) agreed(s *slot, of func(*recordedVote) (cluster.Digest, bool))
 	return cluster.Digest{}, false
 }
 
-// count counts a vote as wrong or right and returns how many in a row were wrong. A vote that is
-// judged out of order, because the majority came late, can end a run but not extend it.
-func (r *records) count(id cluster.NodeID, index uint64, wrong bool) int {
-	counted := r.runs[id]
-	if counted == nil {
-		counted = &run{}
-		r.runs[id] = counted
+// runUpTo returns how many of an incarnation's judged results in a row were wrong, up to an index. It
+// goes by the indexes, because a right vote gets its majority sooner than the wrong ones before it.
+func (r *records) runUpTo(who cluster.Incarnation, last uint64) (run int) {
+	for index := last; index > 0 && last-index < Window; index-- {
+		s := &r.slots[index%Window]
+		v := s.of(who)
+		if s.index != index || v == nil || !v.judged {
+			continue
+		}
+		if !v.wrongResults {
+			break
+		}
+		run++
 	}
-	switch {
-	case !wrong:
-		counted.wrong = 0
-		counted.index = max(counted.index, index)
-	case index > counted.index:
-		counted.wrong++
-		counted.index = index
-	}
-	return counted.wrong
+	return run
 }
 
 // wrongAt reports whether a node's vote at an index is known to differ from the majority's.

@@ -84,6 +84,10 @@ func TestRecords(t *testing.T) {
 			"n5 1 a A => n3 at 1: state X not A; n4 at 1: state Y not A"}},
 		"a stranger":                    {3, []string{"n1 1 a A", "n2 1 a A", "n9 1 a X"}},
 		"an index that left the window": {3, []string{"n1 5000 a A", "n2 5000 a A", "n3 904 a X", "n3 5000 a A"}},
+		"a run whose majority comes after a right vote": {3, []string{
+			"n1 1 a A", "n1 2 b B", "n1 3 c C", "n1 4 d D", "n3 1 x A", "n3 2 x B", "n3 3 x C", "n3 4 d D",
+			"n2 1 a A => n3 at 1: results x not a, 1 in a row", "n2 2 b B => n3 at 2: results x not b, 2 in a row",
+			"n2 3 c C => n3 at 3: results x not c, 3 in a row"}},
 		"a run judged in the wrong order": {3, []string{
 			"n3 1 x A", "n3 2 x B", "n1 2 b B", "n2 2 b B => n3 at 2: results x not b, 1 in a row",
 			"n1 1 a A", "n2 1 a A => n3 at 1: results x not a, 1 in a row"}},
