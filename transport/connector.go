@@ -217,7 +217,7 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	if !c.endpoint.track(dialled, caller{}) {
+	if c.endpoint.track(dialled, caller{}) != nil {
 		closeConnection(dialled)
 		return nil, errClosed
 	}

@@ -176,8 +176,8 @@ func (e *Endpoint) accept() {
 			return
 		}
 		who := callerOf(connection)
-		if !e.track(connection, who) {
-			connection.CloseWithError(connectionRefused, "too many connections")
+		if err := e.track(connection, who); err != nil {
+			connection.CloseWithError(connectionRefused, err.Error())
 			continue
 		}
 		if e.check(connection, connectionRefused) != nil { // after track: review ends the connections that it knows
@@ -235,11 +235,15 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 	return err
 }
 
-// track adds a connection to those that Close ends. It returns false after Close, and if the server
-// that dialled it has as many as it may.
-func (e *Endpoint) track(connection *quic.Conn, who caller) bool {
+// track adds a connection to those that Close ends. It fails once Close has begun, and if the server
+// that dialled it has as many as it may. The error is for that server.
+func (e *Endpoint) track(connection *quic.Conn, who caller) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.closed {
+		return cluster.ErrStopping
+	}
+
 	own := 0
 	for _, other := range e.connections {
 		if other.role == who.role && other.name == who.name {
@@ -250,14 +254,15 @@ func (e *Endpoint) track(connection *quic.Conn, who caller) bool {
 	if who.role == RoleFrontEnd {
 		most = maxFrontEndConnections
 	}
-	if e.closed || who.role != "" && own >= most {
-		return false
+	if who.role != "" && own >= most {
+		return errors.New("too many connections")
 	}
+
 	e.connections[connection] = who
 	context.AfterFunc(connection.Context(), func() {
 		e.mu.Lock()
 		delete(e.connections, connection)
 		e.mu.Unlock()
 	})
-	return true
+	return nil
 }

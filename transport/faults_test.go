@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -406,6 +407,24 @@ func TestTooManyConnections(t *testing.T) {
 		synctest.Wait()
 		if err := propose(greedy.Replica("n1")); err != nil {
 			t.Errorf("after one connection ended: %v", err)
+		}
+	})
+}
+
+// TestStoppingNodeSaysWhyItRefuses dials a node whose Close has begun, as its peers do as soon as it has
+// ended their connections.
+func TestStoppingNodeSaysWhyItRefuses(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		node := lab.start("n1", Config{})
+		node.Serve(&stub{propose: echo})
+		node.mu.Lock()
+		node.closed = true
+		node.mu.Unlock()
+
+		_, err := lab.start("n2", Config{}).Peer("n1").Propose(t.Context(), []byte("x"))
+		kind(t, err, cluster.NotApplied)
+		if !strings.Contains(err.Error(), cluster.ErrStopping.Error()) {
+			t.Errorf("the error does not say that the node stops: %v", err)
 		}
 	})
 }
