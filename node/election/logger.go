@@ -22,17 +22,33 @@ const (
 
 // raftLogger passes what Raft logs on to a slog.Logger. It implements hclog.SinkAdapter.
 type raftLogger struct {
-	to *slog.Logger
+	to       *slog.Logger
+	stopping <-chan struct{} // closed when the node is to stop
 
 	mu   sync.Mutex
 	last map[string]time.Time // when warnings and errors were logged last
 }
 
 // NewLogger returns the logger for Raft.
-func NewLogger(logger *slog.Logger) hclog.Logger {
+func NewLogger(logger *slog.Logger) hclog.Logger { return newLogger(logger, nil) }
+
+// newLogger returns a logger that warns until stopping is closed. Raft takes the streams that a
+// stopping node ends for failures.
+func newLogger(logger *slog.Logger, stopping <-chan struct{}) hclog.Logger {
 	raft := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
-	raft.RegisterSink(&raftLogger{to: logger.With("component", "raft"), last: make(map[string]time.Time)})
+	raft.RegisterSink(&raftLogger{
+		to: logger.With("component", "raft"), stopping: stopping, last: make(map[string]time.Time),
+	})
 	return raft
+}
+
+func (l *raftLogger) isStopping() bool {
+	select {
+	case <-l.stopping:
+		return true
+	default:
+		return false
+	}
 }
 
 // isRepeated reports whether the same was logged a short while ago.
@@ -67,7 +83,7 @@ const nothingRead = "msgpack decode error [pos 0]: "
 // peer is down.
 func (l *raftLogger) Accept(_ string, from hclog.Level, message string, arguments ...any) {
 	level := slog.LevelDebug
-	if from >= hclog.Warn && message != overtaken {
+	if from >= hclog.Warn && message != overtaken && !l.isStopping() {
 		level = slog.LevelWarn
 	}
 	if !l.to.Enabled(context.Background(), level) ||

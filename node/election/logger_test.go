@@ -2,6 +2,7 @@ package election
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -39,4 +40,19 @@ func TestLoggerDropsRepetitions(t *testing.T) {
 			t.Fatalf("%d complaints", len(sink.last))
 		}
 	})
+}
+
+func TestRaftDoesNotWarnWhileTheNodeStops(t *testing.T) {
+	var out bytes.Buffer
+	work, stop := context.WithCancel(t.Context())
+	config := Config{Logger: slog.New(slog.NewTextHandler(&out, nil)), Work: work}
+	logger := config.raftConfig().Logger
+
+	logger.Error("failed to heartbeat to", "peer", "n2")
+	stop()
+	logger.Error("failed to decode incoming command", "error", "transport shutdown")
+
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "heartbeat") {
+		t.Errorf("want only the warning from before the stop:\n%s", got)
+	}
 }

@@ -98,6 +98,6 @@ func (c *Config) raftConfig() *raft.Config {
 	// The node restores the newest snapshot itself. Where that fails, Raft would take an older one.
 	config.NoSnapshotRestoreOnStart = true
 	config.NoLegacyTelemetry = true
-	config.Logger = NewLogger(c.Logger)
+	config.Logger = newLogger(c.Logger, c.Work.Done())
 	return config
 }
