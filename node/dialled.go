@@ -12,8 +12,10 @@ import (
 	"dems/quorum"
 )
 
-// undialledLimit is how long its peers may take to dial a node. They try several times a second.
-const undialledLimit = 2 * time.Second
+// undialledLooks is how many looks in a row, one every contactInterval, must find that its peers have not
+// dialled a node. They try at least once a second. Looks are counted instead of time, because a process
+// that was paused has lost its connections, and its peers have had no chance to make new ones.
+const undialledLooks = 4
 
 // watchCallers notices, until ctx ends, that this node reaches its peers while they do not find it: it
 // runs at an address that the cluster does not know. Such a node can win an election, because Raft
@@ -21,16 +23,7 @@ const undialledLimit = 2 * time.Second
 // it hands over.
 func (s *server) watchCallers(ctx context.Context) {
 	var warned time.Time
-	for found := time.Now(); wait.For(ctx, contactInterval); {
-		voters := quorum.VotersOf(s.state.configuration().Members)
-		callers := slices.Collect(maps.Keys(s.config.Endpoint.CallingNodes()))
-		if voters.IsMajority(append(callers, s.config.ID)) || !s.reachesMajority(ctx, voters) {
-			found = time.Now()
-		}
-		if time.Since(found) < undialledLimit {
-			continue
-		}
-
+	whileUndialled(ctx, s.isUndialled, func() {
 		if time.Since(warned) >= waitingLogInterval {
 			topology := s.peers.Topology()
 			s.config.Logger.Warn("this node reaches its peers, but they do not reach it: let UDP pass to it, "+
@@ -41,7 +34,30 @@ func (s *server) watchCallers(ctx context.Context) {
 		if s.raft().IsLeader() {
 			_ = managed{s}.HandOver(ctx, s.manager.Successor(ctx)) // it is tried again
 		}
+	})
+}
+
+// whileUndialled looks until ctx ends, and calls react whenever the last undialledLooks looks all said so.
+func whileUndialled(ctx context.Context, isUndialled func(context.Context) bool, react func()) {
+	looks := 0
+	for wait.For(ctx, contactInterval) {
+		if !isUndialled(ctx) {
+			looks = 0
+			continue
+		}
+
+		looks++
+		if looks >= undialledLooks {
+			react()
+		}
 	}
+}
+
+// isUndialled reports whether this node reaches a majority, and no majority has dialled it.
+func (s *server) isUndialled(ctx context.Context) bool {
+	voters := quorum.VotersOf(s.state.configuration().Members)
+	callers := slices.Collect(maps.Keys(s.config.Endpoint.CallingNodes()))
+	return !voters.IsMajority(append(callers, s.config.ID)) && s.reachesMajority(ctx, voters)
 }
 
 // reachesMajority reports whether this node leads, or a majority that runs Raft answers it now.
