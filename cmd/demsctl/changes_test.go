@@ -146,9 +146,7 @@ func (r *webhookReceiver) expect(t *testing.T, indexes ...int) {
 
 	for _, index := range indexes {
 		want := fmt.Sprintf("%s_%d_0 %s", someCluster, index, strings.SplitAfter(someChanges, "\n")[index-1])
-		if index > 1 {
-			want += fmt.Sprintf("%d.0 %s\n", index-1, someCluster)
-		}
+		want += []string{"0.4294967295", "1.0", "2.0"}[index-1] + " " + someCluster + "\n"
 		if got := <-r.got; got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
 		}
@@ -181,6 +179,23 @@ func TestRelayGoesOnWhereItStopped(t *testing.T) {
 
 	wantText(t, wantRun(t, getenv, "", exitDone, r.relay(t, "--after", "0")...), "going on after 1.0")
 	r.expect(t, 2, 3)
+}
+
+func TestRelayKeepsItsPlaceBeforeTheFirstChange(t *testing.T) {
+	queries := make(chan string, 2)
+	getenv := serveChanges(t, someCluster, func(query string) { queries <- query })
+	r := newWebhookReceiver(t, 410)
+
+	wantRun(t, getenv, "", exitRefused, r.relay(t)...)
+	r.expect(t, 1)
+	<-queries
+
+	restored := serveChanges(t, strings.Repeat("ab", 16), ignore)
+	wantText(t, wantRun(t, restored, "", exitRefused, r.relay(t)...), "belongs to the cluster "+someCluster)
+
+	wantRun(t, getenv, "", exitDone, r.relay(t)...)
+	r.expect(t, 1, 2, 3)
+	wantText(t, <-queries, "after=") // without it, a trimmed change would be skipped
 }
 
 func TestFollowingEndsWellWhenInterrupted(t *testing.T) {

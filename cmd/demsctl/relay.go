@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -45,6 +46,13 @@ func (p *program) newRelay(url, secretFile string) (*relay, error) {
 // deliver posts the changes of a page. The cursor passes a change only after the receiver has accepted
 // it, and before the next is sent. So a relay that is killed repeats at most one.
 func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cursor) error {
+	// If the first change is never accepted, the next run must still notice a trim or another cluster.
+	if place.cluster == "" && len(page.Changes) > 0 {
+		if err := place.save(page.Cluster, justBefore(page.Changes[0].ID)); err != nil {
+			return err
+		}
+	}
+
 	for i, change := range page.Changes {
 		err := r.sender.Send(ctx, webhookID(page.Cluster, change.ID), page.Lines[i])
 		if errors.Is(err, webhook.ErrGone) {
@@ -65,6 +73,14 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 		}
 	}
 	return nil
+}
+
+// justBefore returns the last position before a change. No change needs to be there.
+func justBefore(change dems.Position) dems.Position {
+	if change.Place == 0 {
+		return dems.Position{Index: change.Index - 1, Place: math.MaxUint32}
+	}
+	return dems.Position{Index: change.Index, Place: change.Place - 1}
 }
 
 // webhookID returns the ID by which receivers know a repeated change. A restored cluster uses positions
