@@ -151,8 +151,8 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 			c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
 		}
 		return dems.Errorf(dems.Unavailable, "No node gives the history from %s to %s now; try again later. "+
-			"GET /v1/cluster shows whether the nodes have lost it.",
-			described.First, described.Last)
+			"If GET /v1/cluster shows history_lost, an operator has to put a copy back or trim the history; "+
+			"to go on without these changes, begin again with GET /v1/export.", described.First, described.Last)
 	}
 
 	c.failing.CompareAndSwap(described.Number, 0)

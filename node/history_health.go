@@ -3,6 +3,7 @@ package node
 import (
 	"path"
 	"strconv"
+	"time"
 
 	"dems/cluster"
 	"dems/node/citylog"
@@ -20,9 +21,9 @@ func (s *stateMachine) gaps() (files []string) {
 
 // historyProblems returns the problems of the history that this node lacks.
 func (s *stateMachine) historyProblems() (problems []cluster.Problem) {
-	isRaised := s.segments.View().Raised != 0
+	kept := s.segments.View().History
 	for _, gap := range s.logs.Gaps() {
-		problems = append(problems, level1Problem(gap, isRaised))
+		problems = append(problems, level1Problem(gap, &kept))
 	}
 
 	gaps := s.segments.Gaps()
@@ -31,15 +32,34 @@ func (s *stateMachine) historyProblems() (problems []cluster.Problem) {
 			"It lacks history and is fetching it from its peers: %s.", describeSegments(gaps.Missing)))
 	}
 	if len(gaps.Lost) > 0 {
-		latest := gaps.Lost[len(gaps.Lost)-1].Latest
-		problems = append(problems, cluster.Problemf(cluster.HistoryLost,
-			"No node has this history any more: %s, up to %s. Put a copy back, or trim the history.",
-			describeSegments(gaps.Lost), latest.UTC().Format("2006-01-02T15:04:05.000Z")))
+		problems = append(problems, lostProblem(gaps.Lost, &kept))
 	}
 	return problems
 }
 
-func level1Problem(gap citylog.Gap, isRaised bool) cluster.Problem {
+// lostProblem returns the problem of segments that no node has, which are in order.
+func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem {
+	// A trim stops at the first segment with a fact that is too late. Clocks differ, so that need not be the last.
+	last := lost[len(lost)-1]
+	latest := last.Latest
+	for _, earlier := range kept.Sealed {
+		if earlier.Number < last.Number && earlier.Latest.After(latest) {
+			latest = earlier.Latest
+		}
+	}
+
+	return cluster.Problemf(cluster.HistoryLost, "No node has this history any more: %s. Put a copy back, "+
+		"or drop it and all earlier history: %s", describeSegments(lost), trimCommand(latest))
+}
+
+// trimCommand returns the command that drops the history up to and including a time. It lacks --yes, so
+// it first says what it would do.
+func trimCommand(latest time.Time) string {
+	return "demsctl history trim --before " + latest.Add(time.Millisecond).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func level1Problem(gap citylog.Gap, kept *cluster.History) cluster.Problem {
+	isRaised := kept.Raised != 0
 	file := path.Join(storage.CityLogFolder, gap.File)
 	if isRaised {
 		file = path.Join(storage.Level1Folder, gap.File)
@@ -47,8 +67,8 @@ func level1Problem(gap citylog.Gap, isRaised bool) cluster.Problem {
 
 	switch {
 	case isRaised && gap.Lost:
-		return cluster.Problemf(cluster.HistoryLost,
-			"No node has all records of %s any more. Put a copy back, or trim the history up to the raise.", file)
+		return cluster.Problemf(cluster.HistoryLost, "No node has all records of %s any more. Put a copy back, "+
+			"or drop all records from before the raise: %s", file, trimCommand(kept.Level1End))
 	case !isRaised && gap.Lasting:
 		return cluster.Problemf(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node "+
 			"takes no snapshot; put a copy of the file back, or raise the level.", file)

@@ -63,7 +63,7 @@ time of day, or an age such as 90d. Without a zone it is in this machine's.`,
 }
 
 func describeTrimTime(before time.Time) string {
-	text := before.UTC().Format(time.RFC3339)
+	text := before.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano) // as exact as the trim
 	if before.After(time.Now()) {
 		text += " (in the future, so all of it)"
 	}

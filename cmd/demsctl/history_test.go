@@ -23,6 +23,7 @@ func TestHistoryTrim(t *testing.T) {
 		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, exitUsage, "year first"},
 		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, exitUsage, "before 2020-01-31T18:00:00Z"},
 		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, exitUsage, "in the future, so all of it"},
+		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, exitUsage, "18:00:00.073Z"},
 		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, exitUsage, "lies in the future"},
 		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, exitRefused, "upgrade_required"},
 		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, exitDone, "Nothing was dropped"},

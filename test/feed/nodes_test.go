@@ -77,6 +77,10 @@ func TestOneCopyOfASegmentIsEnough(t *testing.T) {
 		s.meddle("n3", lacking)
 		other = serve(s.t, s.RestartCore("fe2")) // with an empty cache
 		other.refused(http.StatusServiceUnavailable, dems.Unavailable, auditor, "/v1/changes")
+		_, problem := other.get(http.StatusServiceUnavailable, auditor, "/v1/changes")
+		if !bytes.Contains(problem, []byte("put a copy back or trim")) {
+			s.t.Errorf("the answer shows no way out: %s", problem)
+		}
 		other.get(http.StatusOK, auditor, "/v1/changes?after=now")
 	})
 }
