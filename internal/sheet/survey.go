@@ -34,6 +34,7 @@ type cellKind uint8
 const (
 	plainCell      cellKind = iota
 	formattedCell           // a number with a format
+	longCell                // a number without a format, and with more digits than a spreadsheet shows
 	momentCell              // a number with the format of a date or a time
 	booleanCell             // stored as 0 or 1
 	errorCell               // such as #N/A
@@ -181,6 +182,9 @@ func (s *surveyor) endCell() {
 		}
 	case s.cellType == "" || s.cellType == "n" || s.cellType == "d":
 		kind = s.numberKind(s.style)
+		if kind == plainCell && len(s.value) > shownDigits {
+			kind = longCell
+		}
 	}
 
 	if kind != plainCell && s.err == nil {

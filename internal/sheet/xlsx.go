@@ -91,7 +91,12 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
 	case kind == booleanCell || formatted && as.isText():
 		return r.shown(row.number, index)
-	case !slices.Contains(momentColumns, as):
+	}
+
+	if formatted || kind == longCell {
+		text = shorten(text)
+	}
+	if !slices.Contains(momentColumns, as) {
 		return text, nil
 	}
 
@@ -102,6 +107,24 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return r.shown(row.number, index)
 	}
 	return text, nil
+}
+
+// shownDigits is the precision of a spreadsheet's numbers.
+const shownDigits = 15
+
+// shorten rounds a stored number to shownDigits. Excel stores a typed 1.1 as 1.1000000000000001, and
+// the result of =100*1.1 as 110.00000000000001.
+func shorten(text string) string {
+	if len(text) <= shownDigits {
+		return text
+	}
+	number, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return text
+	}
+
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(number, 'g', shownDigits, 64), 64)
+	return strconv.FormatFloat(rounded, 'f', -1, 64)
 }
 
 // shown returns a cell as a spreadsheet shows it, such as 007 or 100%.

@@ -136,6 +136,23 @@ func TestCellsOfOtherKinds(t *testing.T) {
 		`<row r="4"`, `<row hidden="1" r="4"`)
 }
 
+func TestNumbersAsExcelStoresThem(t *testing.T) {
+	const id = "seminar/TORM040331"
+	table := func() book {
+		return newBook(t, []any{"date", "time", "seats", "room"}, []any{fourthOfMarch, 9.45, 110, 2.2})
+	}
+
+	table().expect("room", id+"|110|2.2|09:45", "<v>2.2<", "<v>2.2000000000000002<")
+	table().expect("small", id+"|110|0.07|09:45", "<v>2.2<", "<v>7.0000000000000007E-2<")
+	table().expect("time", id+"|110|2.2|09:45", "<v>9.45<", "<v>9.4499999999999993<")
+	table().expect("seats", id+"|110|2.2|09:45", "<v>110<", "<v>110.00000000000001<")
+	table().format("C2", "#,##0").expect("formatted seats", id+"|110|2.2|09:45", "<v>110<", "<v>109.99999999999999<")
+	table().expect("a third", `error: value "110.333333333333"`, "<v>110<", "<v>110.33333333333333<")
+
+	newBook(t, []any{"event", "room"}, []any{"TORM040331", "2.2000000000000002"}).
+		expect("text", id+"|2.2000000000000002")
+}
+
 // wideRows returns the XML of rows that have a cell in the last column.
 func wideRows(count int) string {
 	return strings.Repeat(`<row><c r="XFD1"><v>1</v></c></row>`, count)
