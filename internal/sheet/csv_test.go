@@ -323,3 +323,12 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestTimesInUTCAreRefusedInEverySpelling(t *testing.T) {
+	for _, start := range []string{"2031-03-04 19:00:00+00:00", "2031-03-04 19:00:00+00", "Tue 4 Mar 2031 19:00:00 GMT"} {
+		expect(t, start, reading([]byte("start\n"+start), "", testOptions()), "error: this is UTC")
+	}
+
+	got := reading([]byte("date,slot\n2031-03-04 00:00:00+00:00,M"), "", testOptions())
+	expect(t, "a date alone", got, "seminar/TORM040331")
+}

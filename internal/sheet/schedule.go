@@ -3,7 +3,6 @@ package sheet
 import (
 	"cmp"
 	"errors"
-	"strings"
 	"time"
 
 	"dems"
@@ -46,7 +45,7 @@ func (p *rowParser) schedule(written dems.EventID) (dems.EventID, dems.TimeOfDay
 	return id, timeOfDay(clock)
 }
 
-// atVenue reads a cell with the date or the time at the venue. An offset is taken to be the venue's.
+// atVenue reads a cell with the date or the time at the venue. An offset other than 0 is the venue's.
 func (p *rowParser) atVenue(c column) moment {
 	text := p.text(c)
 	if text == "" {
@@ -63,16 +62,10 @@ func (p *rowParser) atVenue(c column) moment {
 		p.fail(c, "write hours and minutes, without seconds")
 	case m.clock == 24*time.Hour && c != colEndTime:
 		p.fail(c, "write 00:00 of the next day")
-	case isUTC(text) && (m.clock != 0 || c != colDate):
-		p.fail(c, "this is UTC; write the time at the venue")
+	case m.hasOffset && m.offset == 0 && (m.clock != 0 || c != colDate): // programs write UTC wherever the venue is
+		p.fail(c, "this is UTC; write the time at the venue, without an offset")
 	}
 	return m
-}
-
-// isUTC reports whether a time ends with a name of UTC. Programs write that wherever the venue is.
-func isUTC(text string) bool {
-	text = strings.ToLower(text)
-	return strings.HasSuffix(text, "z") || strings.HasSuffix(text, "utc")
 }
 
 // startClock returns the start time. Midnight after a date is how programs write a date alone.
