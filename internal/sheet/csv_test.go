@@ -332,3 +332,21 @@ func TestTimesInUTCAreRefusedInEverySpelling(t *testing.T) {
 	got := reading([]byte("date,slot\n2031-03-04 00:00:00+00:00,M"), "", testOptions())
 	expect(t, "a date alone", got, "seminar/TORM040331")
 }
+
+func TestOrderOfDayAndMonth(t *testing.T) {
+	const both = "seminar/TORM040331\nseminar/TORM140331"
+
+	for text, want := range map[string]string{
+		"date,slot\n０３/０４/２０３１,M\n０３/１４/２０３１,M":              both,
+		"Date (MM/DD/YYYY),slot\n03/04/2031,M\n03/14/2031,M": both,
+		"Date (dd/mm/yyyy),slot\n03/04/2031,M\n03/14/2031,M": "error: the heading says dmy, but row 3 has mdy",
+		"Date [m-d-yy],slot\n3-4-31,M\n14-3-31,M":            "error: the heading says mdy, but row 3 has dmy",
+		"Date (dd/mm/yyyy),slot\n03/04/2031,M":               "error: 3 April 2031 or 4 March 2031",
+	} {
+		expect(t, text, reading([]byte(text), "", testOptions()), want)
+	}
+
+	options := testOptions()
+	options.DateOrder = MonthFirst
+	expect(t, "flag", reading([]byte("Date (dd/mm/yyyy),slot\n03/04/2031,M\n03/14/2031,M"), "", options), both)
+}

@@ -78,6 +78,9 @@ var headings = func() map[string]heading {
 // formatHint matches the end of a heading such as "Date (dd/mm/yyyy)" or "Time (HH:MM)".
 var formatHint = regexp.MustCompile(`(?i)[(\[][dmyh/.: -]+[)\]]\s*$`)
 
+// dateHint matches the hint of a date that ends with the year. Its group matches if the day is first.
+var dateHint = regexp.MustCompile(`^.(?:(d)+[^a-z]*m+|m+[^a-z]*d+)[^a-z]*y`)
+
 // foldName removes what names are compared without: letter case, spaces, underscores, hyphens, and
 // the marks that forms put after a heading.
 func foldName(name string) string {
@@ -176,6 +179,8 @@ type header struct {
 	line
 	index   [columnCount]int // of the cell; -1 where the table lacks the column
 	ignored []string         // headings that are not read
+	// The order of day and month that a heading names, as "Date (dd/mm/yyyy)" does.
+	hinted [columnCount]DateOrder
 }
 
 // newHeader reads a header. Of two columns for one value, as Venue and Room, the user must choose. But
@@ -204,6 +209,7 @@ func newHeader(row line) (*header, error) {
 				excerpt(row.cells[indexes[1]].trimmed()), columnLetters(indexes[1]), column(c))
 		}
 		h.index[c] = indexes[0]
+		h.hinted[c] = hintedOrder(row.cells[indexes[0]])
 	}
 
 	for i, c := range row.cells {
@@ -233,6 +239,18 @@ func (h *header) name(c column) string {
 		return c.String()
 	}
 	return strings.Join(strings.Fields(h.cells[h.index[c]].trimmed()), " ")
+}
+
+// hintedOrder returns the order of day and month that a heading names, if it names one.
+func hintedOrder(c cell) DateOrder {
+	match := dateHint.FindStringSubmatch(strings.ToLower(formatHint.FindString(c.text)))
+	switch {
+	case match == nil:
+		return ""
+	case match[1] != "":
+		return DayFirst
+	}
+	return MonthFirst
 }
 
 // repeatedIn reports whether a row is this header again, as in files that were joined.

@@ -58,9 +58,11 @@ func (f *File) parse(r *record, options *Options) (command dems.Command, problem
 	return command, problem
 }
 
+func (p *rowParser) text(c column) string { return p.record.text(c) }
+
 // text returns a cell that is parsed. Keyboards for Japanese and Chinese type digits in full width.
-func (p *rowParser) text(c column) string {
-	text := input.Trim(p.record.Cells[c])
+func (r *record) text(c column) string {
+	text := input.Trim(r.Cells[c])
 	if utf8.RuneCountInString(text) == len(text) {
 		return text
 	}

@@ -104,9 +104,16 @@ func (p *rowParser) day(written dems.Date, dated, start moment) (date dems.Date)
 	return date
 }
 
-// date returns the date of a cell in the order of the file.
+// date returns the date of a cell in the order of the file. A heading does not settle the order, since
+// a spreadsheet may rewrite the dates below it. But one mistyped date must not overrule it silently.
 func (p *rowParser) date(c column, m moment) dems.Date {
-	date, err := m.date(cmp.Or(p.options.DateOrder, p.file.orderShown))
+	shown, hinted := p.file.orderShown, p.hinted[c]
+	if p.options.DateOrder == "" && shown != "" && hinted != "" && hinted != shown && m.dayFirst != m.monthFirst {
+		p.fail(c, "the heading says %s, but %s has %s: correct that date, or give --date-order",
+			hinted, p.file.orderShownAt, shown)
+	}
+
+	date, err := m.date(cmp.Or(p.options.DateOrder, shown))
 
 	switch {
 	case !errors.Is(err, errDateOrder):

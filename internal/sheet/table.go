@@ -192,8 +192,9 @@ func (f *File) observeDates(r *record) {
 		return
 	}
 
-	for c, text := range r.Cells {
-		if text == "" || !slices.Contains(momentColumns, column(c)) {
+	for _, c := range momentColumns {
+		text := r.text(c)
+		if text == "" {
 			continue
 		}
 
