@@ -350,3 +350,20 @@ func TestOrderOfDayAndMonth(t *testing.T) {
 	options.DateOrder = MonthFirst
 	expect(t, "flag", reading([]byte("Date (dd/mm/yyyy),slot\n03/04/2031,M\n03/14/2031,M"), "", options), both)
 }
+
+func TestTitlesOfLabelsAndValues(t *testing.T) {
+	const (
+		door    = "customer,event\nMTLC0001,TORM040331"
+		booking = "seminar/TORM040331|MTLC0001"
+	)
+
+	for text, want := range map[string]string{
+		"Date:,4 March,Venue:,Hall,City:,Toronto\n\n" + door: booking,
+		"Event,TORM040331,Date,2031-03-04\nPrinted,2031-01-01\n" + door: booking +
+			"\nnote: ignoring the rows above the header in row 3",
+		"Event:,Price,Title:,Notes\nTORM040331,5,Day,": "seminar/TORM040331|Day" +
+			"\nnote: ignoring columns: \"Price\", \"Notes\"",
+	} {
+		expect(t, text, reading([]byte(text), "", testOptions()), want)
+	}
+}

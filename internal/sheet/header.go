@@ -126,13 +126,11 @@ var (
 )
 
 // findHeader returns the position of the header among rows: the first of those that name the most
-// columns. A title above it, such as "Event, Spring fair", names fewer.
+// columns. A title above it, such as "Event, Spring fair", names fewer, or has values beside its labels.
 func findHeader(rows []line) (int, error) {
-	best, most := -1, 0
-	for i, row := range rows {
-		if known := countKnown(row.cells); known > most {
-			best, most = i, known
-		}
+	best := fullestRow(rows, isPlainHeader)
+	if best < 0 {
+		best = fullestRow(rows, func([]cell) bool { return true })
 	}
 
 	switch {
@@ -148,11 +146,46 @@ func findHeader(rows []line) (int, error) {
 
 	// A fuller header may belong to a second table. Rows of the first are not titles.
 	for i, row := range rows[:best] {
-		if identifies(row.cells) && countKnown(row.cells) > 1 && namesEvent(rows[i+1:best]) {
+		if isPlainHeader(row.cells) && namesEvent(rows[i+1:best]) {
 			return i, nil
 		}
 	}
 	return best, nil
+}
+
+// fullestRow returns the position of the first eligible row that names the most columns, or -1.
+func fullestRow(rows []line, eligible func([]cell) bool) int {
+	best, most := -1, 0
+	for i, row := range rows {
+		if known := countKnown(row.cells); known > most && eligible(row.cells) {
+			best, most = i, known
+		}
+	}
+	return best
+}
+
+// isPlainHeader reports whether a row names several columns, one of them for the event, and is no title.
+func isPlainHeader(cells []cell) bool {
+	return identifies(cells) && countKnown(cells) > 1 && !isLabelled(cells)
+}
+
+// isLabelled reports whether a row is a title of labels and values, as "Date:, 4 March, Venue:, Hall"
+// is. A value follows each name of a column, and a colon or a date shows that it is one.
+func isLabelled(cells []cell) bool {
+	shown := false
+	for i, label := range cells {
+		if _, known := headingOf(label); !known {
+			continue
+		}
+		if i+1 == len(cells) || countKnown(cells[i+1:i+2]) > 0 {
+			return false
+		}
+
+		value := cells[i+1].trimmed()
+		shown = shown || eventInRow.MatchString(value) ||
+			strings.HasSuffix(label.trimmed(), ":") && value != "" && !strings.HasSuffix(value, ":")
+	}
+	return shown
 }
 
 var eventInRow = regexp.MustCompile(`(?i)^([a-z]{3}[mae]\d{6}|\d+[-/.]\d+[-/.]\d+|\d{5})$`)
