@@ -11,7 +11,7 @@ import (
 type Precondition struct {
 	Exists   bool   `json:"exists,omitzero"`   // If-Match: *
 	Revision uint64 `json:"revision,omitzero"` // If-Match: the event exists and has this revision
-	Absent   bool   `json:"absent,omitzero"`   // If-None-Match: *; addEvent only
+	Absent   bool   `json:"absent,omitzero"`   // If-None-Match: *
 }
 
 // noRevision stands for an entity tag that no event can have.

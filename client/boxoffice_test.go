@@ -102,7 +102,7 @@ func TestWrongDetailsAreNotSent(t *testing.T) {
 
 	for want, command := range map[string]dems.Command{
 		"venue is text":  {Op: dems.AddEvent, Event: event, Patch: dems.NewPatch(dems.Details{Venue: "a\nb"})},
-		"leave them out": {Op: dems.RemoveEvent, Event: event, If: dems.Precondition{Absent: true}},
+		"leave them out": {Op: dems.GetEvent, Event: event, If: dems.Precondition{Absent: true}},
 	} {
 		_, err := s.Do(t.Context(), command)
 		if dems.CodeOf(err) != dems.MalformedRequest || !strings.Contains(err.Error(), want) {

@@ -84,8 +84,8 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 		return nil, explainRefusal(&command, code)
 	}
 	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
-		return nil, &Error{Code: dems.MalformedRequest, Detail: "Details and Precondition.Absent are for addEvent, " +
-			"and other preconditions for addEvent and removeEvent; leave them out."}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "Details are for addEvent, " +
+			"and preconditions for addEvent and removeEvent; leave them out."}
 	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())

@@ -66,7 +66,7 @@ func (c *comparison) put() dems.Command {
 	case 2, 3:
 		command.If.Revision = c.model.events[command.Event.String()].revision + uint64(c.random.IntN(2))
 	}
-	if !command.If.Absent && c.random.IntN(12) == 0 {
+	if c.random.IntN(12) == 0 {
 		command.Op, command.Capacity = dems.RemoveEvent, 0
 		return command
 	}
