@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/frontend"
 )
 
@@ -59,6 +60,7 @@ func TestPreconditionsArrive(t *testing.T) {
 		{"addEvent", "If-Match", `*`, dems.Precondition{Exists: true}},
 		{"addEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
 		{"removeEvent", "If-Match", `W/"7"`, dems.Precondition{Revision: 7}},
+		{"removeEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
 		{"getEvent", "If-None-Match", `"7"`, dems.Precondition{}}, // the seats change under the same revision
 	} {
 		c := validCalls[test.operation].with(func(c *call) { c.headers = []string{test.header, test.value} })
@@ -145,6 +147,31 @@ func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
 		response, body := send(t, answering(dems.Result{Code: code}), putting(`{"closes":"2019-05-01T09:00:00Z"}`))
 		if response.StatusCode != statusOf(code) || !strings.Contains(body, want) {
 			t.Errorf("%s: %d %s, want %q", code, response.StatusCode, body, want)
+		}
+	}
+}
+
+// raisedFake is a cluster at level 2.
+type raisedFake struct{ *restFake }
+
+func (raisedFake) Standing() frontend.Standing {
+	return frontend.Standing{Level: cluster.Level2, InTouch: true}
+}
+
+func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
+	for operation, code := range map[string]dems.Code{
+		"bookEvent": dems.MonthlyLimit, "addEvent": dems.CapacityBelowBooked, "removeEvent": dems.HasBookings,
+	} {
+		handler := answering(dems.Result{Code: code})
+		_, body := send(t, handler, validCalls[operation])
+		if !strings.Contains(body, code.Advice()) {
+			t.Errorf("%s at level 1: %s", code, body)
+		}
+
+		raised := NewHandler(raisedFake{handler.cluster.(*restFake)}, Config{})
+		response, body := send(t, raised, validCalls[operation])
+		if !strings.Contains(body, " or holds") && !strings.Contains(body, " or held") {
+			t.Errorf("%s at level 2: %d %s", code, response.StatusCode, body)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 	"dems/frontend"
 )
 
@@ -27,7 +28,13 @@ func (h *Handler) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.reply(&command, &reply)
+
+	err = x.reply(&command, &reply)
+	code := reply.Result.Code
+	if advice, found := adviceWithHolds[code]; found && h.standing().Level >= cluster.Level2 {
+		x.problem(code, advice, reply.Sequence)
+	}
+	return err
 }
 
 // reply makes an answer of the cluster the response.

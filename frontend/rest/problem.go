@@ -57,6 +57,16 @@ var statuses = map[dems.Code]int{
 // statusOf returns the HTTP status of a code. A code that is not a failure's is a bug in this code.
 func statusOf(code dems.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
 
+// adviceWithHolds replaces the advice of codes from level 2 on, where holds count as bookings do. The
+// codes' own sentences are those of level 1, which do not change.
+var adviceWithHolds = map[dems.Code]string{
+	dems.MonthlyLimit: "The customer has three bookings or holds outside the home city in that month; " +
+		"give one up or choose another month.",
+	dems.CapacityBelowBooked: "More seats are booked or held than that; " +
+		"choose a capacity of at least the seats booked and held.",
+	dems.HasBookings: "The event has bookings or holds; remove it with bookings=rebook or bookings=cancel.",
+}
+
 // problem makes a problem the response, in place of what was written before. Without a detail it
 // gives the code's advice.
 func (x *exchange) problem(code dems.Code, detail string, sequence uint64) {
