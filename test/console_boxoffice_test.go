@@ -154,6 +154,8 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	p.must("MTLC0001", http.MethodDelete, "/v1/customers/MTLC0001/holds/"+saturday, "")
 	release()
 	w.shows("The seat is no longer held.")
+	w.click("Leave it")
+	w.until(`document.activeElement.matches('.bookings h2')`)
 
 	p.claim("MTLC0001", "holds", saturday)
 	w.clickOn("[data-do=release]")

@@ -72,6 +72,8 @@ func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
 	p.put(friday, eventFields{"title": "Wanted after all"})
 	w.clickOn("[data-do=confirm]")
 	w.shows("Somebody else has changed or removed this event")
+	w.click("Leave it")
+	w.until(`document.activeElement.matches('.panel h2')`)
 
 	w.click("Edit details")
 	w.fill("#title", "Not lost")
@@ -110,6 +112,54 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	w.clickOn("[data-do=confirm]")
 	w.shows("The event is saved.")
 	p.expectEvent(friday, `"capacity":30`, `"title":"Mine","venue":"Barn","offerSeconds":900`)
+}
+
+// testPageColleagueAddsSeats sells more seats than an open form shows.
+func testPageColleagueAddsSeats(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.add(friday, 1, 1)
+	p.claim("TORC0002", "waits", friday)
+
+	w := p.open("TORM0001", 1400)
+	w.clickOn("[data-do=choose]")
+	w.click("Edit details")
+	w.fill("#title", "Mine")
+	p.put(friday, eventFields{"capacity": 2})
+	w.shows("2 of 2 seats booked")
+	w.click("Save")
+	w.shows("Seats: from “1” to “2”")
+	w.click("Save mine")
+	w.shows("The event is saved.")
+	p.expectEvent(friday, `"capacity":2`, `"title":"Mine"`)
+}
+
+// testPageSalesWindow types a window that is empty and one that the event has already. It also saves an event whose
+// window only looks empty.
+func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(friday, eventFields{"capacity": 5, "opens": "2033-05-01T12:00:00Z", "closes": "2033-05-01T12:00:30Z"})
+
+	w := p.open("TORM0001", 1400)
+	w.clickOn("[data-do=choose]")
+	w.click("Edit details")
+	w.fill("#title", "Flash sale")
+	opens := evaluate[string](w, `document.getElementById('opens').value`)
+	w.click("Save")
+	w.shows("The event is saved.")
+
+	w.click("Add an event")
+	w.fill("#date", "2033-05-20")
+	w.fill("#opens", opens)
+	w.fill("#closes", opens)
+	w.click("Add it")
+	w.has(1, "#closes:invalid")
+
+	w.fill("#closes", "")
+	w.click("Add it")
+	w.shows("Seats: from “5” to “30”")
+	w.lacks("Sales open: from")
+	w.click("Keep it")
+	w.until(`document.activeElement.id === 'date'`)
 }
 
 // testPageEventLists reads the waiting list, the door list and the changes of an event, and removes it.

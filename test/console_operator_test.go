@@ -122,6 +122,9 @@ func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
 	w.shows("answers a second")
 	w.shows("None so far.")
 	w.click("Replace n2")
+	w.click("Keep it")
+	w.until(`document.activeElement.innerText === 'Act on'`)
+	w.click("Replace n2")
 	w.shows("Healthy nodes until it is back: 1 of 3.")
 	p.expectChanges(0)
 

@@ -242,6 +242,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"calendar file", testPageCalendarFile},
 		{"colleague edits", testPageColleagueEdits},
 		{"colleague adds", testPageColleagueAdds},
+		{"colleague adds seats", testPageColleagueAddsSeats},
+		{"sales window", testPageSalesWindow},
 		{"lists of an event", testPageEventLists},
 		{"month of titles", testPageTitledMonth},
 	} {

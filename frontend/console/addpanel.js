@@ -4,6 +4,7 @@ import {lanes} from './calendar.js';
 import {salesWindow} from './captions.js';
 import {Failure, asFailure} from './failure.js';
 import {detailFields, differences, editsIn, membersOf, validate} from './fields.js';
+import {focusOn} from './input.js';
 import {html} from './markup.js';
 import {blockedIf, choices, confirmation, loaded} from './parts.js';
 import {count, eventID, firstDate, isPast, keyOf, lastDate, types, whenInFull} from './words.js';
@@ -24,6 +25,7 @@ export class AddPanel {
     confirm: () => this.clash && this.#put(this.clash.draft, this.clash.existing),
     keep: () => {
       this.clash = undefined;
+      focusOn('#date');
     },
   };
 
@@ -42,7 +44,7 @@ export class AddPanel {
   #read(form) {
     this.typed = editsIn(form, {});
     this.clash = undefined; // the question was about what the form held before
-    validate(form);
+    validate(form, this.typed);
   }
 
   /** @param {HTMLFormElement} form */
@@ -121,7 +123,10 @@ export class AddPanel {
     const details = isKnown ? boxOffice.value && detailFields(this.typed) : loaded(boxOffice, 'the form', () => false);
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
-        <div class="head"><h2>New event</h2><button type="button" class="quiet" data-do="close">Close</button></div>
+        <div class="head">
+          <h2 tabindex="-1">New event</h2>
+          <button type="button" class="quiet" data-do="close">Close</button>
+        </div>
         <div class="opts">
           <div>
             <label class="lab" for="date">When</label>

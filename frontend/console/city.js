@@ -69,7 +69,10 @@ export class CityView {
         focusOn(opener);
       },
       retry: () => this.action.retry(),
-      dismiss: () => this.action.dismiss(),
+      dismiss: () => {
+        this.action.dismiss();
+        focusOn(this.panel ? '.city .side h2' : '.title [data-do=add]');
+      },
     };
   }
 

@@ -1,7 +1,7 @@
 // A customer's claims to seats that are not booked yet: holds, offers, and places on waiting lists.
 
 import {caption, duration, kindOf} from './captions.js';
-import {focusOn} from './input.js';
+import {catchFocus, focusOn} from './input.js';
 import {html} from './markup.js';
 import {blockedIf, confirmation} from './parts.js';
 import {eventOf, keyOf, whenInFull} from './words.js';
@@ -77,7 +77,7 @@ export class Claims {
 
     this.view.askedAt = key;
     await this.view.send(`Leaving the waiting list of ${this.view.label(eventOf(key))}`, 'DELETE', `waits/${key}`);
-    this.#catchFocus(`.ev button[value="${key}"]`);
+    catchFocus(`.ev button[value="${key}"]`);
   }
 
   /**
@@ -89,17 +89,7 @@ export class Claims {
   async #sendFromSide(doing, method, path, event) {
     this.view.askedAt = '';
     await this.view.send(`${doing} ${this.view.label(event)}`, method, path, method === 'POST' ? event : undefined);
-    this.#catchFocus('.bookings h2');
-  }
-
-  /**
-   * catchFocus moves the focus on if it has gone with its button.
-   * @param {string} selector
-   */
-  #catchFocus(selector) {
-    if (document.activeElement === document.body) {
-      focusOn(selector);
-    }
+    catchFocus('.bookings h2');
   }
 
   /** @param {EventKey} event */

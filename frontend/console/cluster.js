@@ -51,14 +51,18 @@ export class ClusterView {
       const part = button.closest('.topology') ? this.topology : this.controls;
       return part.handlers[name](button);
     };
+    const closing = (/** @type {string} */ name) => (/** @type {Element} */ button) => {
+      button.closest('section')?.querySelector('h2')?.focus({preventScroll: true}); // the button goes with its note
+      return shared(name)(button);
+    };
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.controls.handlers,
       ...this.topology.handlers,
       confirm: shared('confirm'),
-      keep: shared('keep'),
-      dismiss: shared('dismiss'),
+      keep: closing('keep'),
+      dismiss: closing('dismiss'),
       step: (button) => {
         this.player.held = true;
         this.player.step = Number(button.value);

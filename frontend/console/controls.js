@@ -108,7 +108,7 @@ export class Controls {
     return html`
       <section>
         <div class="head">
-          <h2>Act on</h2>
+          <h2 tabindex="-1">Act on</h2>
           <span class="pick" role="radiogroup" aria-label="Node">${choices('node', names, node, 'choose')}</span>
         </div>
         <div class="acts">

@@ -2,7 +2,7 @@
 
 import {Failure, asFailure} from './failure.js';
 import {detailFields, differences, editsIn, membersOf, namedIn, textsOf, validate} from './fields.js';
-import {focusOn} from './input.js';
+import {catchFocus, focusOn} from './input.js';
 import {changed, html} from './markup.js';
 import {blockedIf, note} from './parts.js';
 import {count, whenInFull} from './words.js';
@@ -53,7 +53,7 @@ export class Editor {
     if (base) {
       this.base = base.revision ? base : undefined;
       this.edits = editsIn(form, base);
-      validate(form);
+      validate(form, this.edits);
     }
   }
 
@@ -113,9 +113,7 @@ export class Editor {
     }
 
     this.#reset();
-    if (document.activeElement === document.body) {
-      focusOn('[data-do=edit]');
-    }
+    catchFocus('[data-do=edit]');
   }
 
   /** catchUp puts the edits on top of what a colleague has saved, and reports whether it shows that. */
@@ -146,14 +144,17 @@ export class Editor {
     const form = theForm();
     if (form) {
       form.reset();
-      validate(form);
+      validate(form, this.edits);
     }
   }
 
   /** @param {Event} event as it is now, or was last */
   render(event) {
     const texts = {...textsOf(this.base ?? event), ...this.edits};
-    const least = Math.max(event.booked + (event.held ?? 0), 1);
+
+    // A colleague may have added seats that are taken by now. The save has to go out for the manager to learn of that.
+    const taken = Math.max(event.booked + (event.held ?? 0), 1);
+    const least = Math.min(taken, (this.base ?? event).capacity);
 
     // Save changes its class with the question, so the second half of a double click does not answer it.
     const save = html`

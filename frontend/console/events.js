@@ -4,7 +4,7 @@ import {Action} from './action.js';
 import {caption, kindOf, labelOf, salesAt} from './captions.js';
 import {Claims} from './claims.js';
 import {calendarEntry, download} from './files.js';
-import {focusOn} from './input.js';
+import {catchFocus, focusOn} from './input.js';
 import {Listing} from './listing.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
@@ -85,6 +85,7 @@ export class EventsView {
         this.miss = undefined;
         this.action.dismiss();
         focusOn(`.ev button[value="${this.askedAt}"]`);
+        catchFocus('.bookings h2');
       },
     };
   }

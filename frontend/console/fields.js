@@ -83,16 +83,19 @@ function valueOf(name, text) {
  * validate marks the fields that the cluster would refuse. maxlength is no use: it cuts pasted text without a word,
  * and counts some characters twice.
  * @param {HTMLFormElement} form
+ * @param {Texts} edits
  */
-export function validate(form) {
+export function validate(form, edits) {
   const field = (/** @type {string} */ name) => /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
   for (const [name, {characters = Infinity}] of Object.entries(fields)) {
     const length = [...field(name)?.value ?? ''].length;
     field(name)?.setCustomValidity(length > characters ? `This has ${length} characters; ${characters} fit.` : '');
   }
 
+  // The fields hide seconds, so a window that is not edited may only look empty.
   const [opens, closes] = [field('opens'), field('closes')];
-  if (opens?.value && closes?.value && closes.value < opens.value) {
+  const isEdited = 'opens' in edits || 'closes' in edits;
+  if (isEdited && opens?.value && closes?.value && closes.value <= opens.value) {
     closes.setCustomValidity('Sales have to close after they open.');
   }
 }
@@ -112,7 +115,10 @@ export function namedIn(members) {
  * @param {Record<string, any>} after
  */
 export function differences(before, after) {
-  const names = Object.keys(fields).filter((name) => (before[name] || '') !== (after[name] || ''));
+  const meaning = (/** @type {string} */ name, /** @type {any} */ value) => {
+    return value && fields[name].type === 'datetime-local' ? Date.parse(value) : value || '';
+  };
+  const names = Object.keys(fields).filter((name) => meaning(name, before[name]) !== meaning(name, after[name]));
   const shown = (/** @type {string} */ name, /** @type {any} */ value) => {
     const text = value && fields[name].type === 'datetime-local' ? moment(value) : value;
     return text ? html`“<bdi>${text}</bdi>”` : 'nothing';

@@ -52,3 +52,13 @@ export function focusOn(selector) {
   changed();
   /** @type {HTMLElement | null} */ (document.querySelector(selector))?.focus();
 }
+
+/**
+ * catchFocus moves the focus to an element if it has gone with its button.
+ * @param {string} selector
+ */
+export function catchFocus(selector) {
+  if (document.activeElement === document.body) {
+    focusOn(selector);
+  }
+}

@@ -196,7 +196,7 @@ export class Topology {
 
     return html`
       <section class="topology" data-key="topology">
-        <div class="head"><h2>Nodes and cities</h2><b>${level && `Level ${level}`}</b></div>
+        <div class="head"><h2 tabindex="-1">Nodes and cities</h2><b>${level && `Level ${level}`}</b></div>
         <div class="lists">
           <div>
             <ul aria-label="Nodes">${nodes.map((node) => this.#node(node, canChange))}</ul>
