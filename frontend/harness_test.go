@@ -192,6 +192,9 @@ func (h *harness) applied(command dems.Command) (ordered, effective int) {
 	h.t.Helper()
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
+	if !command.Op.Mutates() { // a single read is ordered without its time
+		command.Time = time.UnixMilli(0).UTC()
+	}
 	seen := map[[2]uint64]bool{}
 	for _, data := range h.w.log {
 		entry, err := cluster.DecodeEntry(data)

@@ -43,6 +43,11 @@ func newProposer(c *common, judge *judge) *proposer {
 // submit has a command ordered and returns the majority's answer. If ctx ends first, the error says
 // whether the command may yet be applied.
 func (p *proposer) submit(ctx context.Context, command dems.Command, recheck bool) (Reply, error) {
+	if !command.Op.Mutates() {
+		// Nodes record an ordered read only if it has a time. This one was recorded as a query, or is no user's.
+		command.Time = time.Time{}
+	}
+
 	replies, err := p.await(ctx, &request{commands: []dems.Command{command}, recheck: recheck})
 	if err != nil {
 		return Reply{}, err

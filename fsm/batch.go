@@ -53,7 +53,11 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 
 		m.executeOne(command, result, results, applied)
 		switch {
-		case !command.Op.Mutates() || result.Replayed:
+		case !command.Op.Mutates():
+			if milliseconds(command.Time) > 0 {
+				applied.Reads = append(applied.Reads, cluster.Fact{Command: *command, Result: *result})
+			}
+		case result.Replayed:
 		case m.Level() == cluster.Level1:
 			lines = m.addRecord(lines, command, result, applied)
 		case isUser(command.By, m.cities): // no city log has the others

@@ -51,6 +51,10 @@ type Applied struct {
 	Facts  []byte
 	Sealed []cluster.SealedSegment
 
+	// Reads are the entry's reads with their results, for the logs of reads. Those without a time are
+	// left out: front ends order them for their own purposes.
+	Reads []cluster.Fact
+
 	// EarlyKeys is how many idempotency keys a full table forgot before their time, and EarlyKeyAge the
 	// age of the youngest.
 	EarlyKeys   int

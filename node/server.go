@@ -179,10 +179,7 @@ func (r *replica) record(
 			return cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("answer of query %d: %w", i, err))
 		}
 		results[0].Sequence = reply.Applied
-		line := fsm.AppendRecord(nil, &q.Command, &results[0])
-		for _, city := range fsm.RecordCities(nil, cities, &q.Command, results[0].Code) {
-			reads = append(reads, citylog.Read{City: city, Line: line})
-		}
+		reads = appendRead(reads, cities, &q.Command, &results[0])
 	}
 	if len(reads) == 0 {
 		return nil
@@ -191,6 +188,15 @@ func (r *replica) record(
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	return nil
+}
+
+// appendRead appends the record of a read for each city that it concerns.
+func appendRead(reads []citylog.Read, cities dems.Cities, command *dems.Command, result *dems.Result) []citylog.Read {
+	line := fsm.AppendRecord(nil, command, result)
+	for _, city := range fsm.RecordCities(nil, cities, command, result.Code) {
+		reads = append(reads, citylog.Read{City: city, Line: line})
+	}
+	return reads
 }
 
 func (s *server) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {

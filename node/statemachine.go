@@ -137,6 +137,7 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 		responses[i] = &response{ballot: b, term: entry.Term, refused: applied.Refused}
 		ballots = append(ballots, b)
 		records = append(records, applied.Records...)
+		s.recordReads(entry, applied.Reads)
 		s.notify(entry, &applied)
 		if len(applied.Sealed) > 0 {
 			s.segments.AwaitRoom()
@@ -149,6 +150,20 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 		s.applied.advance(ballots[len(ballots)-1].vote.Index)
 	}
 	return responses
+}
+
+// recordReads writes the reads of an entry into the cities' logs of reads, unless that was done before a restart.
+func (s *stateMachine) recordReads(entry *raft.Log, facts []cluster.Fact) {
+	if len(facts) == 0 || s.isReplayed(entry) {
+		return
+	}
+
+	var reads []citylog.Read
+	cities := s.cities()
+	for i := range facts {
+		reads = appendRead(reads, cities, &facts[i].Command, &facts[i].Result)
+	}
+	s.logs.OfferReads(reads)
 }
 
 // notify keeps the metrics, follows the topology, applies revocations and wakes the replica manager.

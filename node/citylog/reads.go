@@ -25,6 +25,14 @@ func (l *Logs) AppendReads(ctx context.Context, reads []Read) error {
 	return send(ctx, l, l.reads, reads)
 }
 
+// OfferReads is AppendReads for a caller that must not wait. It drops the records if too many are waiting.
+func (l *Logs) OfferReads(reads []Read) {
+	select {
+	case l.reads <- reads:
+	default:
+	}
+}
+
 // readLog holds the records of one city's reads.
 type readLog struct {
 	path    string
