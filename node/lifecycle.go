@@ -45,7 +45,7 @@ func (l *lifecycle) hasFailed() bool { return l.failed.Err() != nil }
 // gone returns an error if the node answers nothing any more.
 func (l *lifecycle) gone() error {
 	if l.hasFailed() {
-		return cluster.NewReplicaError(cluster.NotReady, cluster.ErrFailed)
+		return cluster.NewReplicaError(cluster.NotReady, reasonForCallers(context.Cause(l.failed)))
 	}
 	select {
 	case <-l.ended:
@@ -53,4 +53,17 @@ func (l *lifecycle) gone() error {
 	default:
 		return nil
 	}
+}
+
+// reasonForCallers returns what callers are told of why a node has ended. One that was admitted or replaced
+// opens its folder again, and one that was removed has done nothing wrong.
+func reasonForCallers(reason error) error {
+	_, isReplaced := errors.AsType[*Replaced](reason)
+	switch {
+	case isReplaced || errors.Is(reason, ErrAdmitted):
+		return cluster.ErrStarting
+	case errors.Is(reason, ErrRemoved):
+		return cluster.ErrStopping
+	}
+	return cluster.ErrFailed
 }

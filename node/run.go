@@ -144,7 +144,8 @@ func (n *Node) handOver(member *election.Member) {
 	ctx, cancel := context.WithTimeout(context.Background(), 4*n.config.HeartbeatTimeout)
 	defer cancel()
 	if err := n.transfer(ctx, member, ""); err != nil {
-		n.config.Logger.Warn("leadership could not be handed over", "error", err)
+		// That is normal when all nodes stop at once. Nodes that stay elect a leader.
+		n.config.Logger.Info("leadership could not be handed over", "error", err)
 	}
 }
 
