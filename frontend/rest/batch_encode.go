@@ -14,8 +14,10 @@ import (
 )
 
 // answerEncoder writes the answers of a batch. Each has the status and the body of a single request,
-// and members for its headers. The zero value is ready to use.
+// and members for its headers.
 type answerEncoder struct {
+	advise func(*dems.Command, dems.Code) string
+
 	output []byte
 	count  int // of answers in output
 
@@ -52,7 +54,7 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 	a.text(`,"body":`)
 	switch {
 	case result.Code != dems.OK:
-		a.problemBody(result.Code, command.Advice(result.Code), sequence)
+		a.problemBody(result.Code, a.advise(command, result.Code), sequence)
 	case command.Op == dems.BookEvent || command.Op == dems.CancelEvent:
 		a.bookingBody(result)
 	default:

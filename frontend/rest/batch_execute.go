@@ -24,7 +24,9 @@ type lineExecutor struct {
 	sequence uint64 // a log index at which all answered lines have been executed
 }
 
-func newLineExecutor(s *batchStream) *lineExecutor { return &lineExecutor{batchStream: s} }
+func newLineExecutor(s *batchStream) *lineExecutor {
+	return &lineExecutor{batchStream: s, answers: answerEncoder{advise: s.handler.adviceFor}}
+}
 
 // endsStream reports whether an error is the last answer of its stream. The line may be sent again,
 // so later ones must not get ahead of it.

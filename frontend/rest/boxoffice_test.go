@@ -173,6 +173,11 @@ func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
 		if !strings.Contains(body, " or holds") && !strings.Contains(body, " or held") {
 			t.Errorf("%s at level 2: %d %s", code, response.StatusCode, body)
 		}
+
+		_, body = send(t, raised, batchCall(`{"op":"removeEvent","eventID":"TORM100519","eventType":"seminar"}`))
+		if !strings.Contains(body, adviceWithHolds[code]) {
+			t.Errorf("%s in a batch at level 2: %s", code, body)
+		}
 	}
 }
 

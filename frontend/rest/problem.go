@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"dems"
+	"dems/cluster"
 )
 
 // statuses maps each code to its HTTP status: the only place where that is decided.
@@ -65,6 +66,14 @@ var adviceWithHolds = map[dems.Code]string{
 	dems.CapacityBelowBooked: "More seats are booked or held than that; " +
 		"choose a capacity of at least the seats booked and held.",
 	dems.HasBookings: "The event has bookings or holds; remove it with bookings=rebook or bookings=cancel.",
+}
+
+// adviceFor returns the advice for a command that was refused with a code.
+func (h *Handler) adviceFor(command *dems.Command, code dems.Code) string {
+	if advice, found := adviceWithHolds[code]; found && h.standing().Level >= cluster.Level2 {
+		return advice
+	}
+	return command.Advice(code)
 }
 
 // problem makes a problem the response, in place of what was written before. Without a detail it
