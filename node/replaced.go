@@ -16,10 +16,14 @@ import (
 const replacedRetryMax = 5 * time.Minute
 
 // expireReplaced deletes the data of an earlier incarnation after its day, or earlier if the disk is
-// nearly full. It returns when there is no such data or ctx ends.
+// nearly full, and at once what of it is not kept. It returns when there is no such data or ctx ends.
 func (r *replica) expireReplaced(ctx context.Context) {
 	dir := r.config.DataDir
 	logger := r.config.Logger.With("path", filepath.Join(dir, storage.ReplacedFolder))
+
+	if err := storage.DeleteRemains(dir); err != nil {
+		r.config.Logger.Warn("the remains of the node's former data cannot be deleted", "error", err)
+	}
 
 	for interval := resourcesInterval; wait.For(ctx, interval); {
 		at, found := storage.ReplacedAt(dir)

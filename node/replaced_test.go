@@ -53,6 +53,27 @@ func (f *formerData) expect(kept bool, when string) {
 	}
 }
 
+func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var f *formerData
+		var discarded atomic.Int64
+		f = replaceSecond(t, func(step string) {
+			if f != nil && step == "empty-done" {
+				files, _ := filepath.Glob(filepath.Join(f.Dir("n2"), "replaced.tmp", "logs", "*.log"))
+				discarded.Store(int64(len(files)))
+			}
+		})
+
+		f.Eventually("n2 is replaced again", asked(f.Cluster, "n2"))
+		f.expect(true, "after the second replacement")
+		_, err := os.Stat(filepath.Join(f.Dir("n2"), "replaced.tmp"))
+		if discarded.Load() == 0 || !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%d city logs were set aside; their folder: %v", discarded.Load(), err)
+		}
+	})
+}
+
 func TestFormerDataIsDeletedAfterADay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

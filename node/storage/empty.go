@@ -199,6 +199,7 @@ func deleteAll(config *Config, failpoint func(step string)) error {
 	}
 	failpoint("empty-snapshots")
 	for _, name := range []string{HistoryFolder, CityLogFolder} {
+		setAside(config.Dir, name)
 		if err := deleteContent(filepath.Join(config.Dir, name)); err != nil {
 			return err
 		}

@@ -80,6 +80,9 @@ func expectNew(t *testing.T, dir string, incarnation uint64) {
 	if !folder.Fresh() || folder.Marker.Incarnation != incarnation || err == nil {
 		t.Errorf("%+v, term: %v", folder, err)
 	}
+	if err := DeleteRemains(dir); err != nil {
+		t.Error(err)
+	}
 	mustClose(t, folder)
 	for name, text := range content(t, dir) {
 		if strings.HasPrefix(name, ReplacedFolder+"/") {

@@ -90,9 +90,6 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 		config.Logger.Info("finished emptying the data folder", "removed", removal.Incarnation, "next", removal.Next,
 			"peers", removal.Peers)
 	}
-	if err := os.RemoveAll(filepath.Join(config.Dir, partialFolder)); err != nil {
-		config.Logger.Warn("the remains of the node's former data cannot be deleted", "error", err)
-	}
 	restored, err := readRestoration(config.Dir)
 	if err != nil {
 		return nil, err

@@ -22,8 +22,8 @@ const (
 	// ReplacedLifetime is how long that data is kept: time for an operator to notice that the
 	// removal was a mistake.
 	ReplacedLifetime = 24 * time.Hour
-	// partialFolder is the name of ReplacedFolder while it is filled or deleted. It never holds the
-	// only copy of anything that is to be kept.
+	// partialFolder is the name of ReplacedFolder while it is filled or deleted. It also takes the files
+	// of setAside. It never holds the only copy of anything that is to be kept.
 	partialFolder = ReplacedFolder + ".tmp"
 )
 
@@ -41,7 +41,7 @@ func ReplacedAt(dir string) (at time.Time, found bool) {
 // while a recovery reads it. The caller holds the lock of the data folder.
 func DeleteReplaced(ctx context.Context, dir string) error {
 	replaced, partial := filepath.Join(dir, ReplacedFolder), filepath.Join(dir, partialFolder)
-	if err := os.RemoveAll(partial); err != nil {
+	if err := DeleteRemains(dir); err != nil {
 		return err
 	}
 
@@ -59,6 +59,27 @@ func DeleteReplaced(ctx context.Context, dir string) error {
 	}
 	return os.RemoveAll(partial)
 }
+
+// setAside moves the content of one of a data folder's folders to partialFolder, for DeleteRemains.
+// Deleting years of history would hold up the next incarnation. What cannot be moved, because it is on
+// another disk or this one is full, stays for the caller to delete.
+func setAside(dir, name string) {
+	from, to := filepath.Join(dir, name), filepath.Join(dir, partialFolder, name)
+	entries, _ := os.ReadDir(from)
+	if len(entries) == 0 || os.MkdirAll(to, 0o700) != nil {
+		return
+	}
+
+	for _, entry := range entries {
+		if os.Rename(filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name())) != nil {
+			return
+		}
+	}
+}
+
+// DeleteRemains deletes what Empty has set aside, and what a crash has left of it or of DeleteReplaced.
+// The caller holds the lock of the data folder.
+func DeleteRemains(dir string) error { return os.RemoveAll(filepath.Join(dir, partialFolder)) }
 
 // keepReplaced is the first half of moving an incarnation's data to ReplacedFolder: it gives the files
 // second names there. The second half, deleteAll, removes their first names. Renaming them one by one
