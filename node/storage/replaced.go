@@ -11,6 +11,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/durable"
+	"dems/node/election"
 
 	"github.com/hashicorp/raft"
 )
@@ -128,12 +129,13 @@ func mayOverwrite(ctx context.Context, dir string) bool {
 // HoldsOperations reports whether a data folder that no node has open may hold an operation of a
 // client. A folder that cannot be read may.
 func HoldsOperations(ctx context.Context, dir string) bool {
+	if snapshots, _, _ := election.ListSnapshots(dir); len(snapshots) > 0 { // check reports its error
+		return true
+	}
+
 	folder := &Stopped{dir: dir}
 	if err := folder.check(ctx); err != nil {
 		return !errors.Is(err, ErrNoData)
-	}
-	if folder.newest.ID != "" {
-		return true
 	}
 
 	found := false
