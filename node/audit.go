@@ -48,6 +48,8 @@ func (s *stateMachine) audit(ctx context.Context) (changed bool, err error) {
 	if s.hasFailed() {
 		return false, cluster.ErrFailed
 	}
+	defer takeSpareThread()()
+
 	s.mu.Lock()
 	taken := s.machine.Snapshot()
 	s.mu.Unlock()

@@ -62,6 +62,7 @@ func (s *server) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		return err
 	}
 
+	defer takeSpareThread()()
 	err = taken.check(ctx)
 	if errors.Is(err, citylog.ErrGap) && s.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil

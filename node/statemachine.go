@@ -353,6 +353,8 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 }
 
 func (s *snapshot) persist(sink raft.SnapshotSink) error {
+	defer takeSpareThread()()
+
 	ctx := context.Background()
 	if err := s.check(ctx); err != nil {
 		return err

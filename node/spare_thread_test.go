@@ -1,0 +1,25 @@
+package node
+
+import (
+	"runtime"
+	"testing"
+)
+
+func TestSpareThread(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+
+	for threads, busy := range map[int]int{1: 2, 2: 2, 4: 4} {
+		runtime.GOMAXPROCS(threads)
+		releaseFirst, releaseSecond := takeSpareThread(), takeSpareThread()
+
+		releaseFirst()
+		if got := runtime.GOMAXPROCS(0); got != busy {
+			t.Errorf("%d threads become %d during the work, want %d", threads, got, busy)
+		}
+
+		releaseSecond()
+		if got := runtime.GOMAXPROCS(0); got != threads {
+			t.Errorf("%d threads become %d after the work", threads, got)
+		}
+	}
+}
