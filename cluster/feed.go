@@ -27,7 +27,7 @@ type FeedSource interface {
 	ExportPart(ctx context.Context, ticket, number uint64) ([]byte, error)
 }
 
-// Witness says who gives an answer, so that a front end can tell whether it counts.
+// Witness says who gives an answer. A front end counts only the answers of voters.
 type Witness struct {
 	Node        NodeID
 	Incarnation uint64

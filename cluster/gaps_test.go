@@ -10,8 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestGapsCompareAsSets checks that the entries of two nodes tell whether one has something that the
-// other lacks.
+// TestGapsCompareAsSets checks that the entries of two nodes show what one has and the other lacks.
 func TestGapsCompareAsSets(t *testing.T) {
 	numbers := rapid.SliceOfDistinct(rapid.Uint64Range(1, 12), rapid.ID)
 	rapid.Check(t, func(t *rapid.T) {
