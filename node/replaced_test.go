@@ -56,15 +56,16 @@ func (f *formerData) expect(kept bool, when string) {
 func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var f *formerData
+		var watched atomic.Value // the folder, from the second replacement on
 		var discarded atomic.Int64
-		f = replaceSecond(t, func(step string) {
-			if f != nil && step == "empty-done" {
-				files, _ := filepath.Glob(filepath.Join(f.Dir("n2"), "replaced.tmp", "logs", "*.log"))
+		f := replaceSecond(t, func(step string) {
+			if dir, isSet := watched.Load().(string); isSet && step == "empty-done" {
+				files, _ := filepath.Glob(filepath.Join(dir, "replaced.tmp", "logs", "*.log"))
 				discarded.Store(int64(len(files)))
 			}
 		})
 
+		watched.Store(f.Dir("n2"))
 		f.Eventually("n2 is replaced again", asked(f.Cluster, "n2"))
 		f.expect(true, "after the second replacement")
 		_, err := os.Stat(filepath.Join(f.Dir("n2"), "replaced.tmp"))
