@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend"
 )
 
@@ -28,24 +27,18 @@ func (h *Handler) operate(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-
-	err = x.reply(&command, &reply)
-	code := reply.Result.Code
-	if advice, found := adviceWithHolds[code]; found && h.standing().Level >= cluster.Level2 {
-		x.problem(code, advice, reply.Sequence)
-	}
-	return err
+	return h.reply(x, &command, &reply)
 }
 
 // reply makes an answer of the cluster the response.
-func (x *exchange) reply(command *dems.Command, reply *frontend.Reply) error {
+func (h *Handler) reply(x *exchange, command *dems.Command, reply *frontend.Reply) error {
 	result := &reply.Result
 	x.describe(reply)
 	if result.Replayed {
 		x.header.Set("Idempotency-Replayed", "true")
 	}
 	if result.Code != dems.OK {
-		x.problem(result.Code, command.Advice(result.Code), reply.Sequence)
+		x.problem(result.Code, h.adviceFor(command, result.Code), reply.Sequence)
 		return nil
 	}
 	if created(command.Op, result) {
