@@ -224,11 +224,28 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	if len(body) > maxPageBytes {
 		return nil, unreadable(endpoint, fmt.Errorf("the page has more than %d bytes", maxPageBytes))
 	}
+	if err := checkWhole(answer.Header, body); err != nil {
+		return nil, unreachable(endpoint, err, true)
+	}
 
 	if err := page.decode(body, f.query.After); err != nil {
 		return nil, unreadable(endpoint, err)
 	}
 	return page, nil
+}
+
+// checkWhole notices a page that was cut. A proxy can end such a page as if it were complete.
+func checkWhole(header http.Header, body []byte) error {
+	lines := bytes.Count(body, []byte{'\n'})
+	announced, err := strconv.Atoi(header.Get("Dems-Count"))
+
+	switch {
+	case err == nil && lines < announced:
+		return fmt.Errorf("the page was cut after %d of %d changes: %w", lines, announced, io.ErrUnexpectedEOF)
+	case len(body) > 0 && body[len(body)-1] != '\n':
+		return fmt.Errorf("the page was cut within a change: %w", io.ErrUnexpectedEOF)
+	}
+	return nil
 }
 
 // decode reads the changes of a page, and checks that none repeats or lies beyond the page's position.
