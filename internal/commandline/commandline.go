@@ -140,10 +140,10 @@ func FromEnvironment(command *cobra.Command, prefix string, others map[string][]
 }
 
 // release is the version of this source. CHANGELOG.md says what it brings.
-const release = "0.2.0"
+const release = "0.3.0"
 
 // Version returns the version that the linker set, else the release and the commit, as in
-// 0.2.0+e57261c, where the build knows the commit.
+// 0.3.0+e57261c, where the build knows the commit.
 func Version(linked string) string {
 	version := release
 	if info, ok := debug.ReadBuildInfo(); ok {
