@@ -58,8 +58,32 @@ func newCoreMetrics(registerer prometheus.Registerer) *coreMetrics {
 	for _, kind := range reportNames[cluster.WrongAnswerReport:] {
 		m.reports.WithLabelValues(kind)
 	}
+
+	if registerer != nil {
+		registerer.MustRegister(
+			formerName("batches_forwarded_total", "batches_relayed_total", m.relayed),
+			formerName("reads_asked_again_total", "reads_retried_total", m.rounds),
+			formerName("reads_lane_full_total", "reads_queue_full_total", m.queueFull),
+		)
+	}
 	return m
 }
+
+// renamed serves a metric without labels under a second name.
+type renamed struct {
+	prometheus.Metric
+	description *prometheus.Desc
+}
+
+// formerName keeps dashboards working that use the name that a metric had in commit 0efb4f2.
+func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
+	help := "The former name of dems_frontend_" + name + "."
+	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
+}
+
+func (r renamed) Desc() *prometheus.Desc              { return r.description }
+func (r renamed) Describe(to chan<- *prometheus.Desc) { to <- r.description }
+func (r renamed) Collect(to chan<- prometheus.Metric) { to <- r }
 
 // begin has the metrics of a node exist before its first wrong answer. Prometheus cannot see the
 // increase of a counter that begins at 1.

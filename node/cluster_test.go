@@ -472,7 +472,7 @@ func TestRegistry(t *testing.T) {
 			return nil
 		})
 		families, err := metrics.Gather()
-		if err != nil || len(families) != 19 {
+		if err != nil || len(families) != 20 {
 			t.Fatalf("%d metrics, %v", len(families), err)
 		}
 		c.StopNode("n1")

@@ -67,8 +67,9 @@ func (m *metrics) watch(s *server) error {
 	gauge("proposals_in_flight", "Proposals that wait for Raft.", nil,
 		func() float64 { return float64(s.raft().Calls()) })
 	gauge("queries_waiting", "Query calls being served.", nil, func() float64 { return float64(len(s.queries)) })
-	gauge("recent_votes_bytes", "Results kept for recent votes.", nil,
-		func() float64 { return float64(s.state.recent.size()) })
+	recentBytes := func() float64 { return float64(s.state.recent.size()) }
+	gauge("recent_votes_bytes", "Results kept for recent votes.", nil, recentBytes)
+	gauge("ring_bytes", "The former name of dems_node_recent_votes_bytes.", nil, recentBytes)
 	m.watchHistory(s.state, gauge)
 	m.MustRegister(cityLogSizes(s.state))
 	for _, code := range cluster.ProblemCodes() {

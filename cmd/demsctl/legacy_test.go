@@ -125,3 +125,10 @@ func TestLegacyBenchFlags(t *testing.T) {
 		t.Errorf("%d bookings had no key", keyless)
 	}
 }
+
+func TestBenchReportsKeys(t *testing.T) {
+	for flags, want := range map[string]string{"": `"keys":true`, "--keys=false": `"keys":false`} {
+		line := "bench -o json --events 1 --operations 5 --connections 1 --warmup 0s " + flags
+		wantText(t, wantRun(t, environment(t, newFrontEnd(t)), "", exitDone, strings.Fields(line)...), want)
+	}
+}
