@@ -54,6 +54,9 @@ const (
 	Overtaken Bug = "last-served-first"
 	// EarlyExpiry makes nodes end holds two seconds before they expire.
 	EarlyExpiry Bug = "early-expiry"
+	// StuckTransfer makes a leader hand over to a node without a look at it, and pause writes until that
+	// node answers.
+	StuckTransfer Bug = "stuck-transfer"
 )
 
 // Bugs returns all of them.
@@ -61,6 +64,6 @@ func Bugs() []Bug {
 	return []Bug{
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
-		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry,
+		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry, StuckTransfer,
 	}
 }

@@ -133,9 +133,7 @@ func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
 			continue
 		}
 		request := raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{
-				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(ServerID(a.config.Node)), Addr: leader,
-			},
+			RPCHeader:    a.config.header(),
 			Term:         committed.term,
 			Leader:       leader, //lint:ignore SA1019 older members still read it
 			PrevLogEntry: committed.index, PrevLogTerm: committed.term, LeaderCommitIndex: committed.index,

@@ -43,7 +43,7 @@ type election struct {
 func (e *election) start(group *sync.WaitGroup) {
 	group.Go(e.detector.run)
 	group.Go(e.settleSuspicions)
-	group.Go(e.watchDisk)
+	group.Go(e.watchWrites)
 }
 
 // Suspect answers a server that suspects the leader of a term. A node that is the leader itself
@@ -214,9 +214,7 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 // campaign has Raft campaign while it follows in a term, and reports whether Raft took the message.
 // A leader that hands over sends the same message; this one comes from within.
 func (e *election) campaign(ctx context.Context, term uint64) bool {
-	message := campaignMessage(raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(ServerID(e.config.Node)), Addr: []byte(e.config.Node.Node),
-	})
+	message := campaignMessage(e.config.header())
 	ticker := time.NewTicker(campaignRetry)
 	defer ticker.Stop()
 	for e.raft.State() == raft.Follower && e.raft.CurrentTerm() == term {

@@ -12,7 +12,8 @@
 //   - replication.go: a deposed leader that still sends, a leader that sleeps, and one that repeats itself
 //   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
 //   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
-//   - watchdog.go: failed writes, and a leader whose disk hangs
+//   - watchdog.go: failed writes, and a leader that cannot write
+//   - handover.go: a transfer of leadership that cannot be stopped
 //   - announcer.go: followers learn late what is committed
 //   - detector.go, campaign.go: Raft finds a dead leader and elects the next one by timers
 //
@@ -22,7 +23,7 @@
 // The package never decides which node is wrong or replaced.
 //
 // Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
-// for the failure detector, one that acts on suspicions, one that watches the disk, one that takes
-// snapshots, and one for each peer that announces commits to it. One more reads each snapshot that is
-// not needed. Stop waits for all of them.
+// for the failure detector, one that acts on suspicions, one that watches the writes, one that takes
+// snapshots, one that hands over, and one for each peer that announces commits to it. One more reads
+// each snapshot that is not needed, and one sends each message of a handover. Stop waits for all of them.
 package election

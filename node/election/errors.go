@@ -8,12 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errStalled is the error of a leader whose disk hangs.
-var errStalled = errors.New("a write to this node's disk hangs")
+// The errors of a leader that cannot write.
+var (
+	errStalled  = errors.New("a write to this node's disk hangs")
+	errRefusing = errors.New("this node leads and has refused every write for seconds")
+)
 
 // notApplied are the errors after which an entry is certainly not in the log.
 var notApplied = []error{
-	raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress, errStalled, cluster.ErrStopping, cluster.ErrBusy,
+	raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress, errHandingOver, errStalled, errRefusing,
+	cluster.ErrStopping, cluster.ErrBusy,
 }
 
 // outcomeOf says what is known of an entry after an error. After every error that is neither in

@@ -52,6 +52,8 @@ type disk struct {
 	*raft.InmemStore
 	full  atomic.Bool
 	hangs atomic.Pointer[chan struct{}] // until it is closed
+
+	cannotDelete atomic.Bool
 }
 
 var errFull = errors.New("no space left on device")
@@ -64,6 +66,13 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 		return errFull
 	}
 	return d.InmemStore.StoreLogs(entries)
+}
+
+func (d *disk) DeleteRange(first, last uint64) error {
+	if d.cannotDelete.Load() {
+		return errFull
+	}
+	return d.InmemStore.DeleteRange(first, last)
 }
 
 func (d *disk) SetUint64(key []byte, value uint64) error {

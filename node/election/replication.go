@@ -45,8 +45,9 @@ func (r *replication) isCurrent(term uint64) bool {
 }
 
 // replicatesTo reports whether this node leads in a term and has a server in its configuration.
+// A node that wins an election while Raft shuts down calls itself the leader for ever.
 func (r *replication) replicatesTo(id raft.ServerID, term uint64) bool {
-	if !r.isCurrent(term) || r.raft.Load().State() != raft.Leader {
+	if r.IsShutdown() || !r.isCurrent(term) || r.raft.Load().State() != raft.Leader {
 		return false
 	}
 

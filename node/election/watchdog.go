@@ -13,14 +13,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// watchdog knows how long the current write to the Raft log has taken. It is safe for concurrent
-// use.
+// refusalFactor times the limit of a write is how long a leader may refuse every call. It is longer
+// than a handover that fails.
+const refusalFactor = 2
+
+// watchdog knows whether this node can write: how long the current write to the Raft log has taken,
+// and how long it has refused calls. It is safe for concurrent use.
 type watchdog struct {
 	limit time.Duration
 
-	mu      sync.Mutex
-	writing int       // writes that wait or run; the store does one after the other
-	since   time.Time // when the first of them began, or the one before it ended
+	mu       sync.Mutex
+	writing  int       // writes that wait or run; the store does one after the other
+	since    time.Time // when the first of them began, or the one before it ended
+	refusals refusals
 }
 
 // write runs a write and notes how long it takes, also if do ends its goroutine.
@@ -39,8 +44,37 @@ func (w *watchdog) write(do func() error) error {
 	return do()
 }
 
-// stalled reports whether the disk hangs: a write has taken longer than the limit.
-func (w *watchdog) stalled() bool { return w.remaining() <= 0 }
+// refused notes that the leader has refused a call through its own fault.
+func (w *watchdog) refused() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refusals.add(time.Now(), refusalFactor*w.limit)
+}
+
+// succeeded notes that a call has succeeded.
+func (w *watchdog) succeeded() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refusals = refusals{}
+}
+
+// fault returns why this node cannot write, or nil.
+func (w *watchdog) fault() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	now := time.Now()
+	switch {
+	case w.writing > 0 && now.Sub(w.since) >= w.limit:
+		return errStalled
+	case w.refusals.areLasting(now, refusalFactor*w.limit):
+		return errRefusing
+	}
+	return nil
+}
+
+// stalled reports whether this node cannot write.
+func (w *watchdog) stalled() bool { return w.fault() != nil }
 
 // remaining returns the least time that has to pass until the disk counts as hanging.
 func (w *watchdog) remaining() time.Duration {
@@ -58,6 +92,9 @@ func (w *watchdog) remaining() time.Duration {
 // after a failed append it goes on with a log whose end it does not know. So a failure ends the
 // goroutine of Raft that meets it. The node has been told by then and stops; the goroutine's
 // deferred calls run, so Raft can be shut down.
+//
+// A failed deletion is the exception. Raft handles that error, and its goroutine for snapshots has
+// to live on to answer the one that waits for the snapshot.
 //
 // The watchdog watches the writes that Raft's main loop waits for. Entries are deleted by another
 // goroutine, but a write that waits for that is watched, too.
@@ -88,10 +125,6 @@ func (l watchedLog) StoreLogs(entries []*raft.Log) error {
 	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.StoreLogs(entries) }))
 }
 
-func (l watchedLog) DeleteRange(first, last uint64) error {
-	return exitGoroutineOn(l.Log.DeleteRange(first, last))
-}
-
 func (l watchedLog) Set(key, value []byte) error {
 	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.Set(key, value) }))
 }
@@ -100,18 +133,19 @@ func (l watchedLog) SetUint64(key []byte, value uint64) error {
 	return exitGoroutineOn(l.watchdog.write(func() error { return l.Log.SetUint64(key, value) }))
 }
 
-// watchDisk asks the peers to take over, again and again, while this node leads and its disk hangs.
+// watchWrites asks the peers to take over, again and again, while this node leads and cannot write.
 // Each peer probes this node, which answers that it does not lead.
-func (e *election) watchDisk() {
+func (e *election) watchWrites() {
 	stalled := false
 	for wait.For(e.config.Work, max(e.watchdog.remaining(), e.config.StallTimeout/10)) {
-		if e.raft.State() != raft.Leader || !e.watchdog.stalled() {
+		fault := e.watchdog.fault()
+		if e.raft.State() != raft.Leader || fault == nil {
 			stalled = false
 			continue
 		}
 		term := e.raft.CurrentTerm()
 		if !stalled {
-			e.config.Logger.Error("the disk hangs; the others are asked to take over", "term", term)
+			e.config.Logger.Error("the others are asked to take over", "term", term, "because", fault)
 		}
 		stalled = true
 		ctx, cancel := context.WithTimeout(e.config.Work, agreementTimeout)
