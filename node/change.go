@@ -67,6 +67,13 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 		return changed, nil
 	}
 
+	isNewRemoval := change.Kind == cluster.RemoveNode && view.Topology.Site(change.Node).Phase != cluster.Leaving
+	if isNewRemoval {
+		if err := s.checkWithout(ctx, change.Node); err != nil {
+			return cluster.Refusef(dems.UnsafeChange, "Node %s cannot be removed now: %v.", change.Node, err), nil
+		}
+	}
+
 	if change.Kind == cluster.TrimHistory {
 		return s.trim(ctx, change)
 	}

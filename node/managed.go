@@ -78,6 +78,12 @@ func (m managed) Change(ctx context.Context, step *quorum.Step, configuration ui
 	}
 	defer endTurn()
 
+	if step.Action == quorum.Remove {
+		if err := m.checkWithout(ctx, step.Node); err != nil {
+			return err
+		}
+	}
+
 	roster := m.Roster()
 	if roster.Overtakes(step) {
 		return errors.New("the cluster has changed since the step was planned")

@@ -141,23 +141,16 @@ func (n *Node) handOver(member *election.Member) {
 	if n.hasFailed() || !member.IsLeader() || len(n.peers.all()) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 4*n.config.HeartbeatTimeout)
+
+	looking, cancel := context.WithTimeout(context.Background(), n.config.HeartbeatTimeout)
 	defer cancel()
-	if err := n.transfer(ctx, member, ""); err != nil {
+
+	successor, err := n.findSuccessor(looking, "")
+	if err == nil {
+		err = member.Transfer(context.Background(), successor) // it has its own timeouts
+	}
+	if err != nil {
 		// That is normal when all nodes stop at once. Nodes that stay elect a leader.
 		n.config.Logger.Info("leadership could not be handed over", "error", err)
 	}
-}
-
-// transfer hands leadership to a node, "" to any that can keep it.
-func (r *replica) transfer(ctx context.Context, member *election.Member, to cluster.NodeID) error {
-	roster := r.state.roster()
-	switch {
-	case to == "" && !roster.Settled():
-		to = r.manager.Successor(ctx)
-	case to != "" && roster.IsConvicted(to):
-		return cluster.NewReplicaError(cluster.BadRequest,
-			fmt.Errorf("node %q was found wrong and would hand over at once", to))
-	}
-	return member.Transfer(ctx, to)
 }

@@ -99,6 +99,9 @@ func (s served) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, 
 		if err != nil {
 			return cluster.BatchReply{}, err
 		}
+		if err := s.server.checkRevocation(ctx, decoded.Revocation.Subject); err != nil {
+			return cluster.BatchReply{}, err
+		}
 		if who.Name != "" {
 			decoded.Revocation.By = who.Subject()
 			entry = cluster.AppendEntry(nil, &decoded)
