@@ -5,38 +5,12 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/wait"
 )
-
-// Transfer implements Cluster.
-func (c *Core) Transfer(ctx context.Context, to cluster.NodeID) error {
-	if to != "" {
-		if _, err := c.awaitNode(ctx, to); err != nil {
-			return err
-		}
-	}
-	return c.askLeader(ctx, func(ctx context.Context, leader *node) (final, err error) {
-		if to != "" && leader.is(to) {
-			return nil, nil
-		}
-		if err := leader.replica.Transfer(ctx, to); err != nil {
-			if kind, reason := refusal(err); kind == cluster.BadRequest {
-				return dems.Errorf(dems.NotFound, "Node %s cannot lead: %s.", to, reason), nil
-			}
-			return nil, err
-		}
-		c.members.burst()
-		_, ok := c.members.await(ctx, func(v *view) bool {
-			return v.hasLeader() && v.leader != leader && (to == "" || v.leader.is(to))
-		})
-		if !ok {
-			return dems.Errorf(dems.Unavailable, "The leader has handed over, but no new leader is known yet."), nil
-		}
-		return nil, nil
-	})
-}
 
 // Replace implements Cluster. It does not repeat a request whose outcome is unknown: if the first
 // one was carried out, another would replace the node again.
@@ -45,6 +19,10 @@ func (c *Core) Replace(ctx context.Context, id cluster.NodeID) error {
 		return err
 	}
 	return c.askLeader(ctx, func(ctx context.Context, leader *node) (final, err error) {
+		if _, err := askStatus(ctx, leader); err != nil { // a leader that hangs would leave the outcome unknown
+			return nil, err
+		}
+
 		err = leader.replica.Replace(ctx, id)
 		if err == nil {
 			c.members.refresh()
@@ -71,7 +49,9 @@ func (c *Core) askLeader(ctx context.Context, ask func(ctx context.Context, lead
 		if !ok {
 			return dems.Errorf(dems.Unavailable, "No leader answers; look at GET /v1/cluster and try again.")
 		}
-		final, retry := ask(ctx, view.leader)
+		asking, stop := c.whileLeading(ctx, view.leader)
+		final, retry := ask(asking, view.leader)
+		stop()
 		if retry == nil {
 			return final
 		}
@@ -82,6 +62,24 @@ func (c *Core) askLeader(ctx context.Context, ask func(ctx context.Context, lead
 		c.members.fail(view.leader)
 		c.members.burst()
 		view.awaitChange(ctx)
+	}
+}
+
+// whileLeading returns a context that ends once another node has led for leaderTimeout. A leader that
+// hangs keeps a call waiting for longer than an operator does. One that has handed over still answers.
+func (c *Core) whileLeading(ctx context.Context, leader *node) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		c.members.await(ctx, func(v *view) bool { return v.hasLeader() && v.leader != leader })
+		wait.For(ctx, leaderTimeout)
+		cancel()
+	})
+
+	return ctx, func() {
+		cancel()
+		watching.Wait()
 	}
 }
 

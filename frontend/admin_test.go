@@ -317,8 +317,10 @@ func TestTransferFails(t *testing.T) {
 		transfer("n2", dems.Unavailable)
 		h.w.elect(h.node(3)) // while a request waits
 		transfer("n2", dems.OK)
-		// The front end knows the node, but it is no longer a member.
+		// The front end knows the node, but it is dead, and then no longer a member.
 		h.w.change(func() { h.w.nodes[2].id = "n7"; h.w.nodes[2].reach = dead })
+		transfer("n3", dems.UnsafeChange)
+		h.w.change(func() { h.w.members = h.w.members[:2] })
 		transfer("n3", dems.NotFound)
 	})
 }

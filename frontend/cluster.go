@@ -32,7 +32,8 @@ type Cluster interface {
 	// or the front end ends or show fails, whose error it returns.
 	Votes(ctx context.Context, show func(Votes) error) error
 	// Transfer transfers leadership to a node, or with "" to any other node. Errors are NotFound
-	// for an unknown node, and Unavailable.
+	// for a node that is unknown or has no vote; UnsafeChange for one that cannot take over now;
+	// Unavailable and Indeterminate.
 	Transfer(ctx context.Context, to cluster.NodeID) error
 	// CityLog returns records of a city's log from record number first on, confirmed by a majority.
 	CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error)

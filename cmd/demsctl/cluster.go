@@ -45,6 +45,9 @@ func (p *program) clusterCommand() *cobra.Command {
 	}, &cobra.Command{
 		Use:     "transfer [NODE]",
 		Short:   "Hand leadership over to a node, or to any other than the leader",
+		Long: `Hand leadership over to a node, or to any other than the leader. Writes pause for milliseconds.
+A node that does not answer, lags behind, or is being removed or replaced is refused with exit
+status 1, and the leader stays.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			to := cluster.NodeID(strings.Join(arguments, "")) // at most one

@@ -1,0 +1,206 @@
+package lifecycle
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/test/faultnet"
+)
+
+// unnoticed bounds a booking that no handover has held up. A follower may learn of a commit 100 ms late.
+const unnoticed = 150 * time.Millisecond
+
+func productionTimeouts(config *node.Config) { config.Settings = node.DefaultConfig().Settings }
+
+func (s *site) transfer(to cluster.NodeID) error {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	return s.core.Transfer(ctx, to)
+}
+
+// roles returns the leader and the two followers of a cluster of three.
+func (s *site) roles() (leader, first, second cluster.NodeID) {
+	leader = s.WaitLeader()
+	var followers []cluster.NodeID
+	for _, id := range s.IDs() {
+		if id != leader {
+			followers = append(followers, id)
+		}
+	}
+	return leader, followers[0], followers[1]
+}
+
+// slowestBooking books while something happens, and for a second afterwards.
+func (s *site) slowestBooking(happen func()) (slowest time.Duration) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ; ctx.Err() == nil && !s.t.Failed(); time.Sleep(30 * time.Millisecond) {
+			began := time.Now()
+			s.book(s.core)
+			slowest = max(slowest, time.Since(began))
+		}
+	})
+
+	time.Sleep(100 * time.Millisecond)
+	happen()
+	time.Sleep(time.Second)
+	cancel()
+	running.Wait()
+	return slowest
+}
+
+func (s *site) hang(id cluster.NodeID) {
+	others := []string{"fe1:7000"}
+	for _, other := range s.IDs() {
+		if other != id {
+			others = append(others, s.Address(other))
+		}
+	}
+	s.Network.Partition([]string{s.Address(id)}, others)
+}
+
+// ailments are the ways in which a follower is unfit to lead.
+var ailments = map[string]func(s *site, leader, follower cluster.NodeID){
+	"dead": func(s *site, _, follower cluster.NodeID) { s.KillNode(follower) },
+	"hung": func(s *site, _, follower cluster.NodeID) { s.hang(follower) },
+	"mute": func(s *site, _, follower cluster.NodeID) {
+		if err := s.Node(follower).Inject(s.t.Context(), cluster.Fault{Kind: cluster.Mute}); err != nil {
+			s.t.Fatal(err)
+		}
+	},
+	"cut off from the leader": func(s *site, leader, follower cluster.NodeID) {
+		s.Network.SetLink(s.Address(leader), s.Address(follower), faultnet.Link{Cut: true})
+	},
+}
+
+func TestTransferToUnfitNodeIsRefused(t *testing.T) {
+	for name, afflict := range ailments {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, productionTimeouts, func(s *site) {
+				leader, unfit, fit := s.roles()
+				afflict(s, leader, unfit)
+
+				pause := s.slowestBooking(func() {
+					time.Sleep(6 * time.Second) // the leader's messages to it have failed
+					for range 3 {
+						err := s.transfer(unfit)
+						if dems.CodeOf(err) != dems.UnsafeChange || !strings.Contains(err.Error(), "does not answer") {
+							s.t.Errorf("the transfer: %v", err)
+						}
+					}
+				})
+				if now := s.WaitLeader(); pause > unnoticed || now != leader {
+					s.t.Errorf("writes pause for %v, and %s leads after %s", pause, now, leader)
+				}
+
+				pause = s.slowestBooking(func() {
+					if err := s.transfer(""); err != nil {
+						s.t.Errorf("the transfer to any node: %v", err)
+					}
+				})
+				if now := s.WaitLeader(); pause > unnoticed || now != fit {
+					s.t.Errorf("writes pause for %v, and %s leads instead of %s", pause, now, fit)
+				}
+			})
+		})
+	}
+}
+
+// TestSuccessorFailsDuringHandover cuts the successor off at every moment of a handover.
+func TestSuccessorFailsDuringHandover(t *testing.T) {
+	const delay = 2 * time.Millisecond
+	run(t, 3, productionTimeouts, func(s *site) {
+		for moment := time.Duration(0); moment < 14*delay; moment += delay {
+			s.Network.SetAll(faultnet.Link{Delay: delay})
+			_, successor, _ := s.roles()
+
+			pause := s.slowestBooking(func() {
+				var asking sync.WaitGroup
+				for range 2 {
+					asking.Go(func() { _ = s.transfer(successor) }) // it may succeed or not
+				}
+				time.Sleep(moment)
+				s.hang(successor)
+				asking.Wait()
+			})
+			if pause > 2500*time.Millisecond {
+				s.t.Errorf("cut off after %v: writes pause for %v", moment, pause)
+			}
+
+			s.Network.Heal()
+			s.awaitHealth()
+		}
+	})
+}
+
+func TestStoppingLeaderPassesOverDeadFollower(t *testing.T) {
+	run(t, 5, nil, func(s *site) {
+		for s.WaitLeader() != "n5" {
+			_ = s.transfer("n5") // it is asked again
+		}
+		s.KillNode("n1") // as far as the leader knows, it is as far as the others
+
+		s.StopNode("n5")
+		if log := s.logged(); strings.Contains(log, "could not be handed over") {
+			s.t.Error("the leader has not handed over")
+		}
+		s.book(s.core)
+	})
+}
+
+// TestCommandsOutliveHungLeader gives commands while the front end takes a hung node for the leader.
+func TestCommandsOutliveHungLeader(t *testing.T) {
+	for name, command := range map[string]func(s *site, ctx context.Context, hung, other cluster.NodeID) error{
+		"transfer": func(s *site, ctx context.Context, _, other cluster.NodeID) error { return s.core.Transfer(ctx, other) },
+		"replace":  func(s *site, ctx context.Context, hung, _ cluster.NodeID) error { return s.core.Replace(ctx, hung) },
+		"remove":   func(s *site, _ context.Context, hung, _ cluster.NodeID) error { return s.try(removal(hung)) },
+		"revoke": func(s *site, ctx context.Context, hung, _ cluster.NodeID) error {
+			_, err := s.core.Revoke(ctx, cluster.Revocation{Subject: "MTLC9999", Before: time.Now()})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, nil, func(s *site) {
+				leader, other, _ := s.roles()
+				s.hang(leader)
+
+				ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
+				defer cancel()
+				if err := command(s, ctx, leader, other); err != nil {
+					s.t.Error(err)
+				}
+				s.book(s.core)
+			})
+		})
+	}
+}
+
+func TestNodeThatIsNeededIsNotRevoked(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		revoke := func(id cluster.NodeID) error {
+			ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
+			defer cancel()
+			_, err := s.core.Revoke(ctx, cluster.Revocation{Subject: "node/" + string(id), Before: time.Now()})
+			return err
+		}
+
+		leader, dead, other := s.roles()
+		s.KillNode(dead)
+		for _, needed := range []cluster.NodeID{leader, other} {
+			if err := revoke(needed); err == nil || !strings.Contains(err.Error(), "writes would stop because of "+string(dead)) {
+				s.t.Errorf("%s is revoked: %v", needed, err)
+			}
+		}
+		if err := revoke(dead); err != nil {
+			s.t.Error(err)
+		}
+		s.book(s.core)
+	})
+}
