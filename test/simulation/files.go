@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"dems"
@@ -38,12 +39,20 @@ func (o *office) rotateLogs(random *rand.Rand) {
 		}
 
 		for _, city := range dems.DefaultCities() {
-			if rotate(o.CityLogPath(id, city.City)) == nil {
+			path := o.CityLogPath(id, city.City)
+			if !isLevel1Log(path) && rotate(path) == nil {
 				o.rotated = true
 				o.logger.Info("city logs are rotated")
 			}
 		}
 	}
+}
+
+// isLevel1Log reports whether a city log still has the records of level 1. A node moves it a moment
+// after the raise, and its index last.
+func isLevel1Log(path string) bool {
+	_, err := os.Stat(strings.TrimSuffix(path, ".log") + ".index")
+	return err == nil
 }
 
 // segmentFiles returns the files of segments in a node's folder whose names begin with a prefix.
