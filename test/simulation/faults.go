@@ -60,7 +60,7 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 				Jitter: 10 * time.Millisecond,
 			})
 		case 8:
-			s.operate(ctx, "transfer", func(ctx context.Context) error { return s.frontEnds[0].Transfer(ctx, "") })
+			s.transfer(ctx, []cluster.NodeID{"", id}[step%2]) // the node may be down
 		case 9:
 			if s.canSpare(ctx, id) {
 				s.replace(ctx, id)
@@ -152,6 +152,10 @@ func (s *simulation) operate(ctx context.Context, what string, ask func(context.
 	ctx, cancel := context.WithTimeout(access.WithBearer(ctx, s.token), operatorTimeout)
 	defer cancel()
 	s.logger.Info("an operator asks", "to", what, "error", ask(ctx))
+}
+
+func (s *simulation) transfer(ctx context.Context, to cluster.NodeID) {
+	s.operate(ctx, "transfer to "+string(to), func(ctx context.Context) error { return s.frontEnds[0].Transfer(ctx, to) })
 }
 
 func (s *simulation) replace(ctx context.Context, id cluster.NodeID) {

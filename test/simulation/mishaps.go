@@ -40,6 +40,7 @@ const (
 	streamerStream
 	consumerStream
 	damageStream
+	mistakeStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

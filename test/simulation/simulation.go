@@ -2,8 +2,8 @@
 // consensus, storage and transport, on a network in memory and in the time of a testing/synctest
 // bubble. During a run nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
 // operator raises the level, adds, moves and removes nodes, and adds and renames cities. After the
-// last fault the cluster has RecoveryTime to become healthy again. Then it may lose folders, or
-// answers around a snapshot, or large packets. Last, a node is killed while all are called healthy.
+// last fault the cluster has RecoveryTime to become healthy again. Then an operator may aim commands
+// at the wrong nodes, and the cluster may have one of the mishaps in mishaps.go. Last, a node is killed while all are called healthy.
 //
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
@@ -205,6 +205,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	}
 	office.close()
 	if err := s.regrow(ctx); err != nil {
+		return 0, err
+	}
+	if err := s.playMistakes(ctx); err != nil {
 		return 0, err
 	}
 	return recovery, s.playMishap(ctx)

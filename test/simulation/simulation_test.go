@@ -56,6 +56,7 @@ var events = []string{
 	"a line of a stream is replayed", "a consumer begins with an export", "is trimmed", "a segment is damaged",
 	"city logs are rotated", "reason=expired", "reason=sales_closed", "reason=event_removed",
 	"reason=waitlist outcome=booked", "reason=waitlist outcome=held",
+	"an operator makes mistakes", "The leader stays",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
