@@ -38,6 +38,7 @@ const (
 type ChangesQuery struct {
 	Start  Start
 	After  dems.Position
+	Check  string // as a page or an export gave it for After; in another history it is HistoryGone. "": none
 	Recent int
 	Filter dems.ChangeFilter
 	Limit  int           // changes; at least 1
@@ -52,7 +53,9 @@ type ChangePage struct {
 	Cluster cluster.ID
 	After   dems.Position // where it begins
 	End     dems.Position // After of the next page
-	Count   int
+	// AfterCheck and EndCheck are the ChangesQuery.Check for After and for End.
+	AfterCheck, EndCheck string
+	Count                int
 	// More says that the page ends early: it is full, or a filter has rejected too many changes.
 	// Otherwise it reaches beyond every write that was acknowledged before it was asked for.
 	More bool
@@ -65,6 +68,7 @@ type ChangePage struct {
 type Export struct {
 	Cluster  cluster.ID
 	Position dems.Position // the changes after it lead to later states
+	Check    string        // the ChangesQuery.Check for Position
 	Bytes    int64
 	Agreeing int // voters that have the same export
 	Asked    int

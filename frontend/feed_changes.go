@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/bookmark"
 )
 
 const (
@@ -28,7 +29,16 @@ func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, err
 		return ChangePage{}, err
 	}
 
+	clusterID := id.String()
+	if err := checkCluster(clusterID, query.After, query.Check); err != nil {
+		return ChangePage{Cluster: id}, err
+	}
+
 	history, after, err := c.follower.begin(ctx, &query)
+	if err != nil {
+		return ChangePage{Cluster: id}, err
+	}
+	afterCheck, err := c.follower.verify(ctx, history, clusterID, after, query.Check)
 	if err != nil {
 		return ChangePage{Cluster: id}, err
 	}
@@ -47,6 +57,9 @@ func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, err
 		}
 
 		history, err = c.follower.later(ctx)
+		if err == nil && found.at != history.end { // the history may have gone back meanwhile
+			_, err = c.follower.verify(ctx, history, clusterID, found.at, found.check(clusterID, afterCheck))
+		}
 		if err != nil {
 			return ChangePage{Cluster: id}, err
 		}
@@ -54,6 +67,7 @@ func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, err
 
 	return ChangePage{
 		Cluster: id, After: after, End: found.at, Count: found.count, More: found.stopsShort(history),
+		AfterCheck: afterCheck, EndCheck: found.check(clusterID, afterCheck),
 		Changes: c.follower.changesOf(ctx, found),
 	}, nil
 }
@@ -108,7 +122,7 @@ func (f *follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 	for at.Index > max(history.end.Index, history.applied) {
 		if at.Index > history.ordered {
 			return nil, dems.Errorf(dems.HistoryGone, "This cluster has never ordered %s; its history ends at %s. "+
-				"If it was restored from a backup, begin again with GET /v1/export.", at, history.end)
+				"If it was restored or put back, begin again with GET /v1/export.", at, history.end)
 		}
 
 		var err error
@@ -164,6 +178,8 @@ type scan struct {
 	bounded bool // it stops after maxScanned facts
 
 	at      dems.Position // it has looked at everything up to here
+	atTime  time.Time     // of the change there
+	moved   bool          // it has looked at a change
 	scanned uint64        // facts in sealed segments
 	count   int           // changes that match
 	first   []dems.Change // of them, up to ChangesAtOnce; copies, so that a consumer keeps no segment in memory
@@ -194,6 +210,14 @@ func (f *follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 	return nil
 }
 
+// check returns the check for the position that the search has reached, given that for its beginning.
+func (s *scan) check(clusterID, initial string) string {
+	if !s.moved {
+		return initial
+	}
+	return bookmark.OfChange(clusterID, s.at, s.atTime)
+}
+
 // isOver reports whether the page is full, or the search has done enough work for one request.
 func (s *scan) isOver() bool { return s.count == s.limit || s.bounded && s.scanned >= maxScanned }
 
@@ -204,7 +228,7 @@ func (s *scan) stopsShort(history *knownHistory) bool { return s.at.Compare(hist
 func (s *scan) look(changes []dems.Change) {
 	changes = changesAfter(changes, s.at)
 	for i := 0; i < len(changes) && s.count < s.limit; i++ {
-		s.at = changes[i].ID
+		s.at, s.atTime, s.moved = changes[i].ID, changes[i].Time, true
 		if !s.filter.Matches(&changes[i]) {
 			continue
 		}
@@ -245,7 +269,11 @@ func (f *follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.C
 
 			next := &scan{filter: found.filter, at: some[len(some)-1].ID, first: buffer[:0]}
 			next.limit = min(left, ChangesAtOnce)
-			if err := f.scan(ctx, f.known.Load(), next); err != nil {
+			err := f.scan(ctx, f.known.Load(), next)
+			if err == nil && next.count < next.limit {
+				err = errWentBack(found.at)
+			}
+			if err != nil {
 				yield(nil, err)
 				return
 			}

@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/bookmark"
 	"dems/quorum"
 )
 
@@ -139,6 +140,8 @@ func (r *exportRun) transfer(
 		export.Bytes += int64(part.Bytes)
 	}
 
+	export.Check = r.check(ctx, summary.Position)
+
 	to, err := begin(export)
 	if err != nil {
 		return err
@@ -159,6 +162,20 @@ func (r *exportRun) transfer(
 		}
 	}
 	return nil
+}
+
+// check returns the check for the position of an export. An export is the way out for consumers whose changes
+// are missing, so it must not fail for want of them.
+func (r *exportRun) check(ctx context.Context, at dems.Position) string {
+	var check string
+	history, err := r.fresh(ctx)
+	if err == nil {
+		check, err = r.verify(ctx, history, r.cluster.String(), at, "")
+	}
+	if err != nil {
+		return bookmark.OfCluster(r.cluster.String())
+	}
+	return check
 }
 
 // askPart returns a node's lines of a part, if they are the confirmed ones.

@@ -32,7 +32,8 @@ type follower struct {
 	*common
 	acknowledged *atomic.Uint64 // the proposer's
 	segments     *segmentCache
-	known        atomic.Pointer[knownHistory] // never nil
+	known        atomic.Pointer[knownHistory] // never nil; the result of the last refresh that succeeded
+	learnt       *knownHistory                // of the last round; only run uses it
 	wanted       wait.Signal                  // somebody waits for the next refresh
 	urgent       wait.Signal                  // and not merely for news
 
@@ -50,7 +51,8 @@ func newFollower(c *common, acknowledged *atomic.Uint64, segments *segmentCache)
 	f := &follower{
 		common: c, acknowledged: acknowledged, segments: segments, wanted: wait.NewSignal(), urgent: wait.NewSignal(),
 	}
-	f.known.Store(new(knownHistory))
+	f.learnt = new(knownHistory)
+	f.known.Store(f.learnt)
 	return f
 }
 
@@ -128,11 +130,12 @@ func (f *follower) refresh(ctx context.Context) error {
 	goal := cluster.HistoryMark{Segment: math.MaxUint64}
 	answered := false
 	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, nodeTimeout/2) {
-		before := f.known.Load()
+		before := f.learnt
 		known, replies := f.round(ctx, before, &goal, patience)
 		f.segments.open.Store(known.mark.Segment)
-		f.known.Store(known)
+		f.learnt = known
 		if known.mark.Compare(goal) >= 0 {
+			f.known.Store(known)
 			return nil
 		}
 
@@ -160,7 +163,7 @@ func (f *follower) round(
 	defer cancel()
 
 	view := f.members.view()
-	request := cluster.HistoryRequest{MinIndex: f.minIndex(view, before), Known: before.mark}
+	request := cluster.HistoryRequest{MinIndex: f.minIndex(view, before), Known: before.overlap()}
 	ask := func(ctx context.Context, n *node) (cluster.HistoryReply, error) {
 		source, err := feedSourceOf(n)
 		if err != nil {
@@ -189,7 +192,7 @@ func (f *follower) round(
 			*goal = acknowledged
 		}
 		news, confirmed = replies.Confirm(request, view.majority())
-		if confirmed && news.End(before.mark).Compare(*goal) >= 0 {
+		if confirmed && news.End(request.Known).Compare(*goal) >= 0 {
 			break
 		}
 	}
@@ -198,6 +201,15 @@ func (f *follower) round(
 		// Nodes differ in what they have trimmed. Consumers must not take the old origin for the present one.
 		*goal = cluster.HistoryMark{Segment: math.MaxUint64}
 		return before, len(replies) >= view.majority()
+	}
+
+	// Every majority has a node that has all that was confirmed before.
+	isShorter := replies.Acknowledged(view.majority()).Compare(before.mark) < 0
+	if isShorter || !before.dropOverlap(&news) {
+		f.logger.Warn("the history of the nodes has gone back; consumers that are beyond it get history_gone",
+			"known", before.end.String())
+		*goal = cluster.HistoryMark{Segment: math.MaxUint64}
+		return new(knownHistory), true
 	}
 
 	known = before.with(&news)

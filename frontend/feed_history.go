@@ -27,10 +27,6 @@ type knownHistory struct {
 // with returns the history with what follows its mark.
 func (h *knownHistory) with(news *cluster.HistoryNews) *knownHistory {
 	next := new(*h)
-	if news.Origin.Segment < h.origin.Segment {
-		return next // nodes that have not trimmed yet
-	}
-
 	if open := news.End(h.mark).Segment; open != h.mark.Segment {
 		next.mark, next.tail, next.changes = cluster.HistoryMark{Segment: open}, nil, nil
 	}

@@ -48,6 +48,7 @@ type segmentCache struct {
 // cachedSegment is a segment that has its contents, or an error, once ready is closed.
 type cachedSegment struct {
 	ready   chan struct{}
+	digest  cluster.Digest // after a history has gone back, a number can mean another segment
 	facts   []byte
 	changes []dems.Change
 	err     error
@@ -84,14 +85,18 @@ func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if cached := c.held[described.Number]; cached != nil {
+	cached := c.held[described.Number]
+	if cached != nil && cached.digest == described.Digest {
 		if cached.use != nil {
 			c.used.MoveToBack(cached.use)
 		}
 		return cached
 	}
+	if cached != nil && cached.use != nil {
+		c.dropLocked(cached.use)
+	}
 
-	cached := &cachedSegment{ready: make(chan struct{})}
+	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest}
 	c.held[described.Number] = cached
 	c.workers.start(func(ctx context.Context) {
 		cached.err = c.load(ctx, described, cached)
@@ -106,6 +111,9 @@ func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
+	if c.held[number] != cached { // another has taken its number meanwhile
+		return
+	}
 	if cached.err != nil {
 		delete(c.held, number)
 		return
@@ -125,10 +133,14 @@ func (c *segmentCache) clear() {
 
 func (c *segmentCache) shrinkLocked(bytes int) {
 	for c.bytes > bytes && c.used.Len() > 0 {
-		number := c.used.Remove(c.used.Front()).(uint64)
-		c.bytes -= c.held[number].size()
-		delete(c.held, number)
+		c.dropLocked(c.used.Front())
 	}
+}
+
+func (c *segmentCache) dropLocked(use *list.Element) {
+	number := c.used.Remove(use).(uint64)
+	c.bytes -= c.held[number].size()
+	delete(c.held, number)
 }
 
 // load takes a segment from any node whose copy has the confirmed digest.

@@ -22,11 +22,13 @@ type consumer struct {
 	random *rand.Rand
 	ledger *ledger.Ledger // nil: it needs an export
 	after  dems.Position  // of the next page
+	check  string         // of after; the history never goes back, so no front end may refuse it
 }
 
 // page is an answer to a request for changes.
 type page struct {
 	after, end dems.Position
+	endCheck   string
 	changes    []string // in JSON
 	isGone     bool     // it was history_gone
 	floor      uint64   // it has to reach this index
@@ -36,6 +38,7 @@ type page struct {
 // export is the state at a position, as a front end gave it.
 type export struct {
 	position dems.Position
+	check    string
 	lines    []dems.ExportLine
 	at       time.Time
 }
@@ -67,13 +70,15 @@ func (c *consumer) step(ctx context.Context, core *frontend.Core, limit int, pat
 		exported, err := c.readExport(ctx, core)
 		if err == nil {
 			c.logger.Info("a consumer begins with an export", "position", exported.position)
-			c.after = exported.position
+			c.after, c.check = exported.position, exported.check
 			c.ledger, err = ledger.New(exported.position, exported.lines)
 		}
 		return false, err
 	}
 
-	query := frontend.ChangesQuery{Start: frontend.StartAfter, After: c.after, Limit: limit, Wait: patience}
+	query := frontend.ChangesQuery{
+		Start: frontend.StartAfter, After: c.after, Check: c.check, Limit: limit, Wait: patience,
+	}
 	got, changes, err := c.readPage(ctx, core, query)
 	if got.isGone {
 		c.ledger = nil
@@ -82,7 +87,7 @@ func (c *consumer) step(ctx context.Context, core *frontend.Core, limit int, pat
 		return false, err
 	}
 
-	c.after = got.end
+	c.after, c.check = got.end, got.endCheck
 	for i := range changes {
 		_ = c.ledger.Apply(&changes[i]) // the replay judges the changes, by the true time
 	}
@@ -103,6 +108,7 @@ func (c *consumer) readPage(
 		return got, nil, err
 	}
 
+	got.endCheck = answer.EndCheck
 	if query.Start == frontend.StartOldest {
 		got.after = answer.After
 	}
@@ -131,7 +137,7 @@ func (c *consumer) readPage(
 func (c *consumer) readExport(ctx context.Context, core *frontend.Core) (got export, err error) {
 	var text bytes.Buffer
 	err = core.Export(ctx, dems.City{}, func(head frontend.Export) (io.Writer, error) {
-		got.position = head.Position
+		got.position, got.check = head.Position, head.Check
 		return &text, nil
 	})
 	if err != nil {
