@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/internal/bookmark"
 	"dems/internal/wait"
 )
 
@@ -115,7 +117,7 @@ func (c *consumer) servePage(ctx context.Context) error {
 	}
 
 	c.header.Set("Content-Type", linesType)
-	c.header.Set("Dems-Position", page.End.String())
+	c.describePosition(page.End, page.EndCheck)
 	c.header.Set("Dems-Count", strconv.Itoa(page.Count))
 	if page.More {
 		c.header.Set("Dems-More", "true")
@@ -124,6 +126,7 @@ func (c *consumer) servePage(ctx context.Context) error {
 	for change, err := range page.Changes {
 		if err != nil {
 			c.header.Del("Dems-Position") // a problem may still take the page's place
+			c.header.Del("Dems-Bookmark")
 			c.header.Del("Dems-Count")
 			c.header.Del("Dems-More")
 			return err
@@ -133,6 +136,14 @@ func (c *consumer) servePage(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// describePosition sets the headers that say where the changes go on.
+func (x *exchange) describePosition(position dems.Position, check string) {
+	x.header.Set("Dems-Position", position.String())
+	if check != "" {
+		x.header.Set("Dems-Bookmark", bookmark.Text(position, check))
+	}
 }
 
 // await returns the first page that has a change or ends early, or an empty one when the time is over.
@@ -168,7 +179,8 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 		return page, err
 	}
 
-	c.query.Start, c.query.After, c.query.Continues = frontend.StartAfter, page.End, true
+	c.query.Start, c.query.Continues = frontend.StartAfter, true
+	c.query.After, c.query.Check = page.End, page.EndCheck
 	return page, c.handler.verifyAgain(ctx, c.exchange)
 }
 
@@ -192,8 +204,13 @@ func (h *Handler) verifyAgain(ctx context.Context, x *exchange) error {
 // write adds a change, as the consumer may see it, and a text after it. It sends the output whenever that has
 // reached pieceBytes, also within a change.
 func (c *consumer) write(ctx context.Context, change *dems.Change, after string) error {
-	if c.who.Role == access.Customer {
+	switch c.who.Role {
+	case access.Customer:
 		seen := change.SeenBy(c.who.User)
+		change = &seen
+	case access.Manager:
+		seen := *change
+		seen.Effects = effectsIn(c.who.User.City, change.Effects)
 		change = &seen
 	}
 
@@ -210,4 +227,13 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 	}
 	c.output = spill(append(change.AppendJSON(c.output, spill), after...))
 	return c.broken
+}
+
+// effectsIn returns the effects on the events of a city. A swap can have effects in two.
+func effectsIn(city dems.City, effects []dems.SeatEffect) []dems.SeatEffect {
+	isElsewhere := func(effect dems.SeatEffect) bool { return effect.Event.ID.City != city }
+	if !slices.ContainsFunc(effects, isElsewhere) {
+		return effects
+	}
+	return slices.DeleteFunc(slices.Clone(effects), isElsewhere)
 }

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/internal/bookmark"
 )
 
 const (
@@ -36,6 +37,7 @@ func acceptsEvents(header http.Header) bool {
 // eventStream sends changes as server-sent events.
 type eventStream struct {
 	*consumer
+	clusterID  string
 	sent       dems.Position // the client would resume after it
 	positioned time.Time     // when it last got a position without a change
 	commented  time.Time
@@ -45,6 +47,7 @@ type eventStream struct {
 // that resumes gets the problem with its status, or goes on at another front end.
 func (c *consumer) serveEvents(ctx context.Context) error {
 	isRelative := c.query.Start == frontend.StartRecent
+	isUnchecked := c.query.Check == "" && !c.query.After.IsZero()
 	c.query.Limit = frontend.ChangesAtOnce
 	page, err := c.next(ctx, 0)
 	if err != nil {
@@ -53,15 +56,18 @@ func (c *consumer) serveEvents(ctx context.Context) error {
 
 	c.header.Set("Content-Type", eventsType)
 	c.header.Set("X-Accel-Buffering", "no") // nginx would hold events back
-	c.header.Set("Dems-Position", page.After.String())
+	c.describePosition(page.After, page.AfterCheck)
 	if c.request.Method == http.MethodHead {
 		return c.flush()
 	}
 
-	s := &eventStream{consumer: c, sent: page.After, commented: time.Now()}
+	s := &eventStream{consumer: c, clusterID: page.Cluster.String(), sent: page.After, commented: time.Now()}
 	c.output = append(c.output, ": open\n\n"...)
-	if isRelative { // resuming with the same query would skip what happened meanwhile
-		s.appendID(page.After, "\n")
+
+	// Resuming with the same query would skip what happened meanwhile, or miss that the history has gone back.
+	lacksID := isUnchecked && page.Count == 0
+	if isRelative || lacksID {
+		s.appendID(page.After, page.AfterCheck, "\n")
 	}
 
 	for err == nil {
@@ -80,7 +86,7 @@ func (s *eventStream) sendPage(ctx context.Context, page *frontend.ChangePage) e
 			return err
 		}
 
-		s.appendID(change.ID, "data: ")
+		s.appendID(change.ID, bookmark.OfChange(s.clusterID, change.ID, change.Time), "data: ")
 		if err := s.write(ctx, change, "\n\n"); err != nil {
 			return err
 		}
@@ -88,7 +94,7 @@ func (s *eventStream) sendPage(ctx context.Context, page *frontend.ChangePage) e
 
 	// An event without data only sets the ID with which a client resumes.
 	if !s.query.Filter.IsZero() && page.End != s.sent && time.Since(s.positioned) >= positionInterval {
-		s.appendID(page.End, "\n")
+		s.appendID(page.End, page.EndCheck, "\n")
 		s.positioned = time.Now()
 	}
 	if time.Since(s.commented) >= commentInterval {
@@ -102,9 +108,9 @@ func (s *eventStream) sendPage(ctx context.Context, page *frontend.ChangePage) e
 	return s.broken
 }
 
-// appendID adds the line with the ID of an event, and a text after it.
-func (s *eventStream) appendID(id dems.Position, after string) {
-	s.output = append(id.AppendText(append(s.output, "id: "...)), '\n')
+// appendID adds the line with the ID of an event, which is a bookmark, and a text after it.
+func (s *eventStream) appendID(id dems.Position, check, after string) {
+	s.output = append(bookmark.Append(append(s.output, "id: "...), id, check), '\n')
 	s.output = append(s.output, after...)
 	s.sent = id
 }

@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/internal/bookmark"
 )
 
 const (
@@ -17,8 +18,11 @@ const (
 	defaultChanges, maxChanges = 1000, 10_000
 	// maxRecentChanges is the largest value of the parameter last.
 	maxRecentChanges = 1000
-	// maxWait is how long a request may wait for a change.
+	// maxWait is the largest value of the parameter wait.
 	maxWait = 5 * time.Minute
+	// longestPoll is how long a request waits at most. With a last question to the nodes, it is answered within
+	// 55 seconds. After 60, proxies such as nginx take a front end for dead, and send it no bookings either.
+	longestPoll = 50 * time.Second
 )
 
 // changesQuery returns what a request for changes asks for, narrowed to what its role may see.
@@ -55,22 +59,25 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 		query.Start = frontend.StartRecent
 	case x.query.Has("after"):
 		query.Start = frontend.StartAfter
-		query.After, err = parsePosition(after, "after is the id of a change, as in 812.17, or 0, or now")
+		err = parseAfter(query, after, "after is a bookmark, the id of a change, as in 812.17, or 0, or now")
 	}
 
 	if resumed := x.request.Header.Get("Last-Event-Id"); resumed != "" && err == nil {
 		query.Start = frontend.StartAfter
-		query.After, err = parsePosition(resumed, "Last-Event-ID is the id of an event, as in 812.17")
+		err = parseAfter(query, resumed, "Last-Event-ID is the id of an event or of a change, as in 812.17")
 	}
 	return err
 }
 
-func parsePosition(text, advice string) (dems.Position, error) {
-	position, ok := dems.ParsePosition(text)
+// parseAfter reads a position, with or without a check.
+func parseAfter(query *frontend.ChangesQuery, text, advice string) error {
+	position, check, ok := bookmark.Parse(text)
 	if !ok {
-		return position, malformed("%s is no position: %s.", shown(text), advice)
+		return malformed("%s is no position: %s.", shown(text), advice)
 	}
-	return position, nil
+
+	query.After, query.Check = position, check
+	return nil
 }
 
 // count returns a query parameter that counts changes.
@@ -101,7 +108,7 @@ func (x *exchange) waitTime() (time.Duration, error) {
 	if err != nil || duration < 0 || duration > maxWait {
 		return 0, malformed("wait is a time of at most %d minutes, as in 30s.", maxWait/time.Minute)
 	}
-	return duration, nil
+	return min(duration, longestPoll), nil
 }
 
 // changeFilter returns the filter of a request, narrowed to what its role may see.

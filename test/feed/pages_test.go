@@ -73,10 +73,42 @@ func TestRolesAndFilters(t *testing.T) {
 	})
 }
 
+func TestManagersSeeTheEffectsOfTheirCity(t *testing.T) {
+	run(t, cluster.Level2, func(s *site) {
+		swap := seat(dems.SwapEvent, bert, toronto)
+		swap.OldEvent = montreal
+		s.do(adding(toronto, 1), adding(montreal, 1), seat(dems.BookEvent, bert, montreal))
+		s.do(seat(dems.JoinWaitlist, anna, montreal), swap)
+
+		for _, c := range []struct {
+			token    string
+			seesAnna bool
+		}{{"TORM0001", false}, {"MTLM0001", true}, {auditor, true}} {
+			_, page := s.get(http.StatusOK, c.token, "/v1/changes?last=1")
+			stream := s.stream(c.token, "last=1")
+			stream.expect(s.t, ": open", "id: …")
+
+			for _, seen := range []string{string(page), stream.next()} {
+				if !strings.Contains(seen, "swapEvent") || strings.Contains(seen, anna.String()) != c.seesAnna {
+					s.t.Errorf("%s sees %s", c.token, seen)
+				}
+			}
+		}
+
+		if got := s.changes("TORM0001", "customerID="+anna.String()); len(got) > 0 {
+			s.t.Errorf("a filter tells Toronto who got the seat: %v", got)
+		}
+		if _, log := s.cityLog("TOR", 0); bytes.Contains(log, []byte(anna.String())) {
+			s.t.Errorf("the log of Toronto has %s", log)
+		}
+	})
+}
+
 func TestBadQueries(t *testing.T) {
 	run(t, cluster.Level2, func(s *site) {
 		for code, queries := range map[dems.Code]string{
 			dems.MalformedRequest: "after= after=x after=812 after=1.2.3 after=-1.0 after=0&last=1 last=0 last=1001 " +
+				"after=1.0- after=1.0-abc after=now-00112233 " +
 				"limit=0 limit=10001 limit=x wait= wait=-1s wait=6m wait=soon city=VAN city=",
 			dems.InvalidEventID:   "eventID=TORM310231 eventID=VANM100531 eventID=",
 			dems.InvalidEventType: "eventType=party eventType=",
@@ -169,6 +201,17 @@ func TestLostRecordsOfLevel1(t *testing.T) {
 		s.meddle("n3", meddled{lacksRecords: true})
 		if first, kept := s.cityLog("TOR", 0); first != "2" || bytes.Count(kept, []byte{'\n'}) != 1 {
 			s.t.Errorf("the log begins at %s with %s", first, kept)
+		}
+	})
+}
+
+// A proxy takes a front end for dead that is silent for a minute.
+func TestLongPollIsAnsweredWithin55Seconds(t *testing.T) {
+	run(t, cluster.Level2, func(s *site) {
+		start := time.Now()
+		s.changes(auditor, "wait=2m")
+		if waited := time.Since(start); waited < 50*time.Second || waited > 55*time.Second {
+			s.t.Errorf("the answer comes after %v", waited)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/bookmark"
 )
 
 // expect checks the next events of a stream. An expectation that ends in an ellipsis is the event's beginning.
@@ -24,8 +25,14 @@ func (s stream) expect(t testing.TB, wanted ...string) {
 	}
 }
 
-func eventOf(change dems.Change) string {
-	return fmt.Sprintf("id: %s\ndata: %s", change.ID, change.AppendJSON(nil, nil))
+// idOf returns the line with the ID of a change's event.
+func (f *front) idOf(change dems.Change) string {
+	header, _ := f.get(http.StatusOK, auditor, "/v1/changes?after="+change.ID.String()+"&limit=1")
+	return "id: " + bookmark.Text(change.ID, bookmark.OfChange(header.Get("Dems-Cluster"), change.ID, change.Time))
+}
+
+func (f *front) eventOf(change dems.Change) string {
+	return fmt.Sprintf("%s\ndata: %s", f.idOf(change), change.AppendJSON(nil, nil))
 }
 
 func TestStreams(t *testing.T) {
@@ -33,14 +40,15 @@ func TestStreams(t *testing.T) {
 		s.do(adding(toronto, 5), seat(dems.BookEvent, bert, toronto))
 		past := s.changes(auditor, "")
 		resumed := s.stream(auditor, "after=0", "Last-Event-ID", past[0].ID.String())
-		resumed.expect(s.t, ": open", eventOf(past[1]))
+		resumed.expect(s.t, ": open", s.eventOf(past[1]))
 		filtered := s.stream("MTLC0001", "")
-		filtered.expect(s.t, ": open", "id: "+past[1].ID.String())
-		s.stream(auditor, "after=now").expect(s.t, ": open", "id: "+past[1].ID.String())
+		filtered.expect(s.t, ": open", s.idOf(past[1]))
+		s.stream(auditor, "after=now").expect(s.t, ": open", s.idOf(past[1]))
+		s.stream(auditor, "after="+past[1].ID.String()).expect(s.t, ": open", s.idOf(past[1]))
 
 		start := time.Now()
 		s.do(seat(dems.BookEvent, anna, toronto))
-		booking := eventOf(s.changes(auditor, "last=1")[0])
+		booking := s.eventOf(s.changes(auditor, "last=1")[0])
 		resumed.expect(s.t, booking)
 		filtered.expect(s.t, booking)
 		if late := time.Since(start); late > 250*time.Millisecond {
