@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/bookmark"
 	"dems/internal/wait"
 )
 
@@ -41,6 +42,9 @@ type ChangesQuery struct {
 	FromNow bool
 	// Cluster is the ID of the cluster that After belongs to. "": that of the first answer.
 	Cluster string
+	// Bookmark is that of a page or an export. Unless it is "", it takes the place of After. It carries a check
+	// of the history, so it also fails in a cluster whose nodes were put back to an earlier moment.
+	Bookmark string
 	// Follow goes on with new changes, through outages too, until the context ends.
 	Follow bool
 	// Limit is how many changes a page has at most, up to 10,000. 0: the front end's default.
@@ -57,6 +61,7 @@ type ChangesQuery struct {
 type ChangePage struct {
 	Cluster  string        // the ID of the cluster
 	Position dems.Position // the After of the next page; with filters, it may lie beyond the last change
+	Bookmark string        // Position with a check of the history; "" from front ends before 0.3.0
 	Changes  []dems.Change
 	Lines    [][]byte // the JSON of each change as it came, with members that this client does not know
 
@@ -66,7 +71,8 @@ type ChangePage struct {
 
 // Changes returns the changes that the client's user may see, in log order and each once. If a front
 // end fails, it goes on at another. An error is an *Error, and is the last element. Its code is
-// dems.HistoryGone if the next change is not kept any more, or if the cluster has changed.
+// dems.HistoryGone if the next change is not kept any more, if the cluster has changed, or if its history
+// has gone back.
 func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems.Change, error] {
 	return func(yield func(dems.Change, error) bool) {
 		for page, err := range c.ChangePages(ctx, query) {
@@ -84,11 +90,15 @@ func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems
 	}
 }
 
-// ChangePages is Changes for callers that store their place: each page has the cluster and the position
-// to go on from. No connection is in use while the caller has a page, so it may take its time.
+// ChangePages is Changes for callers that store their place: each page has the cluster, the position and the
+// bookmark to go on from. No connection is in use while the caller has a page, so it may take its time.
 func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[*ChangePage, error] {
 	return func(yield func(*ChangePage, error) bool) {
-		f := &feed{client: c, query: query}
+		f, err := c.newFeed(query)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
 
 		for {
 			asked := time.Now()
@@ -103,6 +113,7 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 			}
 
 			f.query.After, f.query.Cluster, f.begun = new(page.Position), page.Cluster, true
+			f.query.Bookmark = page.Bookmark
 			more := page.More || query.Follow
 			if !yield(page, nil) || !more {
 				return
@@ -114,8 +125,19 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 // feed is the place of one reader of changes.
 type feed struct {
 	client *Client
-	query  ChangesQuery // After and Cluster move on with the pages
+	query  ChangesQuery // After, Cluster and Bookmark move on with the pages
 	begun  bool         // a page has come
+}
+
+func (c *Client) newFeed(query ChangesQuery) (*feed, error) {
+	if query.Bookmark != "" {
+		position, _, ok := bookmark.Parse(query.Bookmark)
+		if !ok {
+			return nil, &Error{Code: dems.MalformedRequest, Detail: "The bookmark is not one of a page or an export."}
+		}
+		query.After = &position
+	}
+	return &feed{client: c, query: query}, nil
 }
 
 // persist asks for a page. A follower asks until the failure is final.
@@ -153,10 +175,23 @@ func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 }
 
 // ask asks front ends for a page, for as long as an operation may take.
-func (f *feed) ask(ctx context.Context) (page *ChangePage, err error) {
+func (f *feed) ask(ctx context.Context) (*ChangePage, error) {
+	values := f.query.values()
+	if f.query.Bookmark == "" {
+		return f.askWith(ctx, values)
+	}
+
+	values.Set("after", f.query.Bookmark)
+	page, err := f.askWith(ctx, values)
+	if dems.CodeOf(err) == dems.MalformedRequest { // front ends before 0.3.0 know positions only
+		return f.askWith(ctx, f.query.values())
+	}
+	return page, err
+}
+
+func (f *feed) askWith(ctx context.Context, values url.Values) (page *ChangePage, err error) {
 	r := &request{method: http.MethodGet, accept: linesType, user: f.client.user, inspect: f.checkCluster}
 
-	values := f.query.values()
 	if f.query.Follow && f.begun { // the first answer comes at once, to tell the cluster and the position
 		values.Set("wait", pollWait.String())
 		r.quiet = pollWait
@@ -215,6 +250,11 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	page.Cluster, page.Position, err = placeOf(answer.Header)
 	if err != nil {
 		return nil, unreadable(endpoint, err)
+	}
+
+	page.Bookmark = bookmarkOf(answer.Header, page.Position)
+	if f.query.Bookmark != "" && page.Position == *f.query.After { // also if this front end could not check it
+		page.Bookmark = f.query.Bookmark
 	}
 
 	body, err := io.ReadAll(io.LimitReader(answer.Body, maxPageBytes+1))
@@ -276,6 +316,15 @@ func placeOf(header http.Header) (cluster string, position dems.Position, err er
 		return "", position, errors.New("the header Dems-Cluster or Dems-Position is missing or wrong")
 	}
 	return cluster, position, nil
+}
+
+// bookmarkOf returns the bookmark that an answer has for its position, or "".
+func bookmarkOf(header http.Header, position dems.Position) string {
+	named, check, ok := bookmark.Parse(header.Get("Dems-Bookmark"))
+	if !ok || named != position {
+		return ""
+	}
+	return bookmark.Text(position, check)
 }
 
 // unreadable is an attempt whose answer is a success that breaks the rules of the interface.

@@ -3,7 +3,10 @@
 
 import {Failure, asFailure} from './failure.js';
 
-/** @typedef {{cluster: string, position: string}} Cursor A place in the history of one cluster. */
+/**
+ * @typedef {{cluster: string, position: string}} Cursor A place in the history of one cluster. The position is a
+ * bookmark if the front end gives one.
+ */
 
 /**
  * @typedef {object} Read
@@ -23,7 +26,7 @@ import {Failure, asFailure} from './failure.js';
  */
 export async function readChanges(api, {filter, last, cursor}, signal) {
   if (cursor) {
-    const page = await readPage(api, {...filter, after: cursor.position}, signal).catch(asFailure);
+    const page = await readAfter(api, filter, cursor.position, signal).catch(asFailure);
     if (page instanceof Failure && page.code !== 'history_gone') {
       throw page;
     }
@@ -37,6 +40,25 @@ export async function readChanges(api, {filter, last, cursor}, signal) {
 }
 
 /**
+ * readAfter reads the page after a position. Front ends before 0.3.0 refuse a bookmark, and get it without its check.
+ * @param {import('./api.js').Api} api
+ * @param {Record<string, string>} filter
+ * @param {string} after
+ * @param {AbortSignal} signal
+ */
+async function readAfter(api, filter, after, signal) {
+  try {
+    return await readPage(api, {...filter, after}, signal);
+  } catch (error) {
+    const [position, check] = after.split('-');
+    if (check && error instanceof Failure && error.code === 'malformed_request') {
+      return readPage(api, {...filter, after: position}, signal);
+    }
+    throw error;
+  }
+}
+
+/**
  * @param {import('./api.js').Api} api
  * @param {Record<string, string>} query
  * @param {AbortSignal} signal
@@ -44,9 +66,12 @@ export async function readChanges(api, {filter, last, cursor}, signal) {
 async function readPage(api, query, signal) {
   /** @type {{headers: Headers, lines: import('./types.js').Change[]}} */
   const {headers, lines} = await api.ask('GET', `/v1/changes?${new URLSearchParams(query)}`, {signal, as: 'lines'});
-  const position = headers.get('Dems-Position');
+  const position = headers.get('Dems-Bookmark') ?? headers.get('Dems-Position');
   if (!position) {
     throw new Failure('A server on the way to the cluster drops the header Dems-Position.');
+  }
+  if (lines.length < Number(headers.get('Dems-Count'))) {
+    throw new Failure('The list of changes was cut on its way from the cluster.');
   }
 
   const cursor = {cluster: headers.get('Dems-Cluster') ?? '', position};

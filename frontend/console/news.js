@@ -134,7 +134,7 @@ export class News {
   #stored() {
     try {
       const [cluster, position] = localStorage.getItem(this.#storageKey())?.split(' ') ?? [];
-      return /^\d{1,15}(\.\d{1,9})?$/.test(position) ? {cluster, position} : undefined;
+      return /^\d{1,15}(\.\d{1,9})?(-[0-9a-f]{8}([0-9a-f]{12})?)?$/.test(position) ? {cluster, position} : undefined;
     } catch {
       return undefined; // the browser forbids storage
     }
