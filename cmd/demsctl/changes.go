@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/bookmark"
 	"dems/internal/wait"
 )
 
@@ -19,6 +20,7 @@ import (
 type changesFlags struct {
 	after, city, event       string
 	post, cursor, secretFile string
+	partBytes                int
 	query                    client.ChangesQuery // what needs no further parsing
 }
 
@@ -28,13 +30,14 @@ func (p *program) changesCommand() *cobra.Command {
 		Short: "Print the changes, follow them, or relay them as webhooks",
 		Long: `Print the changes that you may see, in order and each once. With -o json every change is one line.
 --follow goes on with new ones, through outages too. The command stops with status 1 if the next
-change is not kept any more, or if the cluster was restored from a backup.
+change is not kept any more, or if the cluster was restored or put back to an earlier moment.
 
 --cursor keeps the place in a file, and the next run goes on from there whatever --after says.
 
 With --post it is a relay: it sends each change to a URL, signed as Standard Webhooks describes, and
 repeats it until the answer is 2xx. --timeout is for one attempt. A relay that is killed repeats at
-most one change, under the same webhook-id.`,
+most one message, under the same webhook-id. A change that the receiver refuses with 413, or that is
+larger than --part-bytes, is sent in numbered parts.`,
 		Example: `  demsctl changes
   demsctl changes --city Toronto --after 0 -o json
   demsctl changes --follow --after now --customer MTLC0001
@@ -45,7 +48,7 @@ most one change, under the same webhook-id.`,
 	flags := command.Flags()
 	flags.BoolVar(&f.query.Follow, "follow", false, "go on with new changes until interrupted")
 	flags.StringVar(&f.after, "after", "",
-		"begin after the change with this `ID`, as in 812.17, or now (default: with the oldest one kept)")
+		"begin after the change with this `ID`, as in 812.17, or a bookmark, or now (default: with the oldest one kept)")
 	flags.StringVar(&f.city, "city", "", "only of events in this `city`, as in TOR or Toronto")
 	flags.TextVar(&f.query.Type, "type", f.query.Type, "only of events of this `type`")
 	flags.StringVar(&f.event, "event", "", "only of this `event`, as in seminar/TORM100519 or TORM100519")
@@ -53,6 +56,8 @@ most one change, under the same webhook-id.`,
 	flags.StringVar(&f.cursor, "cursor", "", "`file` that keeps the place")
 	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
 	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to sign with: whsec_ and base64")
+	flags.IntVar(&f.partBytes, "part-bytes", 0,
+		"with --post: send a larger change in parts of at most so many `bytes` (default: only after a 413)")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if err := f.read(command); err != nil {
@@ -81,15 +86,22 @@ func (f *changesFlags) read(command *cobra.Command) error {
 		return errors.New("--post needs --cursor, a file for the relay's place, and --secret-file, to sign with")
 	case f.post == "" && f.secretFile != "":
 		return errors.New("--secret-file is for a relay: name its receiver with --post")
+	case f.post == "" && f.partBytes != 0:
+		return errors.New("--part-bytes is for a relay: name its receiver with --post")
+	case f.partBytes != 0 && f.partBytes < minPartBytes:
+		return fmt.Errorf("--part-bytes %d: write a number of at least %d, as in 65536", f.partBytes, minPartBytes)
 	}
 
 	f.query.FromNow = strings.EqualFold(f.after, "now")
 	if f.after != "" && !f.query.FromNow {
-		position, ok := dems.ParsePosition(f.after)
+		position, check, ok := bookmark.Parse(f.after)
 		if !ok {
 			return fmt.Errorf("--after %q: write the ID of a change, as in 812.17, or 0, or now", f.after)
 		}
 		f.query.After = &position
+		if check != "" {
+			f.query.Bookmark = bookmark.Text(position, check)
+		}
 	}
 	return f.readEvent()
 }
@@ -116,16 +128,17 @@ func (f *changesFlags) readEvent() error {
 func (p *program) runChanges(ctx context.Context, f *changesFlags) (err error) {
 	deliver := p.printChanges
 	if f.post != "" {
-		r, err := p.newRelay(f.post, f.secretFile)
+		r, err := p.newRelay(f.post, f.secretFile, f.partBytes)
 		if err != nil {
 			return err
 		}
 		deliver = r.deliver
 	}
 
+	faults := &localFaults{log: p.stderr}
 	var place *cursor
 	if f.cursor != "" {
-		place, err = openCursor(f.cursor)
+		place, err = faults.openCursor(ctx, f)
 		if err != nil {
 			return fmt.Errorf("--cursor: %w", err)
 		}
@@ -142,12 +155,35 @@ func (p *program) runChanges(ctx context.Context, f *changesFlags) (err error) {
 		return err
 	}
 
+	begun := false
+	take := func(page *client.ChangePage) error {
+		if err := deliver(ctx, page, place); err != nil {
+			return err
+		}
+
+		begun = true
+		query.After, query.Cluster, query.Bookmark = &page.Position, page.Cluster, page.Bookmark
+		// Past the changes that filters left out too, so that trimming them harms nobody.
+		return place.save(ctx, page.Cluster, page.Position, page.Bookmark)
+	}
+
+	for {
+		err := eachPage(ctx, api, query, take)
+		if !begun || !query.Follow || !lacksToken(err) {
+			return err
+		}
+		if !faults.outlast(ctx, err) {
+			return nil
+		}
+	}
+}
+
+func eachPage(
+	ctx context.Context, api *client.Client, query client.ChangesQuery, take func(*client.ChangePage) error,
+) error {
 	for page, err := range api.ChangePages(ctx, query) {
 		if err == nil {
-			err = deliver(ctx, page, place)
-		}
-		if err == nil { // past the changes that filters left out too, so that trimming them harms nobody
-			err = place.save(page.Cluster, page.Position)
+			err = take(page)
 		}
 		if err != nil {
 			return err
@@ -162,10 +198,13 @@ func (p *program) changesQuery(
 ) (query client.ChangesQuery, err error) {
 	query = f.query
 	if place != nil && place.position != nil {
-		query.After, query.Cluster = place.position, place.cluster
+		query.After, query.Cluster, query.Bookmark = place.position, place.cluster, place.bookmark
 		if f.after != "" {
 			p.note(fmt.Sprintf("going on after %s, as the cursor says; --after is for a run without one.", query.After))
 		}
+	}
+	if place != nil && place.position == nil && query.Bookmark != "" { // a relay saves it before its first change
+		place.position, place.bookmark = query.After, query.Bookmark
 	}
 	if place != nil && place.blank { // it may have been emptied by accident
 		p.note(fmt.Sprintf("%s has no position, so this run begins as a first one does.", f.cursor))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 
 	"dems"
+	"dems/internal/bookmark"
 	"dems/internal/durable"
 	"dems/internal/input"
 )
@@ -23,12 +25,21 @@ var clusterPattern = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
 // cursor is a file with a reader's place in the changes: a position and the ID of its cluster, in one
 // line. Only one process uses it at a time. A nil cursor stores nothing.
+//
+// The bookmark of the position, and the progress of a change in parts, follow in a comment. So demsctl 0.2.0
+// can read the file too.
 type cursor struct {
 	path     string
 	lock     *os.File
 	position *dems.Position // nil: there is none yet
 	cluster  string         // "" if people have written the position alone
 	blank    bool           // the file was there without a position
+	bookmark string         // of the position; may be ""
+	parts    partsSent      // of the next change
+	saved    string         // the text that was written last
+
+	// retry is called when saving has failed, and reports whether to try again. Nil: never.
+	retry func(ctx context.Context, failure error) bool
 }
 
 // openCursor locks a cursor and reads it. A file that is missing or empty has no position.
@@ -95,14 +106,16 @@ func (c *cursor) read() error {
 		return fmt.Errorf("%s is no cursor, and was left as it is: a cursor has a position such as 812.17 and, "+
 			"if it is known, the cluster's ID, in UTF-8", c.path)
 	}
+	c.saved = string(data)
 	return nil
 }
 
 // parse reads the text of a cursor, and reports whether it is one.
 func (c *cursor) parse(text string) bool {
-	var words []string
+	var words, notes []string
 	for line := range strings.Lines(strings.TrimSuffix(text, "\x1a")) {
-		line, _, _ = strings.Cut(line, "#")
+		line, comment, _ := strings.Cut(line, "#")
+		notes = append(notes, strings.Fields(comment)...)
 		words = append(words, strings.FieldsFunc(input.Unquote(line), input.IsSpace)...)
 	}
 	if len(words) == 0 {
@@ -110,28 +123,97 @@ func (c *cursor) parse(text string) bool {
 		return true
 	}
 
-	c.position = new(dems.Position)
-	if c.position.UnmarshalText([]byte(input.Unquote(words[0]))) != nil {
+	position, check, ok := bookmark.Parse(input.Unquote(words[0]))
+	if !ok {
 		return false
+	}
+	c.position = &position
+	if check != "" {
+		c.bookmark = bookmark.Text(position, check)
 	}
 	if len(words) == 1 {
 		return true
 	}
 
 	c.cluster = strings.ToLower(input.Unquote(words[1]))
-	return len(words) == 2 && clusterPattern.MatchString(c.cluster)
+	return len(words) == 2 && clusterPattern.MatchString(c.cluster) && c.parseNotes(notes)
 }
 
-// save stores a place. The file has the old place or the new one, whenever the process or the machine dies.
-func (c *cursor) save(cluster string, position dems.Position) error {
-	if c == nil || c.position != nil && *c.position == position && c.cluster == cluster {
+// parseNotes reads the words of the comments. It reports false if one of its own is damaged.
+func (c *cursor) parseNotes(notes []string) bool {
+	for _, note := range notes {
+		if text, found := strings.CutPrefix(note, "bookmark="); found {
+			position, check, ok := bookmark.Parse(text)
+			if !ok {
+				return false
+			}
+			// People may have changed the position or the cluster, and left the comment.
+			if position == *c.position && strings.HasPrefix(check, bookmark.OfCluster(c.cluster)) {
+				c.bookmark = bookmark.Text(position, check)
+			}
+		}
+
+		if text, found := strings.CutPrefix(note, "parts="); found {
+			_, err := fmt.Sscanf(text, "%d,%d,%s", &c.parts.accepted, &c.parts.size, &c.parts.change)
+			if err != nil || c.parts.accepted < 0 || c.parts.size < minPartBytes {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// text returns the content of the file.
+func (c *cursor) text() string {
+	var notes string
+	if c.bookmark != "" {
+		notes += " bookmark=" + c.bookmark
+	}
+	if c.parts.size > 0 {
+		notes += fmt.Sprintf(" parts=%d,%d,%s", c.parts.accepted, c.parts.size, c.parts.change)
+	}
+	if notes != "" {
+		notes = " #" + notes
+	}
+	return fmt.Sprintf("%s %s%s\n", c.position, c.cluster, notes)
+}
+
+// save stores a place. Its bookmark may be "".
+func (c *cursor) save(ctx context.Context, cluster string, position dems.Position, bookmark string) error {
+	if c == nil {
 		return nil
 	}
 
-	if err := durable.Write(c.path, 0o600, fmt.Appendf(nil, "%s %s\n", position, cluster)); err != nil {
-		return fmt.Errorf("the cursor cannot be saved, so the next run repeats changes up to %s: %w", position, err)
+	if c.position == nil || *c.position != position {
+		c.parts = partsSent{}
 	}
-	c.cluster, c.position = cluster, &position
+	c.cluster, c.position, c.bookmark = cluster, &position, bookmark
+	return c.write(ctx)
+}
+
+// saveParts stores how far the change after the position has got.
+func (c *cursor) saveParts(ctx context.Context, parts partsSent) error {
+	c.parts = parts
+	return c.write(ctx)
+}
+
+// write replaces the file. It has the old place or the new one, whenever the process or the machine dies.
+func (c *cursor) write(ctx context.Context) error {
+	for text := c.text(); text != c.saved; {
+		err := durable.Write(c.path, 0o600, []byte(text))
+		if err == nil {
+			c.saved = text
+			break
+		}
+
+		err = fmt.Errorf("the cursor cannot be saved, so the next run repeats changes up to %s: %w", c.position, err)
+		switch {
+		case c.retry == nil:
+			return err
+		case !c.retry(ctx, err):
+			return failuref(dems.Indeterminate, "The run was stopped, and %v.", err)
+		}
+	}
 	return nil
 }
 

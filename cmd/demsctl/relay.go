@@ -10,24 +10,26 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/bookmark"
 	"dems/internal/input"
 	"dems/internal/webhook"
 )
 
 // relay posts changes to a receiver, one at a time.
 type relay struct {
-	program *program
-	sender  *webhook.Sender
-	failing bool // an attempt of the present change has failed
+	program   *program
+	sender    *webhook.Sender
+	partBytes int  // larger changes are sent in parts; 0: only after a 413
+	failing   bool // an attempt of the present change has failed
 }
 
-func (p *program) newRelay(url, secretFile string) (*relay, error) {
+func (p *program) newRelay(url, secretFile string, partBytes int) (*relay, error) {
 	secrets, err := webhook.ReadSecrets(secretFile)
 	if err != nil {
 		return nil, fmt.Errorf("--secret-file: %w", err)
 	}
 
-	r := &relay{program: p}
+	r := &relay{program: p, partBytes: partBytes}
 	r.sender, err = webhook.NewSender(webhook.Config{
 		URL: input.URL(url), Secrets: secrets, Timeout: p.timeout, Failed: r.failed,
 	})
@@ -44,17 +46,22 @@ func (p *program) newRelay(url, secretFile string) (*relay, error) {
 }
 
 // deliver posts the changes of a page. The cursor passes a change only after the receiver has accepted
-// it, and before the next is sent. So a relay that is killed repeats at most one.
+// it, and before the next is sent. So a relay that is killed repeats at most one message.
 func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cursor) error {
 	// If the first change is never accepted, the next run must still notice a trim or another cluster.
 	if place.cluster == "" && len(page.Changes) > 0 {
-		if err := place.save(page.Cluster, justBefore(page.Changes[0].ID)); err != nil {
+		start := justBefore(page.Changes[0].ID)
+		if place.bookmark != "" {
+			start = *place.position
+		}
+		if err := place.save(ctx, page.Cluster, start, place.bookmark); err != nil {
 			return err
 		}
 	}
 
 	for i, change := range page.Changes {
-		err := r.sender.Send(ctx, webhookID(page.Cluster, change.ID), page.Lines[i])
+		mark := bookmark.Text(change.ID, bookmark.OfChange(page.Cluster, change.ID, change.Time))
+		err := r.send(ctx, webhookID(page.Cluster, change.ID), mark, page.Lines[i], place)
 		if errors.Is(err, webhook.ErrGone) {
 			return failuref(dems.NotFound, "%s answers 410 Gone, which asks for no more webhooks. The change %s "+
 				"was not accepted; the next run begins with it.", r.sender.Receiver(), change.ID)
@@ -68,7 +75,10 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 			r.failing = false
 			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
 		}
-		if err := place.save(page.Cluster, change.ID); err != nil {
+		if page.Bookmark == "" { // the front end would refuse it
+			mark = ""
+		}
+		if err := place.save(ctx, page.Cluster, change.ID, mark); err != nil {
 			return err
 		}
 	}

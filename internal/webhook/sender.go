@@ -36,6 +36,9 @@ const (
 // ErrGone is the error for a receiver that asks, with status 410, to get no more messages.
 var ErrGone = errors.New("the receiver answers 410 Gone: it wants no more messages")
 
+// ErrTooLarge is the error for a message that the receiver refuses with status 413.
+var ErrTooLarge = errors.New("413 Content Too Large")
+
 // Config is the configuration of a Sender.
 type Config struct {
 	// URL is the address of the receiver, with http or https.
@@ -90,9 +93,18 @@ func origin(address *url.URL) string { return address.Scheme + "://" + address.H
 // Send posts a JSON body until the receiver answers with a status of 2xx. Every attempt has the same
 // ID, which must hold no full stop. The error is ErrGone, or that of ctx.
 func (s *Sender) Send(ctx context.Context, id string, body []byte) error {
+	return s.SendDivisible(ctx, id, body, func() bool { return false })
+}
+
+// SendDivisible is Send for a message that the caller may be able to divide. After status 413 it asks, and
+// returns ErrTooLarge if that is so.
+func (s *Sender) SendDivisible(ctx context.Context, id string, body []byte, isDivisible func() bool) error {
 	for backoff := firstPause; ; backoff = min(2*backoff, maxPause) {
 		asked, err := s.attempt(ctx, id, body)
 		if err == nil || errors.Is(err, ErrGone) {
+			return err
+		}
+		if errors.Is(err, ErrTooLarge) && isDivisible() {
 			return err
 		}
 		if ctx.Err() != nil {
@@ -171,6 +183,8 @@ func judge(answer *http.Response) error {
 		return nil
 	case answer.StatusCode == http.StatusGone:
 		return ErrGone
+	case answer.StatusCode == http.StatusRequestEntityTooLarge:
+		return ErrTooLarge
 	case answer.StatusCode/100 == 3 && err == nil:
 		return fmt.Errorf("%s to an address at %s; redirects are not followed, so name the final URL",
 			status, origin(location))
