@@ -15,19 +15,28 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/test/internal/release"
 	"dems/transport"
 )
 
-// TestBackup reads the released backup. TestReleasedData in dems/test runs clusters on it and on
+func eachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
+	for _, r := range release.All {
+		t.Run(r.Version, func(t *testing.T) { test(t, r) })
+	}
+}
+
+// TestBackup reads the released backups. TestReleasedData in dems/test runs clusters on them and on
 // the released folders.
-func TestBackup(t *testing.T) {
+func TestBackup(t *testing.T) { eachRelease(t, readBackup) }
+
+func readBackup(t *testing.T, r release.Release) {
 	var saved struct {
 		Sequence uint64
 		Digest   cluster.Digest
 	}
-	check(t, json.Unmarshal(fixture(t, "backup.json"), &saved))
+	check(t, json.Unmarshal(fixture(t, r, "backup.json"), &saved))
 
-	data := fixture(t, "cluster.backup")
+	data := fixture(t, r, "cluster.backup")
 	head, _, err := backup.Verify(bytes.NewReader(data))
 	check(t, err)
 
@@ -38,17 +47,24 @@ func TestBackup(t *testing.T) {
 	if machine.Index() != saved.Sequence || machine.Recompute() != saved.Digest {
 		t.Errorf("digest %s at index %d, want %+v", machine.Recompute(), machine.Index(), saved)
 	}
+	if int(machine.Level()) != r.Level {
+		t.Errorf("the backup has level %d, want %d", machine.Level(), r.Level)
+	}
 }
 
-// withKeys runs a test with a copy of the released keys, certificates and tokens. The clock shows
+// withKeys runs a test with a copy of each release's keys, certificates and tokens. The clock shows
 // the time at which they were written, so they never expire.
 func withKeys(t *testing.T, test func(t *testing.T, dir string)) {
-	dir := t.TempDir()
-	output, err := exec.Command("tar", "-xzf", filepath.Join(fixtures, "pki.tar.gz"), "-C", dir).CombinedOutput()
+	eachRelease(t, func(t *testing.T, r release.Release) { withKeysOf(t, r, test) })
+}
+
+func withKeysOf(t *testing.T, r release.Release, test func(t *testing.T, dir string)) {
+	dir, archive := t.TempDir(), filepath.Join("testdata", r.Commit, "pki.tar.gz")
+	output, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput()
 	if err != nil {
 		t.Fatalf("tar: %v\n%s", err, output)
 	}
-	written, err := time.Parse(time.RFC3339+"\n", string(fixture(t, "written")))
+	written, err := time.Parse(time.RFC3339+"\n", string(fixture(t, r, "written")))
 	check(t, err)
 
 	synctest.Test(t, func(t *testing.T) {

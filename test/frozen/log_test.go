@@ -1,5 +1,5 @@
-// Package frozen holds the code to what was released. Everything in testdata/fd23ef8 was written by
-// that commit; regenerate.sh says how. The package has tests only.
+// Package frozen holds the code to what was released. Each folder in testdata was written by the
+// commit of its name; regenerate.sh says how. The package has tests only.
 package frozen
 
 import (
@@ -15,84 +15,80 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/test/internal/release"
 )
-
-const fixtures = "testdata/fd23ef8"
 
 var write = flag.String("write", "", "write the log to this file; for regenerate.sh, which runs the released code")
 
-// TestLog applies the log of story_test.go. Entries, results, digests, city log lines, answers and
-// snapshots must be those of the release, byte for byte: nodes that differ convict each other.
-func TestLog(t *testing.T) {
-	got := tellStory(t).text.String()
-	if *write != "" {
-		check(t, os.WriteFile(*write, []byte(got), 0o644))
-		return
-	}
+// story is a log that has everything that the state machine can do at one level.
+type story struct {
+	chapters func(r *recorder) []func()
+	// contents calls expect with each text that a complete log has.
+	contents func(expect func(format string, arguments ...any))
+}
 
-	gotSteps, wantSteps := strings.Split(got, "\n\n"), strings.Split(string(fixture(t, "log.txt")), "\n\n")
-	for i := range min(len(gotSteps), len(wantSteps)) {
-		if gotSteps[i] != wantSteps[i] {
-			t.Fatalf("this code:\n%s\n\nthe release:\n%s", gotSteps[i], wantSteps[i])
-		}
-	}
-	if len(gotSteps) != len(wantSteps) {
-		t.Errorf("%d steps, the release has %d", len(gotSteps), len(wantSteps))
+// stories has the story of each level. A level's file adds its own, because older releases cannot
+// compile it.
+var stories = map[int]story{}
+
+// eachLog runs a test for the log of each released level. The release that introduced the level wrote it.
+func eachLog(t *testing.T, test func(t *testing.T, r release.Release, s story)) {
+	for level := 1; level <= release.All[len(release.All)-1].Level; level++ {
+		t.Run(fmt.Sprint("level", level), func(t *testing.T) {
+			s, found := stories[level]
+			if !found {
+				t.Fatalf("level %d is released and has no story", level)
+			}
+			test(t, release.Introducing(level), s)
+		})
 	}
 }
 
-// TestLogIsComplete checks that the frozen log has everything that the released state machine can do.
-// The loops end at the last value of the release; later values belong into a later fixture.
+// TestLog applies the stories. Entries, results, digests, city log lines, facts, answers and
+// snapshots must be those of the release, byte for byte: nodes that differ convict each other.
+func TestLog(t *testing.T) {
+	eachLog(t, func(t *testing.T, r release.Release, s story) {
+		got := tell(t, r, s)
+		if *write != "" {
+			check(t, os.WriteFile(*write, []byte(got), 0o644))
+			return
+		}
+
+		gotSteps, wantSteps := strings.Split(got, "\n\n"), strings.Split(string(fixture(t, r, "log.txt")), "\n\n")
+		for i := range min(len(gotSteps), len(wantSteps)) {
+			if gotSteps[i] != wantSteps[i] {
+				t.Fatalf("this code:\n%s\n\nthe release:\n%s", gotSteps[i], wantSteps[i])
+			}
+		}
+		if len(gotSteps) != len(wantSteps) {
+			t.Errorf("%d steps, the release has %d", len(gotSteps), len(wantSteps))
+		}
+	})
+}
+
+// TestLogIsComplete checks that each frozen log has everything that the state machine can do at its level.
 func TestLogIsComplete(t *testing.T) {
-	log := string(fixture(t, "log.txt"))
-	expect := func(format string, arguments ...any) {
-		t.Helper()
-		if text := fmt.Sprintf(format, arguments...); !strings.Contains(log, text) {
-			t.Errorf("the log lacks %q", text)
-		}
-	}
+	eachLog(t, func(t *testing.T, r release.Release, s story) {
+		log := string(fixture(t, r, "log.txt"))
+		s.contents(func(format string, arguments ...any) {
+			t.Helper()
+			if text := fmt.Sprintf(format, arguments...); !strings.Contains(log, text) {
+				t.Errorf("the log lacks %q", text)
+			}
+		})
+	})
+}
 
-	for kind := cluster.BatchEntry; kind <= cluster.RevocationEntry; kind++ {
-		expect("entry of kind %d\n", kind)
-	}
-	expect("configuration")
-	for kind := cluster.OperationQuery; kind <= cluster.ListQuery; kind++ {
-		expect("query of kind %d\n", kind)
-	}
-	for kind := cluster.AccusationIncident; kind <= cluster.NoMajorityIncident; kind++ {
-		expect("incident %s ", kind)
-	}
-	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
-		expect("result %s ok\n", op)
-	}
-	for outcome := dems.Created; outcome <= dems.Swapped; outcome++ {
-		expect(`"outcome":"%s"`, outcome)
-	}
-	expect("affected %s", dems.Rebooked)
-	expect("affected %s", dems.Cancelled)
+// tell applies a story to a new machine, with a snapshot after each chapter, and returns the log.
+func tell(t *testing.T, by release.Release, s story) string {
+	r := &recorder{t: t, machine: fsm.New(dems.DefaultCities()), now: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
+	r.print("Written by %s. Do not edit.", by.Commit)
 
-	for code := dems.MalformedRequest; code <= dems.ForbiddenOrigin; code++ {
-		switch code {
-		case dems.Unauthenticated, dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge, dems.RateLimited,
-			dems.UnsupportedMediaType, dems.NoMajority, dems.Indeterminate, dems.Internal, dems.ForbiddenOrigin:
-			// Only front ends answer these.
-		case dems.Unavailable:
-			expect("result bookEvent %s\n", code) // never in a city log
-		default:
-			expect(`"code":"%s"`, code)
-		}
+	for _, chapter := range s.chapters(r) {
+		chapter()
+		r.snapshot()
 	}
-
-	// The refusals of other entries than batches. One is left to the tests of fsm: a full table of
-	// revocations takes too long to fill.
-	for _, refusal := range []string{
-		"those of the cluster", "cannot register as", "choose another one",
-		"gives a verdict and is no voter", "which is no voter", "that can lapse", "a verdict on itself",
-		"which is convicted already", "within the last minute", "cannot be reported",
-		"was never a member", "look again", "wait until it is back", "has to be replaced by hand", "replaced: it is",
-	} {
-		expect("%s", refusal)
-	}
+	return r.text.String()
 }
 
 func check(t *testing.T, err error) {
@@ -102,9 +98,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func fixture(t *testing.T, name string) []byte {
+func fixture(t *testing.T, r release.Release, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(fixtures, name))
+	data, err := os.ReadFile(filepath.Join("testdata", r.Commit, name))
 	check(t, err)
 	return data
 }
@@ -119,6 +115,18 @@ type recorder struct {
 
 	now             time.Time
 	session, number uint64 // of the last batch
+
+	later laterLevel // nil in the story of level 1
+}
+
+// laterLevel does what the recorder cannot do with the code of level 1.
+type laterLevel interface {
+	// stamp gives an entry its time, as a leader does.
+	stamp(entry *cluster.Entry)
+	// setParameters sets the parameters of the level in a request.
+	setParameters(request *dems.Request, named map[string]string)
+	// printAdded writes what the level adds to the effects of an entry.
+	printAdded(applied fsm.Applied)
 }
 
 func (r *recorder) print(format string, arguments ...any) {
@@ -137,6 +145,10 @@ func (r *recorder) printBytes(name string, data []byte) {
 }
 
 func (r *recorder) apply(entry cluster.Entry) {
+	if r.later != nil {
+		r.later.stamp(&entry)
+	}
+
 	index, data := r.machine.Index()+1, cluster.AppendEntry(nil, &entry)
 	applied, err := r.machine.Apply(index, data)
 	check(r.t, err)
@@ -176,6 +188,9 @@ func (r *recorder) printEffects(applied fsm.Applied) {
 	for _, incident := range applied.Incidents {
 		r.print("  incident %s of %q: %q", incident.Kind, incident.Node, incident.Detail)
 	}
+	if r.later != nil {
+		r.later.printAdded(applied)
+	}
 	r.print("  state digest %s", applied.StateDigest)
 }
 
@@ -205,7 +220,9 @@ func (r *recorder) query(query cluster.Query) {
 
 	r.print("\nquery of kind %d\n  version %d", query.Kind, answer.Version)
 	r.printBytes("answer", answer.Result)
-	if query.Kind == cluster.OperationQuery {
+
+	// From level 2 on, the lines of city logs are not state, and their wording may change.
+	if query.Kind == cluster.OperationQuery && r.later == nil {
 		results, err := cluster.DecodeResults(answer.Result)
 		check(r.t, err)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Writes the fixtures in testdata/COMMIT with the code of that commit, never with the checkout's.
-# log.txt comes out the same every time. The others get new times and keys.
+# The commit needs a row in test/internal/release. log.txt comes out the same every time.
+# The others get new times and keys.
 set -euo pipefail
 
 commit=${1:?usage: regenerate.sh COMMIT}
@@ -8,7 +9,14 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 out=$here/testdata/$commit
 work=$(mktemp -d)
 server=
+joiner=
 trap '[[ -z $server ]] || stop; rm -rf "$work"' EXIT
+
+table=$here/../internal/release/release.go
+level=$(sed -n "s/.*Commit: \"$commit\", Level: \([0-9]*\).*/\1/p" "$table")
+[[ -n $level ]] || { echo "$commit has no row in $table" >&2; exit 1; }
+first_of_level=$(sed -n "s/.*Commit: \"\(.*\)\", Level: $level}.*/\1/p" "$table" | head -1)
+nodes=(n1 n2 n3)
 
 start() {
 	: >ready
@@ -20,9 +28,9 @@ start() {
 }
 
 stop() {
-	kill "$server"
-	wait "$server"
-	server=
+	# shellcheck disable=SC2086 # there may be no joiner
+	kill "$server" $joiner && wait "$server" $joiner
+	server='' joiner=''
 }
 
 await() {
@@ -45,24 +53,93 @@ book() {
 
 pack() { tar --sort=name --owner=0 --group=0 --numeric-owner -czf "$@"; }
 
+# join_n4 adds a node, which later starts of dev run like the founders.
+join_n4() {
+	local address=127.0.0.1:$((20000 + RANDOM % 12000)) peers
+	peers=$(demsctl -o json registry | jq -r '[.nodes[] | .id + "=" + .address] | join(",")')
+	demsd pki issue --dir data/pki --role node --id n4
+	demsd node --id n4 --data-dir data/n4 --pki-dir data/pki --listen "$address" --peers "$peers,n4=$address" 2>n4.log &
+	joiner=$!
+	demsctl cluster add n4 "$address"
+}
+
+# level2_snapshots raises the level, and makes what the snapshots have of level 2.
+level2_snapshots() {
+	demsctl cluster upgrade --yes
+	demsctl city add VAN Vancouver
+	demsctl --user VANM0001 event add seminar/VANE120530 --capacity 1 --title 'Café "Zoë"; 東京' --start-time 19:30
+	demsctl --user VANC0001 book seminar/VANE120530
+	demsctl changes --cursor cursor >/dev/null
+
+	for customer in VANC0002 VANC0003; do demsctl --user $customer waitlist join seminar/VANE120530; done
+	demsctl --user OTWM0001 event add seminar/OTWM130530 --capacity 1 --closes 2099-01-01T00:00:00Z
+	demsctl --user OTWC0001 hold seminar/OTWM130530 --seconds 3600
+	demsctl --user OTWC0002 waitlist join seminar/OTWM130530
+
+	# These lack a capacity. The refusals fill a segment of the history, and compress well.
+	local description
+	description=$(printf '𝄞%.0s' {1..2000})
+	for _ in {1..34}; do
+		demsctl --user MTLM0001 event add tradeshow/MTLM140530 --description "$description" 2>/dev/null || true
+	done
+
+	join_n4
+	demsctl cluster remove n1 --yes
+	nodes=(n2 n3 n4)
+}
+
+get() { curl -fsS -H "Authorization: Bearer $(demsd pki token --dir data/pki --user "$1")" "$DEMS_ENDPOINTS$2"; }
+
+# second_page prints the address that continues after the first element of a list, and its answer.
+second_page() {
+	local path
+	path="$2?limit=1&after=$(get "$1" "$2?limit=1" | jq -er '.next | @uri')"
+	get "$1" "$path" | jq -c --arg user "$1" --arg path "$path" '{$user, $path, body: .}'
+}
+
+# level2_tails makes what the tails of the logs have of level 2, and saves what readers have kept.
+level2_tails() {
+	demsctl --user VANC0004 waitlist join seminar/VANE120530
+	demsctl --user VANC0001 cancel seminar/VANE120530
+	demsctl city add VAN "Vancouver BC"
+	for node in "${nodes[@]}"; do compgen -G "data/$node/history/*.zst" >/dev/null; done # sealed segments
+
+	install -m 644 cursor "$out"
+	demsctl -o json changes --cursor cursor >"$out/changes.ndjson"
+	{
+		second_page TORM0001 /v1/events
+		second_page TORM0001 /v1/events/seminar/TORM100530/bookings
+		second_page VANM0001 /v1/events/seminar/VANE120530/waits
+	} >"$out/pages.ndjson"
+}
+
 cd "$work"
-mkdir -p "$out" source/test/frozen bin
+mkdir -p "$out" source bin
 git -C "$here/../.." archive "$commit" | tar -x -C source
 go -C source build -o "$work/bin" ./cmd/...
 PATH=$work/bin:$PATH
 
-cp "$here"/{log,story}_test.go source/test/frozen
-go -C source test -vet=off -run '^TestLog$' ./test/frozen -args -write "$out/log.txt"
+# A level has one log, which the first release that knows it writes.
+if [[ $commit == "$first_of_level" ]]; then
+	rm -rf source/test/frozen
+	install -D -t source/test/internal/release "$table"
+	install -D -t source/test/frozen "$here"/{log,story}_test.go
+	for ((later = 2; later <= level; later++)); do cp "$here/story${later}_test.go" source/test/frozen; done
+	go -C source test -vet=off -run "^TestLog\$/^level$level\$" ./test/frozen -args -write "$out/log.txt"
+fi
 
 # What the snapshots have. The log before them is dropped. n3 is in its second incarnation.
-DEMSD_SNAPSHOT_INTERVAL=200ms DEMSD_SNAPSHOT_THRESHOLD=1 DEMSD_TRAILING_LOGS=1 start
+export DEMSD_SNAPSHOT_INTERVAL=200ms DEMSD_SNAPSHOT_THRESHOLD=1 DEMSD_TRAILING_LOGS=1
+DEMSD_LEVEL=1 start
 demsctl --user TORM0001 event add seminar/TORM100530 --capacity 20
 demsctl --user OTWM0001 event add conference/OTWA110530 --capacity 2
 book MTLC0005 TORC0001 OTWC0003 MTLC0002 TORC0004
 demsctl revoke MTLC0666
 demsctl cluster replace n3
-for node in n1 n2 n3; do await has_snapshot $node; done
+((level < 2)) || level2_snapshots
+for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
+unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
 
 # What only the tails of the logs have.
 start
@@ -70,6 +147,7 @@ book OTWC0009 MTLC0007 TORC0008
 demsctl --user TORC0001 cancel seminar/TORM100530
 demsctl --user MTLC0002 swap --from seminar/TORM100530 --to conference/OTWA110530
 demsctl --user MTLC0002 schedule
+((level < 2)) || level2_tails
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal
@@ -82,4 +160,4 @@ demsd pki token --dir data/pki --auditor backup >data/pki/auditor.token
 date -u +%FT%TZ >"$out/written"
 
 pack "$out/pki.tar.gz" -C data/pki .
-pack "$out/folders.tar.gz" -C data --exclude=log dev.json n1 n2 n3
+pack "$out/folders.tar.gz" -C data --exclude=log dev.json "${nodes[@]}"

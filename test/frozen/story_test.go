@@ -4,27 +4,69 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"dems"
 	"dems/cluster"
-	"dems/fsm"
 )
 
-// tellStory applies the frozen log. This file and log_test.go also compile against the release.
-func tellStory(t *testing.T) *recorder {
-	r := &recorder{t: t, machine: fsm.New(dems.DefaultCities()), now: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
-	r.print("Written by fd23ef8. Do not edit.")
+// This file and log_test.go also compile against every release.
 
-	for _, chapter := range []func(){
+func init() { stories[1] = story{chapters: level1Chapters, contents: level1Contents} }
+
+func level1Chapters(r *recorder) []func() {
+	return []func(){
 		r.founding, r.bookings, r.reads, r.permissions, r.syntax, r.removals, r.keys, r.sessions,
 		r.verdicts, r.replacements, r.incidents, r.revocations, r.restoring, r.limits,
-	} {
-		chapter()
-		r.snapshot()
 	}
-	return r
+}
+
+// level1Contents has loops that end at the last value of level 1.
+func level1Contents(expect func(format string, arguments ...any)) {
+	for kind := cluster.BatchEntry; kind <= cluster.RevocationEntry; kind++ {
+		expect("entry of kind %d\n", kind)
+	}
+	expect("configuration")
+	for kind := cluster.OperationQuery; kind <= cluster.ListQuery; kind++ {
+		expect("query of kind %d\n", kind)
+	}
+	for kind := cluster.AccusationIncident; kind <= cluster.NoMajorityIncident; kind++ {
+		expect("incident %s ", kind)
+	}
+	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
+		expect("result %s ok\n", op)
+	}
+	for outcome := dems.Created; outcome <= dems.Swapped; outcome++ {
+		expect(`"outcome":"%s"`, outcome)
+	}
+	expect("affected %s", dems.Rebooked)
+	expect("affected %s", dems.Cancelled)
+
+	for code := dems.MalformedRequest; code <= dems.ForbiddenOrigin; code++ {
+		switch code {
+		case dems.Unauthenticated, dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge, dems.RateLimited,
+			dems.UnsupportedMediaType, dems.NoMajority, dems.Indeterminate, dems.Internal, dems.ForbiddenOrigin:
+			// Only front ends answer these.
+		case dems.Unavailable:
+			expect("result bookEvent %s\n", code) // never in a city log
+		default:
+			expect(`"code":"%s"`, code)
+		}
+	}
+	expectEntryRefusals(expect)
+}
+
+// expectEntryRefusals expects the refusals of other entries than batches, as level 1 has them. One is
+// left to the tests of fsm: a full table of revocations takes too long to fill.
+func expectEntryRefusals(expect func(format string, arguments ...any)) {
+	for _, refusal := range []string{
+		"those of the cluster", "cannot register as", "choose another one",
+		"gives a verdict and is no voter", "which is no voter", "that can lapse", "a verdict on itself",
+		"which is convicted already", "within the last minute", "cannot be reported",
+		"was never a member", "look again", "wait until it is back", "has to be replaced by hand", "replaced: it is",
+	} {
+		expect("%s", refusal)
+	}
 }
 
 // command parses USER OPERATION [TYPE/ID] [NAME=VALUE]...
@@ -46,6 +88,9 @@ func (r *recorder) command(line string) dems.Command {
 	request.EventType, request.EventID, _ = strings.Cut(named["event"], "/")
 	request.NewEventType, request.NewEventID = request.EventType, request.EventID
 	request.OldEventType, request.OldEventID, _ = strings.Cut(named["old"], "/")
+	if r.later != nil {
+		r.later.setParameters(&request, named)
+	}
 
 	command, err := r.machine.Cities().Parse(request)
 	if err != nil {
@@ -171,8 +216,10 @@ func (r *recorder) reads() {
 const everyParameter = "tradeshow/TORM010131 old=seminar/OTWA020131 for=TORC0007 capacity=9 bookings=cancel"
 
 // permissions lets every kind of user ask for every operation.
-func (r *recorder) permissions() {
-	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
+func (r *recorder) permissions() { r.permissionsUpTo(dems.PreviewRemoval) }
+
+func (r *recorder) permissionsUpTo(last dems.Op) {
+	for op := dems.AddEvent; op <= last; op++ {
 		var commands []dems.Command
 		for _, user := range []string{"TORM0001", "MTLM0001", "TORC0007", "MTLC0008"} {
 			commands = append(commands, r.command(fmt.Sprint(user, " ", op, " ", everyParameter)))
@@ -183,7 +230,9 @@ func (r *recorder) permissions() {
 
 // syntax orders commands that no correct front end sends. Each has one flaw more than the one
 // before, so the results show the order of the checks.
-func (r *recorder) syntax() {
+func (r *recorder) syntax() { r.syntaxUpTo(dems.PreviewRemoval) }
+
+func (r *recorder) syntaxUpTo(last dems.Op) {
 	flaws := []func(*dems.Command){
 		func(c *dems.Command) { c.Key = "a b" },
 		func(c *dems.Command) { c.Limit, c.Capacity, c.OldEvent.Type = 0, 0, 0 },
@@ -193,7 +242,7 @@ func (r *recorder) syntax() {
 		func(c *dems.Command) { c.Customer = c.By },
 		func(c *dems.Command) { c.By.City = dems.City{'V', 'A', 'N'} },
 	}
-	for op := dems.AddEvent; op <= dems.PreviewRemoval; op++ {
+	for op := dems.AddEvent; op <= last; op++ {
 		command := r.command(fmt.Sprint("TORM0001 ", op, " ", everyParameter))
 		var commands []dems.Command
 		for _, flaw := range flaws {

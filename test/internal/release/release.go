@@ -1,0 +1,27 @@
+// Package release lists the releases whose data, servers and clients have to keep working.
+//
+// test/frozen/regenerate.sh compiles it with the source of each release, so it imports nothing.
+package release
+
+// Release is a version that users may run.
+type Release struct {
+	Version string
+	Commit  string // also the name of its folder in test/frozen/testdata
+	Level   int    // the highest that it knows
+}
+
+// All has the releases, oldest first. After adding a row, run test/frozen/regenerate.sh with its commit.
+var All = []Release{
+	{Version: "0.1.0", Commit: "fd23ef8", Level: 1},
+	{Version: "0.2.0", Commit: "924a789", Level: 2},
+}
+
+// Introducing returns the first release that knows a level. It panics if there is none.
+func Introducing(level int) Release {
+	for _, r := range All {
+		if r.Level >= level {
+			return r
+		}
+	}
+	panic("release: no release knows the level")
+}
