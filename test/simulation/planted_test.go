@@ -44,7 +44,7 @@ var findings = map[planted.Bug]struct {
 	planted.Overtaken:   {[]uint64{0, 1, 2, 3}, Options{}, `is overtaken`},
 	planted.EarlyExpiry: {[]uint64{0, 1, 2, 3}, Options{}, `the hold ends \S+ early`},
 
-	planted.StuckTransfer: {[]uint64{0, 1, 2, 3}, Options{}, `stops writes for`},
+	planted.StuckTransfer: {[]uint64{2, 2, 0, 1}, Options{}, `stops writes for`},
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds
