@@ -19,6 +19,7 @@ type Exported struct {
 	Cluster  string
 	Position dems.Position
 	Lines    int
+	Bookmark string // Position with a check of the history, for ChangesQuery; "" from front ends before 0.3.0
 }
 
 // Export calls each with every event, booking, hold and wait, as they were at one position. An event
@@ -57,6 +58,7 @@ func (e *exporting) take(endpoint string, answer *http.Response) *failure {
 	if err != nil {
 		return unreadable(endpoint, err)
 	}
+	e.Bookmark = bookmarkOf(answer.Header, e.Position)
 
 	err = e.read(bufio.NewReaderSize(answer.Body, maxExportLineBytes))
 	if err == nil {

@@ -60,6 +60,6 @@ func (x *exchange) describeExport(export *frontend.Export) {
 	x.header.Set("Content-Type", linesType)
 	x.header.Set("Content-Length", strconv.FormatInt(export.Bytes, 10))
 	x.header.Set("Dems-Cluster", export.Cluster.String())
-	x.header.Set("Dems-Position", export.Position.String())
+	x.describePosition(export.Position, export.Check)
 	x.describe(&frontend.Reply{Sequence: export.Position.Index, Agreeing: export.Agreeing, Asked: export.Asked})
 }
