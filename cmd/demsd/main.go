@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/internal/commandline"
+	"dems/internal/crash"
 	"dems/internal/input"
 	"dems/node"
 	"dems/node/storage"
@@ -33,6 +34,7 @@ var version = ""
 const ballastBytes = 16 << 20
 
 func main() {
+	crash.BySignal()
 	ballast := make([]byte, ballastBytes)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -8,15 +9,18 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/crash"
 	"dems/internal/wait"
 )
 
@@ -57,11 +61,11 @@ func threadsEach(servers, processors int) int {
 	return min(max(2*processors/servers, 1), processors)
 }
 
-// failure is the end of a process that exited by itself with an error, or could not be started. A
-// restart may not mend what it found: a damaged file, a port in use.
+// failure is the end of a process that exited by itself with an error, crashed, or could not be
+// started. A restart may not mend what it found: a damaged file, a port in use.
 type failure struct {
 	process string
-	said    string // its last line
+	said    string // its last line, or the cause of its crash
 	status  int    // with which it exited, -1 if it did not
 	times   int    // how often it has failed in a row
 }
@@ -97,10 +101,22 @@ func (s *supervisor) keep(ctx, starting context.Context, p process, failed func(
 	return nil
 }
 
-// isFailure reports whether the error of a process is a failure. A signal that killed it is none.
+// isFailure reports whether the error of a process is a failure. A crash is one, and a signal that
+// killed it is none.
 func isFailure(err error) bool {
 	exit, ended := errors.AsType[*exec.ExitError](err)
-	return err != nil && (!ended || exit.Exited())
+	return err != nil && (!ended || exit.Exited() || isCrash(err))
+}
+
+// isCrash reports whether a process with this error has crashed.
+func isCrash(err error) bool {
+	exit, ended := errors.AsType[*exec.ExitError](err)
+	if !ended {
+		return false
+	}
+
+	status, ok := exit.Sys().(syscall.WaitStatus)
+	return ok && status.Signal() == crash.Signal
 }
 
 // exitStatus returns the status that a process with this error exited with, -1 if it did not.
@@ -135,7 +151,8 @@ func (r *restarts) ended(uptime time.Duration, failed bool) {
 	}
 }
 
-// runOnce runs a process until it ends, and returns the last line that it wrote to standard error.
+// runOnce runs a process until it ends, and returns the last line that it wrote to standard error,
+// or the cause of its crash.
 func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err error) {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return "", fmt.Errorf("folder of %s: %w", p.name, err)
@@ -155,6 +172,9 @@ func (s *supervisor) runOnce(ctx context.Context, p process) (said string, err e
 	}
 	command.Stdout, command.Stderr = log, log
 	err = runTied(command)
+	if isCrash(err) {
+		return crashLine(log, before.Size()), err
+	}
 	return lastLine(log, before.Size()), err
 }
 
@@ -205,4 +225,21 @@ func lastLine(file *os.File, offset int64) string {
 	}
 	data = bytes.TrimSpace(data)
 	return strings.TrimPrefix(string(data[bytes.LastIndexByte(data, '\n')+1:]), "demsd: ")
+}
+
+// crashCause matches the line with which Go begins the report of a crash.
+var crashCause = regexp.MustCompile(`^(panic|fatal error|SIG[A-Z]+): `)
+
+// crashLine returns the cause of a crash that was reported in a file after an offset, or "".
+func crashLine(file *os.File, offset int64) string {
+	lines := bufio.NewReader(io.NewSectionReader(file, offset, math.MaxInt64-offset))
+	for {
+		line, _, err := lines.ReadLine()
+		if err != nil {
+			return ""
+		}
+		if crashCause.Match(line) {
+			return string(line)
+		}
+	}
 }

@@ -20,7 +20,7 @@ import (
 
 // TestMain puts demsd on the PATH of the tests.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"demsd": main})
+	testscript.Main(m, map[string]func(){"demsd": main, "demsd-without-dns": mainWithoutDNS})
 }
 
 // processContext ends processes that a failing test would wait for forever.

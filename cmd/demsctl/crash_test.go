@@ -1,0 +1,39 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"dems/internal/crash"
+)
+
+// TestCrashIsNoUsageError matters for the relay, which systemd does not restart after exitUsage.
+func TestCrashIsNoUsageError(t *testing.T) {
+	running := make(chan *exec.Cmd, 1)
+	frontEnd := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case command := <-running:
+			if err := command.Process.Signal(syscall.SIGBUS); err != nil {
+				t.Error(err)
+			}
+		case <-r.Context().Done():
+		}
+		<-r.Context().Done()
+	}))
+	defer frontEnd.Close()
+
+	command := exec.CommandContext(t.Context(), "demsctl", "--endpoint", frontEnd.URL, "changes", "--follow")
+	command.Dir = t.TempDir()
+	if err := command.Start(); err != nil {
+		t.Fatal(err)
+	}
+	running <- command
+
+	err := command.Wait()
+	if command.ProcessState.Sys().(syscall.WaitStatus).Signal() != crash.Signal {
+		t.Errorf("it ended with %v", err)
+	}
+}

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dems/internal/crash"
+)
+
+func TestCrashIsNoUsageError(t *testing.T) {
+	eachRole(t, func(t *testing.T, role string, s *lonelyServer) {
+		if err := s.Process.Signal(syscall.SIGBUS); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.Wait(); !isCrash(err) || !strings.Contains(readText(s.log), "SIGBUS: bus error") {
+			t.Errorf("it ended with %v, want %v", err, crash.Signal)
+		}
+
+		if err := exec.Command("demsd", role, "--wrong").Run(); exitStatus(err) != statusUsage {
+			t.Errorf("a wrong flag ends it with %v", err)
+		}
+	})
+}
+
+// TestUnitsRestartAfterASignal reads what systemd would: it restarts unless the status or the signal is listed.
+func TestUnitsRestartAfterASignal(t *testing.T) {
+	onlyStatuses := regexp.MustCompile(`(?m)^RestartPreventExitStatus=(\d ?)+$`)
+	for _, name := range []string{"node", "frontend", "relay"} {
+		unit := readText("../../packaging/dems-" + name + ".service")
+		if !strings.Contains(unit, "\nRestart=always\n") || !onlyStatuses.MatchString(unit) {
+			t.Errorf("the unit of the %s does not restart it after a crash", name)
+		}
+	}
+}
+
+func TestSupervisorRestartsAfterACrash(t *testing.T) {
+	d := newTestDev(t)
+	d.level = "info"
+	prepare(t, d)
+	d.nodes = 1
+	p := d.nodeProcess("n1", arrange(t, d))
+
+	ctx, stop := context.WithCancel(processContext(t))
+	failures, ended := make(chan failure, 1), make(chan error)
+	go func() {
+		ended <- (&supervisor{executable: "demsd"}).keep(ctx, ctx, p, func(f failure) error {
+			select {
+			case failures <- f:
+			default:
+			}
+			return nil
+		})
+	}()
+	defer func() {
+		stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}()
+
+	pid := func() int {
+		number, _ := strconv.Atoi(strings.TrimSpace(readText(filepath.Join(p.dir, "pid"))))
+		return number
+	}
+	await(t, "the node runs", func() bool { return pid() > 0 })
+	first := pid()
+	if err := syscall.Kill(first, syscall.SIGBUS); err != nil {
+		t.Fatal(err)
+	}
+
+	await(t, "the node runs again", func() bool { return pid() > 0 && pid() != first })
+	if len(failures) == 0 {
+		t.Fatal("the crash does not count as a failure")
+	}
+	if f := <-failures; f.said != "SIGBUS: bus error" {
+		t.Errorf("the cause of the crash is %q", f.said)
+	}
+}
