@@ -3,14 +3,13 @@ package rest
 import (
 	"cmp"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dems/access"
+	"dems/internal/connlimit"
 )
 
 const (
@@ -101,23 +100,19 @@ func (c Config) withDefaults() Config {
 // NewServer returns an HTTP server with a limit for everything that a client can draw out. Requests
 // that never reach a handler (a broken request line, a head that is too large, an unknown Expect)
 // are refused by net/http in plain text. It speaks HTTP/1.1 and HTTP/2, with TLS or without.
+// Its connections leave some of the file descriptors of the process free.
 func NewServer(handler http.Handler, config Config) *http.Server {
 	config = config.withDefaults()
-	open := &connections{
-		ofAddress: maxOfAddress, open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]int{},
-	}
-	if config.SharedAddress {
-		open.ofAddress = 0
-	}
+	limits := config.connectionLimits(connlimit.Descriptors())
 	server := &http.Server{
-		ConnState:                    open.note,
+		ConnState:                    connlimit.Enforce(limits, config.Logger),
 		Handler:                      handler,
 		ReadHeaderTimeout:            headerTimeout,
 		ReadTimeout:                  readTimeout,
 		WriteTimeout:                 readTimeout + config.Deadline + writeTimeout,
 		IdleTimeout:                  idleTimeout,
 		MaxHeaderBytes:               maxHeaderBytes,
-		ErrorLog:                     slog.NewLogLogger(config.Logger.Handler(), slog.LevelDebug),
+		ErrorLog:                     connlimit.ErrorLog(config.Logger),
 		DisableGeneralOptionsHandler: true,
 	}
 

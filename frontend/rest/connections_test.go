@@ -3,9 +3,13 @@ package rest
 import (
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
+
+	"dems/internal/connlimit"
 )
 
 // fakeConn is a connection from an address.
@@ -41,19 +45,37 @@ func connectFrom(note func(net.Conn, http.ConnState), from string, count int) (a
 	return all, kept
 }
 
+// enforce returns the ConnState of a server that has file descriptors enough.
+func enforce(config Config) func(net.Conn, http.ConnState) {
+	config = config.withDefaults()
+	return connlimit.Enforce(config.connectionLimits(1<<20), config.Logger)
+}
+
+func TestConnectionsFollowTheDescriptors(t *testing.T) {
+	for descriptors, want := range map[int]int{32: 16, 256: 192, 16447: 16383, 16448: 16384, 1 << 20: 16384} {
+		var log strings.Builder
+		limits := Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}.connectionLimits(descriptors)
+
+		warned := strings.Contains(log.String(), "ulimit -n")
+		if limits.Total != want || warned != (want < maxConnections) {
+			t.Errorf("%d descriptors allow %d connections, want %d; logged %q", descriptors, limits.Total, want, &log)
+		}
+	}
+}
+
 func TestConnectionsOfOneAddress(t *testing.T) {
 	for from, want := range map[string]int{
 		"192.0.2.1:1": maxOfAddress, "[2001:db8::1]:1": maxOfAddress, "[fe80::1%eth0]:1": maxOfAddress,
 		"127.0.0.1:1": 2000, "[::1]:1": 2000, "[::ffff:127.0.0.1]:1": 2000, "pipe": 2000,
 	} {
-		if _, kept := connectFrom(NewServer(nil, Config{}).ConnState, from, 2000); kept != want {
+		if _, kept := connectFrom(enforce(Config{}), from, 2000); kept != want {
 			t.Errorf("%s keeps %d connections, want %d", from, kept, want)
 		}
-		if _, kept := connectFrom(NewServer(nil, Config{SharedAddress: true}).ConnState, from, 2000); kept != 2000 {
+		if _, kept := connectFrom(enforce(Config{SharedAddress: true}), from, 2000); kept != 2000 {
 			t.Errorf("%s behind a proxy keeps %d connections", from, kept)
 		}
 	}
-	note := NewServer(nil, Config{}).ConnState
+	note := enforce(Config{})
 	all, _ := connectFrom(note, "[2001:db8::1]:1", maxOfAddress)
 	if _, kept := connectFrom(note, "[2001:db8::ffff:2]:1", 1); kept != 0 {
 		t.Error("a connection from another address of the same network is accepted")
@@ -69,7 +91,7 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 
 // TestIdleConnections shows that a new connection replaces the one that has been idle for longest.
 func TestIdleConnections(t *testing.T) {
-	note := NewServer(nil, Config{}).ConnState
+	note := enforce(Config{})
 	var all []*fakeConn
 	for i := range maxConnections {
 		conn := &fakeConn{from: fmt.Sprintf("10.0.%d.%d:1", i>>8, i&0xff)}

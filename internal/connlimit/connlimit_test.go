@@ -1,0 +1,68 @@
+package connlimit
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWarningsAreRare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		note := Enforce(Limits{Total: 1}, slog.New(slog.NewTextHandler(&log, nil)))
+		connect := func() net.Conn {
+			conn, _ := net.Pipe()
+			note(conn, http.StateNew)
+			return conn
+		}
+
+		for range 100 {
+			connect()
+		}
+		time.Sleep(warningPeriod)
+		note(connect(), http.StateActive)
+		for range 100 {
+			connect()
+		}
+
+		if strings.Count(log.String(), "idle ones are closed") != 2 || strings.Count(log.String(), "none is idle") != 1 {
+			t.Error(log.String())
+		}
+	})
+}
+
+// exhausted is a listener whose process has no descriptor left, and which is then closed.
+type exhausted struct {
+	net.Listener
+	asked bool
+}
+
+func (e *exhausted) Accept() (net.Conn, error) {
+	if e.asked {
+		return nil, net.ErrClosed
+	}
+
+	e.asked = true
+	return nil, &net.OpError{Op: "accept", Err: syscall.EMFILE}
+}
+
+func (*exhausted) Close() error { return nil }
+
+func TestFailureToAcceptIsLogged(t *testing.T) {
+	var log strings.Builder
+	server := &http.Server{ErrorLog: ErrorLog(slog.New(slog.NewTextHandler(&log, nil)))}
+	server.ErrorLog.Print("http: TLS handshake error")
+	if err := server.Serve(&exhausted{}); !errors.Is(err, net.ErrClosed) {
+		t.Fatal(err)
+	}
+
+	if !strings.Contains(log.String(), "too many open files") || strings.Contains(log.String(), "handshake") {
+		t.Error(log.String())
+	}
+}
