@@ -31,6 +31,7 @@ const (
 type healthFlags struct {
 	listen string
 	wait   time.Duration
+	live   bool // ask only whether the process runs and does not hang
 }
 
 func newHealthCommand() *cobra.Command {
@@ -39,8 +40,12 @@ func newHealthCommand() *cobra.Command {
 		Short: "Check whether the node or front end on this machine is well",
 		Long: `health asks the server that runs on this machine, and ends with status 0 if it is
 well. It takes the flags of that server, or its environment, and serves as the health check of a
-container that has no shell.`,
+container that has no shell.
+
+With --live it asks only whether the process answers, whatever the other servers do. Use that where
+a failure leads to a restart.`,
 		Example: `  demsd health node --id n1 --listen 127.0.0.1:7001
+  demsd health node --id n1 --listen 127.0.0.1:7001 --live
   demsd health frontend --listen 127.0.0.1:8080 --wait 1m`,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
@@ -51,7 +56,10 @@ container that has no shell.`,
 		Short: "Check whether a node answers and has caught up",
 		Long: `node asks the node over its own port, with its own certificate. It is well when it
 answers and has caught up with what it knew before it started. Whether the others agree with it is
-not asked: see demsctl cluster status.`,
+not asked: see demsctl cluster status.
+
+With --live it also passes while the node reads its folder, waits for its peers, catches up or is
+replaced. It fails if the node does not answer, has failed, or leads with a disk that hangs.`,
 		Example: "  demsd health node --id n1 --listen 127.0.0.1:7001",
 		PreRunE: required("id", "listen"),
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -62,6 +70,9 @@ not asked: see demsctl cluster status.`,
 				return fmt.Errorf("%s was removed from the cluster, and never answers again", id)
 			}
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
+				if flags.live {
+					return askNodeLive(ctx, pkiDir, cluster.NodeID(id), address)
+				}
 				return askNode(ctx, pkiDir, cluster.NodeID(id), address)
 			})
 		},
@@ -74,14 +85,18 @@ not asked: see demsctl cluster status.`,
 		Use:   "frontend",
 		Short: "Check whether a front end is ready",
 		Long: `frontend asks the front end for /readyz. It is well when a majority of the nodes
-answers it and its writes do not keep failing.`,
+answers it and its writes do not keep failing. With --live it asks for /livez, which needs no node.`,
 		Example: "  demsd health frontend --listen 127.0.0.1:8080 --wait 1m",
 		RunE: func(command *cobra.Command, _ []string) error {
 			return flags.report(command, func(ctx context.Context, address string) (string, error) {
+				url := "http://" + address
 				if tlsCert != "" {
-					return askFrontEnd(ctx, "https://"+address)
+					url = "https://" + address
 				}
-				return askFrontEnd(ctx, "http://"+address)
+				if flags.live {
+					return askPath(ctx, url+"/livez", "live")
+				}
+				return askFrontEnd(ctx, url)
 			})
 		},
 	}
@@ -89,6 +104,7 @@ answers it and its writes do not keep failing.`,
 	frontEnd.Flags().StringVar(&flags.listen, "listen", defaultListen, "HOST:PORT that the front end listens on")
 	for _, each := range []*cobra.Command{node, frontEnd} {
 		each.Flags().DurationVar(&flags.wait, "wait", 0, "how long to go on asking until it is well")
+		each.Flags().BoolVar(&flags.live, "live", false, "check only that the process answers: a probe of liveness")
 		command.AddCommand(each)
 	}
 	return command
@@ -153,6 +169,26 @@ func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address stri
 	return fmt.Sprintf("%s is well: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
 }
 
+// askNodeLive returns a description of a node that runs and does not hang. Its status needs the lock of
+// the state, so the answer shows more than that the network code runs.
+func askNodeLive(ctx context.Context, pkiDir string, id cluster.NodeID, address string) (string, error) {
+	status, err := nodeStatus(ctx, pkiDir, id, address)
+	switch {
+	case isStarting(err):
+		return fmt.Sprintf("%s is live: it opens its data folder", id), nil
+	case err != nil:
+		return "", err
+	}
+	return fmt.Sprintf("%s is live: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
+}
+
+// isStarting reports whether a node has answered that it opens its folder, at its start or for its next
+// incarnation. The reason of a node arrives as text.
+func isStarting(err error) bool {
+	answer, ok := errors.AsType[*cluster.ReplicaError](err)
+	return ok && answer.Kind == cluster.NotReady && answer.Err != nil && answer.Err.Error() == cluster.ErrStarting.Error()
+}
+
 // nodeStatus asks a node for its status, with the node's own certificate.
 func nodeStatus(
 	ctx context.Context, pkiDir string, id cluster.NodeID, address string,
@@ -181,7 +217,12 @@ func nodeStatus(
 
 // askFrontEnd is askNode for a front end.
 func askFrontEnd(ctx context.Context, url string) (string, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/readyz", nil)
+	return askPath(ctx, url+"/readyz", "ready")
+}
+
+// askPath asks a front end for a URL, which answers 200 if the front end is in the named state.
+func askPath(ctx context.Context, url, state string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
@@ -200,7 +241,7 @@ func askFrontEnd(ctx context.Context, url string) (string, error) {
 		return "", fmt.Errorf("the front end does not answer: %w", err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("the front end is not ready:\n%s", strings.TrimSpace(string(body)))
+		return "", fmt.Errorf("the front end is not %s:\n%s", state, strings.TrimSpace(string(body)))
 	}
-	return "the front end is ready", nil
+	return "the front end is " + state, nil
 }

@@ -72,6 +72,24 @@ func TestHealthOfNode(t *testing.T) {
 	}
 }
 
+func TestLivenessOfNode(t *testing.T) {
+	for name, test := range map[string]struct {
+		err  error
+		exit int
+	}{
+		"replays its log":  {nil, statusDone},
+		"opens its folder": {cluster.NewReplicaError(cluster.NotReady, cluster.ErrStarting), statusDone},
+		"has failed":       {cluster.NewReplicaError(cluster.NotReady, cluster.ErrFailed), statusFailed},
+		"has ended":        {cluster.NewReplicaError(cluster.NotReady, cluster.ErrStopping), statusFailed},
+	} {
+		address, pkiDir := serveStatus(t, func() (cluster.NodeStatus, error) { return cluster.NodeStatus{ID: "n1"}, test.err })
+		status, stdout, stderr := runDemsd(t, "health", "node", "--live", "--id", "n1", "--listen", address, "--pki-dir", pkiDir)
+		if status != test.exit || strings.HasPrefix(stdout, "n1 is live") != (status == statusDone) {
+			t.Errorf("%s: status %d, said %q and %q", name, status, stdout, stderr)
+		}
+	}
+}
+
 // TestHealthOfAnotherNode shows that another node of the cluster at the address does not count.
 func TestHealthOfAnotherNode(t *testing.T) {
 	address, pkiDir := serveStatus(t, func() (cluster.NodeStatus, error) { return cluster.NodeStatus{ID: "n1", Ready: true}, nil })
