@@ -44,6 +44,10 @@ type Trimmed struct {
 	Level1Records uint64        `json:"level1Records"`   // of the city logs from before the raise, that were dropped
 	After         dems.Position `json:"after"`           // the earliest position from which the feed goes on
 	Oldest        time.Time     `json:"oldest,omitzero"` // of the first record that is kept; zero if there is none
+
+	// Stopped says, for people, that a record with a time in the future has stopped the trim, and what
+	// helps. It is empty otherwise.
+	Stopped string `json:"stopped,omitempty"`
 }
 
 // UpgradeCluster raises the cluster's level, which cannot be undone. The error is UpgradeBlocked

@@ -34,7 +34,10 @@ stay. demsctl log and the feed of changes no longer have what was dropped, and a
 not read it gets history_gone. Save a backup first if you may need it.
 
 Only whole segments are dropped, so some records before TIME may stay. TIME is a date, a date with a
-time of day, or an age such as 90d. Without a zone it is in this machine's.`,
+time of day, or an age such as 90d. Without a zone it is in this machine's.
+
+A record that was made while the clocks were ahead stops a trim, which says so. --before now passes
+it, and drops all history.`,
 		Example: `  demsctl history trim --before 2026-01-31 --yes
   demsctl history trim --before 2026-01-31T18:00:00Z --yes
   demsctl history trim --before 400d --yes`,
@@ -46,7 +49,8 @@ time of day, or an age such as 90d. Without a zone it is in this machine's.`,
 		if *text == "" {
 			return errors.New("--before is missing: write demsctl history trim --before 2026-01-31 --yes")
 		}
-		before, err := commandline.ParseMoment(*text, time.Now())
+		now := time.Now()
+		before, err := commandline.ParseMoment(*text, now)
 		if err != nil {
 			return fmt.Errorf("--before %.64q: %w", *text, err)
 		}
@@ -56,10 +60,36 @@ time of day, or an age such as 90d. Without a zone it is in this machine's.`,
 				describeTrimTime(before))
 		}
 		return show(p, func(api *client.Client, ctx context.Context) (*client.Trimmed, error) {
-			return api.TrimHistory(ctx, before)
+			if before.Before(now) {
+				return api.TrimHistory(ctx, before)
+			}
+			return trimAll(ctx, api, before)
 		}, writeTrimmed)(command, nil)
 	}
 	return command
+}
+
+// trimAllAhead is how far ahead the time lies with which trimAll tries again. It is within what the nodes
+// take for the present.
+const trimAllAhead = time.Minute
+
+// trimAll trims up to a time that is not in the past. The nodes pass a record from the future only by
+// dropping everything, and refuse that if a change has come since the time. So it tries again with a
+// time that leaves no doubt.
+func trimAll(ctx context.Context, api *client.Client, before time.Time) (*client.Trimmed, error) {
+	first, err := api.TrimHistory(ctx, before)
+	if err != nil || first.Stopped == "" {
+		return first, err
+	}
+
+	second, err := api.TrimHistory(ctx, time.Now().Add(trimAllAhead))
+	if err != nil {
+		return nil, err
+	}
+	second.Segments += first.Segments
+	second.Records += first.Records
+	second.Level1Records += first.Level1Records
+	return second, nil
 }
 
 func describeTrimTime(before time.Time) string {
@@ -83,4 +113,7 @@ func writeTrimmed(page io.Writer, trimmed *client.Trimmed) {
 	}
 
 	fmt.Fprintf(page, "The history %s.\n", cluster.DescribeBeginning(trimmed.After, trimmed.Oldest))
+	if trimmed.Stopped != "" {
+		fmt.Fprintln(page, trimmed.Stopped)
+	}
 }

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -59,5 +62,39 @@ func TestTrimSaysWhatIsGone(t *testing.T) {
 		"The history begins after position 812.17, at 2020-01-30T09:00:00Z.\n"
 	if page.String() != want {
 		t.Error(page.String())
+	}
+}
+
+func TestTrimPassesARecordFromTheFutureOnlyForAllHistory(t *testing.T) {
+	// As on a busy cluster, a change is younger than every time in the past.
+	frontEnd := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var trimmed client.Trimmed
+		if err := json.NewDecoder(r.Body).Decode(&trimmed); err != nil {
+			t.Error(err)
+		}
+
+		trimmed.Outcome, trimmed.Segments, trimmed.Records = "trimmed", 1, 10
+		if isPresent := trimmed.Before.After(time.Now()) && time.Until(trimmed.Before) < 5*time.Minute; !isPresent {
+			trimmed.Stopped = "Segment 2 stays."
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(trimmed) // a reader that left notices
+	})
+
+	server := httptest.NewServer(frontEnd)
+	defer server.Close()
+
+	variables := map[string]string{"DEMS_ENDPOINTS": server.URL, "DEMS_LOG_DIR": t.TempDir()}
+	inAnHour := time.Now().Add(time.Hour).Format(time.RFC3339)
+	for before, isStopped := range map[string]bool{"1s": true, "now": false, inAnHour: false} {
+		var output strings.Builder
+		arguments := []string{"history", "trim", "--before", before, "--yes"}
+		status := run(t.Context(), arguments, nil, &output, &output, func(name string) string { return variables[name] })
+
+		saysStopped := strings.Contains(output.String(), "Segment 2 stays.")
+		countsBoth := strings.Contains(output.String(), " 20\n")
+		if status != exitDone || saysStopped != isStopped || countsBoth == isStopped {
+			t.Errorf("--before %s: exit status %d: %s", before, status, &output)
+		}
 	}
 }

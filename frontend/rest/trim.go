@@ -50,9 +50,10 @@ func (h *Handler) trim(ctx context.Context, x *exchange) error {
 		Level1Records uint64        `json:"level1Records"`
 		After         dems.Position `json:"after"`
 		Oldest        time.Time     `json:"oldest,omitzero"`
+		Stopped       string        `json:"stopped,omitempty"`
 	}{
 		"trimmed", before, trimmed.Segments, trimmed.Records, trimmed.Level1Records, trimmed.After,
-		trimmed.Oldest.UTC(),
+		trimmed.Oldest.UTC(), changed.Detail,
 	}, err)
 }
 
