@@ -56,7 +56,7 @@ type Changed struct {
 	Index   uint64    // of a topology that has the change
 	Created bool      // the node or the city is new
 	Code    dems.Code // why the change was refused; OK if it was made
-	Detail  string    // of a refusal, for people
+	Detail  string    // for people: of a refusal, or why a trim has stopped early
 	Trimmed Trimmed   // TrimHistory
 }
 
