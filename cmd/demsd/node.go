@@ -20,7 +20,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
@@ -297,19 +296,6 @@ func newRegistry() *prometheus.Registry {
 		ConstLabels: prometheus.Labels{"version": programVersion(), "goversion": runtime.Version()},
 	}).Set(1)
 	return registry
-}
-
-// serveMetrics serves /metrics until the context ends.
-func serveMetrics(ctx context.Context, address string, registry *prometheus.Registry) error {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return fmt.Errorf("serve metrics on %s: %w", address, err)
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 5 * time.Second,
-		WriteTimeout: 10 * time.Second}
-	return serveUntil(ctx, server, listener, time.Second)
 }
 
 // serveUntil serves until the context ends and then lets requests in progress finish for at most
