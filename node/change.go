@@ -90,6 +90,8 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 func (s *server) trim(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	var before, after cluster.History
 	s.state.view(func(machine *fsm.Machine) { before = machine.History() })
+	asked := change.Before
+	change.Before = trimBound(&before, asked, s.manager.Now())
 	if err := s.orderChange(ctx, change); err != nil {
 		return cluster.Changed{}, err
 	}
@@ -98,8 +100,9 @@ func (s *server) trim(ctx context.Context, change cluster.Change) (cluster.Chang
 	s.state.view(func(machine *fsm.Machine) { index, after = machine.Index(), machine.History() })
 	changed := cluster.Changed{Index: s.peers.Topology().Index, Trimmed: cluster.TrimBetween(&before, &after)}
 	changed.Trimmed.Index = index
+	changed.Detail = trimObstacle(&after, s.manager.Now())
 
-	s.config.Logger.Info("the history was trimmed", "before", change.Before, "by", change.By,
+	s.config.Logger.Info("the history was trimmed", "before", asked, "by", change.By,
 		"segments", changed.Trimmed.Segments, "after", changed.Trimmed.After)
 	return changed, nil
 }

@@ -1,0 +1,76 @@
+package lifecycle
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/frontend/rest"
+	"dems/node"
+)
+
+// trimByREST trims the history as a client does.
+func (s *site) trimByREST(before time.Time) (trimmed client.Trimmed) {
+	s.t.Helper()
+	body := strings.NewReader(`{"before":"` + before.Format(time.RFC3339Nano) + `"}`)
+	request := httptest.NewRequest(http.MethodPost, "http://localhost/v1/history/trim", body)
+	request.Header.Set("Content-Type", "application/json")
+
+	answer := httptest.NewRecorder()
+	rest.NewHandler(s.core, rest.Config{}).ServeHTTP(answer, request)
+	if answer.Code != http.StatusOK {
+		s.t.Fatalf("trim: %d %s", answer.Code, answer.Body)
+	}
+	s.must(json.Unmarshal(answer.Body.Bytes(), &trimmed))
+	return trimmed
+}
+
+func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
+	var years atomic.Int64
+	now := func() time.Time { return time.Now().AddDate(int(years.Load()), 0, 0) }
+
+	run(t, 3, func(config *node.Config) { config.Now = now }, func(s *site) {
+		years.Store(1)
+		time.Sleep(5 * time.Second)
+		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 9_000, Time: now()})
+		years.Store(0)
+		time.Sleep(5 * time.Second)
+
+		s.book(s.core)
+		time.Sleep(20 * time.Second)
+		between := time.Now()
+		s.book(s.core)
+		time.Sleep(time.Second)
+
+		// Only the segment from before the wrong clocks can go without the last booking.
+		for i, before := range []time.Time{between.Add(-15 * time.Second), between} {
+			trimmed := s.trimByREST(before)
+			if trimmed.Records != uint64(1-i) || !strings.Contains(trimmed.Stopped, "--before now") {
+				s.t.Errorf("trim before %v: %+v", before, trimmed)
+			}
+		}
+
+		asked := time.Now()
+		time.Sleep(time.Second)
+		if trimmed := s.trimByREST(asked); trimmed.Records != 3 || !trimmed.Oldest.IsZero() || trimmed.Stopped != "" {
+			s.t.Errorf("trim before now: %+v", trimmed)
+		}
+
+		// Later history is kept and trimmed by its own times.
+		s.book(s.core)
+		if trimmed := s.trimByREST(asked); trimmed.Records != 0 || trimmed.Stopped != "" {
+			s.t.Errorf("the same trim again: %+v", trimmed)
+		}
+		time.Sleep(20 * time.Second)
+		if trimmed := s.trimByREST(time.Now().Add(-15 * time.Second)); trimmed.Records != 1 {
+			s.t.Errorf("a later trim: %+v", trimmed)
+		}
+		s.WaitEqual()
+	})
+}
