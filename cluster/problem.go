@@ -30,6 +30,7 @@ const (
 const (
 	HistoryMissing   ProblemCode = "history_missing"   // it lacks a part of the history, and fetches it
 	HistoryLost      ProblemCode = "history_lost"      // no node has that part any more
+	RolledBack       ProblemCode = "rolled_back"       // it keeps committed entries that the other nodes have lost
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
@@ -39,7 +40,7 @@ const (
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
-		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack,
 	}
 }
 

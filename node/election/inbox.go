@@ -19,6 +19,7 @@ type inbox struct {
 	messages chan<- raft.RPC // unbuffered: Raft takes a message when it has finished the one before
 	stopped  <-chan struct{}
 	misled   func() bool
+	guard    guarding
 	readers  *sync.WaitGroup // goroutines that discard snapshots
 }
 
@@ -26,6 +27,11 @@ type inbox struct {
 func (in *inbox) deliver(message raft.RPC) {
 	if isAheadOfSender(message.Command) {
 		in.discard(message, nil, errLaterTerm)
+		return
+	}
+
+	if err := in.guard.check(message.Command, in.raft); err != nil {
+		in.discard(message, nil, err)
 		return
 	}
 

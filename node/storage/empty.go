@@ -30,7 +30,8 @@ var Steps = []string{
 // Empty moves the log, terms, votes, snapshots, history and city logs of a removed incarnation to
 // ReplacedFolder, and makes the folder that of the next incarnation. Everything else in the folder
 // stays. Operations that were put into ReplacedFolder less than ReplacedLifetime ago are never
-// overwritten: the data of this incarnation is deleted instead.
+// overwritten: the data of this incarnation is deleted instead. Data with committed entries that the
+// cluster has lost is always kept; see RolledBack.
 //
 // The proof must be of the folder's own incarnation; otherwise Empty changes nothing. It writes the
 // proof into the folder first, so that Open can finish what a crash interrupts. The folder must not
@@ -191,6 +192,9 @@ func deleteAll(config *Config, failpoint func(step string)) error {
 	}
 	// Even after a power loss, a folder that still has its log has everything else.
 	if err := durable.SyncFolder(config.Dir); err != nil {
+		return err
+	}
+	if err := forgetLostHistory(config.Dir); err != nil {
 		return err
 	}
 	failpoint("empty-log")

@@ -92,6 +92,10 @@ func keepReplaced(ctx context.Context, config *Config) error {
 		return nil // whose has checked that the folder has no past
 	}
 
+	if note, found := ownNote(dir); found {
+		return keepRolledBack(config, note)
+	}
+
 	overwrite := mayOverwrite(ctx, dir)
 	if err := ctx.Err(); err != nil {
 		return err // the folders may not have been read to their ends
@@ -117,6 +121,10 @@ func keepReplaced(ctx context.Context, config *Config) error {
 
 // mayOverwrite reports whether the data of a folder may take the place of its ReplacedFolder.
 func mayOverwrite(ctx context.Context, dir string) bool {
+	if hasNote(filepath.Join(dir, ReplacedFolder)) {
+		return false
+	}
+
 	at, found := ReplacedAt(dir)
 	if !found || !HoldsOperations(ctx, filepath.Join(dir, ReplacedFolder)) {
 		return true
@@ -150,12 +158,12 @@ func HoldsOperations(ctx context.Context, dir string) bool {
 	return found || err != nil
 }
 
-// linkData makes a durable folder with the files of a data folder's incarnation.
-func linkData(dir, to string) error {
+// linkData makes a durable folder with the files of a data folder's incarnation, and some more.
+func linkData(dir, to string, more ...string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	for _, name := range []string{markerFile, topologyFile, logFile, snapshotFolder, HistoryFolder, CityLogFolder} {
+	for _, name := range append(more, markerFile, topologyFile, logFile, snapshotFolder, HistoryFolder, CityLogFolder) {
 		if err := linkTree(filepath.Join(dir, name), filepath.Join(to, name)); err != nil {
 			return err
 		}

@@ -1,0 +1,168 @@
+package rollback
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/ask"
+	"dems/internal/lineage"
+	"dems/internal/wait"
+)
+
+const (
+	// compareInterval is how often a node compares histories until it is in step with its leader.
+	compareInterval = 250 * time.Millisecond
+	// askTimeout bounds one question to all voters.
+	askTimeout = 500 * time.Millisecond
+)
+
+// answer is what a peer has said about its history.
+type answer struct {
+	answered  bool
+	isOlder   bool // its program does not compare histories, so it contradicts nothing
+	committed lineage.Lineage
+}
+
+func (g *Guard) answerOf(ctx context.Context, id cluster.NodeID) answer {
+	peer := g.config.Node.Peer(id)
+	if peer == nil {
+		return answer{}
+	}
+
+	report, err := peer.Lineage(ctx)
+	switch {
+	case cluster.KindOf(err) == cluster.BadRequest:
+		return answer{answered: true, isOlder: true}
+	case err != nil || report.Backup != g.config.Backup:
+		return answer{}
+	}
+	return answer{answered: true, committed: report.Committed}
+}
+
+// reign is a leader and its term.
+type reign struct {
+	leader cluster.NodeID
+	term   uint64
+}
+
+// comparison is the outcome of one question to all voters.
+type comparison struct {
+	agreed        bool             // a majority contradicts nothing
+	contradicted  bool             // a majority has another history
+	others        []cluster.NodeID // the voters that have another history
+	differs       uint64           // an index at which one of them differs
+	followsLeader bool             // the leader has committed in its term, and contradicts nothing
+}
+
+// ask compares this node's history with those of the voters, until a majority has decided and the leader,
+// if there is one, has answered.
+func (g *Guard) ask(ctx context.Context, present reign) (c comparison) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+
+	self, own, voters := g.config.Self.Node, g.config.Committed.Lineage(), g.config.Node.Voters()
+	answerOf := func(ctx context.Context, voter cluster.Incarnation) answer {
+		if voter.Node == self {
+			return answer{answered: true, committed: own}
+		}
+		return g.answerOf(ctx, voter.Node)
+	}
+
+	agreeing, awaitsLeader := 0, present.leader != ""
+	for voter, theirs := range ask.All(ctx, voters, answerOf) {
+		index, contradicts := own.Contradicts(theirs.committed)
+		if contradicts {
+			c.others, c.differs = append(c.others, voter.Node), index
+		} else if theirs.answered {
+			agreeing++
+		}
+
+		if voter.Node == present.leader {
+			hasCommitted := theirs.isOlder || theirs.committed.End().Term == present.term
+			c.followsLeader, awaitsLeader = hasCommitted && !contradicts, false
+		}
+
+		c.agreed, c.contradicted = agreeing >= voters.Majority(), len(c.others) >= voters.Majority()
+		if c.contradicted || c.agreed && !awaitsLeader {
+			break
+		}
+	}
+	slices.Sort(c.others)
+	return c
+}
+
+// Run compares histories until the node stops: after its start, without a leader, and with each new one.
+// A node that follows its leader asks nobody.
+func (g *Guard) Run() {
+	ctx := g.config.Work
+	var compared reign
+	for {
+		present := reign{g.config.Node.Leader(), g.config.Node.Term()}
+		isDue := present.leader == "" || present != compared || g.note.Load() != nil
+		if isDue && g.config.Committed.End().Last > 0 {
+			compared = reign{}
+			c := g.ask(ctx, present)
+			g.act(ctx, &c)
+			if c.agreed && c.followsLeader {
+				compared = present
+			}
+		}
+
+		if !wait.For(ctx, retryPause) || !g.compare.Wait(ctx, compareInterval) {
+			return
+		}
+	}
+}
+
+// act makes the transition that a comparison calls for.
+func (g *Guard) act(ctx context.Context, c *comparison) {
+	switch {
+	case c.contradicted:
+		g.keep(c.differs, c.others)
+		if !g.apart.Swap(true) {
+			g.config.Logger.Error("a majority has another history; this node asks to be replaced", "nodes", c.others)
+		}
+		g.resign(ctx, c.others)
+
+	case c.agreed:
+		if g.apart.Swap(false) { // the others were started with their present folders
+			g.config.Logger.Info("no majority has another history any more; this node takes part again")
+		}
+		g.clear(ctx)
+	}
+}
+
+// resign asks the majority to replace this node. All but the leader refuse.
+func (g *Guard) resign(ctx context.Context, majority []cluster.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+
+	resignAt := func(ctx context.Context, id cluster.NodeID) error {
+		if peer := g.config.Node.Peer(id); peer != nil {
+			return peer.Resign(ctx, g.config.Self.Number)
+		}
+		return nil
+	}
+	for id, err := range ask.All(ctx, majority, resignAt) {
+		g.config.Logger.Debug("resignation", "at", id, "error", err)
+	}
+}
+
+// BeforeEmptying writes the note if a majority has another history. The node may have been convicted for
+// its state, or replaced by hand, before it has compared them.
+func (g *Guard) BeforeEmptying() {
+	ctx, cancel := context.WithTimeout(g.config.Work, patience)
+	defer cancel()
+
+	for g.note.Load() == nil && g.config.Committed.End().Last > 0 {
+		c := g.ask(ctx, reign{})
+		if c.contradicted {
+			g.keep(c.differs, c.others)
+		}
+		if c.agreed || c.contradicted || !wait.For(ctx, retryPause) {
+			return
+		}
+	}
+}
