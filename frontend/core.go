@@ -121,6 +121,7 @@ func (c *Core) Run(ctx context.Context) {
 	c.members.start()
 	c.workers.start(c.proposer.run)
 	c.workers.start(c.follower.run)
+	c.workers.start(c.watchRollback)
 	c.workers.start(func(ctx context.Context) { c.Cities(ctx) })
 	if c.config.Revoked != nil {
 		c.workers.start(c.watchRevocations)
