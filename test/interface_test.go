@@ -20,44 +20,53 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dems/cluster"
+	"dems/test/internal/release"
 )
 
 // apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
 const apidiffTool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 
-// TestReleasedInterface checks that this version only adds to the release: exported Go names and
+// offer is what a version offers to its users.
+type offer struct {
+	exported string // the file in which apidiff describes its Go names
+	lines    promises
+}
+
+// TestReleasedInterface checks that this version only adds to each release: exported Go names and
 // signatures, commands, flags, routes, JSON fields and metrics.
 func TestReleasedInterface(t *testing.T) {
 	t.Parallel()
-	tools, source := t.TempDir(), releasedSource(t)
-	apidiff, exported := filepath.Join(tools, "apidiff"), filepath.Join(tools, "exported")
+	tools := t.TempDir()
+	apidiff := filepath.Join(tools, "apidiff")
 	runTool(t, tools, "env", "GOBIN="+tools, "go", "install", apidiffTool)
-	runTool(t, source, apidiff, "-m", "-w", exported, "dems")
-	promised := interfaceOf(t, source, releasedPrograms(t))
 
-	broken := func(t *testing.T, source, programs string) string {
-		report := runTool(t, source, apidiff, "-m", "-incompatible", exported, "dems")
-		offered := interfaceOf(t, source, programs)
-		for _, promise := range slices.Sorted(maps.Keys(promised)) {
-			if _, isDemand := demandOf(promise); !offered[promise] && !isDemand {
-				report += "\n- " + promise
-			}
-		}
-		for _, offer := range slices.Sorted(maps.Keys(offered)) {
-			if object, isDemand := demandOf(offer); isDemand && promised[object] && !promised[offer] {
-				report += "\n+ " + offer
-			}
-		}
-		return report
+	offerOf := func(t *testing.T, source, programs string, level int) offer {
+		exported := filepath.Join(t.TempDir(), "exported")
+		runTool(t, source, apidiff, "-m", "-w", exported, "dems")
+		return offer{exported, interfaceOf(t, source, programs, level)}
+	}
+	broken := func(t *testing.T, promised, offered offer) string {
+		report := runTool(t, "", apidiff, "-m", "-incompatible", promised.exported, offered.exported)
+		return report + promised.lines.brokenBy(offered.lines)
 	}
 
-	t.Run("is kept", func(t *testing.T) {
-		if report := broken(t, "..", programs); report != "" {
-			t.Errorf("removed or changed since %s:\n%s", release, report)
-		}
-	})
+	today := offerOf(t, "..", programs, int(cluster.MaxLevel))
+	released := map[release.Release]offer{}
+	for _, r := range release.All {
+		released[r] = offerOf(t, releasedSource(t, r), releasedPrograms(t, r), r.Level)
+		t.Run(r.Version+" is kept", func(t *testing.T) {
+			if report := broken(t, released[r], today); report != "" {
+				t.Errorf("removed or changed since %s:\n%s", r.Commit, report)
+			}
+		})
+	}
 
+	// This tests the comparison, so one release is enough.
 	t.Run("breaks are found", func(t *testing.T) {
+		first := release.All[0]
+		source := releasedSource(t, first)
 		for _, change := range breakingChanges {
 			file := filepath.Join(source, change.file)
 			text, err := os.ReadFile(file)
@@ -67,13 +76,28 @@ func TestReleasedInterface(t *testing.T) {
 		changed := t.TempDir()
 		runTool(t, source, "go", "build", "-o", changed, "./cmd/...")
 
-		report := broken(t, source, changed)
+		report := broken(t, released[first], offerOf(t, source, changed, first.Level))
 		for _, change := range breakingChanges {
 			if !strings.Contains(report, change.reported) {
 				t.Errorf("%q is not in the report:\n%s", change.reported, report)
 			}
 		}
 	})
+}
+
+// brokenBy returns a line for each promise that another version lacks, and for each new demand.
+func (p promises) brokenBy(offered promises) (report string) {
+	for _, promise := range slices.Sorted(maps.Keys(p)) {
+		if _, isDemand := demandOf(promise); !offered[promise] && !isDemand {
+			report += "\n- " + promise
+		}
+	}
+	for _, line := range slices.Sorted(maps.Keys(offered)) {
+		if object, isDemand := demandOf(line); isDemand && p[object] && !p[line] {
+			report += "\n+ " + line
+		}
+	}
+	return report
 }
 
 // demandOf reports whether a line says that a field of a request is required, and of which object.
@@ -83,7 +107,7 @@ func demandOf(line string) (object string, isDemand bool) {
 	return object, isRequired && strings.Contains(object, " requestBody content ")
 }
 
-// breakingChanges are edits of the released source, one for each kind of promise.
+// breakingChanges are edits of the source of the first release, one for each kind of promise.
 var breakingChanges = []struct{ file, from, to, reported string }{
 	{"test/race/off.go", "Slowdown", "slowdown", "Slowdown: removed"},
 	{"frontend/rest/config.go", "Config) *http.Server", "Config, _ ...int) *http.Server", "NewServer: changed"},
@@ -101,7 +125,7 @@ var breakingChanges = []struct{ file, from, to, reported string }{
 type promises map[string]bool
 
 // interfaceOf asks the programs of a version for what they offer, and reads its source.
-func interfaceOf(t *testing.T, source, programs string) promises {
+func interfaceOf(t *testing.T, source, programs string, level int) promises {
 	p := promises{}
 	p.addCommand(t, programs, "demsd")
 	p.addCommand(t, programs, "demsctl")
@@ -122,7 +146,7 @@ func interfaceOf(t *testing.T, source, programs string) promises {
 	var document map[string]any
 	mustSucceed(t, c.decode("/openapi.json", &document))
 	p.addRoutes(document)
-	p.addUserLog(t, programs, &c.members)
+	p.addUserLog(t, programs, level, &c.members)
 	return p
 }
 
@@ -198,13 +222,13 @@ func (p promises) addTags(within ast.Node, place string) {
 }
 
 // addUserLog runs the operations of demsctl and adds the fields of their records in the user log.
-func (p promises) addUserLog(t *testing.T, programs string, c *members) {
+func (p promises) addUserLog(t *testing.T, programs string, level int, c *members) {
 	logs := t.TempDir()
 	demsctl := []string{
 		"DEMS_KEY=" + c.tokenKey(), filepath.Join(programs, "demsctl"),
 		"--endpoint", c.url, "--timeout", "1m", "--log-dir", logs, "--user", "TORM0001",
 	}
-	for _, command := range []string{
+	commands := []string{
 		"event add seminar/TORM100530 --capacity 1",
 		"event add seminar/TORA100530 --capacity 1",
 		"event list seminar",
@@ -214,7 +238,17 @@ func (p promises) addUserLog(t *testing.T, programs string, c *members) {
 		"schedule --customer MTLC0001",
 		"cancel seminar/TORA100530 --customer MTLC0001",
 		"event remove seminar/TORM100530 --bookings cancel",
-	} {
+	}
+	if level >= 2 {
+		commands = append(commands,
+			"event add seminar/TORE100530 --capacity 1 --title Hamlet --venue Globe --start-time 19:30 --offer-seconds 600",
+			"hold seminar/TORE100530 --customer MTLC0001",
+			"waitlist join seminar/TORE100530 --customer MTLC0002",
+			"waitlist list seminar/TORE100530",
+			"waitlist leave seminar/TORE100530 --customer MTLC0002",
+			"release seminar/TORE100530 --customer MTLC0001")
+	}
+	for _, command := range commands {
 		runTool(t, "", "env", slices.Concat(demsctl, strings.Fields(command))...)
 	}
 

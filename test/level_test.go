@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"dems/test/internal/release"
 )
 
 // expectLevel waits until the cluster reports its level, and checks it.
@@ -65,7 +67,7 @@ func (c *processCluster) crash() {
 	c.waitHealthy(readyDeadline)
 }
 
-// expectOldServersRefused starts servers of the release in a cluster at level 2.
+// expectOldServersRefused starts servers that know only level 1 in a cluster at level 2.
 func (c *processCluster) expectOldServersRefused(old string) {
 	t := c.t
 	c.programs["fe3"] = old
@@ -97,12 +99,12 @@ func (c *processCluster) expectOldServersRefused(old string) {
 	c.waitHealthy(readyDeadline)
 }
 
-// TestMixedFounding founds a cluster with one node of the release. It stays at level 1 until an
+// TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an
 // operator raises it. All processes are killed in the middle of that.
 func TestMixedFounding(t *testing.T) {
 	t.Parallel()
 	c := &processCluster{members: newCluster(t, t.TempDir(), 3)}
-	c.programs = map[string]string{"n2": filepath.Join(releasedPrograms(t), "demsd")}
+	c.programs = map[string]string{"n2": filepath.Join(releasedPrograms(t, release.Introducing(1)), "demsd")}
 	c.startAll()
 	expectIn := c.sellSeats()
 	c.expectLevel(1)
@@ -139,7 +141,7 @@ func TestMixedFounding(t *testing.T) {
 	c.expectNoAccusations()
 }
 
-// TestDevLevel founds a development cluster at level 1, which the release opens, and raises it as
+// TestDevLevel founds a development cluster at level 1, which 0.1.0 opens, and raises it as
 // dev advises.
 func TestDevLevel(t *testing.T) {
 	t.Parallel()
@@ -148,7 +150,7 @@ func TestDevLevel(t *testing.T) {
 	expectIn := c.sellSeats()
 	mustSucceed(t, c.stop(syscall.SIGTERM))
 
-	c = startDevWith(t, filepath.Join(releasedPrograms(t), "demsd"), 3, folder)
+	c = startDevWith(t, filepath.Join(releasedPrograms(t, release.Introducing(1)), "demsd"), 3, folder)
 	c.waitEqual(readyDeadline)
 	mustSucceed(t, c.stop(syscall.SIGTERM))
 

@@ -5,6 +5,7 @@ package test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -15,36 +16,49 @@ import (
 	"time"
 
 	"dems/test/conformance"
+	"dems/test/internal/release"
 )
 
-const (
-	// release is the commit whose data, servers and clients have to keep working.
-	release = "fd23ef8"
-	// releasedFiles is the folder with the files that it wrote.
-	releasedFiles = "frozen/testdata/" + release
-)
+// eachRelease runs a test for each release, in parallel.
+func eachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
+	t.Parallel()
+	for _, r := range release.All {
+		t.Run(r.Version, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
 
-// releasedSource writes the source of the release to a new folder.
-func releasedSource(t *testing.T) string {
+// releasedFile returns the path of a file that a release wrote.
+func releasedFile(r release.Release, name string) string {
+	return filepath.Join("frozen/testdata", r.Commit, name)
+}
+
+// releasedSource writes the source of a release to a new folder.
+func releasedSource(t *testing.T, r release.Release) string {
 	t.Helper()
-	if err := exec.Command("git", "cat-file", "-e", release+"^{commit}").Run(); err != nil {
-		t.Fatalf("this test needs the commit %s: use a git clone, and run git fetch --unshallow (%v)", release, err)
+	if err := exec.Command("git", "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
+		t.Fatalf("this test needs the commit %s: use a git clone, and run git fetch --unshallow (%v)", r.Commit, err)
 	}
 
 	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
-	runTool(t, "..", "git", "archive", "--output", archive, release)
+	runTool(t, "..", "git", "archive", "--output", archive, r.Commit)
 	runTool(t, source, "tar", "-xf", archive)
 	return source
 }
 
-var buildRelease, buildPlanted sync.Once
+var (
+	buildRelease = make([]sync.Once, len(release.All))
+	buildPlanted sync.Once
+)
 
-// releasedPrograms returns the folder with demsd and demsctl of the release.
-func releasedPrograms(t *testing.T) string {
+// releasedPrograms returns the folder with demsd and demsctl of a release.
+func releasedPrograms(t *testing.T, r release.Release) string {
 	t.Helper()
-	folder := filepath.Join(programs, release)
-	buildRelease.Do(func() {
-		runTool(t, releasedSource(t), "go", "build", "-o", folder+"/",
+	folder := filepath.Join(programs, r.Commit)
+	buildRelease[slices.Index(release.All, r)].Do(func() {
+		runTool(t, releasedSource(t, r), "go", "build", "-o", folder+"/",
 			"-ldflags", "-w -X main.version="+oldVersion, "./cmd/...")
 	})
 	return folder
@@ -58,38 +72,53 @@ func plantedDemsd(t *testing.T) string {
 	return program
 }
 
-// TestReleasedData runs clusters on what frozen/regenerate.sh let the release write.
-func TestReleasedData(t *testing.T) {
-	t.Parallel()
+// incarnations are those of the nodes of a cluster, by name.
+type incarnations map[string]uint64
+
+// TestReleasedData runs clusters on what frozen/regenerate.sh let each release write.
+func TestReleasedData(t *testing.T) { eachRelease(t, openReleasedData) }
+
+func openReleasedData(t *testing.T, r release.Release) {
 	unpack := func(t *testing.T) string {
 		dataDir := t.TempDir()
-		runTool(t, releasedFiles, "tar", "-xzf", "folders.tar.gz", "-C", dataDir)
+		runTool(t, "", "tar", "-xzf", releasedFile(r, "folders.tar.gz"), "-C", dataDir)
 		return dataDir
 	}
-	restore := func(t *testing.T, backup string) string {
+	restore := func(t *testing.T, backup string) {
 		dataDir := t.TempDir()
 		for _, name := range nodeNames(3) {
 			runTool(t, "", demsd(), "restore", "--from", backup, "--data-dir", filepath.Join(dataDir, name))
 		}
-		return dataDir
+
+		c := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
+		if r.Level >= 2 {
+			c.expectCursorOfAnotherCluster(r)
+		}
 	}
 
 	t.Run("folders", func(t *testing.T) {
-		expectReleasedData(t, unpack(t), 1, 1, 2)
+		if r.Level < 2 {
+			expectReleasedData(t, r, unpack(t), incarnations{"n1": 1, "n2": 1, "n3": 2})
+			return
+		}
+
+		c := expectReleasedData(t, r, unpack(t), incarnations{"n2": 1, "n3": 2, "n4": 1})
+		c.expectCursorResumes(r)
 	})
 	t.Run("backup", func(t *testing.T) {
-		expectReleasedData(t, restore(t, filepath.Join(releasedFiles, "cluster.backup")), 1, 1, 1)
+		restore(t, releasedFile(r, "cluster.backup"))
 	})
 	t.Run("one folder", func(t *testing.T) {
 		backup := filepath.Join(t.TempDir(), "backup")
 		runTool(t, "", demsd(), "recover", "--data-dir", filepath.Join(unpack(t), "n3"), "--to", backup)
-		expectReleasedData(t, restore(t, backup), 1, 1, 1)
+		restore(t, backup)
 	})
 }
 
 // expectReleasedData starts a cluster with new certificates, checks its content, and books a seat.
-func expectReleasedData(t *testing.T, dataDir string, incarnations ...uint64) {
+func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) *devCluster {
 	c := startDev(t, dataDir)
+	c.nodes = slices.Sorted(maps.Keys(nodes))
 	c.waitEqual(readyDeadline)
 	booking := func(customer string) conformance.Operation {
 		return conformance.Operation{
@@ -102,6 +131,11 @@ func expectReleasedData(t *testing.T, dataDir string, incarnations ...uint64) {
 	again, err := c.rest().Do(t.Context(), "MTLC0005", booking("MTLC0005"))
 	if err != nil || again.Status != http.StatusCreated || !again.Replayed {
 		t.Errorf("a booking under its old key: %+v, %v", again, err)
+	}
+	c.expectLevel(r.Level)
+	if r.Level >= 2 {
+		c.expectReleasedPages(r)
+		c.expectReleasedHold()
 	}
 	c.must("TORC0100", booking("TORC0100"))
 
@@ -118,9 +152,9 @@ func expectReleasedData(t *testing.T, dataDir string, incarnations ...uint64) {
 		t.Errorf("the revocation is lost: %s, %v", revocations, err)
 	}
 
-	for i, n := range c.waitEqual(30 * time.Second).Nodes {
-		if n.Incarnation != incarnations[i] {
-			t.Errorf("%s has incarnation %d, want %d", n.ID, n.Incarnation, incarnations[i])
+	for _, n := range c.waitEqual(30 * time.Second).Nodes {
+		if n.Incarnation != nodes[n.ID] {
+			t.Errorf("%s has incarnation %d, want %d", n.ID, n.Incarnation, nodes[n.ID])
 		}
 	}
 	c.expectEqualCityLogs()
@@ -129,24 +163,31 @@ func expectReleasedData(t *testing.T, dataDir string, incarnations ...uint64) {
 	if saved.Records["TOR"] != 12 {
 		t.Errorf("city log records %v, want 11 old ones and a new one in TOR", saved.Records)
 	}
-	runTool(t, "", filepath.Join(releasedPrograms(t), "demsd"),
+	runTool(t, "", filepath.Join(releasedPrograms(t, r), "demsd"),
 		"restore", "--from", saved.File, "--data-dir", t.TempDir())
+	return c
 }
 
 // customersOf returns the customers of an event in Toronto, in booking order.
 func (c *members) customersOf(event string) (customers []string) {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.url+"/v1/events/"+event+"/bookings", nil)
-	mustSucceed(c.t, err)
-	request.Header.Set("Dems-User", "TORM0001")
-	response, err := c.client.Do(request)
-	mustSucceed(c.t, err)
-	defer response.Body.Close()
-
 	var page struct{ Bookings []struct{ CustomerID string } }
-	mustSucceed(c.t, json.NewDecoder(response.Body).Decode(&page))
+	c.decodeAs("TORM0001", "/v1/events/"+event+"/bookings", &page)
 	for _, booking := range page.Bookings {
 		customers = append(customers, booking.CustomerID)
 	}
 	return customers
+}
+
+// decodeAs decodes a JSON page that a user asks for.
+func (c *members) decodeAs(user, path string, into any) {
+	c.t.Helper()
+	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.url+path, nil)
+	mustSucceed(c.t, err)
+	request.Header.Set("Dems-User", user)
+	response, err := c.client.Do(request)
+	mustSucceed(c.t, err)
+	defer response.Body.Close()
+
+	mustSucceed(c.t, json.NewDecoder(response.Body).Decode(into))
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dems/test/internal/release"
 )
 
 // script runs lines in the shell of a demsctl, as a manager in Toronto, and returns the output.
@@ -28,14 +30,20 @@ func (c *members) script(program string, lines ...string) string {
 	return got.stdout
 }
 
-// TestReleasedClientAtTheBoxOffice runs a program that knows nothing of titles, holds and waiting lists
-// on events that have them.
-func TestReleasedClientAtTheBoxOffice(t *testing.T) {
-	t.Parallel()
-	source, shop := releasedSource(t), filepath.Join(t.TempDir(), "shop")
-	mustSucceed(t, os.CopyFS(filepath.Join(source, "shop"), os.DirFS("testdata/shop")))
-	runTool(t, source, "go", "build", "-o", shop, "./shop")
+// buildAgainst compiles a program of testdata against the source of a release.
+func buildAgainst(t *testing.T, r release.Release, name string) string {
+	source, program := releasedSource(t, r), filepath.Join(t.TempDir(), name)
+	mustSucceed(t, os.CopyFS(filepath.Join(source, name), os.DirFS(filepath.Join("testdata", name))))
+	runTool(t, source, "go", "build", "-o", program, "./"+name)
+	return program
+}
 
+// TestReleasedClientAtTheBoxOffice runs programs with the Go client of each release. The first one
+// knows nothing of titles, holds and waiting lists, and works on events that have them.
+func TestReleasedClientAtTheBoxOffice(t *testing.T) { eachRelease(t, runReleasedClient) }
+
+func runReleasedClient(t *testing.T, r release.Release) {
+	shop := buildAgainst(t, r, "shop")
 	c := startDev(t, t.TempDir())
 	c.script(demsctl(),
 		`event add seminar/TORM100531 --capacity 2 --title '<script>' --start-time 9:00 --offer-seconds 3600`,
@@ -64,6 +72,34 @@ removed MTLC0001 rebooked TORA100531
 	got := c.script(demsctl(), "event show seminar/TORA100531")
 	if !strings.Contains(got, "capacity 9, booked 2,") || !strings.Contains(got, `Café "Zoë"; 東京`) {
 		t.Errorf("the event is now\n%s", got)
+	}
+
+	if r.Level >= 2 {
+		c.expectReleasedConsumer(r)
+	}
+}
+
+// expectReleasedConsumer runs a program that uses what level 2 has brought to the client.
+func (c *members) expectReleasedConsumer(r release.Release) {
+	want := `exported 3 of 3 lines
+created Hamlet
+refused precondition_failed
+batch 1 201
+batch 2 201
+batch 3 409
+released
+changed addEvent 0
+changed holdSeat 0
+changed joinWaitlist 0
+changed releaseHold 1
+followed cancelEvent
+refused history_gone
+logged 7
+saved level 2
+`
+	got := runProgram(c.t, buildAgainst(c.t, r, "consumer"), c.url, filepath.Join(c.t.TempDir(), "backup"))
+	if got.status != 0 || got.stdout != want {
+		c.t.Errorf("%v\nwant\n%s", got, want)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"dems/cluster"
 	"dems/internal/planted"
 	"dems/test/conformance"
+	"dems/test/internal/release"
 )
 
 const (
@@ -83,13 +84,13 @@ var shortLogs = []string{
 	"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100",
 }
 
-// newOlderTraffic is newTrafficFrom for front ends of which one is of the release.
-func newOlderTraffic(t *testing.T, first, writers int, targets ...conformance.REST) *traffic {
-	tr := &traffic{every: scale(10*time.Millisecond, 0), t: t, targets: targets, run: rand.Text(), older: true}
+// newOlderTraffic is newTrafficFrom for front ends of which one is of a release.
+func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *traffic {
+	tr := &traffic{every: scale(10*time.Millisecond, 0), t: t, targets: targets, run: rand.Text(), older: r.Level < 2}
 	return tr.prepare(first, writers)
 }
 
-// dropNewerMembers removes the members from an answer that the release does not send.
+// dropNewerMembers removes the members from an answer that version 0.1.0 does not send.
 func dropNewerMembers(body any) {
 	switch body := body.(type) {
 	case map[string]any:
@@ -106,9 +107,11 @@ func dropNewerMembers(body any) {
 	}
 }
 
-// rollingUpgrade is a cluster of the release, with a second front end of this version.
+// rollingUpgrade is a cluster of a release, with a second front end of this version.
 type rollingUpgrade struct {
 	*processCluster
+	from   release.Release
+	rounds int        // of expectMixedBoxOffice
 	old    string     // the demsd of the release
 	newer  *members   // as clients of the second front end see them
 	steady []*traffic // through each front end; none of their requests may fail
@@ -123,6 +126,9 @@ func (c *rollingUpgrade) step(do func()) {
 		tr.start()
 	}
 	do()
+	if c.from.Level >= 2 {
+		c.expectMixedBoxOffice()
+	}
 	for _, tr := range c.steady {
 		tr.waitFor(300)
 		tr.finish()
@@ -193,19 +199,30 @@ func (c *rollingUpgrade) upgradeAndRaise() {
 	c.newer.expectLevel(2)
 }
 
-// TestRollingUpgrade runs a cluster of the release, replaces its nodes by this version one after the
-// other, goes back, upgrades again and raises the level, under load through a front end of either
-// version. The data folders stay. No request fails.
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	old := filepath.Join(releasedPrograms(t), "demsd")
-	c := &rollingUpgrade{old: old, processCluster: &processCluster{
+// upgrade upgrades all servers of a cluster that has the highest level already.
+func (c *rollingUpgrade) upgrade() {
+	for _, name := range c.started() {
+		if c.programs[name] == c.old {
+			c.switchTo(demsd(), name)
+		}
+	}
+	c.expectLevel(c.from.Level)
+}
+
+// TestRollingUpgrade runs a cluster of each release, replaces its nodes by this version one after the
+// other, goes back, upgrades again and raises the level if that is due, under load through a front end
+// of either version. The data folders stay. No request fails.
+func TestRollingUpgrade(t *testing.T) { eachRelease(t, upgradeFrom) }
+
+func upgradeFrom(t *testing.T, r release.Release) {
+	old := filepath.Join(releasedPrograms(t, r), "demsd")
+	c := &rollingUpgrade{from: r, old: old, processCluster: &processCluster{
 		members: newCluster(t, t.TempDir(), 3), environment: shortLogs,
 		programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
 	}}
 	c.startAll()
 	expectSeatsAndKeysIn := c.sellSeats()
-	before := newOlderTraffic(t, 0, trafficWriters/2, c.rest())
+	before := newOlderTraffic(t, r, 0, trafficWriters/2, c.rest())
 	before.start()
 	before.waitFor(2000)
 
@@ -213,7 +230,8 @@ func TestRollingUpgrade(t *testing.T) {
 	c.newer.waitHealthy(readyDeadline)
 	after := newTrafficFrom(t, trafficWriters/2, trafficWriters/2, c.newer.rest())
 	before.finish()
-	c.steady, c.struck = []*traffic{before, after}, newOlderTraffic(t, trafficWriters, 4, c.rest(), c.newer.rest())
+	c.steady = []*traffic{before, after}
+	c.struck = newOlderTraffic(t, r, trafficWriters, 4, c.rest(), c.newer.rest())
 	versions, err := c.versions()
 	if err != nil || versions["n1"] != oldVersion || versions["fe1"] != oldVersion || versions["fe2"] == oldVersion {
 		t.Fatalf("%v, %v: no mixture of versions", versions, err)
@@ -227,11 +245,15 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	c.goBack()
 	c.expectSnapshots()
-	c.upgradeAndRaise()
+	if r.Level < int(cluster.MaxLevel) {
+		c.upgradeAndRaise()
+		c.expectOldServersRefused(old)
+	} else {
+		c.upgrade()
+	}
 
 	expectSeatsAndKeysIn(&c.members)
-	c.expectOldServersRefused(old)
-	runTool(t, "", "env", "DEMS_KEY="+c.tokenKey(), filepath.Join(releasedPrograms(t), "demsctl"),
+	runTool(t, "", "env", "DEMS_KEY="+c.tokenKey(), filepath.Join(releasedPrograms(t, r), "demsctl"),
 		"--endpoint", c.url, "--log-dir", c.dataDir, "--user", "OTWC0777", "book", "TORM100519", "seminar")
 	if seats := c.soldSeats(); !strings.Contains(seats, "OTWC0777") {
 		t.Errorf("the booking of the old demsctl is missing: %s", seats)
