@@ -43,8 +43,8 @@ func (p *program) clusterCommand() *cobra.Command {
 			p.noteUnconfirmed(view)
 		}),
 	}, &cobra.Command{
-		Use:     "transfer [NODE]",
-		Short:   "Hand leadership over to a node, or to any other than the leader",
+		Use:   "transfer [NODE]",
+		Short: "Hand leadership over to a node, or to any other than the leader",
 		Long: `Hand leadership over to a node, or to any other than the leader. Writes pause for milliseconds.
 A node that does not answer, lags behind, or is being removed or replaced is refused with exit
 status 1, and the leader stays.`,

@@ -288,7 +288,9 @@ func codesOf(r *route) []dems.Code {
 		codes = append(codes, dems.UpgradeRequired, dems.Indeterminate)
 	case "/v1/logs/{city}":
 		codes = append(codes, dems.ForbiddenCity, dems.NotFound)
-	case "/v1/cluster/leader", "/v1/cluster/nodes/{id}/replace", "/v1/faults":
+	case "/v1/cluster/leader":
+		codes = append(codes, dems.NotFound, dems.UnsafeChange, dems.Indeterminate)
+	case "/v1/cluster/nodes/{id}/replace", "/v1/faults":
 		codes = append(codes, dems.NotFound, dems.Indeterminate)
 	case "/v1/cluster/upgrade":
 		codes = append(codes, dems.UpgradeBlocked, dems.UnsafeChange, dems.Indeterminate)
