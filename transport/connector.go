@@ -29,6 +29,29 @@ type connection struct {
 	// shown is the certificate with which this server dialled.
 	shown *identification
 	idle  chan *quic.Stream // kept for further calls
+
+	isDoubted atomic.Bool // see doubt
+}
+
+// finish records the outcome of the dial.
+func (c *connection) finish(dialled *quic.Conn, err error) {
+	c.quic, c.err = dialled, err
+	if err == nil {
+		_, name, err := identity(dialled.ConnectionState().TLS.PeerCertificates[0])
+		c.node, c.err = cluster.NodeID(name), err
+		c.extended = isExtended(dialled)
+	}
+	close(c.done)
+}
+
+// isMade reports whether the dial has succeeded.
+func (c *connection) isMade() bool {
+	select {
+	case <-c.done:
+		return c.err == nil
+	default:
+		return false
+	}
 }
 
 // maxIdleStreams is how many streams a connection keeps between calls.
@@ -74,6 +97,13 @@ func newConnector(
 	return c
 }
 
+func (c *connector) newConnection() *connection {
+	return &connection{
+		done: make(chan struct{}), idle: make(chan *quic.Stream, maxIdleStreams),
+		shown: c.endpoint.config.Credentials.current.Load(),
+	}
+}
+
 // get returns a connection that is open as far as is known, and dials if there is none.
 func (c *connector) get(ctx context.Context) (*connection, error) {
 	if c.ctx.Err() != nil {
@@ -81,7 +111,7 @@ func (c *connector) get(ctx context.Context) (*connection, error) {
 	}
 	c.mu.Lock()
 	if c.current == nil || c.current.dead() {
-		next := &connection{done: make(chan struct{}), idle: make(chan *quic.Stream, maxIdleStreams)}
+		next := c.newConnection()
 		if !c.endpoint.start(func() { c.dial(next) }) {
 			c.mu.Unlock()
 			return nil, errClosed
@@ -137,16 +167,14 @@ func (c *connector) openStream(ctx context.Context) (*quic.Stream, *connection, 
 	}
 }
 
-// dial makes a connection and keeps it alive until it, or the connector, ends.
+// dial makes a connection and holds it.
 func (c *connector) dial(next *connection) {
-	next.shown = c.endpoint.config.Credentials.current.Load()
-	next.quic, next.err = c.connect()
-	if next.err == nil {
-		_, name, err := identity(next.quic.ConnectionState().TLS.PeerCertificates[0])
-		next.node, next.err = cluster.NodeID(name), err
-		next.extended = isExtended(next.quic)
-	}
-	close(next.done)
+	next.finish(c.connect())
+	c.hold(next)
+}
+
+// hold keeps a connection alive until it, or the connector, ends.
+func (c *connector) hold(next *connection) {
 	if next.err == nil {
 		c.keepAlive(next.quic)
 	}
@@ -213,16 +241,25 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	dialled, err := c.dialAny(ctx, remotes)
+	dialled, err := c.open(ctx, remotes)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
+	}
+	return dialled, nil
+}
+
+// open returns a connection to one of some servers, which the endpoint has checked and will close.
+func (c *connector) open(ctx context.Context, remotes []net.Addr) (*quic.Conn, error) {
+	dialled, err := c.dialAny(ctx, remotes)
+	if err != nil {
+		return nil, err
 	}
 	if c.endpoint.track(dialled, caller{}) != nil {
 		closeConnection(dialled)
 		return nil, errClosed
 	}
 	if err := c.endpoint.check(dialled, connectionClosed); err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", address, err)
+		return nil, err
 	}
 	return dialled, nil
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,6 +32,7 @@ type Endpoint struct {
 	membership atomic.Pointer[membership]
 	claim      atomic.Pointer[func() cluster.ID] // see Claim
 	network    *faulty.Network                   // nil: it has no faults
+	mark       mark
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -59,6 +61,7 @@ func Listen(config Config) (*Endpoint, error) {
 		outdated:    make(map[string]time.Time),
 	}
 	e.membership.Store(&membership{})
+	_, _ = rand.Read(e.mark[:]) // never fails
 	if config.Faulty {
 		e.network = faulty.New(socket)
 		e.transport.Conn = e.network.Conn()

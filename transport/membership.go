@@ -82,6 +82,8 @@ func (r *Replica) clusterID() cluster.ID {
 func (e *Endpoint) admit(who caller, called *call) error {
 	own := e.clusterID()
 	switch {
+	case called.padding == e.mark:
+		return cluster.NewReplicaError(cluster.BadRequest, ErrItself)
 	case called.cluster.IsZero() && called.procedure != raftProcedure || called.cluster == own:
 		return nil
 	case !own.IsZero():

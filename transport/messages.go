@@ -24,9 +24,12 @@ type call struct {
 	bearer    string        // the token of the person who asks, "" for none; secret
 	cluster   cluster.ID    // of the caller; servers that know only level 1 take it for padding
 	// padding makes the shortest request large enough for a stateless reset to answer it: a client
-	// learns at once that the node was restarted.
-	padding [keepAliveBytes - len(cluster.ID{})]byte
+	// learns at once that the node was restarted. It is zero, except in a probe.
+	padding mark
 }
+
+// mark is random for each endpoint, which recognizes its own probes by it.
+type mark [keepAliveBytes - len(cluster.ID{})]byte
 
 func callFields(c *cluster.Codec, value *call) {
 	cluster.Text(c, &value.procedure, cluster.MaxNameBytes)

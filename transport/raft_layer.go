@@ -93,14 +93,17 @@ func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	if err != nil {
 		return nil, err
 	}
-	stream, connection, err := l.connector(to.Node).openStream(ctx)
+	connector := l.connector(to.Node)
+	stream, connection, err := connector.openStream(ctx)
 	if err == nil {
 		_, err = stream.Write(frame)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("raft stream to %s: %w", address, err)
 	}
-	return l.adopt(stream, connection.quic), nil
+	adopted := l.adopt(stream, connection.quic)
+	adopted.onRefusal = func() { connector.doubt(connection) }
+	return adopted, nil
 }
 
 func (l *raftLayer) connector(id cluster.NodeID) *connector {
@@ -142,7 +145,7 @@ func (e *Endpoint) acceptRaft(
 }
 
 // adopt makes a net.Conn of a stream, which ends with the layer.
-func (l *raftLayer) adopt(stream *quic.Stream, connection *quic.Conn) net.Conn {
+func (l *raftLayer) adopt(stream *quic.Stream, connection *quic.Conn) *raftStream {
 	adopted := &raftStream{Stream: stream, connection: connection}
 	adopted.release = context.AfterFunc(l.ctx, adopted.end)
 	return adopted
@@ -159,6 +162,7 @@ type raftStream struct {
 	*quic.Stream
 	connection *quic.Conn
 	release    func() bool // forgets that the stream ends with its layer
+	onRefusal  func()      // nil if the stream was accepted
 	closing    sync.Once
 	mu         sync.Mutex // held during a Write: a stream must not be finished meanwhile
 }
@@ -167,7 +171,7 @@ type raftStream struct {
 func (s *raftStream) Read(data []byte) (int, error) {
 	n, err := s.Stream.Read(data)
 	if err != nil && err != io.EOF {
-		err = streamError(err)
+		err = s.noteRefusal(streamError(err))
 	}
 	return n, err
 }
@@ -177,7 +181,16 @@ func (s *raftStream) Write(data []byte) (int, error) {
 	defer s.mu.Unlock()
 
 	n, err := s.Stream.Write(data)
-	return n, explainRefusal(err)
+	return n, s.noteRefusal(explainRefusal(err))
+}
+
+// noteRefusal returns the error that it is given. A peer that refuses the stream may be a stranger
+// with the node's name, at an address that has changed hands.
+func (s *raftStream) noteRefusal(err error) error {
+	if _, isRefusal := errors.AsType[refusedError](err); isRefusal && s.onRefusal != nil {
+		s.onRefusal()
+	}
+	return err
 }
 
 // Close implements net.Conn. Written data still arrives, and nothing more is read. A Write under

@@ -18,6 +18,7 @@ type Replica struct {
 	endpoint  *Endpoint
 	connector *connector
 	expected  atomic.Pointer[cluster.ID] // see Expect
+	mark      mark                       // zero, except for Probe
 }
 
 var _ cluster.Replica = (*Replica)(nil)
@@ -98,7 +99,11 @@ var statusRPC = unary("status", nothingFields, statusFields,
 	})
 
 func (r *Replica) Status(ctx context.Context) (cluster.NodeStatus, error) {
-	return statusRPC.ask(ctx, r, nothing{})
+	status, err := statusRPC.ask(ctx, r, nothing{})
+	if err == nil && r.connector.node != "" && status.Topology.Cluster != r.clusterID() {
+		r.Redial() // a server without a cluster's ID refuses no call
+	}
+	return status, err
 }
 
 var readIndexRPC = unary("read index", nothingFields, (*cluster.Codec).Uint,

@@ -285,7 +285,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(time.Until(deadline), 0) + time.Millisecond // the client gives up first
 	}
-	called := call{procedure: p.name, timeout: min(timeout, maxTimeout), cluster: r.clusterID()}
+	called := call{procedure: p.name, timeout: min(timeout, maxTimeout), cluster: r.clusterID(), padding: r.mark}
 	if p.bearing {
 		called.bearer = access.Bearer(ctx)
 	}
@@ -349,6 +349,9 @@ func (p *procedure[Q, A]) exchange(
 		if err := readReply(frame, connection.node, &reply, replyFields); err != nil {
 			if connection.shown != r.endpoint.config.Credentials.current.Load() {
 				closeConnection(connection.quic) // perhaps it was refused for a certificate that is void by now
+			}
+			if cluster.KindOf(err) == cluster.OtherCluster {
+				r.connector.doubt(connection)
 			}
 			return err
 		}
