@@ -2,7 +2,6 @@ package frontend
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -151,8 +150,9 @@ func (m *members) update(n *node, status cluster.NodeStatus, err error) {
 	if err == nil && n.id.Load() == nil {
 		n.id.Store(&status.ID)
 	}
-	if err == nil && !n.is(status.ID) {
-		err = fmt.Errorf("%s answers at the address of %s", status.ID, n.name())
+	n.usurper = ""
+	if err == nil {
+		err = m.checkAnswererLocked(n, &status)
 	}
 	if (err == nil) != n.peer().Answers {
 		m.logger.Info("node reachability changed", "node", n.address, "reachable", err == nil, "error", err)
@@ -193,6 +193,7 @@ func (m *members) reconsiderLocked() {
 			m.metrics.begin(member.ID)
 		}
 	}
+	m.followUsurpersLocked(next)
 	m.arrangeLocked(next, current)
 	next.voters = m.votersLocked(next)
 	peers := next.peers()

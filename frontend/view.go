@@ -17,7 +17,8 @@ type node struct {
 	address string
 	replica cluster.Replica
 	pollNow wait.Signal
-	dropped atomic.Bool // no later view has it
+	dropped atomic.Bool    // no later view has it
+	usurper cluster.NodeID // answered the last poll in its place; members.mu guards it
 	id      atomic.Pointer[cluster.NodeID]
 	health  atomic.Pointer[cluster.Health] // its last report; nil: none
 

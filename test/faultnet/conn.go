@@ -89,6 +89,6 @@ func (c *conn) SetDeadline(t time.Time) error      { return c.SetReadDeadline(t)
 func (c *conn) SetWriteDeadline(t time.Time) error { return nil }
 
 // QUIC needs these methods of a UDP socket, too. Buffers keep their size.
-func (c *conn) ResolveAddr(address string) (net.Addr, error) { return Addr(address), nil }
+func (c *conn) ResolveAddr(address string) (net.Addr, error) { return c.network.resolve(address), nil }
 func (c *conn) SetReadBuffer(int) error                      { return nil }
 func (c *conn) SetWriteBuffer(int) error                     { return nil }

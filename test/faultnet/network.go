@@ -8,6 +8,7 @@
 package faultnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -50,7 +51,8 @@ type Network struct {
 
 	mu       sync.Mutex
 	random   *rand.Rand
-	sockets  map[string]*conn // the last one at each address
+	sockets  map[string]*conn  // the last one at each address
+	names    map[string]string // see SetName
 	standard Link
 	links    map[[2]string]Link // from one address to another
 	mtu      int                // 0: no limit
@@ -65,7 +67,7 @@ type packet struct {
 func New(seed uint64) *Network {
 	n := &Network{
 		delayed: delay.NewLine(maxDelayedBytes), random: rand.New(rand.NewPCG(seed, 0)),
-		sockets: make(map[string]*conn), links: make(map[[2]string]Link),
+		sockets: make(map[string]*conn), links: make(map[[2]string]Link), names: make(map[string]string),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	return n
@@ -80,6 +82,19 @@ func (n *Network) Listen(address string) (net.PacketConn, error) {
 	}
 	n.sockets[address] = n.newConn(Addr(address))
 	return n.sockets[address], context.Cause(n.ctx)
+}
+
+// SetName has a name resolve to an address from now on, as DNS does. Any other name resolves to itself.
+func (n *Network) SetName(name, address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.names[name] = address
+}
+
+func (n *Network) resolve(name string) Addr {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return Addr(cmp.Or(n.names[name], name))
 }
 
 // SetLink sets the faults of the packets from one address to another.
