@@ -13,15 +13,21 @@ import (
 	"dems/node/storage"
 )
 
-// Run serves until ctx ends or the node fails. It then stops in this order: it refuses new work,
-// hands over leadership, waits for proposals in flight, ends Raft, ends vote streams and background
-// work, makes the city logs durable, and closes the data folder.
+// Run first makes sure that the node is no copy of one that runs. It serves until ctx ends or the
+// node fails. It then stops in this order: it refuses new work, hands over leadership, waits for
+// proposals in flight, ends Raft, ends vote streams and background work, makes the city logs durable,
+// and closes the data folder.
 //
 // It returns nil or why the node failed, for example a failed write, an entry that could not be
 // applied, or a registration that was refused. The process should exit then, except after Replaced
 // and ErrAdmitted. Run may be called once.
 func (n *Node) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, n.stop)()
+	guard := n.newTwinGuard()
+	if err := n.awaitTwinGuard(guard); err != nil {
+		return n.endEarly(err)
+	}
+
 	n.ran.Store(true)
 	logs, endLogs := context.WithCancelCause(context.Background())
 	var writing, background sync.WaitGroup
@@ -44,6 +50,7 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	})
 	background.Go(func() { n.watchHealth(n.work) })
+	background.Go(func() { n.watchTwin(guard) })
 	n.config.Endpoint.Serve(serve(n.server))
 	if err := n.start(&background); err != nil && n.work.Err() == nil {
 		n.fail(err)
@@ -61,6 +68,21 @@ func (n *Node) Run(ctx context.Context) error {
 	background.Wait()
 	endLogs(nil)
 	writing.Wait()
+	return n.finish()
+}
+
+// endEarly ends a node that has started nothing.
+func (n *Node) endEarly(reason error) error {
+	if n.work.Err() == nil {
+		n.fail(reason)
+	}
+	n.logFailure()
+	close(n.ended)
+	return n.finish()
+}
+
+// finish closes the data folder, and returns the error of Run.
+func (n *Node) finish() error {
 	err := n.Close()
 	if n.hasFailed() {
 		return context.Cause(n.failed)

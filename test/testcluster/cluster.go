@@ -88,13 +88,7 @@ func (p *process) Err() error {
 func New(t testing.TB, config Config) *Cluster {
 	t.Helper()
 	config.Nodes = cmp.Or(config.Nodes, 3)
-	c := &Cluster{
-		t: t, config: config, dir: t.TempDir(), peers: make(map[cluster.NodeID]string),
-		sockets: make(map[string]net.PacketConn), members: make(map[cluster.NodeID]*process),
-		clients: make(map[cluster.NodeID]*transport.Replica),
-		cores:   make(map[string]func()),
-		flags:   make(map[cluster.NodeID]map[cluster.NodeID]string),
-	}
+	c := newCluster(t, config)
 	if !config.UDP {
 		c.Network = faultnet.New(config.Seed)
 	}
@@ -116,6 +110,16 @@ func New(t testing.TB, config Config) *Cluster {
 	}
 	t.Cleanup(c.close)
 	return c
+}
+
+func newCluster(t testing.TB, config Config) *Cluster {
+	return &Cluster{
+		t: t, config: config, dir: t.TempDir(), peers: make(map[cluster.NodeID]string),
+		sockets: make(map[string]net.PacketConn), members: make(map[cluster.NodeID]*process),
+		clients: make(map[cluster.NodeID]*transport.Replica),
+		cores:   make(map[string]func()),
+		flags:   make(map[cluster.NodeID]map[cluster.NodeID]string),
+	}
 }
 
 // Start makes a cluster, starts all nodes and waits until they are ready.
@@ -321,6 +325,13 @@ func (c *Cluster) DropNode(id cluster.NodeID) error {
 func (c *Cluster) Replica(id cluster.NodeID) *transport.Replica { return c.clients[id] }
 
 func (c *Cluster) close() {
+	c.stop()
+	if c.Network != nil {
+		c.Network.Close()
+	}
+}
+
+func (c *Cluster) stop() {
 	for _, member := range c.members { // stops all before it waits for each
 		member.stop()
 	}
@@ -334,8 +345,5 @@ func (c *Cluster) close() {
 	}
 	if err := c.front.Close(); err != nil {
 		c.t.Error(err)
-	}
-	if c.Network != nil {
-		c.Network.Close()
 	}
 }
