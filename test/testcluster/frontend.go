@@ -45,10 +45,13 @@ func (c *Cluster) Core(id string) *frontend.Core {
 	return core
 }
 
+// StopCore stops a front end.
+func (c *Cluster) StopCore(id string) { c.cores[id]() }
+
 // RestartCore stops a front end and starts it again over the present nodes.
 func (c *Cluster) RestartCore(id string) *frontend.Core {
 	c.t.Helper()
-	c.cores[id]()
+	c.StopCore(id)
 	return c.Core(id)
 }
 
