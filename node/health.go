@@ -55,6 +55,7 @@ func (s *server) localProblems() []cluster.Problem {
 			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
 	}
 
+	problems = append(problems, s.rollbackProblems()...)
 	if !s.awaitsDrop() {
 		problems = append(problems, s.state.historyProblems()...)
 	}

@@ -27,7 +27,16 @@ func (m managed) IsVoter() bool          { return m.state.isVoter() }
 func (m managed) Leader() cluster.NodeID { return m.raft().Leader() }
 func (m managed) IsLeader() bool         { return m.raft().IsLeader() }
 func (m managed) Term() uint64           { return m.raft().Term() }
-func (m managed) Stop(reason error)      { m.fail(reason) }
+
+func (m managed) Stop(reason error) {
+	if _, isReplaced := errors.AsType[*Replaced](reason); isReplaced {
+		m.guard.BeforeEmptying()
+		if m.work.Err() != nil { // the comparison was cut short; the next start finds the proof again
+			return
+		}
+	}
+	m.fail(reason)
+}
 
 // CheckBackup returns an error if a majority comes from another backup than this node. Raft does
 // not connect to those nodes, but people should learn why the node does not take part. Nodes without a

@@ -15,6 +15,7 @@ import (
 	"dems/fsm"
 	"dems/internal/wait"
 	"dems/node/election"
+	"dems/node/internal/rollback"
 	"dems/node/repair"
 	"dems/node/storage"
 
@@ -41,6 +42,8 @@ type replica struct {
 	state   *stateMachine
 	manager *repair.Manager
 	peers   *directory
+	guard   *rollback.Guard
+	kept    atomic.Pointer[[]string]        // what storage.RolledBack has returned last
 	member  atomic.Pointer[election.Member] // nil until Raft has started
 	begin   uint64                          // the index of the state at the start
 	short   atomic.Pointer[string]          // what ShortOf has returned last
@@ -131,6 +134,7 @@ func (r *replica) openState(measured *metrics) error {
 		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
 		applied: appliedIndex{advanced: wait.NewSignal()}, keepTopology: r.peers.keep,
 	}
+	r.openGuard()
 	r.state.faults = newFaults(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
 	if meta := r.folder.Newest; meta != nil {
 		machine, err := r.restore(meta)

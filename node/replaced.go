@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"dems/backup"
@@ -17,6 +18,7 @@ const replacedRetryMax = 5 * time.Minute
 
 // expireReplaced deletes the data of an earlier incarnation after its day, or earlier if the disk is
 // nearly full, and at once what of it is not kept. It returns when there is no such data or ctx ends.
+// Entries that the cluster has lost stay until an operator takes them away.
 func (r *replica) expireReplaced(ctx context.Context) {
 	dir := r.config.DataDir
 	logger := r.config.Logger.With("path", filepath.Join(dir, storage.ReplacedFolder))
@@ -27,8 +29,12 @@ func (r *replica) expireReplaced(ctx context.Context) {
 
 	for interval := resourcesInterval; wait.For(ctx, interval); {
 		at, found := storage.ReplacedAt(dir)
-		if !found {
+		isKept := r.noteKept()
+		if !found && !isKept {
 			return
+		}
+		if !found || slices.Contains(*r.kept.Load(), storage.ReplacedFolder) {
+			continue
 		}
 
 		short := *r.short.Load()

@@ -121,6 +121,8 @@ func (n *Node) start(background *sync.WaitGroup) error {
 		return err
 	}
 	n.manager.Start(background)
+	background.Go(n.guard.Run)
+	background.Go(func() { n.state.committed.Run(n.ended, n.config.Logger) })
 	background.Go(func() { n.state.auditAgain(n.work) })
 	background.Go(func() { n.state.voteAgain(n.work) })
 	background.Go(func() { n.expireReplaced(n.work) })
@@ -146,7 +148,7 @@ func (n *Node) startRaft() error {
 	}
 	member, err := election.Start(election.Config{
 		Settings: n.config.Settings, Node: n.state.node, Directory: n.peers, MaxCalls: n.config.MaxProposals,
-		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.advanced,
+		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.advanced, Guard: n.guard,
 		IsConvicted: func(id cluster.NodeID) bool {
 			roster := n.state.roster()
 			return roster.IsConvicted(id)

@@ -17,6 +17,7 @@ import (
 	"dems/node/election"
 	"dems/node/internal/history"
 	"dems/node/internal/render"
+	"dems/node/internal/rollback"
 	"dems/node/storage"
 	"dems/quorum"
 
@@ -38,6 +39,8 @@ type stateMachine struct {
 	past     *pastStates
 	faults   *faults
 	metrics  *metrics
+	// committed is the terms of the entries that were applied, also before the start.
+	committed *rollback.Committed
 	// membersChanged is called after entries that may concern the cluster's members.
 	membersChanged func()
 	// keepTopology is called with every new topology.
@@ -144,6 +147,8 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 		}
 	}
 	if len(ballots) > 0 && !s.hasFailed() {
+		last := entries[len(entries)-1]
+		s.committed.Add(last.Index, last.Term)
 		s.recent.publish(ballots)
 		s.logs.Append(records)
 		s.archive()
@@ -306,6 +311,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.configurations.applied.set(received.ConfigurationIndex, received.Configuration)
 	s.mu.Unlock()
 	s.past.restored(machine.Index(), machine.Digest())
+	s.committed.Add(received.Index, received.Term)
 	s.followTopology()
 	if machine.History().Raised == 0 {
 		s.logs.Add(machine.Cities())

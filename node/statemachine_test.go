@@ -16,6 +16,7 @@ import (
 	"dems/fsm"
 	"dems/node/citylog"
 	"dems/node/internal/history"
+	"dems/node/internal/rollback"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -38,7 +39,7 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{&stateMachine{
 		lifecycle: phase, config: &Config{Cities: dems.DefaultCities(), Logger: quiet}, node: cluster.Incarnation{Node: "n1", Number: 1},
 		folder: folder, recent: newRecentVotes(), past: newPastStates(maxPastStates), membersChanged: func() {}, revoked: func(map[string]time.Time) {},
-		metrics: newMetrics(), machine: fsm.New(dems.DefaultCities()),
+		metrics: newMetrics(), machine: fsm.New(dems.DefaultCities()), committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
 	}}
 	f.confirm = func(context.Context, time.Duration, []cluster.Member, uint64, cluster.Digest, bool) error { return nil }
 	f.logs, err = citylog.Open(citylog.Config{

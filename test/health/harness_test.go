@@ -41,9 +41,14 @@ type harness struct {
 
 // simulate runs body with three nodes that are not started yet.
 func simulate(t *testing.T, change func(*node.Config), body func(h *harness)) {
+	simulateNodes(t, 3, change, body)
+}
+
+func simulateNodes(t *testing.T, nodes int, change func(*node.Config), body func(h *harness)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &harness{t: t, logs: t.TempDir(), metrics: map[cluster.NodeID]*prometheus.Registry{}}
 		h.Cluster = testcluster.New(t, testcluster.Config{
+			Nodes: nodes,
 			Logger: func(name string) slog.Handler {
 				file, err := os.OpenFile(filepath.Join(h.logs, name), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 				h.must(err)

@@ -62,10 +62,17 @@ func (h *history) recovered(id cluster.NodeID, backup cluster.BackupID) {
 	}
 }
 
-// close ends the history when no folder is left. The nodes go on as another cluster.
+// close ends the history when no folder is left, or most have returned from an earlier moment.
+// The nodes go on as another cluster.
 func (h *history) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
 	h.closed = true
+}
+
+func (h *history) isClosed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.closed
 }

@@ -177,8 +177,10 @@ func (h *history) emptied(replaced *node.Replaced) {
 	if again && h.problem == nil {
 		h.problem = h.errorf(time.Now(), "%v is emptied twice", emptied)
 	}
-	h.deletedLocked(emptied.Node)
-	h.removals = append(h.removals, removal{emptied, h.last})
+	if !h.closed {
+		h.deletedLocked(emptied.Node)
+		h.removals = append(h.removals, removal{emptied, h.last})
+	}
 	h.mu.Unlock()
 	if again {
 		time.Sleep(time.Second)

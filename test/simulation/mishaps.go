@@ -104,6 +104,8 @@ func (s *simulation) playMishap(ctx context.Context) error {
 		s.loseAnswerAroundSnapshot(ctx, random)
 	case 3:
 		s.lowerMTU(ctx)
+	case 4:
+		return s.returnFolders(ctx, random)
 	}
 
 	return s.killOneOfTheHealthy(ctx, s.shuffled(random)[0])

@@ -109,6 +109,7 @@ func Run(t *testing.T, options Options) Outcome {
 		}
 		outcome.Answers = len(s.history.answers)
 		outcome.Trace = trace.String()
+		outcome.Err = cmp.Or(outcome.Err, s.checkNoRollback(outcome.Trace))
 		for _, id := range s.running() {
 			s.stop(id, true)
 		}
