@@ -191,6 +191,13 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 	defer server.Close()
 	getenv := func(name string) string { return map[string]string{"DEMS_ENDPOINTS": server.URL}[name] }
 
+	asked := func() string {
+		if len(afters) == 0 {
+			t.Fatal("the front end was not asked")
+		}
+		return <-afters
+	}
+
 	r := newWebhookReceiver(t, 410, 200, 410)
 	for _, step := range []struct {
 		status int
@@ -202,7 +209,7 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 		{exitDone, end},
 	} {
 		wantRun(t, getenv, "", step.status, r.relay(t, "--after", "0-00112233")...)
-		if got := <-afters; got != step.after {
+		if got := asked(); got != step.after {
 			t.Errorf("the relay asks after %s, want %s", got, step.after)
 		}
 	}
@@ -214,7 +221,7 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 
 	for text, want := range map[string]string{strings.Replace(saved, "9.0", "2.0", 1): "2.0", end: end} {
 		wantRun(t, getenv, "", exitDone, "changes", "--cursor", fileWith(t, text))
-		if got := <-afters; got != want {
+		if got := asked(); got != want {
 			t.Errorf("%q asks after %s, want %s", text, got, want)
 		}
 	}

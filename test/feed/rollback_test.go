@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"fmt"
@@ -114,7 +115,10 @@ func (f *front) bookmarks() map[string]string {
 	}
 
 	for name, query := range map[string]string{"a stream": "last=1", "a stream from now": "after=now"} {
-		stream := f.stream(auditor, query)
+		response := f.open(auditor, "/v1/changes?"+query, "Accept", "text/event-stream")
+		defer response.Body.Close() // without consumers, the front end learns nothing more
+
+		stream := stream{bufio.NewReader(response.Body)}
 		stream.expect(f.t, ": open")
 		event := stream.next()
 		if name == "a stream" && len(f.changes(auditor, query)) > 0 {
@@ -144,15 +148,25 @@ func (f *front) expectStatus(status int, when string, bookmarks map[string]strin
 // TestHistoryThatGoesBackIsGone lets the new history grow beyond the positions that consumers have.
 func TestHistoryThatGoesBackIsGone(t *testing.T) {
 	seal := func(s *site) { s.fill(later, 70) }
+	sealAndBook := func(s *site) {
+		s.fillUpToASeal()
+		s.do(seat(dems.BookEvent, bert, toronto))
+	}
+	sealTwice := func(s *site) {
+		seal(s)
+		seal(s)
+	}
+
 	for name, test := range map[string]struct {
 		lost, regained func(*site) // beside bookings, at the end of each history; may be nil
 		isRecovered    bool
 		losesAll       bool // also the changes that both histories have
 	}{
 		"open":                     {},
-		"sealed in the lost one":   {lost: seal},
+		"sealed in the lost one":   {lost: sealAndBook},
 		"sealed in the new one":    {regained: seal},
-		"sealed in both":           {lost: seal, regained: seal},
+		"sealed in both":           {lost: sealAndBook, regained: sealTwice},
+		"at the end of a segment":  {lost: (*site).fillUpToASeal, regained: seal},
 		"trimmed in the lost one":  {lost: (*site).trimAll},
 		"trimmed in the new one":   {regained: (*site).trimAll, losesAll: true},
 		"recovered from one place": {isRecovered: true},
@@ -232,10 +246,7 @@ func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
 
 func TestLostSegmentHoldsUpNobodyBeyondIt(t *testing.T) {
 	run(t, cluster.Level2, func(s *site) {
-		s.fill(toronto, 55)
-		for !s.endsWithASeal() {
-			s.fill(toronto, 1)
-		}
+		s.fillUpToASeal()
 		bookmarks := s.bookmarks()
 
 		for _, id := range s.IDs() {
@@ -248,6 +259,14 @@ func TestLostSegmentHoldsUpNobodyBeyondIt(t *testing.T) {
 		header, _ := other.get(http.StatusOK, auditor, "/v1/export")
 		s.expectStatus(http.StatusOK, "with the segment", map[string]string{"an export": header.Get("Dems-Bookmark")})
 	})
+}
+
+// fillUpToASeal makes changes until the first segment is sealed and the next one is empty.
+func (s *site) fillUpToASeal() {
+	s.fill(later, 55)
+	for !s.endsWithASeal() {
+		s.fill(later, 1)
+	}
 }
 
 // endsWithASeal reports whether the last change is in a sealed segment.
