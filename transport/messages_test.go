@@ -78,7 +78,7 @@ var allMessages = []func(*testing.T, []byte){
 	strict((*cluster.Codec).Node), strict((*cluster.Codec).AnyNode), strict(votesFields), strict(batchReplyFields), strict(batchIDFields),
 	strict(queriesFields), strict(answersFields), strict(statusFields), strict(pageRequestFields), strict(pageFields),
 	strict(reportFields), strict(suspicionFields), strict(opinionFields), strict(faultFields), strict(backupPartFields),
-	strict(healthFields),
+	strict(healthFields), strict(lineageFields),
 	func(_ *testing.T, data []byte) { read(data, failureFields) },
 	func(t *testing.T, data []byte) {
 		if frame, err := readFrame(bytes.NewReader(data), 1<<10); err == nil && len(frame) > len(data) {

@@ -7,7 +7,8 @@
 //
 // Empty turns the folder of a removed node into the folder of its next incarnation. It requires the
 // proof that a majority of the cluster knows of the removal. The former data moves to replaced/,
-// where it stays until DeleteReplaced. Nothing else deletes committed data.
+// where it stays until DeleteReplaced. Nothing else deletes committed data. RolledBack names the
+// former data that only an operator may delete.
 //
 // OpenStopped reads the folder of a stopped node, or replaced/, and changes nothing.
 //
