@@ -47,6 +47,12 @@ groups:
         annotations:
           summary: "No node has a part of the history; see demsctl cluster status."
 
+      - alert: DemsRolledBack
+        expr: max without (instance, code) (dems_frontend_node_problem{code="rolled_back"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has lost acknowledged operations, and {{ $labels.node }} keeps them; see demsctl cluster status."
+
       - alert: DemsKeysForgottenEarly
         expr: >-
           min without (instance)

@@ -159,3 +159,16 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: "Idempotency keys are forgotten within an hour; a late retry is executed again."}
       - {alertname: DemsKeysForgottenEarly, eval_time: 40m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
+      - {series: 'dems_frontend_node_problem{instance="a",node="n3",code="rolled_back"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_node_problem{instance="b",node="n3",code="rolled_back"}', values: 0x9 1x30}
+    alert_rule_test:
+      - {alertname: DemsRolledBack, eval_time: 9m, exp_alerts: []}
+      - alertname: DemsRolledBack
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, node: n3}
+            exp_annotations:
+              summary: "The cluster has lost acknowledged operations, and n3 keeps them; see demsctl cluster status."

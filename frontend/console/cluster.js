@@ -208,6 +208,12 @@ export class ClusterView {
       const cast = {...shown, others: names(membersOf(nodes).filter(({id}) => id !== shown.node))};
       return [steps[step].say(cast), steps[step].why(cast)];
     }
+
+    const keepers = nodes.filter((node) => node.problems?.some(({code}) => code === 'rolled_back'));
+    if (keepers.length > 0) {
+      const advice = `Save them from ${names(keepers)} with demsd recover.`;
+      return ['Acknowledged operations were lost.', `Data folders have returned from an earlier moment. ${advice}`];
+    }
     return undefined;
   }
 
