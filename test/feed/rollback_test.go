@@ -183,6 +183,7 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 				}
 				survivor := serve(s.t, s.Core("fe2")) // it runs on, with what it knows of the lost history
 				lost := survivor.bookmarks()
+				time.Sleep(time.Second) // its last question to the nodes is over
 
 				if test.isRecovered {
 					s.recover(copies)
