@@ -368,6 +368,7 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 			restore(t, data, c.Dir("n1"))
 			c.StartNode("n1")
 			c.Eventually("n1 waits", func(ctx context.Context) error { _, err := c.Replica("n1").Status(ctx); return err })
+			time.Sleep(10 * time.Millisecond) // the node that asks first refuses and ends; n1 now waits to ask again
 			c.StartNode("n2")
 			expectRefusal(t, c, "n2", refusal)
 			if err := c.DropNode("n1"); err != nil && !strings.Contains(err.Error(), refusal) { // if it has seen n2, it has refused, too
