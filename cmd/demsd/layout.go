@@ -123,7 +123,8 @@ func (d *dev) place(ctx context.Context, site cluster.Site, taken []string) (str
 		defer cancel()
 		if _, err := nodeStatus(asking, d.pkiDir(), site.Node, site.Address); err == nil {
 			return "", fmt.Errorf("%s already runs at %s, with another folder than %s: stop it first; "+
-				"a second cluster with the same data needs demsd restore", site.Node, site.Address, d.nodeDir(site.Node))
+				"a second cluster with the same data needs demsd recover and demsd restore",
+				site.Node, site.Address, d.nodeDir(site.Node))
 		}
 	}
 	return freeNodeAddress(taken)

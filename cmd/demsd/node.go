@@ -58,7 +58,7 @@ and votes. It needs a certificate of the cluster; see demsd pki. Start all found
 --peers. A later node has itself and the members there, and waits for demsctl cluster add.
 
 After demsctl cluster remove, the node ends with status 0 and keeps its folder. Another start ends
-with status 5.`,
+with status 5. A copy of a data folder ends with status 6 if its original answers.`,
 		Example: `  demsd pki all --nodes n1,n2,n3 --frontends fe1
   demsd node --id n1 --data-dir data/n1 --listen 127.0.0.1:7001 \
     --peers n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003`,
