@@ -30,6 +30,8 @@ type File struct {
 	records spool
 	encoder *gob.Encoder // writes to records while the file is being read
 	moments moments
+	// The text that cells have got from merged cells above them.
+	mergedBytes int
 	// The first date that proves an order, and that order.
 	orderShownAt Place
 	orderShown   DateOrder

@@ -69,24 +69,23 @@ type surveyor struct {
 	formats map[string]cellKind // of a number, by its style
 	err     error
 
-	cells, width     int // with a value, or before one in their row: of the rows so far, of the current row
-	row, index       int // of the current cell
-	cellType, style  string
-	formula, inValue bool
-	hasValue         bool
-	value            []byte
+	ranges            int // of merged cells
+	width, rowBytes   int // of the current row: its cells up to the last with a value, and their text
+	cellBytes         int // of all in the current cell
+	inCell, inFormula bool
+	row, index        int // of the current cell
+	cellType, style   string
+	formula, inValue  bool
+	hasValue          bool
+	value             []byte
 }
 
 func (w *workbook) survey(sheet string) (*survey, error) {
 	s := &surveyor{book: w, formats: make(map[string]cellKind)}
 	s.merged = make(map[int][]span)
 
-	if err := cmp.Or(w.walk(w.sheets[sheet], s.visit), s.err); err != nil {
+	if err := w.walk(w.sheets[sheet], s.visit); err != nil {
 		return nil, damaged(err)
-	}
-
-	if s.cells+s.width > maxSheetCells {
-		return nil, fmt.Errorf("the sheet has too many cells: the limit is %d; remove columns", maxSheetCells)
 	}
 
 	for _, spans := range s.merged {
@@ -95,7 +94,11 @@ func (w *workbook) survey(sheet string) (*survey, error) {
 	return &s.survey, nil
 }
 
-func (s *surveyor) visit(token xml.Token) {
+func (s *surveyor) visit(token xml.Token) error {
+	if s.inCell {
+		s.cellBytes += sizeOf(token)
+	}
+
 	switch token := token.(type) {
 	case xml.StartElement:
 		s.start(token)
@@ -103,12 +106,32 @@ func (s *surveyor) visit(token xml.Token) {
 		if s.inValue {
 			s.value = append(s.value, token...)
 		}
+		if s.inCell && !s.inFormula {
+			s.rowBytes += len(token)
+		}
 	case xml.EndElement:
-		s.inValue = false
+		s.inValue, s.inFormula = false, false
 		if token.Name.Local == "c" {
 			s.endCell()
 		}
 	}
+	return cmp.Or(s.err, s.checkLimits())
+}
+
+func (s *surveyor) checkLimits() error {
+	switch {
+	case s.cellBytes > maxRowBytes:
+		return errTextSize
+	case s.rowBytes > maxRowBytes:
+		return limitError{fmt.Errorf("row %d has too much text: the limit is %d MiB", s.row, maxRowBytes>>20)}
+	case s.book.sharedBytes > maxRepeatedBytes:
+		return errRepeatedText
+	case s.book.cells > maxSheetCells:
+		return limitError{fmt.Errorf("the workbook has too many cells: the limit is %d; remove columns", maxSheetCells)}
+	case s.ranges > maxMergedRanges:
+		return beyond("the sheet has too many merged cells: the limit is %d", maxMergedRanges)
+	}
+	return nil
 }
 
 func (s *surveyor) start(element xml.StartElement) {
@@ -120,7 +143,7 @@ func (s *surveyor) start(element xml.StartElement) {
 	case "c":
 		s.startCell(element)
 	case "f":
-		s.formula = true
+		s.formula, s.inFormula = true, true
 	case "v", "is":
 		s.hasValue, s.inValue = true, element.Name.Local == "v"
 	case "mergeCell":
@@ -129,6 +152,7 @@ func (s *surveyor) start(element xml.StartElement) {
 		_, bottom, _ := excelize.CellNameToCoordinates(last)
 		if bottom > top {
 			s.merged[left-1] = append(s.merged[left-1], span{top, bottom})
+			s.ranges++
 		}
 	}
 }
@@ -139,8 +163,8 @@ func (s *surveyor) startRow(element xml.StartElement) {
 	if number <= s.row || number > excelize.TotalRows {
 		s.err = errors.New("its rows are out of order, or beyond the limit of 1048576 rows a sheet")
 	}
-	s.row, s.index = number, -1
-	s.cells, s.width = s.cells+s.width, 0
+	s.book.cells += number - s.row
+	s.row, s.index, s.width, s.rowBytes = number, -1, 0, 0
 
 	if hidden := attribute(element, "hidden"); hidden == "1" || hidden == "true" {
 		s.hidden++
@@ -159,10 +183,13 @@ func (s *surveyor) startCell(element xml.StartElement) {
 
 	s.index, s.cellType, s.style = index, attribute(element, "t"), attribute(element, "s")
 	s.formula, s.hasValue, s.value = false, false, s.value[:0]
+	s.inCell, s.cellBytes = true, 0
 }
 
 func (s *surveyor) endCell() {
+	s.inCell = false
 	if s.hasValue || s.formula {
+		s.book.cells += s.index + 1 - s.width
 		s.width = s.index + 1
 	}
 
@@ -176,10 +203,7 @@ func (s *surveyor) endCell() {
 	case s.cellType == "b":
 		kind = booleanCell
 	case s.cellType == "s":
-		index, err := strconv.Atoi(strings.TrimSpace(string(s.value)))
-		if err != nil || index < 0 || index >= s.book.strings {
-			s.err = errors.New("the text of a cell is missing")
-		}
+		s.addSharedText()
 	case s.cellType == "" || s.cellType == "n" || s.cellType == "d":
 		kind = s.numberKind(s.style)
 		if kind == plainCell && len(s.value) > shownDigits {
@@ -190,6 +214,19 @@ func (s *surveyor) endCell() {
 	if kind != plainCell && s.err == nil {
 		s.marks = append(s.marks, mark{int32(s.row), int16(s.index), kind})
 	}
+}
+
+// addSharedText counts the text that the current cell refers to.
+func (s *surveyor) addSharedText() {
+	index, err := strconv.Atoi(strings.TrimSpace(string(s.value)))
+	if err != nil || index < 0 || index >= len(s.book.textSizes) {
+		s.err = errors.New("the text of a cell is missing")
+		return
+	}
+
+	size := int(s.book.textSizes[index])
+	s.rowBytes += size
+	s.book.sharedBytes += size
 }
 
 // numberKind returns the kind of a number that has a style.

@@ -93,6 +93,7 @@ func (r *tableReader) add(row line) error {
 		case index < 0:
 		case r.source.continues(row, index):
 			added.Cells[c] = r.above[c]
+			r.file.mergedBytes += len(r.above[c])
 		case index < len(row.cells):
 			added.Cells[c], err = r.source.value(row, index, column(c))
 		}
@@ -100,6 +101,10 @@ func (r *tableReader) add(row line) error {
 		if err != nil && added.Problem == nil {
 			added.Problem = &Problem{Column: r.name(column(c)), Value: added.Cells[c], Cause: err.Error()}
 		}
+	}
+
+	if r.file.mergedBytes > maxRepeatedBytes {
+		return errRepeatedText
 	}
 
 	r.above = added.Cells

@@ -2,7 +2,6 @@ package sheet
 
 import (
 	"archive/zip"
-	"bytes"
 	"cmp"
 	"encoding/xml"
 	"errors"
@@ -12,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+	"golang.org/x/text/encoding/htmlindex"
 )
 
 // application is the program that exported workbooks name. Their texts are exact.
@@ -25,10 +25,14 @@ type workbook struct {
 	file     *excelize.File
 	parts    map[string]*zip.File // by their names in lower case
 	sheets   map[string]*zip.File // by the names of the sheets
-	strings  int                  // how many shared strings there are
 	date1904 bool
 	exact    bool // DEMS wrote it
 	stopped  func() error
+
+	textSizes []int32 // of the shared texts
+	// Of the sheets that were surveyed:
+	cells       int // with a value, or before one
+	sharedBytes int // that cells get from shared texts
 }
 
 // openWorkbook opens an archive. With the path of the file, excelize need not hold it in memory.
@@ -40,9 +44,12 @@ func openWorkbook(source *io.SectionReader, filePath string, stopped func() erro
 
 	w := &workbook{stopped: stopped, parts: make(map[string]*zip.File)}
 	for _, part := range archive.File {
-		w.parts[strings.ToLower(strings.ReplaceAll(part.Name, `\`, "/"))] = part
+		w.parts[partName(part.Name)] = part
 	}
-	if err := cmp.Or(w.checkKind(), checkUnpackedSize(archive)); err != nil {
+	if err := cmp.Or(w.checkKind(), checkUnpackedSize(archive), checkPacking(archive, source.Size())); err != nil {
+		return nil, err
+	}
+	if err := w.checkParsedParts(archive); err != nil {
 		return nil, err
 	}
 
@@ -59,13 +66,11 @@ func openWorkbook(source *io.SectionReader, filePath string, stopped func() erro
 		w.close()
 		return nil, damaged(err)
 	}
-
-	if w.strings > maxSharedStrings {
-		w.close()
-		return nil, fmt.Errorf("the workbook has too many texts: the limit is %d; save it as CSV", maxSharedStrings)
-	}
 	return w, nil
 }
+
+// partName returns the name of a part as it is compared.
+func partName(name string) string { return strings.ToLower(strings.ReplaceAll(name, `\`, "/")) }
 
 // close removes the temporary files of excelize.
 func (w *workbook) close() {
@@ -74,7 +79,11 @@ func (w *workbook) close() {
 	}
 }
 
+// damaged explains why a workbook cannot be read, unless a limit is the cause.
 func damaged(cause error) error {
+	if limit, ok := errors.AsType[limitError](cause); ok {
+		return limit
+	}
 	return fmt.Errorf("the workbook is damaged or incomplete (%w); open it in a spreadsheet and save it again", cause)
 }
 
@@ -130,12 +139,7 @@ func (w *workbook) readProperties() error {
 	w.exact = err == nil && writer.Application == application
 
 	if part := w.parts["xl/sharedstrings.xml"]; part != nil {
-		err := w.walk(part, func(token xml.Token) {
-			if start, ok := token.(xml.StartElement); ok && start.Name.Local == "si" {
-				w.strings++
-			}
-		})
-		if err != nil {
+		if err := w.measureTexts(part); err != nil {
 			return err
 		}
 	}
@@ -145,27 +149,37 @@ func (w *workbook) readProperties() error {
 // locateSheets finds the part of each sheet, which excelize does not tell.
 func (w *workbook) locateSheets() error {
 	targets := make(map[string]string)
-	err := w.walk(w.parts["xl/_rels/workbook.xml.rels"], func(token xml.Token) {
+	err := w.walk(w.parts["xl/_rels/workbook.xml.rels"], func(token xml.Token) error {
 		if start, ok := token.(xml.StartElement); ok {
-			targets[attribute(start, "Id")] = strings.ToLower(strings.ReplaceAll(attribute(start, "Target"), `\`, "/"))
+			targets[attribute(start, "Id")] = partName(attribute(start, "Target"))
 		}
+		return nil
 	})
 	if err != nil {
 		return err
 	}
 
 	w.sheets = make(map[string]*zip.File)
-	return w.walk(w.parts["xl/workbook.xml"], func(token xml.Token) {
-		if start, ok := token.(xml.StartElement); ok && start.Name.Local == "sheet" {
-			target := targets[attribute(start, "id")]
-			w.sheets[attribute(start, "name")] = cmp.Or(w.parts[path.Join("xl", target)],
-				w.parts[strings.TrimPrefix(target, "/")])
+	taken := make(map[*zip.File]bool)
+	return w.walk(w.parts["xl/workbook.xml"], func(token xml.Token) error {
+		start, ok := token.(xml.StartElement)
+		if !ok || start.Name.Local != "sheet" {
+			return nil
 		}
+
+		target := targets[attribute(start, "id")]
+		part := cmp.Or(w.parts[path.Join("xl", target)], w.parts[strings.TrimPrefix(target, "/")])
+		if part != nil && taken[part] {
+			return fmt.Errorf("two sheets are stored in %s", part.Name)
+		}
+
+		w.sheets[attribute(start, "name")], taken[part] = part, true
+		return nil
 	})
 }
 
-// walk passes on the tokens of a part. It fails unless the part is whole and well-formed.
-func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
+// walk passes on the tokens of a part, until visit fails. It fails unless the part is whole and well-formed.
+func (w *workbook) walk(part *zip.File, visit func(xml.Token) error) error {
 	if part == nil {
 		return errors.New("a part is missing")
 	}
@@ -177,7 +191,7 @@ func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
 
 	bounded := &tokenLimit{source: source}
 	decoder := xml.NewDecoder(bounded)
-	decoder.CharsetReader = w.file.CharsetReader
+	decoder.CharsetReader = decodeCharset
 
 	for depth := 0; depth <= maxDepth; {
 		token, err := decoder.Token()
@@ -188,32 +202,41 @@ func (w *workbook) walk(part *zip.File, visit func(xml.Token)) error {
 			return fmt.Errorf("%s: %w", part.Name, err)
 		}
 
+		bounded.sinceToken = 0
 		switch token.(type) {
 		case xml.StartElement:
 			depth++
 		case xml.EndElement:
 			depth--
 		}
-		visit(token)
+		if err := visit(token); err != nil {
+			return err
+		}
 	}
 	return fmt.Errorf("%s is nested too deeply", part.Name)
 }
 
+// decodeCharset reads XML that names another encoding than UTF-8.
+func decodeCharset(label string, source io.Reader) (io.Reader, error) {
+	encoding, err := htmlindex.Get(label)
+	if err != nil {
+		return nil, err
+	}
+	return encoding.NewDecoder().Reader(source), nil
+}
+
 // tokenLimit fails at a text that no cell can have, before a decoder holds all of it in memory.
 type tokenLimit struct {
-	source   io.Reader
-	sinceTag int // bytes
+	source     io.Reader
+	sinceToken int // bytes
 }
 
 func (t *tokenLimit) Read(buffer []byte) (int, error) {
 	read, err := t.source.Read(buffer)
 
-	t.sinceTag += read
-	if bytes.IndexByte(buffer[:read], '<') >= 0 {
-		t.sinceTag = 0
-	}
-	if t.sinceTag > maxRowBytes {
-		return 0, fmt.Errorf("a text is too large: the limit is %d MiB", maxRowBytes>>20)
+	t.sinceToken += read
+	if t.sinceToken > maxRowBytes {
+		return 0, errTextSize
 	}
 	return read, err
 }

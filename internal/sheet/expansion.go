@@ -1,0 +1,156 @@
+package sheet
+
+import (
+	"archive/zip"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"unicode/utf8"
+)
+
+// A small workbook can stand for a huge one: zip packs repetitions, a cell refers to a shared text, and excelize
+// makes a struct of every element of some parts. The checks in this file run before excelize reads what they check.
+
+// limitError says that a workbook is beyond a limit. It need not be damaged.
+type limitError struct{ error }
+
+func beyond(format string, arguments ...any) error {
+	return limitError{errors.New(fmt.Sprintf(format, arguments...) + "; save the table as CSV")}
+}
+
+var (
+	errTextSize     error = limitError{fmt.Errorf("a text is too large: the limit is %d MiB", maxRowBytes>>20)}
+	errRepeatedText error = limitError{fmt.Errorf(
+		"the workbook repeats too much text: the limit is %d MiB; split it, or remove columns", maxRepeatedBytes>>20)}
+)
+
+// parsedParts are the parts that excelize holds as structs, with the most elements of each.
+var parsedParts = map[string]int{
+	"[content_types].xml":        maxElements,
+	"_rels/.rels":                maxElements,
+	"docprops/app.xml":           maxElements,
+	"xl/_rels/workbook.xml.rels": maxElements,
+	"xl/calcchain.xml":           maxFormulas,
+	"xl/styles.xml":              maxElements,
+	"xl/theme/theme1.xml":        maxElements,
+	"xl/workbook.xml":            maxElements,
+}
+
+// checkPacking refuses a workbook whose XML is packed far better than that of any table.
+func checkPacking(archive *zip.Reader, fileBytes int64) error {
+	var unpacked uint64
+	for _, part := range archive.File {
+		if strings.HasSuffix(partName(part.Name), ".xml") {
+			unpacked += part.UncompressedSize64
+		}
+	}
+
+	if unpacked > max(smallUnpackedBytes, maxPacking*uint64(fileBytes)) {
+		return beyond("the workbook is too large when unpacked: the limit is %d MiB for one that unpacks to more "+
+			"than %d times its size", smallUnpackedBytes>>20, maxPacking)
+	}
+	return nil
+}
+
+// checkParsedParts refuses a workbook whose styles, names and lists of parts would fill the memory.
+func (w *workbook) checkParsedParts(archive *zip.Reader) error {
+	for _, part := range archive.File {
+		most, isParsed := parsedParts[partName(part.Name)]
+		if !isParsed {
+			continue
+		}
+
+		count := &elementCount{part: part.Name, most: most}
+		err := w.walk(part, count.visit)
+
+		// excelize stops there too, and knows whether it can do without the part.
+		if _, isMalformed := errors.AsType[*xml.SyntaxError](err); err != nil && !isMalformed {
+			return damaged(err)
+		}
+	}
+	return nil
+}
+
+// elementCount counts the elements of a part.
+type elementCount struct {
+	part                 string
+	most                 int
+	all, sheets, formats int
+	inFormats            bool // conditional styles have number formats too, which no cell is shown in
+}
+
+func (c *elementCount) visit(token xml.Token) error {
+	if end, ok := token.(xml.EndElement); ok && end.Name.Local == "numFmts" {
+		c.inFormats = false
+	}
+
+	element, ok := token.(xml.StartElement)
+	if !ok {
+		return nil
+	}
+
+	c.all++
+	switch name := element.Name.Local; {
+	case name == "sheet":
+		c.sheets++
+	case name == "numFmts":
+		c.inFormats = true
+	case name == "numFmt" && c.inFormats:
+		c.formats++
+		if utf8.RuneCountInString(attribute(element, "formatCode")) > maxFormatCharacters {
+			return beyond("a number format is too long: the limit is %d characters", maxFormatCharacters)
+		}
+	case name == "Relationship":
+		isMain := strings.HasSuffix(attribute(element, "Type"), "/officeDocument")
+		if isMain && path.Join("/", partName(attribute(element, "Target"))) != "/xl/workbook.xml" {
+			return errors.New("its main part is not xl/workbook.xml")
+		}
+	}
+
+	switch {
+	case c.all > c.most:
+		return beyond("the part %s has too many elements: the limit is %d", c.part, c.most)
+	case c.sheets > maxSheets:
+		return beyond("the workbook has too many sheets: the limit is %d", maxSheets)
+	case c.formats > maxFormats:
+		return beyond("the workbook has too many number formats: the limit is %d", maxFormats)
+	}
+	return nil
+}
+
+// measureTexts notes the size of each shared text.
+func (w *workbook) measureTexts(part *zip.File) error {
+	return w.walk(part, func(token xml.Token) error {
+		if start, ok := token.(xml.StartElement); ok && start.Name.Local == "si" {
+			w.textSizes = append(w.textSizes, 0)
+		}
+
+		last := len(w.textSizes) - 1
+		switch {
+		case last < 0:
+			return nil
+		case last == maxSharedStrings:
+			return beyond("the workbook has too many texts: the limit is %d", maxSharedStrings)
+		}
+
+		w.textSizes[last] += int32(sizeOf(token))
+		if w.textSizes[last] > maxRowBytes {
+			return errTextSize
+		}
+		return nil
+	})
+}
+
+// sizeOf returns what a token adds to the size of a text. An element counts as a byte, because a text of empty runs
+// costs memory and time too.
+func sizeOf(token xml.Token) int {
+	switch token := token.(type) {
+	case xml.CharData:
+		return len(token)
+	case xml.StartElement:
+		return 1
+	}
+	return 0
+}
