@@ -169,6 +169,10 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 		return wrongKind(m, "a JSON string")
 	case input.Trim(m.text) == "" && !dems.DetailParameters.Has(p) && op.Describe().Optional.Has(p):
 		m.text = "," // not the same as none, so it becomes a value that no parser accepts
+	case p == dems.ParamIfMatch:
+		if single, revisions := readIfMatch(m.text); len(revisions) == 1 { // a line takes no list
+			m.text = single
+		}
 	}
 
 	*d.request.Field(p) = m.text

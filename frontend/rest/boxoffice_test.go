@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"net/http"
 	"reflect"
 	"strings"
@@ -57,6 +58,12 @@ func TestPreconditionsArrive(t *testing.T) {
 		want                     dems.Precondition
 	}{
 		{"addEvent", "If-Match", `"7"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `"7-gzip"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `"7--gzip"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `"7"-gzip`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `W/"7-br-zstd"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `"a,b", "7-deflate",, "7"`, dems.Precondition{Revision: 7}},
+		{"addEvent", "If-Match", `"7-other", "0"`, dems.Precondition{Revision: math.MaxUint64}},
 		{"addEvent", "If-Match", `*`, dems.Precondition{Exists: true}},
 		{"addEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
 		{"removeEvent", "If-Match", `W/"7"`, dems.Precondition{Revision: 7}},
@@ -94,7 +101,11 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 		{putting(`{"opens":"2019-05-02T09:00:00Z","closes":"2019-05-01T09:00:00Z"}`), "later than opens"},
 		{putting(`{"ifMatch":"7"}`), `unknown field "ifMatch"`},
 		{putting(seats, "If-Match", ""), "If-Match"},
-		{putting(seats, "If-Match", `"7"`, "If-Match", `"8"`), "If-Match"},
+		{putting(seats, "If-Match", `"7"`, "If-Match", `*`), "If-Match"},
+		{putting(seats, "If-Match", `"7" "8"`), "If-Match"},
+		{putting(seats, "If-Match", `"7", "8`), "If-Match"},
+		{putting(seats, "If-Match", `7, 8`), "If-Match"},
+		{putting(seats, "If-Match", strings.Repeat(`"7", `, 33)), "at most 32 tags"},
 		{putting(seats, "If-None-Match", `"7"`), "If-None-Match"},
 		{putting(seats, "If-None-Match", " "), "If-None-Match"},
 		{holding("0"), "seconds is a whole number"},

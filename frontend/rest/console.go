@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 
 	"dems"
 	"dems/access"
@@ -35,7 +37,7 @@ func (h *Handler) console(_ context.Context, x *exchange) error {
 	x.header.Set("X-Content-Type-Options", "nosniff")
 	x.header.Set("Cache-Control", "no-cache")
 	x.header.Set("Etag", file.Tag)
-	if x.request.Header.Get("If-None-Match") == file.Tag {
+	if slices.Contains(originalTags(x.precondition("If-None-Match")), strings.Trim(file.Tag, `"`)) {
 		x.status = http.StatusNotModified
 		return nil
 	}

@@ -35,8 +35,11 @@ func TestConsole(t *testing.T) {
 		if response.StatusCode != 200 || content == "" || tag == "" || response.Header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%s: %d %v", file, response.StatusCode, response.Header)
 		}
-		if again, _ := load(file, "If-None-Match", tag); again.StatusCode != 304 {
-			t.Errorf("%s, known already: %d", file, again.StatusCode)
+		compressed := strings.TrimSuffix(tag, `"`) + `-gzip"`
+		for known, want := range map[string]int{tag: 304, "W/" + tag: 304, `"old", ` + compressed: 304, `"old"`: 200} {
+			if again, _ := load(file, "If-None-Match", known); again.StatusCode != want {
+				t.Errorf("%s, known as %s: %d", file, known, again.StatusCode)
+			}
 		}
 	}
 	if response, body := load("/console/console.go"); response.StatusCode != 404 {

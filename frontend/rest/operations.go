@@ -20,7 +20,7 @@ func (h *Handler) operate(ctx context.Context, x *exchange) error {
 	command.Time = x.start.UTC().Truncate(time.Millisecond)
 	var reply frontend.Reply
 	if command.Op.Mutates() {
-		reply, err = h.cluster.Do(ctx, command)
+		reply, err = h.doChange(ctx, x, command)
 	} else {
 		reply, err = h.cluster.Read(ctx, command)
 	}

@@ -74,6 +74,7 @@ func (x *exchange) operation() dems.Request {
 	for p := range places.Header.All() {
 		*request.Field(p) = x.precondition(preconditionHeaders[p])
 	}
+	request.IfMatch, _ = readIfMatch(request.IfMatch)
 
 	readFields(&request, x.body, places.Body)
 	return request

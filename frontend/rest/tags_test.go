@@ -1,0 +1,128 @@
+package rest_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest"
+	"dems/test/fakecluster"
+)
+
+// racingCluster lets a colleague act after the next read.
+type racingCluster struct {
+	*fakecluster.Cluster
+	colleague func()
+}
+
+func (c *racingCluster) Read(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+	reply, err := c.Cluster.Read(ctx, command)
+	if act := c.colleague; act != nil {
+		c.colleague = nil
+		act()
+	}
+	return reply, err
+}
+
+// taggedEvent is an event in a cluster at level 2. It begins with the revision 3, and each change adds 1.
+type taggedEvent struct {
+	t        *testing.T
+	cluster  *racingCluster
+	frontEnd http.Handler
+}
+
+func newTaggedEvent(t *testing.T) *taggedEvent {
+	fake, err := fakecluster.NewCluster()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	e := &taggedEvent{t: t, cluster: &racingCluster{Cluster: fake}}
+	e.frontEnd = rest.NewHandler(e.cluster, rest.Config{})
+	e.frontEnd.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", "http://127.0.0.1/v1/cluster/upgrade", nil))
+
+	e.expect(`201 "1"`, "PUT")
+	e.expect(`200 "2"`, "PUT")
+	e.expect(`200 "3"`, "PUT")
+	return e
+}
+
+// expect sends a request with headers, and compares the status, the ETag and whether it was replayed.
+func (e *taggedEvent) expect(want, method string, headers ...string) {
+	e.t.Helper()
+	body := map[string]string{"PUT": `{"capacity":5}`}[method]
+	request := httptest.NewRequest(method, "http://127.0.0.1/v1/events/seminar/TORM100531", strings.NewReader(body))
+	request.Header = http.Header{"Content-Type": {"application/json"}, "Dems-User": {"TORM0001"}}
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		request.Header.Add(name, value)
+	}
+
+	answer := httptest.NewRecorder()
+	e.frontEnd.ServeHTTP(answer, request)
+
+	got := strings.TrimSpace(fmt.Sprint(answer.Code, " ", answer.Header().Get("ETag")))
+	if answer.Header().Get("Idempotency-Replayed") != "" {
+		got += " replayed"
+	}
+	if got != want {
+		e.t.Errorf("%s %q: got %s, want %s\n%s", method, headers, got, want, answer.Body)
+	}
+}
+
+func TestListOfTagsMatchesAnyOfThem(t *testing.T) {
+	e := newTaggedEvent(t)
+	e.expect(`412`, "PUT", `If-Match: "1", "2", "99"`)
+	e.expect(`200 "4"`, "PUT", `If-Match: "1", "3-gzip"`)
+	e.expect(`200 "5"`, "PUT", `If-Match: "99", W/"4", "1"`)
+	e.expect(`200 "6"`, "PUT", `If-Match: "5"`, `If-Match: "99"`)
+	e.expect(`412`, "PUT", `If-Match: "6", "99"`, `If-None-Match: *`)
+
+	e.expect(`412`, "DELETE", `If-Match: "5", "99"`)
+	e.expect(`200`, "DELETE", `If-Match: "6", "99"`)
+	e.expect(`412`, "PUT", `If-Match: "6", "99"`)
+}
+
+func TestListOfTagsOverwritesNoColleague(t *testing.T) {
+	e := newTaggedEvent(t)
+	e.cluster.colleague = func() { e.expect(`200 "4"`, "PUT") }
+
+	e.expect(`412`, "PUT", `If-Match: "2", "3"`)
+	e.expect(`200 "4"`, "GET")
+}
+
+func TestListOfTagsHasOneEffectUnderOneKey(t *testing.T) {
+	e := newTaggedEvent(t)
+	const list = `If-Match: "1", "3", "4", "99"` // the revision after the change is among them
+
+	e.expect(`200 "4"`, "PUT", list, "Idempotency-Key: a")
+	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
+	e.expect(`200 "5"`, "PUT")
+	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
+	e.expect(`422`, "PUT", `If-Match: "5", "98"`, "Idempotency-Key: a")
+
+	e.expect(`412`, "PUT", `If-Match: "2", "6"`, "Idempotency-Key: b")
+	e.expect(`200 "6"`, "PUT")
+	e.expect(`412 replayed`, "PUT", `If-Match: "2", "6"`, "Idempotency-Key: b")
+
+	e.expect(`200`, "DELETE", `If-Match: "6", "99"`, "Idempotency-Key: c")
+	e.expect(`200 replayed`, "DELETE", `If-Match: "6", "99"`, "Idempotency-Key: c")
+	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
+}
+
+func TestBatchLineTakesARewrittenTag(t *testing.T) {
+	const line = `{"op":"removeEvent","eventID":"TORM100531","eventType":"seminar","ifMatch":"\"3-gzip\""}`
+	request := httptest.NewRequest("POST", "http://127.0.0.1/v1/batch", strings.NewReader(line))
+	request.Header = http.Header{"Content-Type": {"application/x-ndjson"}, "Dems-User": {"TORM0001"}}
+
+	answer := httptest.NewRecorder()
+	newTaggedEvent(t).frontEnd.ServeHTTP(answer, request)
+	if !strings.Contains(answer.Body.String(), `"status":200`) {
+		t.Error(answer.Body)
+	}
+}
