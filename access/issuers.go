@@ -20,6 +20,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/internal/input"
+	"dems/internal/proxy"
 )
 
 const (
@@ -275,11 +276,11 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	}
 	answer, err := client.Do(request)
 	if err != nil {
-		return nil, err
+		return nil, proxy.Explain(client.Transport, request, err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: status %d", address, answer.StatusCode)
+		return nil, proxy.Explain(client.Transport, request, fmt.Errorf("%s: status %d", address, answer.StatusCode))
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxFetchedBytes))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/proxy"
 )
 
 // Media types of answers.
@@ -51,6 +52,8 @@ type request struct {
 	once bool
 	// take reads a success that is too large for the memory; nil: it is read as a whole.
 	take func(endpoint string, answer *http.Response) *failure
+	// decode reads a success that is in memory. Its error says that the answer was cut; nil: there is no check.
+	decode func(answer *response) error
 	// inspect sees every answer first, and may refuse it; nil: none is refused.
 	inspect func(answer *http.Response) *failure
 	// quiet is how much longer than usual the front end may be silent. It is for doStream.
@@ -99,9 +102,10 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*res
 	answer, err := c.http.Do(question)
 	if err != nil {
 		// Without a connection nothing was sent. With one, anything may have happened.
-		return nil, unreachable(endpoint, err, connected.Load())
+		return nil, c.nameProxy(question, unreachable(endpoint, err, connected.Load()))
 	}
 	defer answer.Body.Close()
+	expectLength(answer)
 	if r.inspect != nil {
 		if failed := r.inspect(answer); failed != nil {
 			return nil, failed
@@ -121,13 +125,45 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*res
 		return nil, &failure{err: &Error{Code: dems.Internal, Status: answer.StatusCode,
 			Detail: fmt.Sprintf("The answer has more than the %d bytes that this client reads.", maxResponseBytes)}}
 	case success:
-		return &response{endpoint: endpoint, header: answer.Header, body: body}, nil
-	case answer.StatusCode/100 >= 4 && mediaType == problemType:
-		if failed := judgeProblem(answer, body); failed != nil {
-			return nil, failed
+		return r.receive(&response{endpoint: endpoint, header: answer.Header, body: body})
+	}
+	return nil, c.judgeRefusal(endpoint, question, answer, body)
+}
+
+// receive returns a success, unless it was cut.
+func (r *request) receive(answer *response) (*response, *failure) {
+	if r.decode != nil {
+		if err := r.decode(answer); err != nil {
+			return nil, unreachable(answer.endpoint, err, true)
 		}
 	}
-	return nil, notDEMS(endpoint, answer.StatusCode, mediaType)
+	return answer, nil
+}
+
+// judgeRefusal judges an answer that is no success.
+func (c *Client) judgeRefusal(endpoint string, question *http.Request, answer *http.Response, body []byte) *failure {
+	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
+	if answer.StatusCode/100 >= 4 && mediaType == problemType {
+		if failed := judgeProblem(answer, body); failed != nil {
+			return failed
+		}
+		if err := checkJSONEnd(body); err != nil {
+			return unreachable(endpoint, err, true)
+		}
+	}
+	return c.nameProxy(question, notDEMS(endpoint, answer.StatusCode, mediaType))
+}
+
+// nameProxy explains an attempt that no front end has answered, if it went through a proxy. The endpoint may be
+// right then.
+func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
+	name := proxy.Of(c.http.Transport, question)
+	if name != "" {
+		failed.err.Err = proxy.Explain(c.http.Transport, question, failed.err.Err)
+		failed.err.Detail = fmt.Sprintf("No front end answers through the proxy %s; check the proxy and the "+
+			"endpoints, or HTTP_PROXY, HTTPS_PROXY and NO_PROXY.", name)
+	}
+	return failed
 }
 
 // question makes the HTTP request.
@@ -182,8 +218,11 @@ func unreachable(endpoint string, err error, uncertain bool) *failure {
 		late, err = wrapped.Timeout(), wrapped.Err // without the method and the URL, which are known
 	}
 	detail := "No front end can be reached; check the endpoints and that a front end runs there."
-	if errors.Is(err, context.DeadlineExceeded) {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
 		detail = "No front end answered in time; look at the cluster, or allow more time."
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		detail = "The answer broke off; ask again, and check the front ends and any proxy before them."
 	}
 	return &failure{again: later, uncertain: uncertain, refused: !uncertain && !late, err: &Error{
 		Code: dems.Unavailable, Detail: detail, Err: fmt.Errorf("%s: %w", endpoint, err),

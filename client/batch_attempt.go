@@ -123,29 +123,19 @@ func (a *batchAttempt) exchange(ctx context.Context) *failure {
 	defer leave.Stop()
 	answer, err := a.client.http.Do(question)
 	if err != nil {
-		return unreachable(a.endpoint, cmp.Or(context.Cause(ctx), err), connected.Load())
+		return a.client.nameProxy(question, unreachable(a.endpoint, cmp.Or(context.Cause(ctx), err), connected.Load()))
 	}
 	defer answer.Body.Close()
 	defer a.body.Close() // first, since closing the response waits for it
 
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
 	if answer.StatusCode != http.StatusOK || mediaType != linesType {
-		return a.refusal(answer, mediaType)
+		problem, _ := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes)) // a cut shows in what has come
+		return a.client.judgeRefusal(a.endpoint, question, answer, problem)
 	}
 
 	a.window.update(func() { a.isBuffered, a.body.isDuplex, a.body.isLeaving = a.body.hasEnded, true, false })
 	return a.readAnswers(ctx, answer.Body)
-}
-
-// refusal judges a response that has no answers.
-func (a *batchAttempt) refusal(answer *http.Response, mediaType string) *failure {
-	problem, err := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes))
-	if err == nil && mediaType == problemType {
-		if failed := judgeProblem(answer, problem); failed != nil {
-			return failed
-		}
-	}
-	return notDEMS(a.endpoint, answer.StatusCode, mediaType)
 }
 
 // answerLine is a line of a response.

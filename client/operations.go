@@ -169,20 +169,30 @@ type answer[T any] interface {
 
 // fetch asks for something and decodes the answer. The error is an *Error.
 func fetch[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, error) {
+	var (
+		decoded *T
+		wrong   error // why an answer that is whole cannot be read
+	)
+	r.decode = func(answer *response) error {
+		decoded = new(T)
+		wrong = json.Unmarshal(answer.body, decoded)
+		if wrong != nil {
+			return checkJSONEnd(answer.body)
+		}
+		return nil
+	}
+
 	came, err := c.do(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	decoded := new(T)
-	if len(came.body) > 0 {
-		err = json.Unmarshal(came.body, decoded)
-	}
+
 	reply := A(decoded).Common()
 	*reply = newReply(r, came)
-	if err != nil {
+	if wrong != nil {
 		return nil, &Error{
 			Code: dems.Internal, Status: http.StatusOK, Sequence: reply.Sequence, Key: r.key,
-			Endpoint: came.endpoint, Err: err,
+			Endpoint: came.endpoint, Err: wrong,
 			Detail: "The operation was done, but its answer cannot be read; use a client of the front end's version.",
 		}
 	}

@@ -246,6 +246,9 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"sales window", testPageSalesWindow},
 		{"lists of an event", testPageEventLists},
 		{"month of titles", testPageTitledMonth},
+		{"cut changes", testPageCutChanges},
+		{"cut door list", testPageCutDoorList},
+		{"cut backup", testPageCutBackup},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))

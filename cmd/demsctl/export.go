@@ -17,6 +17,10 @@ import (
 	"dems/internal/wait"
 )
 
+// incompleteLine ends a table that broke off after some rows were written. Its open quote is neither CSV nor JSON,
+// so import refuses the file.
+const incompleteLine = "\"INCOMPLETE: the export broke off here\n"
+
 // exportFlags are the flags of export.
 type exportFlags struct {
 	format string
@@ -31,7 +35,7 @@ func (p *program) exportCommand() *cobra.Command {
 an auditor or an operator all cities. Holds and waiting lists are not included.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
-If the status is not 0, the output is incomplete.`,
+If the status is not 0, the output is empty, or its last line says that it is incomplete.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
@@ -110,6 +114,8 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 	})
 	if err == nil {
 		err = writer.Finish()
+	} else if output.bytes > 0 && format != sheet.XLSX && writer.Finish() == nil {
+		_, _ = io.WriteString(output, incompleteLine) // the first error says more
 	}
 
 	if err == nil && (rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes) {

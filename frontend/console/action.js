@@ -18,7 +18,7 @@ const retryTimeout = 60_000;
  * @property {string} path
  * @property {object} [body]
  * @property {Record<string, string>} [headers] preconditions
- * @property {'blob'} [as]
+ * @property {'backup'} [as]
  * @property {boolean} [once] the route ignores idempotency keys, so the request must not be repeated
  * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened

@@ -1,5 +1,6 @@
 // The REST interface, which is all that the console knows of the cluster. Views use it through Action and Load.
 
+import {endsWithChecksum} from './checksum.js';
 import {Clock} from './clock.js';
 import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
@@ -12,7 +13,7 @@ const root = new URL('../', import.meta.url);
  * @property {object} [body]
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'blob' | 'stream' | 'lines'} [as] how the answer is read; default json
+ * @property {'json' | 'text' | 'backup' | 'stream' | 'lines'} [as] how the answer is read; default json
  */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
@@ -105,7 +106,7 @@ export class Api {
    * @param {Options} options
    */
   async #send(method, path, proof, {body, headers, signal, as}) {
-    const takesLong = as === 'blob' || as === 'stream';
+    const takesLong = as === 'backup' || as === 'stream';
     try {
       return await fetch(new URL(`.${path}`, root), {
         method,
@@ -121,15 +122,40 @@ export class Api {
 }
 
 /**
+ * contentOf throws if an answer was cut. A proxy may end such an answer as if it were whole.
  * @param {Response} response
  * @param {Options} options
  */
 async function contentOf(response, {as = 'json'}) {
-  if (as === 'lines') {
-    const lines = (await response.text()).split('\n').filter(Boolean);
-    return {headers: response.headers, lines: lines.map((line) => JSON.parse(line))};
+  switch (as) {
+    case 'lines':
+      return linesOf(response);
+    case 'backup':
+      return backupOf(response);
+    case 'stream':
+      return response.body;
+    default:
+      return response[as]();
   }
-  return as === 'stream' ? response.body : response[as]();
+}
+
+/** @param {Response} response */
+async function linesOf(response) {
+  const lines = (await response.text()).split('\n');
+  const rest = lines.pop();
+  if (rest || lines.length < Number(response.headers.get('Dems-Count'))) {
+    throw new Error('lines are missing');
+  }
+  return {headers: response.headers, lines: lines.map((line) => JSON.parse(line))};
+}
+
+/** @param {Response} response */
+async function backupOf(response) {
+  const content = await response.blob();
+  if (!await endsWithChecksum(content)) {
+    throw new Error('the checksum is wrong');
+  }
+  return content;
 }
 
 /** @param {Response} response */

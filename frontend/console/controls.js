@@ -41,7 +41,7 @@ export class Controls {
       what: 'Saving a backup',
       method: 'GET',
       path: '/v1/snapshot',
-      as: 'blob',
+      as: 'backup',
       once: true,
       done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
     }),

@@ -109,6 +109,7 @@ func (h *Handler) cityLog(ctx context.Context, x *exchange) error {
 	x.header.Set("Content-Type", linesType)
 	x.header.Set("Dems-Log-First", strconv.FormatUint(page.First, 10))
 	x.header.Set("Dems-Log-Total", strconv.FormatUint(page.Total, 10))
+	x.stateLength(int64(len(page.Records)))
 	x.output = append(x.output, page.Records...)
 	return nil
 }

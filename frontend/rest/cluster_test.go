@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -94,7 +95,8 @@ func TestCityLog(t *testing.T) {
 		return cluster.CityLogPage{First: from, Total: from + 2, Records: []byte(lines)}, nil
 	}})
 	response, body := send(t, h, call{method: "GET", target: "/v1/logs/tor?from=18446744073709551613"})
-	want := "200\nCache-Control: no-store\nContent-Type: application/x-ndjson\nDems-Log-First: 18446744073709551613\nDems-Log-Total: 18446744073709551615\n" + lines
+	want := "200\nCache-Control: no-store\nContent-Type: application/x-ndjson\nDems-Length: " + strconv.Itoa(len(lines)) +
+		"\nDems-Log-First: 18446744073709551613\nDems-Log-Total: 18446744073709551615\n" + lines
 	if got := transcript(response, body); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strconv"
 
 	"dems/frontend"
 )
@@ -58,7 +57,7 @@ func (h *Handler) export(ctx context.Context, x *exchange) error {
 
 func (x *exchange) describeExport(export *frontend.Export) {
 	x.header.Set("Content-Type", linesType)
-	x.header.Set("Content-Length", strconv.FormatInt(export.Bytes, 10))
+	x.stateLength(export.Bytes)
 	x.header.Set("Dems-Cluster", export.Cluster.String())
 	x.describePosition(export.Position, export.Check)
 	x.describe(&frontend.Reply{Sequence: export.Position.Index, Agreeing: export.Agreeing, Asked: export.Asked})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -30,6 +31,14 @@ type response struct {
 func (r *response) encode(value any) error {
 	r.header.Set("Content-Type", jsonType)
 	return json.MarshalWrite(r, value, jsontext.AllowInvalidUTF8(true))
+}
+
+// stateLength says how long a body of lines is. Proxies may drop Content-Length, and end an answer that broke off
+// as if it were whole. They pass Dems-Length on.
+func (r *response) stateLength(bytes int64) {
+	length := strconv.FormatInt(bytes, 10)
+	r.header.Set("Content-Length", length)
+	r.header.Set("Dems-Length", length)
 }
 
 // Header implements http.ResponseWriter.

@@ -34,8 +34,16 @@ func (c *Cluster) Backup(_ context.Context, begin func(frontend.Backup) (io.Writ
 	if _, err := snapshot.WriteTo(w.State()); err != nil {
 		return err
 	}
-	for _, named := range snapshot.Cities() {
-		if err := w.Records(named.City, logs[named.City.String()]); err != nil {
+
+	history := backup.HistoryOf(snapshot)
+	for _, log := range backup.Level1Logs(&history) {
+		lines := logs[log.City.String()]
+		if backup.HeadOf(snapshot).Parts {
+			err = w.Level1(log, func(yield func([]byte, error) bool) { yield(lines, nil) })
+		} else {
+			err = w.Records(log.City, lines)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,67 @@
+package client
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// When a front end dies during an answer, a proxy may end that answer as if it were complete. So the end of a
+// body proves nothing. JSON shows its own end, a backup has a checksum, a page of changes has Dems-Count, a batch
+// has an answer for each line, and exports and logs have Dems-Length.
+
+// expectLength makes the body of an answer fail if it ends before the length that Dems-Length states.
+func expectLength(answer *http.Response) {
+	stated := answer.Header["Dems-Length"]
+	if len(stated) == 0 {
+		return
+	}
+
+	if length, err := strconv.ParseInt(stated[0], 10, 64); err == nil {
+		answer.Body = &measuredBody{ReadCloser: answer.Body, length: length}
+	}
+}
+
+// measuredBody is a body of known length.
+type measuredBody struct {
+	io.ReadCloser
+	length, read int64
+}
+
+func (b *measuredBody) Read(buffer []byte) (int, error) {
+	count, err := b.ReadCloser.Read(buffer)
+	b.read += int64(count)
+
+	if err == io.EOF && b.read < b.length {
+		err = fmt.Errorf("the answer was cut after %d of %d bytes: %w", b.read, b.length, io.ErrUnexpectedEOF)
+	}
+	return count, err
+}
+
+// checkJSONEnd returns an error if a body ends before its JSON value does.
+func checkJSONEnd(body []byte) error {
+	_, err := jsontext.NewDecoder(bytes.NewBuffer(body)).ReadValue()
+	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("the answer was cut after %d bytes: %w", len(body), io.ErrUnexpectedEOF)
+	}
+	return nil
+}
+
+// checkLogEnd returns an error if a page of a city log ends within a record, or before its first one. It serves
+// front ends that send no Dems-Length. A cut between records does no harm: the next page begins there.
+func checkLogEnd(page *response) error {
+	if page.header.Get("Dems-Length") != "" {
+		return nil
+	}
+
+	hasRecords := headerNumber(page.header, "Dems-Log-First") < headerNumber(page.header, "Dems-Log-Total")
+	if hasRecords && !bytes.HasSuffix(page.body, []byte("\n")) {
+		return fmt.Errorf("the page was cut after %d bytes: %w", len(page.body), io.ErrUnexpectedEOF)
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+//go:build linux
+
+package test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"dems/test/cutproxy"
+)
+
+// through lets a proxy that cuts answer the requests that match a pattern.
+func (p *consoleProxy) through(pattern string, proxy *cutproxy.Proxy) {
+	proxy.FrontEnd = p.frontEnd
+	p.on(pattern, func(w http.ResponseWriter, r *http.Request, _ http.Handler) { proxy.ServeHTTP(w, r) })
+}
+
+// testPageCutChanges reads changes as every view does. A view moves on to the position of what it gets.
+func testPageCutChanges(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.add(friday, 5, 2)
+	w := p.open("TORM0001", 1400)
+	w.has(1, "[data-do=choose]")
+
+	const read = `Boolean(window.outcome = '', (async () => {
+	  const [{Api}, {readChanges}] = await Promise.all([import('./console/api.js'), import('./console/feed.js')]);
+	  const {signal} = new AbortController();
+	  const api = new Api({current: async () => ({'Dems-User': 'TORM0001'})}, signal, () => {});
+	  window.outcome = await readChanges(api, {filter: {}, last: 77}, signal).then(
+	    ({changes}) => changes.length + ' changes', (failure) => failure.message);
+	})())`
+
+	for proxy := range cutproxy.Every(t) {
+		p.through("GET /v1/changes.last=77", proxy)
+		evaluate[bool](w, read)
+		w.until(`outcome !== ''`)
+
+		want := "3 changes"
+		if proxy.HasCut() {
+			want = "The answer of the front end is incomplete."
+		}
+		if got := evaluate[string](w, `outcome`); got != want {
+			t.Errorf("%v: %s", proxy, got)
+		}
+	}
+}
+
+func testPageCutDoorList(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.add(friday, 5, 2)
+	w := p.open("TORM0001", 1400)
+	w.clickOn("[data-do=choose]")
+	w.has(1, "[data-do=door]")
+
+	expectOnlyWholeFiles(t, p, w, "GET .*/bookings.limit=1000", "[data-do=door]")
+}
+
+func testPageCutBackup(t *testing.T, p *consoleProxy) {
+	p.add(friday, 5, 1) // at level 1 a backup has lines: the records of the city logs
+	w := p.open("", 1400)
+	w.has(1, "[data-do=backup]")
+
+	expectOnlyWholeFiles(t, p, w, "GET /v1/snapshot", "[data-do=backup]")
+}
+
+// expectOnlyWholeFiles presses a button that saves a file, with every cut of the answers that match a pattern.
+func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, button string) {
+	w.catchFiles()
+
+	for proxy := range cutproxy.Every(t) {
+		p.through(pattern, proxy)
+		evaluate[bool](w, fmt.Sprintf(`Boolean(files.length = 0, document.querySelector(%q).click())`, button))
+		eventually(t, windowDeadline, "the page asks", func() error {
+			if proxy.Answers() == 0 {
+				return errors.New("no request")
+			}
+			return nil
+		})
+
+		if proxy.HasCut() {
+			w.until(fmt.Sprintf(`!document.querySelector(%q).ariaDisabled`, button))
+			w.shows("The answer of the front end is incomplete.")
+			w.until(`files.length === 0`)
+		} else {
+			w.until(fmt.Sprintf(`files.length === 1 && !document.querySelector(%q).ariaDisabled`, button))
+		}
+	}
+}
