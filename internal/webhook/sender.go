@@ -20,6 +20,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"dems/internal/proxy"
 	"dems/internal/wait"
 )
 
@@ -134,15 +135,15 @@ func (s *Sender) attempt(ctx context.Context, id string, body []byte) (time.Dura
 	// without the body, whose success would lose the message.
 	answer, err := s.config.Transport.RoundTrip(request)
 	if err != nil && ctx.Err() != nil {
-		return 0, fmt.Errorf("no answer within %v", s.config.Timeout)
+		err = fmt.Errorf("no answer within %v", s.config.Timeout)
 	}
 	if err != nil {
-		return 0, err
+		return 0, proxy.Explain(s.config.Transport, request, err)
 	}
 	defer answer.Body.Close()
 	_, _ = io.CopyN(io.Discard, answer.Body, maxAnswerBytes) // the status alone decides
 
-	return retryAfter(answer.Header), judge(answer)
+	return retryAfter(answer.Header), proxy.Explain(s.config.Transport, request, judge(answer))
 }
 
 // request returns a signed request. Receivers refuse old timestamps, so each attempt is signed anew.
