@@ -171,8 +171,11 @@ func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, 
 	for _, id := range l.own {
 		nodes.Go(func() {
 			err := s.keep(nodesRunning, running, d.nodeProcess(id, l), start.nodeFailed)
-			if errors.Is(err, errLeft) {
+			switch {
+			case errors.Is(err, errLeft):
 				err = start.nodeLeft(id)
+			case errors.Is(err, errCopy):
+				err = start.nodeIsCopy(err)
 			}
 			failIf(err)
 		})

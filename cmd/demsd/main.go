@@ -54,6 +54,8 @@ const (
 
 	// statusRemoved refuses the start of a node that was removed. The removal itself ends it with statusDone.
 	statusRemoved = 5
+	// statusTwin ends a node that runs already, with another copy of its data folder.
+	statusTwin = 6
 )
 
 // usageError marks errors in the command line.
@@ -88,6 +90,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case errors.Is(err, node.ErrRemoved):
 		return statusRemoved
+	case errors.Is(err, node.ErrTwin):
+		return statusTwin
 	case errors.Is(err, node.ErrLostData):
 		return statusLostData
 	case errors.Is(err, storage.ErrReplace):

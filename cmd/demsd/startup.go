@@ -70,8 +70,12 @@ func (s *startup) frontEndFailed(f failure) error {
 }
 
 // nodeFailed records why a node does not start. It returns an error, which ends the cluster, when
-// too few nodes are left for a majority.
+// too few nodes are left for a majority. It returns errCopy for a node whose original answers.
 func (s *startup) nodeFailed(f failure) error {
+	if f.status == statusTwin {
+		return fmt.Errorf("%s %w: %s", f.process, errCopy, f.said)
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.times < chances {
@@ -88,6 +92,22 @@ func (s *startup) nodeFailed(f failure) error {
 		return s.adviseLocked(f)
 	}
 	return nil
+}
+
+// errCopy is the error of a node that has ended with statusTwin.
+var errCopy = errors.New("is not started again")
+
+// nodeIsCopy returns an errCopy, which ends the cluster, unless the cluster is ready. Then the node has
+// moved out of it, and the error is only printed.
+func (s *startup) nodeIsCopy(reason error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if !s.ready {
+		return reason
+	}
+	_, err := fmt.Fprintln(s.dev.stderr, reason)
+	return err
 }
 
 // nodeLeft records and says that a node was removed from the cluster.

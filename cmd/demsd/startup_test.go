@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -109,6 +110,24 @@ func TestAdvice(t *testing.T) {
 		if got := stderr.String(); !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: it says %q, want %q", test.said, got, test.want)
 		}
+	}
+}
+
+// TestCopyIsNotRestarted shows that a copy ends a cluster that starts, and only itself in one that serves.
+func TestCopyIsNotRestarted(t *testing.T) {
+	d := newTestDev(t)
+	stderr := &bytes.Buffer{}
+	d.stderr = stderr
+	s := newStartup(d, arrange(t, d), []string{defaultListen})
+
+	reason := s.nodeFailed(failure{"n2", "n2 answers elsewhere", statusTwin, 1})
+	if !errors.Is(reason, errCopy) || s.nodeIsCopy(reason) == nil {
+		t.Errorf("the cluster starts after %v", reason)
+	}
+
+	s.ready = true
+	if err := s.nodeIsCopy(reason); err != nil || !strings.Contains(stderr.String(), "n2 answers elsewhere") {
+		t.Errorf("%v, and it says %q", err, stderr)
 	}
 }
 
