@@ -88,3 +88,25 @@ func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, but
 		}
 	}
 }
+
+// testPageChecksum compares the page's SHA-256 with the browser's, at the edges of a block and of a piece.
+func testPageChecksum(t *testing.T, p *consoleProxy) {
+	w := p.open("TORC0001", 1400)
+	evaluate[bool](w, `Boolean((async () => {
+	  const {endsWithChecksum} = await import('./console/checksum.js');
+	  const wrong = [];
+	  for (const size of [0, 1, 55, 56, 63, 64, 119, 120, 2 ** 20 - 9, 2 ** 20 - 8, 2 ** 21 + 1]) {
+	    const content = new Uint8Array(size).map((_, i) => i % 251);
+	    const sum = await crypto.subtle.digest('SHA-256', content);
+	    if (!await endsWithChecksum(new Blob([content, sum])) || await endsWithChecksum(new Blob([content, 'x', sum]))) {
+	      wrong.push(size);
+	    }
+	  }
+	  window.wrongSizes = wrong.join(' ');
+	})())`)
+
+	w.until(`'wrongSizes' in window`)
+	if sizes := evaluate[string](w, `wrongSizes`); sizes != "" {
+		t.Errorf("the checksum is wrong for %s bytes", sizes)
+	}
+}

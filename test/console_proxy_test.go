@@ -249,6 +249,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},
 		{"cut backup", testPageCutBackup},
+		{"checksum", testPageChecksum},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))

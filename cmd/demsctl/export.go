@@ -35,7 +35,8 @@ func (p *program) exportCommand() *cobra.Command {
 an auditor or an operator all cities. Holds and waiting lists are not included.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
-If the status is not 0, the output is empty, or its last line says that it is incomplete.`,
+If the status is not 0, the output is incomplete.
+If the answer broke off, it is empty or its last line says so.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
