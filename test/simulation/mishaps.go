@@ -106,6 +106,14 @@ func (s *simulation) playMishap(ctx context.Context) error {
 		s.lowerMTU(ctx)
 	case 4:
 		return s.returnFolders(ctx, random)
+	case 5:
+		mishap := s.rehearse
+		if random.IntN(2) == 0 {
+			mishap = s.handOverAddresses
+		}
+		if err := mishap(ctx, random); err != nil {
+			return err
+		}
 	}
 
 	return s.killOneOfTheHealthy(ctx, s.shuffled(random)[0])

@@ -57,6 +57,7 @@ var events = []string{
 	"city logs are rotated", "reason=expired", "reason=sales_closed", "reason=event_removed",
 	"reason=waitlist outcome=booked", "reason=waitlist outcome=held",
 	"an operator makes mistakes", "The leader stays",
+	"copies of the folders are started", "an address changes hands",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
