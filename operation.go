@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"dems/internal/feature"
 )
 
 // Op is an operation. Describe returns its description.
@@ -124,7 +126,7 @@ func (c *Command) Extensions() ParameterSet {
 // Level returns the level that a cluster needs for the command.
 func (c *Command) Level() uint8 {
 	if c.Extensions() != 0 {
-		return 2
+		return feature.BoxOffice.Level()
 	}
 	return max(1, c.Op.description().Level)
 }

@@ -7,6 +7,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 const (
@@ -50,7 +51,7 @@ type Head struct {
 func HeadOf(snapshot *fsm.Snapshot) Head {
 	return Head{
 		ID: snapshot.BackupID(), Cities: snapshot.Cities(), Logs: snapshot.Logs(),
-		Parts: snapshot.Level() >= cluster.Level2,
+		Parts: feature.Has(snapshot.Level(), feature.History),
 	}
 }
 

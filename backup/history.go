@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 // The kinds of part that follow the state from version 3 on. Every part but the end has a subject, a
@@ -28,7 +29,7 @@ type State interface {
 
 // HistoryOf returns the history that belongs to a state. At level 1 that is its city logs.
 func HistoryOf(state State) cluster.History {
-	if state.Level() >= cluster.Level2 {
+	if feature.Has(state.Level(), feature.History) {
 		return state.History()
 	}
 

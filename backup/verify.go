@@ -8,6 +8,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 // Contents describes a backup that was checked.
@@ -62,7 +63,7 @@ func (r *Reader) checkState() (*fsm.Machine, error) {
 		return nil, err
 	case machine.Cities().String() != r.head.Cities.String(): // from level 2 on, it has its own
 		return nil, damaged("its head and its state differ about the cities")
-	case machine.Level() >= cluster.Level2 && !r.head.Parts:
+	case feature.Has(machine.Level(), feature.History) && !r.head.Parts:
 		return nil, damaged("its state is of level %d, and its format of level 1", machine.Level())
 	}
 	return machine, r.head.Describes(machine.BackupID(), machine.Logs())

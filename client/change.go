@@ -58,6 +58,14 @@ func (c *Client) UpgradeCluster(ctx context.Context) (*Upgraded, error) {
 	return upgraded, explainOlder(err, dems.UpgradeBlocked)
 }
 
+// UpgradeClusterTo is UpgradeCluster for a level that need not be the highest. Front ends before
+// version 0.3.0 refuse it as MalformedRequest.
+func (c *Client) UpgradeClusterTo(ctx context.Context, level cluster.Level) (*Upgraded, error) {
+	path := fmt.Sprintf("/v1/cluster/upgrade?to=%d", level)
+	upgraded, err := fetch[Upgraded](ctx, c, &request{method: http.MethodPost, path: path})
+	return upgraded, explainOlder(err, dems.UpgradeBlocked)
+}
+
 // PutNode adds a node at HOST:PORT, or gives a member that address. It returns when that is decided;
 // a new node has joined once ClusterStatus shows the phase cluster.Joined. Refusals are
 // UpgradeRequired and UnsafeChange.

@@ -37,11 +37,11 @@ type Change struct {
 	City    dems.NamedCity // PutCity
 	Before  time.Time      // TrimHistory: segments whose facts are all earlier are dropped
 
-	// The leader fills in the rest.
+	// The leader fills in the rest, but for the Level that an operator asks for.
 
 	By      string // "" if the cluster is being founded
 	Time    time.Time
-	Level   Level  // Raise
+	Level   Level  // Raise; 0 in a request: the highest that the asking server knows
 	Cluster ID     // Raise
 	Sites   []Site // Raise: the nodes with the addresses that the leader knows
 
@@ -163,10 +163,20 @@ func ChangeFields(c *Codec, change *Change) {
 	}
 }
 
-// LevelOfEntry returns the level that a program has to know to decode an entry.
+// LevelOfEntry returns the level that a program has to know to decode and apply an entry, provided that
+// it has applied those before.
 func LevelOfEntry(data []byte) Level {
-	if len(data) > 1 && (data[0] == stampedVersion || EntryKind(data[1]) == ChangeEntry) {
+	switch {
+	case len(data) < 2:
+		return Level1
+	case EntryKind(data[1]) == ChangeEntry:
+		entry, _ := DecodeEntry(data) // the state machine reports what is malformed
+		return max(Level2, entry.Change.Level)
+	case data[0] == stampedVersion:
 		return Level2
 	}
 	return Level1
 }
+
+// IsChange reports whether an entry is a Change, without decoding it.
+func IsChange(data []byte) bool { return len(data) > 1 && EntryKind(data[1]) == ChangeEntry }

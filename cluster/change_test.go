@@ -104,7 +104,7 @@ func TestLevelOfEntry(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entry, want := drawEntry(t), cluster.Level1
 		if entry.Kind == cluster.ChangeEntry {
-			want = cluster.Level2
+			want = max(cluster.Level2, entry.Change.Level) // a folder is marked before it stores a raise
 		}
 		if got := cluster.LevelOfEntry(cluster.AppendEntry(nil, &entry)); got != want {
 			t.Fatalf("kind %d has level %d", entry.Kind, got)

@@ -23,6 +23,8 @@ type Codec struct {
 	Sender NodeID // of what is read, as its certificate says
 	// Extended says that both ends of a connection know level 2, so replies have its fields.
 	Extended bool
+	// Protocol is the highest level that both ends of a connection know. Replies have its fields.
+	Protocol Level
 	data     []byte // written so far, or left to read
 	reading  bool
 	err      error // the first one

@@ -158,3 +158,6 @@ func level1LogFields(c *Codec, l *Level1Log) {
 	c.Fixed(l.Chain[:])
 	c.Flag(&l.Gone)
 }
+
+// HasBegun reports whether this is a history at all, and not the zero value of a level without one.
+func (h History) HasBegun() bool { return h.Raised != 0 }

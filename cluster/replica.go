@@ -203,6 +203,17 @@ type NodeStatus struct {
 	Outdated []string // front ends that are connected to it and know only level 1
 	Founders []NodeID // with whom it wants to found a cluster, in order, while it is Fresh
 	Gaps     []string // files of its history that lack records
+
+	// A node that knows only level 2 leaves the rest zero, too.
+
+	// Older has the connected front ends that know a lower level than the node, in the order of their names.
+	Older []FrontEndLevel
+}
+
+// FrontEndLevel is the highest level that a front end knows.
+type FrontEndLevel struct {
+	Name  string
+	Level Level
 }
 
 // LogDisk means that so little disk is left that even refused commands, which only make the city

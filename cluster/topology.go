@@ -14,7 +14,8 @@ type Level uint8
 // The levels.
 const (
 	Level1 Level = 1 // version 0.1.0, byte for byte
-	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change
+	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change; version 0.2.0
+	Level3 Level = 3 // events can have any number of details
 
 	// MaxLevel is the highest level that this program knows.
 	MaxLevel = Level2
@@ -79,6 +80,10 @@ type Topology struct {
 	// FirstCities are the cities with which a node that has no snapshot begins to apply the log.
 	FirstCities string `json:"firstCities"`
 }
+
+// HasID reports whether the cluster has got its ID, and with it the sites of its nodes. That is a step
+// of its own: a restored cluster has the level of its backup before.
+func (t Topology) HasID() bool { return !t.Cluster.IsZero() }
 
 // Site returns the site of a node, or the zero Site.
 func (t *Topology) Site(id NodeID) Site {

@@ -11,6 +11,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/drill/target"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -56,7 +57,7 @@ func (d *drill) level() (level cluster.Level) {
 func (d *drill) followMembers() error {
 	var status cluster.Status
 	d.watch.read(func(o *observation) { status = o.view.Status })
-	if status.Level < cluster.Level2 {
+	if !feature.Has(status.Level, feature.Topology) {
 		return nil
 	}
 

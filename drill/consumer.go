@@ -9,9 +9,9 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cluster"
 	"dems/drill/history"
 	"dems/drill/report"
+	"dems/internal/feature"
 	"dems/internal/ledger"
 	"dems/internal/wait"
 )
@@ -205,7 +205,7 @@ func openFeeds(config client.Config) (feeds []feed, closeAll func(), err error) 
 
 // follow starts the consumer, if the cluster has changes. Stop ends it and waits for it.
 func (d *drill) follow(ctx context.Context) (stop func(), err error) {
-	if d.level() < cluster.Level2 || len(d.feeds) == 0 {
+	if !feature.Has(d.level(), feature.History) || len(d.feeds) == 0 {
 		return func() {}, nil
 	}
 

@@ -21,6 +21,7 @@ import (
 	"dems/drill/history"
 	"dems/drill/report"
 	"dems/drill/traffic"
+	"dems/internal/feature"
 )
 
 const (
@@ -108,7 +109,7 @@ func newDrill(config Config, front *client.Client) *drill {
 	d.prepare = func(ctx context.Context) (load, error) {
 		clients := traffic.Config{
 			API: front, Recorder: d.recorder, Clients: config.Clients, Rate: config.Rate, Seed: config.Seed,
-			BoxOffice: d.level() >= cluster.Level2,
+			BoxOffice: feature.Has(d.level(), feature.BoxOffice),
 		}
 		if config.Scenario == OnSale {
 			return d.prepareSale(ctx, clients)

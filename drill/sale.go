@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/drill/history"
 	"dems/drill/report"
 	"dems/drill/traffic"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -35,7 +35,7 @@ func saleScenarios() []scenario { return slices.Concat(chosen("leader-kill"), ch
 
 // prepareSale prepares the load of a sale, whose shop follows the drill's consumer.
 func (d *drill) prepareSale(ctx context.Context, config traffic.Config) (load, error) {
-	if d.level() < cluster.Level2 {
+	if !feature.Has(d.level(), feature.BoxOffice) {
 		return nil, fmt.Errorf("%s needs level 2: %s", OnSale, dems.UpgradeRequired.Advice())
 	}
 

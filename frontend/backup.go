@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -59,7 +60,7 @@ func (c *Core) backup(ctx context.Context, withHistory bool, begin func(Backup) 
 	defer cancel()
 
 	index, err := c.latestIndex(ctx)
-	if err == nil && !withHistory && c.Standing().Level < cluster.Level2 {
+	if err == nil && !withHistory && !feature.Has(c.Standing().Level, feature.History) {
 		return dems.Errorf(dems.UpgradeRequired, "At level 1 every backup has the city logs; save one with history, "+
 			"or run demsctl cluster upgrade --yes.")
 	}

@@ -1,12 +1,14 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/quorum"
 )
 
@@ -28,6 +30,14 @@ var _ Changer = (*Core)(nil)
 func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	if err := change.Check(); err != nil {
 		return cluster.Changed{}, dems.Errorf(dems.MalformedRequest, "%v.", err)
+	}
+
+	if change.Kind == cluster.Raise {
+		change.Level = cmp.Or(change.Level, cluster.MaxLevel)
+	}
+	if change.Level > cluster.MaxLevel {
+		blocked := quorum.RaiseBlocked(change.Level, fmt.Sprintf("front end %s runs version %.64q", c.config.ID, c.config.Version))
+		return cluster.Changed{}, dems.Errorf(blocked.Code, "%s", blocked.Detail)
 	}
 
 	var changed cluster.Changed
@@ -65,12 +75,17 @@ func (c *Core) askChange(ctx context.Context, leader *node, change *cluster.Chan
 		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 
+	// A leader of version 0.2.0 raises to level 2 whatever it is asked for.
+	isRaise, present := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
 	changer, ok := leader.replica.(cluster.Changer)
 	switch {
-	case ok && status.MaxLevel >= cluster.Level2:
-	case change.Kind == cluster.Raise:
-		return quorum.UpgradeBlocked(c.blockingNodes(ctx, &status)...), nil
-	default:
+	case isRaise && change.Level < present:
+		return quorum.LevelNeverFalls(present, change.Level), nil
+	case isRaise && !feature.Has(change.Level, feature.Topology): // the cluster has that level
+		return cluster.Changed{}, nil
+	case isRaise && (!ok || status.MaxLevel < change.Level):
+		return quorum.RaiseBlocked(change.Level, c.blockingNodes(ctx, &status, change.Level)...), nil
+	case !ok || !feature.Has(status.MaxLevel, feature.Topology):
 		return quorum.UpgradeRequiredFor(change.Kind), nil
 	}
 
@@ -83,7 +98,7 @@ func (c *Core) askChange(ctx context.Context, leader *node, change *cluster.Chan
 }
 
 // blockingNodes returns why an old leader and other nodes block a raise. Such a leader cannot say it.
-func (c *Core) blockingNodes(ctx context.Context, leader *cluster.NodeStatus) []string {
+func (c *Core) blockingNodes(ctx context.Context, leader *cluster.NodeStatus, to cluster.Level) []string {
 	const old = "node %s runs version %.64q"
 	reasons := []string{fmt.Sprintf(old, leader.ID, leader.Version)}
 
@@ -95,7 +110,7 @@ func (c *Core) blockingNodes(ctx context.Context, leader *cluster.NodeStatus) []
 		switch {
 		case got.err != nil:
 			reasons = append(reasons, fmt.Sprintf("node %s does not answer", n.name()))
-		case got.value.MaxLevel < cluster.MaxLevel:
+		case got.value.MaxLevel < to:
 			reasons = append(reasons, fmt.Sprintf(old, n.name(), got.value.Version))
 		}
 	}

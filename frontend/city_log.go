@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/quorum"
 )
 
@@ -25,7 +26,7 @@ const (
 // renders from the history. If records from first on were trimmed or lost, the page begins with the next one
 // that exists.
 func (c *Core) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
-	if c.members.view().level() == cluster.Level1 {
+	if !feature.Has(c.members.view().level(), feature.History) {
 		page, _, err := c.storedRecords(ctx, city, first)
 		return page, err
 	}

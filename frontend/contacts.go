@@ -45,11 +45,11 @@ func (m *members) unavailable() error {
 func (m *members) arrangeLocked(next, before *view) {
 	topology := &next.configuration.Topology
 	rumoured := next.rumouredSites()
-	if topology.Cluster.IsZero() && len(rumoured) == 0 {
+	if !topology.HasID() && len(rumoured) == 0 {
 		return
 	}
 
-	if !topology.Cluster.IsZero() {
+	if topology.HasID() {
 		var kept []*node
 		for _, n := range next.nodes {
 			if next.needs(n, &before.configuration.Topology, rumoured) {

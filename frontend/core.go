@@ -14,6 +14,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -258,7 +259,7 @@ func (c *Core) readInOrder(ctx context.Context, command dems.Command) (Reply, er
 // data changes.
 func (c *Core) Browse(ctx context.Context, browse dems.Browse) (Reply, error) {
 	if browse.Query != "" {
-		if err := c.requireLevel(ctx, cluster.Level2); err != nil {
+		if err := c.require(ctx, feature.BoxOffice); err != nil {
 			return Reply{}, err
 		}
 	}

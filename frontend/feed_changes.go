@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/bookmark"
+	"dems/internal/feature"
 )
 
 const (
@@ -80,12 +81,12 @@ func (c *Core) clusterID(ctx context.Context) (cluster.ID, error) {
 
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	if err := c.requireLevel(ctx, cluster.Level2); err != nil {
+	if err := c.require(ctx, feature.History); err != nil {
 		return cluster.ID{}, err
 	}
 
 	// A restored cluster has no ID until its first leader has chosen one.
-	view, ok := c.members.await(ctx, func(v *view) bool { return !v.configuration.Topology.Cluster.IsZero() })
+	view, ok := c.members.await(ctx, func(v *view) bool { return v.configuration.Topology.HasID() })
 	if !ok {
 		return cluster.ID{}, c.members.unavailable()
 	}

@@ -5,12 +5,18 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // admit returns upgrade_required if a command needs a higher level than the cluster has. Such a
 // command must not enter a batch or a query: an older node could not decode the others either.
 func (c *Core) admit(ctx context.Context, command *dems.Command) error {
 	return c.requireLevel(ctx, cluster.LevelOfCommand(command))
+}
+
+// require returns upgrade_required unless the cluster has a feature, as requireLevel does.
+func (c *Core) require(ctx context.Context, needed feature.Feature) error {
+	return c.requireLevel(ctx, cluster.Level(needed.Level()))
 }
 
 // requireLevel returns upgrade_required unless the cluster has a level, or the error of a read if no

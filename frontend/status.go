@@ -47,7 +47,7 @@ func (c *Core) status(ctx context.Context) (status cluster.Status, ready int) {
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
 
-	if !view.configuration.Topology.Cluster.IsZero() {
+	if view.configuration.Topology.HasID() {
 		isRumoured := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
 		status.Nodes = slices.DeleteFunc(status.Nodes, isRumoured)
 		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })

@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 const (
@@ -120,7 +121,7 @@ func (s *session) batchLimit(v *view, requests []*request) int {
 	if slices.ContainsFunc(requests, func(r *request) bool { return !r.isStream && !r.recheck }) {
 		s.lastSingle = time.Now()
 	}
-	if v.level() < cluster.Level2 || time.Since(s.lastSingle) < singlesTimeout {
+	if !feature.Has(v.level(), feature.LargeBatches) || time.Since(s.lastSingle) < singlesTimeout {
 		return cluster.MaxBatchCommands
 	}
 	return cluster.MaxStreamCommands

@@ -82,7 +82,7 @@ func (v *view) hasVoters() bool { return len(v.voters) > 0 }
 func (v *view) distinct() []*node {
 	isAlias := func(n *node) bool {
 		if n.name() == "" {
-			return !v.configuration.Topology.Cluster.IsZero() || n.peer().Hearsay
+			return v.configuration.Topology.HasID() || n.peer().Hearsay
 		}
 		return v.find(n.name()) != n
 	}

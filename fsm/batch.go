@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // applyBatch executes a batch of an open session unless it was executed before or is too old. entry
@@ -36,7 +37,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 	results.Uint(&count)
 
 	var lines []byte
-	if m.Level() == cluster.Level1 {
+	if !feature.Has(m.Level(), feature.History) {
 		lines = make([]byte, 0, recordBytes*len(commands))
 		applied.Records = make([]Record, 0, 2*len(commands)) // most concern two cities at most
 	}
@@ -58,7 +59,7 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 				applied.Reads = append(applied.Reads, cluster.Fact{Command: *command, Result: *result})
 			}
 		case result.Replayed:
-		case m.Level() == cluster.Level1:
+		case !feature.Has(m.Level(), feature.History):
 			lines = m.addRecord(lines, command, result, applied)
 		case isUser(command.By, m.cities): // no city log has the others
 			fact.ID.Place, fact.Command = uint32(i), *command

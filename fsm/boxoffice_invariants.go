@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"dems"
-	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // checkBoxOffice checks revisions, holds, waiting lists and their timers.
@@ -45,7 +45,7 @@ func (m *Machine) checkBoxOffice() error {
 
 func (m *Machine) checkClaims(e *event) error {
 	switch {
-	case (e.revision == 0) != (m.Level() == cluster.Level1) || e.revision > m.lastRevision || e.captioned > e.version:
+	case (e.revision != 0) != feature.Has(m.Level(), feature.BoxOffice) || e.revision > m.lastRevision || e.captioned > e.version:
 		return broken("%s has revision %d", e.key, e.revision)
 	case e.booked()+e.held() > e.capacity:
 		return broken("%s has %d bookings, %d holds and a capacity of %d", e.key, e.booked(), e.held(), e.capacity)

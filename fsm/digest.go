@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/zeebo/xxh3"
 )
@@ -124,7 +125,7 @@ func (s *state) Digest() cluster.Digest {
 }
 
 func (s *state) headDigest(total sum) cluster.Digest {
-	if s.Level() >= cluster.Level2 {
+	if feature.Has(s.Level(), feature.BoxOffice) {
 		total.add(s.level2Head())
 	}
 	return cluster.Digest(hashOf(headSeed, s.index, s.clock, s.lastBooking, s.typeVersions[1], s.typeVersions[2],

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // errOtherBackup means that a log begins with another backup than this state.
@@ -20,7 +21,7 @@ func (m *Machine) startFromBackup() {
 	c.statuses = nil
 	m.common.removeSum(m.registry.recompute())
 	m.registry = registry{version: m.index}
-	if m.Level() >= cluster.Level2 {
+	if feature.Has(m.Level(), feature.Topology) {
 		m.setTopology(cluster.Topology{Level: m.Level()})
 	}
 	for len(m.sessions.open) > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/zeebo/xxh3"
 )
@@ -178,10 +179,10 @@ func (s *state) historySum() sum {
 // checkHistory checks that the segments follow each other, and that the open one describes the tail.
 func (m *Machine) checkHistory() error {
 	h := &m.history
-	if m.Level() == cluster.Level1 {
+	if !feature.Has(m.Level(), feature.History) {
 		return nil
 	}
-	if h.Raised == 0 || h.Raised > h.Version || h.Version > m.index || h.Open.Number <= uint64(len(h.Sealed)) {
+	if !h.HasBegun() || h.Raised > h.Version || h.Version > m.index || h.Open.Number <= uint64(len(h.Sealed)) {
 		return broken("an impossible history, of version %d", h.Version)
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/planted"
 
 	"github.com/tidwall/btree"
@@ -55,7 +56,7 @@ type keyTable struct {
 
 // keyOwner returns the owner of the keys that a user stores now.
 func (s *state) keyOwner(user dems.UserID) uint64 {
-	if s.Level() == cluster.Level1 {
+	if !feature.Has(s.Level(), feature.OwnedKeys) {
 		return 0
 	}
 	return user.Order()
@@ -216,7 +217,7 @@ func (a *Applied) noteForgotten(milliseconds uint64) {
 // clock far ahead does not hold up the machine.
 func (m *Machine) expireKeys() {
 	most := m.limits.expiredKeys
-	if m.Level() >= cluster.Level2 {
+	if feature.Has(m.Level(), feature.LargeBatches) {
 		most *= 2 // its batches can be larger
 	}
 

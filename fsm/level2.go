@@ -31,11 +31,8 @@ func (s *state) level2Head() hash {
 	return xxh3.Hash128Seed(c.Data(), level2HeadSeed)
 }
 
-// beginLevel2 begins the history, and gives every event revision 1. That changes what reads answer, so
-// it touches the events.
-func (m *Machine) beginLevel2() {
-	m.beginHistory()
-
+// beginRevisions gives every event revision 1. That changes what reads answer, so it touches the events.
+func (m *Machine) beginRevisions() {
 	var keys []dems.EventKey
 	for _, e := range m.allEvents() {
 		keys = append(keys, e.key)
@@ -50,5 +47,5 @@ func (m *Machine) beginLevel2() {
 
 // allows reports whether the level allows a command.
 func (s *state) allows(command *dems.Command) bool {
-	return s.Level() >= cluster.Level2 || command.Level() <= uint8(cluster.Level1)
+	return cluster.LevelOfCommand(command) <= s.Level()
 }

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Machine applies the entries of the replicated log to the state. It has many methods because each
@@ -115,7 +116,7 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 	}
 
 	m.index, m.timedWork = index, m.limits.timedWork
-	if !entry.Time.IsZero() && m.Level() >= cluster.Level2 {
+	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
 		m.confirm(entry.Time)
 	}
 

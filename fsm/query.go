@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/tidwall/btree"
 )
@@ -49,7 +50,7 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 			version = m.read(&q.Command, &result)
 		}
 	}
-	if q.Command.Level() > uint8(cluster.Level1) {
+	if feature.Has(q.Command.Level(), feature.BoxOffice) {
 		version = max(version, m.history.Raised) // before, the answer was another refusal
 	}
 	return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{result})}

@@ -50,7 +50,7 @@ func registrations(list []registration) []cluster.Registration {
 // session of a front end. It returns why the entry was refused, or "".
 func (m *Machine) register(kind cluster.EntryKind, r *cluster.Registration) string {
 	if kind == cluster.RegisterNodeEntry {
-		if !m.topology.Cluster.IsZero() && m.cluster.status(cluster.NodeID(r.ID)) == nil {
+		if m.topology.HasID() && m.cluster.status(cluster.NodeID(r.ID)) == nil {
 			return fmt.Sprintf("%s is no node of the cluster", r.ID)
 		}
 		if ours := cmp.Or(m.topology.FirstCities, m.cities.String()); r.Cities != ours {

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/zeebo/xxh3"
 )
@@ -186,7 +187,7 @@ func (in *snapshotReader) takeBlock(kind blockKind) error {
 	if kind > eventBlock && in.bookings != 0 {
 		return bad("%s lacks %d bookings", in.event.key, in.bookings)
 	}
-	if kind > topologyBlock && in.machine.Level() < cluster.Level2 {
+	if kind > topologyBlock && !feature.Has(in.machine.Level(), feature.BoxOffice) {
 		return bad("a block of kind %d at level 1", kind)
 	}
 

@@ -11,13 +11,13 @@ import (
 
 func (in *snapshotReader) takeLevel2Head(c *cluster.Codec) error {
 	m := in.machine
-	if m.history.Raised != 0 {
+	if m.history.HasBegun() {
 		return bad("more than one history")
 	}
 
 	level2HeadFields(c, &m.state)
 	m.history.Tail = bytes.Clone(m.history.Tail)
-	if m.history.Raised == 0 {
+	if !m.history.HasBegun() {
 		return bad("a history that has not begun")
 	}
 	return nil

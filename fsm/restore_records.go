@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Each take function reads one record and puts it into the machine. The caller checks the codec's
@@ -27,7 +28,7 @@ func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func
 func (in *snapshotReader) takeHead(c *cluster.Codec) error {
 	m, text := in.machine, ""
 	headFields(c, &m.state, &text)
-	if own, err := dems.ParseCities(text); err == nil && in.level >= cluster.Level2 {
+	if own, err := dems.ParseCities(text); err == nil && feature.Has(in.level, feature.Topology) {
 		m.beginWith(own)
 	}
 	switch ours := m.cities.String(); {
@@ -198,7 +199,7 @@ func (in *snapshotReader) takeTopology(c *cluster.Codec) error {
 	}
 
 	cluster.TopologyFields(c, &m.topology)
-	if m.topology.Level < cluster.Level2 {
+	if !feature.Has(m.topology.Level, feature.Topology) {
 		return bad("a topology of level %d", m.topology.Level)
 	}
 	return nil

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"dems"
-	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // The rules are checked in this order, and the first that fails gives the answer: syntax
@@ -96,7 +96,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
 
-	if m.Level() >= cluster.Level2 {
+	if feature.Has(m.Level(), feature.BoxOffice) {
 		m.lastRevision++
 		next.revision = m.lastRevision
 	}

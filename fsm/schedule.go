@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"dems"
-	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // readSchedule fills a customer's schedule in and returns its version.
@@ -16,7 +16,7 @@ func (m *Machine) readSchedule(user dems.UserID, result *dems.Result) (version u
 	}
 
 	result.Bookings, version = c.schedule(), c.version
-	if m.Level() < cluster.Level2 {
+	if !feature.Has(m.Level(), feature.BoxOffice) {
 		return version
 	}
 

@@ -71,7 +71,7 @@ func (m *Machine) removeNode(id cluster.NodeID) (done, refused string) {
 func (m *Machine) followSite(id cluster.NodeID, appended time.Time, applied *Applied) {
 	site, member := m.topology.Site(id), m.cluster.member(id)
 	switch {
-	case m.topology.Cluster.IsZero():
+	case !m.topology.HasID():
 
 	case member == nil:
 		if site.Phase == cluster.Leaving {

@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
@@ -120,7 +121,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		return out.err == nil
 	})
 	out.writeLists(m)
-	if s.Level() >= cluster.Level2 {
+	if feature.Has(s.Level(), feature.BoxOffice) {
 		out.writeLevel2(m)
 	}
 	out.closeBlock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // A node's status follows from the configurations, verdicts and replacements in the log:
@@ -46,7 +47,7 @@ func (m *Machine) ApplyConfiguration(index uint64, appended time.Time, members [
 		}
 		m.followSite(id, appended, &applied)
 	}
-	if m.Level() >= cluster.Level2 {
+	if feature.Has(m.Level(), feature.Topology) {
 		m.setTopology(m.topology) // its index tells front ends that the members have changed
 	}
 	return m.finish(applied)

@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 
 	"github.com/tidwall/btree"
 )
@@ -126,7 +127,7 @@ func (m *Machine) NextDue() (time.Time, bool) {
 // applyTime ends the holds and waiting lists that are due, oldest first, as far as the work of one
 // entry goes. It returns why the entry was refused, or "".
 func (m *Machine) applyTime(applied *Applied) (refused string) {
-	if m.Level() < cluster.Level2 {
+	if !feature.Has(m.Level(), feature.BoxOffice) {
 		return "the cluster has not begun level 2"
 	}
 

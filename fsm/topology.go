@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Level returns the level at which the next entry is applied.
@@ -19,7 +20,7 @@ func (s *state) Topology() cluster.Topology { return s.topology }
 // have registered: the highest that all of them ask for. It returns 0 if the cluster has begun, or
 // stays at level 1.
 func (s *state) FoundingLevel() cluster.Level {
-	if !s.topology.Cluster.IsZero() || len(s.registry.frontEnds) > 0 || len(s.registry.nodes) == 0 {
+	if s.topology.HasID() || len(s.registry.frontEnds) > 0 || len(s.registry.nodes) == 0 {
 		return 0
 	}
 
@@ -28,7 +29,7 @@ func (s *state) FoundingLevel() cluster.Level {
 		level = min(level, s.registry.nodes[i].FoundingLevel())
 	}
 	level = max(level, s.Level())
-	if level == cluster.Level1 {
+	if !feature.Has(level, feature.Topology) {
 		return 0
 	}
 	return level
@@ -56,7 +57,7 @@ func (m *Machine) setTopology(next cluster.Topology) {
 // The leader has checked that the change is safe; these checks keep the state consistent whatever it
 // proposes.
 func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
-	if change.Kind != cluster.Raise && m.topology.Cluster.IsZero() {
+	if change.Kind != cluster.Raise && !m.topology.HasID() {
 		return "the cluster has not begun level 2"
 	}
 
@@ -87,36 +88,65 @@ func (m *Machine) noteChange(applied *Applied, at time.Time, node cluster.NodeID
 	})
 }
 
-// raise begins level 2, or gives a restored cluster its ID. Like the other changes, it returns a
-// sentence on what it did, "" if nothing, or why it refuses.
+// raise raises the level, and gives the cluster its ID if it has none, as at level 1 or after a restore.
+// Like the other changes, it returns a sentence on what it did, "" if nothing, or why it refuses.
 func (m *Machine) raise(change *cluster.Change) (done, refused string) {
-	if change.Level != cluster.Level2 || change.Cluster.IsZero() {
+	if !feature.Has(change.Level, feature.Topology) || change.Cluster.IsZero() {
 		return "", "a raise names level 2 and a cluster ID"
 	}
-	if !m.topology.Cluster.IsZero() {
+
+	next, needsID := m.topology, !m.topology.HasID()
+	if !needsID && change.Level <= m.Level() {
 		return "", ""
 	}
-
-	given := cluster.Topology{Sites: change.Sites}
-	next := cluster.Topology{Level: change.Level, Cluster: change.Cluster, FirstCities: m.cities.String()}
-	for _, id := range m.everyone() {
-		address := given.Site(id).Address
-		if address == "" {
-			return "", fmt.Sprintf("the leader knows no address of %s", id)
+	if needsID {
+		next, refused = m.firstTopology(change)
+		if refused != "" {
+			return "", refused
 		}
-		next.Sites = append(next.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: address, First: address})
 	}
 
-	if m.Level() == cluster.Level1 {
-		m.beginLevel2()
-	}
-	m.dropSegments(change.KeepFrom)
-	for _, city := range change.LostLogs {
-		m.dropLevel1Records(city)
+	next.Level = max(change.Level, m.Level())
+	m.beginFeatures(m.Level(), next.Level)
+	if needsID {
+		m.dropLacking(change)
 	}
 
 	m.setTopology(next)
 	return fmt.Sprintf("The level is raised to %d.", next.Level), ""
+}
+
+// firstTopology returns the ID and the sites that a raise gives a cluster, or why it cannot.
+func (m *Machine) firstTopology(change *cluster.Change) (first cluster.Topology, refused string) {
+	given := cluster.Topology{Sites: change.Sites}
+	first = cluster.Topology{Cluster: change.Cluster, FirstCities: m.cities.String()}
+	for _, id := range m.everyone() {
+		address := given.Site(id).Address
+		if address == "" {
+			return first, fmt.Sprintf("the leader knows no address of %s", id)
+		}
+		first.Sites = append(first.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: address, First: address})
+	}
+	return first, ""
+}
+
+// beginFeatures prepares the state for the features that a raise brings, in the order of their levels.
+// The others need no preparation.
+func (m *Machine) beginFeatures(from, to cluster.Level) {
+	if feature.Begins(from, to, feature.History) {
+		m.beginHistory()
+	}
+	if feature.Begins(from, to, feature.BoxOffice) {
+		m.beginRevisions()
+	}
+}
+
+// dropLacking drops the history that the backup of a restored cluster has lacked.
+func (m *Machine) dropLacking(change *cluster.Change) {
+	m.dropSegments(change.KeepFrom)
+	for _, city := range change.LostLogs {
+		m.dropLevel1Records(city)
+	}
 }
 
 func (m *Machine) putCity(city dems.NamedCity) (done, refused string) {
@@ -155,7 +185,8 @@ func (m *Machine) checkTopology() error {
 	if t.Level == 0 {
 		return nil
 	}
-	if t.Level != cluster.Level2 || t.Index == 0 || t.Index > m.index || t.Cities != m.cities.String() {
+	isKnown := feature.Has(t.Level, feature.Topology) && t.Level <= cluster.MaxLevel
+	if !isKnown || t.Index == 0 || t.Index > m.index || t.Cities != m.cities.String() {
 		return broken("an impossible topology of level %d at index %d", t.Level, t.Index)
 	}
 
@@ -166,7 +197,7 @@ func (m *Machine) checkTopology() error {
 	}
 	for _, id := range m.everyone() {
 		phase := t.Site(id).Phase
-		if !t.Cluster.IsZero() && (phase == "" || phase == cluster.Removed) {
+		if t.HasID() && (phase == "" || phase == cluster.Removed) {
 			return broken("%s has a status and is no node of the cluster", id)
 		}
 	}

@@ -59,7 +59,7 @@ func (j joiner) awaitAdmission(ctx context.Context, mayFound bool) error {
 func (j joiner) runningPeers(statuses map[cluster.NodeID]cluster.NodeStatus) []cluster.NodeID {
 	return slices.DeleteFunc(slices.Clone(j.peers.all()), func(id cluster.NodeID) bool {
 		topology := statuses[id].Topology
-		return topology.Cluster.IsZero() || j.config.Peers[id] == "" && topology.Site(j.config.ID).Address == ""
+		return !topology.HasID() || j.config.Peers[id] == "" && topology.Site(j.config.ID).Address == ""
 	})
 }
 
@@ -137,7 +137,7 @@ func (j joiner) leaderStatus(
 
 	for id, status := range statuses {
 		peer := j.peers.Peer(id)
-		if status.Leader != id || status.Topology.Cluster.IsZero() || peer == nil {
+		if status.Leader != id || !status.Topology.HasID() || peer == nil {
 			continue
 		}
 		if status.Topology.Site(j.config.ID).Phase == "" {

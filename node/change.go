@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"sync"
@@ -22,6 +23,10 @@ func (s served) Change(ctx context.Context, change cluster.Change) (cluster.Chan
 	who, err := s.server.authorize(ctx, "change the cluster", access.Operator)
 	if err != nil {
 		return cluster.Changed{}, err
+	}
+
+	if change.Kind == cluster.Raise && change.Level == 0 {
+		change.Level = cluster.Level2 // servers of version 0.2.0 name no level, and know no other
 	}
 
 	role, _, _ := transport.Caller(ctx)
@@ -78,7 +83,11 @@ func (s *server) Change(ctx context.Context, change cluster.Change) (cluster.Cha
 		return s.trim(ctx, change)
 	}
 
-	change.Level = cluster.MaxLevel
+	change.Level = cmp.Or(change.Level, cluster.MaxLevel)
+	if change.Kind == cluster.Raise && view.HasLevel(change.Level) {
+		return cluster.Changed{Index: view.Topology.Index}, nil
+	}
+
 	if err := s.orderChange(ctx, change); err != nil {
 		return cluster.Changed{}, err
 	}
@@ -140,10 +149,9 @@ func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
 // It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID.
 func (s *server) orderChange(ctx context.Context, change cluster.Change) error {
 	change.Time = s.manager.Now()
-	change.Cluster = s.folder.Log.LoggedCluster() // all raises of a log have one ID
-	if change.Cluster.IsZero() {
-		_, _ = rand.Read(change.Cluster[:]) // never fails
-	}
+	var random cluster.ID
+	_, _ = rand.Read(random[:])                                                               // never fails
+	change.Cluster = cmp.Or(s.peers.Topology().Cluster, s.folder.Log.LoggedCluster(), random) // one for all raises
 
 	change.KeepFrom, change.LostLogs = 0, nil
 	if lacks := s.folder.Marker.Lacks; lacks != nil {

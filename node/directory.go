@@ -70,10 +70,10 @@ func (d *directory) keep(next cluster.Topology) error {
 	defer func() { <-d.keeping }()
 
 	known := d.Topology()
-	if next.Index <= known.Index || next.Cluster.IsZero() {
+	if next.Index <= known.Index || !next.HasID() {
 		return nil
 	}
-	if next.Cluster != known.Cluster || !slices.Equal(next.Sites, known.Sites) {
+	if next.Level != known.Level || next.Cluster != known.Cluster || !slices.Equal(next.Sites, known.Sites) {
 		if err := d.folder.KeepTopology(&next); err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (d *directory) addressesLocked() map[cluster.NodeID][]string {
 	// cluster whose nodes have all got new addresses.
 	for id, address := range d.config.Peers {
 		site := d.known.Site(id)
-		if d.known.Cluster.IsZero() || site.Phase != "" && site.First != address {
+		if !d.known.HasID() || site.Phase != "" && site.First != address {
 			add(id, address)
 		}
 	}
@@ -131,6 +131,7 @@ func (d *directory) addressesLocked() map[cluster.NodeID][]string {
 func (d *directory) updateLocked() {
 	addresses := d.addressesLocked()
 	d.config.Endpoint.SetCluster(d.known.Cluster, addresses)
+	d.config.Endpoint.RequireLevel(d.known.Level)
 
 	for id, replica := range d.replicas {
 		if addresses[id] == nil {

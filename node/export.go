@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 const (
@@ -190,7 +191,7 @@ func (s *stateMachine) beginExport(request cluster.ExportRequest) (*export, erro
 	defer s.mu.RUnlock()
 
 	switch {
-	case s.machine.Level() < cluster.Level2:
+	case !feature.Has(s.machine.Level(), feature.History):
 		return nil, errNoHistory
 	case s.machine.Index() >= request.Index:
 		return nil, fmt.Errorf("index %d has passed", request.Index)

@@ -244,7 +244,7 @@ func (s *server) foundingState() (index uint64, awaited []cluster.NodeID, level 
 		switch {
 		case len(members) == 0 || index <= s.folder.Marker.Backup.Index: // before the first configuration
 			awaited = s.config.founders()
-		case machine.Topology().Cluster.IsZero():
+		case !machine.Topology().HasID():
 			awaited, level = quorum.AwaitedFounders(members, &registry), machine.FoundingLevel()
 		}
 	})

@@ -62,7 +62,7 @@ func (s *server) localProblems() []cluster.Problem {
 
 	// Raft tries again only after a while, but a gap hinders no snapshot once it is closed or the level raised.
 	failure := s.state.snapshotFailure.Load()
-	isHindered := len(s.state.logs.Gaps()) > 0 && s.state.segments.View().Raised == 0
+	isHindered := len(s.state.logs.Gaps()) > 0 && !s.state.segments.View().HasBegun()
 	if failure != nil && (isHindered || !errors.Is(*failure, citylog.ErrGap)) {
 		add(cluster.SnapshotsFailing, "Its last snapshot failed, so its Raft log grows; the node's log says why.")
 	}

@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/node/citylog"
 	"dems/node/internal/history"
 	"dems/node/internal/render"
@@ -41,10 +42,10 @@ func (r *replica) openHistory() (err error) {
 	// The state may be from before the raise, which Raft then replays. The folder knows better.
 	cursor := filepath.Join(dir, storage.HistoryFolder, cursorFile)
 	_, err = os.Stat(cursor)
-	wasRaised := err == nil || state.Raised != 0 || r.folder.Topology.Level >= cluster.Level2
+	wasRaised := err == nil || state.HasBegun() || feature.Has(r.folder.Topology.Level, feature.History)
 
 	cities := s.cities()
-	if state.Raised != 0 {
+	if state.HasBegun() {
 		cities = keptCities(state.Level1)
 	}
 	s.logs, err = citylog.Open(citylog.Config{
@@ -68,7 +69,7 @@ func (r *replica) openHistory() (err error) {
 // awaitsDrop reports whether the state may still name history that the cluster's backup has lacked. The entry
 // that gives the cluster its ID drops that, and a restart replays it. Until then, nothing counts as missing.
 func (r *replica) awaitsDrop() bool {
-	return r.folder.Marker.Lacks != nil && (!r.ready.Load() || r.peers.Topology().Cluster.IsZero())
+	return r.folder.Marker.Lacks != nil && (!r.ready.Load() || !r.peers.Topology().HasID())
 }
 
 // History returns what the node's state knows of the history. The caller must not change its lists.
@@ -116,7 +117,7 @@ type recorded interface {
 
 // recordsOf returns what a state says about the records of level 1.
 func recordsOf(state recorded) citylog.State {
-	if kept := state.History(); kept.Raised != 0 {
+	if kept := state.History(); kept.HasBegun() {
 		return level1Records(kept.Level1)
 	}
 	return state
@@ -133,7 +134,7 @@ func (s *stateMachine) CityLog(city dems.City) (records uint64, chain cluster.Di
 // Append.
 func (s *stateMachine) archive() {
 	view := s.segments.View()
-	if view.Raised == 0 || s.isArchived && slices.Equal(view.Level1, s.archived) {
+	if !view.HasBegun() || s.isArchived && slices.Equal(view.Level1, s.archived) {
 		return
 	}
 
@@ -146,7 +147,7 @@ func (s *stateMachine) archive() {
 func (s *stateMachine) syncHistory(ctx context.Context, taken *fsm.Snapshot) error {
 	kept := taken.History()
 	err := s.logs.Sync(ctx, recordsOf(taken))
-	if kept.Raised == 0 || err != nil && !errors.Is(err, citylog.ErrGap) {
+	if !kept.HasBegun() || err != nil && !errors.Is(err, citylog.ErrGap) {
 		return err
 	}
 	return s.segments.Sync(ctx, kept.Open.Number)
@@ -191,7 +192,7 @@ func (s *server) CityLog(_ context.Context, city dems.City, first uint64, maxByt
 			fmt.Errorf("there is no city %q", city))
 	}
 
-	if view := s.state.segments.View(); view.Raised != 0 && !keptCities(view.Level1).Has(city) {
+	if view := s.state.segments.View(); view.HasBegun() && !keptCities(view.Level1).Has(city) {
 		return cluster.CityLogPage{First: first}, nil
 	}
 

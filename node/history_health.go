@@ -59,7 +59,7 @@ func trimCommand(latest time.Time) string {
 }
 
 func level1Problem(gap citylog.Gap, kept *cluster.History) cluster.Problem {
-	isRaised := kept.Raised != 0
+	isRaised := kept.HasBegun()
 	file := path.Join(storage.CityLogFolder, gap.File)
 	if isRaised {
 		file = path.Join(storage.Level1Folder, gap.File)

@@ -42,7 +42,7 @@ func (j joiner) ask(id cluster.NodeID) cluster.Replica {
 // An added node and the next incarnation of a removed one write nothing: they wait for the leader.
 func (j joiner) join(ctx context.Context) (goal uint64, err error) {
 	marker, extent := &j.folder.Marker, &j.folder.Extent
-	hasCluster := !j.folder.Topology.Cluster.IsZero()
+	hasCluster := j.folder.Topology.HasID()
 	if !j.folder.Fresh() || marker.Incarnation > 1 || marker.Added && hasCluster {
 		if hasCluster { // a node that has applied a change of the voters must not answer as before it
 			return max(extent.LastCommand, extent.ConfigurationIndex), nil

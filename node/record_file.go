@@ -17,6 +17,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/node/storage"
 )
 
@@ -57,7 +58,7 @@ func level1Path(dir string, city dems.City) string {
 
 	level, _ := storage.StoredLevel(dir) // the folder has been checked
 	_, err := os.Stat(filepath.Join(dir, storage.CityLogFolder, city.String()+".index"))
-	if level >= cluster.Level2 && err != nil {
+	if feature.Has(level, feature.History) && err != nil {
 		return moved
 	}
 	return cityLogPath(dir, city)

@@ -98,7 +98,7 @@ func (j joiner) compareFlags() {
 // clusterNodes returns the nodes of the topology. At level 1 it returns the configured ones, without
 // those that are known not to be the cluster's.
 func (j joiner) clusterNodes() []cluster.NodeID {
-	if topology := j.peers.Topology(); !topology.Cluster.IsZero() {
+	if topology := j.peers.Topology(); topology.HasID() {
 		return topology.Nodes(cluster.Joined, cluster.Leaving)
 	}
 

@@ -9,7 +9,7 @@ import (
 
 	"dems"
 	"dems/backup"
-	"dems/cluster"
+	"dems/internal/feature"
 	"dems/node/internal/history"
 	"dems/node/storage"
 )
@@ -97,7 +97,7 @@ func fill(ctx context.Context, restoration *storage.Restoration, dir string, fro
 	})
 
 	// At level 1 the state cannot forget records. The cluster reports them as lost.
-	if err != nil || contents.Coverage.IsWhole() || contents.Level == cluster.Level1 {
+	if err != nil || contents.Coverage.IsWhole() || !feature.Has(contents.Level, feature.History) {
 		return err
 	}
 	return restoration.Lack(storage.Lacks{KeepFrom: contents.Coverage.KeepFrom, Logs: contents.Coverage.LostLogs})

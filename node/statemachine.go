@@ -313,7 +313,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.past.restored(machine.Index(), machine.Digest())
 	s.committed.Add(received.Index, received.Term)
 	s.followTopology()
-	if machine.History().Raised == 0 {
+	if !machine.History().HasBegun() {
 		s.logs.Add(machine.Cities())
 	}
 	s.logs.Restored(recordsOf(machine))

@@ -20,6 +20,7 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 		Version: s.config.Version, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: member.Leader(),
 		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: *s.short.Load(), Time: s.config.Now(),
 		MaxLevel: cluster.MaxLevel, Topology: s.peers.Topology(), Outdated: s.config.Endpoint.OutdatedFrontEnds(),
+		Older: s.config.Endpoint.OlderFrontEnds(),
 	}
 	if status.Fresh {
 		status.Founders = s.config.founders()

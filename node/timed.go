@@ -9,6 +9,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/quorum"
@@ -37,7 +38,7 @@ func (k *timekeeper) propose(
 		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
 	}
 
-	timed := decoded.Batch.Level() > cluster.Level1
+	timed := feature.Has(decoded.Batch.Level(), feature.BoxOffice)
 	if timed {
 		k.pending.Add(1)
 		defer k.pending.Add(-1)
@@ -78,7 +79,7 @@ func (k *timekeeper) stamp(
 		return nil, cluster.NewReplicaError(cluster.BadRequest,
 			fmt.Errorf("the batch needs level %d, and the cluster has level %d", needs, level))
 	}
-	if level == cluster.Level1 || !needsTime && !pending {
+	if !feature.Has(level, feature.BoxOffice) || !needsTime && !pending {
 		return batch, nil
 	}
 

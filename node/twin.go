@@ -32,7 +32,7 @@ func (r *replica) newTwinGuard() *twin.Guard {
 // awaitTwinGuard returns nil once the node may speak to its cluster. An empty or freshly restored folder
 // is the copy of none: the rules of founding keep it out of a cluster that knows the node.
 func (r *replica) awaitTwinGuard(guard *twin.Guard) error {
-	if r.folder.Fresh() && r.state.node.Number == 1 && r.folder.Topology.Cluster.IsZero() {
+	if r.folder.Fresh() && r.state.node.Number == 1 && !r.folder.Topology.HasID() {
 		return nil
 	}
 	return guard.Await(r.work)

@@ -1,12 +1,14 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Sighting is what the leader finds at the address that a change names.
@@ -19,8 +21,8 @@ type Sighting struct {
 func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Changed {
 	switch {
 	case change.Kind == cluster.Raise:
-		return v.checkRaise()
-	case v.Topology.Cluster.IsZero():
+		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
+	case !v.Topology.HasID():
 		return UpgradeRequiredFor(change.Kind)
 	case change.Kind == cluster.TrimHistory:
 		return cluster.Changed{}
@@ -53,11 +55,22 @@ func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
 		"History is trimmed from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
 }
 
-// UpgradeBlocked returns the answer to a raise that some servers block, each with its reason.
+// UpgradeBlocked returns the answer to a raise to the highest level that some servers block, each with
+// its reason.
 func UpgradeBlocked(reasons ...string) cluster.Changed {
+	return RaiseBlocked(cluster.MaxLevel, reasons...)
+}
+
+// RaiseBlocked is UpgradeBlocked for a raise to any level.
+func RaiseBlocked(to cluster.Level, reasons ...string) cluster.Changed {
 	return cluster.Refusef(dems.UpgradeBlocked,
 		"The level cannot be raised to %d: %s. Every node and front end has to run a version that knows it.",
-		cluster.MaxLevel, strings.Join(reasons, "; "))
+		to, strings.Join(reasons, "; "))
+}
+
+// LevelNeverFalls returns the answer to a raise to a lower level than the cluster has.
+func LevelNeverFalls(present, to cluster.Level) cluster.Changed {
+	return cluster.Refusef(dems.UpgradeBlocked, "The cluster is at level %d and cannot go back to %d.", present, to)
 }
 
 func unsafe(format string, arguments ...any) cluster.Changed {
@@ -66,8 +79,11 @@ func unsafe(format string, arguments ...any) cluster.Changed {
 
 // checkRaise demands that every node, and every front end connected to one, says now that it knows
 // the level. The registry is no evidence: a server may have gone back to an older version.
-func (v *View) checkRaise() cluster.Changed {
-	if v.Topology.Level >= cluster.MaxLevel && !v.Topology.Cluster.IsZero() {
+func (v *View) checkRaise(to cluster.Level) cluster.Changed {
+	if to < v.Topology.Level {
+		return LevelNeverFalls(v.Topology.Level, to)
+	}
+	if v.HasLevel(to) {
 		return cluster.Changed{}
 	}
 
@@ -80,14 +96,20 @@ func (v *View) checkRaise() cluster.Changed {
 
 		isMember := v.member(id).ID != ""
 		switch {
-		case answers && status.MaxLevel < cluster.MaxLevel:
+		case answers && status.MaxLevel < to:
 			reasons = append(reasons, fmt.Sprintf("node %s runs version %.64q", id, status.Version))
 		case isMember && !answers:
 			reasons = append(reasons, fmt.Sprintf("node %s does not answer", id))
 		case isMember && status.Fresh:
 			reasons = append(reasons, fmt.Sprintf("node %s has an empty data folder", id))
 		}
+
 		frontEnds = append(frontEnds, status.Outdated...)
+		for _, frontEnd := range status.Older {
+			if frontEnd.Level < to {
+				frontEnds = append(frontEnds, frontEnd.Name)
+			}
+		}
 	}
 
 	slices.Sort(frontEnds)
@@ -95,9 +117,15 @@ func (v *View) checkRaise() cluster.Changed {
 		reasons = append(reasons, fmt.Sprintf("front end %s runs an older version", name))
 	}
 	if len(reasons) > 0 {
-		return UpgradeBlocked(reasons...)
+		return RaiseBlocked(to, reasons...)
 	}
 	return cluster.Changed{}
+}
+
+// HasLevel reports whether a raise to a level would change nothing.
+func (r *Roster) HasLevel(level cluster.Level) bool {
+	lacksID := feature.Has(level, feature.Topology) && !r.Topology.HasID()
+	return level <= max(r.Topology.Level, cluster.Level1) && !lacksID
 }
 
 func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) cluster.Changed {

@@ -50,7 +50,7 @@ func (c *Configuration) Current(p *Peer) bool {
 
 // isOwn reports whether a peer belongs to the configuration's cluster, as far as that has an ID.
 func (c *Configuration) isOwn(p *Peer) bool {
-	return c.Topology.Cluster.IsZero() || p.Status.Topology.Cluster == c.Topology.Cluster
+	return !c.Topology.HasID() || p.Status.Topology.Cluster == c.Topology.Cluster
 }
 
 // Newer returns a newer configuration that enough peers report. It never takes the word of one node
@@ -98,11 +98,11 @@ func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
 // MayBelongTo reports whether a topology may be that of this server's cluster. While the server has no
 // ID, none of the nodes that it knows may differ: one wrong address must not lead it to another cluster.
 func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
-	if !c.Topology.Cluster.IsZero() {
+	if c.Topology.HasID() {
 		return t.Cluster == c.Topology.Cluster
 	}
 
-	return !t.Cluster.IsZero() && !slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool {
+	return t.HasID() && !slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool {
 		return !p.Polled || p.Answers && len(p.Status.Members) > 0 && p.Status.Topology.Cluster != t.Cluster
 	})
 }

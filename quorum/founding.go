@@ -26,7 +26,7 @@ const (
 func StandingOf(
 	peer *cluster.NodeStatus, id cluster.NodeID, founders []cluster.NodeID, backup cluster.BackupID,
 ) Standing {
-	if !peer.Topology.Cluster.IsZero() && (backup == cluster.BackupID{} || backup == peer.Backup) {
+	if peer.Topology.HasID() && (backup == cluster.BackupID{} || backup == peer.Backup) {
 		return PeerRunning
 	}
 	if backup == (cluster.BackupID{}) && !peer.Fresh && !peer.Ready {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Changing returns the nodes that are being added or removed.
@@ -183,7 +184,7 @@ func (v *View) AnybodyHas(gap string) bool {
 // history, so replacing one node after another could empty the last copy.
 func (v *View) awaitsHistory(id cluster.NodeID) string {
 	voters := VotersOf(v.Members)
-	if v.Topology.Level < cluster.Level2 || !voters.Has(id) {
+	if !feature.Has(v.Topology.Level, feature.History) || !voters.Has(id) {
 		return ""
 	}
 

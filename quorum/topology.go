@@ -143,7 +143,7 @@ func IsAstray(t *cluster.Topology, strangers []cluster.NodeID) bool {
 // Electorate returns the nodes whose majority proves that an incarnation of a node was removed, the
 // node included: those of the topology or, at level 1, the configured ones.
 func Electorate(id cluster.NodeID, peers []cluster.NodeID, t *cluster.Topology) []cluster.NodeID {
-	if !t.Cluster.IsZero() {
+	if t.HasID() {
 		peers = t.Nodes(cluster.Joined, cluster.Leaving)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append([]cluster.NodeID{id}, peers...))))

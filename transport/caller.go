@@ -5,14 +5,16 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"dems/cluster"
 )
 
 // caller is the server that dialled a connection, as its certificate says.
 type caller struct {
-	role     Role
-	name     string
-	issued   time.Time // the certificate
-	extended bool      // it knows level 2
+	role   Role
+	name   string
+	issued time.Time     // the certificate
+	level  cluster.Level // the highest that both ends know
 }
 
 // subject returns the name under which certificates are revoked.
@@ -34,6 +36,6 @@ func callerOf(connection *quic.Conn) (who caller) {
 		who.role, who.name, _ = identity(certificates[0])
 		who.issued = issued(certificates[0])
 	}
-	who.extended = isExtended(connection)
+	who.level = protocolOf(connection)
 	return who
 }

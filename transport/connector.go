@@ -21,11 +21,11 @@ var errClosed = errors.New("closed")
 // connection is a connection to a node, or the attempt to make one. Its other fields may be read
 // once done is closed.
 type connection struct {
-	done     chan struct{}
-	quic     *quic.Conn
-	node     cluster.NodeID // from the certificate
-	extended bool           // the node knows level 2
-	err      error          // why there is none
+	done  chan struct{}
+	quic  *quic.Conn
+	node  cluster.NodeID // from the certificate
+	level cluster.Level  // the highest that both ends know
+	err   error          // why there is none
 	// shown is the certificate with which this server dialled.
 	shown *identification
 	idle  chan *quic.Stream // kept for further calls
@@ -39,7 +39,7 @@ func (c *connection) finish(dialled *quic.Conn, err error) {
 	if err == nil {
 		_, name, err := identity(dialled.ConnectionState().TLS.PeerCertificates[0])
 		c.node, c.err = cluster.NodeID(name), err
-		c.extended = isExtended(dialled)
+		c.level = protocolOf(dialled)
 	}
 	close(c.done)
 }

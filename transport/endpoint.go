@@ -30,6 +30,7 @@ type Endpoint struct {
 	listener   *quic.Listener // nil for front ends: nobody dials them
 	handler    atomic.Pointer[cluster.Replica]
 	membership atomic.Pointer[membership]
+	level      atomic.Uint32                     // that every other server has to know
 	claim      atomic.Pointer[func() cluster.ID] // see Claim
 	network    *faulty.Network                   // nil: it has no faults
 	mark       mark
@@ -228,9 +229,8 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 	}
 	if err != nil {
 		err = fmt.Errorf("issue a new certificate for %s: %w", who.subject(), err)
-	} else if !who.extended && !e.clusterID().IsZero() {
-		err = fmt.Errorf("upgrade %s: %w", who.subject(), errOutdated)
-		e.logOutdated(who)
+	} else {
+		err = e.checkLevel(who)
 	}
 	if err != nil {
 		connection.CloseWithError(code, err.Error())

@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"dems/cluster"
 
 	"github.com/quic-go/quic-go"
 )
-
-// errOutdated means that a server does not know the cluster's level.
-var errOutdated = errors.New("the cluster is at level 2, which needs version 0.2.0 or later")
 
 // membership is a node's place in its cluster. It is never changed.
 type membership struct {
@@ -95,40 +91,6 @@ func (e *Endpoint) admit(who caller, called *call) error {
 	return nil
 }
 
-// isExtended reports whether both ends of a connection know level 2.
-func isExtended(connection *quic.Conn) bool {
-	return connection.ConnectionState().TLS.NegotiatedProtocol != protocol
-}
-
-// logOutdated names a server that is refused for its version, once a minute. Its own log cannot say why.
-func (e *Endpoint) logOutdated(who caller) {
-	e.mu.Lock()
-	isDue := time.Since(e.outdated[who.subject()]) >= time.Minute
-	if isDue {
-		e.outdated[who.subject()] = time.Now()
-	}
-	e.mu.Unlock()
-
-	if isDue {
-		e.config.Logger.Warn("a server is refused: upgrade it", "server", who.subject(), "error", errOutdated)
-	}
-}
-
-// OutdatedFrontEnds returns the names of the connected front ends that know only level 1.
-func (e *Endpoint) OutdatedFrontEnds() []string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-
-	var names []string
-	for _, who := range e.connections {
-		if who.role == RoleFrontEnd && !who.extended {
-			names = append(names, who.name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // CallingNodes returns the nodes that have dialled this one, with the addresses that they come from.
 func (e *Endpoint) CallingNodes() map[cluster.NodeID]string {
 	e.mu.Lock()
@@ -147,11 +109,12 @@ func (e *Endpoint) CallingNodes() map[cluster.NodeID]string {
 // It returns "" for other errors, for example if nobody answers.
 func Stranger(err error) string {
 	broken, isBroken := errors.AsType[*quic.TransportError](err)
+	outdated, isOutdated := errors.AsType[outdatedError](err)
 	switch {
 	case cluster.KindOf(err) == cluster.OtherCluster:
 		return "the node there belongs to another cluster"
-	case errors.Is(err, errOutdated):
-		return "the node there runs a version that knows only level 1"
+	case isOutdated:
+		return fmt.Sprintf("the node there runs a version that knows only level %d", outdated.knows)
 	case isBroken && broken.ErrorCode.IsCryptoError():
 		return "the server there has no valid certificate of this cluster"
 	}

@@ -214,7 +214,7 @@ func TestRaiseShutsOldServersOut(t *testing.T) {
 			case <-time.After(time.Second):
 				t.Fatal("an old server stays connected")
 			}
-			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), errOutdated.Error()) {
+			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), outdatedError{cluster.Level1, cluster.Level2}.Error()) {
 				t.Errorf("it learns %v", cause)
 			}
 		}

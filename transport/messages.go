@@ -195,6 +195,14 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 		cluster.List(c, &status.Founders, cluster.MaxRegistrations, 1, (*cluster.Codec).Node)
 		cluster.List(c, &status.Gaps, cluster.MaxRegistrations, 1, nameFields)
 	}
+	if c.Protocol >= cluster.Level3 {
+		cluster.List(c, &status.Older, cluster.MaxRegistrations, 1, frontEndLevelFields)
+	}
+}
+
+func frontEndLevelFields(c *cluster.Codec, frontEnd *cluster.FrontEndLevel) {
+	nameFields(c, &frontEnd.Name)
+	cluster.Byte(c, &frontEnd.Level)
 }
 
 func nameFields(c *cluster.Codec, name *string) { cluster.Text(c, name, cluster.MaxNameBytes) }

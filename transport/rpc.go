@@ -76,7 +76,7 @@ func streaming[Q, A any](
 		}
 		return handle(handler, ctx, asked, func(answer A) error {
 			frame := newFrame(replyFrame)
-			frame.Extended = message.Extended
+			useProtocol(frame, message.Protocol)
 			reply(frame, &answer)
 			return send(frame)
 		})
@@ -180,7 +180,7 @@ func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream
 func readRequest(stream io.Reader, who caller) (called call, request *cluster.Codec, err error) {
 	frame, err := readFrame(stream, maxRequestBytes)
 	request = cluster.NewReader(frame)
-	request.Extended = who.extended
+	useProtocol(request, who.level)
 	callFields(request, &called)
 	return called, request, err
 }
@@ -305,7 +305,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	}
 
 	stop := context.AfterFunc(ctx, func() { resetStream(stream) })
-	keeps := p.isUnary && connection.extended
+	keeps := p.isUnary && keepsStreams(connection.level)
 	err = p.exchange(ctx, r, connection, stream, frame, keeps, receive)
 
 	switch isIntact := stop(); {
@@ -333,7 +333,7 @@ func (p *procedure[Q, A]) exchange(
 	}
 
 	replyFields := func(c *cluster.Codec, reply *A) {
-		c.Extended = connection.extended
+		useProtocol(c, connection.level)
 		p.reply(c, reply)
 	}
 	for {

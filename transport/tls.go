@@ -9,13 +9,6 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// The names of the protocol between servers, for ALPN. A server offers one for each level that it
-// knows. Replies have the fields of the highest one that both ends offer.
-const (
-	protocol         = "dems/1"
-	extendedProtocol = "dems/2"
-)
-
 // Why a connection is closed, or a stream reset.
 const (
 	connectionClosed  quic.ApplicationErrorCode = 0
@@ -38,7 +31,7 @@ func refused(err error) bool {
 // serverTLS accepts servers that the cluster's authority certified.
 func (c *Credentials) serverTLS() *tls.Config {
 	return &tls.Config{
-		NextProtos: []string{extendedProtocol, protocol},
+		NextProtos: protocols(),
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			config := c.newTLS()
 			config.ClientAuth = tls.RequireAndVerifyClientCert
@@ -62,7 +55,7 @@ func (c *Credentials) newTLS() *tls.Config {
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{current.certificate},
 		RootCAs:      current.authorities,
-		NextProtos:   []string{extendedProtocol, protocol},
+		NextProtos:   protocols(),
 		// Every connection shows its certificate again: nothing outlives it by more than the
 		// connection.
 		SessionTicketsDisabled: true,

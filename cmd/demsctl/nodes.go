@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 func (p *program) clusterAddCommand() *cobra.Command {
@@ -117,7 +118,7 @@ func (p *program) putNode(ctx context.Context, id cluster.NodeID, address string
 		return nil, nil, err
 	}
 	view, err := api.ClusterStatus(ctx)
-	if err == nil && view.Level >= cluster.Level2 { // else the refusal names the upgrade
+	if err == nil && feature.Has(view.Level, feature.Topology) { // else the refusal names the upgrade
 		err = check(&change, view)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -17,7 +18,7 @@ func watchNode(ctx context.Context, api *client.Client, id cluster.NodeID) iter.
 	return func(yield func(*cluster.NodeView, error) bool) {
 		for ctx.Err() == nil {
 			view, err := api.ClusterStatus(ctx)
-			counts := err == nil && view.Level >= cluster.Level2 || err != nil && !passes(err)
+			counts := err == nil && feature.Has(view.Level, feature.Topology) || err != nil && !passes(err)
 			if counts && !yield(nodeOf(view, id), err) {
 				return
 			}

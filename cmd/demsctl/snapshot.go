@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 const (
@@ -153,7 +154,7 @@ type backupHistory struct {
 // historyOf returns nil for a whole backup of level 1.
 func historyOf(view *client.BackupView) *backupHistory {
 	c := &view.History
-	if view.Level < cluster.Level2 && c.IsWhole() {
+	if !feature.Has(view.Level, feature.History) && c.IsWhole() {
 		return nil
 	}
 	return &backupHistory{c.IsWhole(), c.Segments, c.Missing, c.LostLogs, c.After, c.Oldest.UTC()}
@@ -161,7 +162,7 @@ func historyOf(view *client.BackupView) *backupHistory {
 
 func writeCoverage(page io.Writer, view *client.BackupView) {
 	coverage := &view.History
-	if view.Level >= cluster.Level2 {
+	if feature.Has(view.Level, feature.History) {
 		fmt.Fprintf(page, "HISTORY\t%s\n", cluster.DescribeBeginning(coverage.After, coverage.Oldest))
 	}
 	if !coverage.IsWhole() {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -27,16 +28,23 @@ func (p *program) clusterUpgradeCommand() *cobra.Command {
 name of the server, unless every node and every front end says now that it knows the level.
 
 ` + upgradeCaveats,
-		Example: "  demsctl cluster upgrade --yes",
+		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
 	}
 	yes := command.Flags().Bool("yes", false, "confirm that there is no way back")
+	to := command.Flags().Uint8("to", 0, "the level (default: the highest that the front end knows)")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if !*yes {
 			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats)
 		}
 
-		return show(p, (*client.Client).UpgradeCluster, func(page io.Writer, upgraded *client.Upgraded) {
+		upgrade := (*client.Client).UpgradeCluster
+		if command.Flags().Changed("to") {
+			upgrade = func(api *client.Client, ctx context.Context) (*client.Upgraded, error) {
+				return api.UpgradeClusterTo(ctx, cluster.Level(*to))
+			}
+		}
+		return show(p, upgrade, func(page io.Writer, upgraded *client.Upgraded) {
 			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats)
 		})(command, nil)
 	}

@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/quote"
 	"dems/node"
 )
@@ -79,7 +80,7 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 
 	// From level 2 on, a node takes the cities from its folder.
 	flags := "--data-dir " + quote.Shell(dataDir)
-	if restored.Level == cluster.Level1 && restored.Head.Cities.String() != dems.DefaultCities().String() {
+	if !feature.Has(restored.Level, feature.Topology) && restored.Head.Cities.String() != dems.DefaultCities().String() {
 		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
 	}
 
@@ -106,7 +107,7 @@ func historyNotes(contents *backup.Contents) []string {
 	switch {
 	case coverage.IsWhole():
 		return nil
-	case contents.Level == cluster.Level1:
+	case !feature.Has(contents.Level, feature.History):
 		return []string{coverage.Lack(), "a cluster at level 1 takes no snapshots without them: " +
 			"once the restored one runs, raise it with demsctl cluster upgrade --yes"}
 	}

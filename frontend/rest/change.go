@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -23,15 +24,23 @@ type cityBody struct {
 	Name string `json:"name"`
 }
 
-// upgrade raises the cluster's level.
+// upgrade raises the cluster's level to the one that the query names, or to the highest.
 func (h *Handler) upgrade(ctx context.Context, x *exchange) error {
-	x.asked = []any{"clusterLevel", int(cluster.MaxLevel)} // every line of a log has a level of its own
+	level := cluster.MaxLevel
+	if x.query.Has("to") {
+		to, err := strconv.ParseUint(input.Trim(x.query.Get("to")), 10, 8)
+		if err != nil || to == 0 {
+			return malformed("The query parameter to is a level; this front end knows 1 to %d.", cluster.MaxLevel)
+		}
+		level = cluster.Level(to)
+	}
+	x.asked = []any{"clusterLevel", int(level)} // every line of a log has a level of its own
 
-	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.Raise})
+	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.Raise, Level: level})
 	return x.answer(struct {
 		Outcome string        `json:"outcome"`
 		Level   cluster.Level `json:"level"`
-	}{"upgraded", cluster.MaxLevel}, err)
+	}{"upgraded", level}, err)
 }
 
 // putNode adds a node or gives it another address. It answers before a new node has joined.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dems"
-	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 )
 
 // A front end learns of a new city with its next poll, and a client can be faster than that. So
@@ -70,7 +70,7 @@ func (h *Handler) complete(ctx context.Context, known dems.Cities, wanted ...dem
 	}
 
 	timeout := citiesTimeout
-	if h.standing().Level == cluster.Level1 {
+	if !feature.Has(h.standing().Level, feature.Topology) {
 		timeout = level1CitiesTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -80,7 +80,7 @@ func (h *Handler) complete(ctx context.Context, known dems.Cities, wanted ...dem
 	switch {
 	case err == nil:
 		return fresh, nil
-	case h.standing().Level == cluster.Level1: // the read may have shown a raise
+	case !feature.Has(h.standing().Level, feature.Topology): // the read may have shown a raise
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,

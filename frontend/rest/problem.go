@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"dems"
-	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // statuses maps each code to its HTTP status: the only place where that is decided.
@@ -70,7 +70,7 @@ var adviceWithHolds = map[dems.Code]string{
 
 // adviceFor returns the advice for a command that was refused with a code.
 func (h *Handler) adviceFor(command *dems.Command, code dems.Code) string {
-	if advice, found := adviceWithHolds[code]; found && h.standing().Level >= cluster.Level2 {
+	if advice, found := adviceWithHolds[code]; found && feature.Has(h.standing().Level, feature.BoxOffice) {
 		return advice
 	}
 	return command.Advice(code)

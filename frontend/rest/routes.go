@@ -71,7 +71,7 @@ func otherRoutes() []route {
 		{method: http.MethodPost, path: "/v1/cluster/nodes/{id}/replace", may: operators, audited: true,
 			serve: (*Handler).replace},
 		{method: http.MethodPost, path: "/v1/cluster/upgrade", may: operators, audited: true,
-			serve: (*Handler).upgrade},
+			parameters: []string{"to"}, serve: (*Handler).upgrade},
 		{method: http.MethodPut, path: "/v1/cluster/nodes/{id}", may: operators, audited: true, body: bodyOf[nodeBody],
 			serve: (*Handler).putNode},
 		{method: http.MethodDelete, path: "/v1/cluster/nodes/{id}", may: operators, audited: true,

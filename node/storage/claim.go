@@ -14,7 +14,7 @@ type loggedRaise struct {
 
 // raiseIn returns the raise that an entry holds, or none.
 func raiseIn(entry *raft.Log) loggedRaise {
-	if entry.Type != raft.LogCommand || cluster.LevelOfEntry(entry.Data) == cluster.Level1 {
+	if entry.Type != raft.LogCommand || !cluster.IsChange(entry.Data) {
 		return loggedRaise{}
 	}
 

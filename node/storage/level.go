@@ -10,6 +10,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 
 	"github.com/go-json-experiment/json"
 )
@@ -45,7 +46,7 @@ func (m *marking) update(change func(*Marker)) error {
 // raise marks the folder before it gets data of a level. An older program then names the format,
 // and does not take the data for damage.
 func (m *marking) raise(level cluster.Level) error {
-	if level <= cluster.Level1 || level > cluster.MaxLevel { // the node keeps nothing that it cannot read
+	if level <= markerFormat || level > cluster.MaxLevel { // the node keeps nothing that it cannot read
 		return nil
 	}
 	return m.update(func(marker *Marker) { marker.Format = max(marker.Format, int(level)) })
@@ -117,7 +118,7 @@ func readTopology(dir string, marked bool) (topology cluster.Topology, err error
 	}
 
 	err = json.Unmarshal(data, &topology)
-	if err == nil && (topology.Level < cluster.Level2 || topology.Cluster.IsZero() || len(topology.Sites) == 0) {
+	if err == nil && (!feature.Has(topology.Level, feature.Topology) || !topology.HasID() || len(topology.Sites) == 0) {
 		err = errors.New("it lacks the level, the cluster or the nodes")
 	}
 	if err == nil { // the node sends it to others

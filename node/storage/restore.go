@@ -15,6 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/durable"
+	"dems/internal/feature"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/go-hclog"
@@ -167,7 +168,7 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 			err = errors.Join(err, sink.Cancel())
 		}
 	}
-	if err == nil && head.level() > cluster.Level1 {
+	if err == nil && feature.Has(head.level(), feature.History) {
 		r.level = head.level()
 		err = errors.Join(r.mark(), os.MkdirAll(filepath.Join(r.dir, Level1Folder), 0o700))
 	}
@@ -192,7 +193,7 @@ func (r *Restoration) DropRecords(city dems.City) error { return os.RemoveAll(r.
 
 func (r *Restoration) logOf(city dems.City) string {
 	folder := CityLogFolder
-	if r.level > cluster.Level1 {
+	if feature.Has(r.level, feature.History) {
 		folder = Level1Folder
 	}
 	return filepath.Join(r.dir, folder, city.String()+".log")

@@ -115,7 +115,7 @@ func (s *Store) Follow(state cluster.History, sealed []cluster.SealedSegment) {
 		s.sealed.Set()
 	}
 	isTrimmed := state.FirstKept() != s.view.FirstKept() || !slices.Equal(state.Level1, s.view.Level1)
-	if isTrimmed && s.view.Raised != 0 {
+	if isTrimmed && s.view.HasBegun() {
 		s.trimLocked(state.FirstKept())
 	}
 

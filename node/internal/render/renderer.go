@@ -120,7 +120,7 @@ func (r *Renderer) Run(ctx context.Context) {
 // round renders what is new. It reports whether nothing is left to try again.
 func (r *Renderer) round(ctx context.Context) (isComplete bool) {
 	view := r.config.History.View()
-	if view.Raised == 0 {
+	if !view.HasBegun() {
 		return true
 	}
 	if !r.config.Ready() || !r.config.Level1.Moved() {

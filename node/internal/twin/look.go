@@ -112,7 +112,7 @@ func (l *look) recorded(id cluster.NodeID) string {
 func (l *look) ownPlaces() (places []place) {
 	id, named := l.Node.Node, l.namedAddress()
 	addresses := []string{named, l.recorded(id), l.Registered[id], l.Flag}
-	hasMoved := named != "" && named != l.recorded(id) && !l.topology.Cluster.IsZero()
+	hasMoved := named != "" && named != l.recorded(id) && l.topology.HasID()
 	if hasMoved { // a process at a former address is the copy
 		addresses = addresses[:1]
 	}
@@ -148,15 +148,15 @@ func (l *look) peers() (statuses []cluster.NodeStatus) {
 // isOfCluster reports whether a status may be that of a member of this node's cluster. A folder without
 // the cluster's ID may have been copied before the raise.
 func (l *look) isOfCluster(status *cluster.NodeStatus) bool {
-	isEmpty := status.Fresh && status.Incarnation == 1 && status.Topology.Cluster.IsZero()
-	mayHaveID := l.topology.Cluster.IsZero() || status.Topology.Cluster == l.topology.Cluster
+	isEmpty := status.Fresh && status.Incarnation == 1 && !status.Topology.HasID()
+	mayHaveID := !l.topology.HasID() || status.Topology.Cluster == l.topology.Cluster
 	return !isEmpty && mayHaveID && status.Backup == l.Backup
 }
 
 // addressOf returns the address that a status has for a node, or "".
 func addressOf(id cluster.NodeID, status *cluster.NodeStatus) string {
 	for _, member := range status.Members {
-		if member.ID == id && status.Topology.Cluster.IsZero() {
+		if member.ID == id && !status.Topology.HasID() {
 			return member.Address
 		}
 	}

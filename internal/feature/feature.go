@@ -1,0 +1,44 @@
+// Package feature says what each level of a cluster can do. Code asks for a feature by name, and never
+// compares a level with a number. So a higher level keeps every feature, and this table is the only
+// place that knows when one began.
+//
+// The package imports nothing, so the domain can use it. It starts no goroutine.
+package feature
+
+// Feature is something that a cluster has from some level on.
+type Feature uint8
+
+// The features.
+const (
+	// Topology means that the cluster has an ID, and that its nodes and cities are replicated state.
+	// A restored cluster has the feature a moment before it has its new ID.
+	Topology Feature = iota
+	// History means that the state has a history of facts, from which city logs and changes follow.
+	// Without it, the text of the city logs is the state.
+	History
+	// BoxOffice means that events have details and revisions, that seats can be held and waited for,
+	// and that entries carry the confirmed time.
+	BoxOffice
+	// OwnedKeys means that idempotency keys have owners, who share a full table.
+	OwnedKeys
+	// LargeBatches means that the batches of streams may have more commands than others.
+	LargeBatches
+	// MoreDetails means that events can have any number of details, not only the first eight.
+	MoreDetails
+)
+
+// levels has the first level of each feature.
+var levels = [...]uint8{
+	Topology: 2, History: 2, BoxOffice: 2, OwnedKeys: 2, LargeBatches: 2,
+	MoreDetails: 3,
+}
+
+// Level returns the first level that has the feature.
+func (f Feature) Level() uint8 { return levels[f] }
+
+// Has reports whether a level has a feature. Level 0, which stands for an unknown level or for level 1,
+// has none.
+func Has[L ~uint8](level L, f Feature) bool { return uint8(level) >= levels[f] }
+
+// Begins reports whether a raise from one level to another brings a feature.
+func Begins[L ~uint8](from, to L, f Feature) bool { return !Has(from, f) && Has(to, f) }
