@@ -98,8 +98,8 @@ func (r *replica) rollbackProblems() (problems []cluster.Problem) {
 	if note := r.guard.Note(); note != nil && time.Since(note.Found) >= noteGrace {
 		problems = append(problems, cluster.Problemf(cluster.RolledBack, "%s, and contradict entries that this node "+
 			"has committed. Keep its data folder: it may be the only copy of acknowledged operations, which demsd "+
-			"recover reads. Start the others with their present folders, or give the entries up: "+
-			"demsctl cluster replace %s", cause, r.config.ID))
+			"recover reads. Start the others with their present folders, or have it join them and keep its data "+
+			"in replaced/: demsctl cluster replace %s", cause, r.config.ID))
 	}
 
 	if kept := *r.kept.Load(); len(kept) > 0 {
