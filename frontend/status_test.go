@@ -141,7 +141,7 @@ func TestMetricsAreRegistered(t *testing.T) {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 15 {
+		if len(families) != 18 { // three of them under their former names, too
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })

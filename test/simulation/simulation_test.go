@@ -58,6 +58,7 @@ var events = []string{
 	"reason=waitlist outcome=booked", "reason=waitlist outcome=held",
 	"an operator makes mistakes", "The leader stays",
 	"copies of the folders are started", "an address changes hands",
+	"most folders return", "some folders return", "acknowledged entries are lost",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
