@@ -1,0 +1,139 @@
+// Package replica gives every cluster.Replica the same methods. A released interface never grows, so each later
+// ability of a node has an interface of its own, which a replica may lack.
+//
+// The package owns the list of those abilities, and the answer of a replica that lacks one. It never finds out what
+// a node at the other end of a connection can do: one of an older version answers BadRequest itself. It starts no
+// goroutine.
+package replica
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"dems/cluster"
+	"dems/internal/lineage"
+)
+
+// Server is all that a node of this version answers.
+type Server interface {
+	cluster.Replica
+	cluster.Changer
+	cluster.FeedSource
+	cluster.HealthReporter
+	cluster.SegmentServer
+	cluster.StateSaver
+	lineage.Peer
+}
+
+// Full is a replica with every ability: the calls that a node answers, and the care of the connection to it.
+type Full interface {
+	Server
+	expecter
+	redialer
+	io.Closer
+}
+
+type expecter interface {
+	// Expect has the node refuse all later calls unless it belongs to a cluster.
+	Expect(id cluster.ID)
+}
+
+type redialer interface {
+	// Redial drops the connection, so that the next call makes a new one.
+	Redial()
+}
+
+// Complete returns a replica with every ability. A call that r lacks answers BadRequest, for which Lacks reports
+// true; Expect, Redial and Close do nothing if r lacks them. Call it once, where a replica enters. Nil stays nil.
+func Complete(r cluster.Replica) Full {
+	if full, isFull := r.(Full); isFull || r == nil {
+		return full
+	}
+	return &completed{
+		Replica:        r,
+		Changer:        ability[cluster.Changer](r),
+		FeedSource:     ability[cluster.FeedSource](r),
+		HealthReporter: ability[cluster.HealthReporter](r),
+		SegmentServer:  ability[cluster.SegmentServer](r),
+		StateSaver:     ability[cluster.StateSaver](r),
+		Peer:           ability[lineage.Peer](r),
+		expecter:       ability[expecter](r),
+		redialer:       ability[redialer](r),
+		Closer:         ability[io.Closer](r),
+	}
+}
+
+// Lacks reports whether a call failed because the replica that was completed has no such method.
+func Lacks(err error) bool {
+	_, lacks := errors.AsType[lackError](err)
+	return lacks
+}
+
+type completed struct {
+	cluster.Replica
+	cluster.Changer
+	cluster.FeedSource
+	cluster.HealthReporter
+	cluster.SegmentServer
+	cluster.StateSaver
+	lineage.Peer
+	expecter
+	redialer
+	io.Closer
+}
+
+// ability returns r if it is an A, and otherwise what stands in for it.
+func ability[A any](r cluster.Replica) A {
+	if own, has := r.(A); has {
+		return own
+	}
+	return any(unable{}).(A)
+}
+
+type lackError string
+
+func (e lackError) Error() string { return "this node " + string(e) }
+
+func lack(what string) error { return cluster.NewReplicaError(cluster.BadRequest, lackError(what)) }
+
+// unable stands in for every ability that a replica lacks.
+type unable struct{}
+
+func (unable) Change(context.Context, cluster.Change) (cluster.Changed, error) {
+	return cluster.Changed{}, lack("does not change the cluster")
+}
+
+func (unable) HistorySince(context.Context, cluster.HistoryRequest) (cluster.HistoryReply, error) {
+	return cluster.HistoryReply{}, lack("gives no changes")
+}
+
+func (unable) Export(context.Context, cluster.ExportRequest, func(cluster.ExportProgress) error) error {
+	return lack("gives no changes")
+}
+
+func (unable) ExportPart(context.Context, uint64, uint64) ([]byte, error) {
+	return nil, lack("gives no changes")
+}
+
+func (unable) Health(context.Context) (cluster.Health, error) {
+	return cluster.Health{}, lack("does not report its health")
+}
+
+func (unable) Segment(context.Context, uint64) ([]byte, error) {
+	return nil, lack("serves no segments")
+}
+
+func (unable) BackupState(context.Context, uint64, func(cluster.BackupPart) error) error {
+	return lack("gives no backup without history")
+}
+
+func (unable) Lineage(context.Context) (lineage.Report, error) {
+	return lineage.Report{}, lack("does not compare histories")
+}
+
+func (unable) Resign(context.Context, uint64) error { return lack("does not compare histories") }
+
+func (unable) Expect(cluster.ID) {}
+func (unable) Redial()           {}
+func (unable) Close() error      { return nil }
