@@ -1,0 +1,119 @@
+// Package field is the table of an event's fields, which are those of dems.Details. The parser, the
+// checks, the codec, JSON, OpenAPI, demsctl and spreadsheets read it.
+// docs/internals/adding-an-operation.md shows how to extend it.
+//
+// Range over Table for all fields in their order, or ask Of for the row of a dems.Parameter. A row has
+// the Name that JSON uses, the Kind, the limit Max, the Level that a cluster needs, and in Caption
+// whether schedules show it. Every field is optional: answers leave out one that is not set, and null
+// clears it in a request. addEvent has every field as a parameter, and no other operation has one.
+//
+// The package holds no values and does not import the domain, so the domain can use it. It starts no
+// goroutine.
+package field
+
+import (
+	"fmt"
+	"strings"
+
+	"dems/internal/feature"
+)
+
+// Field describes a field of events.
+type Field struct {
+	Name    string // in JSON and logs, and the heading in spreadsheets
+	Kind    Kind
+	Feature feature.Feature // that a cluster needs for it; MoreDetails or a later one after the first eight
+
+	Max   int    // the most characters of a Text, or the largest Number
+	Unit  string // what a Number counts, in the plural
+	Long  bool   // the Text may have line breaks and tabs, and lists without pages leave it out
+	After int    // the number of an earlier Instant that this one must be later than, or 0
+
+	Caption  bool     // schedules show it, so dems.Caption has it, too
+	Help     string   // one line for the flag; the word in back quotes stands for the value
+	Headings []string // other headings that import accepts
+
+	Parameter uint8 // its dems.Parameter, which follows from its place in Table
+}
+
+// Kind says which values a field has.
+type Kind uint8
+
+// The kinds, with their types in dems.Details. JSON has a Number as a number, and the others as strings.
+const (
+	Text      Kind = iota + 1 // string, without control characters
+	TimeOfDay                 // dems.TimeOfDay, written as HH:MM
+	Instant                   // time.Time from 1970 to 9999, written as in RFC 3339
+	Number                    // uint32, a count from 0 to Max
+)
+
+// The first eight fields have a bit each in a dems.ParameterSet. That has too few bits for the later
+// ones, so its last bit stands for all of them, and their parameters are numbered from there.
+const (
+	First = 8             // how many fields level 2 has
+	Later = Count - First // how many follow them
+
+	FirstParameter = 12 // dems.ParamTitle
+	LaterParameter = 63 // that of the ninth field
+
+	// Parameters is the dems.ParameterSet of all fields.
+	Parameters = (1<<First-1)<<FirstParameter | 1<<LaterParameter
+)
+
+// numbered gives each row its parameter.
+func numbered(table [Count]Field) [Count]Field {
+	for n := range table {
+		table[n].Parameter = uint8(FirstParameter + n)
+		if n >= First {
+			table[n].Parameter = uint8(LaterParameter + n - First)
+		}
+	}
+	return table
+}
+
+// Of returns the row of a dems.Parameter, or nil if that is no field.
+func Of[P ~uint8](p P) *Field {
+	switch number := int(p); {
+	case number >= FirstParameter && number < FirstParameter+First:
+		return &Table[number-FirstParameter]
+	case number >= LaterParameter && number < LaterParameter+Later:
+		return &Table[number-LaterParameter+First]
+	}
+	return nil
+}
+
+// Level returns the level that a cluster needs for the field.
+func (f *Field) Level() uint8 { return f.Feature.Level() }
+
+// Flag returns the name of the field's flag, as in start-time.
+func (f *Field) Flag() string {
+	var flag strings.Builder
+	for _, letter := range f.Name {
+		if letter >= 'A' && letter <= 'Z' {
+			flag.WriteByte('-')
+		}
+		flag.WriteRune(letter)
+	}
+	return strings.ToLower(flag.String())
+}
+
+// Advice returns the sentence that says which values the field accepts.
+func (f *Field) Advice() string {
+	const instant = " is an RFC 3339 time from 1970 on, with an offset, as in 2031-05-10T09:00:00-04:00"
+
+	switch {
+	case f.Kind == Text && f.Long:
+		return fmt.Sprintf("%s is text of at most %d characters; line breaks and tabs are the only control "+
+			"characters allowed.", f.Name, f.Max)
+	case f.Kind == Text:
+		return fmt.Sprintf("%s is text of at most %d characters, without line breaks or other control characters.",
+			f.Name, f.Max)
+	case f.Kind == TimeOfDay:
+		return f.Name + " is HH:MM from 00:00 to 23:59, as in 19:30."
+	case f.Kind == Instant && f.After != 0:
+		return f.Name + instant + ", later than " + Table[f.After].Name + "."
+	case f.Kind == Instant:
+		return f.Name + instant + "."
+	}
+	return fmt.Sprintf("%s is a whole number from 0 to %d.", f.Name, f.Max)
+}

@@ -1,0 +1,56 @@
+package field
+
+import "dems/internal/feature"
+
+// The numbers of the fields. They are part of the encoding: append, never renumber.
+const (
+	Title = iota
+	Venue
+	Description
+	StartTime
+	EndTime
+	Opens
+	Closes
+	OfferSeconds
+	Count
+)
+
+// Table has a row for each field of dems.Details. Kind, Max, Long, After, Caption and Feature decide
+// what the state machine does, so they are fixed once released.
+var Table = numbered([Count]Field{
+	Title: {
+		Name: "title", Kind: Text, Max: 200, Caption: true, Feature: feature.BoxOffice,
+		Help:     "its name, as `text` of up to 200 characters",
+		Headings: []string{"subject", "name"},
+	},
+	Venue: {
+		Name: "venue", Kind: Text, Max: 200, Caption: true, Feature: feature.BoxOffice,
+		Help:     "its place, as `text` of up to 200 characters",
+		Headings: []string{"location", "room"},
+	},
+	Description: {
+		Name: "description", Kind: Text, Max: 2000, Long: true, Feature: feature.BoxOffice,
+		Help: "`text` of up to 2000 characters, with line breaks if you like",
+	},
+	StartTime: {
+		Name: "startTime", Kind: TimeOfDay, Caption: true, Feature: feature.BoxOffice,
+		Help:     "`time` at the venue, as in 19:30",
+		Headings: []string{"time", "start"},
+	},
+	EndTime: {
+		Name: "endTime", Kind: TimeOfDay, Caption: true, Feature: feature.BoxOffice,
+		Help: "`time` at the venue, as in 22:00",
+	},
+	Opens: {
+		Name: "opens", Kind: Instant, Feature: feature.BoxOffice,
+		Help: "`time` at which sales begin, as in 2031-05-01T09:00:00-04:00",
+	},
+	Closes: {
+		Name: "closes", Kind: Instant, After: Opens, Feature: feature.BoxOffice,
+		Help: "`time` at which sales and the waiting list end",
+	},
+	OfferSeconds: {
+		Name: "offerSeconds", Kind: Number, Max: 604_800, Unit: "seconds", Feature: feature.BoxOffice,
+		Help: "`seconds` for which a freed seat is held for the first in line; with 0 it is booked at once",
+	},
+})
