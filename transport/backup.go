@@ -4,9 +4,10 @@ import (
 	"context"
 
 	"dems/cluster"
+	"dems/internal/replica"
 )
 
-var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, cluster.Replica.Backup).withToken()
+var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, replica.Server.Backup).withToken()
 
 // Backup implements cluster.Replica. It has no timeout of its own: a node that dies is noticed by
 // Config.IdleTimeout. A nil error means that the node has sent all that it wanted to send.
@@ -14,16 +15,8 @@ func (r *Replica) Backup(ctx context.Context, minIndex uint64, send func(cluster
 	return r.receiveBackup(ctx, backupRPC, minIndex, send)
 }
 
-var _ cluster.StateSaver = (*Replica)(nil)
-
 var backupStateRPC = streaming("backup-state", (*cluster.Codec).Uint, backupPartFields,
-	func(handler cluster.Replica, ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
-		saver, ok := handler.(cluster.StateSaver)
-		if !ok {
-			return badRequest("this node gives no backup without history")
-		}
-		return saver.BackupState(ctx, minIndex, send)
-	}).withToken()
+	replica.Server.BackupState).withToken()
 
 // BackupState implements cluster.StateSaver, as Backup does.
 func (r *Replica) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {

@@ -15,6 +15,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/replica"
 	"dems/transport/faulty"
 
 	"github.com/hashicorp/raft"
@@ -28,7 +29,7 @@ type Endpoint struct {
 	config     Config
 	transport  *quic.Transport
 	listener   *quic.Listener // nil for front ends: nobody dials them
-	handler    atomic.Pointer[cluster.Replica]
+	handler    atomic.Pointer[service]
 	membership atomic.Pointer[membership]
 	level      atomic.Uint32                     // that every other server has to know
 	claim      atomic.Pointer[func() cluster.ID] // see Claim
@@ -85,7 +86,16 @@ func Listen(config Config) (*Endpoint, error) {
 
 // Serve starts to answer calls with handler; before it they fail with NotReady. On a front end's
 // endpoint it has no effect.
-func (e *Endpoint) Serve(handler cluster.Replica) { e.handler.Store(&handler) }
+func (e *Endpoint) Serve(handler cluster.Replica) {
+	gate, _ := handler.(Gate)
+	e.handler.Store(&service{server: replica.Complete(handler), gate: gate})
+}
+
+// service is what answers the calls that reach an endpoint.
+type service struct {
+	server replica.Server
+	gate   Gate // nil: every call is admitted
+}
 
 // Addr returns the local address.
 func (e *Endpoint) Addr() net.Addr { return e.config.PacketConn.LocalAddr() }

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/replica"
 )
 
 const (
@@ -19,16 +20,9 @@ const (
 	maxDetailBytes = 1024
 )
 
-var _ cluster.HealthReporter = (*Replica)(nil)
-
 var healthRPC = unary("health", nothingFields, healthFields,
-	func(handler cluster.Replica, ctx context.Context, _ nothing) (cluster.Health, error) {
-		reporter, ok := handler.(cluster.HealthReporter)
-		if !ok {
-			return cluster.Health{}, badRequest("this node does not report its health")
-		}
-
-		health, err := reporter.Health(ctx)
+	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.Health, error) {
+		health, err := handler.Health(ctx)
 		health.Problems = slices.Clone(health.Problems)
 		for i, problem := range health.Problems {
 			health.Problems[i].Detail = oneLine(problem.Detail)

@@ -5,27 +5,15 @@ import (
 
 	"dems/cluster"
 	"dems/internal/lineage"
+	"dems/internal/replica"
 )
 
-var _ lineage.Peer = (*Replica)(nil)
-
 var lineageRPC = unary("lineage", nothingFields, lineageFields,
-	func(handler cluster.Replica, ctx context.Context, _ nothing) (lineage.Report, error) {
-		peer, ok := handler.(lineage.Peer)
-		if !ok {
-			return lineage.Report{}, badRequest("this node does not compare histories")
-		}
-		return peer.Lineage(ctx)
+	func(handler replica.Server, ctx context.Context, _ nothing) (lineage.Report, error) {
+		return handler.Lineage(ctx)
 	})
 
-var resignRPC = command("resign", (*cluster.Codec).Uint,
-	func(handler cluster.Replica, ctx context.Context, incarnation uint64) error {
-		peer, ok := handler.(lineage.Peer)
-		if !ok {
-			return badRequest("this node does not compare histories")
-		}
-		return peer.Resign(ctx, incarnation)
-	})
+var resignRPC = command("resign", (*cluster.Codec).Uint, replica.Server.Resign)
 
 // Lineage returns the terms of the entries that the node knows to be committed.
 func (r *Replica) Lineage(ctx context.Context) (lineage.Report, error) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dems/cluster"
+	"dems/internal/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -121,16 +122,9 @@ func Stranger(err error) string {
 	return ""
 }
 
-var _ cluster.Changer = (*Replica)(nil)
-
 var changeRPC = unary("change", cluster.ChangeFields, changedFields,
-	func(handler cluster.Replica, ctx context.Context, change cluster.Change) (cluster.Changed, error) {
-		changer, ok := handler.(cluster.Changer)
-		if !ok {
-			return cluster.Changed{}, badRequest("this node does not change the cluster")
-		}
-
-		changed, err := changer.Change(ctx, change)
+	func(handler replica.Server, ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+		changed, err := handler.Change(ctx, change)
 		changed.Detail = oneLine(changed.Detail)
 		return changed, err
 	}).withToken()

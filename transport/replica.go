@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/replica"
 )
 
 // Replica is a client of one node. It connects when first used, connects again when the connection
@@ -21,7 +22,7 @@ type Replica struct {
 	mark      mark                       // zero, except for Probe
 }
 
-var _ cluster.Replica = (*Replica)(nil)
+var _ replica.Full = (*Replica)(nil)
 
 func newReplica(endpoint *Endpoint, node cluster.NodeID, address func() ([]string, error)) *Replica {
 	return &Replica{endpoint: endpoint, connector: newConnector(endpoint.ctx, endpoint, node, address)}
@@ -36,14 +37,14 @@ func (r *Replica) Close() error {
 // Each procedure stands before the method of cluster.Replica that calls it. A procedure never
 // changes. One with other fields gets another name, which an older node answers with BadRequest.
 
-var proposeRPC = unary("propose", entryFields, batchReplyFields, cluster.Replica.Propose).withToken()
+var proposeRPC = unary("propose", entryFields, batchReplyFields, replica.Server.Propose).withToken()
 
 func (r *Replica) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 	return proposeRPC.ask(ctx, r, entry)
 }
 
 var queryRPC = unary("query", queriesFields, answersFields,
-	func(handler cluster.Replica, ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	func(handler replica.Server, ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 		reply, err := handler.Query(ctx, batch)
 		total := 0
 		for i := range reply.Answers {
@@ -64,7 +65,7 @@ func (r *Replica) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.
 }
 
 var votesRPC = streaming("votes", (*cluster.Codec).Uint, votesFields,
-	func(handler cluster.Replica, ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
+	func(handler replica.Server, ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 		return handler.Votes(ctx, session, func(votes []cluster.Vote) error {
 			for message := range slices.Chunk(votes, maxVotesPerMessage) {
 				if err := send(message); err != nil {
@@ -85,7 +86,7 @@ func (r *Replica) Votes(ctx context.Context, session uint64, send func([]cluster
 }
 
 var resultsRPC = unary("results", batchIDFields, batchReplyFields,
-	func(handler cluster.Replica, ctx context.Context, id batchID) (cluster.BatchReply, error) {
+	func(handler replica.Server, ctx context.Context, id batchID) (cluster.BatchReply, error) {
 		return handler.Results(ctx, id.session, id.number)
 	})
 
@@ -94,7 +95,7 @@ func (r *Replica) Results(ctx context.Context, session, batch uint64) (cluster.B
 }
 
 var statusRPC = unary("status", nothingFields, statusFields,
-	func(handler cluster.Replica, ctx context.Context, _ nothing) (cluster.NodeStatus, error) {
+	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.NodeStatus, error) {
 		return handler.Status(ctx)
 	})
 
@@ -107,7 +108,7 @@ func (r *Replica) Status(ctx context.Context) (cluster.NodeStatus, error) {
 }
 
 var readIndexRPC = unary("read index", nothingFields, (*cluster.Codec).Uint,
-	func(handler cluster.Replica, ctx context.Context, _ nothing) (uint64, error) {
+	func(handler replica.Server, ctx context.Context, _ nothing) (uint64, error) {
 		return handler.ReadIndex(ctx)
 	})
 
@@ -116,7 +117,7 @@ func (r *Replica) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 var cityLogRPC = unary("city log", pageRequestFields, pageFields,
-	func(handler cluster.Replica, ctx context.Context, request pageRequest) (cluster.CityLogPage, error) {
+	func(handler replica.Server, ctx context.Context, request pageRequest) (cluster.CityLogPage, error) {
 		return handler.CityLog(ctx, request.city, request.first, request.maxBytes)
 	})
 
@@ -126,40 +127,40 @@ func (r *Replica) CityLog(
 	return cityLogRPC.ask(ctx, r, pageRequest{city, first, min(max(maxBytes, 0), maxPageBytes)})
 }
 
-var transferRPC = command("transfer", (*cluster.Codec).AnyNode, cluster.Replica.Transfer).withToken()
+var transferRPC = command("transfer", (*cluster.Codec).AnyNode, replica.Server.Transfer).withToken()
 
 func (r *Replica) Transfer(ctx context.Context, to cluster.NodeID) error {
 	_, err := transferRPC.ask(ctx, r, to)
 	return err
 }
 
-var reportRPC = command("report", reportFields, cluster.Replica.Report)
+var reportRPC = command("report", reportFields, replica.Server.Report)
 
 func (r *Replica) Report(ctx context.Context, report cluster.Report) error {
 	_, err := reportRPC.ask(ctx, r, report)
 	return err
 }
 
-var suspectRPC = unary("suspect", suspicionFields, opinionFields, cluster.Replica.Suspect)
+var suspectRPC = unary("suspect", suspicionFields, opinionFields, replica.Server.Suspect)
 
 func (r *Replica) Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error) {
 	return suspectRPC.ask(ctx, r, suspicion)
 }
 
-var stateAtRPC = unary("state at", (*cluster.Codec).Uint, digestFields, cluster.Replica.StateAt)
+var stateAtRPC = unary("state at", (*cluster.Codec).Uint, digestFields, replica.Server.StateAt)
 
 func (r *Replica) StateAt(ctx context.Context, index uint64) (cluster.Digest, error) {
 	return stateAtRPC.ask(ctx, r, index)
 }
 
-var replaceRPC = command("replace", (*cluster.Codec).Node, cluster.Replica.Replace).withToken()
+var replaceRPC = command("replace", (*cluster.Codec).Node, replica.Server.Replace).withToken()
 
 func (r *Replica) Replace(ctx context.Context, id cluster.NodeID) error {
 	_, err := replaceRPC.ask(ctx, r, id)
 	return err
 }
 
-var injectRPC = command(InjectProcedure, faultFields, cluster.Replica.Inject).withToken()
+var injectRPC = command(InjectProcedure, faultFields, replica.Server.Inject).withToken()
 
 // Inject implements cluster.Replica. Durations are in whole milliseconds.
 func (r *Replica) Inject(ctx context.Context, fault cluster.Fault) error {

@@ -13,6 +13,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -56,7 +57,7 @@ func (p *procedure[Q, A]) withToken() *procedure[Q, A] {
 
 // procedures are all declared procedures, which nodes serve.
 var procedures = make(map[string]func(
-	ctx context.Context, handler cluster.Replica, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
+	ctx context.Context, handler replica.Server, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
 
 // unaries are the names of the procedures with one reply.
 var unaries = make(map[string]bool)
@@ -64,10 +65,10 @@ var unaries = make(map[string]bool)
 // streaming declares a procedure with any number of replies.
 func streaming[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
-	handle func(handler cluster.Replica, ctx context.Context, request Q, send func(A) error) error,
+	handle func(handler replica.Server, ctx context.Context, request Q, send func(A) error) error,
 ) *procedure[Q, A] {
 	procedures[name] = func(
-		ctx context.Context, handler cluster.Replica, message *cluster.Codec, send func(*cluster.Codec) error,
+		ctx context.Context, handler replica.Server, message *cluster.Codec, send func(*cluster.Codec) error,
 	) error {
 		var asked Q
 		request(message, &asked)
@@ -87,9 +88,9 @@ func streaming[Q, A any](
 // unary declares a procedure with one reply.
 func unary[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
-	method func(handler cluster.Replica, ctx context.Context, request Q) (A, error),
+	method func(handler replica.Server, ctx context.Context, request Q) (A, error),
 ) *procedure[Q, A] {
-	handle := func(handler cluster.Replica, ctx context.Context, request Q, send func(A) error) error {
+	handle := func(handler replica.Server, ctx context.Context, request Q, send func(A) error) error {
 		reply, err := method(handler, ctx, request)
 		if err != nil {
 			return err
@@ -104,9 +105,9 @@ func unary[Q, A any](
 
 // command declares a procedure that either succeeds or fails.
 func command[Q any](
-	name string, request func(*cluster.Codec, *Q), method func(cluster.Replica, context.Context, Q) error,
+	name string, request func(*cluster.Codec, *Q), method func(replica.Server, context.Context, Q) error,
 ) *procedure[Q, nothing] {
-	do := func(handler cluster.Replica, ctx context.Context, request Q) (nothing, error) {
+	do := func(handler replica.Server, ctx context.Context, request Q) (nothing, error) {
 		return nothing{}, method(handler, ctx, request)
 	}
 	return unary(name, request, nothingFields, do)
@@ -244,12 +245,12 @@ func (e *Endpoint) perform(
 		ctx, cancel = context.WithTimeout(ctx, called.timeout)
 		defer cancel()
 	}
-	if gate, ok := (*handler).(Gate); ok {
-		if err := gate.Admit(ctx, called.procedure); err != nil {
+	if handler.gate != nil {
+		if err := handler.gate.Admit(ctx, called.procedure); err != nil {
 			return err
 		}
 	}
-	return procedure(ctx, *handler, request, send)
+	return procedure(ctx, handler.server, request, send)
 }
 
 func newRequest[Q any](called call, request Q, fields func(*cluster.Codec, *Q)) ([]byte, error) {

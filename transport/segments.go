@@ -4,18 +4,10 @@ import (
 	"context"
 
 	"dems/cluster"
+	"dems/internal/replica"
 )
 
-var _ cluster.SegmentServer = (*Replica)(nil)
-
-var segmentRPC = unary("segment", (*cluster.Codec).Uint, packedFields,
-	func(handler cluster.Replica, ctx context.Context, number uint64) ([]byte, error) {
-		server, ok := handler.(cluster.SegmentServer)
-		if !ok {
-			return nil, badRequest("this node serves no segments")
-		}
-		return server.Segment(ctx, number)
-	})
+var segmentRPC = unary("segment", (*cluster.Codec).Uint, packedFields, replica.Server.Segment)
 
 // Segment implements cluster.SegmentServer.
 func (r *Replica) Segment(ctx context.Context, number uint64) ([]byte, error) {
