@@ -28,6 +28,16 @@ func (m *Manager) peer(id cluster.NodeID) Peer {
 	return m.peers().Get(id)
 }
 
+// peersOf returns those of some nodes that can be asked.
+func (m *Manager) peersOf(nodes []cluster.Incarnation) (known []Peer) {
+	for _, node := range nodes {
+		if peer := m.peer(node.Node); peer != nil {
+			known = append(known, peer)
+		}
+	}
+	return known
+}
+
 func (m *Manager) peers() peers.Set[Peer] {
 	return peers.Set[Peer]{Directory: m.config.Directory, Fixed: m.config.Peers}
 }

@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/ask"
+	"dems/internal/confirm"
 	"dems/internal/planted"
-	"dems/internal/wait"
 	"dems/quorum"
 )
 
@@ -22,8 +21,6 @@ var Steps = []string{
 }
 
 const (
-	// digestInterval is how often a node is asked for a state that it has not reached yet.
-	digestInterval = 10 * time.Millisecond
 	// idleInterval is how often the leader checks whether to replace a node, unless it is woken
 	// earlier.
 	idleInterval = 500 * time.Millisecond
@@ -127,53 +124,19 @@ func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum
 	if status.Incarnation != step.Incarnation {
 		return false, fmt.Errorf("%s runs as incarnation %d", step.Node, status.Incarnation)
 	}
-	theirs, err := m.digestAt(ctx, step.Node, roster.Index)
+	theirs, err := confirm.DigestAt(ctx, peer, roster.Index, confirm.AnyError)
 	if err != nil {
 		return false, fmt.Errorf("its state at index %d: %w", roster.Index, err)
 	}
 	voters := quorum.VotersOf(roster.Members)
 	count := quorum.NewDigestCount(theirs, len(voters)+1)
 	count.Add(theirs)
-	if !m.count(ctx, voters, roster.Index, count) {
+	decided, _ := confirm.Majority(ctx, count, m.peersOf(voters), roster.Index, confirm.AnyError)
+	if !decided {
 		return false, fmt.Errorf("%d of %d voters have its state at index %d, which is no majority", count.Same()-1,
 			len(voters), roster.Index)
 	}
 	return count.Confirmed(), nil
-}
-
-// count adds the states that nodes had at an index to a count, until it is decided or ctx ends. It
-// reports whether it is decided.
-func (m *Manager) count(
-	ctx context.Context, nodes []cluster.Incarnation, index uint64, count *quorum.DigestCount,
-) bool {
-	digestOf := func(ctx context.Context, node cluster.Incarnation) *cluster.Digest {
-		digest, err := m.digestAt(ctx, node.Node, index)
-		if err != nil {
-			return nil
-		}
-		return &digest
-	}
-	for _, digest := range ask.All(ctx, nodes, digestOf) {
-		if digest != nil && count.Add(*digest) {
-			return true
-		}
-	}
-	return false
-}
-
-// digestAt asks a node for the digest of its state at an index until it has applied it, or ctx
-// ends.
-func (m *Manager) digestAt(ctx context.Context, id cluster.NodeID, index uint64) (cluster.Digest, error) {
-	peer := m.peer(id)
-	if peer == nil {
-		return cluster.Digest{}, errNotConfigured
-	}
-	for {
-		digest, err := peer.StateAt(ctx, index)
-		if err == nil || !wait.For(ctx, digestInterval) {
-			return digest, err
-		}
-	}
 }
 
 // Confirm asks the voters among the members for their state at an index. It returns an error if a
@@ -199,7 +162,7 @@ func (m *Manager) Confirm(
 			count.Add(digest)
 		}
 	}
-	m.count(ctx, others, index, count)
+	_, _ = confirm.Majority(ctx, count, m.peersOf(others), index, confirm.AnyError) // the count says it all
 	other, having := count.Contradicted()
 	switch {
 	case having > 0:
