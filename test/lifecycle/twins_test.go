@@ -36,7 +36,8 @@ func (s *site) rehearse() *site {
 		defer close(done)
 		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: 9999}
 		for ctx.Err() == nil {
-			booking := dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event, Time: time.Now()}
+			booking := dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: event}
+			booking.Time = time.Now()
 			if _, err := copied.core.Do(ctx, booking); err == nil {
 				s.t.Error("the rehearsal has booked")
 				return
@@ -91,7 +92,8 @@ func TestCopiesOfARunningClusterStop(t *testing.T) {
 					copied.awaitEnd(id, node.ErrTwin)
 				}
 				check()
-				if log := s.logged(); !strings.Contains(log, "demsd recover") || !strings.Contains(log, "demsd restore") {
+				log := s.logged()
+				if !strings.Contains(log, "demsd recover") || !strings.Contains(log, "demsd restore") {
 					s.t.Error("the copies do not say what to do")
 				}
 			})

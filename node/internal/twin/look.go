@@ -237,7 +237,8 @@ func (l *look) objection() string {
 
 	for _, p := range l.ownPlaces() {
 		if err := l.answers[p].err; isUndecided(err) {
-			return fmt.Sprintf("a process at %s has the certificate of %s, and gives no status: %v", p.address, p.node, err)
+			return fmt.Sprintf("a process at %s has the certificate of %s, and gives no status: %v",
+				p.address, p.node, err)
 		}
 	}
 
@@ -252,8 +253,8 @@ func (l *look) objection() string {
 		}
 	}
 	if l.outweigh(aloof) && (haveLeader || l.hasNewFlag()) {
-		return fmt.Sprintf("it reaches its peers %v, but they do not reach it at %s: let UDP pass to it, and if it has "+
-			"another address now, run demsctl cluster move", aloof, l.ownPlaces()[0].address)
+		return fmt.Sprintf("it reaches its peers %v, but they do not reach it at %s: let UDP pass to it, "+
+			"and if it has another address now, run demsctl cluster move", aloof, l.ownPlaces()[0].address)
 	}
 	return ""
 }
