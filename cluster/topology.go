@@ -18,7 +18,7 @@ const (
 	Level3 Level = 3 // events can have any number of details
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = Level2
+	MaxLevel = Level3
 )
 
 // ID tells clusters apart that have the same names and certificates. It is random. The zero ID is

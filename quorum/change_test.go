@@ -26,13 +26,20 @@ func levelOneView(facts ...string) *View {
 	return v
 }
 
+// viewAt returns the view of a leader whose cluster has an ID and a level.
+func viewAt(level cluster.Level, facts ...string) *View {
+	v := leaderView("1 2 3", facts...)
+	v.Topology.Level = level
+	return v
+}
+
 func TestCheckRaise(t *testing.T) {
 	for name, test := range map[string]struct {
 		view    *View
 		refusal string
 	}{
 		"all know the level":     {levelOneView(), ""},
-		"raised already":         {leaderView("1 2 3", "n2 silent"), ""},
+		"raised already":         {viewAt(cluster.MaxLevel, "n2 silent"), ""},
 		"an old node":            {levelOneView("n2 old"), `node n2 runs version "0.1.0"`},
 		"two reasons":            {levelOneView("n2 silent", "n3 empty"), "n2 does not answer; node n3 has an empty"},
 		"a silent former member": {levelOneView("n3 expelled", "n3 silent"), ""},

@@ -23,14 +23,14 @@ func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 	w.shows("An upgrade is due.")
 	w.has(0, ".topology form")
 	w.inspect("upgrade")
-	w.click("Upgrade to level 2")
+	w.click("Upgrade to level 3")
 	w.shows("This is one way")
 	w.hasOnScreen("[data-do=confirm]")
 	p.expectChanges(0)
 
 	w.click("Upgrade for good")
-	w.shows("Level 2")
-	w.shows("The level is raised to 2.")
+	w.shows("Level 3")
+	w.shows("The level is raised to 3.")
 	w.shows("by fe1")
 	w.lacks("An upgrade is due.")
 

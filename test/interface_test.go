@@ -21,7 +21,6 @@ import (
 	"strings"
 	"testing"
 
-	"dems/cluster"
 	"dems/test/internal/release"
 )
 
@@ -49,10 +48,10 @@ func TestReleasedInterface(t *testing.T) {
 	}
 	broken := func(t *testing.T, promised, offered offer) string {
 		report := runTool(t, "", apidiff, "-m", "-incompatible", promised.exported, offered.exported)
-		return report + promised.lines.brokenBy(offered.lines)
+		return withoutNewLevel(report) + promised.lines.brokenBy(offered.lines)
 	}
 
-	today := offerOf(t, "..", programs, int(cluster.MaxLevel))
+	today := offerOf(t, "..", programs, highestLevel)
 	released := map[release.Release]offer{}
 	for _, r := range release.All {
 		released[r] = offerOf(t, releasedSource(t, r), releasedPrograms(t, r), r.Level)
@@ -83,6 +82,16 @@ func TestReleasedInterface(t *testing.T) {
 			}
 		}
 	})
+}
+
+// withoutNewLevel removes the line from a report of apidiff that says that cluster.MaxLevel has grown.
+func withoutNewLevel(report string) string {
+	lines := strings.Split(report, "\n")
+	for level := 1; level < highestLevel; level++ {
+		grown := fmt.Sprintf("- ./cluster.MaxLevel: value changed from %d to %d", level, highestLevel)
+		lines = slices.DeleteFunc(lines, func(line string) bool { return line == grown })
+	}
+	return strings.Join(lines, "\n")
 }
 
 // brokenBy returns a line for each promise that another version lacks, and for each new demand.

@@ -14,8 +14,11 @@ import (
 	"syscall"
 	"testing"
 
+	"dems/cluster"
 	"dems/test/internal/release"
 )
+
+const highestLevel = int(cluster.MaxLevel)
 
 // expectLevel waits until the cluster reports its level, and checks it.
 func (c *members) expectLevel(want int) {
@@ -34,11 +37,11 @@ func (c *members) expectLevel(want int) {
 	}
 }
 
-// expectBlocked checks that a raise is refused because of a server.
-func (c *members) expectBlocked(reason string) {
+// expectBlocked checks that a raise is refused because of a server, and that the level stays.
+func (c *members) expectBlocked(level int, reason string) {
 	c.t.Helper()
 	expectRefusal(c.t, c.try("cluster", "upgrade", "--yes"), 1, "upgrade_blocked", reason)
-	c.expectLevel(1)
+	c.expectLevel(level)
 }
 
 // waitSaid waits until a server has logged a text.
@@ -67,7 +70,7 @@ func (c *processCluster) crash() {
 	c.waitHealthy(readyDeadline)
 }
 
-// expectOldServersRefused starts servers that know only level 1 in a cluster at level 2.
+// expectOldServersRefused starts servers in a cluster whose level they do not know.
 func (c *processCluster) expectOldServersRefused(old string) {
 	t := c.t
 	c.programs["fe3"] = old
@@ -137,7 +140,7 @@ func TestMixedFounding(t *testing.T) {
 		c.demsctl("cluster", "upgrade", "--yes")
 	}
 	expectIn(&c.members)
-	c.expectLevel(2)
+	c.expectLevel(highestLevel)
 	c.expectNoAccusations()
 }
 
@@ -157,7 +160,7 @@ func TestDevLevel(t *testing.T) {
 	c = startDev(t, folder)
 	c.expectLevel(1)
 	c.follow(c.advice())
-	c.expectLevel(2)
+	c.expectLevel(highestLevel)
 	mustSucceed(t, c.stop(syscall.SIGTERM))
 
 	c = startDev(t, folder, "DEMSD_LEVEL=1")
@@ -167,7 +170,7 @@ func TestDevLevel(t *testing.T) {
 
 func (c *devCluster) expectNoUpgradeDue() {
 	c.t.Helper()
-	c.expectLevel(2)
+	c.expectLevel(highestLevel)
 	if strings.Contains(c.errors(), "upgrade") {
 		c.t.Errorf("no upgrade is due, but dev says:\n%s", c.errors())
 	}

@@ -43,8 +43,24 @@ func buildAgainst(t *testing.T, r release.Release, name string) string {
 func TestReleasedClientAtTheBoxOffice(t *testing.T) { eachRelease(t, runReleasedClient) }
 
 func runReleasedClient(t *testing.T, r release.Release) {
-	shop := buildAgainst(t, r, "shop")
-	c := startDev(t, t.TempDir())
+	shop, consumer := buildAgainst(t, r, "shop"), ""
+	if r.Level >= 2 {
+		consumer = buildAgainst(t, r, "consumer")
+	}
+
+	for level := 2; level <= highestLevel; level++ {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			c := startDev(t, t.TempDir(), fmt.Sprint("DEMSD_LEVEL=", level))
+			c.expectReleasedShop(shop)
+			if consumer != "" {
+				c.expectReleasedConsumer(consumer, level, r.Level)
+			}
+		})
+	}
+}
+
+func (c *members) expectReleasedShop(shop string) {
+	t := c.t
 	c.script(demsctl(),
 		`event add seminar/TORM100531 --capacity 2 --title '<script>' --start-time 9:00 --offer-seconds 3600`,
 		`event add seminar/TORA100531 --capacity 5 --title 'Café "Zoë"; 東京' --closes 2099-01-01T00:00:00Z`,
@@ -73,14 +89,11 @@ removed MTLC0001 rebooked TORA100531
 	if !strings.Contains(got, "capacity 9, booked 2,") || !strings.Contains(got, `Café "Zoë"; 東京`) {
 		t.Errorf("the event is now\n%s", got)
 	}
-
-	if r.Level >= 2 {
-		c.expectReleasedConsumer(r)
-	}
 }
 
-// expectReleasedConsumer runs a program that uses what level 2 has brought to the client.
-func (c *members) expectReleasedConsumer(r release.Release) {
+// expectReleasedConsumer runs a program that uses what level 2 has brought to the client. Its last step
+// saves a backup, which it calls newer if it does not know the cluster's level.
+func (c *members) expectReleasedConsumer(consumer string, level, knownLevel int) {
 	want := `exported 3 of 3 lines
 created Hamlet
 refused precondition_failed
@@ -95,10 +108,13 @@ changed releaseHold 1
 followed cancelEvent
 refused history_gone
 logged 7
-saved level 2
 `
-	got := runProgram(c.t, buildAgainst(c.t, r, "consumer"), c.url, filepath.Join(c.t.TempDir(), "backup"))
-	if got.status != 0 || got.stdout != want {
+	got := runProgram(c.t, consumer, c.url, filepath.Join(c.t.TempDir(), "backup"))
+	endsRight := got.status != 0 && strings.Contains(got.stderr, "newer")
+	if level <= knownLevel {
+		want, endsRight = want+fmt.Sprintln("saved level", level), got.status == 0
+	}
+	if !endsRight || got.stdout != want {
 		c.t.Errorf("%v\nwant\n%s", got, want)
 	}
 }

@@ -126,7 +126,7 @@ func TestHistoryOverALifetime(t *testing.T) {
 
 	c.demsctl("cluster", "upgrade", "--yes")
 	c.crash()
-	c.expectLevel(2)
+	c.expectLevel(highestLevel)
 	c.fillSegments()
 	c.expectEqualSegments(true)
 

@@ -178,25 +178,27 @@ func (c *rollingUpgrade) upgradeAndRaise() {
 		c.switchTo(demsd(), "n2")
 		for _, leader := range []string{"n3", "n1"} {
 			c.lead(leader)
-			c.newer.expectBlocked("node n3 runs version")
+			c.newer.expectBlocked(c.from.Level, "node n3 runs version")
 		}
 
 		c.switchTo(demsd(), "n3")
-		c.newer.expectBlocked("front end fe1")
+		c.newer.expectBlocked(c.from.Level, "front end fe1")
 	})
 
 	c.switchTo(demsd(), "fe1") // without load: its clients have no other front end
 	c.step(func() {
 		mustSucceed(c.t, c.child("n2").end(syscall.SIGTERM))
-		c.expectBlocked("node n2 does not answer")
-		expectRefusal(c.t, c.try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
+		c.expectBlocked(c.from.Level, "node n2 does not answer")
+		if c.from.Level == 1 {
+			expectRefusal(c.t, c.try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
+		}
 		c.start("n2")
 		c.waitHealthy(readyDeadline)
 	})
 
 	c.step(func() { c.demsctl("cluster", "upgrade", "--yes") })
-	c.expectLevel(2)
-	c.newer.expectLevel(2)
+	c.expectLevel(highestLevel)
+	c.newer.expectLevel(highestLevel)
 }
 
 // upgrade upgrades all servers of a cluster that has the highest level already.
@@ -245,7 +247,7 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	}
 	c.goBack()
 	c.expectSnapshots()
-	if r.Level < int(cluster.MaxLevel) {
+	if r.Level < highestLevel {
 		c.upgradeAndRaise()
 		c.expectOldServersRefused(old)
 	} else {

@@ -14,20 +14,22 @@ import (
 	"dems/cluster"
 )
 
-// upgradeCaveats is what an operator has to know of a raise.
-const upgradeCaveats = `This is one way: servers of version 0.1.0 cannot run in the cluster afterwards.
+// upgradeCaveats returns what an operator has to know of a raise to a level.
+func upgradeCaveats(level cluster.Level) string {
+	return fmt.Sprintf(`This is one way: at level %d, servers before version 0.%[1]d.0 cannot run in the cluster.
 REST clients keep working, with two exceptions:
-  - an old demsctl snapshot save cannot verify a level-2 backup
-  - old Go clients show new error codes as internal`
+  - an old demsctl snapshot save cannot verify a level-%[1]d backup
+  - old Go clients show new error codes as internal`, level)
+}
 
 func (p *program) clusterUpgradeCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "upgrade --yes",
 		Short: "Raise the cluster's level, once every server runs the new version",
-		Long: `Raise the cluster's level. From level 2 on, nodes and cities can change. It is refused, with the
-name of the server, unless every node and every front end says now that it knows the level.
+		Long: `Raise the cluster's level to the highest one, or to that of --to. It is refused, with the name of
+the server, unless every node and every front end says now that it knows the level.
 
-` + upgradeCaveats,
+` + upgradeCaveats(cluster.MaxLevel),
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
 	}
 	yes := command.Flags().Bool("yes", false, "confirm that there is no way back")
@@ -35,7 +37,8 @@ name of the server, unless every node and every front end says now that it knows
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if !*yes {
-			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats)
+			level := cmp.Or(cluster.Level(*to), cluster.MaxLevel)
+			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats(level))
 		}
 
 		upgrade := (*client.Client).UpgradeCluster
@@ -45,7 +48,7 @@ name of the server, unless every node and every front end says now that it knows
 			}
 		}
 		return show(p, upgrade, func(page io.Writer, upgraded *client.Upgraded) {
-			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats)
+			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(upgraded.Level))
 		})(command, nil)
 	}
 	return command

@@ -10,7 +10,7 @@ import (
 
 func addLevelFlag(command *cobra.Command, level *int) {
 	command.Flags().IntVar(level, "level", int(cluster.MaxLevel),
-		"the highest level at which a new cluster starts; version 0.1.0 needs 1; an existing cluster keeps its level")
+		"the highest level at which a new cluster starts; version 0.1.0 needs 1, 0.2.0 at most 2; an existing cluster keeps its own")
 }
 
 func checkLevel(level int) error {

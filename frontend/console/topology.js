@@ -57,14 +57,14 @@ export class Topology {
   #askUpgrade(level) {
     this.question = {
       title: `Raise the level to ${level}?`,
-      text: 'This is one way: older servers cannot run in the cluster afterwards. An old demsctl snapshot save ' +
-        'cannot verify its backups, and old Go clients show new error codes as internal.',
+      text: `This is one way: servers before version 0.${level}.0 cannot run in the cluster afterwards. ` +
+        'An old demsctl snapshot save cannot verify its backups, and old Go clients show new error codes as internal.',
       yes: 'Upgrade for good',
       change: {
         what: 'Upgrading the cluster',
         method: 'POST',
-        path: '/v1/cluster/upgrade',
-        result: {title: 'The cluster is upgraded.', text: 'Nodes and cities can change now.'},
+        path: `/v1/cluster/upgrade?to=${level}`,
+        result: {title: 'The cluster is upgraded.', text: `It is at level ${level} now.`},
       },
     };
   }

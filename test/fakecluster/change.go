@@ -1,6 +1,7 @@
 package fakecluster
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -27,7 +28,17 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 		return cluster.Changed{}, dems.Errorf(dems.NotFound, "There is no node %s.", change.Node)
 	}
 
-	change.By, change.Time, change.Level, change.Cluster = "fe1", c.nowLocked(), cluster.MaxLevel, cluster.ID{0xc1}
+	if change.Kind == cluster.Raise {
+		change.Level = cmp.Or(change.Level, cluster.MaxLevel)
+		switch present := c.machine.Level(); {
+		case change.Level < present || change.Level > cluster.MaxLevel:
+			return cluster.Changed{}, dems.Errorf(dems.UpgradeBlocked, "Level %d cannot follow %d.", change.Level, present)
+		case change.Level == present:
+			return cluster.Changed{Index: topology.Index}, nil
+		}
+	}
+
+	change.By, change.Time, change.Cluster = "fe1", c.nowLocked(), cluster.ID{0xc1}
 	for _, node := range c.machine.Registry().Nodes {
 		site := cluster.Site{Node: cluster.NodeID(node.ID), Phase: cluster.Joined, Address: node.Address}
 		change.Sites = append(change.Sites, site)

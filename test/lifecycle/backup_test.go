@@ -59,7 +59,7 @@ func (s *site) restore(saved []byte, nodes int) *site {
 	return next
 }
 
-func TestRestoreAtLevel2(t *testing.T) {
+func TestRestoreAtTheHighestLevel(t *testing.T) {
 	run(t, 3, nil, func(s *site) {
 		van := s.openBranch(vancouver)
 		s.remove("n1") // in the next cluster, these IDs are a founder's and an added node's
@@ -68,7 +68,7 @@ func TestRestoreAtLevel2(t *testing.T) {
 
 		s = s.restore(s.save(), 2)
 		status := s.core.Status(s.t.Context())
-		if status.Level != cluster.Level2 || status.ID.IsZero() || status.ID == former {
+		if status.Level != cluster.MaxLevel || status.ID.IsZero() || status.ID == former {
 			s.t.Errorf("%+v, restored from %s", status, former)
 		}
 
@@ -108,7 +108,7 @@ func TestRestoreAtLevel1(t *testing.T) {
 	})
 }
 
-func TestRecoverAtLevel2(t *testing.T) {
+func TestRecoverAtTheHighestLevel(t *testing.T) {
 	for name, change := range map[string]func(*node.Config){"with snapshots": nil, "without": withoutSnapshots} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, change, func(s *site) {
@@ -130,7 +130,7 @@ func TestRecoverAtLevel2(t *testing.T) {
 				for _, dir := range []string{s.Dir("n4"), filepath.Join(s.Dir("n2"), storage.ReplacedFolder), s.Dir("n1")} {
 					saved.Reset()
 					got, err := node.Recover(s.t.Context(), dir, &saved)
-					if err != nil || got.Level != cluster.Level2 || got.Bookings != van.booked+cal.booked || (got.Notes != nil) != (dir == s.Dir("n1")) {
+					if err != nil || got.Level != cluster.MaxLevel || got.Bookings != van.booked+cal.booked || (got.Notes != nil) != (dir == s.Dir("n1")) {
 						s.t.Fatalf("%s: %+v, %v", dir, got, err)
 					}
 				}

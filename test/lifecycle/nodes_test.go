@@ -58,7 +58,7 @@ func TestRaise(t *testing.T) {
 		s.change(raise)
 		first := s.core.Status(s.t.Context())
 		s.change(raise)
-		if again := s.core.Status(s.t.Context()); first.Level != cluster.Level2 || first.ID.IsZero() || again.ID != first.ID {
+		if again := s.core.Status(s.t.Context()); first.Level != cluster.MaxLevel || first.ID.IsZero() || again.ID != first.ID {
 			s.t.Errorf("after the raise: %+v, then %+v", first, again)
 		}
 		s.add("n4")

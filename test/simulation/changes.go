@@ -24,7 +24,7 @@ const (
 type course string
 
 const (
-	foundedHigh course = "is founded at level 2"
+	foundedHigh course = "is founded at level 3"
 	raised      course = "is founded at level 1 and raised"
 	keptLow     course = "stays at level 1"
 )
