@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 	"dems/internal/input"
 )
 
@@ -28,9 +29,9 @@ type cityBody struct {
 func (h *Handler) upgrade(ctx context.Context, x *exchange) error {
 	level := cluster.MaxLevel
 	if x.query.Has("to") {
-		to, err := strconv.ParseUint(input.Trim(x.query.Get("to")), 10, 8)
-		if err != nil || to == 0 {
-			return malformed("The query parameter to is a level; this front end knows 1 to %d.", cluster.MaxLevel)
+		to, err := strconv.ParseUint(x.query.Get("to"), 10, 8)
+		if err != nil || !feature.Has(uint8(to), feature.Topology) { // every raise gives the cluster an ID
+			return malformed("The query parameter to is a level from 2 on; this front end knows up to %d.", cluster.MaxLevel)
 		}
 		level = cluster.Level(to)
 	}
