@@ -12,9 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"dems"
-	"dems/access"
 )
 
 type object = map[string]any
@@ -251,63 +248,6 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 	}
 }
 
-// codesOf returns the codes that a route can answer.
-func codesOf(r *route) []dems.Code {
-	codes := []dems.Code{dems.MalformedRequest, dems.Internal, dems.ForbiddenOrigin}
-	if strings.HasPrefix(r.path, "/v1/") {
-		codes = append(codes, dems.RateLimited)
-	}
-	if r.may != everybody {
-		codes = append(codes, dems.ForbiddenRole)
-	}
-	if r.may != everybody || r.path == "/v1/identity" {
-		codes = append(codes, dems.Unauthenticated, dems.Unavailable, dems.NoMajority)
-	}
-	if r.op != 0 {
-		codes = append(codes, r.op.Refusals()...)
-	}
-	if r.body != nil {
-		codes = append(codes, dems.PayloadTooLarge, dems.UnsupportedMediaType)
-	}
-	if r.op.Mutates() {
-		codes = append(codes, dems.Indeterminate)
-	}
-	switch r.path {
-	case "/v1/events":
-		codes = append(codes, dems.InvalidUserID, dems.InvalidEventType, dems.UpgradeRequired)
-	case "/v1/batch":
-		codes = append(codes, dems.InvalidUserID, dems.UnsupportedMediaType)
-	case "/v1/changes":
-		codes = append(codes, dems.InvalidUserID, dems.InvalidEventID, dems.InvalidEventType, dems.ForbiddenCity,
-			dems.ForbiddenCustomer, dems.UpgradeRequired, dems.HistoryGone)
-	case "/v1/export":
-		codes = append(codes, dems.ForbiddenCity, dems.UpgradeRequired)
-	case "/v1/snapshot":
-		codes = append(codes, dems.UpgradeRequired)
-	case "/v1/history/trim":
-		codes = append(codes, dems.UpgradeRequired, dems.Indeterminate)
-	case "/v1/logs/{city}":
-		codes = append(codes, dems.ForbiddenCity, dems.NotFound)
-	case "/v1/cluster/leader":
-		codes = append(codes, dems.NotFound, dems.UnsafeChange, dems.Indeterminate)
-	case "/v1/cluster/nodes/{id}/replace", "/v1/faults":
-		codes = append(codes, dems.NotFound, dems.Indeterminate)
-	case "/v1/cluster/upgrade":
-		codes = append(codes, dems.UpgradeBlocked, dems.UnsafeChange, dems.Indeterminate)
-	case "/v1/cluster/nodes/{id}", "/v1/cities/{city}":
-		codes = append(codes, dems.UpgradeRequired, dems.UnsafeChange, dems.Indeterminate)
-		if r.method == http.MethodDelete {
-			codes = append(codes, dems.NotFound)
-		}
-	case "/v1/revocations":
-		if r.body != nil {
-			codes = append(codes, dems.Indeterminate)
-		}
-	}
-	slices.Sort(codes)
-	return slices.Compact(codes) // rules refuse roles, too
-}
-
 // walk calls visit for every route, with its operation in the document.
 func walk(t *testing.T, visit func(name string, r *route, operation object)) {
 	t.Helper()
@@ -328,15 +268,7 @@ func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 			t.Errorf("operationId %s is not unique", name)
 		}
 		served[name] = true
-		if r.op != 0 && name != r.op.String() {
-			t.Errorf("operationId of %s is %s", r.op, name)
-		}
-		checkParameters(t, name, r, operation)
 		checkBody(t, name, r, operation)
-		checkCodes(t, name, r, operation)
-		if got, _ := json.Marshal(operation["security"]); string(got) != securityOf(r) {
-			t.Errorf("%s: security is %s, want %s", name, got, securityOf(r))
-		}
 	})
 	for path, item := range dig(document(), "paths").(object) {
 		for method, operation := range item.(object) {
@@ -353,58 +285,7 @@ func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 	}
 }
 
-// securityOf returns the security of a route as it has to be documented: a token of one of its
-// roles or, without authentication, the header with the user ID.
-func securityOf(r *route) string {
-	if r.path == "/v1/identity" {
-		return `[{},{"Token":[]}]`
-	}
-	var either []string
-	for role := access.Customer; role <= access.Operator && r.may != everybody; role++ {
-		if r.may.has(role) && (role == access.Manager || !r.op.ForManagers()) {
-			either = append(either, fmt.Sprintf(`{"Token":["%s"]}`, role))
-		}
-	}
-	if r.op != 0 || r.path == "/v1/batch" {
-		either = append(either, `{"DemsUser":[]}`)
-	}
-	return "[" + strings.Join(either, ",") + "]"
-}
-
-func checkParameters(t *testing.T, name string, r *route, operation object) {
-	t.Helper()
-	documented := map[string][]string{}
-	own, _ := operation["parameters"].([]any)
-	shared, _ := dig(document(), "paths", r.path, "parameters").([]any)
-	for _, parameter := range append(slices.Clone(own), shared...) {
-		where := dig(parameter, "in").(string)
-		documented[where] = append(documented[where], dig(parameter, "name").(string))
-	}
-	if !sameNames(documented["query"], r.parameters) {
-		t.Errorf("%s: documented query parameters %v, accepted %v", name, documented["query"], r.parameters)
-	}
-	var variables []string
-	for _, variable := range regexp.MustCompile(`{(\w+)}`).FindAllStringSubmatch(r.path, -1) {
-		variables = append(variables, variable[1])
-	}
-	if !sameNames(documented["path"], variables) {
-		t.Errorf("%s: documented path parameters %v, in the path %v", name, documented["path"], variables)
-	}
-	var headers []string
-	if r.op.Mutates() {
-		headers = []string{"Idempotency-Key"}
-	}
-	for p := range r.op.Places().Header.All() {
-		headers = append(headers, preconditionHeaders[p])
-	}
-	if r.path == "/v1/changes" {
-		headers = []string{"Last-Event-ID"}
-	}
-	if !sameNames(documented["header"], headers) {
-		t.Errorf("%s: documented headers %v, read %v", name, documented["header"], headers)
-	}
-}
-
+// checkBody compares the documented body with the struct that the server decodes it into.
 func checkBody(t *testing.T, name string, r *route, operation object) {
 	t.Helper()
 	properties, _ := dig(operation, "requestBody", "content", "application/json", "schema", "properties").(object)
@@ -422,46 +303,8 @@ func checkBody(t *testing.T, name string, r *route, operation object) {
 	}
 }
 
-func checkCodes(t *testing.T, name string, r *route, operation object) {
-	t.Helper()
-	var documented []dems.Code
-	for status, response := range operation["responses"].(object) {
-		schema, _ := dig(response, "content", "application/problem+json", "schema", "allOf").([]any)
-		if schema == nil {
-			continue
-		}
-		for _, text := range dig(schema[1], "properties", "code", "enum").([]any) {
-			code, ok := dems.ParseCode(text.(string))
-			if !ok || strconv.Itoa(statusOf(code)) != status {
-				t.Errorf("%s: code %v is documented under %s", name, text, status)
-			}
-			documented = append(documented, code)
-		}
-	}
-	slices.Sort(documented)
-	if want := codesOf(r); !slices.Equal(documented, want) {
-		t.Errorf("%s: documented codes\n%v, can answer\n%v", name, documented, want)
-	}
-}
-
 func sameNames(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
-}
-
-func TestOpenAPIListsEveryCode(t *testing.T) {
-	var want []any
-	for _, code := range dems.Codes() {
-		want = append(want, code.String())
-	}
-	documented := dig(document(), "components", "schemas", "Code", "enum").([]any)
-	for _, code := range want {
-		if !slices.Contains(documented, code) {
-			t.Errorf("%v is missing", code)
-		}
-	}
-	if len(documented) != len(want) {
-		t.Errorf("%d codes documented, want %d", len(documented), len(want))
-	}
 }
 
 // TestOpenAPIExamples checks every example against its schema, and every reference.

@@ -1,0 +1,134 @@
+package openapi
+
+import (
+	"fmt"
+	"strings"
+
+	"dems"
+)
+
+// marker is the member of a schema in the source that stands for members which follow from a table.
+// Its value is a key of derivations.
+const marker = "$derive"
+
+// derivations return the members that replace a marker.
+var derivations = map[string]func(g *generator) object{
+	"codes":            func(*generator) object { return object{{"enum", names(dems.Codes())}} },
+	"changeNames":      func(*generator) object { return object{{"description", changeNames()}} },
+	"changeParameters": (*generator).changeParameters,
+}
+
+// schemas returns the named schemas. The source may give that of a body its description and its place.
+func (g *generator) schemas() object {
+	schemas := g.Components.child("schemas")
+	for _, m := range g.bodies {
+		written := schemas.child(m.name)
+		if written.get("properties") != nil {
+			g.fail(m.name, "the properties of this body follow from its operation")
+		}
+		schemas = schemas.with(m.name, object{{"type", "object"}}.merge(written).merge(m.value.(object)))
+	}
+	return g.expand(schemas)
+}
+
+// expand replaces the markers in an object and below it. A member that is written beside a marker
+// and has the name of a derived one adds to its schema.
+func (g *generator) expand(written object) object {
+	expanded := object{}
+	for _, m := range written {
+		if m.name == marker {
+			expanded = expanded.merge(g.derive(m.value))
+			continue
+		}
+
+		if inner, isObject := m.value.(object); isObject {
+			m.value = expanded.child(m.name).merge(g.expand(inner))
+		}
+		expanded = expanded.with(m.name, m.value)
+	}
+	return expanded
+}
+
+func (g *generator) derive(name any) object {
+	text, _ := name.(string)
+	derivation := derivations[text]
+	if derivation == nil {
+		g.fail(marker, "nothing is derived under the name %v", name)
+		return nil
+	}
+	return derivation(g)
+}
+
+// addBody derives the schema of an operation's body. Operations with equal bodies can share its name.
+func (g *generator) addBody(r *Route, name string) {
+	var properties object
+	required := []any{}
+	for p := range r.Op.Places().Body.All() {
+		properties = properties.with(p.String(), g.requestValue(r, p.String()))
+		if !r.Op.Describe().Optional.Has(p) {
+			required = append(required, p.String())
+		}
+	}
+	schema := object{{"properties", properties}, {"required", required}, {"additionalProperties", false}}
+
+	if other := g.bodies.child(name); name == "" || other != nil && oneLine(other) != oneLine(schema) {
+		g.fail(r.key(), "the schema of the body needs a name that no other body has")
+	}
+	g.bodies = g.bodies.with(name, schema)
+}
+
+// requestValue returns the schema of a parameter in a request.
+func (g *generator) requestValue(r *Route, name string) object {
+	for p := range r.Op.Parameters().All() {
+		if written := g.Values[name].Request; p.String() == name && written != nil {
+			return typed(p, written)
+		}
+	}
+
+	g.fail(r.key(), "the parameter %s has no schema", name)
+	return object{}
+}
+
+// changeParameters returns the properties of a change that are parameters of its operation.
+func (g *generator) changeParameters() object {
+	var all dems.ParameterSet
+	for _, op := range dems.Ops() {
+		if op.Mutates() {
+			all |= op.Parameters()
+		}
+	}
+
+	var properties object
+	for p := range all.All() {
+		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Change))
+	}
+	return properties
+}
+
+// typed adds the type of a parameter to its schema, unless that is a reference.
+func typed(p dems.Parameter, schema object) object {
+	if schema.get("$ref") != nil {
+		return schema
+	}
+
+	var kind any = "string"
+	if p.IsNumber() {
+		kind = "integer"
+	}
+	if dems.DetailParameters.Has(p) {
+		kind = []any{kind, "null"}
+	}
+	return object{{"type", kind}}.merge(schema)
+}
+
+// changeNames lists what the op of a change can be. It is a text and not an enum, so that generated
+// clients accept the changes of later versions.
+func changeNames() string {
+	var all []string
+	for _, op := range dems.Ops() {
+		if op.Mutates() {
+			all = append(all, op.String())
+		}
+	}
+	return fmt.Sprintf("%s, or a timed change: %s or %s.", strings.Join(all, ", "), dems.ExpireHold, dems.CloseSales)
+}

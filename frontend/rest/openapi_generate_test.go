@@ -1,0 +1,105 @@
+package rest
+
+import (
+	"bytes"
+	"flag"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest/internal/openapi"
+)
+
+var update = flag.Bool("update", false, "write openapi.json again")
+
+// TestOpenAPIIsGenerated fails if a text is missing in openapi_source.json, or if openapi.json is outdated.
+func TestOpenAPIIsGenerated(t *testing.T) {
+	source, err := os.ReadFile("openapi_source.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var described []openapi.Route
+	for _, r := range routes() {
+		described = append(described, describeRoute(&r))
+	}
+
+	generated, err := openapi.Generate(source, described, statusOf)
+	if err != nil {
+		t.Fatalf("openapi_source.json:\n%v", err)
+	}
+
+	if *update {
+		if err := os.WriteFile("openapi.json", generated, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if !bytes.Equal(generated, openAPIDocument) {
+		t.Error("openapi.json is outdated, or was edited in place of openapi_source.json; run make reference")
+	}
+}
+
+// identityPath needs no token, but checks one that is sent.
+const identityPath = "/v1/identity"
+
+// describeRoute returns what the route table and Handler.dispatch make of a route.
+func describeRoute(r *route) openapi.Route {
+	described := openapi.Route{
+		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
+		Body: hasBody(r), Codes: codesOf(r),
+		AnyToken: r.path == identityPath, User: r.may == people,
+	}
+	if r.may == everybody {
+		return described
+	}
+
+	for role := access.Customer; role <= access.Operator; role++ {
+		refusedByNodes := r.op.ForManagers() && role != access.Manager
+		if r.may.has(role) && !refusedByNodes {
+			described.Roles = append(described.Roles, role.String())
+		}
+	}
+	return described
+}
+
+func hasBody(r *route) bool { return r.body != nil || r.path == "/v1/batch" }
+
+// headersOf returns the headers that are parameters of a route.
+func headersOf(r *route) (headers []string) {
+	if r.op.Mutates() {
+		headers = append(headers, "Idempotency-Key")
+	}
+	for p := range r.op.Places().Header.All() {
+		headers = append(headers, preconditionHeaders[p])
+	}
+	if r.path == "/v1/changes" {
+		headers = append(headers, "Last-Event-ID")
+	}
+	return headers
+}
+
+// codesOf returns the codes that follow from a route's row. Its handler may have more.
+func codesOf(r *route) []dems.Code {
+	codes := append(r.op.Refusals(), dems.MalformedRequest, dems.Internal, dems.ForbiddenOrigin)
+	if strings.HasPrefix(r.path, "/v1/") {
+		codes = append(codes, dems.RateLimited)
+	}
+	if r.may != everybody {
+		codes = append(codes, dems.ForbiddenRole)
+	}
+	if r.may != everybody || r.path == identityPath {
+		codes = append(codes, dems.Unauthenticated, dems.Unavailable, dems.NoMajority)
+	}
+	if hasBody(r) {
+		codes = append(codes, dems.UnsupportedMediaType)
+	}
+	if r.body != nil {
+		codes = append(codes, dems.PayloadTooLarge)
+	}
+	if r.method != http.MethodGet && !r.stream {
+		codes = append(codes, dems.Indeterminate)
+	}
+	return codes
+}

@@ -1,0 +1,137 @@
+package rest
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"dems"
+)
+
+// parametersOf returns the documented parameters of a route.
+func parametersOf(r *route, operation object) []any {
+	shared, _ := dig(document(), "paths", r.path, "parameters").([]any)
+	own, _ := operation["parameters"].([]any)
+	return slices.Concat(shared, own)
+}
+
+// TestOpenAPIPathsAreServed fills each path with the documented examples, as a generated client does.
+func TestOpenAPIPathsAreServed(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	walk(t, func(name string, r *route, operation object) {
+		c := validCalls[name]
+		c.target = r.path
+		for _, parameter := range parametersOf(r, operation) {
+			if dig(parameter, "in") == "path" {
+				variable := fmt.Sprintf("{%s}", dig(parameter, "name"))
+				c.target = strings.Replace(c.target, variable, fmt.Sprint(dig(parameter, "example")), 1)
+			}
+		}
+
+		if response, body := send(t, h, c); response.StatusCode >= 300 {
+			t.Errorf("%s %s: %d %s", c.method, c.target, response.StatusCode, body)
+		}
+	})
+}
+
+// TestOpenAPIParametersAreRead offers every route each query parameter and header of the document,
+// with a value that is wrong for all. A route must judge exactly those that are documented for it.
+func TestOpenAPIParametersAreRead(t *testing.T) {
+	type parameter struct{ place, name string }
+
+	all, documented := map[parameter]bool{}, map[string][]parameter{}
+	walk(t, func(name string, r *route, operation object) {
+		for _, described := range parametersOf(r, operation) {
+			if p := (parameter{dig(described, "in").(string), dig(described, "name").(string)}); p.place != "path" {
+				all[p] = true
+				documented[name] = append(documented[name], p)
+			}
+		}
+	})
+
+	const wrong = "\x7f"
+	h := newRESTTest(new(restFake))
+	walk(t, func(name string, _ *route, _ object) {
+		for p := range all {
+			c := validCalls[name]
+			c.target, _, _ = strings.Cut(c.target, "?")
+
+			var read bool
+			if p.place == "header" {
+				c.headers = []string{p.name, wrong}
+				response, _ := send(t, h, c)
+				read = response.StatusCode == http.StatusBadRequest
+			} else {
+				c.target += "?" + p.name + "=" + url.QueryEscape(wrong)
+				_, body := send(t, h, c)
+				read = !strings.Contains(body, "unknown query parameter")
+			}
+
+			if read != slices.Contains(documented[name], p) {
+				t.Errorf("%s reads %v: %t, but the document says otherwise", name, p, read)
+			}
+		}
+	})
+}
+
+// TestOpenAPIRequiredFieldsAreNeeded leaves out each field of the documented bodies in turn.
+func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	walk(t, func(name string, r *route, operation object) {
+		if r.op.Places().Body == 0 {
+			return
+		}
+
+		content := dig(operation, "requestBody", "content", jsonType)
+		required := dig(content, "schema", "required").([]any)
+		example := dig(content, "example").(object)
+
+		for field := range example {
+			rest := maps.Clone(example)
+			delete(rest, field)
+			text, err := json.Marshal(rest)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			response, body := send(t, h, validCalls[name].with(func(c *call) { c.body = string(text) }))
+			if refused := response.StatusCode == http.StatusBadRequest; refused != slices.Contains(required, any(field)) {
+				t.Errorf("%s without %s: %d %s, but the document requires %v", name, field, response.StatusCode, body, required)
+			}
+		}
+	})
+}
+
+// TestOpenAPISecurityIsEnforced sends each request with a token of every role, and with none.
+func TestOpenAPISecurityIsEnforced(t *testing.T) {
+	withoutTokens, h := newRESTTest(new(restFake)), newRESTTest(new(restFake), withTokens)
+	walk(t, func(name string, r *route, operation object) {
+		security, _ := json.Marshal(operation["security"])
+		open := string(security) == "[]" || strings.Contains(string(security), "{}")
+		c := validCalls[name].with(func(c *call) { c.user = "" })
+
+		if response, _ := send(t, h, c); (response.StatusCode < 300) != open {
+			t.Errorf("%s without a token: %d, but security is %s", name, response.StatusCode, security)
+		}
+
+		response, _ := send(t, withoutTokens, c)
+		if (response.StatusCode == http.StatusUnauthorized) != strings.Contains(string(security), "DemsUser") {
+			t.Errorf("%s without a user: %d, but security is %s", name, response.StatusCode, security)
+		}
+
+		for token, who := range tokens {
+			response, _ := send(t, h, c.bearing(token))
+			refusedByNodes := who.User.IsCustomer() && slices.Contains(r.op.Refusals(), dems.ForbiddenRole)
+			served := response.StatusCode < 300 && !refusedByNodes
+
+			if served != (open || strings.Contains(string(security), `"`+who.Role.String()+`"`)) {
+				t.Errorf("%s with %s: %d, but security is %s", name, token, response.StatusCode, security)
+			}
+		}
+	})
+}
