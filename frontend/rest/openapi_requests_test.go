@@ -94,12 +94,8 @@ func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 		for field := range example {
 			rest := maps.Clone(example)
 			delete(rest, field)
-			text, err := json.Marshal(rest)
-			if err != nil {
-				t.Fatal(err)
-			}
 
-			response, body := send(t, h, validCalls[name].with(func(c *call) { c.body = string(text) }))
+			response, body := send(t, h, withFields(t, validCalls[name], rest))
 			if refused := response.StatusCode == http.StatusBadRequest; refused != slices.Contains(required, any(field)) {
 				t.Errorf("%s without %s: %d %s, but the document requires %v", name, field, response.StatusCode, body, required)
 			}
@@ -134,4 +130,54 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestOpenAPILimitsAreTheServers sends the largest documented value of each field of an operation's
+// body, and one beyond it.
+func TestOpenAPILimitsAreTheServers(t *testing.T) {
+	h, tried := newRESTTest(new(restFake)), 0
+	walk(t, func(name string, r *route, operation object) {
+		if r.op.Places().Body == 0 {
+			return
+		}
+
+		content := dig(operation, "requestBody", "content", jsonType)
+		for field, schema := range dig(content, "schema", "properties").(object) {
+			var largest, beyond any
+			if length, ok := dig(schema, "maxLength").(float64); ok {
+				largest, beyond = strings.Repeat("é", int(length)), strings.Repeat("é", int(length)+1)
+			} else if number, ok := dig(schema, "maximum").(float64); ok {
+				largest, beyond = int(number), int(number)+1
+			} else {
+				continue
+			}
+
+			tried++
+			for _, value := range []any{largest, beyond} {
+				fields := maps.Clone(dig(content, "example").(object))
+				fields[field] = value
+
+				response, body := send(t, h, withFields(t, validCalls[name], fields))
+				if (response.StatusCode < 300) != (value == largest) {
+					t.Errorf("%s with %s at or beyond its limit: %d %s", name, field, response.StatusCode, body)
+				}
+			}
+		}
+	})
+
+	if tried < 6 {
+		t.Errorf("only %d fields have a limit", tried)
+	}
+}
+
+// withFields returns a call with another body.
+func withFields(t *testing.T, c call, fields object) call {
+	t.Helper()
+	text, err := json.Marshal(fields)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c.body = string(text)
+	return c
 }

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/go-json-experiment/json"
@@ -45,10 +46,11 @@ type source struct {
 	// their names, and other routes under method and path.
 	Routes object `json:"routes"`
 
-	// Values has the schemas of the operations' parameters, by name. An event's fields need none.
+	// Values has the schemas of the operations' parameters, by name. An event's fields need none,
+	// but can have a better description than the help in their row.
 	Values map[string]struct {
 		Request object `json:"request"` // in a query or a body
-		Change  object `json:"change"`  // in the feed
+		Answer  object `json:"answer"`  // in a change or, for a field, in an event
 	} `json:"values"`
 
 	// Problems describes each error status, for routes that no shared response fits.
@@ -75,6 +77,7 @@ func Generate(text []byte, routes []Route, statusOf func(dems.Code) int) ([]byte
 		return nil, err
 	}
 
+	g.checkValues()
 	paths := g.paths(routes) // collects the bodies for the schemas
 	components := g.Components.with("schemas", g.schemas()).with("responses", g.sharedResponses())
 	if len(g.faults) > 0 {
@@ -95,6 +98,20 @@ func (g *generator) fail(at, format string, arguments ...any) {
 func (g *generator) decode(at string, part, target any) {
 	if err := json.Unmarshal([]byte(oneLine(part)), target, json.RejectUnknownMembers(true)); err != nil {
 		g.fail(at, "%v", err)
+	}
+}
+
+// checkValues reports schemas for parameters that no operation has.
+func (g *generator) checkValues() {
+	unused := maps.Clone(g.Values)
+	for _, op := range dems.Ops() {
+		for p := range op.Parameters().All() {
+			delete(unused, p.String())
+		}
+	}
+
+	for name := range unused {
+		g.fail(name, `it stands in "values", but no operation has such a parameter`)
 	}
 }
 

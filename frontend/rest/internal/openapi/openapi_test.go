@@ -8,6 +8,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"dems"
+	"dems/internal/feature"
+	"dems/internal/field"
 )
 
 const testSource = `{
@@ -29,7 +31,7 @@ const testSource = `{
   "values": {"eventID": {"request": {}}, "eventType": {"request": {}}, "seconds": {"request": {"maximum": 3600}}},
   "problems": {"409": "Refused."},
   "components": {
-    "schemas": {"Things": {"properties": {"$derive": "changeParameters", "seconds": {"description": "More."}}}},
+    "schemas": {"Things": {"properties": {"$derive": "changeParameters"}}},
     "parameters": {"Customer": {"name": "customerID", "in": "path", "required": true}},
     "responses": {"Internal": {"description": "Broken.", "codes": ["internal"]}}
   }
@@ -78,7 +80,7 @@ func TestGenerate(t *testing.T) {
 		post + "responses 409 headers Dems-Votes":           `{"$ref": "#/components/headers/Dems-Votes"}`,
 		"components schemas HoldRequest required":           `["eventID", "eventType"]`,
 		"components schemas HoldRequest properties seconds": `{"type": "integer", "maximum": 3600}`,
-		"components schemas Things properties seconds":      `{"type": "integer", "description": "More."}`,
+		"components schemas Things properties seconds":      `{"type": "integer"}`,
 		"components schemas Things properties title type":   `["string", "null"]`,
 		"components schemas Things properties limit":        `null`,
 
@@ -98,6 +100,15 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
+func TestALaterFieldIsDescribedByItsRow(t *testing.T) {
+	f := &field.Field{Name: "host", Kind: field.Text, Max: 80, Feature: feature.MoreDetails, Help: "its host's `name`"}
+
+	const want = `{"maxLength": 80, "description": "Its host's name. No control characters. Needs level 3."}`
+	if got := oneLine(requestField(f)); got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
 func TestGenerateNamesWhatIsWrong(t *testing.T) {
 	for _, test := range []struct{ from, to, want string }{
 		{`"holdSeat"`, `"holdChair"`, `holdSeat: the route has no texts`},
@@ -113,6 +124,7 @@ func TestGenerateNamesWhatIsWrong(t *testing.T) {
 		{`"from"`, `"since"`, `GET /things: the parameter from has no schema`},
 		{`"from"`, `"since"`, `texts for since, but the route has no such parameter`},
 		{`"seconds": {"request"`, `"minutes": {"request"`, `holdSeat: the parameter seconds has no schema`},
+		{`"seconds": {"request"`, `"minutes": {"request"`, `minutes: it stands in "values", but no operation`},
 		{`"refusals": ["internal"]`, `"refusals": ["infernal"]`, `there is no code infernal`},
 		{`"409"`, `"410"`, `holdSeat: the response 409 needs a description`},
 		{`{"201"`, `{"409": {"shared": "Internal"}, "201"`, `holdSeat: no shared response Internal`},

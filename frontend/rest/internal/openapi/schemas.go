@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // marker is the member of a schema in the source that stands for members which follow from a table.
@@ -16,6 +17,9 @@ var derivations = map[string]func(g *generator) object{
 	"codes":            func(*generator) object { return object{{"enum", names(dems.Codes())}} },
 	"changeNames":      func(*generator) object { return object{{"description", changeNames()}} },
 	"changeParameters": (*generator).changeParameters,
+	"eventFields":      func(g *generator) object { return g.fields(" Left out of lists without pages.") },
+	"exportedFields":   func(g *generator) object { return g.fields("") },
+	"captionFields":    (*generator).captionFields,
 }
 
 // schemas returns the named schemas. The source may give that of a body its description and its place.
@@ -31,8 +35,7 @@ func (g *generator) schemas() object {
 	return g.expand(schemas)
 }
 
-// expand replaces the markers in an object and below it. A member that is written beside a marker
-// and has the name of a derived one adds to its schema.
+// expand replaces the markers in an object and below it.
 func (g *generator) expand(written object) object {
 	expanded := object{}
 	for _, m := range written {
@@ -42,7 +45,7 @@ func (g *generator) expand(written object) object {
 		}
 
 		if inner, isObject := m.value.(object); isObject {
-			m.value = expanded.child(m.name).merge(g.expand(inner))
+			m.value = g.expand(inner)
 		}
 		expanded = expanded.with(m.name, m.value)
 	}
@@ -80,7 +83,15 @@ func (g *generator) addBody(r *Route, name string) {
 // requestValue returns the schema of a parameter in a request.
 func (g *generator) requestValue(r *Route, name string) object {
 	for p := range r.Op.Parameters().All() {
-		if written := g.Values[name].Request; p.String() == name && written != nil {
+		if p.String() != name {
+			continue
+		}
+
+		written := g.Values[name].Request
+		if f := field.Of(p); f != nil {
+			return typed(p, requestField(f).merge(written))
+		}
+		if written != nil {
 			return typed(p, written)
 		}
 	}
@@ -100,7 +111,11 @@ func (g *generator) changeParameters() object {
 
 	var properties object
 	for p := range all.All() {
-		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Change))
+		schema := g.Values[p.String()].Answer
+		if field.Of(p) != nil {
+			schema = changedField
+		}
+		properties = properties.with(p.String(), typed(p, schema))
 	}
 	return properties
 }
@@ -115,7 +130,7 @@ func typed(p dems.Parameter, schema object) object {
 	if p.IsNumber() {
 		kind = "integer"
 	}
-	if dems.DetailParameters.Has(p) {
+	if field.Of(p) != nil {
 		kind = []any{kind, "null"}
 	}
 	return object{{"type", kind}}.merge(schema)

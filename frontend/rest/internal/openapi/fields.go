@@ -1,0 +1,91 @@
+package openapi
+
+import (
+	"fmt"
+	"strings"
+
+	"dems/internal/feature"
+	"dems/internal/field"
+)
+
+// requestField returns the schema of an event's field in a request, but for its type.
+func requestField(f *field.Field) object {
+	var schema object
+	description := helpOf(f)
+
+	switch f.Kind {
+	case field.Text:
+		schema = object{{"maxLength", f.Max}}
+		if f.Long {
+			description += " No control characters but line breaks and tabs."
+		} else {
+			description += " No control characters."
+		}
+	case field.TimeOfDay:
+		description = "HH:MM at the venue."
+	case field.Instant:
+		schema = object{{"format", "date-time"}}
+		description += " RFC 3339, with an offset."
+	case field.Number:
+		schema = object{{"minimum", 0}, {"maximum", f.Max}}
+	}
+
+	if f.Level() > feature.BoxOffice.Level() { // the body's own description names that level
+		description += fmt.Sprintf(" Needs level %d.", f.Level())
+	}
+	return schema.with("description", description)
+}
+
+// changedField is the schema of every field in a change, but for its type.
+var changedField = object{{"description", "Of addEvent, if it names the field; null: cleared."}}
+
+// answerField returns the schema of a field in an answer, which leaves out a zero value.
+func answerField(f *field.Field) object {
+	switch f.Kind {
+	case field.TimeOfDay:
+		return reference("schemas", "TimeOfDay")
+	case field.Instant:
+		return object{{"type", "string"}, {"format", "date-time"}}
+	case field.Number:
+		return object{{"type", "integer"}, {"minimum", 1}, {"maximum", f.Max}}
+	}
+	return object{{"type", "string"}}
+}
+
+// fields returns the properties of an event in an answer. The note is added to the descriptions of long texts.
+func (g *generator) fields(note string) object {
+	var properties object
+	for i := range field.Table {
+		f := &field.Table[i]
+		schema := answerField(f)
+
+		switch {
+		case f.Long:
+			schema = schema.with("description", helpOf(f)+note)
+		case f.Kind != field.TimeOfDay: // whose schema has one
+			schema = schema.with("description", helpOf(f))
+		}
+		properties = properties.with(f.Name, schema.merge(g.Values[f.Name].Answer))
+	}
+	return properties
+}
+
+// captionFields returns the properties of an event that schedules show.
+func (*generator) captionFields() object {
+	var properties object
+	for i := range field.Table {
+		if f := &field.Table[i]; f.Caption {
+			properties = properties.with(f.Name, answerField(f))
+		}
+	}
+	return properties
+}
+
+// helpOf returns the help of a field's flag as a sentence.
+func helpOf(f *field.Field) string {
+	help := strings.ReplaceAll(f.Help, "`", "")
+	if help == "" {
+		return ""
+	}
+	return strings.ToUpper(help[:1]) + help[1:] + "."
+}
