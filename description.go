@@ -3,7 +3,7 @@ package dems
 import "slices"
 
 // Description describes an operation. The parser, the permission check, the codec, both logs, the
-// routes, the client and the low-space guard read it, and a test compares openapi.json with it.
+// routes, the client and the low-space guard read it, and openapi.json is generated from it.
 type Description struct {
 	Name       string // in logs, and the operationId of OpenAPI
 	Permission Permission

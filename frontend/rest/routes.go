@@ -44,7 +44,7 @@ type route struct {
 // faultsPath is served only where Config.EnableFaults.
 const faultsPath = "/v1/faults"
 
-// routes returns everything that is served. openapi.json describes each; a test compares the two.
+// routes returns everything that is served. openapi.json is generated from it and openapi_source.json.
 func routes() []route {
 	// The router tries routes in order, and most requests are a customer's.
 	var forCustomers, forManagers []route
