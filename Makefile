@@ -117,7 +117,8 @@ test: tools lint ## lint, every test with the race detector, then the tests of r
 	go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
 
 .PHONY: reference
-reference: ## write docs/reference again, from the programs
+reference: ## write openapi.json and docs/reference again, from the tables and the programs
+	go test -count=1 -run '^TestOpenAPIIsGenerated$$' ./frontend/rest -args -update
 	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
 
 .PHONY: screenshot
