@@ -12,8 +12,9 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/confirm"
 	"dems/internal/feature"
-	"dems/internal/wait"
+	"dems/internal/replica"
 	"dems/quorum"
 )
 
@@ -163,10 +164,8 @@ func (a *backupAttempt) run(ctx context.Context) error {
 	defer slow.Stop()
 
 	ask := a.from.replica.Backup
-	if saver, ok := a.from.replica.(cluster.StateSaver); ok && !a.withHistory {
-		ask = saver.BackupState
-	} else if !a.withHistory {
-		return errors.New("it gives no backup without history")
+	if !a.withHistory {
+		ask = a.from.replica.BackupState
 	}
 
 	err := ask(ctx, a.minIndex, func(part cluster.BackupPart) error {
@@ -174,6 +173,9 @@ func (a *backupAttempt) run(ctx context.Context) error {
 		defer slow.Reset(partTimeout)
 		return a.take(ctx, part)
 	})
+	if replica.Lacks(err) && !a.begun {
+		return errors.New("it gives no backup without history")
+	}
 	if err != nil && errors.Is(context.Cause(ctx), errSlow) {
 		return errSlow
 	}
@@ -211,41 +213,26 @@ func (a *backupAttempt) take(ctx context.Context, part cluster.BackupPart) error
 func (a *backupAttempt) confirm(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
+
+	voters := make([]confirm.Voter, len(a.view.voters))
+	for i, n := range a.view.voters {
+		voters[i] = n.replica
+	}
+
 	id, asked := a.backup.ID, a.backup.Asked
 	count := quorum.NewDigestCount(id.Digest, asked)
-	var problems error
-	ask := func(ctx context.Context, n *node) (cluster.Digest, error) { return stateAt(ctx, n, id.Index) }
-	for _, got := range askNodes(ctx, a.core.workers, a.view.voters, ask) {
-		if got.err != nil {
-			problems = errors.Join(problems, got.err)
-			continue
-		}
-		decided := count.Add(got.value)
-		a.backup.Agreeing = count.Same()
-		if other, having := count.Contradicted(); having > 0 {
-			return fmt.Errorf("%w: at index %d it has %s, and %d of %d have %s",
-				errDisagree, id.Index, id.Digest, having, asked, other)
-		}
-		if decided {
-			return nil
-		}
+	decided, problems := confirm.Majority(ctx, count, voters, id.Index, confirm.NotReady)
+	a.backup.Agreeing = count.Same()
+
+	if other, having := count.Contradicted(); having > 0 {
+		return fmt.Errorf("%w: at index %d it has %s, and %d of %d have %s",
+			errDisagree, id.Index, id.Digest, having, asked, other)
+	}
+	if decided {
+		return nil
 	}
 	if count.Disputed() {
 		return fmt.Errorf("%w: only %d of %d have it at index %d", errDisagree, count.Same(), asked, id.Index)
 	}
 	return fmt.Errorf("only %d of %d confirm its state at index %d: %w", count.Same(), asked, id.Index, problems)
-}
-
-// stateAt returns the digest of a node's state at an index. It waits until the node has applied
-// that.
-func stateAt(ctx context.Context, n *node, index uint64) (cluster.Digest, error) {
-	for {
-		digest, err := n.replica.StateAt(ctx, index)
-		if err == nil {
-			return digest, nil
-		}
-		if cluster.KindOf(err) != cluster.NotReady || !wait.For(ctx, retryPause) {
-			return cluster.Digest{}, err
-		}
-	}
 }

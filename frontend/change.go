@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
+	"dems/internal/replica"
 	"dems/quorum"
 )
 
@@ -77,19 +78,26 @@ func (c *Core) askChange(ctx context.Context, leader *node, change *cluster.Chan
 
 	// A leader of version 0.2.0 raises to level 2 whatever it is asked for.
 	isRaise, present := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
-	changer, ok := leader.replica.(cluster.Changer)
+	tooOld := func() cluster.Changed {
+		if isRaise {
+			return quorum.RaiseBlocked(change.Level, c.blockingNodes(ctx, &status, change.Level)...)
+		}
+		return quorum.UpgradeRequiredFor(change.Kind)
+	}
+
 	switch {
 	case isRaise && change.Level < present:
 		return quorum.LevelNeverFalls(present, change.Level), nil
 	case isRaise && !feature.Has(change.Level, feature.Topology): // the cluster has that level
 		return cluster.Changed{}, nil
-	case isRaise && (!ok || status.MaxLevel < change.Level):
-		return quorum.RaiseBlocked(change.Level, c.blockingNodes(ctx, &status, change.Level)...), nil
-	case !ok || !feature.Has(status.MaxLevel, feature.Topology):
-		return quorum.UpgradeRequiredFor(change.Kind), nil
+	case isRaise && status.MaxLevel < change.Level, !feature.Has(status.MaxLevel, feature.Topology):
+		return tooOld(), nil
 	}
 
-	changed, err := changer.Change(ctx, *change)
+	changed, err := leader.replica.Change(ctx, *change)
+	if replica.Lacks(err) {
+		return tooOld(), nil
+	}
 	if cluster.KindOf(err) == cluster.BadRequest {
 		_, reason := refusal(err)
 		return cluster.Refusef(dems.UnsafeChange, "The nodes refuse the change: %s.", reason), nil

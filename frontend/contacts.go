@@ -1,7 +1,6 @@
 package frontend
 
 import (
-	"io"
 	"slices"
 	"time"
 
@@ -74,9 +73,7 @@ func (m *members) arrangeLocked(next, before *view) {
 
 	next.preferAnswering()
 	for _, n := range next.nodes {
-		if replica, ok := n.replica.(interface{ Expect(cluster.ID) }); ok {
-			replica.Expect(topology.Cluster)
-		}
+		n.replica.Expect(topology.Cluster)
 	}
 }
 
@@ -158,9 +155,7 @@ func (m *members) contactLocked(next *view, site cluster.Site) *node {
 // drop closes the connection to a node. The goroutines that ask it end.
 func (m *members) drop(n *node) {
 	n.dropped.Store(true)
-	if closer, ok := n.replica.(io.Closer); ok {
-		if err := closer.Close(); err != nil {
-			m.logger.Debug("close connection", "node", n.address, "error", err)
-		}
+	if err := n.replica.Close(); err != nil {
+		m.logger.Debug("close connection", "node", n.address, "error", err)
 	}
 }

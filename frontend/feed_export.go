@@ -101,18 +101,13 @@ func (r *exportRun) keep(ctx context.Context, n *node, answers chan<- *cluster.E
 	var once sync.Once
 	defer once.Do(func() { answers <- nil })
 
-	source, err := feedSourceOf(n)
-	if err != nil {
-		return
-	}
-
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	slow := time.AfterFunc(exportStepTimeout, cancel)
 	defer slow.Stop()
 
 	var parts []cluster.ExportPart
-	err = source.Export(ctx, r.request, func(progress cluster.ExportProgress) error {
+	err := n.replica.Export(ctx, r.request, func(progress cluster.ExportProgress) error {
 		switch {
 		case !progress.Done && len(parts) == maxExportParts:
 			return errors.New("its export has too many parts")
@@ -180,12 +175,7 @@ func (r *exportRun) check(ctx context.Context, at dems.Position) string {
 
 // askPart returns a node's lines of a part, if they are the confirmed ones.
 func (r *exportRun) askPart(ctx context.Context, n *node, number uint64, part cluster.ExportPart) ([]byte, error) {
-	source, err := feedSourceOf(n)
-	if err != nil {
-		return nil, err
-	}
-
-	lines, err := source.ExportPart(ctx, r.request.Ticket, number)
+	lines, err := n.replica.ExportPart(ctx, r.request.Ticket, number)
 	if err == nil && cluster.DigestOf(lines) != part.Digest {
 		return nil, errWrongPart
 	}

@@ -165,11 +165,7 @@ func (f *follower) round(
 	view := f.members.view()
 	request := cluster.HistoryRequest{MinIndex: f.minIndex(view, before), Known: before.overlap()}
 	ask := func(ctx context.Context, n *node) (cluster.HistoryReply, error) {
-		source, err := feedSourceOf(n)
-		if err != nil {
-			return cluster.HistoryReply{}, err
-		}
-		return source.HistorySince(ctx, request)
+		return n.replica.HistorySince(ctx, request)
 	}
 
 	var replies quorum.HistoryReplies
@@ -232,12 +228,4 @@ func (f *follower) counts(view *view, n *node, witness cluster.Witness) bool {
 	}
 	return view.counts(n, witness.Node, witness.Incarnation) &&
 		f.members.view().counts(n, witness.Node, witness.Incarnation)
-}
-
-func feedSourceOf(n *node) (cluster.FeedSource, error) {
-	source, ok := n.replica.(cluster.FeedSource)
-	if !ok {
-		return nil, cluster.NewReplicaError(cluster.BadRequest, errNoHistory)
-	}
-	return source, nil
 }

@@ -1,14 +1,11 @@
 package frontend
 
 import (
-	"errors"
 	"sort"
 
 	"dems"
 	"dems/cluster"
 )
-
-var errNoHistory = errors.New("the node gives no history")
 
 // knownHistory is the history as far as a majority has confirmed it. It never changes once the follower
 // has published it. Its successors append to its lists.

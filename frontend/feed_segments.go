@@ -183,12 +183,7 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 
 // ask returns the facts of one node's copy of a segment, if they are the described ones.
 func (c *segmentCache) ask(ctx context.Context, n *node, described *cluster.Segment) ([]byte, error) {
-	server, ok := n.replica.(cluster.SegmentServer)
-	if !ok {
-		return nil, errNoHistory
-	}
-
-	packed, err := server.Segment(ctx, described.Number)
+	packed, err := n.replica.Segment(ctx, described.Number)
 	if err != nil {
 		return nil, err
 	}

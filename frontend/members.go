@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -63,7 +64,7 @@ func newMembers(config *Config, metrics *coreMetrics, judge *judge) *members {
 }
 
 func (m *members) newNode(address string) *node {
-	return &node{address: address, replica: m.dial(address), pollNow: wait.NewSignal()}
+	return &node{address: address, replica: replica.Complete(m.dial(address)), pollNow: wait.NewSignal()}
 }
 
 // start polls every node until stop.

@@ -70,20 +70,18 @@ func askStatusAndHealth(ctx context.Context, n *node) (cluster.NodeStatus, error
 	var asking sync.WaitGroup
 	defer asking.Wait()
 
-	if reporter, ok := n.replica.(cluster.HealthReporter); ok {
-		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-			defer cancel()
+	asking.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+		defer cancel()
 
-			health, err := reporter.Health(ctx)
-			switch {
-			case err == nil:
-				n.health.Store(&health)
-			case cluster.KindOf(err) == cluster.BadRequest: // an older version; after other errors the last one stays
-				n.health.Store(nil)
-			}
-		})
-	}
+		health, err := n.replica.Health(ctx)
+		switch {
+		case err == nil:
+			n.health.Store(&health)
+		case cluster.KindOf(err) == cluster.BadRequest: // an older version; after other errors the last one stays
+			n.health.Store(nil)
+		}
+	})
 	return askStatus(ctx, n)
 }
 

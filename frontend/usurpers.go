@@ -13,9 +13,8 @@ import (
 func (m *members) checkAnswererLocked(n *node, status *cluster.NodeStatus) error {
 	configuration := &m.view().configuration
 	mayBeStranger := len(configuration.Members) > 0 && status.Topology.Cluster != configuration.Topology.Cluster
-	replica, canRedial := n.replica.(interface{ Redial() })
-	if canRedial && (mayBeStranger || !n.is(status.ID)) {
-		replica.Redial()
+	if mayBeStranger || !n.is(status.ID) {
+		n.replica.Redial()
 	}
 
 	if n.is(status.ID) {

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/replica"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -15,7 +16,7 @@ import (
 // node is one node as this front end knows it.
 type node struct {
 	address string
-	replica cluster.Replica
+	replica replica.Full
 	pollNow wait.Signal
 	dropped atomic.Bool    // no later view has it
 	usurper cluster.NodeID // answered the last poll in its place; members.mu guards it
