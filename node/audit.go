@@ -7,6 +7,8 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/wait"
+	"dems/node/internal/resources"
+	"dems/node/internal/votes"
 	"dems/quorum"
 )
 
@@ -48,7 +50,7 @@ func (s *stateMachine) audit(ctx context.Context) (changed bool, err error) {
 	if s.hasFailed() {
 		return false, cluster.ErrFailed
 	}
-	defer takeSpareThread()()
+	defer resources.TakeSpareThread()()
 
 	s.mu.Lock()
 	taken := s.machine.Snapshot()
@@ -68,7 +70,7 @@ func (s *stateMachine) audit(ctx context.Context) (changed bool, err error) {
 	}
 	if index > 0 {
 		vote := cluster.Vote{Node: s.node.Node, Incarnation: s.node.Number, Index: index, State: digest}
-		s.recent.publish([]ballot{{vote: vote}})
+		s.recent.Publish([]votes.Ballot{{Vote: vote}})
 	}
 	return changed, nil
 }
@@ -79,7 +81,7 @@ func (s *stateMachine) resum() (index uint64, digest cluster.Digest) {
 	defer s.mu.Unlock()
 	s.machine.Resum()
 	index, digest = s.machine.Index(), s.machine.Digest()
-	s.past.add(index, digest)
+	s.past.Add(index, digest)
 	return index, digest
 }
 
@@ -89,25 +91,25 @@ func (s *stateMachine) resum() (index uint64, digest cluster.Digest) {
 func (s *stateMachine) voteAgain(ctx context.Context) {
 	for wait.For(ctx, voteAgainInterval) {
 		if roster := s.roster(); roster.IsConvicted(s.node.Node) && !s.hasFailed() {
-			s.recent.publish(s.ballotsAgain())
+			s.recent.Publish(s.ballotsAgain())
 		}
 	}
 }
 
 // ballotsAgain returns this node's ballots on the last batches, from the results that its state
 // keeps.
-func (s *stateMachine) ballotsAgain() []ballot {
+func (s *stateMachine) ballotsAgain() []votes.Ballot {
 	var batches []fsm.StoredBatch
 	s.view(func(machine *fsm.Machine) { batches = machine.LastBatches(quorum.WrongRun) })
-	ballots := make([]ballot, len(batches))
+	ballots := make([]votes.Ballot, len(batches))
 	for i, batch := range batches {
-		state, _ := s.past.at(batch.Index) // zero if the node does not know it any more
-		ballots[i] = ballot{results: batch.Results, vote: cluster.Vote{
+		state, _ := s.past.At(batch.Index) // zero if the node does not know it any more
+		ballots[i] = votes.Ballot{Results: batch.Results, Vote: cluster.Vote{
 			Node: s.node.Node, Incarnation: s.node.Number, Index: batch.Index, Session: batch.Session,
 			Batch: batch.Number, Results: cluster.DigestOf(batch.Results), State: state,
 		}}
 		if results, err := cluster.DecodeResults(batch.Results); err == nil {
-			s.faults.spoil(len(results), &ballots[i])
+			s.faults.Spoil(len(results), &ballots[i])
 		}
 	}
 	return ballots

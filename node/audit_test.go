@@ -16,16 +16,16 @@ func TestAuditFindsDamage(t *testing.T) {
 	if changed, err := f.audit(t.Context()); changed || err != nil {
 		t.Fatal(changed, err)
 	}
-	if _, found := f.recent.find(0, 0); found {
+	if _, found := f.recent.Find(0, 0); found {
 		t.Fatal("a node votes before it has applied an entry")
 	}
 	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
 	before := f.machine.Digest()
 	expect := func(index uint64, state cluster.Digest) {
 		t.Helper()
-		b, found := f.recent.find(0, 0)
+		b, found := f.recent.Find(0, 0)
 		want := cluster.Vote{Node: "n1", Incarnation: 1, Index: index, State: state}
-		if known, ok := f.past.at(index); !found || b.vote != want || b.results != nil || !ok || known != state {
+		if known, ok := f.past.At(index); !found || b.Vote != want || b.Results != nil || !ok || known != state {
 			t.Errorf("%+v, want %+v; StateAt %v %v", b, want, known, ok)
 		}
 	}
@@ -47,7 +47,7 @@ func TestAuditFindsDamage(t *testing.T) {
 	}
 	right := newFixture(t)
 	right.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
-	if wrong := f.Apply(entry(6, 2)).(*response).ballot.vote; wrong.State == right.Apply(entry(6, 2)).(*response).ballot.vote.State {
+	if wrong := f.Apply(entry(6, 2)).(*response).ballot.Vote; wrong.State == right.Apply(entry(6, 2)).(*response).ballot.Vote.State {
 		t.Error("the next vote is the same as that of a node whose memory did not change")
 	}
 }
@@ -64,16 +64,16 @@ func TestAuditComesAfterTheEntrysOwnVote(t *testing.T) {
 	if _, err := f.audit(ctx); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if b, found := f.recent.find(0, 0); found {
-		t.Errorf("voted %+v", b.vote)
+	if b, found := f.recent.Find(0, 0); found {
+		t.Errorf("voted %+v", b.Vote)
 	}
 	f.fail(errors.New("broken"))
 	f.applied.advance(5)
 	if _, err := f.audit(t.Context()); !errors.Is(err, cluster.ErrFailed) {
 		t.Error(err)
 	}
-	if b, found := f.recent.find(0, 0); found {
-		t.Errorf("a failed node voted %+v", b.vote)
+	if b, found := f.recent.Find(0, 0); found {
+		t.Errorf("a failed node voted %+v", b.Vote)
 	}
 }
 

@@ -41,8 +41,8 @@ func (s *server) authorize(ctx context.Context, what string, roles ...access.Rol
 // the later clock, which never revives an expired one. Otherwise a slow node would lock out the
 // operator who comes to repair the others.
 func (s *server) verify(token string) (access.Identity, error) {
-	now := s.manager.Now()
-	if doubt := s.manager.ClockDoubt(); doubt > 0 {
+	now := s.clock.Now()
+	if doubt := s.clock.Doubt(); doubt > 0 {
 		if who, err := s.config.Verifier.VerifyAt(token, now.Add(doubt)); err == nil {
 			return who, nil
 		}

@@ -12,6 +12,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/node/citylog"
+	"dems/node/internal/resources"
 )
 
 // maxBackups is how many backups a node sends at once. Each keeps a copy of what changes meanwhile.
@@ -39,7 +40,7 @@ func (s *server) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	if err := s.mayAnswer(); err != nil {
 		return err
 	}
-	release, err := take(s.backups)
+	release, err := s.backups.Take()
 	if err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
@@ -62,7 +63,7 @@ func (s *server) backup(ctx context.Context, minIndex uint64, withHistory bool,
 		return err
 	}
 
-	defer takeSpareThread()()
+	defer resources.TakeSpareThread()()
 	err = taken.check(ctx)
 	if errors.Is(err, citylog.ErrGap) && s.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil

@@ -100,7 +100,7 @@ func (s *server) trim(ctx context.Context, change cluster.Change) (cluster.Chang
 	var before, after cluster.History
 	s.state.view(func(machine *fsm.Machine) { before = machine.History() })
 	asked := change.Before
-	change.Before = trimBound(&before, asked, s.manager.Now())
+	change.Before = trimBound(&before, asked, s.clock.Now())
 	if err := s.orderChange(ctx, change); err != nil {
 		return cluster.Changed{}, err
 	}
@@ -109,7 +109,7 @@ func (s *server) trim(ctx context.Context, change cluster.Change) (cluster.Chang
 	s.state.view(func(machine *fsm.Machine) { index, after = machine.Index(), machine.History() })
 	changed := cluster.Changed{Index: s.peers.Topology().Index, Trimmed: cluster.TrimBetween(&before, &after)}
 	changed.Trimmed.Index = index
-	changed.Detail = trimObstacle(&after, s.manager.Now())
+	changed.Detail = trimObstacle(&after, s.clock.Now())
 
 	s.config.Logger.Info("the history was trimmed", "before", asked, "by", change.By,
 		"segments", changed.Trimmed.Segments, "after", changed.Trimmed.After)
@@ -148,7 +148,7 @@ func (s *server) lookAt(ctx context.Context, address string) quorum.Sighting {
 // orderChange completes a change and has it appended. A raise gets the addresses of this node's flags.
 // It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID.
 func (s *server) orderChange(ctx context.Context, change cluster.Change) error {
-	change.Time = s.manager.Now()
+	change.Time = s.clock.Now()
 	var random cluster.ID
 	_, _ = rand.Read(random[:])                                                               // never fails
 	change.Cluster = cmp.Or(s.peers.Topology().Cluster, s.folder.Log.LoggedCluster(), random) // one for all raises

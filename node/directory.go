@@ -1,10 +1,13 @@
 package node
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"dems/cluster"
 	"dems/node/storage"
@@ -56,6 +59,17 @@ func (d *directory) Peer(id cluster.NodeID) cluster.Replica {
 		return replica
 	}
 	return nil
+}
+
+// timeOf returns what the clock of a peer shows.
+func (d *directory) timeOf(ctx context.Context, id cluster.NodeID) (time.Time, error) {
+	peer := d.Peer(id)
+	if peer == nil {
+		return time.Time{}, fmt.Errorf("%s is no node of the cluster", id)
+	}
+
+	status, err := peer.Status(ctx)
+	return status.Time, err
 }
 
 func (d *directory) Topology() cluster.Topology {

@@ -19,7 +19,7 @@ func (s *server) HistorySince(ctx context.Context, request cluster.HistoryReques
 		return cluster.HistoryReply{}, err
 	}
 
-	release, err := take(s.queries)
+	release, err := s.queries.Take()
 	if err != nil {
 		return cluster.HistoryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
 	}
@@ -48,7 +48,7 @@ func (s *server) HistorySince(ctx context.Context, request cluster.HistoryReques
 // HistorySince implements cluster.FeedSource. In a drill, the facts may be wrong.
 func (s served) HistorySince(ctx context.Context, request cluster.HistoryRequest) (cluster.HistoryReply, error) {
 	reply, err := s.server.HistorySince(ctx, request)
-	if err != nil || !s.server.state.faults.lies() {
+	if err != nil || !s.server.state.faults.Lies() {
 		return reply, err
 	}
 
@@ -65,7 +65,7 @@ func (s served) Export(
 	ctx context.Context, request cluster.ExportRequest, send func(cluster.ExportProgress) error,
 ) error {
 	return s.server.Export(ctx, request, heldMessages(ctx, s, func(progress cluster.ExportProgress) error {
-		if s.server.state.faults.lies() {
+		if s.server.state.faults.Lies() {
 			s.falsify(progress.Part.Digest[:])
 		}
 		return send(progress)
@@ -75,7 +75,7 @@ func (s served) Export(
 // ExportPart implements cluster.FeedSource. In a drill, the lines may be wrong.
 func (s served) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, error) {
 	lines, err := s.server.ExportPart(ctx, ticket, number)
-	if s.server.state.faults.lies() {
+	if s.server.state.faults.Lies() {
 		s.falsify(lines)
 	}
 	return lines, err
@@ -83,18 +83,6 @@ func (s served) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, 
 
 func (s *stateMachine) witness(topology uint64) cluster.Witness {
 	return cluster.Witness{Node: s.node.Node, Incarnation: s.node.Number, Topology: topology}
-}
-
-// lies reports whether the node gives wrong results. It does not use the fault up: a drill counts the requests
-// of clients, and a consumer of the feed would take them away.
-func (f *faults) lies() bool {
-	if f == nil {
-		return false
-	}
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.active[cluster.WrongResults].spoils(false)
 }
 
 // falsify changes the byte in the middle of some data, for a drill. Nodes with different names nearly always

@@ -9,6 +9,7 @@ import (
 	"dems/cluster"
 	"dems/internal/wait"
 	"dems/node/citylog"
+	"dems/node/internal/resources"
 	"dems/quorum"
 )
 
@@ -84,9 +85,9 @@ func (s *server) watchHealth(ctx context.Context) {
 	var before cluster.Problems
 
 	started := time.Now()
-	s.noteResources()
-	for wait.For(ctx, resourcesInterval) {
-		s.noteResources()
+	s.short.Note()
+	for wait.For(ctx, resources.Interval) {
+		s.short.Note()
 		observed := s.observe(&progress)
 		if time.Since(started) >= startGrace {
 			s.observed.Store(&observed)
@@ -113,7 +114,7 @@ func (s *server) observe(progress *quorum.Progress) []cluster.Problem {
 	configuration := s.state.configuration()
 	peers := []quorum.Peer{{ID: s.config.ID, Polled: true, Answers: true, Status: cluster.NodeStatus{
 		Incarnation: s.state.node.Number, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: s.raft().Leader(),
-		Applied: s.state.applied.get(), Short: *s.short.Load(), Term: s.raft().Term(), Members: configuration.Members,
+		Applied: s.state.applied.get(), Short: s.short.Last(), Term: s.raft().Term(), Members: configuration.Members,
 	}}}
 
 	// A silent peer is taken to be as far as any other. It may be the leader, from which this node is cut off.

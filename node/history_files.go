@@ -217,7 +217,7 @@ func (s *server) Segment(ctx context.Context, number uint64) ([]byte, error) {
 func (s served) Segment(ctx context.Context, number uint64) ([]byte, error) {
 	packed, err := s.server.Segment(ctx, number)
 	if err == nil {
-		s.server.state.faults.spoilSegment(packed)
+		s.server.state.faults.SpoilSegment(packed)
 	}
 	return packed, err
 }

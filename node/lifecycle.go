@@ -16,7 +16,6 @@ var (
 	errNoVoter    = errors.New("the node has no vote")
 	errBehind     = errors.New("the node has not applied the index in time")
 	errNotApplied = errors.New("the node has not applied the batch, or has forgotten it")
-	errTooSlow    = errors.New("votes were read too slowly: subscribe again")
 	errStaleLog   = errors.New("the end of this node's log was never committed and contradicts the leader's " +
 		"snapshot: start the node again, which removes it")
 )

@@ -16,7 +16,7 @@ type managed struct{ *server }
 func newManager(s *server) *repair.Manager {
 	return repair.New(repair.Config{
 		ID: s.config.ID, Incarnation: s.folder.Marker.Incarnation, Node: managed{s}, Directory: s.peers,
-		Logger: s.config.Logger, Work: s.work, Now: s.config.Now, Failpoint: s.config.Failpoint,
+		Logger: s.config.Logger, Work: s.work, Clock: s.clock, Failpoint: s.config.Failpoint,
 	})
 }
 

@@ -67,7 +67,7 @@ func (m *metrics) watch(s *server) error {
 	gauge("proposals_in_flight", "Proposals that wait for Raft.", nil,
 		func() float64 { return float64(s.raft().Calls()) })
 	gauge("queries_waiting", "Query calls being served.", nil, func() float64 { return float64(len(s.queries)) })
-	recentBytes := func() float64 { return float64(s.state.recent.size()) }
+	recentBytes := func() float64 { return float64(s.state.recent.Size()) }
 	gauge("recent_votes_bytes", "Results kept for recent votes.", nil, recentBytes)
 	gauge("ring_bytes", "The former name of dems_node_recent_votes_bytes.", nil, recentBytes)
 	m.watchHistory(s.state, gauge)

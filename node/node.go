@@ -15,7 +15,11 @@ import (
 	"dems/fsm"
 	"dems/internal/wait"
 	"dems/node/election"
+	"dems/node/internal/clock"
+	"dems/node/internal/faults"
+	"dems/node/internal/resources"
 	"dems/node/internal/rollback"
+	"dems/node/internal/votes"
 	"dems/node/repair"
 	"dems/node/storage"
 
@@ -46,7 +50,8 @@ type replica struct {
 	kept    atomic.Pointer[[]string]        // what storage.RolledBack has returned last
 	member  atomic.Pointer[election.Member] // nil until Raft has started
 	begin   uint64                          // the index of the state at the start
-	short   atomic.Pointer[string]          // what ShortOf has returned last
+	clock   *clock.Clock
+	short   *resources.Shortage
 }
 
 func (c *Config) storageConfig() storage.Config {
@@ -75,13 +80,13 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	}
 	config.Peers = maps.Clone(config.Peers)
 	if config.ShortOf == nil {
-		config.ShortOf = func() string { return shortOf(config.DataDir) }
+		config.ShortOf = func() string { return resources.ShortOf(config.DataDir) }
 	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}
 	r := &replica{lifecycle: newLifecycle(), config: config}
-	r.short.Store(new(string))
+	r.short = &resources.Shortage{Look: config.ShortOf, Logger: config.Logger}
 	measured := newMetrics()
 	settings := config.storageConfig()
 	settings.Fail = r.fail
@@ -96,6 +101,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		return nil, errors.Join(err, r.folder.Close())
 	}
 	r.peers = newDirectory(&r.config, r.folder)
+	r.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: r.peers.timeOf, Logger: config.Logger})
 	s := newServer(r)
 	r.manager = newManager(s)
 	if err := r.openState(measured); err != nil {
@@ -130,12 +136,12 @@ func (r *replica) openState(measured *metrics) error {
 	r.state = &stateMachine{
 		lifecycle: r.lifecycle, config: &r.config, folder: r.folder, metrics: measured,
 		node:   cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation},
-		recent: newRecentVotes(), past: newPastStates(maxPastStates), machine: fsm.New(r.config.Cities),
+		recent: votes.NewRecent(), past: votes.NewPastStates(votes.MaxPastStates), machine: fsm.New(r.config.Cities),
 		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
 		applied: appliedIndex{advanced: wait.NewSignal()}, keepTopology: r.peers.keep,
 	}
 	r.openGuard()
-	r.state.faults = newFaults(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
+	r.state.faults = faults.New(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
 	if meta := r.folder.Newest; meta != nil {
 		machine, err := r.restore(meta)
 		if errors.Is(err, cluster.ErrNewer) {
@@ -151,7 +157,7 @@ func (r *replica) openState(measured *metrics) error {
 		}
 		r.begin = machine.Index()
 		r.state.machine = machine
-		r.state.past.restored(machine.Index(), machine.Digest())
+		r.state.past.Restored(machine.Index(), machine.Digest())
 		r.state.applied.advance(machine.Index())
 		r.state.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
 	}

@@ -55,7 +55,7 @@ func (s *server) order(
 	if err := member.MustLead(); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	if ahead := latestTime(decoded).Sub(s.manager.Now()); ahead > maxAhead {
+	if ahead := latestTime(decoded).Sub(s.clock.Now()); ahead > maxAhead {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest,
 			fmt.Errorf("the entry is %v ahead of the nodes' clocks: set the clocks", ahead.Round(time.Second)))
 	}
@@ -69,14 +69,14 @@ func (s *server) order(
 	if got.refused != "" {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.BadRequest, errors.New(got.refused))
 	}
-	return cluster.BatchReply{Vote: got.ballot.vote, Results: got.ballot.results}, nil
+	return cluster.BatchReply{Vote: got.ballot.Vote, Results: got.ballot.Results}, nil
 }
 
 // relay has the leader append an entry for a front end, and returns what this node got for it.
 func (s *server) relay(
 	ctx context.Context, leader cluster.Replica, entry []byte, decoded *cluster.Entry,
 ) (cluster.BatchReply, error) {
-	release, err := take(s.relays)
+	release, err := s.relays.Take()
 	if err != nil {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}

@@ -9,6 +9,8 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/node/internal/offline"
+	"dems/node/internal/resources"
 	"dems/node/storage"
 )
 
@@ -27,7 +29,7 @@ func (r *replica) expireReplaced(ctx context.Context) {
 		r.config.Logger.Warn("the remains of the node's former data cannot be deleted", "error", err)
 	}
 
-	for interval := resourcesInterval; wait.For(ctx, interval); {
+	for interval := resources.Interval; wait.For(ctx, interval); {
 		at, found := storage.ReplacedAt(dir)
 		isKept := r.noteKept()
 		if !found && !isKept {
@@ -37,7 +39,7 @@ func (r *replica) expireReplaced(ctx context.Context) {
 			continue
 		}
 
-		short := *r.short.Load()
+		short := r.short.Last()
 		needsSpace := short == "disk" || short == cluster.LogDisk
 		isDue := needsSpace || time.Since(at) >= storage.ReplacedLifetime
 		if !isDue || !r.isCheckedVoter() {
@@ -83,14 +85,8 @@ func (r *replica) checkComplete(ctx context.Context) error {
 
 	history := backup.HistoryOf(taken)
 	for _, log := range backup.Level1Logs(&history) {
-		file, err := openRecordFile(ctx, r.config.DataDir, log)
-		if err != nil {
+		if err := offline.CheckRecords(ctx, r.config.DataDir, log); err != nil {
 			return err
-		}
-
-		file.close()
-		if file.lost != nil {
-			return file.lost
 		}
 	}
 	return r.state.segments.Verify(ctx, history)

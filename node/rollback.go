@@ -77,7 +77,7 @@ func (s served) Resign(ctx context.Context, incarnation uint64) error {
 
 	_, err = s.server.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{
 		Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
-			Node: status.Node, Incarnation: status.Incarnation, By: name, Automatic: true, Time: s.server.manager.Now(),
+			Node: status.Node, Incarnation: status.Incarnation, By: name, Automatic: true, Time: s.server.clock.Now(),
 			Cause: "it has committed entries that the majority has lost; it keeps them in replaced/ for demsd recover",
 		},
 	}))

@@ -34,7 +34,7 @@ type open interface {
 
 func serve(s *server) served {
 	if s.state.faults != nil {
-		context.AfterFunc(s.work, s.state.faults.clear) // no call is held longer than the node runs
+		context.AfterFunc(s.work, s.state.faults.Clear) // no call is held longer than the node runs
 	}
 	return served{s, s}
 }
@@ -72,7 +72,7 @@ func (s served) Admit(ctx context.Context, procedure string) error {
 	if procedure == transport.InjectProcedure {
 		return nil
 	}
-	if err := s.server.state.faults.hold(ctx, true); err != nil {
+	if err := s.server.state.faults.Hold(ctx, true); err != nil {
 		return cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 	return nil
@@ -148,7 +148,7 @@ func (s served) Inject(ctx context.Context, fault cluster.Fault) error {
 func (s served) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	reply, err := s.server.Query(ctx, batch)
 	if err == nil {
-		s.server.state.faults.spoilReply(batch.Queries, &reply)
+		s.server.state.faults.SpoilReply(batch.Queries, &reply)
 	}
 	return reply, err
 }
@@ -181,7 +181,7 @@ func (s served) Backup(ctx context.Context, minIndex uint64, send func(cluster.B
 // heldMessages returns a function that sends messages if the faults allow it.
 func heldMessages[T any](ctx context.Context, s served, send func(T) error) func(T) error {
 	return func(message T) error {
-		if err := s.server.state.faults.hold(ctx, false); err != nil {
+		if err := s.server.state.faults.Hold(ctx, false); err != nil {
 			return cluster.NewReplicaError(cluster.NotReady, err)
 		}
 		return send(message)

@@ -12,6 +12,7 @@ import (
 	"dems/fsm"
 	"dems/internal/wait"
 	"dems/node/citylog"
+	"dems/node/internal/slots"
 	"dems/transport"
 )
 
@@ -21,9 +22,9 @@ const waitTimeout = 10 * time.Second
 // server answers the calls of other servers. It implements cluster.Replica.
 type server struct {
 	*replica
-	relays  chan struct{} // one token for each entry on its way to the leader for a front end
-	queries chan struct{} // one token for each query call
-	backups chan struct{} // one token for each backup that is being sent
+	relays  slots.Slots   // one token for each entry on its way to the leader for a front end
+	queries slots.Slots   // one token for each query call
+	backups slots.Slots   // one token for each backup that is being sent
 	changes chan struct{} // full while a change is checked and ordered
 	time    *timekeeper
 	founded atomic.Bool // all founders have registered
@@ -33,19 +34,9 @@ type server struct {
 
 func newServer(r *replica) *server {
 	return &server{
-		replica: r, relays: make(chan struct{}, r.config.MaxProposals),
-		queries: make(chan struct{}, r.config.MaxQueries), backups: make(chan struct{}, maxBackups),
-		changes: make(chan struct{}, 1), time: &timekeeper{replica: r, clocks: newVoterClocks(r)},
-	}
-}
-
-// take takes a token until the returned function is called. It returns an error if there is none.
-func take(tokens chan struct{}) (release func(), err error) {
-	select {
-	case tokens <- struct{}{}:
-		return func() { <-tokens }, nil
-	default:
-		return nil, cluster.ErrBusy
+		replica: r, relays: slots.New(r.config.MaxProposals),
+		queries: slots.New(r.config.MaxQueries), backups: slots.New(maxBackups),
+		changes: make(chan struct{}, 1), time: &timekeeper{replica: r},
 	}
 }
 
@@ -80,7 +71,7 @@ func (s *server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 	if err := s.mayAnswer(); err != nil {
 		return cluster.QueryReply{}, err
 	}
-	release, err := take(s.queries)
+	release, err := s.queries.Take()
 	if err != nil {
 		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
 	}
@@ -203,7 +194,7 @@ func (s *server) Votes(ctx context.Context, session uint64, send func([]cluster.
 	if _, err := s.running(); err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
-	return s.state.recent.stream(ctx, s.ended, session, send)
+	return s.state.recent.Stream(ctx, s.ended, session, send)
 }
 
 // Results implements cluster.Replica. The vote has no digest of the state if it is no longer
@@ -212,8 +203,8 @@ func (s *server) Results(_ context.Context, session, number uint64) (cluster.Bat
 	if err := s.gone(); err != nil {
 		return cluster.BatchReply{}, err
 	}
-	if b, found := s.state.recent.find(session, number); found {
-		return cluster.BatchReply{Vote: b.vote, Results: b.results}, nil
+	if b, found := s.state.recent.Find(session, number); found {
+		return cluster.BatchReply{Vote: b.Vote, Results: b.Results}, nil
 	}
 	reply := cluster.BatchReply{Vote: cluster.Vote{
 		Node: s.state.node.Node, Incarnation: s.state.node.Number, Session: session, Batch: number,
@@ -233,7 +224,7 @@ func (s *server) Results(_ context.Context, session, number uint64) (cluster.Bat
 }
 
 func (s *server) StateAt(_ context.Context, index uint64) (cluster.Digest, error) {
-	digest, known := s.state.past.at(index)
+	digest, known := s.state.past.At(index)
 	if err := s.gone(); err != nil { // perhaps while it was being looked up
 		return cluster.Digest{}, err
 	}
@@ -259,7 +250,7 @@ func (s *server) Report(ctx context.Context, report cluster.Report) error {
 	if _, err := s.running(); err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}
-	s.state.recent.hurry() // the nodes judge by each other's votes
+	s.state.recent.Hurry() // the nodes judge by each other's votes
 	_, by, _ := transport.Caller(ctx)
 	return s.manager.Report(&report, by)
 }
@@ -285,7 +276,7 @@ func (s *server) replace(ctx context.Context, id cluster.NodeID, by string) erro
 }
 
 func (s *server) Inject(ctx context.Context, fault cluster.Fault) error {
-	done, err := s.state.faults.inject(ctx, fault)
+	done, err := s.state.faults.Inject(ctx, fault)
 	if err != nil {
 		return err
 	}

@@ -15,9 +15,12 @@ import (
 	"dems/fsm"
 	"dems/node/citylog"
 	"dems/node/election"
+	"dems/node/internal/faults"
 	"dems/node/internal/history"
 	"dems/node/internal/render"
+	"dems/node/internal/resources"
 	"dems/node/internal/rollback"
+	"dems/node/internal/votes"
 	"dems/node/storage"
 	"dems/quorum"
 
@@ -35,9 +38,9 @@ type stateMachine struct {
 	logs     *citylog.Logs // the records of level 1, and of reads
 	segments *history.Store
 	renderer *render.Renderer
-	recent   *recentVotes
-	past     *pastStates
-	faults   *faults
+	recent   *votes.Recent
+	past     *votes.PastStates
+	faults   *faults.Faults
 	metrics  *metrics
 	// committed is the terms of the entries that were applied, also before the start.
 	committed *rollback.Committed
@@ -70,12 +73,12 @@ type stateMachine struct {
 
 // response is what a proposal's future carries. It implements election.Response.
 type response struct {
-	ballot  ballot
+	ballot  votes.Ballot
 	term    uint64
 	refused string // why the entry was refused; "" if it was accepted, or a batch
 }
 
-func (r *response) Entry() (index, term uint64) { return r.ballot.vote.Index, r.term }
+func (r *response) Entry() (index, term uint64) { return r.ballot.Vote.Index, r.term }
 
 // cities returns the cities of the state. The caller must not change them.
 func (s *stateMachine) cities() dems.Cities {
@@ -124,7 +127,7 @@ func (s *stateMachine) Apply(entry *raft.Log) any { return s.ApplyBatch([]*raft.
 // wait for one only.
 func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 	responses := make([]any, len(entries))
-	ballots := make([]ballot, 0, len(entries))
+	ballots := make([]votes.Ballot, 0, len(entries))
 	var records []fsm.Record
 	for i, entry := range entries {
 		if s.hasFailed() {
@@ -149,10 +152,10 @@ func (s *stateMachine) ApplyBatch(entries []*raft.Log) []any {
 	if len(ballots) > 0 && !s.hasFailed() {
 		last := entries[len(entries)-1]
 		s.committed.Add(last.Index, last.Term)
-		s.recent.publish(ballots)
+		s.recent.Publish(ballots)
 		s.logs.Append(records)
 		s.archive()
-		s.applied.advance(ballots[len(ballots)-1].vote.Index)
+		s.applied.advance(ballots[len(ballots)-1].Vote.Index)
 	}
 	return responses
 }
@@ -186,7 +189,7 @@ func (s *stateMachine) notify(entry *raft.Log, applied *fsm.Applied) {
 		s.followTopology()
 	}
 	if applied.Kind == cluster.VerdictEntry && !s.isReplayed(entry) {
-		s.recent.hurry()
+		s.recent.Hurry()
 	}
 	if applied.Kind == cluster.RevocationEntry {
 		s.revoke()
@@ -242,18 +245,18 @@ func (s *stateMachine) applyOne(entry *raft.Log) (fsm.Applied, error) {
 
 // ballot makes this node's vote for an entry. A front end's registration counts as batch 0 of its
 // session. Every other entry that is no batch counts as batch 0 of session 0.
-func (s *stateMachine) ballot(entry *raft.Log, applied *fsm.Applied) ballot {
-	b := ballot{results: applied.Results, vote: cluster.Vote{
+func (s *stateMachine) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
+	b := votes.Ballot{Results: applied.Results, Vote: cluster.Vote{
 		Node: s.node.Node, Incarnation: s.node.Number, Index: entry.Index, Session: applied.Session,
 		Batch: applied.Batch, Results: applied.ResultDigest, State: applied.StateDigest, Topology: applied.Topology,
 	}}
-	s.past.add(entry.Index, applied.StateDigest)
+	s.past.Add(entry.Index, applied.StateDigest)
 	if applied.Kind == cluster.BatchEntry {
-		s.faults.spoil(applied.Commands, &b)
+		s.faults.Spoil(applied.Commands, &b)
 	}
 	if applied.Kind == cluster.RegisterFrontEndEntry {
 		if decoded, err := cluster.DecodeEntry(entry.Data); err == nil {
-			b.vote.Session = decoded.Registration.Session
+			b.Vote.Session = decoded.Registration.Session
 		}
 	}
 	return b
@@ -310,7 +313,7 @@ func (s *stateMachine) Restore(reader io.ReadCloser) error {
 	s.machine, s.pictures = machine, pictures{}
 	s.configurations.applied.set(received.ConfigurationIndex, received.Configuration)
 	s.mu.Unlock()
-	s.past.restored(machine.Index(), machine.Digest())
+	s.past.Restored(machine.Index(), machine.Digest())
 	s.committed.Add(received.Index, received.Term)
 	s.followTopology()
 	if !machine.History().HasBegun() {
@@ -359,7 +362,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 }
 
 func (s *snapshot) persist(sink raft.SnapshotSink) error {
-	defer takeSpareThread()()
+	defer resources.TakeSpareThread()()
 
 	ctx := context.Background()
 	if err := s.check(ctx); err != nil {
@@ -388,3 +391,10 @@ func (s *snapshot) check(ctx context.Context) error {
 }
 
 func (s *snapshot) Release() {}
+
+// corrupt changes the state for a drill, and returns what it did.
+func (s *stateMachine) corrupt(seed uint64) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.machine.Corrupt(seed)
+}

@@ -17,6 +17,7 @@ import (
 	"dems/node/citylog"
 	"dems/node/internal/history"
 	"dems/node/internal/rollback"
+	"dems/node/internal/votes"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -38,7 +39,7 @@ func newFixture(t *testing.T) *fixture {
 	}
 	f := &fixture{&stateMachine{
 		lifecycle: phase, config: &Config{Cities: dems.DefaultCities(), Logger: quiet}, node: cluster.Incarnation{Node: "n1", Number: 1},
-		folder: folder, recent: newRecentVotes(), past: newPastStates(maxPastStates), membersChanged: func() {}, revoked: func(map[string]time.Time) {},
+		folder: folder, recent: votes.NewRecent(), past: votes.NewPastStates(votes.MaxPastStates), membersChanged: func() {}, revoked: func(map[string]time.Time) {},
 		metrics: newMetrics(), machine: fsm.New(dems.DefaultCities()), committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
 	}}
 	f.confirm = func(context.Context, time.Duration, []cluster.Member, uint64, cluster.Digest, bool) error { return nil }
@@ -136,23 +137,23 @@ func same(data []byte) []byte { return data }
 func TestEntriesAreAppliedAndVotedOn(t *testing.T) {
 	f := newFixture(t)
 	responses := f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1"), entry(2, 0), entry(5, 1), entry(6, 1)})
-	if vote := responses[0].(*response).ballot.vote; vote.Index != 1 || vote.Session != 0 || vote.State == (cluster.Digest{}) {
+	if vote := responses[0].(*response).ballot.Vote; vote.Index != 1 || vote.Session != 0 || vote.State == (cluster.Digest{}) {
 		t.Errorf("a configuration gave %+v", vote)
 	}
 	registered, first, again := responses[1].(*response), responses[2].(*response), responses[3].(*response)
-	if vote := registered.ballot.vote; vote.Session != 7 || vote.Batch != 0 || vote.Index != 2 || registered.refused != "" {
+	if vote := registered.ballot.Vote; vote.Session != 7 || vote.Batch != 0 || vote.Index != 2 || registered.refused != "" {
 		t.Errorf("%+v", registered)
 	}
-	if vote := first.ballot.vote; vote.Index != 5 || vote.Batch != 1 || vote.Results != cluster.DigestOf(first.ballot.results) || first.term != 3 {
+	if vote := first.ballot.Vote; vote.Index != 5 || vote.Batch != 1 || vote.Results != cluster.DigestOf(first.ballot.Results) || first.term != 3 {
 		t.Errorf("%+v", first)
 	}
-	if again.ballot.vote.Results != first.ballot.vote.Results || again.ballot.vote.Index != 6 {
+	if again.ballot.Vote.Results != first.ballot.Vote.Results || again.ballot.Vote.Index != 6 {
 		t.Errorf("applied twice: %+v", again)
 	}
 	if f.applied.get() != 6 || len(f.configuration().Members) != 2 {
 		t.Errorf("applied %d, %+v", f.applied.get(), f.configuration())
 	}
-	if got := f.Apply(entry(9, 2)).(*response); got.ballot.vote.Index != 9 {
+	if got := f.Apply(entry(9, 2)).(*response); got.ballot.Vote.Index != 9 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -163,7 +164,7 @@ func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 	if responses[1] != error(cluster.ErrFailed) || responses[2] != error(cluster.ErrFailed) || !f.hasFailed() {
 		t.Fatalf("%v, failure %v", responses, context.Cause(f.failed))
 	}
-	if _, found := f.recent.find(7, 0); found || f.applied.get() != 0 {
+	if _, found := f.recent.Find(7, 0); found || f.applied.get() != 0 {
 		t.Error("a failed node votes")
 	}
 	if _, err := f.Snapshot(); !errors.Is(err, cluster.ErrFailed) {

@@ -18,7 +18,7 @@ func (s *server) Status(context.Context) (cluster.NodeStatus, error) {
 	status := cluster.NodeStatus{
 		ID: s.state.node.Node, Incarnation: s.state.node.Number, Address: s.config.Peers[s.config.ID],
 		Version: s.config.Version, Fresh: s.knowsNothing(), Ready: s.ready.Load(), Leader: member.Leader(),
-		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: *s.short.Load(), Time: s.config.Now(),
+		Term: member.Term(), Backup: s.folder.Marker.Backup, Short: s.short.Last(), Time: s.config.Now(),
 		MaxLevel: cluster.MaxLevel, Topology: s.peers.Topology(), Outdated: s.config.Endpoint.OutdatedFrontEnds(),
 		Older: s.config.Endpoint.OlderFrontEnds(),
 	}

@@ -23,7 +23,6 @@ const duePeriod = 250 * time.Millisecond
 // time, and orders the end of what is due. A cluster that uses neither pays for nothing.
 type timekeeper struct {
 	*replica
-	clocks *voterClocks
 
 	// The state says whether batches need a time, but only for the entries that it has applied.
 	settled atomic.Uint64 // the term in which this node has applied all entries but the pending ones
@@ -83,7 +82,7 @@ func (k *timekeeper) stamp(
 		return batch, nil
 	}
 
-	now, err := k.clocks.confirm(ctx, k.voters())
+	now, err := k.clock.Confirm(ctx, k.voters())
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +131,7 @@ func (k *timekeeper) run(ctx context.Context) {
 
 // endDue orders one entry if something is due. It returns how long to wait before the next look.
 func (k *timekeeper) endDue(ctx context.Context, member *election.Member) time.Duration {
-	k.clocks.keepFresh(ctx, k.voters())
+	k.clock.KeepFresh(ctx, k.voters())
 
 	var due time.Time
 	var found bool
@@ -141,7 +140,7 @@ func (k *timekeeper) endDue(ctx context.Context, member *election.Member) time.D
 		return duePeriod
 	}
 
-	now, err := k.clocks.confirm(ctx, k.voters())
+	now, err := k.clock.Confirm(ctx, k.voters())
 	if err != nil {
 		return duePeriod
 	}

@@ -7,6 +7,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/quorum"
 )
 
 const (
@@ -115,7 +116,7 @@ func (m *Manager) watchHealth(ctx context.Context) {
 		statuses := m.statuses(ctx)
 		m.hear(statuses)
 		members := m.config.Node.Roster().Members
-		m.compareClocks(statuses, members)
+		m.config.Clock.Compare(statuses, quorum.VotersOf(members))
 		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
 			clear(missed)
 			continue
@@ -161,7 +162,7 @@ func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 
 // NoteLeader notes that this node has become the leader. From now on its clock matters.
 func (m *Manager) NoteLeader(term uint64) {
-	m.compareClocks(m.statuses(m.config.Work), m.config.Node.Roster().Members)
+	m.config.Clock.Compare(m.statuses(m.config.Work), quorum.VotersOf(m.config.Node.Roster().Members))
 	m.note(cluster.Incident{
 		Kind: cluster.LeaderChangeIncident, Node: m.config.ID, Incarnation: m.config.Incarnation,
 		By: string(m.config.ID), Detail: fmt.Sprintf("leads in term %d", term),

@@ -4,11 +4,11 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/node/internal/clock"
 	"dems/quorum"
 )
 
@@ -53,6 +53,7 @@ type Config struct {
 	Logger      *slog.Logger
 	Work        context.Context   // ends when the node is to stop
 	Now         func() time.Time  // the node's clock
+	Clock       *clock.Clock      // is corrected by the manager; nil: one of its own, from Now
 	Failpoint   func(step string) // is called at each of Steps; nil: nothing
 }
 
@@ -65,8 +66,6 @@ type Manager struct {
 	removalDue     wait.Signal // the same for awaitRemoval
 	verdictDue     wait.Signal
 	notes          chan note
-	behind         atomic.Int64 // how far this node's clock is behind, a time.Duration
-	doubt          atomic.Int64 // how much further it may be behind while no majority agrees
 	heard          heard
 
 	mu       sync.Mutex
@@ -76,6 +75,9 @@ type Manager struct {
 
 // New returns a replica manager.
 func New(config Config) *Manager {
+	if config.Clock == nil {
+		config.Clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Logger: config.Logger})
+	}
 	return &Manager{
 		config: &config, logger: config.Logger, notes: make(chan note, maxNotes),
 		replacementDue: wait.NewSignal(), removalDue: wait.NewSignal(), verdictDue: wait.NewSignal(),
@@ -125,6 +127,12 @@ func (m *Manager) View(ctx context.Context) *quorum.View {
 func (m *Manager) Successor(ctx context.Context) cluster.NodeID {
 	return m.View(ctx).Successor()
 }
+
+// Now returns the time as entries carry it: that of a majority.
+func (m *Manager) Now() time.Time { return m.config.Clock.Now() }
+
+// ClockDoubt returns by how much the time may be later than Now, because no majority of the clocks agrees.
+func (m *Manager) ClockDoubt() time.Duration { return m.config.Clock.Doubt() }
 
 // failpoint tells tests of a step.
 func (m *Manager) failpoint(step string) {

@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"bufio"
@@ -17,24 +17,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Recovered describes a backup that Recover has written.
+// Recovered is node.Recovered, which explains the fields.
 type Recovered struct {
 	Head             backup.Head
-	LastOperation    time.Time // the latest time of any ordered operation; zero if there was none
+	LastOperation    time.Time
 	Events, Bookings int
-	Notes            []string      // for the operator: what was rebuilt or left out, each with its file
-	Level            cluster.Level // that a restored cluster has
+	Notes            []string
+	Level            cluster.Level
 }
 
-// Recover writes a backup of the data folder of a stopped node: its newest snapshot and the entries
-// that continue it. No majority has confirmed this state. Later operations may be missing, and the last
-// ones may never have been acknowledged.
-//
-// The backup is without city logs and segments that are missing or damaged, and a note names each file.
-//
-// Recover changes nothing in the folder and starts no goroutine. It checks the state before it writes
-// anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
-// and storage.ErrNoData if the folder is empty.
+// Recover writes a backup of the data folder of a stopped node. The comment of node.Recover is its contract.
 func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 	if storage.IsLegacy(dir) {
 		return recoverLegacy(ctx, dir, to)

@@ -1,7 +1,6 @@
-package node
+package votes
 
 import (
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -14,15 +13,15 @@ func digestOf(number uint64) cluster.Digest {
 }
 
 func TestPastStatesForgetsTheOldest(t *testing.T) {
-	h := newPastStates(4)
-	if _, known := h.at(0); known {
+	h := NewPastStates(4)
+	if _, known := h.At(0); known {
 		t.Error("empty states know something")
 	}
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
-		h.add(index, digestOf(index))
+		h.Add(index, digestOf(index))
 	}
 	for index := range uint64(20) {
-		got, known := h.at(index)
+		got, known := h.At(index)
 		want := index == 9 || index == 10 || index == 12
 		if known != want || known && got != digestOf(index) || !known && got != (cluster.Digest{}) {
 			t.Errorf("index %d: %v %v", index, got, known)
@@ -31,21 +30,21 @@ func TestPastStatesForgetsTheOldest(t *testing.T) {
 }
 
 func TestPastStatesAfterChanges(t *testing.T) {
-	h := newPastStates(4)
+	h := NewPastStates(4)
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
-		h.add(index, digestOf(index))
+		h.Add(index, digestOf(index))
 	}
-	h.add(12, digestOf(700)) // memory had changed by itself
-	if got, known := h.at(12); !known || got != digestOf(700) {
+	h.Add(12, digestOf(700)) // memory had changed by itself
+	if got, known := h.At(12); !known || got != digestOf(700) {
 		t.Errorf("%v %v", got, known)
 	}
-	if got, known := h.at(9); !known || got != digestOf(9) {
+	if got, known := h.At(9); !known || got != digestOf(9) {
 		t.Errorf("%v %v", got, known)
 	}
-	h.restored(12, digestOf(800))
-	h.add(15, digestOf(15))
+	h.Restored(12, digestOf(800))
+	h.Add(15, digestOf(15))
 	for index, want := range map[uint64]cluster.Digest{9: {}, 10: {}, 12: digestOf(800), 15: digestOf(15)} {
-		if got, known := h.at(index); got != want || known == (want == cluster.Digest{}) {
+		if got, known := h.At(index); got != want || known == (want == cluster.Digest{}) {
 			t.Errorf("index %d: %v %v", index, got, known)
 		}
 	}
@@ -56,7 +55,7 @@ func TestPastStatesLikeAMap(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := 1 + random.IntN(9)
-		h, all, order, index := newPastStates(size), make(map[uint64]cluster.Digest), []uint64(nil), uint64(0)
+		h, all, order, index := NewPastStates(size), make(map[uint64]cluster.Digest), []uint64(nil), uint64(0)
 		for step := range uint64(60) {
 			restored := random.IntN(10) == 0
 			if gap := random.Uint64N(3); gap > 0 || restored {
@@ -70,12 +69,12 @@ func TestPastStatesLikeAMap(t *testing.T) {
 			}
 			all[index] = digestOf(step + 1)
 			if restored {
-				h.restored(index, all[index])
+				h.Restored(index, all[index])
 			} else {
-				h.add(index, all[index])
+				h.Add(index, all[index])
 			}
 			for asked := range index + 2 {
-				got, known := h.at(asked)
+				got, known := h.At(asked)
 				there := slices.Contains(order, asked) && asked > 0
 				if known && (!there || got != all[asked]) || !known && there && asked+uint64(size) > index {
 					t.Fatalf("seed %d, step %d, index %d of %d: %v %v, want %v", seed, step, asked, index, got, known, all[asked])
@@ -83,23 +82,4 @@ func TestPastStatesLikeAMap(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestStateAtOfANodeThatHasFailedOrStopped(t *testing.T) {
-	n := newServer(&replica{lifecycle: newLifecycle(), state: &stateMachine{past: newPastStates(2)}})
-	n.state.past.add(7, digestOf(7))
-	expect := func(index uint64, want cluster.Digest, because error) {
-		t.Helper()
-		got, err := n.StateAt(t.Context(), index)
-		refused, ok := errors.AsType[*cluster.ReplicaError](err)
-		if got != want || ok != (because != nil) || ok && (refused.Kind != cluster.NotReady || !errors.Is(err, because)) {
-			t.Errorf("index %d: %v %v", index, got, err)
-		}
-	}
-	expect(7, digestOf(7), nil)
-	expect(8, cluster.Digest{}, errNotApplied)
-	close(n.ended)
-	expect(7, cluster.Digest{}, cluster.ErrStopping)
-	n.fail(errors.New("a reason"))
-	expect(7, cluster.Digest{}, cluster.ErrFailed)
 }

@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"bufio"
@@ -17,20 +17,8 @@ import (
 // readBuffer is how many bytes of a backup are read from the disk at once.
 const readBuffer = 1 << 20
 
-// Restore fills the data folder of a node of a new cluster from a backup, and returns the backup's
-// head. The folder must be empty or not exist. After an error, a node can start with all of it or
-// with nothing. If there are cities, they must be those of the backup. The cluster keeps the
-// level of the backup.
-//
-// Restore reads the backup twice: it checks everything, as a starting node does, before it writes
-// anything. It takes as much memory as the state.
-func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Head, error) {
-	contents, err := RestoreContents(ctx, from, cities, dir)
-	return contents.Head, err
-}
-
-// RestoreContents is Restore with a description of the history that the cluster will have.
-func RestoreContents(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
+// Restore fills an empty data folder from a backup. The comment of node.Restore is its contract.
+func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
 	source, err := begin(ctx, from)
 	if err != nil {
 		return backup.Contents{}, err

@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"runtime"
@@ -10,7 +10,7 @@ func TestSpareThread(t *testing.T) {
 
 	for threads, busy := range map[int]int{1: 2, 2: 2, 4: 4} {
 		runtime.GOMAXPROCS(threads)
-		releaseFirst, releaseSecond := takeSpareThread(), takeSpareThread()
+		releaseFirst, releaseSecond := TakeSpareThread(), TakeSpareThread()
 
 		releaseFirst()
 		if got := runtime.GOMAXPROCS(0); got != busy {

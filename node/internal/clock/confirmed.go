@@ -1,16 +1,14 @@
-package node
+package clock
 
 import (
 	"context"
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/ask"
-	"dems/quorum"
 )
 
 const (
@@ -25,46 +23,15 @@ const (
 	// stragglerTimeout is how long the other voters are waited for if a majority has answered and
 	// disagrees.
 	stragglerTimeout = 100 * time.Millisecond
+	// readTimeout bounds one round of questions.
+	readTimeout = 10 * time.Second
 )
 
 var errNoClocks = errors.New("no majority of the voters says what time it is")
 
-// voterClocks gives the leader the time that a majority of the voters confirms. It asks them only
-// while somebody needs that time.
-type voterClocks struct {
-	self cluster.NodeID
-	own  func() time.Time // this node's wall clock
-	read func(context.Context, cluster.NodeID) (time.Time, error)
-	turn chan struct{} // full while the voters are asked
-
-	mu       sync.Mutex
-	readings map[cluster.NodeID]clockReading
-	voters   []cluster.NodeID // of the last round; it stops at a majority of these
-	asked    time.Time        // when the last round ended
-	needed   time.Time        // when confirm was last called
-}
-
-// clockReading is what a peer's clock showed at some moment between two readings of the monotonic clock.
-type clockReading struct {
-	shown          time.Time // cut to milliseconds
-	sent, received time.Time
-}
-
-func newVoterClocks(r *replica) *voterClocks {
-	read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
-		peer := r.peers.Peer(id)
-		if peer == nil {
-			return time.Time{}, errNoClocks
-		}
-
-		status, err := peer.Status(ctx)
-		return status.Time, err
-	}
-	return &voterClocks{self: r.config.ID, own: r.config.Now, read: read, turn: make(chan struct{}, 1)}
-}
-
-// confirm returns the present time. It asks the voters first unless it has recent readings.
-func (c *voterClocks) confirm(ctx context.Context, voters []cluster.NodeID) (cluster.Time, error) {
+// Confirm returns bounds of the present time, for holds and sales windows. It asks the voters first unless it has
+// recent readings, so they are asked only while somebody needs that time.
+func (c *Clock) Confirm(ctx context.Context, voters []cluster.NodeID) (cluster.Time, error) {
 	c.mu.Lock()
 	c.needed = time.Now()
 	c.mu.Unlock()
@@ -80,8 +47,8 @@ func (c *voterClocks) confirm(ctx context.Context, voters []cluster.NodeID) (clu
 	return now, nil
 }
 
-// keepFresh renews the readings before they expire if they are in use, so batches need not wait.
-func (c *voterClocks) keepFresh(ctx context.Context, voters []cluster.NodeID) {
+// KeepFresh renews the readings before they expire if they are in use, so batches need not wait.
+func (c *Clock) KeepFresh(ctx context.Context, voters []cluster.NodeID) {
 	c.mu.Lock()
 	due := time.Since(c.needed) < readingLife && time.Since(c.asked) > readingLife/2
 	c.mu.Unlock()
@@ -92,7 +59,7 @@ func (c *voterClocks) keepFresh(ctx context.Context, voters []cluster.NodeID) {
 }
 
 // present returns the time by the readings of the last round, if they are still valid.
-func (c *voterClocks) present(voters []cluster.NodeID) (cluster.Time, bool) {
+func (c *Clock) present(voters []cluster.NodeID) (cluster.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -102,35 +69,13 @@ func (c *voterClocks) present(voters []cluster.NodeID) (cluster.Time, bool) {
 		return cluster.Time{}, false
 	}
 
-	now, ok := c.combine(c.readings, voters)
+	now, ok := c.estimate(c.readings, voters, len(voters))
 	return now, ok && (age <= maxDoubt || width(now) <= maxDoubt)
-}
-
-func width(t cluster.Time) time.Duration { return t.AtMost.Sub(t.AtLeast) }
-
-// combine returns the time by this node's clock and some readings.
-func (c *voterClocks) combine(readings map[cluster.NodeID]clockReading, voters []cluster.NodeID) (cluster.Time, bool) {
-	now, own := time.Now(), c.own().Round(0)
-
-	clocks := make([]cluster.Time, 0, len(voters))
-	for _, id := range voters {
-		reading, found := readings[id]
-		switch {
-		case id == c.self:
-			clocks = append(clocks, cluster.Time{AtLeast: own, AtMost: own})
-		case found:
-			clocks = append(clocks, cluster.Time{
-				AtLeast: reading.shown.Add(now.Sub(reading.received)),
-				AtMost:  reading.shown.Add(now.Sub(reading.sent) + time.Millisecond),
-			})
-		}
-	}
-	return quorum.ConfirmTime(clocks, len(voters))
 }
 
 // readAll reads the clocks of the voters, unless another caller has done so since the call or at
 // most a duration before it. It keeps the former readings if no majority answers.
-func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, recent time.Duration) {
+func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent time.Duration) {
 	called := time.Now()
 	select {
 	case c.turn <- struct{}{}:
@@ -152,7 +97,7 @@ func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, rece
 		maps.Copy(readings, c.gather(ctx, voters))
 	}
 
-	if _, ok := c.combine(readings, voters); ok {
+	if _, ok := c.estimate(readings, voters, len(voters)); ok {
 		c.mu.Lock()
 		c.readings, c.voters, c.asked = readings, voters, time.Now()
 		c.mu.Unlock()
@@ -160,20 +105,20 @@ func (c *voterClocks) readAll(ctx context.Context, voters []cluster.NodeID, rece
 }
 
 // gather asks the other voters until a majority agrees, all have answered, or the rest is too slow.
-func (c *voterClocks) gather(ctx context.Context, voters []cluster.NodeID) map[cluster.NodeID]clockReading {
-	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+func (c *Clock) gather(ctx context.Context, voters []cluster.NodeID) map[cluster.NodeID]clockReading {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 
 	readOne := func(ctx context.Context, id cluster.NodeID) *clockReading {
 		sent := time.Now()
-		shown, err := c.read(ctx, id)
+		shown, err := c.config.Read(ctx, id)
 		if err != nil {
 			return nil
 		}
 		return &clockReading{shown: shown, sent: sent, received: time.Now()}
 	}
 
-	others := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool { return id == c.self })
+	others := slices.DeleteFunc(slices.Clone(voters), func(id cluster.NodeID) bool { return id == c.config.Self })
 	readings := map[cluster.NodeID]clockReading{}
 	for id, reading := range ask.All(ctx, others, readOne) {
 		if reading == nil {
@@ -181,7 +126,7 @@ func (c *voterClocks) gather(ctx context.Context, voters []cluster.NodeID) map[c
 		}
 
 		readings[id] = *reading
-		now, ok := c.combine(readings, voters)
+		now, ok := c.estimate(readings, voters, len(voters))
 		if ok && width(now) <= clocksAgree {
 			break
 		}

@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"bufio"
@@ -46,6 +46,18 @@ type recordFilter func(file io.Reader) io.Reader
 // those that a state counts. A file that is missing or damaged is no error, but lost.
 func openRecordFile(ctx context.Context, dir string, state fsm.CityLog) (*recordFile, error) {
 	return openFilteredFile(ctx, level1Path(dir, state.City), state, func(file io.Reader) io.Reader { return file })
+}
+
+// CheckRecords returns an error unless a data folder has the level-1 records of a city that a state counts. It only
+// reads, so the node may run meanwhile.
+func CheckRecords(ctx context.Context, dir string, state fsm.CityLog) error {
+	file, err := openRecordFile(ctx, dir, state)
+	if err != nil {
+		return err
+	}
+
+	file.close()
+	return file.lost
 }
 
 // level1Path returns the file with the level-1 records of a city. They move at the raise, and a crash may

@@ -1,4 +1,4 @@
-package node
+package faults
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/node/internal/votes"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -31,30 +32,30 @@ func (w *fakeNetwork) Impair(_ context.Context, fault cluster.Fault) error {
 func (w *fakeNetwork) Heal() { w.healed++ }
 
 // started returns faults of which one is injected.
-func started(t *testing.T, fault cluster.Fault) *faults {
+func started(t *testing.T, fault cluster.Fault) *Faults {
 	t.Helper()
-	f := newFaults(true, func(uint64) string { return "altered" }, new(fakeNetwork))
-	if _, err := f.inject(t.Context(), fault); err != nil {
+	f := New(true, func(uint64) string { return "altered" }, new(fakeNetwork))
+	if _, err := f.Inject(t.Context(), fault); err != nil {
 		t.Fatal(err)
 	}
 	return f
 }
 
 // cast returns a ballot of a node with results.
-func cast(node cluster.NodeID, results ...dems.Result) ballot {
+func cast(node cluster.NodeID, results ...dems.Result) votes.Ballot {
 	encoded := cluster.AppendExecuted(nil, results, cluster.Digest{9})
-	return ballot{results: encoded, vote: cluster.Vote{
+	return votes.Ballot{Results: encoded, Vote: cluster.Vote{
 		Node: node, Incarnation: 1, Index: 9, Session: 7, Batch: 3, Results: cluster.DigestOf(encoded), State: cluster.Digest{1},
 	}}
 }
 
 // call returns a function that holds a call, and message one that holds a message of a stream.
-func call(f *faults) func(context.Context) error {
-	return func(ctx context.Context) error { return f.hold(ctx, true) }
+func call(f *Faults) func(context.Context) error {
+	return func(ctx context.Context) error { return f.Hold(ctx, true) }
 }
 
-func message(f *faults) func(context.Context) error {
-	return func(ctx context.Context) error { return f.hold(ctx, false) }
+func message(f *Faults) func(context.Context) error {
+	return func(ctx context.Context) error { return f.Hold(ctx, false) }
 }
 
 // booked returns the result of a booking that succeeded.
@@ -66,17 +67,17 @@ func booked(sequence uint64) dems.Result {
 }
 
 // decode returns a ballot's results, which must have its digest.
-func decode(t *testing.T, b ballot) []dems.Result {
+func decode(t *testing.T, b votes.Ballot) []dems.Result {
 	t.Helper()
-	results, err := cluster.DecodeResults(b.results)
-	if err != nil || cluster.DigestOf(b.results) != b.vote.Results {
-		t.Fatalf("results %x with digest %s: %v", b.results, b.vote.Results, err)
+	results, err := cluster.DecodeResults(b.Results)
+	if err != nil || cluster.DigestOf(b.Results) != b.Vote.Results {
+		t.Fatalf("results %x with digest %s: %v", b.Results, b.Vote.Results, err)
 	}
 	return results
 }
 
 func TestFaultsMustBeEnabled(t *testing.T) {
-	f := newFaults(false, nil, nil)
+	f := New(false, nil, nil)
 	for kind := cluster.NoFault; kind <= cluster.Latency; kind++ {
 		fault := cluster.Fault{Kind: kind}
 		if kind == cluster.Slow || kind == cluster.Latency {
@@ -85,14 +86,14 @@ func TestFaultsMustBeEnabled(t *testing.T) {
 		if kind == cluster.Partition {
 			fault.Lasts = time.Second
 		}
-		if _, err := f.inject(t.Context(), fault); !isBadRequest(err) {
+		if _, err := f.Inject(t.Context(), fault); !isBadRequest(err) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
 	b, reply := cast("n1", booked(1)), cluster.QueryReply{}
-	f.spoil(1, &b)
-	f.spoilReply(nil, &reply)
-	if decode(t, b)[0].Outcome != dems.Booked || f.hold(t.Context(), true) != nil || f.hold(t.Context(), false) != nil {
+	f.Spoil(1, &b)
+	f.SpoilReply(nil, &reply)
+	if decode(t, b)[0].Outcome != dems.Booked || f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
 		t.Error("it has a fault")
 	}
 }
@@ -103,13 +104,13 @@ func isBadRequest(err error) bool {
 }
 
 func TestMalformedFaultsAreRefused(t *testing.T) {
-	f := newFaults(true, func(uint64) string { t.Error("the state was altered"); return "" }, new(fakeNetwork))
+	f := New(true, func(uint64) string { t.Error("the state was altered"); return "" }, new(fakeNetwork))
 	for _, fault := range []cluster.Fault{
 		{Kind: cluster.Latency + 1}, {Kind: 255}, {Kind: cluster.Mute, Requests: -1}, {Kind: cluster.WrongResults, Requests: cluster.MaxFaultRequests + 1},
 		{Kind: cluster.Slow}, {Kind: cluster.Slow, Delay: cluster.MaxFaultDelay + 1}, {Kind: cluster.Mute, Delay: 1},
 		{Kind: cluster.WrongState, Requests: 3},
 	} {
-		if _, err := f.inject(t.Context(), fault); !isBadRequest(err) || len(f.active) != 0 {
+		if _, err := f.Inject(t.Context(), fault); !isBadRequest(err) || len(f.active) != 0 {
 			t.Errorf("%+v: %v, %d active", fault, err, len(f.active))
 		}
 	}
@@ -123,7 +124,7 @@ func TestWrongResultsChangeNothingElse(t *testing.T) {
 			right := dems.Result{Code: code, Sequence: 9}
 			b := cast(node, booked(9), right)
 			before := b
-			f.spoil(2, &b)
+			f.Spoil(2, &b)
 			results := decode(t, b)
 			if len(results) != 2 || results[0].Code == dems.OK || results[1].Code == code || results[1].Code == dems.OK {
 				t.Fatalf("%s makes %+v of %s", node, results, code)
@@ -131,12 +132,12 @@ func TestWrongResultsChangeNothingElse(t *testing.T) {
 			if results[0].Sequence != 9 || results[1].Sequence != 9 || results[0].Outcome != dems.NoOutcome {
 				t.Fatalf("%+v", results)
 			}
-			if b.vote.Results == before.vote.Results || bytes.Equal(b.results, before.results) {
+			if b.Vote.Results == before.Vote.Results || bytes.Equal(b.Results, before.Results) {
 				t.Fatal("the digest is the same")
 			}
-			b.vote.Results = before.vote.Results
-			if b.vote != before.vote {
-				t.Fatalf("%+v became %+v", before.vote, b.vote)
+			b.Vote.Results = before.Vote.Results
+			if b.Vote != before.Vote {
+				t.Fatalf("%+v became %+v", before.Vote, b.Vote)
 			}
 			decode(t, before) // a copy of the right results has not changed
 		}
@@ -150,36 +151,36 @@ func TestTwoWrongNodesAreNoMajority(t *testing.T) {
 		seen := make(map[cluster.Digest]cluster.NodeID)
 		for _, node := range []cluster.NodeID{"n1", "n2", "n3", "n4", "n5"} {
 			b := cast(node, dems.Result{Code: code, Sequence: 1})
-			f.spoil(1, &b)
-			if other, found := seen[b.vote.Results]; found {
+			f.Spoil(1, &b)
+			if other, found := seen[b.Vote.Results]; found {
 				t.Errorf("%s: %s and %s agree", code, other, node)
 			}
-			seen[b.vote.Results] = node
+			seen[b.Vote.Results] = node
 		}
 	}
 }
 
 func TestResultsThatCannotBeMadeWrong(t *testing.T) {
 	f := started(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
-	for name, odd := range map[string]ballot{
-		"no results": cast("n1"), "nil": {}, "nonsense": {results: []byte("nonsense"), vote: cluster.Vote{Results: cluster.Digest{1}}},
-		"truncated": {results: cast("n1", booked(1)).results[:7]}, "a long count": {results: bytes.Repeat([]byte{255}, 20)},
+	for name, odd := range map[string]votes.Ballot{
+		"no results": cast("n1"), "nil": {}, "nonsense": {Results: []byte("nonsense"), Vote: cluster.Vote{Results: cluster.Digest{1}}},
+		"truncated": {Results: cast("n1", booked(1)).Results[:7]}, "a long count": {Results: bytes.Repeat([]byte{255}, 20)},
 	} {
 		b := odd
-		f.spoil(5, &b)
-		if b.vote != odd.vote || !bytes.Equal(b.results, odd.results) {
+		f.Spoil(5, &b)
+		if b.Vote != odd.Vote || !bytes.Equal(b.Results, odd.Results) {
 			t.Errorf("%s: %+v became %+v", name, odd, b)
 		}
 	}
 	for _, commands := range []int{0, -1} {
 		b := cast("n1", booked(1))
-		f.spoil(commands, &b)
+		f.Spoil(commands, &b)
 		if decode(t, b)[0].Outcome != dems.Booked {
 			t.Errorf("a batch of %d commands was made wrong", commands)
 		}
 	}
 	b := cast("n1", booked(1))
-	f.spoil(1, &b) // nothing was used up so far
+	f.Spoil(1, &b) // nothing was used up so far
 	if decode(t, b)[0].Code == dems.OK {
 		t.Error("the result is right")
 	}
@@ -206,7 +207,7 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 			reply.Answers = append(reply.Answers, cluster.Answer{Version: uint64(i), Result: right})
 		}
 		reply.Answers[3].Result = []byte("nonsense")
-		f.spoilReply(queries, &reply)
+		f.SpoilReply(queries, &reply)
 		for i, answer := range reply.Answers {
 			spoilt := queries[i].Kind == cluster.OperationQuery && i != 3
 			if answer.Version != uint64(i) || !spoilt && i != 3 && !bytes.Equal(answer.Result, right) {
@@ -226,7 +227,7 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 		return got
 	}
 	b := cast("n1", booked(1))
-	f.spoil(1, &b)
+	f.Spoil(1, &b)
 	if got := wrongOf(decode(t, b)); got != 1 {
 		t.Fatalf("%d of the first command's results are wrong", got)
 	}
@@ -234,16 +235,16 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 		t.Fatalf("%d of two reads are wrong", got)
 	}
 	b = cast("n1", booked(1), booked(2), booked(3))
-	f.spoil(3, &b)
+	f.Spoil(3, &b)
 	if results := decode(t, b); wrongOf(results) != 1 || results[0].Code == dems.OK {
 		t.Fatalf("one is left, but the results are %+v", results)
 	}
 	b = cast("n1", booked(1))
-	f.spoil(1, &b)
+	f.Spoil(1, &b)
 	if wrongOf(decode(t, b)) != 0 || wrongOf(ask()) != 0 {
 		t.Fatal("still wrong after four requests")
 	}
-	f.spoilReply(queries, &cluster.QueryReply{Answers: make([]cluster.Answer, 1)}) // fewer answers than queries
+	f.SpoilReply(queries, &cluster.QueryReply{Answers: make([]cluster.Answer, 1)}) // fewer answers than queries
 }
 
 func TestNumberOfRequestsHoldsUnderConcurrency(t *testing.T) {
@@ -255,9 +256,9 @@ func TestNumberOfRequestsHoldsUnderConcurrency(t *testing.T) {
 		group.Go(func() {
 			for range 5 {
 				b := cast("n1", booked(1))
-				f.spoil(1, &b)
+				f.Spoil(1, &b)
 				mu.Lock()
-				if b.vote.Results != cast("n1", booked(1)).vote.Results {
+				if b.Vote.Results != cast("n1", booked(1)).Vote.Results {
 					spoilt++
 				}
 				mu.Unlock()
@@ -275,7 +276,7 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 	for _, fault := range []cluster.Fault{
 		{Kind: cluster.Mute}, {Kind: cluster.Slow, Delay: time.Second}, {Kind: cluster.WrongResults}, {Kind: cluster.WrongResults, Requests: 2},
 	} {
-		if _, err := f.inject(t.Context(), fault); err != nil {
+		if _, err := f.Inject(t.Context(), fault); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -283,7 +284,7 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 		t.Fatalf("%+v", f.active)
 	}
 	for range 2 { // ending nothing is no error
-		if _, err := f.inject(t.Context(), cluster.Fault{}); err != nil || len(f.active) != 0 || f.hold(t.Context(), true) != nil {
+		if _, err := f.Inject(t.Context(), cluster.Fault{}); err != nil || len(f.active) != 0 || f.Hold(t.Context(), true) != nil {
 			t.Fatalf("%v, %d active", err, len(f.active))
 		}
 	}
@@ -293,36 +294,36 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 // them together with all others.
 func TestNetworkFaultsAreLeftToTheNetwork(t *testing.T) {
 	w := new(fakeNetwork)
-	f := newFaults(true, nil, w)
+	f := New(true, nil, w)
 	faults := []cluster.Fault{
 		{Kind: cluster.Partition, Lasts: time.Second, Peers: []string{"n2"}, Direction: cluster.Incoming},
 		{Kind: cluster.Latency, Delay: time.Second, Jitter: time.Second},
 	}
 	for _, fault := range faults {
-		if done, err := f.inject(t.Context(), fault); err != nil || done != "" || len(f.active) != 0 || f.hold(t.Context(), true) != nil {
+		if done, err := f.Inject(t.Context(), fault); err != nil || done != "" || len(f.active) != 0 || f.Hold(t.Context(), true) != nil {
 			t.Errorf("%+v: %q, %v, %d active", fault, done, err, len(f.active))
 		}
 	}
 	if difference := cmp.Diff(faults, w.impaired); difference != "" || w.healed != 0 {
 		t.Error(difference, w.healed)
 	}
-	if _, err := f.inject(t.Context(), cluster.Fault{}); err != nil || w.healed != 1 {
+	if _, err := f.Inject(t.Context(), cluster.Fault{}); err != nil || w.healed != 1 {
 		t.Errorf("%v, healed %d times", err, w.healed)
 	}
 	w.refuse = errors.New("there is no node n9")
-	if _, err := f.inject(t.Context(), faults[0]); !isBadRequest(err) || !errors.Is(err, w.refuse) {
+	if _, err := f.Inject(t.Context(), faults[0]); !isBadRequest(err) || !errors.Is(err, w.refuse) {
 		t.Errorf("refused with %v", err)
 	}
-	if _, err := f.inject(t.Context(), cluster.Fault{Kind: cluster.Partition}); !isBadRequest(err) || len(w.impaired) != 3 {
+	if _, err := f.Inject(t.Context(), cluster.Fault{Kind: cluster.Partition}); !isBadRequest(err) || len(w.impaired) != 3 {
 		t.Errorf("a malformed one: %v", err)
 	}
 }
 
 func TestStateIsAlteredDifferentlyEachTime(t *testing.T) {
 	seeds := make(map[uint64]bool)
-	f := newFaults(true, func(seed uint64) string { seeds[seed] = true; return fmt.Sprint("seed ", seed) }, new(fakeNetwork))
+	f := New(true, func(seed uint64) string { seeds[seed] = true; return fmt.Sprint("seed ", seed) }, new(fakeNetwork))
 	for range 10 {
-		done, err := f.inject(t.Context(), cluster.Fault{Kind: cluster.WrongState})
+		done, err := f.Inject(t.Context(), cluster.Fault{Kind: cluster.WrongState})
 		if err != nil || done == "" {
 			t.Fatal(err)
 		}
@@ -363,24 +364,24 @@ func TestMuteNodesAnswerNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := started(t, cluster.Fault{Kind: cluster.Mute})
 		answers := make(chan error, 3)
-		go func() { answers <- f.hold(t.Context(), true) }()
-		go func() { answers <- f.hold(t.Context(), false) }()
+		go func() { answers <- f.Hold(t.Context(), true) }()
+		go func() { answers <- f.Hold(t.Context(), false) }()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		if err := f.hold(ctx, true); !errors.Is(err, context.DeadlineExceeded) {
+		if err := f.Hold(ctx, true); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		synctest.Wait()
 		if len(answers) != 0 {
 			t.Fatalf("after an hour: %v", <-answers)
 		}
-		f.clear()
+		f.Clear()
 		for range 2 {
-			if err := <-answers; !errors.Is(err, errReleased) {
+			if err := <-answers; !errors.Is(err, ErrReleased) {
 				t.Error(err)
 			}
 		}
-		if f.hold(t.Context(), true) != nil || f.hold(t.Context(), false) != nil {
+		if f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
 			t.Error("still mute")
 		}
 	})
@@ -392,60 +393,30 @@ func TestMuteCallsStayUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := started(t, cluster.Fault{Kind: cluster.Mute, Requests: 2})
 		calls, messages := make(chan error, 2), make(chan error, 1)
-		go func() { messages <- f.hold(t.Context(), false) }()
-		go func() { calls <- f.hold(t.Context(), true) }()
+		go func() { messages <- f.Hold(t.Context(), false) }()
+		go func() { calls <- f.Hold(t.Context(), true) }()
 		synctest.Wait()
 		if len(messages) != 0 {
 			t.Error("a message of a mute node")
 		}
-		go func() { calls <- f.hold(t.Context(), true) }()
+		go func() { calls <- f.Hold(t.Context(), true) }()
 		synctest.Wait()
-		if err := <-messages; !errors.Is(err, errReleased) {
+		if err := <-messages; !errors.Is(err, ErrReleased) {
 			t.Error(err)
 		}
-		if f.hold(t.Context(), true) != nil || f.hold(t.Context(), false) != nil {
+		if f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
 			t.Error("still mute after two calls")
 		}
 		if len(calls) != 0 {
 			t.Fatalf("a call was answered: %v", <-calls)
 		}
-		if _, err := f.inject(t.Context(), cluster.Fault{Kind: cluster.Mute}); err != nil { // in place of the one that is used up
+		if _, err := f.Inject(t.Context(), cluster.Fault{Kind: cluster.Mute}); err != nil { // in place of the one that is used up
 			t.Fatal(err)
 		}
 		for range 2 {
-			if err := <-calls; !errors.Is(err, errReleased) {
+			if err := <-calls; !errors.Is(err, ErrReleased) {
 				t.Error(err)
 			}
-		}
-	})
-}
-
-// TestHeldCallsEndWithTheNode shows that calls held by a fault end with the node, even if the
-// endpoint stays open.
-func TestHeldCallsEndWithTheNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		faults, w := started(t, cluster.Fault{Kind: cluster.Mute}), new(fakeNetwork)
-		faults.network = w
-		n := newServer(&replica{lifecycle: newLifecycle(), state: &stateMachine{faults: faults}})
-		handler := serve(n)
-		answers := make(chan error, 3)
-		for _, procedure := range []string{"status", "replace", "votes"} {
-			go func() { answers <- handler.Admit(t.Context(), procedure) }()
-		}
-		synctest.Wait()
-		if len(answers) != 0 {
-			t.Fatalf("a mute node answers: %v", <-answers)
-		}
-		n.stop()
-		for range 3 {
-			err := <-answers
-			refused, ok := errors.AsType[*cluster.ReplicaError](err)
-			if !ok || refused.Kind != cluster.NotApplied || !errors.Is(err, errReleased) {
-				t.Error(err)
-			}
-		}
-		if synctest.Wait(); w.healed != 1 {
-			t.Errorf("the network was healed %d times", w.healed)
 		}
 	})
 }

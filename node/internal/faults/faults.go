@@ -1,4 +1,4 @@
-package node
+package faults
 
 import (
 	"context"
@@ -10,26 +10,27 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/node/internal/votes"
 )
 
-// errReleased is the error of a call that a fault held until the fault ended. The call was not
+// ErrReleased is the error of a call that a fault held until the fault ended. The call was not
 // carried out.
-var errReleased = errors.New("a fault kept the node from answering")
+var ErrReleased = errors.New("a fault kept the node from answering")
 
-// faults are how a node misbehaves in a drill. Nil faults, of a node that was not started for
+// Faults are how a node misbehaves in a drill. Nil faults, of a node that was not started for
 // drills, do nothing. Faults are not stored: they end with the node. Their methods are safe for
 // concurrent use.
-type faults struct {
+type Faults struct {
 	corrupt func(seed uint64) string
-	network network
+	network Network
 
 	mu     sync.Mutex
 	active map[cluster.FaultKind]*activeFault // wrong-results, slow and mute, at most one of each
 }
 
-// network is what connects the node with others. Drills cut it and slow it down. As with a cut
+// Network is what connects the node with others. Drills cut it and slow it down. As with a cut
 // cable, the node itself does not notice.
-type network interface {
+type Network interface {
 	Impair(ctx context.Context, fault cluster.Fault) error // the error is for people
 	Heal()
 }
@@ -42,18 +43,18 @@ type activeFault struct {
 	cleared chan struct{} // closed when it was ended, not when it is used up
 }
 
-// newFaults returns the faults of a node, nil unless it was started for drills. Corrupt changes the
+// New returns the faults of a node, nil unless it was started for drills. Corrupt changes the
 // state at random, as the seed says, and returns what it did.
-func newFaults(enabled bool, corrupt func(seed uint64) string, network network) *faults {
+func New(enabled bool, corrupt func(seed uint64) string, network Network) *Faults {
 	if !enabled {
 		return nil
 	}
-	return &faults{corrupt: corrupt, network: network, active: make(map[cluster.FaultKind]*activeFault)}
+	return &Faults{corrupt: corrupt, network: network, active: make(map[cluster.FaultKind]*activeFault)}
 }
 
-// inject starts a fault, which replaces one of the same kind, or ends all faults. It returns what
+// Inject starts a fault, which replaces one of the same kind, or ends all faults. It returns what
 // it did to the state, if anything.
-func (f *faults) inject(ctx context.Context, fault cluster.Fault) (done string, err error) {
+func (f *Faults) Inject(ctx context.Context, fault cluster.Fault) (done string, err error) {
 	problem := fault.Check()
 	if f == nil {
 		problem = "The node was not started for drills: start it with --enable-faults."
@@ -63,7 +64,7 @@ func (f *faults) inject(ctx context.Context, fault cluster.Fault) (done string, 
 	}
 	switch fault.Kind {
 	case cluster.NoFault:
-		f.clear()
+		f.Clear()
 		return "", nil
 	case cluster.WrongState:
 		return f.corrupt(rand.Uint64()), nil
@@ -86,8 +87,8 @@ func (f *faults) inject(ctx context.Context, fault cluster.Fault) (done string, 
 	return "", nil
 }
 
-// clear ends all faults. A changed state stays changed.
-func (f *faults) clear() {
+// Clear ends all faults. A changed state stays changed.
+func (f *Faults) Clear() {
 	f.network.Heal()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -129,23 +130,23 @@ func (a *activeFault) end() {
 	close(a.cleared)
 }
 
-// spoil makes the results of a batch wrong, and their digest with them. It does not touch the
+// Spoil makes the results of a batch wrong, and their digest with them. It does not touch the
 // state.
-func (f *faults) spoil(commands int, b *ballot) {
-	results, count := f.take(b.results, commands)
+func (f *Faults) Spoil(commands int, b *votes.Ballot) {
+	results, count := f.take(b.Results, commands)
 	if count == 0 {
 		return
 	}
 	for i := range count {
-		results[i] = wrong(&results[i], b.vote.Node)
+		results[i] = wrong(&results[i], b.Vote.Node)
 	}
-	_, entry, _ := cluster.DecodeExecuted(b.results) // take has decoded them
-	b.results = cluster.AppendExecuted(nil, results, entry)
-	b.vote.Results = cluster.DigestOf(b.results)
+	_, entry, _ := cluster.DecodeExecuted(b.Results) // take has decoded them
+	b.Results = cluster.AppendExecuted(nil, results, entry)
+	b.Vote.Results = cluster.DigestOf(b.Results)
 }
 
-// spoilReply makes the answers to reads wrong. Their versions stay right.
-func (f *faults) spoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
+// SpoilReply makes the answers to reads wrong. Their versions stay right.
+func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
 	for i := range min(len(queries), len(reply.Answers)) {
 		if queries[i].Kind != cluster.OperationQuery {
 			continue
@@ -157,8 +158,8 @@ func (f *faults) spoilReply(queries []cluster.Query, reply *cluster.QueryReply) 
 	}
 }
 
-// spoilSegment changes a packed segment while results are wrong. It does not count as a wrong result.
-func (f *faults) spoilSegment(packed []byte) {
+// SpoilSegment changes a packed segment while results are wrong. It does not count as a wrong result.
+func (f *Faults) SpoilSegment(packed []byte) {
 	if f == nil {
 		return
 	}
@@ -171,7 +172,7 @@ func (f *faults) spoilSegment(packed []byte) {
 }
 
 // take decodes results and returns how many of them are to be wrong, at most so many.
-func (f *faults) take(encoded []byte, most int) (results []dems.Result, count int) {
+func (f *Faults) take(encoded []byte, most int) (results []dems.Result, count int) {
 	if f == nil {
 		return nil, 0
 	}
@@ -201,10 +202,10 @@ func wrong(right *dems.Result, node cluster.NodeID) dems.Result {
 	return dems.Result{Code: code, Sequence: right.Sequence}
 }
 
-// hold delays a call while the node is slow, and holds it while the node is mute, until the fault
-// or ctx ends. If hold returns an error, the call must not be answered. A message of an open stream
+// Hold delays a call while the node is slow, and holds it while the node is mute, until the fault
+// or ctx ends. If Hold returns an error, the call must not be answered. A message of an open stream
 // counts as no call, and is released when the fault has spoiled its last call.
-func (f *faults) hold(ctx context.Context, isCall bool) error {
+func (f *Faults) Hold(ctx context.Context, isCall bool) error {
 	if f == nil {
 		return nil
 	}
@@ -229,15 +230,20 @@ func (f *faults) hold(ctx context.Context, isCall bool) error {
 	}
 	select {
 	case <-released:
-		return errReleased
+		return ErrReleased
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// corrupt changes the state for a drill, and returns what it did.
-func (s *stateMachine) corrupt(seed uint64) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.machine.Corrupt(seed)
+// Lies reports whether the node gives wrong results. It does not use the fault up: a drill counts the requests
+// of clients, and a consumer of the feed would take them away.
+func (f *Faults) Lies() bool {
+	if f == nil {
+		return false
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.active[cluster.WrongResults].spoils(false)
 }

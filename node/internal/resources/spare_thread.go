@@ -1,4 +1,4 @@
-package node
+package resources
 
 import (
 	"runtime"
@@ -11,10 +11,10 @@ var spareThread struct {
 	users int
 }
 
-// takeSpareThread lets a process that runs one thread at a time run two, until release is called. It is
+// TakeSpareThread lets a process that runs one thread at a time run two, until release is called. It is
 // for work on the whole state. Go would let that keep the only thread for 10 ms or more at each step of
 // a request; the kernel switches at once.
-func takeSpareThread() (release func()) {
+func TakeSpareThread() (release func()) {
 	spareThread.Lock()
 	defer spareThread.Unlock()
 

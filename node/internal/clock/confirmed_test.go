@@ -1,4 +1,4 @@
-package node
+package clock
 
 import (
 	"context"
@@ -18,13 +18,10 @@ func TestClocksAreReadAgainForANewVoter(t *testing.T) {
 			}
 			return time.Now(), ctx.Err()
 		}
-		clocks := &voterClocks{
-			self: "n1", own: func() time.Time { return time.Now().Add(time.Hour) }, read: read,
-			turn: make(chan struct{}, 1),
-		}
+		clocks := New(Config{Self: "n1", Own: func() time.Time { return time.Now().Add(time.Hour) }, Read: read})
 
 		for _, voters := range [][]cluster.NodeID{{"n1", "n2", "n3"}, {"n1", "n2", "n3", "n4"}} {
-			got, err := clocks.confirm(t.Context(), voters)
+			got, err := clocks.Confirm(t.Context(), voters)
 			if now := time.Now(); err != nil || got.AtLeast.After(now) || got.AtMost.Sub(now) > clocksAgree {
 				t.Errorf("%d voters confirm %+v at %v: %v", len(voters), got, now, err)
 			}
@@ -60,14 +57,14 @@ func TestDoubtEndsWithItsCause(t *testing.T) {
 					}
 					return time.Now(), nil
 				}
-				clocks := &voterClocks{self: "n1", own: time.Now, read: read, turn: make(chan struct{}, 1)}
+				clocks := New(Config{Self: "n1", Own: time.Now, Read: read})
 
-				if _, err := clocks.confirm(t.Context(), voters); err != nil {
+				if _, err := clocks.Confirm(t.Context(), voters); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(test.pause)
 
-				got, err := clocks.confirm(t.Context(), voters)
+				got, err := clocks.Confirm(t.Context(), voters)
 				if err != nil || width(got) > clocksAgree {
 					t.Errorf("%+v, %v", got, err)
 				}

@@ -1,12 +1,14 @@
-package node
+package votes
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/node/internal/slots"
 )
 
 const (
@@ -23,33 +25,36 @@ const (
 	hurryTime = 10 * time.Second
 )
 
-// ballot is this node's vote on one entry, with its results. It is never changed.
-type ballot struct {
-	vote    cluster.Vote
-	results []byte
+var errTooSlow = errors.New("votes were read too slowly: subscribe again")
+
+// Ballot is this node's vote on one entry, with its results. It is never changed.
+type Ballot struct {
+	Vote    cluster.Vote
+	Results []byte
 }
 
-// recentVotes holds the recent ballots.
-type recentVotes struct {
-	readers chan struct{} // one token for each
+// Recent holds the recent ballots.
+type Recent struct {
+	readers slots.Slots // one token for each
 
 	mu      sync.Mutex
-	ballots []ballot
+	ballots []Ballot
 	first   uint64        // number of the first of them, counted from the start of the node
 	bytes   int           // of their results
 	changed chan struct{} // closed when there are new ones
-	hurried time.Time     // when hurry was last called
-	hurries wait.Signal   // closed by the next call of hurry
+	hurried time.Time     // when Hurry was last called
+	hurries wait.Signal   // closed by the next call of Hurry
 }
 
-func newRecentVotes() *recentVotes {
-	return &recentVotes{
-		changed: make(chan struct{}), hurries: wait.NewSignal(), readers: make(chan struct{}, maxReaders),
+// NewRecent returns recent votes without a ballot.
+func NewRecent() *Recent {
+	return &Recent{
+		changed: make(chan struct{}), hurries: wait.NewSignal(), readers: slots.New(maxReaders),
 	}
 }
 
-// hurry has the gathered votes sent at once, and those of the next hurryTime.
-func (r *recentVotes) hurry() {
+// Hurry has the gathered votes sent at once, and those of the next hurryTime.
+func (r *Recent) Hurry() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -59,7 +64,7 @@ func (r *recentVotes) hurry() {
 }
 
 // gather waits for further votes, unless there is a reason to hurry.
-func (r *recentVotes) gather(ctx context.Context) {
+func (r *Recent) gather(ctx context.Context) {
 	r.mu.Lock()
 	hurried, hurries := r.hurried, r.hurries
 	r.mu.Unlock()
@@ -69,37 +74,38 @@ func (r *recentVotes) gather(ctx context.Context) {
 	}
 }
 
-// publish adds ballots in the order of their indexes, and drops the oldest.
-func (r *recentVotes) publish(ballots []ballot) {
+// Publish adds ballots in the order of their indexes, and drops the oldest.
+func (r *Recent) Publish(ballots []Ballot) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, b := range ballots {
-		for len(r.ballots) == maxRecentBallots || r.bytes+len(b.results) > maxRecentBytes && len(r.ballots) > 0 {
-			r.bytes -= len(r.ballots[0].results)
-			r.ballots[0] = ballot{} // the memory behind the slice may live on
+		for len(r.ballots) == maxRecentBallots || r.bytes+len(b.Results) > maxRecentBytes && len(r.ballots) > 0 {
+			r.bytes -= len(r.ballots[0].Results)
+			r.ballots[0] = Ballot{} // the memory behind the slice may live on
 			r.ballots = r.ballots[1:]
 			r.first++
 		}
 		r.ballots = append(r.ballots, b)
-		r.bytes += len(b.results)
+		r.bytes += len(b.Results)
 	}
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
 
-// find returns the last ballot on a batch. It is mostly one of the newest.
-func (r *recentVotes) find(session, number uint64) (ballot, bool) {
+// Find returns the last ballot on a batch. It is mostly one of the newest.
+func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := len(r.ballots) - 1; i >= 0; i-- {
-		if vote := &r.ballots[i].vote; vote.Session == session && vote.Batch == number {
+		if vote := &r.ballots[i].Vote; vote.Session == session && vote.Batch == number {
 			return r.ballots[i], true
 		}
 	}
-	return ballot{}, false
+	return Ballot{}, false
 }
 
-func (r *recentVotes) size() int {
+// Size returns the bytes of the results that are kept.
+func (r *Recent) Size() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.bytes
@@ -108,7 +114,7 @@ func (r *recentVotes) size() int {
 // after returns the wanted votes from number from on, and the next number. A new reader starts at
 // the oldest vote. Changed is closed when there are more. Ok is false if the reader has missed
 // votes.
-func (r *recentVotes) after(from uint64, isNew bool, wanted func(*cluster.Vote) bool) (
+func (r *Recent) after(from uint64, isNew bool, wanted func(*cluster.Vote) bool) (
 	votes []cluster.Vote, next uint64, changed <-chan struct{}, ok bool,
 ) {
 	r.mu.Lock()
@@ -120,20 +126,20 @@ func (r *recentVotes) after(from uint64, isNew bool, wanted func(*cluster.Vote) 
 		return nil, 0, nil, false
 	}
 	for i := range r.ballots[from-r.first:] {
-		if vote := r.ballots[from-r.first+uint64(i)].vote; wanted(&vote) {
+		if vote := r.ballots[from-r.first+uint64(i)].Vote; wanted(&vote) {
 			votes = append(votes, vote)
 		}
 	}
 	return votes, r.first + uint64(len(r.ballots)), r.changed, true
 }
 
-// stream sends the recent votes on a session, and then every vote on it and on entries that belong
+// Stream sends the recent votes on a session, and then every vote on it and on entries that belong
 // to no session. For session 0 it sends all votes, and gathers them. It ends when ctx ends, the node
 // stops, or send fails.
-func (r *recentVotes) stream(
+func (r *Recent) Stream(
 	ctx context.Context, stopped <-chan struct{}, session uint64, send func([]cluster.Vote) error,
 ) error {
-	release, err := take(r.readers)
+	release, err := r.readers.Take()
 	if err != nil {
 		return cluster.NewReplicaError(cluster.NotReady, err)
 	}

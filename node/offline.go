@@ -1,0 +1,52 @@
+package node
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"dems"
+	"dems/backup"
+	"dems/cluster"
+	"dems/node/internal/offline"
+)
+
+// Recovered describes a backup that Recover has written.
+type Recovered struct {
+	Head             backup.Head
+	LastOperation    time.Time // the latest time of any ordered operation; zero if there was none
+	Events, Bookings int
+	Notes            []string      // for the operator: what was rebuilt or left out, each with its file
+	Level            cluster.Level // that a restored cluster has
+}
+
+// Recover writes a backup of the data folder of a stopped node: its newest snapshot and the entries
+// that continue it. No majority has confirmed this state. Later operations may be missing, and the last
+// ones may never have been acknowledged.
+//
+// The backup is without city logs and segments that are missing or damaged, and a note names each file.
+//
+// Recover changes nothing in the folder and starts no goroutine. It checks the state before it writes
+// anything, and takes as much memory as the state. The error wraps storage.ErrInUse if the node runs,
+// and storage.ErrNoData if the folder is empty.
+func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
+	recovered, err := offline.Recover(ctx, dir, to)
+	return Recovered(recovered), err
+}
+
+// Restore fills the data folder of a node of a new cluster from a backup, and returns the backup's
+// head. The folder must be empty or not exist. After an error, a node can start with all of it or
+// with nothing. If there are cities, they must be those of the backup. The cluster keeps the
+// level of the backup.
+//
+// Restore reads the backup twice: it checks everything, as a starting node does, before it writes
+// anything. It takes as much memory as the state.
+func Restore(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Head, error) {
+	contents, err := RestoreContents(ctx, from, cities, dir)
+	return contents.Head, err
+}
+
+// RestoreContents is Restore with a description of the history that the cluster will have.
+func RestoreContents(ctx context.Context, from io.ReadSeeker, cities dems.Cities, dir string) (backup.Contents, error) {
+	return offline.Restore(ctx, from, cities, dir)
+}
