@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cluster"
 	"dems/test/fakecluster"
 )
 
@@ -25,6 +26,22 @@ func TestChangeIsRepeatedAfterALostAnswer(t *testing.T) {
 	added, err := s.PutNode(t.Context(), "n4", "n4.example:7000")
 	if err != nil || added.Node != "n4" || added.Address != "n4.example:7000" || added.Sequence == 0 {
 		t.Errorf("%+v, %v", added, err)
+	}
+}
+
+func TestUpgradeNamesItsLevel(t *testing.T) {
+	s := start(t, "TORM0001", 1, nil)
+	for _, step := range []struct {
+		to   cluster.Level
+		want dems.Code
+	}{
+		{0, dems.MalformedRequest}, {1, dems.MalformedRequest}, {cluster.MaxLevel + 1, dems.UpgradeBlocked},
+		{2, dems.OK}, {2, dems.OK}, {3, dems.OK}, {2, dems.UpgradeBlocked},
+	} {
+		upgraded, err := s.UpgradeClusterTo(t.Context(), step.to)
+		if dems.CodeOf(err) != step.want || err == nil && upgraded.Level != step.to {
+			t.Errorf("to %d: %+v, %v, want %s", step.to, upgraded, err, step.want)
+		}
 	}
 }
 
@@ -62,6 +79,8 @@ func TestOlderFrontEndIsNamed(t *testing.T) {
 	if dems.CodeOf(err) != dems.UpgradeBlocked || !strings.Contains(err.Error(), older.URL) {
 		t.Error(err)
 	}
+	_, err = api.UpgradeClusterTo(t.Context(), 2)
+	wantError(t, err, dems.UpgradeBlocked)
 	_, err = api.PutCity(t.Context(), vancouver, "Vancouver")
 	wantError(t, err, dems.UpgradeRequired)
 

@@ -15,7 +15,8 @@ import (
 )
 
 // TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
-// fact and the times that are due with the model, follows the facts alone, and trims the history.
+// fact and the times that are due with the model, follows the facts alone, and trims the history. Of four
+// clusters, one stays at level 2, one skips it, and two go on to the highest level halfway.
 func TestLevel2AgainstModel(t *testing.T) {
 	for seed := range uint64(max(1, 4/race.Slowdown)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -25,8 +26,15 @@ func TestLevel2AgainstModel(t *testing.T) {
 				c.step()
 			}
 
-			c.raise()
+			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.MaxLevel}[seed])
 			c.script = c.greed()
+			for c.operations < 3000 {
+				c.step()
+			}
+
+			if seed%2 == 0 {
+				c.orderRaise(cluster.MaxLevel)
+			}
 			for c.operations < 6000 {
 				c.step()
 			}
@@ -66,8 +74,17 @@ func (c *comparison) enoughOfLevel2() {
 	}
 }
 
-func (c *comparison) raise() {
-	c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("")})
+func (c *comparison) orderRaise(level cluster.Level) {
+	raise := raiseOf("")
+	raise.Level = level
+	c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise})
+	if c.first.Level() != level {
+		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
+	}
+}
+
+func (c *comparison) raise(level cluster.Level) {
+	c.orderRaise(level)
 	c.model.raise()
 	c.confirmed, c.happened = testTime, map[string]int{}
 	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
@@ -154,7 +171,8 @@ func (c *comparison) passTime() {
 	c.compareFacts(applied)
 }
 
-// trim sometimes trims the history.
+// trim sometimes trims the history. Of four
+// clusters, one stays at level 2, one skips it, and two go on to the highest level halfway.
 func (c *comparison) trim() {
 	if c.random.IntN(40) != 0 {
 		return

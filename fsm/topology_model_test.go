@@ -14,6 +14,7 @@ import (
 type topologyModel struct {
 	*clusterModel
 	raised      bool
+	level       cluster.Level // 0 until it is raised
 	id          cluster.ID
 	sites       map[cluster.NodeID]cluster.Site
 	cities      map[string]string // names by letters
@@ -43,7 +44,7 @@ func (m *topologyModel) topology() cluster.Topology {
 		return cluster.Topology{}
 	}
 
-	t := cluster.Topology{Level: 2, Cluster: m.id, Cities: m.citiesText(), FirstCities: m.firstCities}
+	t := cluster.Topology{Level: m.level, Cluster: m.id, Cities: m.citiesText(), FirstCities: m.firstCities}
 	for _, id := range sortedNodes(m.sites) {
 		t.Sites = append(t.Sites, m.sites[id])
 	}
@@ -72,10 +73,11 @@ func (m *topologyModel) order(change cluster.Change) bool {
 }
 
 func (m *topologyModel) raise(change cluster.Change) bool {
-	if change.Level != 2 || change.Cluster == (cluster.ID{}) {
+	if change.Level < 2 || change.Cluster == (cluster.ID{}) {
 		return false
 	}
 	if m.begun() {
+		m.level = max(m.level, change.Level)
 		return true
 	}
 
@@ -90,6 +92,7 @@ func (m *topologyModel) raise(change cluster.Change) bool {
 	}
 
 	m.raised, m.id, m.sites, m.firstCities = true, change.Cluster, sites, m.citiesText()
+	m.level = max(m.level, change.Level)
 	return true
 }
 

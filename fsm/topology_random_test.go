@@ -29,7 +29,7 @@ func TestTopologyAgainstModel(t *testing.T) {
 	for _, what := range []string{
 		">joining", "joining>joined", "joining>leaving", "joining>", "joined>leaving", "joined>removed",
 		"leaving>removed", "leaving>joined", "leaving>joining", ">leaving", "removed>leaving",
-		"booked in CAL", "booked in NYC", "booked in VAN",
+		"booked in CAL", "booked in NYC", "booked in VAN", "level 0>2", "level 0>3", "level 2>3",
 	} {
 		if seen[what] == 0 {
 			t.Errorf("%q never happened", what)
@@ -41,7 +41,7 @@ type topologyComparison struct {
 	*clusterComparison
 	want   *topologyModel
 	booked map[string]int // by city
-	seen   map[string]int // changes of phase, and bookings
+	seen   map[string]int // changes of phase and level, and bookings
 }
 
 func (c *topologyComparison) pick(choices ...string) string {
@@ -106,7 +106,7 @@ func (c *topologyComparison) nextChange() cluster.Change {
 	change.City.City = dems.City([]byte(c.city()))
 	change.City.Name = c.pick("East", "West", "Québec", "a=b", "", "x,ZZZ=y", "two\nlines", "space ")
 
-	change.Level = cluster.Level(min(2, c.random.IntN(16)))
+	change.Level = []cluster.Level{0, 1, 3, 3, 2}[min(4, c.random.IntN(16))]
 	change.Cluster[0] = byte(c.random.IntN(16))
 	for _, member := range configuration("n1 n2 n3 n4 n5") {
 		if c.random.IntN(20) != 0 {
@@ -189,6 +189,7 @@ func (c *topologyComparison) compare(before *cluster.Topology, index uint64) {
 	if fmt.Sprint(got) != fmt.Sprint(want) || c.first.Cities().String() != c.want.citiesText() {
 		c.t.Fatalf("at %d\n%+v, by the model\n%+v", c.index, got, want)
 	}
+	c.seen[fmt.Sprintf("level %d>%d", before.Level, got.Level)]++
 	for _, member := range configuration("n1 n2 n3 n4 n5") {
 		if got.Cluster == before.Cluster {
 			c.seen[fmt.Sprintf("%s>%s", before.Site(member.ID).Phase, got.Site(member.ID).Phase)]++
@@ -223,7 +224,7 @@ func (c *topologyComparison) restore() {
 	if err != nil {
 		c.t.Fatalf("at %d: %v", c.index, err)
 	}
-	if !bytes.Equal(snapshotBytes(c.t, restored.Snapshot()), written) || (LevelOfSnapshot(written) == 2) != c.want.raised {
+	if !bytes.Equal(snapshotBytes(c.t, restored.Snapshot()), written) || LevelOfSnapshot(written) != max(1, c.want.level) {
 		c.t.Fatalf("at %d another state was restored", c.index)
 	}
 

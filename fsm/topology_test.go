@@ -123,7 +123,7 @@ func TestHigherLevelIsNewer(t *testing.T) {
 	}
 
 	data := snapshotBytes(t, h.machine.Snapshot())
-	data[len(snapshotMagic)]++
+	data[len(snapshotMagic)] = snapshotVersion + byte(cluster.MaxLevel)
 	if _, err := Restore(bytes.NewReader(data), dems.DefaultCities()); !errors.Is(err, cluster.ErrNewer) {
 		t.Errorf("a snapshot: %v", err)
 	}

@@ -55,6 +55,42 @@ func TestCheckRaise(t *testing.T) {
 	}
 }
 
+func TestCheckRaiseToALevel(t *testing.T) {
+	with := func(v *View, change func(*cluster.NodeStatus)) *View {
+		status := v.Statuses["n2"]
+		change(&status)
+		v.Statuses["n2"] = status
+		return v
+	}
+	olderNode := func(s *cluster.NodeStatus) { s.MaxLevel, s.Version = cluster.Level2, "0.2.0" }
+	olderFrontEnd := func(s *cluster.NodeStatus) { s.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}} }
+	restored := viewAt(cluster.Level3, "n2 silent")
+	restored.Topology.Cluster = cluster.ID{}
+
+	for name, test := range map[string]struct {
+		view    *View
+		to      cluster.Level
+		refusal string
+	}{
+		"one step":                          {viewAt(2), 3, ""},
+		"two steps":                         {levelOneView(), 3, ""},
+		"a second raise asks every node":    {viewAt(2, "n2 silent"), 3, "raised to 3: node n2 does not answer"},
+		"the present level asks nobody":     {viewAt(2, "n2 silent"), 2, ""},
+		"a lower level":                     {viewAt(3), 2, "is at level 3 and cannot go back to 2"},
+		"an unknown level":                  {viewAt(3), cluster.MaxLevel + 1, "node n1 runs version"},
+		"no ID yet":                         {restored, 3, "node n2 does not answer"},
+		"a node that knows the level":       {with(levelOneView(), olderNode), 2, ""},
+		"a node that does not":              {with(levelOneView(), olderNode), 3, `raised to 3: node n2 runs version "0.2.0".`},
+		"a front end that knows the level":  {with(levelOneView(), olderFrontEnd), 2, ""},
+		"a front end that does not":         {with(viewAt(2), olderFrontEnd), 3, "raised to 3: front end fe2 runs"},
+		"a front end that knows only one":   {levelOneView("n2 serves an old front end"), 2, "raised to 2: front end fe1"},
+		"no level means the highest of all": {with(viewAt(2), olderNode), 0, "node n2 runs version"},
+	} {
+		got := CheckChange(test.view, &cluster.Change{Kind: cluster.Raise, Level: test.to}, &Sighting{})
+		wantRefusal(t, name, got, dems.UpgradeBlocked, test.refusal)
+	}
+}
+
 func TestChangesNeedLevel2(t *testing.T) {
 	for _, kind := range []cluster.ChangeKind{cluster.PutNode, cluster.RemoveNode, cluster.PutCity} {
 		got := CheckChange(levelOneView(), &cluster.Change{Kind: kind, Node: "n2"}, &Sighting{})
