@@ -241,7 +241,9 @@ func repair(data []byte) bool {
 
 // TestRestoreRefusesOtherVersions expects an error that names the version.
 func TestRestoreRefusesOtherVersions(t *testing.T) {
-	for version, want := range map[byte]string{0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "a newer version"} {
+	for version, want := range map[byte]string{
+		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "a newer version",
+	} {
 		data := snapshotBytes(t, New(dems.DefaultCities()).Snapshot())
 		data[len(snapshotMagic)] = version
 		if !repair(data) {
