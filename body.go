@@ -103,7 +103,7 @@ func (r *Result) Body(op Op) ResultBody {
 		body.Type, body.Events = r.Type, make([]EventBody, len(r.Events))
 		for i := range r.Events {
 			body.Events[i] = r.Events[i].body()
-			body.Events[i].Description = ""
+			body.Events[i].Details = shortening.Apply(body.Events[i].Details)
 		}
 	case GetBookingSchedule:
 		r.fillSchedule(&body)

@@ -17,14 +17,6 @@ type Wait struct {
 	Position uint32   `json:"position"` // 1 is next
 }
 
-// Caption is what a schedule shows of an event's details.
-type Caption struct {
-	Title     string    `json:"title,omitzero"`
-	Venue     string    `json:"venue,omitzero"`
-	StartTime TimeOfDay `json:"startTime,omitzero"`
-	EndTime   TimeOfDay `json:"endTime,omitzero"`
-}
-
 // EventCaption is the caption of one event.
 type EventCaption struct {
 	Event EventKey `json:"event"`

@@ -45,13 +45,14 @@ func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 
 	b.Query = strings.TrimFunc(r.Query, isBlank)
 	if !validText(b.Query, MaxTitleCharacters, "") {
-		return Browse{}, newError(MalformedRequest, "q"+wrongTitle)
+		return Browse{}, newError(MalformedRequest, wrongQuery)
 	}
 	return b, nil
 }
 
 const (
 	wrongAfter = "after is what the page before has as next."
+	wrongQuery = "q is text of at most 200 characters, without line breaks or other control characters."
 	wrongLimit = "limit is a whole number from 1 to 1000."
 )
 

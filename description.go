@@ -11,7 +11,7 @@ type Description struct {
 	Level      uint8 // that a cluster needs for it, if that is above 1
 
 	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released,
-	// except for ExtensionParameters.
+	// except for details and preconditions.
 	Parameters ParameterSet
 	Optional   ParameterSet // those that a request may leave out
 
@@ -60,8 +60,8 @@ var descriptions = [opCount]Description{
 		Name:       "addEvent",
 		Permission: ManagerOfCity,
 		Effect:     AddsOrChanges,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity) | ExtensionParameters,
-		Optional:   setOf(ParamCapacity) | ExtensionParameters, // the capacity only beside a detail
+		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity) | allDetails | PreconditionParameters,
+		Optional:   setOf(ParamCapacity) | allDetails | PreconditionParameters, // the capacity only beside a detail
 		Method:     "PUT",
 		Path:       "/v1/events/{eventType}/{eventID}",
 		Lookup:     GetEvent,

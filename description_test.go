@@ -13,6 +13,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/field"
 	"dems/test/draw"
 )
 
@@ -177,6 +178,20 @@ func TestEveryOperationIsInTheFormats(t *testing.T) {
 	for _, op := range dems.Ops() {
 		if !strings.Contains(string(text), fmt.Sprintf(" %d %s", op, op)) {
 			t.Errorf("%s lacks the operation %d %s", page, op, op)
+		}
+	}
+}
+
+func TestEveryDetailIsInTheFormats(t *testing.T) {
+	const page = "docs/internals/formats.md"
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for n, row := range field.Table {
+		if line := fmt.Sprintf("| %d | `%s` | %d |", n, row.Name, row.Level()); !strings.Contains(string(text), line) {
+			t.Errorf("%s lacks the row %s", page, line)
 		}
 	}
 }

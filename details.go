@@ -1,12 +1,12 @@
 package dems
 
 import (
-	"bytes"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"dems/internal/field"
 )
 
 // Details are what a manager may set of an event beside its capacity. A zero field is not set.
@@ -23,67 +23,37 @@ type Details struct {
 	OfferSeconds uint32 `json:"offerSeconds,omitzero"`
 }
 
-// DetailParameters has a parameter for each field of Details.
-const DetailParameters ParameterSet = 1<<(ParamOfferSeconds+1) - 1<<ParamTitle
-
-// Patch changes some details of an event.
-type Patch struct {
-	Set     ParameterSet `json:"set"`     // the fields that change; the others are zero in Details
-	Details Details      `json:"details"` // their new values; a zero one clears the field
+// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time or *uint32. It
+// returns nil for a parameter that is no detail.
+func (d *Details) Field(p Parameter) any {
+	// This is all that the table of fields cannot say: a function in it would move details to the heap.
+	switch p {
+	case ParamTitle:
+		return &d.Title
+	case ParamVenue:
+		return &d.Venue
+	case ParamDescription:
+		return &d.Description
+	case ParamStartTime:
+		return &d.StartTime
+	case ParamEndTime:
+		return &d.EndTime
+	case ParamOpens:
+		return &d.Opens
+	case ParamCloses:
+		return &d.Closes
+	case ParamOfferSeconds:
+		return &d.OfferSeconds
+	}
+	return nil
 }
 
-// NewPatch returns the patch that sets the fields of d that are not zero, and clears some others.
-// It returns nil if that changes nothing. Times are cut to milliseconds.
-func NewPatch(d Details, cleared ...Parameter) *Patch {
-	d.Opens, d.Closes = instant(d.Opens), instant(d.Closes)
-
-	set := d.Fields() | setOf(cleared...)&DetailParameters
-	if set == 0 {
-		return nil
-	}
-	return &Patch{Set: set, Details: d}
-}
-
-func instant(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
-
-// Apply returns details with the changes of the patch. The receiver may be nil.
-func (p *Patch) Apply(d Details) Details {
-	if p == nil {
-		return d
-	}
-
-	for changed := range p.Set.All() {
-		switch changed {
-		case ParamTitle:
-			d.Title = p.Details.Title
-		case ParamVenue:
-			d.Venue = p.Details.Venue
-		case ParamDescription:
-			d.Description = p.Details.Description
-		case ParamStartTime:
-			d.StartTime = p.Details.StartTime
-		case ParamEndTime:
-			d.EndTime = p.Details.EndTime
-		case ParamOpens:
-			d.Opens = p.Details.Opens
-		case ParamCloses:
-			d.Closes = p.Details.Closes
-		case ParamOfferSeconds:
-			d.OfferSeconds = p.Details.OfferSeconds
-		}
-	}
-	return d
-}
-
-// Fields returns the parameters of the fields that are set.
-func (d *Details) Fields() ParameterSet {
-	var set ParameterSet
-	for p := range DetailParameters.All() {
-		if d.Text(p) != "" {
-			set = set.With(p)
-		}
-	}
-	return set
+// Caption is what a schedule shows of an event's details.
+type Caption struct {
+	Title     string    `json:"title,omitzero"`
+	Venue     string    `json:"venue,omitzero"`
+	StartTime TimeOfDay `json:"startTime,omitzero"`
+	EndTime   TimeOfDay `json:"endTime,omitzero"`
 }
 
 // Caption returns the part that schedules show.
@@ -91,41 +61,81 @@ func (d *Details) Caption() Caption {
 	return Caption{Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime}
 }
 
+// Details returns the details that have the caption and nothing else.
+func (c *Caption) Details() Details {
+	return Details{Title: c.Title, Venue: c.Venue, StartTime: c.StartTime, EndTime: c.EndTime}
+}
+
+const (
+	// DetailParameters has a parameter for each of the first eight fields of Details, which level 2 has.
+	DetailParameters ParameterSet = 1<<(ParamOfferSeconds+1) - 1<<ParamTitle
+
+	laterDetails ParameterSet = 1 << field.LaterParameter
+	allDetails                = DetailParameters | laterDetails
+)
+
+// Fields returns those of the DetailParameters whose fields are set.
+func (d *Details) Fields() ParameterSet {
+	var set ParameterSet
+	for p := range DetailParameters.All() {
+		if d.Has(p) {
+			set = set.With(p)
+		}
+	}
+	return set
+}
+
+// Has reports whether a field is set.
+func (d *Details) Has(p Parameter) bool {
+	switch value := d.Field(p).(type) {
+	case *string:
+		return *value != ""
+	case *TimeOfDay:
+		return *value != 0
+	case *time.Time:
+		return !value.IsZero()
+	case *uint32:
+		return *value != 0
+	}
+	return false
+}
+
 // Text returns the canonical text of a field, or "" if it is not set.
 func (d *Details) Text(p Parameter) string {
-	switch p {
-	case ParamTitle:
-		return d.Title
-	case ParamVenue:
-		return d.Venue
-	case ParamDescription:
-		return d.Description
-	case ParamStartTime:
-		return d.StartTime.String()
-	case ParamEndTime:
-		return d.EndTime.String()
-	case ParamOpens:
-		return formatInstant(d.Opens)
-	case ParamCloses:
-		return formatInstant(d.Closes)
-	case ParamOfferSeconds:
-		if d.OfferSeconds != 0 {
-			return strconv.FormatUint(uint64(d.OfferSeconds), 10)
-		}
+	if !d.Has(p) {
+		return ""
+	}
+
+	switch value := d.Field(p).(type) {
+	case *string:
+		return *value
+	case *TimeOfDay:
+		return value.String()
+	case *time.Time:
+		return value.UTC().Format(time.RFC3339Nano)
+	case *uint32:
+		return strconv.FormatUint(uint64(*value), 10)
 	}
 	return ""
 }
 
-func formatInstant(t time.Time) string {
-	if t.IsZero() {
-		return ""
+// take gives a field the value that it has in other details.
+func (d *Details) take(p Parameter, from *Details) {
+	switch value := d.Field(p).(type) {
+	case *string:
+		*value = *from.Field(p).(*string)
+	case *TimeOfDay:
+		*value = *from.Field(p).(*TimeOfDay)
+	case *time.Time:
+		*value = *from.Field(p).(*time.Time)
+	case *uint32:
+		*value = *from.Field(p).(*uint32)
 	}
-	return t.UTC().Format(time.RFC3339Nano)
 }
 
 // Validate returns an *Error that names the first field with a value that events cannot have.
 func (d *Details) Validate() error {
-	for p := range DetailParameters.All() {
+	for p := range allDetails.All() {
 		if !d.accepts(p) {
 			return newError(MalformedRequest, p.description().advice)
 		}
@@ -139,23 +149,15 @@ func (d *Details) parse(p Parameter, text string) (ok bool) {
 		return true
 	}
 
-	switch p {
-	case ParamTitle:
-		d.Title, ok = text, true
-	case ParamVenue:
-		d.Venue, ok = text, true
-	case ParamDescription:
-		d.Description, ok = text, true
-	case ParamStartTime:
-		d.StartTime, ok = ParseTimeOfDay(text)
-	case ParamEndTime:
-		d.EndTime, ok = ParseTimeOfDay(text)
-	case ParamOpens:
-		d.Opens, ok = parseInstant(text)
-	case ParamCloses:
-		d.Closes, ok = parseInstant(text)
-	case ParamOfferSeconds:
-		d.OfferSeconds, ok = parseCount(text)
+	switch value := d.Field(p).(type) {
+	case *string:
+		*value, ok = text, true
+	case *TimeOfDay:
+		*value, ok = ParseTimeOfDay(text)
+	case *time.Time:
+		*value, ok = parseInstant(text)
+	case *uint32:
+		*value, ok = parseCount(text)
 	}
 	return ok
 }
@@ -166,28 +168,37 @@ func parseInstant(text string) (time.Time, bool) {
 	return instant(parsed), err == nil && !instant(parsed).IsZero()
 }
 
+func instant(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+
 // accepts reports whether a field has a valid value. The state machine decides by it, so it uses no
 // Unicode table: those differ between versions of Go.
 func (d *Details) accepts(p Parameter) bool {
-	switch p {
-	case ParamTitle:
-		return validText(d.Title, MaxTitleCharacters, "")
-	case ParamVenue:
-		return validText(d.Venue, MaxTitleCharacters, "")
-	case ParamDescription:
-		return validText(d.Description, MaxDescriptionCharacters, "\n\r\t")
-	case ParamStartTime:
-		return d.StartTime <= lastTimeOfDay
-	case ParamEndTime:
-		return d.EndTime <= lastTimeOfDay
-	case ParamOpens:
-		return validInstant(d.Opens)
-	case ParamCloses:
-		return validInstant(d.Closes) && (d.Opens.IsZero() || d.Closes.IsZero() || d.Opens.Before(d.Closes))
-	case ParamOfferSeconds:
-		return d.OfferSeconds <= MaxOfferSeconds
+	row := field.Of(p)
+
+	switch value := d.Field(p).(type) {
+	case *string:
+		if row.Long {
+			return validText(*value, row.Max, "\n\r\t")
+		}
+		return validText(*value, row.Max, "")
+	case *TimeOfDay:
+		return *value <= lastTimeOfDay
+	case *time.Time:
+		return value.IsZero() || validInstant(*value) && d.inOrder(row, *value)
+	case *uint32:
+		return uint64(*value) <= uint64(row.Max)
 	}
 	return false
+}
+
+// inOrder reports whether the instant of a field is later than the one that it must follow, if that is set.
+func (d *Details) inOrder(row *field.Field, value time.Time) bool {
+	if row.After == 0 {
+		return true
+	}
+
+	earlier := d.Field(Parameter(field.Table[row.After].Parameter)).(*time.Time)
+	return earlier.IsZero() || earlier.Before(value)
 }
 
 // validText reports whether text is UTF-8 of at most limit characters, with no control characters
@@ -201,31 +212,5 @@ func validText(text string, limit int, allowed string) bool {
 
 func validInstant(t time.Time) bool {
 	year := t.UTC().Year()
-	return t.IsZero() || year >= 1970 && year <= 9999
-}
-
-// appendMember appends a field as a member of a JSON object, after a comma, if the patch changes it.
-// The receiver may be nil.
-func (p *Patch) appendMember(dst []byte, field Parameter) []byte {
-	if p == nil || !p.Set.Has(field) {
-		return dst
-	}
-
-	dst = append(dst, `,"`...)
-	dst = append(dst, field.String()...)
-	dst = append(dst, `":`...)
-
-	text := p.Details.Text(field)
-	switch {
-	case text == "":
-		return append(dst, "null"...)
-	case field.IsNumber():
-		return append(dst, text...)
-	}
-
-	var quoted bytes.Buffer
-	encoder := json.NewEncoder(&quoted)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(text) // every string has a JSON form
-	return append(dst, bytes.TrimSuffix(quoted.Bytes(), []byte{'\n'})...)
+	return year >= 1970 && year <= 9999
 }

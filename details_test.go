@@ -2,6 +2,7 @@ package dems_test
 
 import (
 	"encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -10,13 +11,14 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/field"
 	"dems/test/draw"
 )
 
 // put returns an addEvent with nothing but the event and the given parameter.
 func put(p dems.Parameter, text string) dems.Request {
 	r := dems.Request{Op: "addEvent", By: "TORM0001", EventID: "TORM100531", EventType: "seminar"}
-	*r.Field(p), r.Given = text, r.Given.With(p)
+	r.Give(p, text)
 	return r
 }
 
@@ -128,6 +130,97 @@ func TestPatchKeepsSetsAndClears(t *testing.T) {
 
 	if dems.NewPatch(dems.Details{}) != nil {
 		t.Error("a patch of nothing is not nil")
+	}
+}
+
+// TestEveryDetailIsDescribed compares the table of fields with the structs and the constants.
+func TestEveryDetailIsDescribed(t *testing.T) {
+	var details dems.Details
+	members, inCaption := reflect.ValueOf(&details).Elem(), 0
+	if members.NumField() != field.Count || field.Later > 64*len(dems.Patch{}.Later) {
+		t.Fatalf("Details has %d fields, and the table %d", members.NumField(), field.Count)
+	}
+
+	types := map[field.Kind]any{field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0)}
+	for n, row := range field.Table {
+		p, member := dems.Parameter(row.Parameter), members.Type().Field(n)
+		captioned, shown := reflect.TypeFor[dems.Caption]().FieldByName(member.Name)
+		if shown {
+			inCaption++
+		}
+
+		for rule, holds := range map[string]bool{
+			"the JSON tag has its name":        member.Tag.Get("json") == row.Name+",omitzero" && p.String() == row.Name,
+			"the type is that of its kind":     member.Type == reflect.TypeOf(types[row.Kind]),
+			"Details.Field returns it":         details.Field(p) == members.Field(n).Addr().Interface(),
+			"field.Of finds it":                field.Of(p) == &field.Table[n],
+			"addEvent may have it":             dems.AddEvent.Describe().Optional.Has(p),
+			"Caption has it if the row says":   shown == row.Caption && (!shown || captioned.Tag == member.Tag),
+			"texts and numbers have a limit":   (row.Max > 0) == (row.Kind == field.Text || row.Kind == field.Number),
+			"numbers have a unit":              (row.Unit != "") == (row.Kind == field.Number),
+			"only texts are long":              !row.Long || row.Kind == field.Text,
+			"it has help":                      row.Help != "",
+			"it follows an earlier instant":    row.After == 0 || row.After < n && field.Table[row.After].Kind == field.Instant,
+			"level 2 has just the first eight": (row.Level() > 2) == (n >= field.First),
+			"so has DetailParameters":          dems.DetailParameters.Has(p) == (n < field.First),
+		} {
+			if !holds {
+				t.Errorf("%s: it is not true that %s", member.Name, rule)
+			}
+		}
+	}
+
+	if inCaption != reflect.TypeFor[dems.Caption]().NumField() {
+		t.Error("Caption has a field that is no detail")
+	}
+	for n, limit := range map[int]int{
+		field.Title: dems.MaxTitleCharacters, field.Venue: dems.MaxTitleCharacters,
+		field.Description: dems.MaxDescriptionCharacters, field.OfferSeconds: dems.MaxOfferSeconds,
+	} {
+		if field.Table[n].Max != limit {
+			t.Errorf("the limit of %s is %d in the table, and %d in its constant", field.Table[n].Name, field.Table[n].Max, limit)
+		}
+	}
+}
+
+// TestEveryDetailIsCarriedAlone sets and clears each field with no other beside it.
+func TestEveryDetailIsCarriedAlone(t *testing.T) {
+	example := draw.ExtendedRequest(dems.AddEvent)
+	all := extended(t, dems.AddEvent).Patch.Details
+
+	for _, row := range field.Table {
+		p := dems.Parameter(row.Parameter)
+		for _, text := range []string{*example.Field(p), ""} {
+			parsed, err := draw.Cities.Parse(put(p, text))
+			encoded := cluster.Append(nil, &parsed, cluster.CommandFields)
+			command, _ := cluster.Decode(encoded, "command", cluster.CommandFields)
+			if err != nil || draw.Cities.Check(&command) != dems.OK || len(encoded) > cluster.CommandBytes(&command) {
+				t.Fatalf("%s %q is not carried: %v", p, text, err)
+			}
+			if command.Level() != row.Level() {
+				t.Errorf("%s %q needs level %d, want %d", p, text, command.Level(), row.Level())
+			}
+
+			patched := command.Patch.Apply(all)
+			for other := range dems.ParameterSet(field.Parameters).All() {
+				want := all.Text(other)
+				if other == p {
+					want = text
+				}
+				if patched.Text(other) != want || command.Patch.Changes(other) != (other == p) {
+					t.Errorf("%s %q makes %s %q, want %q", p, text, other, patched.Text(other), want)
+				}
+			}
+		}
+
+		if _, err := draw.Cities.Parse(put(p, "\x00")); err == nil || !strings.Contains(err.Error(), row.Advice()) {
+			t.Errorf("a wrong %s: %v", p, err)
+		}
+
+		caption := all.Caption()
+		if shown := caption.Details(); shown.Has(p) != row.Caption || row.Caption && shown.Text(p) != all.Text(p) {
+			t.Errorf("Details.Caption and Caption.Details make %q of %s", shown.Text(p), p)
+		}
 	}
 }
 

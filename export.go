@@ -66,7 +66,7 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	dst = appendNumberMember(dst, "capacity", uint64(e.Capacity))
 	if e.Details != nil {
 		command := Command{Patch: NewPatch(*e.Details)}
-		dst = command.AppendMembers(dst, DetailParameters)
+		dst = command.AppendMembers(dst, allDetails)
 	}
 
 	dst = appendNumberMember(dst, "booked", uint64(e.Booked))

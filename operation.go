@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dems/internal/feature"
+	"dems/internal/field"
 )
 
 // Op is an operation. Describe returns its description.
@@ -108,11 +109,11 @@ type Command struct {
 	If       Precondition  `json:"if,omitzero"`      // addEvent and removeEvent
 }
 
-// Extensions returns which of the ExtensionParameters the command uses.
+// Extensions returns the details and preconditions that the command uses.
 func (c *Command) Extensions() ParameterSet {
 	var set ParameterSet
 	if c.Patch != nil {
-		set = c.Patch.Set
+		set = c.Patch.parameters()
 	}
 	if c.If.Exists || c.If.Revision != 0 {
 		set = set.With(ParamIfMatch)
@@ -125,10 +126,11 @@ func (c *Command) Extensions() ParameterSet {
 
 // Level returns the level that a cluster needs for the command.
 func (c *Command) Level() uint8 {
+	level := max(1, c.Op.description().Level)
 	if c.Extensions() != 0 {
-		return feature.BoxOffice.Level()
+		level = max(level, feature.BoxOffice.Level(), c.Patch.level())
 	}
-	return max(1, c.Op.description().Level)
+	return level
 }
 
 // Advice returns what to do about a refusal of the command by the nodes. It is the code's advice,
@@ -165,6 +167,13 @@ type Request struct {
 	OfferSeconds, Seconds     string // as JSON numbers
 	IfMatch, IfNoneMatch      string
 	Query                     string // q of browseEvents
+
+	// later has the details after the first eight. Field and Give reach them.
+	later [field.Later]struct {
+		text  string
+		given bool
+	}
+
 	// Given has the parameters that the client sent. It matters for those whose text is empty, as that
 	// of null is: such a detail is cleared, and such a capacity is refused.
 	Given ParameterSet
@@ -188,7 +197,7 @@ func (c Cities) Parse(r Request) (Command, error) {
 	var wrong ParameterSet
 	for p := range op.Parameters().All() {
 		text := *r.Field(p)
-		if !command.parseValue(p, text, text != "" || r.Given.Has(p)) {
+		if !command.parseValue(p, text, text != "" || r.gives(p)) {
 			wrong = wrong.With(p)
 		}
 	}
@@ -196,6 +205,9 @@ func (c Cities) Parse(r Request) (Command, error) {
 	wrong |= c.refused(&command, op.Parameters())
 	if wrong != 0 {
 		p := firstChecked(wrong)
+		if p == field.LaterParameter {
+			p = r.wrongLaterDetail(command.Patch.Details)
+		}
 		return Command{}, c.explain(p, *r.Field(p))
 	}
 
@@ -203,6 +215,16 @@ func (c Cities) Parse(r Request) (Command, error) {
 		return Command{}, newError(InvalidIdempotencyKey, "")
 	}
 	return command, nil
+}
+
+// wrongLaterDetail returns the first of the later details that is wrong. A set does not tell them apart.
+func (r *Request) wrongLaterDetail(parsed Details) Parameter {
+	for p := range laterDetails.All() {
+		if !parsed.parse(p, *r.Field(p)) || !parsed.accepts(p) {
+			return p
+		}
+	}
+	return 0
 }
 
 // firstChecked returns the parameter whose refusal is the answer if several are wrong.

@@ -5,12 +5,15 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
+
+	"dems/internal/field"
 )
 
 // Parameter is a parameter of operations.
 type Parameter uint8
 
 // The parameters. Log entries and city logs have them in this order: append, never reorder.
+// Details after the first eight are not in this list: their numbers begin at 63.
 const (
 	ParamCustomerID Parameter = iota + 1
 	ParamEventID
@@ -34,7 +37,6 @@ const (
 	ParamIfMatch
 	ParamIfNoneMatch
 	ParamSeconds
-	parameterCount
 )
 
 const (
@@ -51,9 +53,11 @@ type parameterDescription struct {
 	advice  string // where the refusal is MalformedRequest, whose own advice names no parameter
 }
 
+type parameterTable [field.LaterParameter + field.Later]parameterDescription
+
 // parameters is the table of parameters. Their values are handled by the switches below: a function
 // in the table would move every command to the heap.
-var parameters = [parameterCount]parameterDescription{
+var parameters = withDetails(parameterTable{
 	0:                 {name: "unknown"},
 	ParamCustomerID:   {name: "customerID", refusal: InvalidUserID},
 	ParamEventID:      {name: "eventID", refusal: InvalidEventID},
@@ -66,34 +70,29 @@ var parameters = [parameterCount]parameterDescription{
 	ParamBookings:     {name: "bookings", refusal: MalformedRequest, advice: "bookings is rebook, cancel or refuse."},
 	ParamLimit:        {name: "limit", number: true, refusal: MalformedRequest, advice: wrongLimit},
 	ParamAfter:        {name: "after", refusal: MalformedRequest, advice: wrongAfter},
-
-	ParamTitle:        {name: "title", refusal: MalformedRequest, advice: "title" + wrongTitle},
-	ParamVenue:        {name: "venue", refusal: MalformedRequest, advice: "venue" + wrongTitle},
-	ParamDescription:  {name: "description", refusal: MalformedRequest, advice: wrongDescription},
-	ParamStartTime:    {name: "startTime", refusal: MalformedRequest, advice: "startTime" + wrongTimeOfDay},
-	ParamEndTime:      {name: "endTime", refusal: MalformedRequest, advice: "endTime" + wrongTimeOfDay},
-	ParamOpens:        {name: "opens", refusal: MalformedRequest, advice: "opens" + wrongInstant + "."},
-	ParamCloses:       {name: "closes", refusal: MalformedRequest, advice: "closes" + wrongInstant + ", later than opens."},
-	ParamOfferSeconds: {name: "offerSeconds", number: true, refusal: MalformedRequest, advice: wrongOfferSeconds},
 	ParamIfMatch:      {name: "ifMatch", refusal: MalformedRequest, advice: wrongIfMatch},
 	ParamIfNoneMatch:  {name: "ifNoneMatch", refusal: MalformedRequest, advice: wrongIfNoneMatch},
 	ParamSeconds:      {name: "seconds", number: true, refusal: MalformedRequest, advice: wrongSeconds},
+})
+
+// withDetails adds a row for each field of events.
+func withDetails(table parameterTable) parameterTable {
+	for _, row := range field.Table {
+		table[row.Parameter] = parameterDescription{
+			name: row.Name, number: row.Kind == field.Number, refusal: MalformedRequest, advice: row.Advice(),
+		}
+	}
+	return table
 }
 
 const (
-	wrongTitle       = " is text of at most 200 characters, without line breaks or other control characters."
-	wrongDescription = "description is text of at most 2000 characters; line breaks and tabs are the only " +
-		"control characters allowed."
-	wrongTimeOfDay    = " is HH:MM from 00:00 to 23:59, as in 19:30."
-	wrongInstant      = " is an RFC 3339 time from 1970 on, with an offset, as in 2031-05-10T09:00:00-04:00"
-	wrongOfferSeconds = "offerSeconds is a whole number from 0 to 604800."
-	wrongIfMatch      = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
-	wrongIfNoneMatch  = "If-None-Match (ifNoneMatch) can only be *."
-	wrongSeconds      = "seconds is a whole number from 1 to 3600."
+	wrongIfMatch     = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
+	wrongIfNoneMatch = "If-None-Match (ifNoneMatch) can only be *."
+	wrongSeconds     = "seconds is a whole number from 1 to 3600."
 )
 
 func (p Parameter) description() *parameterDescription {
-	if p >= parameterCount {
+	if int(p) >= len(parameters) || parameters[p].name == "" {
 		return &parameters[0]
 	}
 	return &parameters[p]
@@ -105,7 +104,11 @@ func (p Parameter) String() string { return p.description().name }
 // IsNumber reports whether JSON has the parameter as a number. The others are strings.
 func (p Parameter) IsNumber() bool { return p.description().number }
 
-// ParameterSet is a set of parameters.
+// isDetail reports whether the parameter is a field of Details.
+func (p Parameter) isDetail() bool { return allDetails.Has(p) && int(p) < len(parameters) }
+
+// ParameterSet is a set of parameters. Its last bit stands for all details after the first eight, so
+// it has all of these or none.
 type ParameterSet uint64
 
 func setOf(members ...Parameter) ParameterSet {
@@ -117,17 +120,25 @@ func setOf(members ...Parameter) ParameterSet {
 }
 
 // Has reports whether a parameter is in the set.
-func (s ParameterSet) Has(p Parameter) bool { return s&(1<<p) != 0 }
+func (s ParameterSet) Has(p Parameter) bool { return s&(1<<min(p, field.LaterParameter)) != 0 }
 
 // With returns the set with one more parameter.
-func (s ParameterSet) With(p Parameter) ParameterSet { return s | 1<<p }
+func (s ParameterSet) With(p Parameter) ParameterSet { return s | 1<<min(p, field.LaterParameter) }
 
 // All returns the parameters of the set in their order.
 func (s ParameterSet) All() iter.Seq[Parameter] {
 	return func(yield func(Parameter) bool) {
 		for rest := uint64(s); rest != 0; rest &= rest - 1 {
-			if !yield(Parameter(bits.TrailingZeros64(rest))) {
-				return
+			p := bits.TrailingZeros64(rest)
+			end := p + 1
+			if p == field.LaterParameter {
+				end = len(parameters)
+			}
+
+			for ; p < end; p++ {
+				if !yield(Parameter(p)) {
+					return
+				}
 			}
 		}
 	}
@@ -181,7 +192,30 @@ func (r *Request) Field(p Parameter) *string {
 	case ParamSeconds:
 		return &r.Seconds
 	}
-	panic("dems: Request.Field lacks the parameter " + p.String())
+
+	if !p.isDetail() {
+		panic("dems: Request.Field lacks the parameter " + p.String())
+	}
+	return &r.later[p-field.LaterParameter].text
+}
+
+// Give sets a parameter as one that the client sent, even if its text is empty. It panics if there is
+// no such parameter.
+func (r *Request) Give(p Parameter, text string) {
+	*r.Field(p) = text
+	if p < field.LaterParameter {
+		r.Given = r.Given.With(p)
+	} else {
+		r.later[p-field.LaterParameter].given = true
+	}
+}
+
+// gives reports whether the client sent a parameter.
+func (r *Request) gives(p Parameter) bool {
+	if p < field.LaterParameter {
+		return r.Given.Has(p)
+	}
+	return r.later[p-field.LaterParameter].given
 }
 
 // event returns the event of which a parameter is the ID or the type.
@@ -195,7 +229,7 @@ func (c *Command) event(p Parameter) *EventKey {
 // parseValue sets a parameter and reports whether the text could be read. Empty text gives the
 // default, if there is one; given says whether the client sent it. Cities.accepts judges the value.
 func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
-	if DetailParameters.Has(p) {
+	if p.isDetail() {
 		return !given || c.parseDetail(p, text)
 	}
 
@@ -237,7 +271,7 @@ func (c *Command) parseDetail(p Parameter, text string) bool {
 		c.Patch = new(Patch)
 	}
 
-	c.Patch.Set = c.Patch.Set.With(p)
+	c.Patch.add(p)
 	return c.Patch.Details.parse(p, text)
 }
 
@@ -249,7 +283,7 @@ func parseCount(text string) (uint32, bool) {
 // accepts reports whether a parameter has a valid value. The state machine decides by it, so the
 // answer for a value must never change. Without cities it accepts every city.
 func (c Cities) accepts(command *Command, p Parameter) bool {
-	if DetailParameters.Has(p) {
+	if p.isDetail() {
 		return command.Patch == nil || command.Patch.Details.accepts(p)
 	}
 
@@ -278,7 +312,9 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 }
 
 // keepsCapacity reports whether an addEvent changes details only.
-func (c *Command) keepsCapacity() bool { return c.Capacity == 0 && c.Patch != nil && c.Patch.Set != 0 }
+func (c *Command) keepsCapacity() bool {
+	return c.Capacity == 0 && c.Patch != nil && c.Patch.parameters() != 0
+}
 
 // appendValue appends the canonical text of a parameter, or nothing for one that is absent or a
 // malformed identifier. It does not handle details, so the text needs no escaping.
@@ -323,7 +359,7 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 // have these bytes, so they must never change.
 func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 	for p := range set.All() {
-		if DetailParameters.Has(p) {
+		if p.isDetail() {
 			dst = c.Patch.appendMember(dst, p)
 			continue
 		}

@@ -2,15 +2,8 @@ package cluster
 
 import (
 	"time"
-	"unicode/utf8"
 
 	"dems"
-)
-
-// The longest texts of details, in bytes.
-const (
-	maxTitleBytes       = dems.MaxTitleCharacters * utf8.UTFMax
-	maxDescriptionBytes = dems.MaxDescriptionCharacters * utf8.UTFMax
 )
 
 // extendedOp is set in the first byte of a command that has a patch or a precondition. Without it a
@@ -22,8 +15,8 @@ func CommandBytes(command *dems.Command) int {
 	const fixed = 128 // all that is no text, and the lengths of the texts
 
 	size := fixed + len(command.Key)
-	if patch := command.Patch; patch != nil {
-		size += len(patch.Details.Title) + len(patch.Details.Venue) + len(patch.Details.Description)
+	if command.Patch != nil {
+		size += patchBytes(command.Patch)
 	}
 	return size
 }
@@ -33,81 +26,10 @@ func extensionFields(c *Codec, command *dems.Command) {
 	c.Flag(&command.If.Exists)
 	c.Uint(&command.If.Revision)
 	c.Flag(&command.If.Absent)
-
-	var patch dems.Patch
-	if command.Patch != nil {
-		patch = *command.Patch
-	}
-	detailSetFields(c, &patch.Set)
-	detailValueFields(c, &patch.Details, patch.Set)
-	if c.reading && patch.Set != 0 {
-		command.Patch = new(patch)
-	}
+	patchFields(c, &command.Patch)
 
 	c.Check(command.Extensions() != 0, "an empty extension")
 	c.Check(command.Extensions()&^command.Op.Parameters() == 0, "an extension that the operation does not take")
-}
-
-// DetailsFields are a byte that says which details are set, and those.
-func DetailsFields(c *Codec, d *dems.Details) {
-	set := d.Fields()
-	detailSetFields(c, &set)
-	detailValueFields(c, d, set)
-	c.Check(!c.reading || set == d.Fields(), "an empty detail")
-}
-
-// SharedDetailsFields are DetailsFields for a pointer that is nil if no detail is set.
-func SharedDetailsFields(c *Codec, shared **dems.Details) {
-	var d dems.Details
-	if *shared != nil {
-		d = **shared
-	}
-
-	DetailsFields(c, &d)
-	if c.reading && d != (dems.Details{}) {
-		*shared = new(d)
-	}
-}
-
-func detailSetFields(c *Codec, set *dems.ParameterSet) {
-	bits := uint8(*set >> dems.ParamTitle)
-	Byte(c, &bits)
-	if c.reading {
-		*set = dems.ParameterSet(bits) << dems.ParamTitle
-	}
-}
-
-func detailValueFields(c *Codec, d *dems.Details, set dems.ParameterSet) {
-	for p := range set.All() {
-		switch p {
-		case dems.ParamTitle:
-			Text(c, &d.Title, maxTitleBytes)
-		case dems.ParamVenue:
-			Text(c, &d.Venue, maxTitleBytes)
-		case dems.ParamDescription:
-			Text(c, &d.Description, maxDescriptionBytes)
-		case dems.ParamStartTime:
-			timeOfDayFields(c, &d.StartTime)
-		case dems.ParamEndTime:
-			timeOfDayFields(c, &d.EndTime)
-		case dems.ParamOpens:
-			optionalTimeFields(c, &d.Opens)
-		case dems.ParamCloses:
-			optionalTimeFields(c, &d.Closes)
-		case dems.ParamOfferSeconds:
-			Integer(c, &d.OfferSeconds, dems.MaxOfferSeconds)
-		default:
-			c.Check(false, "no encoding for the detail "+p.String())
-		}
-	}
-}
-
-func timeOfDayFields(c *Codec, t *dems.TimeOfDay) {
-	minutes := uint32(*t)
-	Integer(c, &minutes, int(dems.NewTimeOfDay(23, 59)))
-	if c.reading {
-		*t = dems.TimeOfDay(minutes)
-	}
 }
 
 // optionalTimeFields are 0 for no time, else the Unix milliseconds plus 1.
@@ -155,14 +77,6 @@ func SeatEffectFields(c *Codec, e *dems.SeatEffect) {
 	default:
 		c.Check(false, "unknown outcome of an effect")
 	}
-}
-
-func captionFields(c *Codec, caption *dems.EventCaption) {
-	c.Event(&caption.Event)
-	Text(c, &caption.Title, maxTitleBytes)
-	Text(c, &caption.Venue, maxTitleBytes)
-	timeOfDayFields(c, &caption.StartTime)
-	timeOfDayFields(c, &caption.EndTime)
 }
 
 // isExtendedView reports whether a view has anything that level 1 lacks.

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // entryVersion is the first byte of every entry.
@@ -113,7 +114,7 @@ func CommandFields(c *Codec, command *dems.Command) {
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
 
-	for p := range (command.Op.Parameters() &^ dems.ExtensionParameters).All() {
+	for p := range (command.Op.Parameters() &^ field.Parameters &^ dems.PreconditionParameters).All() {
 		parameterFields(c, command, p)
 	}
 	if first&extendedOp != 0 {

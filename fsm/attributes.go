@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/internal/field"
 
 	"github.com/zeebo/xxh3"
 )
@@ -19,9 +20,12 @@ type attributes struct {
 // details are those of an event, with what reads derive from them. They never change.
 type details struct {
 	dems.Details
-	brief    *dems.Details // without the description; nil if that is all
+	brief    *dems.Details // without the long texts; nil if that is all
 	searched string        // title and venue as searches compare them; not part of the state
 }
+
+// shortening clears the details that lists without pages leave out.
+var shortening = dems.NewPatch(dems.Details{}, field.Long[dems.Parameter]()...)
 
 // newDetails returns nil if no detail is set.
 func newDetails(d dems.Details) *details {
@@ -30,14 +34,13 @@ func newDetails(d dems.Details) *details {
 	}
 
 	made := &details{Details: d, searched: searchedText(&d)}
-	if d.Description == "" {
-		made.brief = &made.Details
-		return made
-	}
 
-	d.Description = ""
-	if d != (dems.Details{}) {
-		made.brief = &d
+	switch brief := shortening.Apply(d); brief {
+	case d:
+		made.brief = &made.Details
+	case dems.Details{}:
+	default:
+		made.brief = new(brief)
 	}
 	return made
 }
@@ -169,7 +172,7 @@ func (e *event) view() dems.EventView {
 	return view
 }
 
-// briefView is the view for lists without pages, which omit the description.
+// briefView is the view for lists without pages, which omit long texts.
 func (e *event) briefView() dems.EventView {
 	view := e.view()
 	if e.details != nil {

@@ -13,24 +13,9 @@ import (
 
 	"dems"
 	"dems/internal/commandline"
+	"dems/internal/field"
 	"dems/internal/input"
 )
-
-// detailFlags has the flag of each detail of an event.
-var detailFlags = []struct {
-	parameter   dems.Parameter
-	name, usage string
-}{
-	{dems.ParamTitle, "title", "its name, as `text` of up to 200 characters"},
-	{dems.ParamVenue, "venue", "its place, as `text` of up to 200 characters"},
-	{dems.ParamDescription, "description", "`text` of up to 2000 characters, with line breaks if you like"},
-	{dems.ParamStartTime, "start-time", "`time` at the venue, as in 19:30"},
-	{dems.ParamEndTime, "end-time", "`time` at the venue, as in 22:00"},
-	{dems.ParamOpens, "opens", "`time` at which sales begin, as in 2031-05-01T09:00:00-04:00"},
-	{dems.ParamCloses, "closes", "`time` at which sales and the waiting list end"},
-	{dems.ParamOfferSeconds, "offer-seconds",
-		"`seconds` for which a freed seat is held for the first in line; with 0 it is booked at once"},
-}
 
 func (p *program) addCommand() *cobra.Command {
 	var command *cobra.Command
@@ -52,11 +37,11 @@ event show prints the revision. With --if-revision, a colleague's change since t
 
 	flags := command.Flags()
 	flags.String("capacity", "", "seats, from 1 to 1000000")
-	for _, detail := range detailFlags {
-		flags.String(detail.name, "", detail.usage)
-	}
-	for _, text := range []string{"title", "venue", "description"} {
-		commandline.KeepQuotes(flags.Lookup(text))
+	for _, detail := range field.Table {
+		flags.String(detail.Flag(), "", detail.Help)
+		if detail.Kind == field.Text {
+			commandline.KeepQuotes(flags.Lookup(detail.Flag()))
+		}
 	}
 	flags.StringSlice("clear", nil, "`details` to remove, as in venue,closes")
 	flags.Bool("if-absent", false, "only add: refuse if the event exists")
@@ -127,72 +112,63 @@ func readPatch(flags *pflag.FlagSet) (*dems.Patch, error) {
 		return nil, err
 	}
 
-	patch := dems.Patch{Set: cleared}
-	for _, detail := range detailFlags {
-		text, isGiven := given(flags, detail.name)
-		if isGiven {
-			patch.Set = patch.Set.With(detail.parameter)
+	var details dems.Details
+	var named []dems.Parameter
+	for _, detail := range field.Table {
+		parameter := dems.Parameter(detail.Parameter)
+		text, isGiven := given(flags, detail.Flag())
+		if isGiven || cleared[parameter] {
+			named = append(named, parameter)
 		}
 		if text == "" {
 			continue
 		}
 
-		if cleared.Has(detail.parameter) {
-			return nil, fmt.Errorf("--%s sets what --clear removes: leave one out", detail.name)
+		if cleared[parameter] {
+			return nil, fmt.Errorf("--%s sets what --clear removes: leave one out", detail.Flag())
 		}
-		if err := setDetail(&patch.Details, detail.parameter, text); err != nil {
-			return nil, fmt.Errorf("--%s %q: %w", detail.name, text, err)
+		if err := setDetail(&details, &detail, text); err != nil {
+			return nil, fmt.Errorf("--%s %q: %w", detail.Flag(), text, err)
 		}
 	}
-
-	if patch.Set == 0 {
-		return nil, nil
-	}
-	return &patch, patch.Details.Validate()
+	return dems.NewPatch(details, named...), details.Validate()
 }
 
 // readCleared parses --clear, which takes the names of flags and those of JSON.
-func readCleared(flags *pflag.FlagSet) (set dems.ParameterSet, err error) {
+func readCleared(flags *pflag.FlagSet) (map[dems.Parameter]bool, error) {
 	parameters := map[string]dems.Parameter{}
-	for _, detail := range detailFlags {
-		parameters[strings.ToLower(detail.parameter.String())] = detail.parameter
+	for _, detail := range field.Table {
+		parameters[strings.ToLower(detail.Name)] = dems.Parameter(detail.Parameter)
 	}
 
+	cleared := map[dems.Parameter]bool{}
 	for _, name := range flags.Lookup("clear").Value.(pflag.SliceValue).GetSlice() {
 		parameter, known := parameters[strings.ToLower(letters(name))]
 		if !known {
-			return 0, fmt.Errorf("--clear %q: write some of %s", name, strings.Join(detailNames(), ", "))
+			return nil, fmt.Errorf("--clear %q: write some of %s", name, strings.Join(detailNames(), ", "))
 		}
-		set = set.With(parameter)
+		cleared[parameter] = true
 	}
-	return set, nil
+	return cleared, nil
 }
 
 func detailNames() (all []string) {
-	for _, detail := range detailFlags {
-		all = append(all, detail.name)
+	for _, detail := range field.Table {
+		all = append(all, detail.Flag())
 	}
 	return all
 }
 
-func setDetail(d *dems.Details, parameter dems.Parameter, text string) (err error) {
-	switch parameter {
-	case dems.ParamTitle:
-		d.Title = text
-	case dems.ParamVenue:
-		d.Venue = text
-	case dems.ParamDescription:
-		d.Description = text
-	case dems.ParamStartTime:
-		d.StartTime, err = parseTimeOfDay(text)
-	case dems.ParamEndTime:
-		d.EndTime, err = parseTimeOfDay(text)
-	case dems.ParamOpens:
-		d.Opens, err = parseInstant(text)
-	case dems.ParamCloses:
-		d.Closes, err = parseInstant(text)
-	case dems.ParamOfferSeconds:
-		d.OfferSeconds, err = parseSeconds(text, 0, dems.MaxOfferSeconds)
+func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
+	switch value := d.Field(dems.Parameter(detail.Parameter)).(type) {
+	case *string:
+		*value = text
+	case *dems.TimeOfDay:
+		*value, err = parseTimeOfDay(text)
+	case *time.Time:
+		*value, err = parseInstant(text)
+	case *uint32:
+		*value, err = parseNumber(text, detail.Unit, 0, uint64(detail.Max))
 	}
 	return err
 }
@@ -226,11 +202,15 @@ func parseInstant(text string) (time.Time, error) {
 }
 
 func parseSeconds(text string, least, most uint64) (uint32, error) {
-	seconds, err := strconv.ParseUint(text, 10, 32)
-	if err != nil || seconds < least || seconds > most {
-		return 0, fmt.Errorf("write a whole number of seconds from %d to %d", least, most)
+	return parseNumber(text, "seconds", least, most)
+}
+
+func parseNumber(text, unit string, least, most uint64) (uint32, error) {
+	number, err := strconv.ParseUint(text, 10, 32)
+	if err != nil || number < least || number > most {
+		return 0, fmt.Errorf("write a whole number of %s from %d to %d", unit, least, most)
 	}
-	return uint32(seconds), nil
+	return uint32(number), nil
 }
 
 // writeDetails prints the details of an event under its first line, with the revision that changes of
@@ -240,9 +220,9 @@ func writeDetails(page io.Writer, event *dems.EventBody) {
 		return
 	}
 
-	for _, detail := range detailFlags {
-		label := detail.name + ":"
-		for line := range strings.Lines(breaks.Replace(event.Details.Text(detail.parameter))) {
+	for _, detail := range field.Table {
+		label, text := detail.Flag()+":", event.Details.Text(dems.Parameter(detail.Parameter))
+		for line := range strings.Lines(breaks.Replace(text)) {
 			fmt.Fprintf(page, "  %s\t%s\n", label, strings.TrimSuffix(line, "\n"))
 			label = ""
 		}
@@ -253,7 +233,7 @@ func writeDetails(page io.Writer, event *dems.EventBody) {
 // breaks keeps a description from breaking the columns around it.
 var breaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ")
 
-// caption returns title, venue and times in one line, or "" if none is set.
+// caption returns title, venue, times and the rest in one line, or "" if none is set.
 func caption(c dems.Caption) string {
 	times := c.StartTime.String()
 	switch {
@@ -267,6 +247,13 @@ func caption(c dems.Caption) string {
 	for _, part := range []string{c.Title, c.Venue, times} {
 		if part != "" {
 			parts = append(parts, part)
+		}
+	}
+
+	details := c.Details()
+	for _, later := range field.Table[field.First:] {
+		if text := details.Text(dems.Parameter(later.Parameter)); text != "" {
+			parts = append(parts, text)
 		}
 	}
 	return strings.Join(parts, ", ")

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/field"
 	"dems/internal/sheet"
 )
 
@@ -27,6 +28,19 @@ type importFlags struct {
 	dryRun                     bool
 }
 
+// detailColumns lists the columns of details in words, but for startTime.
+func detailColumns() string {
+	var names []string
+	for n, detail := range field.Table {
+		if n != field.StartTime {
+			names = append(names, detail.Name)
+		}
+	}
+
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
 func (p *program) importCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "import FILE",
@@ -37,7 +51,7 @@ FILE - is standard input. A table with a column customerID holds bookings; any o
 of the manager's own city.
 
 A row names its event by eventID, or by date with slot or startTime, and perhaps city. The other
-columns are eventType, capacity, title, venue, description, endTime, opens, closes and offerSeconds.
+columns are eventType, capacity, %s.
 An empty cell keeps the value.
 
 The whole file is checked first. If a row cannot be read, nothing is sent: status 2. Rows that the
@@ -45,7 +59,7 @@ rules refuse are listed, and the rest is done: status 1. A table is compared wit
 so the command can be given again. Lines of NDJSON repeat safely only if they have their own keys.
 
 A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
-			sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
+			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
   demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy`,
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/field"
 	"dems/internal/sheet"
 )
 
@@ -139,15 +140,15 @@ func describeChanges(c *dems.Command, present dems.EventView) string {
 
 	before := present.Body().Details
 	after := c.Patch.Apply(before)
-	for field := range dems.DetailParameters.All() {
-		add(field, showDetail(&before, field), showDetail(&after, field))
+	for p := range dems.ParameterSet(field.Parameters).All() {
+		add(p, showDetail(&before, p), showDetail(&after, p))
 	}
 	return strings.Join(changes, ", ")
 }
 
-func showDetail(details *dems.Details, field dems.Parameter) string {
-	text := details.Text(field)
-	if text != "" && (field == dems.ParamTitle || field == dems.ParamVenue || field == dems.ParamDescription) {
+func showDetail(details *dems.Details, p dems.Parameter) string {
+	text := details.Text(p)
+	if text != "" && field.Of(p).Kind == field.Text {
 		return strconv.Quote(text)
 	}
 	return text

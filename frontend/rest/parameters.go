@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/internal/field"
 	"dems/internal/input"
 )
 
@@ -32,18 +33,18 @@ func operationRoute(op dems.Op) route {
 func bodyType(set dems.ParameterSet) reflect.Type {
 	var fields []reflect.StructField
 	for p := range set.All() {
-		field := reflect.StructField{
+		member := reflect.StructField{
 			Name: fmt.Sprintf("Parameter%d", p),
 			Type: fieldType(p),
 			Tag:  reflect.StructTag(fmt.Sprintf("json:%q", p)),
 		}
-		fields = append(fields, field)
+		fields = append(fields, member)
 	}
 	return reflect.StructOf(fields)
 }
 
 func fieldType(p dems.Parameter) reflect.Type {
-	isDetail := dems.DetailParameters.Has(p)
+	isDetail := field.Of(p) != nil
 
 	switch {
 	case isDetail && p.IsNumber():
@@ -90,10 +91,8 @@ func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 		case *number:
 			*request.Field(p) = value.text
 		case clearable:
-			text, given := value.content()
-			*request.Field(p) = text
-			if given {
-				request.Given = request.Given.With(p)
+			if text, given := value.content(); given {
+				request.Give(p, text)
 			}
 		}
 		index++

@@ -51,7 +51,7 @@ const (
 // ones, so its last bit stands for all of them, and their parameters are numbered from there.
 const (
 	First = 8             // how many fields level 2 has
-	Later = Count - First // how many follow them
+	Later = Count - First // how many follow them; dems.Patch has room for 192, and the encoding for any number
 
 	FirstParameter = 12 // dems.ParamTitle
 	LaterParameter = 63 // that of the ninth field
@@ -80,6 +80,16 @@ func Of[P ~uint8](p P) *Field {
 		return &Table[number-LaterParameter+First]
 	}
 	return nil
+}
+
+// Long returns the parameters of the fields that lists without pages leave out.
+func Long[P ~uint8]() (long []P) {
+	for _, row := range Table {
+		if row.Long {
+			long = append(long, P(row.Parameter))
+		}
+	}
+	return long
 }
 
 // Level returns the level that a cluster needs for the field.

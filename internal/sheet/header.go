@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"dems/internal/field"
 	"dems/internal/input"
 )
 
@@ -21,43 +22,53 @@ const (
 	colDate
 	colSlot
 	colCity
-	colStartTime
-	colCapacity // from here on, only tables of events have the columns
-	colTitle
-	colVenue
-	colDescription
-	colEndTime
-	colOpens
-	colCloses
-	colOfferSeconds
-	columnCount
+	colCapacity
+	colDetails // the first of the fields of events, which follow in their order
+
+	colStartTime = colDetails + field.StartTime
+	colEndTime   = colDetails + field.EndTime
+	columnCount  = colDetails + field.Count
 )
 
 // columnNames has the own name of each column, then its other names.
-var columnNames = [columnCount][]string{
-	colEventID:      {"eventID", "event"},
-	colEventType:    {"eventType", "type"},
-	colCustomer:     {"customerID", "customer"},
-	colDate:         {"date", "start date", "day"},
-	colSlot:         {"slot"},
-	colCity:         {"city"},
-	colStartTime:    {"startTime", "time", "start"},
-	colCapacity:     {"capacity", "seats", "places"},
-	colTitle:        {"title", "subject", "name"},
-	colVenue:        {"venue", "location", "room"},
-	colDescription:  {"description"},
-	colEndTime:      {"endTime"},
-	colOpens:        {"opens"},
-	colCloses:       {"closes"},
-	colOfferSeconds: {"offerSeconds"},
-}
+var columnNames = func() [columnCount][]string {
+	names := [columnCount][]string{
+		colEventID:   {"eventID", "event"},
+		colEventType: {"eventType", "type"},
+		colCustomer:  {"customerID", "customer"},
+		colDate:      {"date", "start date", "day"},
+		colSlot:      {"slot"},
+		colCity:      {"city"},
+		colCapacity:  {"capacity", "seats", "places"},
+	}
+	for n, row := range field.Table {
+		names[colDetails+column(n)] = append([]string{row.Name}, row.Headings...)
+	}
+	return names
+}()
 
-// momentColumns are the columns with dates and times.
-var momentColumns = []column{colDate, colStartTime, colEndTime, colOpens, colCloses}
+// The columns by what their cells have.
+var (
+	textColumns   = columnsOf(field.Text)
+	clockColumns  = columnsOf(field.TimeOfDay)
+	momentColumns = slices.Concat([]column{colDate}, clockColumns, columnsOf(field.Instant))
+	numberColumns = slices.Concat([]column{colCapacity}, columnsOf(field.Number))
+)
+
+// columnsOf returns the columns of the fields of a kind.
+func columnsOf(kind field.Kind) (columns []column) {
+	for n, row := range field.Table {
+		if row.Kind == kind {
+			columns = append(columns, colDetails+column(n))
+		}
+	}
+	return columns
+}
 
 func (c column) String() string { return columnNames[c][0] }
 
-func (c column) isText() bool { return c == colTitle || c == colVenue || c == colDescription }
+// onlyOfEvents reports whether tables of bookings ignore the column. The start time can name their event.
+func (c column) onlyOfEvents() bool { return c >= colCapacity && c != colStartTime }
 
 // heading is the meaning of a cell in a header.
 type heading struct {
@@ -229,7 +240,7 @@ func newHeader(row line) (*header, error) {
 	h := &header{line: row}
 	for c, indexes := range candidates {
 		h.index[c] = -1
-		if len(indexes) == 0 || column(c) >= colCapacity && len(candidates[colCustomer]) > 0 {
+		if len(indexes) == 0 || column(c).onlyOfEvents() && len(candidates[colCustomer]) > 0 {
 			continue
 		}
 

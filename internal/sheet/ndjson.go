@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // parseLine returns the command of a line of NDJSON. It refuses what a batch stream would refuse as
@@ -75,10 +76,10 @@ func decodeParameter(request *dems.Request, p dems.Parameter, value jsontext.Val
 	if value == nil {
 		return nil
 	}
-	request.Given = request.Given.With(p)
+	request.Give(p, "")
 
 	switch kind := value.Kind(); {
-	case kind == 'n' && dems.DetailParameters.Has(p): // it clears the detail
+	case kind == 'n' && field.Of(p) != nil: // it clears the detail
 		return nil
 	case kind == '0' && p.IsNumber():
 		*request.Field(p) = string(value)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // Plan is a file whose rows are all readable. Compare tells it what the cluster has, and Steps then
@@ -33,9 +34,10 @@ const (
 
 // wantedEvent is what a row says about an event.
 type wantedEvent struct {
-	fields   dems.ParameterSet // those whose cells are not empty
-	digest   uint64            // of their values
+	digest   uint64            // of the values of the cells that are not empty
 	number   int32             // of the row
+	details  [field.Count]bool // those whose cells are not empty
+	capacity bool              // its cell is not empty
 	table    uint16
 	presence presence
 }
@@ -99,26 +101,29 @@ func (p *Plan) add(r *record, command *dems.Command) *Problem {
 		}
 	}
 
-	wanted := wantedEvent{fields: command.Extensions(), number: int32(r.Number), table: uint16(r.Table)}
-	if command.Capacity != 0 {
-		wanted.fields = wanted.fields.With(dems.ParamCapacity)
+	wanted := wantedEvent{capacity: command.Capacity != 0, number: int32(r.Number), table: uint16(r.Table)}
+	for n := range field.Table {
+		wanted.details[n] = command.Patch.Changes(dems.Parameter(field.Table[n].Parameter))
 	}
-	wanted.digest = p.digest(wanted.fields, command.Capacity, command.Patch.Apply(dems.Details{}))
+	wanted.digest = p.digest(&wanted, command.Capacity, command.Patch.Apply(dems.Details{}))
 	p.events[command.Event] = wanted
 	return nil
 }
 
 // digest stands for some values of an event. Its seed is random, so no file can aim at a collision.
-func (p *Plan) digest(fields dems.ParameterSet, capacity uint32, details dems.Details) uint64 {
+func (p *Plan) digest(wanted *wantedEvent, capacity uint32, details dems.Details) uint64 {
 	var hash maphash.Hash
 	hash.SetSeed(p.seed)
 
-	if fields.Has(dems.ParamCapacity) {
+	if wanted.capacity {
 		maphash.WriteComparable(&hash, capacity)
 	}
-	for field := range (fields & dems.DetailParameters).All() {
-		_, _ = hash.WriteString(details.Text(field)) // it never fails
-		_ = hash.WriteByte(0)                        // no text has this byte
+	for n, filled := range wanted.details {
+		if filled {
+			text := details.Text(dems.Parameter(field.Table[n].Parameter))
+			_, _ = hash.WriteString(text) // it never fails
+			_ = hash.WriteByte(0)         // no text has this byte
+		}
 	}
 	return hash.Sum64()
 }
@@ -178,7 +183,7 @@ func (p *Plan) Compare(line dems.ExportLine) (changes bool) {
 		}
 
 		wanted.presence = different
-		if wanted.digest == p.digest(wanted.fields, line.Event.Capacity, line.Event.Body().Details) {
+		if wanted.digest == p.digest(&wanted, line.Event.Capacity, line.Event.Body().Details) {
 			wanted.presence = same
 		}
 		p.events[event] = wanted
@@ -192,7 +197,7 @@ func (p *Plan) Compare(line dems.ExportLine) (changes bool) {
 func (p *Plan) CheckCapacities() error {
 	var lacking []wantedEvent
 	for event, wanted := range p.events {
-		known := wanted.presence != absent || wanted.fields.Has(dems.ParamCapacity) || p.options.Capacity != 0
+		known := wanted.presence != absent || wanted.capacity || p.options.Capacity != 0
 		if !known && event.ID.City == p.options.User.City {
 			lacking = append(lacking, wanted)
 		}

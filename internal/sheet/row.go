@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/width"
 
 	"dems"
+	"dems/internal/field"
 	"dems/internal/input"
 )
 
@@ -99,10 +100,10 @@ func (p *rowParser) command() dems.Command {
 		return dems.Command{Op: dems.BookEvent, Event: p.withType(event), Customer: p.customer()}
 	}
 
-	var details dems.Details
-	event.ID, details.StartTime = p.schedule(event.ID)
+	var start dems.TimeOfDay
+	event.ID, start = p.schedule(event.ID)
 	return dems.Command{
-		Op: dems.AddEvent, Event: p.withType(event), Capacity: p.capacity(), Patch: p.patch(details, event.ID.Date),
+		Op: dems.AddEvent, Event: p.withType(event), Capacity: p.capacity(), Patch: p.patch(event.ID.Date, start),
 	}
 }
 
@@ -181,33 +182,44 @@ func (p *rowParser) capacity() uint32 {
 	return capacity
 }
 
-// patch adds the other details to the start time. An empty cell is no part of it, so it keeps the value.
-func (p *rowParser) patch(details dems.Details, date dems.Date) *dems.Patch {
-	cells := &p.record.Cells
-	details.Title, details.Venue, details.Description = cells[colTitle], cells[colVenue], cells[colDescription]
-	p.check(colTitle, (&dems.Details{Title: details.Title}).Validate())
-	p.check(colVenue, (&dems.Details{Venue: details.Venue}).Validate())
-	p.check(colDescription, (&dems.Details{Description: details.Description}).Validate())
+// patch reads the details of an event whose start is read. An empty cell is no part of it, so it keeps
+// the value.
+func (p *rowParser) patch(date dems.Date, start dems.TimeOfDay) *dems.Patch {
+	details := dems.Details{StartTime: start}
+	var numbers []dems.Parameter // 0 is a value, too
 
-	details.EndTime = p.endTime(date)
-	details.Opens, details.Closes = p.instant(colOpens), p.instant(colCloses)
-	window := dems.Details{Opens: details.Opens}
-	p.check(colOpens, window.Validate())
-	window.Closes = details.Closes
-	p.check(colCloses, window.Validate())
+	for n := range field.Table {
+		row, c := &field.Table[n], colDetails+column(n)
+		if c == colStartTime || p.record.Cells[c] == "" {
+			continue
+		}
 
-	text := p.text(colOfferSeconds)
-	if text == "" {
-		return dems.NewPatch(details)
+		parameter := dems.Parameter(row.Parameter)
+		switch value := details.Field(parameter).(type) {
+		case *string:
+			*value = p.record.Cells[c]
+		case *dems.TimeOfDay:
+			*value = p.timeOfEvent(c, date)
+		case *time.Time:
+			*value = p.instant(c)
+		case *uint32:
+			if p.text(c) != "" {
+				*value, numbers = p.number(c, row.Max), append(numbers, parameter)
+			}
+		}
+		p.check(c, details.Validate()) // the fields before it have passed, or are the problem already
 	}
-
-	var err error
-	details.OfferSeconds, err = parseCount(text, 0, dems.MaxOfferSeconds, p.decimalComma)
-	p.check(colOfferSeconds, err)
-	return dems.NewPatch(details, dems.ParamOfferSeconds) // 0 is a value, too
+	return dems.NewPatch(details, numbers...)
 }
 
-// instant reads opens or closes.
+// number reads a detail that is a whole number.
+func (p *rowParser) number(c column, most int) uint32 {
+	number, err := parseCount(p.text(c), 0, uint32(most), p.decimalComma)
+	p.check(c, err)
+	return number
+}
+
+// instant reads a detail with date, time and offset.
 func (p *rowParser) instant(c column) time.Time {
 	text := p.text(c)
 	if text == "" {

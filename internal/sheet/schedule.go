@@ -176,12 +176,12 @@ func (p *rowParser) checkComplete(id dems.EventID) {
 	}
 }
 
-// endTime reads the end of an event on a date.
-func (p *rowParser) endTime(date dems.Date) dems.TimeOfDay {
-	end := p.atVenue(colEndTime)
+// timeOfEvent reads a time of an event on a date, other than its start.
+func (p *rowParser) timeOfEvent(c column, date dems.Date) dems.TimeOfDay {
+	end := p.atVenue(c)
 	if !end.hasClock {
 		if end.hasDate() {
-			p.check(colEndTime, errClock)
+			p.check(c, errClock)
 		}
 		return 0
 	}
@@ -190,7 +190,7 @@ func (p *rowParser) endTime(date dems.Date) dems.TimeOfDay {
 		return other == date || other.Valid() && day(other).Equal(day(date).AddDate(0, 0, 1))
 	}
 	if end.hasDate() && !near(end.dayFirst) && !near(end.monthFirst) {
-		p.fail(colEndTime, "an event ends on its day or in the night after it")
+		p.fail(c, "an event ends on its day or in the night after it")
 	}
 	return timeOfDay(end.clock)
 }

@@ -167,7 +167,7 @@ func (r *tableReader) findSplit(row line) int {
 		return len(r.cells) + beyond
 	}
 
-	for _, c := range []column{colCapacity, colOfferSeconds} {
+	for _, c := range numberColumns {
 		at := r.index[c]
 		if at >= 0 && !r.decimalComma && leadingDigits.MatchString(row.cells[at].text) &&
 			digitGroup.MatchString(row.cells[at+1].text) {
@@ -178,7 +178,7 @@ func (r *tableReader) findSplit(row line) int {
 	if slices.ContainsFunc(r.cells, func(c cell) bool { return c.spaced }) {
 		return -1
 	}
-	for _, c := range []column{colTitle, colVenue, colDescription} {
+	for _, c := range textColumns {
 		if at := r.index[c]; at >= 0 && row.cells[at+1].spaced && filled(row.cells[at+1]) {
 			return at + 1
 		}

@@ -3,10 +3,12 @@ package sheet
 import (
 	"bufio"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
 	"dems"
+	"dems/internal/field"
 	"dems/internal/input"
 )
 
@@ -27,11 +29,10 @@ type encoder interface {
 
 // The columns of exported tables.
 var (
-	eventColumns = []dems.Parameter{
-		dems.ParamEventID, dems.ParamEventType, dems.ParamCapacity, dems.ParamTitle, dems.ParamVenue,
-		dems.ParamDescription, dems.ParamStartTime, dems.ParamEndTime, dems.ParamOpens, dems.ParamCloses,
-		dems.ParamOfferSeconds,
-	}
+	eventColumns = slices.AppendSeq(
+		[]dems.Parameter{dems.ParamEventID, dems.ParamEventType, dems.ParamCapacity},
+		dems.ParameterSet(field.Parameters).All(),
+	)
 	bookingColumns = []dems.Parameter{dems.ParamCustomerID, dems.ParamEventID, dems.ParamEventType}
 )
 

@@ -86,10 +86,10 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return text, errors.New("the formula of this cell has failed")
 	case kind == uncomputedCell:
 		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
-	case kind == momentCell && (as == colCapacity || as == colOfferSeconds): // 4 March 2031 is not 47911 seats
+	case kind == momentCell && slices.Contains(numberColumns, as): // 4 March 2031 is not 47911 seats
 		shown, _ := r.shown(row.number, index)
 		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
-	case kind == booleanCell || formatted && as.isText():
+	case kind == booleanCell || formatted && slices.Contains(textColumns, as):
 		return r.shown(row.number, index)
 	}
 
@@ -103,7 +103,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	if spelled, ok := spellSerial(text, r.book.date1904); ok {
 		return spelled, nil
 	}
-	if formatted && (as == colStartTime || as == colEndTime) { // 24:00, or 19.30 with two decimals
+	if formatted && slices.Contains(clockColumns, as) { // 24:00, or 19.30 with two decimals
 		return r.shown(row.number, index)
 	}
 	return text, nil

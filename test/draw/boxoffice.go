@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // Text draws a title with characters that JSON, HTML and spreadsheets treat specially.
@@ -20,23 +21,39 @@ func TimeOfDay(t *rapid.T) dems.TimeOfDay {
 
 // Details draws valid details, of which any may be missing.
 func Details(t *rapid.T) dems.Details {
-	opens := Time(t)
-	return dems.Details{
-		Title:        Maybe(t, "title", Text),
-		Venue:        Maybe(t, "venue", Text),
-		Description:  Maybe(t, "description", func(t *rapid.T) string { return Text(t) + "\n" + Text(t) }),
-		StartTime:    Maybe(t, "startTime", TimeOfDay),
-		EndTime:      Maybe(t, "endTime", TimeOfDay),
-		Opens:        Maybe(t, "opens", func(*rapid.T) time.Time { return opens }),
-		Closes:       Maybe(t, "closes", func(*rapid.T) time.Time { return opens.Add(time.Hour) }),
-		OfferSeconds: rapid.Uint32Range(0, dems.MaxOfferSeconds).Draw(t, "offerSeconds"),
+	var details dems.Details
+	moment := Time(t) // later instants follow earlier ones
+
+	for _, row := range field.Table {
+		switch value := details.Field(dems.Parameter(row.Parameter)).(type) {
+		case *string:
+			*value = Maybe(t, row.Name, func(t *rapid.T) string { return textOf(t, &row) })
+		case *dems.TimeOfDay:
+			*value = Maybe(t, row.Name, TimeOfDay)
+		case *time.Time:
+			*value = Maybe(t, row.Name, func(*rapid.T) time.Time { return moment })
+			moment = moment.Add(time.Hour)
+		case *uint32:
+			*value = rapid.Uint32Range(0, uint32(row.Max)).Draw(t, row.Name)
+		}
 	}
+	return details
+}
+
+// textOf draws a value of a field that is a text.
+func textOf(t *rapid.T, row *field.Field) string {
+	if row.Long {
+		return Text(t) + "\n" + Text(t)
+	}
+
+	text := []rune(Text(t))
+	return string(text[:min(len(text), row.Max)])
 }
 
 // Patch draws a patch that sets some details and clears some.
 func Patch(t *rapid.T) *dems.Patch {
-	cleared := rapid.ByteRange(byte(dems.ParamTitle), byte(dems.ParamOfferSeconds)).Draw(t, "cleared")
-	return dems.NewPatch(Details(t), dems.Parameter(cleared))
+	cleared := rapid.IntRange(0, field.Count-1).Draw(t, "cleared")
+	return dems.NewPatch(Details(t), dems.Parameter(field.Table[cleared].Parameter))
 }
 
 // extend gives a view the fields of level 2.

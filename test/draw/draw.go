@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // Cities are the cities that values are drawn from.
@@ -87,7 +88,7 @@ func Command(t *rapid.T) dems.Command {
 		case dems.ParamTitle:
 			c.Patch = Maybe(t, "patch", Patch)
 		default:
-			if !dems.DetailParameters.Has(p) {
+			if field.Of(p) == nil {
 				t.Fatalf("draw.Command lacks the parameter %s", p)
 			}
 		}

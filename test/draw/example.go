@@ -1,13 +1,15 @@
 package draw
 
 import (
+	"fmt"
 	"testing"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // ExampleRequest returns a request for an operation in which every parameter has a canonical value
-// other than its default, except for the dems.ExtensionParameters.
+// other than its default, except for details and preconditions.
 func ExampleRequest(op dems.Op) dems.Request {
 	return dems.Request{
 		Op: op.String(), By: "TORM0001", CustomerID: "MTLC0002",
@@ -29,12 +31,19 @@ func Example(t testing.TB, op dems.Op) dems.Command {
 	return command
 }
 
-// ExtendedRequest is ExampleRequest with the dems.ExtensionParameters. No event meets its preconditions.
+// ExtendedRequest is ExampleRequest with all details and preconditions. No event meets its preconditions.
 func ExtendedRequest(op dems.Op) dems.Request {
 	r := ExampleRequest(op)
 	r.Title, r.Venue, r.Description = `Café "Zoë"; 東京`, "<Hall 1>", "One line,\nand another."
 	r.StartTime, r.EndTime, r.OfferSeconds = "09:00", "11:30", "300"
 	r.Opens, r.Closes = "2019-01-01T10:00:00Z", "2019-05-10T08:30:00.5Z"
 	r.IfMatch, r.IfNoneMatch = "7", "*"
+
+	for n, row := range field.Table[field.First:] {
+		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
+			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
+			field.Number: "1",
+		}[row.Kind]
+	}
 	return r
 }
