@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // changeBody is a change in JSON, without the details of addEvent.
@@ -108,7 +109,7 @@ func unmarshalPatch(data []byte) (*dems.Patch, error) {
 	}
 
 	var named []dems.Parameter
-	for p := range dems.DetailParameters.All() {
+	for p := range dems.ParameterSet(field.Parameters).All() {
 		if _, found := members[p.String()]; found {
 			named = append(named, p)
 		}

@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/internal/bookmark"
+	"dems/internal/field"
 	"dems/internal/wait"
 )
 
@@ -281,21 +282,21 @@ func changeSubject(c *dems.Change) string {
 	return subject
 }
 
-// describePatch lists what a patch changes, each after a comma. Descriptions are too long for that.
+// describePatch lists what a patch changes, each after a comma. Long texts do not fit.
 func describePatch(patch *dems.Patch) (text string) {
-	if patch == nil {
-		return ""
-	}
+	for p := range dems.ParameterSet(field.Parameters).All() {
+		if !patch.Changes(p) {
+			continue
+		}
 
-	for field := range patch.Set.All() {
-		value := patch.Details.Text(field)
+		value := patch.Details.Text(p)
 		switch {
 		case value == "":
 			value = "cleared"
-		case field == dems.ParamDescription:
+		case field.Of(p).Long:
 			value = "set"
 		}
-		text += fmt.Sprintf(", %s %s", field, value)
+		text += fmt.Sprintf(", %s %s", p, value)
 	}
 	return text
 }

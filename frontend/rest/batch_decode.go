@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/field"
 	"dems/internal/input"
 )
 
@@ -17,7 +18,7 @@ import (
 const browseName = "browseEvents"
 
 // maxMembers is more than any operation has.
-const maxMembers = 32
+const maxMembers = 32 + field.Later
 
 // member is a member of a line's object.
 type member struct {
@@ -161,13 +162,13 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	switch {
 	case p == 0:
 		return d.unknown(m)
-	case m.kind == 'n' && dems.DetailParameters.Has(p):
+	case m.kind == 'n' && field.Of(p) != nil:
 	case m.kind == '0' && p == dems.ParamIfMatch: // a revision, as events show it
 	case m.kind != '0' && p.IsNumber():
 		return wrongKind(m, "a JSON number")
 	case m.kind != '"' && !p.IsNumber():
 		return wrongKind(m, "a JSON string")
-	case input.Trim(m.text) == "" && !dems.DetailParameters.Has(p) && op.Describe().Optional.Has(p):
+	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
 		m.text = "," // not the same as none, so it becomes a value that no parser accepts
 	case p == dems.ParamIfMatch:
 		if single, revisions := readIfMatch(m.text); len(revisions) == 1 { // a line takes no list
@@ -175,8 +176,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 		}
 	}
 
-	*d.request.Field(p) = m.text
-	d.request.Given = d.request.Given.With(p)
+	d.request.Give(p, m.text)
 	return nil
 }
 
