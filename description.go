@@ -297,7 +297,7 @@ func (o Op) Refusals() []Code {
 		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused)
 	}
 
-	if d.Level > 1 || d.Parameters&ExtensionParameters != 0 {
+	if d.Level != 0 || d.Parameters&ExtensionParameters != 0 {
 		codes = append(codes, UpgradeRequired)
 	}
 

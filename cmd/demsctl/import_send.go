@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/feature"
 	"dems/internal/sheet"
 )
 
@@ -154,7 +155,7 @@ func (j *importJob) preview() error {
 		case step.Unchanged:
 			j.report.Unchanged++
 			continue
-		case j.needsUpgrade && step.Command.Level() > 1:
+		case j.needsUpgrade && feature.Has(step.Command.Level(), feature.BoxOffice):
 			refusal = dems.UpgradeRequired
 		case step.Expected == dems.Booked && !j.api.User().IsManager() && step.Command.Customer != j.api.User():
 			refusal = dems.ForbiddenCustomer
