@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -16,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-const level1Snapshot, level2Snapshot = "DEMSSNAP\x02 state", "DEMSSNAP\x03 state"
+var snapshotsByLevel = map[cluster.Level]string{1: "DEMSSNAP\x02 state", 2: "DEMSSNAP\x03 state", 3: "DEMSSNAP\x04 state"}
 
 var testTopology = cluster.Topology{
 	Level: cluster.Level2, Cluster: cluster.ID{7}, Index: 9, Cities: "CAL=Calgary,VAN=Vancouver",
@@ -57,25 +58,32 @@ func storeSnapshot(folder *Folder, index uint64, state string) error {
 	return errors.Join(err, sink.Close())
 }
 
-func TestFolderIsMarkedBeforeItGetsLevel2(t *testing.T) {
-	raise := command(7)
+func TestFolderIsMarkedBeforeItGetsALevel(t *testing.T) {
+	for _, step := range [][2]cluster.Level{{1, 2}, {1, 3}, {2, 3}} {
+		t.Run(fmt.Sprint(step), func(t *testing.T) { testMarking(t, step[0], step[1]) })
+	}
+}
+
+func testMarking(t *testing.T, from, to cluster.Level) {
+	raise, topology := command(7), testTopology
 	raise.Data = cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
-		Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{7}, Time: time.UnixMilli(1),
+		Kind: cluster.Raise, Level: to, Cluster: cluster.ID{7}, Time: time.UnixMilli(1),
 	}})
+	topology.Level = to
 
 	for name, store := range map[string]func(*Folder) error{
 		"the raise":  func(f *Folder) error { return f.Log.StoreLogs([]*raft.Log{command(6), raise}) },
-		"a snapshot": func(f *Folder) error { return storeSnapshot(f, 5, level2Snapshot) },
-		"a topology": func(f *Folder) error { return f.KeepTopology(&testTopology) },
+		"a snapshot": func(f *Folder) error { return storeSnapshot(f, 5, snapshotsByLevel[to]) },
+		"a topology": func(f *Folder) error { return f.KeepTopology(&topology) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			folder := mustOpen(t, config(dir))
 			defer mustClose(t, folder)
-			must(t, folder.WishLevel(cluster.Level2))
+			must(t, folder.WishLevel(to))
 			fill(t, folder, 1, 5)
-			must(t, storeSnapshot(folder, 3, level1Snapshot))
-			expectLevel(t, dir, cluster.Level1)
+			must(t, storeSnapshot(folder, 3, snapshotsByLevel[from]))
+			expectLevel(t, dir, from)
 
 			before, end := content(t, dir), obstruct(t, dir, markerFile)
 			if err := store(folder); err == nil || !maps.Equal(content(t, dir), before) {
@@ -84,7 +92,7 @@ func TestFolderIsMarkedBeforeItGetsLevel2(t *testing.T) {
 
 			end()
 			must(t, store(folder))
-			expectLevel(t, dir, cluster.Level2)
+			expectLevel(t, dir, to)
 		})
 	}
 }
@@ -188,7 +196,7 @@ func TestTopologyWithoutAMarkerIsDeleted(t *testing.T) {
 }
 
 func TestRestoredFolderHasTheLevelOfItsState(t *testing.T) {
-	for level, state := range map[cluster.Level]string{1: level1Snapshot, 2: level2Snapshot} {
+	for level, state := range snapshotsByLevel {
 		dir := t.TempDir()
 		expectLevel(t, dir, 0)
 

@@ -1,0 +1,95 @@
+package transport
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+
+	"github.com/quic-go/quic-go"
+)
+
+// dialKnowing connects as a server that knows the levels up to one.
+func dialKnowing(t *testing.T, level cluster.Level, from, to *Endpoint) *quic.Conn {
+	t.Helper()
+	config := from.config.Credentials.clientTLS("")
+	config.NextProtos = nil
+	for ; level > 0; level-- {
+		config.NextProtos = append(config.NextProtos, fmt.Sprint("dems/", level))
+	}
+
+	connection, err := from.transport.Dial(t.Context(), to.Addr(), config, from.config.quicConfig(true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return connection
+}
+
+func TestStatusHasTheFieldsThatBothEndsKnow(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		status := extendedStatus()
+		ofLevel2 := append([]byte{replyFrame}, write(t, status, atLevel2(statusFields))...)
+		status.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}}
+		ofLevel3 := append(slices.Clone(ofLevel2), "\x01\x03fe2\x02"...)
+
+		n1, fe1 := lab.start("n1", Config{}), lab.start("fe1", Config{})
+		n1.Serve(&stub{status: func(context.Context) (cluster.NodeStatus, error) { return status, nil }})
+		for level, want := range map[cluster.Level][]byte{2: ofLevel2, 3: ofLevel3, cluster.MaxLevel + 1: ofLevel3} {
+			got, err := firstReply(dialKnowing(t, level, fe1, n1), rawRequest("status", nothing{}, nothingFields))
+			if err != nil || !bytes.Equal(got, want) {
+				t.Errorf("level %d: got %x, %v; want %x", level, got, err, want)
+			}
+		}
+
+		if got, err := fe1.Replica("n1").Status(t.Context()); !slices.Equal(got.Older, status.Older) {
+			t.Errorf("older are %v; %v", got.Older, err)
+		}
+	})
+}
+
+func TestSecondRaiseShutsOldServersOut(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		n1, fe1 := lab.startIn("n1", ourCluster), lab.start("fe1", Config{})
+		n1.RequireLevel(cluster.Level2)
+		request := rawRequest("status", nothing{}, nothingFields)
+		current := dialKnowing(t, cluster.Level3, fe1, n1)
+		old := []*quic.Conn{
+			dialKnowing(t, cluster.Level2, fe1, n1), dialKnowing(t, cluster.Level2, fe1, n1),
+			dialKnowing(t, cluster.Level2, lab.start("n2", Config{}), n1),
+		}
+		for _, connection := range append(old, current) {
+			if _, err := firstReply(connection, request); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		want := []cluster.FrontEndLevel{{Name: "fe1", Level: cluster.Level2}}
+		if got := n1.OlderFrontEnds(); !slices.Equal(got, want) || n1.OutdatedFrontEnds() != nil {
+			t.Errorf("older are %v, outdated %v", got, n1.OutdatedFrontEnds())
+		}
+
+		n1.RequireLevel(cluster.Level3)
+		for _, connection := range old {
+			select {
+			case <-connection.Context().Done():
+			case <-time.After(time.Second):
+				t.Fatal("an old server stays connected")
+			}
+			if cause := context.Cause(connection.Context()); !strings.Contains(cause.Error(), "level 3, which needs version 0.3.0") {
+				t.Errorf("it learns %v", cause)
+			}
+		}
+
+		if _, err := firstReply(dialKnowing(t, cluster.Level2, fe1, n1), request); !refused(err) {
+			t.Errorf("a new connection: %v", err)
+		}
+		if _, err := firstReply(current, request); err != nil {
+			t.Errorf("a current front end: %v", err)
+		}
+	})
+}
