@@ -33,7 +33,7 @@ type savedBackup struct {
 func (c *members) saveBackup(path string) savedBackup {
 	c.t.Helper()
 	var saved savedBackup
-	got := runProgram(c.t, "env", "DEMS_KEY="+c.tokenKey(), demsctl(), "--endpoint", c.url, "-o", "json", "snapshot", "save", path)
+	got := runDemsctl(c.t, c.tokenKey(), "--endpoint", c.url, "-o", "json", "snapshot", "save", path)
 	if got.status != 0 || got.stderr != "" {
 		c.t.Fatal(got)
 	}

@@ -26,9 +26,9 @@ import (
 func (c *devCluster) drill(scenario string, more ...string) (outcome, *report.Report) {
 	c.t.Helper()
 	keep := filepath.Join(c.t.TempDir(), "kept")
-	arguments := append([]string{"DEMS_KEY=" + c.tokenKey(), demsctl(), "drill", scenario, "--data-dir", c.dataDir, "--endpoint", c.url,
+	arguments := append([]string{"drill", scenario, "--data-dir", c.dataDir, "--endpoint", c.url,
 		"--keep", keep, "-o", "json"}, more...)
-	got := runProgram(c.t, "env", arguments...)
+	got := runDemsctl(c.t, c.tokenKey(), arguments...)
 	if got.stdout == "" {
 		return got, nil
 	}
@@ -104,7 +104,7 @@ func TestDrill(t *testing.T) {
 	}
 	c.waitEqual(20 * time.Second)
 	for _, eventType := range []string{"seminar", "conference", "tradeshow"} {
-		got := runProgram(t, "env", "DEMS_KEY="+c.tokenKey(), demsctl(), "--endpoint", c.url, "--user", "TORM0001", "--log-dir", t.TempDir(), "event", "list", eventType)
+		got := runDemsctl(t, c.tokenKey(), "--endpoint", c.url, "--user", "TORM0001", "--log-dir", t.TempDir(), "event", "list", eventType)
 		if got.status != 0 || !strings.Contains(got.stdout, "none") {
 			t.Errorf("drills have left events behind: %v", got)
 		}

@@ -64,6 +64,16 @@ func runProgram(t *testing.T, path string, args ...string) outcome {
 	return runCommand(t, func(ctx context.Context) *exec.Cmd { return exec.CommandContext(ctx, path, args...) })
 }
 
+// runDemsctl runs demsctl to its end, with the key that signs the tokens of a cluster.
+func runDemsctl(t *testing.T, key string, args ...string) outcome {
+	t.Helper()
+	return runCommand(t, func(ctx context.Context) *exec.Cmd {
+		command := exec.CommandContext(ctx, demsctl(), args...)
+		command.Env = append(os.Environ(), "DEMS_KEY="+key)
+		return command
+	})
+}
+
 func runCommand(t *testing.T, make func(context.Context) *exec.Cmd) outcome {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), programDeadline)

@@ -79,10 +79,8 @@ type incarnations map[string]uint64
 func TestReleasedData(t *testing.T) { eachRelease(t, openReleasedData) }
 
 func openReleasedData(t *testing.T, r release.Release) {
-	unpack := func(t *testing.T) string {
-		dataDir := t.TempDir()
-		runTool(t, "", "tar", "-xzf", releasedFile(r, "folders.tar.gz"), "-C", dataDir)
-		return dataDir
+	restoreWithRelease := func(t *testing.T, backup string) {
+		runTool(t, "", filepath.Join(releasedPrograms(t, r), "demsd"), "restore", "--from", backup, "--data-dir", t.TempDir())
 	}
 	restore := func(t *testing.T, backup string) {
 		dataDir := t.TempDir()
@@ -90,34 +88,53 @@ func openReleasedData(t *testing.T, r release.Release) {
 			runTool(t, "", demsd(), "restore", "--from", backup, "--data-dir", filepath.Join(dataDir, name))
 		}
 
-		c := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
+		c, saved := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
+		restoreWithRelease(t, saved)
 		if r.Level >= 2 {
 			c.expectCursorOfAnotherCluster(r)
 		}
 	}
 
 	t.Run("folders", func(t *testing.T) {
-		if r.Level < 2 {
-			expectReleasedData(t, r, unpack(t), incarnations{"n1": 1, "n2": 1, "n3": 2})
-			return
-		}
-
-		c := expectReleasedData(t, r, unpack(t), incarnations{"n2": 1, "n3": 2, "n4": 1})
-		c.expectCursorResumes(r)
+		restoreWithRelease(t, openFrozenFolders(t, r))
 	})
 	t.Run("backup", func(t *testing.T) {
 		restore(t, releasedFile(r, "cluster.backup"))
 	})
 	t.Run("one folder", func(t *testing.T) {
 		backup := filepath.Join(t.TempDir(), "backup")
-		runTool(t, "", demsd(), "recover", "--data-dir", filepath.Join(unpack(t), "n3"), "--to", backup)
+		runTool(t, "", demsd(), "recover", "--data-dir", filepath.Join(frozenFolders(t, r), "n3"), "--to", backup)
 		restore(t, backup)
 	})
 }
 
-// expectReleasedData starts a cluster with new certificates, checks its content, and books a seat.
-func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) *devCluster {
-	c := startDev(t, dataDir)
+// TestFrozenFolders is the part of TestReleasedData that needs no program of a release, and so no git history.
+func TestFrozenFolders(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release.Release) { openFrozenFolders(t, r) })
+}
+
+// frozenFolders returns a copy of the data folders that a release wrote.
+func frozenFolders(t *testing.T, r release.Release) string {
+	dataDir := t.TempDir()
+	mustSucceed(t, release.Unpack(releasedFile(r, "folders.tar.gz"), dataDir))
+	return dataDir
+}
+
+// openFrozenFolders checks a cluster on the folders of a release, and returns a backup of it.
+func openFrozenFolders(t *testing.T, r release.Release) (backup string) {
+	if r.Level < 2 {
+		_, backup = expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n1": 1, "n2": 1, "n3": 2})
+		return backup
+	}
+
+	c, backup := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
+	c.expectCursorResumes(r)
+	return backup
+}
+
+// expectReleasedData starts a cluster with new certificates, checks its content, books a seat, and saves a backup.
+func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) (c *devCluster, backup string) {
+	c = startDev(t, dataDir)
 	c.nodes = slices.Sorted(maps.Keys(nodes))
 	c.waitEqual(readyDeadline)
 	booking := func(customer string) conformance.Operation {
@@ -163,9 +180,7 @@ func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes i
 	if saved.Records["TOR"] != 12 {
 		t.Errorf("city log records %v, want 11 old ones and a new one in TOR", saved.Records)
 	}
-	runTool(t, "", filepath.Join(releasedPrograms(t, r), "demsd"),
-		"restore", "--from", saved.File, "--data-dir", t.TempDir())
-	return c
+	return c, saved.File
 }
 
 // customersOf returns the customers of an event in Toronto, in booking order.

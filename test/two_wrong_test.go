@@ -69,7 +69,7 @@ func (c *members) demsctl(args ...string) string {
 
 func (c *members) try(args ...string) outcome {
 	c.t.Helper()
-	return runProgram(c.t, "env", append([]string{"DEMS_KEY=" + c.tokenKey(), demsctl(), "--endpoint", c.url, "--log-dir", c.dataDir}, args...)...)
+	return runDemsctl(c.t, c.tokenKey(), append([]string{"--endpoint", c.url, "--log-dir", c.dataDir}, args...)...)
 }
 
 // waitCalm writes until all nodes have been healthy voters for calmTime.

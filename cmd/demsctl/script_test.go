@@ -48,6 +48,7 @@ func TestScripts(t *testing.T) {
 			"onekey":   wantOneKey,
 			"json":     wantJSON,
 			"killed":   killDuringRequest,
+			"truncate": truncateFile,
 		},
 	})
 }
@@ -93,6 +94,16 @@ func startSystem(env *testscript.Env) error {
 }
 
 func systemOf(ts *testscript.TestScript) *system { return ts.Value(systemKey{}).(*system) }
+
+// truncateFile is "truncate FILE BYTES".
+func truncateFile(ts *testscript.TestScript, negated bool, arguments []string) {
+	if negated || len(arguments) != 2 {
+		ts.Fatalf("usage: truncate FILE BYTES")
+	}
+	size, err := strconv.ParseInt(arguments[1], 10, 64)
+	ts.Check(err)
+	ts.Check(os.Truncate(ts.MkAbs(arguments[0]), size))
+}
 
 // runHere is "ctl STATUS ARGUMENT…": it runs demsctl in this process, without standard input, and
 // checks the exit status.

@@ -137,7 +137,7 @@ func TestFolderHeldByAChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	child := exec.Command("cat") // ends with its input
+	child := exec.Command("sh", "-c", "read -r line || true") // ends with its input
 	child.ExtraFiles = []*os.File{lock}
 	input, err := child.StdinPipe()
 	if err != nil {

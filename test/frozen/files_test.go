@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -60,10 +59,7 @@ func withKeys(t *testing.T, test func(t *testing.T, dir string)) {
 
 func withKeysOf(t *testing.T, r release.Release, test func(t *testing.T, dir string)) {
 	dir, archive := t.TempDir(), filepath.Join("testdata", r.Commit, "pki.tar.gz")
-	output, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput()
-	if err != nil {
-		t.Fatalf("tar: %v\n%s", err, output)
-	}
+	check(t, release.Unpack(archive, dir))
 	written, err := time.Parse(time.RFC3339+"\n", string(fixture(t, r, "written")))
 	check(t, err)
 

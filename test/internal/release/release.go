@@ -1,6 +1,6 @@
 // Package release lists the releases whose data, servers and clients have to keep working.
 //
-// test/frozen/regenerate.sh compiles it with the source of each release, so it imports nothing.
+// test/frozen/regenerate.sh compiles it with the source of each release, so it imports only the standard library.
 package release
 
 // Release is a version that users may run.
