@@ -1,0 +1,91 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestTally(t *testing.T) {
+	const (
+		first  = "--- PASS: TestA (0.00s)\n    --- PASS: TestA/case (0.00s)\nPASS\nok  \tdems/one\t0.1s\n"
+		second = "no newline--- PASS: TestA (0.00s)\nok  \tdems/two\t(cached)\n"
+	)
+	wanted := []test{{"dems/one", "TestA"}, {"dems/two", "TestA"}}
+
+	for name, c := range map[string]struct {
+		output         string
+		status, passed int
+		failure        string
+	}{
+		"all":   {output: first + second, passed: 3},
+		"twice": {output: first + second + first, passed: 3},
+		"only its namesake ran": {
+			output: first, passed: 2, failure: "dems/two TestA ran neither in make test nor in make test-full",
+		},
+		"skipped once": {
+			output: "    --- SKIP: TestA/case (0.00s)\nok  \tdems/one\t0.1s\n" + first + second,
+			passed: 2, failure: "dems/one TestA/case was skipped",
+		},
+		"failed once": {
+			output: second + "--- FAIL: TestA (0.00s)\nFAIL\nFAIL\tdems/two\t0.1s\n",
+			status: 2, failure: "dems/two TestA failed",
+		},
+		"a linter failed": {output: first + second, status: 2, passed: 3, failure: "make ended with status 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			passed, failures := tally(c.output, c.status, wanted)
+			if passed != c.passed || strings.Join(failures, "\n") != c.failure {
+				t.Errorf("%d passed, %q; want %d, %q", passed, failures, c.passed, c.failure)
+			}
+		})
+	}
+}
+
+func TestDeclaredTests(t *testing.T) {
+	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
+	other := file("func TestOther(t *testing.T) {}")
+
+	got, err := declaredTests(fstest.MapFS{
+		"go.mod":                 file(""),
+		"a_test.go":              file("func TestMain(m *testing.M) {}\nfunc FuzzA(f *testing.F) {}"),
+		"one/b_test.go":          file("//go:build rare\n\nfunc TestB(t *testing.T) {}\nfunc helper(t *testing.T) {}"),
+		"one/code.go":            other,
+		"one/testdata/c_test.go": other,
+		"nested/go.mod":          file(""),
+		"nested/d_test.go":       other,
+	})
+	want := []test{{"dems", "FuzzA"}, {"dems/one", "TestB"}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("%v, %v; want %v", got, err, want)
+	}
+}
+
+// TestMakefileNamesTestsThatExist keeps a test from changing sides unnoticed when it is renamed or moved.
+func TestMakefileNamesTestsThatExist(t *testing.T) {
+	tests, err := declaredTests(os.DirFS("../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	makefile, err := os.ReadFile("../../Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for list, ofProcesses := range map[string]bool{"MAIN_TESTS": true, "DEMANDING_TESTS": false} {
+		match := regexp.MustCompile(`(?m)^` + list + ` := ((?:.*\\\n)*.*)`).FindSubmatch(makefile)
+		if match == nil {
+			t.Fatalf("the Makefile has no %s", list)
+		}
+
+		for name := range strings.FieldsSeq(strings.ReplaceAll(string(match[1]), `\`, "")) {
+			isMeant := func(t test) bool { return t.name == name && (t.importPath == "dems/test") == ofProcesses }
+			if !slices.ContainsFunc(tests, isMeant) {
+				t.Errorf("%s names %s, but its packages have no such test", list, name)
+			}
+		}
+	}
+}
