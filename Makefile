@@ -1,7 +1,7 @@
 # The commands for people. `make` alone lists them.
 
-SHELL := bash
-.SHELLFLAGS := -euo pipefail -c
+SHELL := /bin/sh
+.SHELLFLAGS := -eu -c
 .DEFAULT_GOAL := help
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -10,19 +10,30 @@ LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3
 # The folder with the programs for the package, which gets the package, too.
 PROGRAMS := bin
+# Which test runs where is decided by these two lists of names, and by nothing in the tests. A test that is in neither runs in
+# make test-full if it is in $(PROCESSES), and else in both. .ci/run fails if a test has run in neither.
+#
+# The tests of real processes that make test runs. They need no program but go and sh, and no root.
+MAIN_TESTS := TestConformance TestDemsctl TestAllKilled TestLeaderKilled TestFrontEndIsKilled TestMajorityGone TestStop \
+	TestThreeWrongAnswersConvict TestTwoWrongAnswersDoNotConvict TestWrongStateIsFoundWithoutClients \
+	TestBackupUnderLoad TestFrozenFolders TestGrowAndMove TestRevokedTokensStayRevoked TestDrillOnSale TestDamage
+# The tests of other packages that make test leaves out. They need promtool, ps, root and two code generators.
+DEMANDING_TESTS := TestAlertRules TestDevFindsProcessesInAnyFolder TestDiskFullOfRaftLog TestGeneratedClients
+# Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
+WITHOUT :=
+# A pattern for -run and -skip that matches exactly the given names.
+NAMED = '^($(subst $() ,|,$(strip $(1))))$$'
+PROCESSES := dems/test dems/test/manual
+SIMULATION := dems/test/simulation
+PACKAGES = $(filter-out $(PROCESSES),$(shell go list -e -find ./...))
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
-PLANTED := ./quorum ./fsm ./frontend ./internal/planted ./test/simulation
-# The packages whose tests do less under the race detector (test/race).
-EXHAUSTIVE := ./backup ./drill/linearizability ./drill/traffic ./frontend ./frontend/rest ./fsm ./test/simulation ./test/testcluster
+PLANTED = $(sort $(dir $(shell grep -rlx --include='*_test.go' '//go:build planted' .)))
 # One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
-lint lint-rest test race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-# On a shared disk, one sync can take longer than an election. So unless TMPDIR is set, make test and make race keep their
-# files in memory, if there are 4 GiB for them and programs may run there.
-test race: export TMPDIR := $(or $(TMPDIR),$(shell findmnt -nb -o AVAIL,OPTIONS /dev/shm 2>/dev/null | \
-	awk '{ fits = $$1 >= 2^32 && !/noexec/ } END { if (fits) print "/dev/shm" }'),/tmp)
+lint lint-rest test test-full race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
+test test-full race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends.
@@ -59,7 +70,8 @@ deb: build ## a Debian package in bin/, with units for systemd
 image: ## the container image dems, from programs compiled on this machine
 	@rm -rf bin/image/volumes
 	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
-	@mkdir -p -m 700 bin/image/volumes/{authority,data,pki,servers/{n1,n2,n3,n4,n5,n6,n7,n8,n9,fe1,fe2}} && chmod 755 bin/image/programs/*
+	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority data pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
+	@chmod 755 bin/image/programs/*
 	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
 		bin/image/ca-certificates.crt
 	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
@@ -83,19 +95,19 @@ down: ## stop that cluster; its data stays in volumes
 	$(COMPOSE) --profile second --profile n4 --profile n5 down
 
 .PHONY: tools
-tools: ## check that the programs for make test are there, and say what to install
+tools: ## check that the programs for make test-full are there, and say what to install
 	@.ci/tools
 
 # Only Debian's own Node.js finds Debian's modules without NODE_PATH. ESLint's default format needs node-chalk, which may be absent.
 .PHONY: lint
 lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
-	@unformatted=$$(gofmt -l .); if [[ -n "$$unformatted" ]]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
+	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags planted ./...
 	$(GO) run $(STATICCHECK) -tags planted ./...
 	tsc -p frontend/console
 	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
 
-# This compiles much that no test needs, etcd for example, so CI runs it and make test does not.
+# This compiles much that no test needs, etcd for example, so make lint does without it.
 .PHONY: lint-rest
 lint-rest: ## lint what make lint does not compile: other build tags, macOS, the nested modules
 	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
@@ -107,14 +119,36 @@ lint-rest: ## lint what make lint does not compile: other build tags, macOS, the
 		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
 		$(call LINT,.)
 
-# The tests of real processes measure time, so they get the machine for themselves, after everything else. They run programs that
-# are not part of the test's binary, so a cached result says nothing (-count=1). lint has done what -vet=off leaves out.
+# The tests of real processes measure time, so no other test runs beside them. They run programs that are not part of the
+# test's binary, so a cached result says nothing (-count=1). lint does what -vet=off leaves out.
 .PHONY: test
-test: tools lint ## lint, every test with the race detector, then the tests of real processes
-	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -vxE 'dems/test(/manual)?')
-	$(GO) test -vet=off -timeout 5m $(TESTFLAGS) -tags planted $(sort $(PLANTED) $(EXHAUSTIVE))
-	go test -vet=off -count=1 -timeout 20m $(TESTFLAGS) ./test
-	go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
+test: ## the tests that need only Go, make and a shell; takes a few minutes
+	$(GO) test -vet=off $(TESTFLAGS) -skip $(call NAMED,$(DEMANDING_TESTS)) $(filter-out $(SIMULATION),$(PACKAGES))
+	$(GO) test -vet=off $(TESTFLAGS) $(SIMULATION) -args -seeds 10 -many 1
+	go test -vet=off -count=1 $(TESTFLAGS) -run $(call NAMED,$(MAIN_TESTS)) ./test
+	@printf '%s\n' '' 'make test has passed. It leaves out:' \
+		'  the linters, the race detector, the planted bugs, and 90 of the 100 seeds of the simulation;' \
+		'  the tests that need root or other programs: browser, containers, disks, nginx, alert rules, generated clients;' \
+		'  the released programs, the manual with its examples, and the longer tests of real processes.' \
+		'make test-full has all of that. make tools says what it needs.'
+
+.PHONY: test-full
+test-full: tools ## all that make test leaves out; needs root, a git clone and more programs
+	@$(MAKE) --no-print-directory -j 2 other-processes meanwhile
+	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $(PACKAGES)
+	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
+
+# Some of these tests call make, which must not look for the jobs of this one.
+.PHONY: other-processes
+other-processes:
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m $(TESTFLAGS) -skip $(call NAMED,$(MAIN_TESTS) $(WITHOUT)) ./test
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
+
+# The tests of real processes wait much. Their idle time goes to the linters, and to compiling for the race detector.
+.PHONY: meanwhile
+meanwhile:
+	nice -n 19 $(MAKE) --no-print-directory lint lint-rest
+	CGO_ENABLED=1 nice -n 19 env $(GO) list -race -test -export $(PACKAGES) >/dev/null
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
@@ -127,7 +161,7 @@ screenshot: ## docs/console.png: the operator's view of a cluster in which a nod
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 5m $(TESTFLAGS) $$(go list ./... | grep -vxE 'dems/test(/manual)?')
+	$(RACE) -timeout 5m $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: reliability
 reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)

@@ -1,7 +1,7 @@
 //go:build !race
 
 // Package race tells tests whether they run under the race detector, which makes everything ten
-// times slower. Exhaustive tests do less under it, and run once more without it (see the Makefile).
+// times slower. Exhaustive tests do less under it, and make test runs them without it.
 // It has no state.
 package race
 
