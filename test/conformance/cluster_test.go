@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/internal/wait"
+	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
 )
@@ -30,9 +32,15 @@ func TestCluster(t *testing.T) {
 }
 
 // TestLevel2 runs the cases of details, holds and waiting lists on three nodes, whose clocks judge the
-// sales windows.
+// sales windows. It does so at every level that has them.
 func TestLevel2(t *testing.T) {
-	c := testcluster.Start(t, testcluster.Config{})
+	for level := cluster.Level2; level <= cluster.MaxLevel; level++ {
+		t.Run(fmt.Sprint("at level ", level), func(t *testing.T) { runRaisedTo(t, level) })
+	}
+}
+
+func runRaisedTo(t *testing.T, level cluster.Level) {
+	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Level = level - 1 }})
 	server := c.FrontEnd()
 
 	api, err := client.New(client.Config{
@@ -42,7 +50,7 @@ func TestLevel2(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = wait.While(t.Context(), dems.UpgradeBlocked, time.Minute, func() error {
-		_, err := api.UpgradeCluster(t.Context())
+		_, err := api.UpgradeClusterTo(t.Context(), level)
 		return err
 	})
 	if err != nil {
