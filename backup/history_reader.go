@@ -112,6 +112,10 @@ func (r *Reader) nextPart() bool {
 		copy(number[:], r.read(len(number)))
 		r.part.number, limit = binary.LittleEndian.Uint64(number[:]), cluster.MaxPackedBytes
 	default:
+		if r.level > cluster.MaxLevel {
+			r.skipToChecksum()
+			return false
+		}
 		r.err = damaged("it has a part of the unknown kind %d", r.part.kind)
 	}
 

@@ -30,46 +30,59 @@ type Reader struct {
 	part     rawPart // read last
 	err      error   // the first one; io.EOF after the end
 
+	level cluster.Level // of the state, once checkState has found it newer than this program
+
 	converter *converter // nil unless the source is a backup of 0efb4f2
 }
 
 // NewReader reads the head. It converts a backup of commit 0efb4f2 to level 1, which changes the digest and
 // takes as much memory as the state.
 func NewReader(from io.Reader) (*Reader, error) {
-	r := &Reader{from: bufio.NewReaderSize(from, lineBytes), hasher: sha256.New()}
-	if err := r.convertLegacy(); err != nil {
+	r := newReader(from)
+	if err := r.readHead(); err != nil {
 		return nil, err
+	}
+	return r, nil
+}
+
+func newReader(from io.Reader) *Reader {
+	return &Reader{from: bufio.NewReaderSize(from, lineBytes), hasher: sha256.New()}
+}
+
+func (r *Reader) readHead() error {
+	if err := r.convertLegacy(); err != nil {
+		return err
 	}
 
 	start := r.read(len(magic) + 1)
 	if r.err != nil {
-		return nil, r.err
+		return r.err
 	}
 	version := start[len(magic)]
 	switch {
 	case string(start[:len(magic)]) != magic:
-		return nil, damaged("this is no backup")
+		return damaged("this is no backup")
 	case version > partsVersion:
-		return nil, newerError{fmt.Errorf("the backup has version %d of the format: %w", version, cluster.ErrNewer)}
+		return newerError{fmt.Errorf("the backup has version %d of the format: %w", version, cluster.ErrNewer)}
 	case version < plainVersion:
-		return nil, damaged("it has version %d of the format, and this program reads versions %d and %d", version,
+		return damaged("it has version %d of the format, and this program reads versions %d and %d", version,
 			plainVersion, partsVersion)
 	}
 
 	length := r.length()
 	if length > headBytes {
-		return nil, damaged("its head has %d bytes", length)
+		return damaged("its head has %d bytes", length)
 	}
 	data := r.read(length)
 	if r.err != nil {
-		return nil, r.err
+		return r.err
 	}
 	var err error
 	if r.head, err = cluster.Decode(data, "its head", headFields); err != nil {
-		return nil, damaged("%v", err)
+		return damaged("%v", err)
 	}
 	r.progress.logs, r.head.Parts = r.head.Logs, version == partsVersion
-	return r, nil
+	return nil
 }
 
 // Head returns the content that the backup claims to have.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -18,6 +19,9 @@ type Contents struct {
 	Level    cluster.Level
 	History  cluster.History // of the state
 	Coverage Coverage
+	// Newer says that the format or the state is newer than this program; only InspectAny accepts that. History
+	// and Coverage are zero then. Of a newer format, so is Level, and Head has at most the ID and the cities.
+	Newer bool
 }
 
 // Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
@@ -28,9 +32,10 @@ func Verify(from io.Reader) (Head, int64, error) {
 }
 
 // Inspect is Verify with a description of the history, which it reads one segment at a time.
-func Inspect(from io.Reader) (Contents, error) {
-	r, err := NewReader(from)
-	if err != nil {
+func Inspect(from io.Reader) (Contents, error) { return newReader(from).inspect() }
+
+func (r *Reader) inspect() (Contents, error) {
+	if err := r.readHead(); err != nil {
 		return Contents{}, err
 	}
 	machine, err := r.checkState()
@@ -50,11 +55,16 @@ func Inspect(from io.Reader) (Contents, error) {
 
 // checkState builds the state and compares it with the head.
 func (r *Reader) checkState() (*fsm.Machine, error) {
-	machine, err := fsm.Restore(r.State(), r.head.Cities)
+	state := bufio.NewReader(r.State())
+	start, _ := state.Peek(fsm.SnapshotHeadBytes) // r.err has the error
+	level := fsm.LevelOfSnapshot(start)
+
+	machine, err := fsm.Restore(state, r.head.Cities)
 	switch {
 	case r.err != nil:
 		return nil, r.err // the more precise error
 	case errors.Is(err, cluster.ErrNewer):
+		r.level = level
 		// Only the checksum tells a newer state from one whose version is damaged.
 		return nil, cmp.Or(r.skipRest(), error(newerError{fmt.Errorf("the state in the backup: %w", cluster.ErrNewer)}))
 	case errors.Is(err, fsm.ErrSnapshot):

@@ -37,7 +37,7 @@ type SaveOptions struct {
 	NoHistory bool
 }
 
-// BackupView describes a backup. All of it was checked.
+// BackupView describes a backup. All of it was checked, unless it is Newer.
 type BackupView struct {
 	ID       cluster.BackupID
 	Cities   dems.Cities
@@ -50,13 +50,18 @@ type BackupView struct {
 	// History says how much of the history the backup holds. It lacks some if that was asked for, or if
 	// no node could supply it.
 	History backup.Coverage
+	// Newer says that the backup's level or format is newer than this client. It is whole by its checksum, but its
+	// state and history were not checked, and only a newer version restores it. Records and History are empty.
+	// If the format is newer, Level is 0, and Cities may be empty.
+	Newer bool
 }
 
 // SaveBackup saves a backup in a file: the state and the history, with everything that was
 // acknowledged before the call. The file appears when the backup is complete, has the digest that a
 // majority of the nodes confirmed, and is on the disk. If anything fails before, or ctx ends,
 // nothing is left. It takes as much memory as the state. Config.Timeout bounds how long nothing may
-// arrive. It is for auditors and operators.
+// arrive. It is for auditors and operators. It also keeps a backup that is newer than this client: see
+// BackupView.Newer.
 //
 // The error is an *Error where it is about front ends, and another one where it is about the file.
 func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOptions) (*BackupView, error) {
@@ -101,7 +106,12 @@ func viewOf(contents *backup.Contents) *BackupView {
 	head := &contents.Head
 	view := &BackupView{
 		ID: head.ID, Cities: head.Cities, Bytes: contents.Bytes, Level: contents.Level, History: contents.Coverage,
+		Newer: contents.Newer,
 	}
+	if view.Newer {
+		return view
+	}
+
 	for _, log := range head.Logs {
 		newest := contents.History.Open.City(log.City)
 		view.Records = append(view.Records, max(log.Records, newest.First+newest.Records))
@@ -209,7 +219,7 @@ func (s *saving) copy(answer *http.Response) error {
 		return s.err
 	}
 	s.to = bufio.NewWriterSize(s.file, saveBuffer)
-	contents, err := backup.Inspect(io.TeeReader(answer.Body, s))
+	contents, err := backup.InspectAny(io.TeeReader(answer.Body, s))
 	if err != nil {
 		return err
 	}
@@ -218,6 +228,9 @@ func (s *saving) copy(answer *http.Response) error {
 	}
 	promised := cluster.BackupID{Index: headerNumber(answer.Header, "Dems-Sequence")}
 	promised.Digest, _ = cluster.ParseDigest(answer.Header.Get("Dems-Digest"))
+	if contents.Newer && contents.Head.Cities == nil { // its head cannot be read
+		contents.Head.ID = promised
+	}
 	if contents.Head.ID != promised {
 		return fmt.Errorf("the nodes have confirmed %s, but the backup is %s", promised, contents.Head.ID)
 	}

@@ -44,7 +44,8 @@ meanwhile. FILE appears when the backup is complete, has the digest that a major
 confirmed, and is on the disk; if anything fails before, or it is interrupted, nothing is left.
 demsd restore makes a new cluster from it. --timeout (default here 1m) is how long nothing may come.
 
-History that no node can supply is left out, with a warning on standard error.`,
+History that no node can supply is left out, with a warning on standard error. A backup that is
+newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot save --no-history small.backup
   demsctl snapshot save --force latest.backup -o json`,
@@ -79,6 +80,9 @@ History that no node can supply is left out, with a warning on standard error.`,
 			return err
 		}
 
+		if view.Newer {
+			fmt.Fprintf(p.stderr, "demsctl: warning: %s\n", describeNewer(view))
+		}
 		if !*noHistory && !view.History.IsWhole() {
 			fmt.Fprintf(p.stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
 				"demsctl cluster status\n", view.History.Lack())
@@ -113,8 +117,8 @@ nodes had that state. It ends with status 2 where the file is damaged or is no b
 // emitBackup prints the description of a backup.
 func (p *program) emitBackup(path string, view *client.BackupView) error {
 	records := make(map[string]uint64, len(view.Cities))
-	for i, named := range view.Cities {
-		records[named.City.String()] = view.Records[i]
+	for i, count := range view.Records {
+		records[view.Cities[i].City.String()] = count
 	}
 	votes := ""
 	if view.Asked > 0 {
@@ -129,7 +133,11 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 		Cities   string            `json:"cities"`
 		Records  map[string]uint64 `json:"records"` // of the city logs
 		History  *backupHistory    `json:"history,omitzero"`
-	}{path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records, historyOf(view)}
+		Newer    bool              `json:"newer,omitzero"` // than this program, so only partly checked
+	}{
+		path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records,
+		historyOf(view), view.Newer,
+	}
 
 	return p.emitValue(saved, func(page io.Writer) {
 		fmt.Fprintf(page, "FILE\t%s\nSEQUENCE\t%d\nDIGEST\t%s\nBYTES\t%d\n", path, view.ID.Index,
@@ -139,6 +147,16 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 		}
 		writeCoverage(page, view)
 	})
+}
+
+// describeNewer says how far a backup was checked that is newer than this program.
+func describeNewer(view *client.BackupView) string {
+	what := "the backup's format"
+	if view.Level != 0 {
+		what = fmt.Sprintf("the backup's level, %d,", view.Level)
+	}
+	return what + " is newer than this demsctl. The file is whole by its checksum, but its state and history " +
+		"were not checked: run snapshot verify with the cluster's version"
 }
 
 // backupHistory is the history of a backup, for programs.
@@ -151,9 +169,12 @@ type backupHistory struct {
 	Oldest   time.Time     `json:"oldest,omitzero"`
 }
 
-// historyOf returns nil for a whole backup of level 1.
+// historyOf returns nil for a whole backup of level 1, and for one whose history cannot be read.
 func historyOf(view *client.BackupView) *backupHistory {
 	c := &view.History
+	if view.Newer {
+		return nil
+	}
 	if !feature.Has(view.Level, feature.History) && c.IsWhole() {
 		return nil
 	}
@@ -161,6 +182,11 @@ func historyOf(view *client.BackupView) *backupHistory {
 }
 
 func writeCoverage(page io.Writer, view *client.BackupView) {
+	if view.Newer {
+		fmt.Fprintln(page, "NOTE\tnewer than this demsctl; whole by its checksum")
+		return
+	}
+
 	coverage := &view.History
 	if feature.Has(view.Level, feature.History) {
 		fmt.Fprintf(page, "HISTORY\t%s\n", cluster.DescribeBeginning(coverage.After, coverage.Oldest))
