@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -250,14 +251,19 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 		return nil
 	}
 	code, known := dems.ParseCode(problem.Code)
-	if !known || code == dems.OK {
+	unknownCode := ""
+	switch {
+	case !known:
+		code, unknownCode = codeOfStatus(answer.StatusCode), problem.Code
+		problem.Detail = cmp.Or(problem.Detail, problem.Title, "The front end gives no reason.")
+	case code == dems.OK:
 		known, code = false, dems.Internal
-		problem.Detail = fmt.Sprintf("This client does not know the front end's code %q (%s); use a newer client.",
-			problem.Code, problem.Detail)
+		problem.Detail = fmt.Sprintf("The front end refuses with the code ok (%s); look at its log.", problem.Detail)
 	}
 	failed := &failure{err: &Error{
 		Code: code, Status: answer.StatusCode, Detail: problem.Detail, Sequence: problem.Sequence,
 		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
+		UnknownCode: unknownCode,
 	}}
 	if problem.Detail == "" {
 		failed.err.Detail = code.Advice()

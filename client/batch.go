@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"dems"
 	"dems/internal/wait"
 )
@@ -34,7 +32,9 @@ func (a *BatchAnswer) Result() (*Result, error) {
 	}
 
 	result := &Result{Reply: a.Reply}
-	if err := json.Unmarshal(a.Body, &result.ResultBody); err != nil {
+	var err error
+	result.Unknown, err = decodeAnswer(a.Body, &result.ResultBody)
+	if err != nil {
 		return nil, &Error{
 			Code: dems.Internal, Status: a.Status, Sequence: a.Sequence, Key: a.Key, Endpoint: a.Endpoint, Err: err,
 			Detail: "The operation was done, but Body is not a result that this client reads.",

@@ -3,10 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
@@ -20,6 +22,8 @@ type EventPage struct {
 
 // Browse returns a page of events as they were less than a second ago. The next page is that after
 // Next; the last one has none. A limit of 0 is the default. Any role may browse.
+//
+// A page is longer than the limit if it would end with an event whose key Next cannot hold.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}
 	var asked members
@@ -41,6 +45,49 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 	if browse.After != (dems.EventKey{}) {
 		query.Set("after", browse.After.String())
 	}
-	r := &request{method: http.MethodGet, path: "/v1/events?" + query.Encode(), user: c.user}
-	return record[EventPage](ctx, c, r, "browseEvents", NewKey(), asked)
+
+	ask := func() (*EventPage, error) {
+		r := &request{method: http.MethodGet, path: "/v1/events?" + query.Encode(), user: c.user}
+		return record[EventPage](ctx, c, r, "browseEvents", NewKey(), asked)
+	}
+	page, err := ask()
+	if err != nil || page.Unknown["/next"] == "" {
+		return page, err
+	}
+	return extendPage(page, query, ask)
+}
+
+// extendPage joins a page with the following ones, up to one whose Next this client can hold. Callers would take
+// a zero Next for the end of the list.
+func extendPage(page *EventPage, query url.Values, ask func() (*EventPage, error)) (*EventPage, error) {
+	var events []jsontext.Value
+	seen := map[string]bool{}
+
+	for {
+		var raw struct {
+			Events []jsontext.Value `json:"events"`
+			Other  otherMembers     `json:",embed"`
+		}
+		_ = json.Unmarshal(page.Body, &raw) // it has been read once
+		events = append(events, raw.Events...)
+
+		next := page.Unknown["/next"]
+		if next == "" {
+			raw.Events = events
+			page.Body, _ = json.Marshal(&raw, json.Deterministic(true))
+			page.Unknown, _ = decodeAnswer(page.Body, &page.PageBody)
+			return page, nil
+		}
+		if seen[next] {
+			return nil, unreadable(page.Endpoint, fmt.Errorf("two pages end with %.80q", next)).err
+		}
+		seen[next] = true
+
+		query.Set("after", next)
+		var err error
+		page, err = ask()
+		if err != nil {
+			return nil, err
+		}
+	}
 }

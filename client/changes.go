@@ -63,7 +63,8 @@ type ChangePage struct {
 	Position dems.Position // the After of the next page; with filters, it may lie beyond the last change
 	Bookmark string        // Position with a check of the history; "" from front ends before 0.3.0
 	Changes  []dems.Change
-	Lines    [][]byte // the JSON of each change as it came, with members that this client does not know
+	Lines    [][]byte  // the JSON of each change as it came, with members that this client does not know
+	Unknown  []Unknown // of each change: the operation, values and members that this client does not know
 
 	// More says that the page stops before the end of the changes that were acknowledged when it was asked for.
 	More bool
@@ -73,15 +74,20 @@ type ChangePage struct {
 // end fails, it goes on at another. An error is an *Error, and is the last element. Its code is
 // dems.HistoryGone if the next change is not kept any more, if the cluster has changed, or if its history
 // has gone back.
+//
+// Changes of a newer cluster come as ParseChange reads them, and the first that loses something is logged.
+// ChangePages loses nothing.
 func (c *Client) Changes(ctx context.Context, query ChangesQuery) iter.Seq2[dems.Change, error] {
 	return func(yield func(dems.Change, error) bool) {
+		warn := c.warnOnce(ctx)
 		for page, err := range c.ChangePages(ctx, query) {
 			if err != nil {
 				yield(dems.Change{}, err)
 				return
 			}
 
-			for _, change := range page.Changes {
+			for i, change := range page.Changes {
+				warn(page.Unknown[i])
 				if !yield(change, nil) {
 					return
 				}
@@ -291,7 +297,7 @@ func checkWhole(header http.Header, body []byte) error {
 // decode reads the changes of a page, and checks that none repeats or lies beyond the page's position.
 func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 	for line := range bytes.Lines(body) {
-		change, err := ParseChange(line)
+		change, unknown, err := ReadChange(line)
 		if err != nil {
 			return err
 		}
@@ -301,6 +307,7 @@ func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 
 		after = &change.ID
 		p.Changes, p.Lines = append(p.Changes, change), append(p.Lines, bytes.TrimSpace(line))
+		p.Unknown = append(p.Unknown, unknown)
 	}
 
 	if after != nil && p.Position.Compare(*after) < 0 {

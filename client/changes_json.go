@@ -1,6 +1,10 @@
 package client
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -13,57 +17,100 @@ import (
 
 // changeBody is a change in JSON, without the details of addEvent.
 type changeBody struct {
-	ID          dems.Position       `json:"id"`
-	Time        time.Time           `json:"time"`
-	Op          string              `json:"op"`
-	By          dems.UserID         `json:"by"`
-	Key         string              `json:"key"`
-	Customer    dems.UserID         `json:"customerID"`
-	EventID     dems.EventID        `json:"eventID"`
-	EventType   dems.EventType      `json:"eventType"`
-	NewID       dems.EventID        `json:"newEventID"`
-	NewType     dems.EventType      `json:"newEventType"`
-	OldID       dems.EventID        `json:"oldEventID"`
-	OldType     dems.EventType      `json:"oldEventType"`
-	Capacity    uint32              `json:"capacity"`
-	Bookings    dems.BookingPolicy  `json:"bookings"`
-	Seconds     uint32              `json:"seconds"`
-	IfMatch     string              `json:"ifMatch"`
-	IfNoneMatch string              `json:"ifNoneMatch"`
-	Outcome     dems.Outcome        `json:"outcome"`
-	Revision    uint64              `json:"revision"`
-	Position    uint32              `json:"position"`
-	Expires     time.Time           `json:"expires"`
-	Affected    []dems.AffectedBody `json:"affected"`
-	Effects     []dems.EffectBody   `json:"effects"`
+	ID          dems.Position      `json:"id"`
+	Time        time.Time          `json:"time"`
+	Op          string             `json:"op"`
+	By          dems.UserID        `json:"by"`
+	Key         string             `json:"key"`
+	Customer    dems.UserID        `json:"customerID"`
+	EventID     dems.EventID       `json:"eventID"`
+	EventType   dems.EventType     `json:"eventType"`
+	NewID       dems.EventID       `json:"newEventID"`
+	NewType     dems.EventType     `json:"newEventType"`
+	OldID       dems.EventID       `json:"oldEventID"`
+	OldType     dems.EventType     `json:"oldEventType"`
+	Capacity    uint32             `json:"capacity"`
+	Bookings    dems.BookingPolicy `json:"bookings"`
+	Seconds     uint32             `json:"seconds"`
+	IfMatch     string             `json:"ifMatch"`
+	IfNoneMatch string             `json:"ifNoneMatch"`
+	Outcome     dems.Outcome       `json:"outcome"`
+	Revision    uint64             `json:"revision"`
+	Position    uint32             `json:"position"`
+	Expires     time.Time          `json:"expires"`
+	Affected    []affectedBody     `json:"affected"`
+	Effects     []effectBody       `json:"effects"`
+	Other       otherMembers       `json:",embed"`
 }
 
-// ParseChange reads a change in JSON, as the feed and webhooks have it. It ignores members that it does not know.
+type affectedBody struct {
+	dems.AffectedBody
+	Other otherMembers `json:",embed"`
+}
+
+type effectBody struct {
+	dems.EffectBody
+	Other otherMembers `json:",embed"`
+}
+
+// ParseChange reads a change in JSON, as the feed and webhooks have it. It leaves out what this version does not
+// know; ReadChange returns that, too. For an unknown operation Op is 0, and Timed carries the name, so that Name
+// returns it.
 func ParseChange(data []byte) (dems.Change, error) {
+	change, _, err := ReadChange(data)
+	return change, err
+}
+
+// ReadChange is ParseChange that also returns the unknown operation, values and members of the change.
+func ReadChange(data []byte) (dems.Change, Unknown, error) {
 	var body changeBody
-	err := json.Unmarshal(data, &body)
+	unknown, err := decode(data, &body, newValues)
 	if err != nil {
-		return dems.Change{}, err
+		return dems.Change{}, nil, err
+	}
+
+	// A reader's place is made of the ID and the time, so no version changes them.
+	for _, pointer := range []string{"/id", "/time"} {
+		if text, found := unknown[pointer]; found {
+			return dems.Change{}, nil, fmt.Errorf("a change has the %s %.80q", pointer[1:], text)
+		}
+	}
+	if body.Op == "" {
+		return dems.Change{}, nil, errors.New("a change names no operation")
 	}
 
 	change := body.change()
 	change.If = dems.Precondition{Exists: body.IfMatch == "*", Absent: body.IfNoneMatch == "*"}
 	change.If.Revision, _ = strconv.ParseUint(body.IfMatch, 10, 64) // 0 for a star, and if there is none
 
-	switch timed := dems.Timed(body.Op); timed {
-	case dems.ExpireHold, dems.CloseSales:
-		change.Timed = timed
-	default:
-		err = change.Op.UnmarshalText([]byte(body.Op))
+	change.Op, _ = dems.ParseOp(body.Op)
+	if change.Op == 0 {
+		change.Timed = dems.Timed(body.Op)
+	}
+	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales}, change.Timed) {
+		name, _ := jsontext.AppendQuote(nil, body.Op) // the decoder has refused invalid UTF-8
+		unknown.add("/op", name)
 	}
 
 	if change.Op == dems.AddEvent {
-		change.Patch, err = unmarshalPatch(data)
+		change.Patch = takePatch(body.Other)
 	}
-	if err != nil {
-		return dems.Change{}, err
+	body.addOtherMembers(&unknown)
+	return change, unknown, nil
+}
+
+func (b *changeBody) addOtherMembers(unknown *Unknown) {
+	unknown.addMembers("", b.Other)
+	for i, a := range b.Affected {
+		if len(a.Other) > 0 {
+			unknown.addMembers(jsontext.Pointer("/affected/"+strconv.Itoa(i)), a.Other)
+		}
 	}
-	return change, nil
+	for i, e := range b.Effects {
+		if len(e.Other) > 0 {
+			unknown.addMembers(jsontext.Pointer("/effects/"+strconv.Itoa(i)), e.Other)
+		}
+	}
 }
 
 // change returns the members that need no parsing.
@@ -76,7 +123,7 @@ func (b *changeBody) change() dems.Change {
 			OldEvent: dems.EventKey{Type: b.OldType, ID: b.OldID},
 		},
 	}
-	if b.NewType != 0 {
+	if b.NewType != 0 || b.NewID != (dems.EventID{}) {
 		c.Event = dems.EventKey{Type: b.NewType, ID: b.NewID}
 	}
 
@@ -96,29 +143,39 @@ func (b *changeBody) change() dems.Change {
 	return c
 }
 
-// unmarshalPatch returns the details that an object names, null ones included, or nil if it names none.
-func unmarshalPatch(data []byte) (*dems.Patch, error) {
-	var details dems.Details
-	if err := json.Unmarshal(data, &details); err != nil {
-		return nil, err
-	}
-
-	var members map[string]jsontext.Value
-	if err := json.Unmarshal(data, &members); err != nil {
-		return nil, err
-	}
-
-	var named []dems.Parameter
+// takePatch removes the details that it can read from the members of addEvent, null ones included. It returns nil
+// if there are none.
+func takePatch(members otherMembers) *dems.Patch {
+	var (
+		details dems.Details
+		named   []dems.Parameter
+	)
 	for p := range dems.ParameterSet(field.Parameters).All() {
-		if _, found := members[p.String()]; found {
+		value, found := members[p.String()]
+		if found && json.Unmarshal(fmt.Appendf(nil, `{"%s":%s}`, p, []byte(value)), &details) == nil {
 			named = append(named, p)
+			delete(members, p.String())
 		}
 	}
-	return dems.NewPatch(details, named...), nil
+	return dems.NewPatch(details, named...)
 }
 
-// ParseExportLine reads a line of an export. It ignores members that it does not know.
+// ParseExportLine reads a line of an export. It leaves out what this version does not know; ReadExportLine
+// returns that, too.
 func ParseExportLine(data []byte) (dems.ExportLine, error) {
+	line, err := ReadExportLine(data)
+	return line.ExportLine, err
+}
+
+// ExportedLine is a line of an export with all that a newer cluster has put into it.
+type ExportedLine struct {
+	dems.ExportLine
+	JSON    []byte  // as it came, without the line break
+	Unknown Unknown // an unknown kind, and unknown values and members
+}
+
+// ReadExportLine reads a line of an export. The result's JSON is a part of data.
+func ReadExportLine(data []byte) (ExportedLine, error) {
 	var body struct {
 		dems.EventBody
 		Kind     dems.ExportKind `json:"kind"`
@@ -126,9 +183,18 @@ func ParseExportLine(data []byte) (dems.ExportLine, error) {
 		Expires  time.Time       `json:"expires"`
 		Offer    bool            `json:"offer"`
 		Position uint32          `json:"position"`
+		Op       string          `json:"op"` // follows from the kind
+		Other    otherMembers    `json:",embed"`
 	}
-	if err := json.Unmarshal(data, &body); err != nil {
-		return dems.ExportLine{}, err
+	unknown, err := decode(data, &body, newValues)
+	if err != nil {
+		return ExportedLine{}, err
+	}
+
+	unknown.addMembers("", body.Other)
+	if body.Kind != "" && body.Kind.Op() == 0 {
+		kind, _ := jsontext.AppendQuote(nil, body.Kind) // the decoder has refused invalid UTF-8
+		unknown.add("/kind", kind)
 	}
 
 	line := dems.ExportLine{
@@ -141,5 +207,5 @@ func ParseExportLine(data []byte) (dems.ExportLine, error) {
 	if body.Details != (dems.Details{}) {
 		line.Event.Details = new(body.Details)
 	}
-	return line, nil
+	return ExportedLine{ExportLine: line, JSON: bytes.TrimSpace(data), Unknown: unknown}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"dems"
@@ -30,8 +31,14 @@ func (c *Client) TransferLeadership(ctx context.Context, to cluster.NodeID) (*Tr
 // Incidents returns what happened to the cluster from a sequence on, as a majority of the nodes has
 // it. To follow, ask again from the last sequence plus 1. It is for auditors and operators.
 func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, error) {
-	return fetch[IncidentList](ctx, c, &request{method: http.MethodGet,
+	list, err := fetch[IncidentList](ctx, c, &request{method: http.MethodGet,
 		path: fmt.Sprintf("/v1/incidents?from=%d", from)})
+
+	hasNewKind := func(incident cluster.Incident) bool { return incident.Kind == 0 }
+	if err == nil && slices.ContainsFunc(list.Incidents, hasNewKind) {
+		list.Unknown, _ = decodeEach(list.Body, new(IncidentList), newNames) // it has been read once
+	}
+	return list, err
 }
 
 // ReplaceNode has a node removed, emptied and added again. It returns when that is decided;

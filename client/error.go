@@ -1,10 +1,17 @@
 package client
 
 import (
+	"cmp"
+	"math"
+	"net/http"
 	"time"
 
 	"dems"
 )
+
+// Refused is the Code of a refusal whose code this client does not know. The request was not applied.
+// No front end sends it.
+const Refused dems.Code = math.MaxUint8
 
 // Error says why an operation did not succeed. Every error of a Client's operations is one, except
 // those of the user log.
@@ -31,11 +38,34 @@ type Error struct {
 	Err error
 	// Replayed says that the operation was refused earlier under the same key, with this answer.
 	Replayed bool
+	// UnknownCode is the code that a newer front end has sent, if this client does not know it. Code then
+	// follows from Status: it is Refused, or the known code that calls for the same reaction.
+	UnknownCode string
+}
+
+// CodeName returns the code as the front end has named it, whether or not this client knows it.
+func (e *Error) CodeName() string { return cmp.Or(e.UnknownCode, e.Code.String()) }
+
+// codeOfStatus returns the Code for a problem with an unknown code.
+func codeOfStatus(status int) dems.Code {
+	switch {
+	case status == http.StatusUnauthorized:
+		return dems.Unauthenticated
+	case status == http.StatusTooManyRequests:
+		return dems.RateLimited
+	case status == http.StatusServiceUnavailable: // like NoMajority, it may have been applied
+		return dems.NoMajority
+	case status >= http.StatusInternalServerError:
+		return dems.Indeterminate
+	case status >= http.StatusBadRequest:
+		return Refused
+	}
+	return dems.Internal
 }
 
 // Error implements error.
 func (e *Error) Error() string {
-	text := e.Code.String() + ": " + e.Detail
+	text := e.CodeName() + ": " + e.Detail
 	if e.Err != nil {
 		text += " (" + e.Err.Error() + ")"
 	}

@@ -28,7 +28,18 @@ type Exported struct {
 // An export that breaks off cannot be resumed, because the next one is of another position. So after
 // an error, discard what each has got. The error is that of each, or an *Error. Config.Timeout bounds
 // how long nothing may arrive.
+//
+// Lines of a newer cluster come as ParseExportLine reads them, and the first that loses something is logged.
 func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (*Exported, error) {
+	warn := c.warnOnce(ctx)
+	return c.ExportLines(ctx, func(line ExportedLine) error {
+		warn(line.Unknown)
+		return each(line.ExportLine)
+	})
+}
+
+// ExportLines is Export that loses nothing of a newer cluster. A line's JSON is valid until each returns.
+func (c *Client) ExportLines(ctx context.Context, each func(ExportedLine) error) (*Exported, error) {
 	e := &exporting{each: each}
 
 	err := c.doStream(ctx, &request{
@@ -47,7 +58,7 @@ func (c *Client) Export(ctx context.Context, each func(dems.ExportLine) error) (
 // exporting is an export that is being read.
 type exporting struct {
 	Exported
-	each    func(dems.ExportLine) error
+	each    func(ExportedLine) error
 	stopped error // of each
 }
 
@@ -85,7 +96,7 @@ func (e *exporting) read(body *bufio.Reader) error {
 			return err
 		}
 
-		line, err := ParseExportLine(text)
+		line, err := ReadExportLine(text)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
@@ -171,11 +170,12 @@ type answer[T any] interface {
 func fetch[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, error) {
 	var (
 		decoded *T
+		unknown Unknown
 		wrong   error // why an answer that is whole cannot be read
 	)
 	r.decode = func(answer *response) error {
 		decoded = new(T)
-		wrong = json.Unmarshal(answer.body, decoded)
+		unknown, wrong = decodeAnswer(answer.body, decoded)
 		if wrong != nil {
 			return checkJSONEnd(answer.body)
 		}
@@ -189,6 +189,7 @@ func fetch[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, 
 
 	reply := A(decoded).Common()
 	*reply = newReply(r, came)
+	reply.Unknown = unknown
 	if wrong != nil {
 		return nil, &Error{
 			Code: dems.Internal, Status: http.StatusOK, Sequence: reply.Sequence, Key: r.key,

@@ -26,6 +26,8 @@ type Reply struct {
 	Endpoint string `json:"-"`
 	// Body is the answer as it came.
 	Body []byte `json:"-"`
+	// Unknown has the names and identifiers in Body that this client cannot read. New members are only in Body.
+	Unknown Unknown `json:"-"`
 }
 
 // Common returns r. Every result embeds a Reply, so functions for all results get it by this

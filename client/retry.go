@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"time"
 
 	"dems"
@@ -75,6 +76,8 @@ func turnedAway(refused *Error) bool {
 	switch refused.Code {
 	case dems.Unauthenticated, dems.ForbiddenRole, dems.ForbiddenOrigin:
 		return refused.Sequence == 0
+	case Refused:
+		return refused.Sequence == 0 && refused.Status == http.StatusForbidden
 	}
 	return false
 }

@@ -238,7 +238,7 @@ func TestAnswersOfOtherServers(t *testing.T) {
 		{"success without fields", "application/json; charset=utf-8", "{}", 200, dems.OK},
 		{"refusal as text", "text/plain", "no", 409, dems.Unavailable},
 		{"refusal without a code", "application/problem+json", `{"detail":"no"}`, 409, dems.Unavailable},
-		{"refusal with an unknown code", "application/problem+json", `{"code":"too_green"}`, 409, dems.Internal},
+		{"refusal with an unknown code", "application/problem+json", `{"code":"too_green"}`, 409, client.Refused},
 		{"refusal with the code ok", "application/problem+json", `{"code":"ok"}`, 409, dems.Internal},
 		{"problem with a success's status", "application/problem+json", `{"code":"event_full"}`, 200, dems.Indeterminate},
 		{"problem without a detail", "application/problem+json", `{"code":"event_full"}`, 409, dems.EventFull},

@@ -148,7 +148,7 @@ func (e *logEntry) end(reply *Reply, failed *Error) error {
 	r := &e.record
 	if failed != nil {
 		r.Status, r.Sequence = failedStatus(failed), failed.Sequence
-		r.Response = map[string]string{"code": failed.Code.String(), "detail": failed.Detail}
+		r.Response = map[string]string{"code": failed.CodeName(), "detail": failed.Detail}
 		return e.write()
 	}
 	r.Status, r.Sequence, r.Replayed, r.Response = statusCompleted, reply.Sequence, reply.Replayed,

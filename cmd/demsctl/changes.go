@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +34,7 @@ func (p *program) changesCommand() *cobra.Command {
 		Long: `Print the changes that you may see, in order and each once. With -o json every change is one line.
 --follow goes on with new ones, through outages too. The command stops with status 1 if the next
 change is not kept any more, or if the cluster was restored or put back to an earlier moment.
+A change that is too new for this demsctl is printed with its JSON, and relayed as it came.
 
 --cursor keeps the place in a file, and the next run goes on from there whatever --after says.
 
@@ -127,7 +130,7 @@ func (f *changesFlags) readEvent() error {
 
 // runChanges prints or relays the changes, and moves the cursor past them.
 func (p *program) runChanges(ctx context.Context, f *changesFlags) (err error) {
-	deliver := p.printChanges
+	deliver := (&changePrinter{program: p, named: map[string]bool{}}).print
 	if f.post != "" {
 		r, err := p.newRelay(f.post, f.secretFile, f.partBytes)
 		if err != nil {
@@ -222,8 +225,15 @@ func (p *program) changesQuery(
 	}
 }
 
-// printChanges prints a page, a line for each change and for each of its consequences.
-func (p *program) printChanges(_ context.Context, page *client.ChangePage, _ *cursor) error {
+// changePrinter prints changes.
+type changePrinter struct {
+	program *program
+	named   map[string]bool // unknown members that a warning has named
+}
+
+// print prints a page, a line for each change and for each of its consequences.
+func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cursor) error {
+	p := c.program
 	if len(page.Changes) == 0 {
 		return nil
 	}
@@ -233,9 +243,46 @@ func (p *program) printChanges(_ context.Context, page *client.ChangePage, _ *cu
 
 	var text strings.Builder
 	for i := range page.Changes {
-		writeChange(&text, &page.Changes[i])
+		if c.canDescribe(page.Unknown[i]) {
+			writeChange(&text, &page.Changes[i])
+		} else {
+			writeNewerChange(&text, &page.Changes[i], page.Unknown[i], page.Lines[i])
+		}
 	}
 	return p.print(legible(text.String()))
+}
+
+// describedMembers are those without which the description of a change would be wrong.
+var describedMembers = []string{
+	"op", "by", "customerID", "eventID", "eventType", "newEventID", "newEventType", "oldEventID", "oldEventType",
+	"outcome", "reason", "affected", "effects",
+}
+
+// canDescribe reports whether a change has nothing unknown but further members. It warns of each of those once.
+func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
+	var names []string
+	for pointer := range unknown {
+		name := path.Base(pointer)
+		if slices.Contains(describedMembers, name) {
+			return false
+		}
+		if !c.named[name] {
+			names = append(names, name)
+		}
+	}
+
+	if names != nil {
+		c.program.warnNewer("does not show the fields %s; -o json has them", someOf(slices.Clone(names)))
+	}
+	for _, name := range names {
+		c.named[name] = true
+	}
+	return true
+}
+
+// writeNewerChange prints a change with its JSON in place of a description.
+func writeNewerChange(text *strings.Builder, c *dems.Change, unknown client.Unknown, line []byte) {
+	fmt.Fprintf(text, "%-12s %s  %-8s  %-13s  %s\n", c.ID, instant(c.Time), unknown.Text("/by", c.By), c.Name(), line)
 }
 
 func writeChange(text *strings.Builder, c *dems.Change) {

@@ -52,7 +52,8 @@ func ignore(string) {}
 func TestChangesForPeopleAndPrograms(t *testing.T) {
 	getenv := serveChanges(t, someCluster, ignore)
 
-	want := `1.0          2031-05-01T09:00:00Z  TORM0001  addEvent       seminar/TORM100531: updated, capacity 1, ` +
+	want := `demsctl: warning: the cluster is newer than this demsctl, which does not show the fields later; -o json has them
+1.0          2031-05-01T09:00:00Z  TORM0001  addEvent       seminar/TORM100531: updated, capacity 1, ` +
 		`title <Zoë>, venue cleared
 2.0          2031-05-01T09:00:01Z            expireHold     seminar/TORM100531 for MTLC0001
   MTLC0002 held seminar/TORM100531 until 2031-05-01T09:05:01Z (waitlist)

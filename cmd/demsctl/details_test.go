@@ -60,7 +60,7 @@ func TestEventTableWidensOnce(t *testing.T) {
 	var table eventTable
 
 	for _, event := range []dems.EventBody{{}, {}, {Waiting: 1}, {}, {Held: 1}} {
-		table.write(&text, []dems.EventBody{event})
+		table.write(&text, []dems.EventBody{event}, nil)
 	}
 
 	if heads := strings.Count(text.String(), "EVENT"); heads != 2 || strings.Count(text.String(), "TITLE") != 1 {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"net/http"
 
 	"dems"
 	"dems/client"
@@ -44,6 +45,13 @@ func exitStatus(err error) int {
 		return exitUnavailable
 	case dems.Indeterminate, dems.Internal:
 		return exitIndeterminate
+	case client.Refused:
+		if failed.Status == http.StatusBadRequest {
+			return exitUsage
+		}
+		if failed.Status != 0 {
+			return exitRefused
+		}
 	}
 	if failed.Code.Valid() {
 		return exitRefused

@@ -36,7 +36,10 @@ an auditor or an operator all cities. Holds and waiting lists are not included.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
-If the answer broke off, it is empty or its last line says so.`,
+If the answer broke off, it is empty or its last line says so.
+
+Of a newer cluster, NDJSON keeps the fields and identifiers that this demsctl does not know. CSV and
+xlsx leave such fields out with a warning, and such rows with status 2.`,
 		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
 	}
 
@@ -106,35 +109,37 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 	}
 	defer writer.Close()
 
-	rows := 0
-	err = readExported(ctx, api, kind, only, func(line dems.ExportLine) error {
-		if line.Kind == kind {
-			rows++
-		}
-		return writer.Write(line)
-	})
+	table := &exportTableWriter{
+		Writer: writer, output: output, format: format, kind: kind,
+		kinds: map[string]bool{}, fields: map[string]bool{},
+	}
+	err = readExported(ctx, api, kind, only, table.write)
 	if err == nil {
 		err = writer.Finish()
 	} else if output.bytes > 0 && format != sheet.XLSX && writer.Finish() == nil {
 		_, _ = io.WriteString(output, incompleteLine) // the first error says more
 	}
 
-	if err == nil && (rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes) {
+	if err != nil {
+		return err
+	}
+
+	if table.rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes {
 		p.note("this is more than import reads at once: split the file before you import it")
 	}
-	return err
+	return table.reportUnknown(p)
 }
 
 // readExported passes on what an export needs: one event, or with the zero key all events.
 func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind, only dems.EventKey,
-	each func(dems.ExportLine) error) error {
+	each func(client.ExportedLine) error) error {
 	bookings := kind == dems.ExportBooking
 	if only.Valid() && api.User() != (dems.UserID{}) {
-		return readOneEvent(ctx, api, only, bookings, each)
+		return readEventLines(ctx, api, only, bookings, each)
 	}
 
 	found := false
-	filtered := func(line dems.ExportLine) error {
+	filtered := func(line client.ExportedLine) error {
 		if only.Valid() && line.Event.Key != only {
 			return nil
 		}
@@ -143,7 +148,7 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 		return each(line)
 	}
 
-	err := readState(ctx, api, func(dems.EventKey) bool { return bookings }, filtered)
+	err := readStateLines(ctx, api, func(dems.EventKey) bool { return bookings }, filtered)
 	switch {
 	case !lacksExport(err):
 	case bookings:
@@ -160,7 +165,7 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 }
 
 // browseAll passes on all events. It serves auditors and operators at level 1.
-func browseAll(ctx context.Context, api *client.Client, each func(dems.ExportLine) error) error {
+func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
 	wait.For(ctx, time.Second) // a page may be that old, and an export must have all that came before it
 
 	wanted := dems.Browse{Limit: dems.MaxPage}
@@ -171,7 +176,7 @@ func browseAll(ctx context.Context, api *client.Client, each func(dems.ExportLin
 		}
 
 		for _, event := range page.Events {
-			if err := each(eventLine(event)); err != nil {
+			if err := each(client.ExportedLine{ExportLine: eventLine(event)}); err != nil {
 				return err
 			}
 		}

@@ -4,14 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
 	"unicode"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
+	"dems/client"
 	"dems/cluster"
 )
 
@@ -42,20 +44,28 @@ rest is of the last time.`,
 				return err
 			}
 			if !following.follow {
-				return p.emit(list.Body, func(page io.Writer) { writeIncidents(page, list.Incidents) })
+				return p.emit(list.Body, func(page io.Writer) { writeIncidents(page, list) })
 			}
 			if len(list.Incidents) == 0 {
 				return nil
 			}
 			following.from = list.Incidents[len(list.Incidents)-1].Sequence + 1
+
+			var sent struct {
+				Incidents []jsontext.Value `json:"incidents"` // with the kinds and members of a newer cluster
+			}
+			if err := json.Unmarshal(list.Body, &sent); err != nil {
+				return err
+			}
+
 			var lines bytes.Buffer
-			encoder := json.NewEncoder(&lines)
-			for _, incident := range list.Incidents {
-				if err := encoder.Encode(incident); err != nil {
+			encoder := jsontext.NewEncoder(&lines)
+			for _, incident := range sent.Incidents {
+				if err := encoder.WriteValue(incident); err != nil {
 					return err
 				}
 			}
-			return p.emit(lines.Bytes(), func(page io.Writer) { writeIncidents(page, list.Incidents) })
+			return p.emit(lines.Bytes(), func(page io.Writer) { writeIncidents(page, list) })
 		})
 	}
 	return command
@@ -63,8 +73,8 @@ rest is of the last time.`,
 
 // writeIncidents prints a line for each incident, and its details below. The widths are fixed, so
 // that what comes later lines up with it.
-func writeIncidents(page io.Writer, incidents []cluster.Incident) {
-	for _, incident := range incidents {
+func writeIncidents(page io.Writer, list *client.IncidentList) {
+	for i, incident := range list.Incidents {
 		who := string(incident.Node)
 		if incident.Incarnation > 0 {
 			who += fmt.Sprintf("  incarnation %d", incident.Incarnation)
@@ -73,7 +83,7 @@ func writeIncidents(page io.Writer, incidents []cluster.Incident) {
 			who += fmt.Sprintf("  ×%d", incident.Count)
 		}
 		fmt.Fprintf(page, "%s %9d  %-13s  %s\n", incident.Time.UTC().Format("2006-01-02T15:04:05.000Z"),
-			incident.Sequence, incident.Kind, who)
+			incident.Sequence, list.Unknown.Text(element("incidents", i)+"/kind", incident.Kind), who)
 		fmt.Fprintln(page, fold("    ", describeIncident(&incident)))
 	}
 }

@@ -154,7 +154,7 @@ out when the output goes to a pipe or a file.`
 		for more := true; more && err == nil; more = wanted.After != (dems.EventKey{}) {
 			var found *client.EventPage
 			if found, err = api.Browse(command.Context(), wanted); err == nil {
-				err = p.emitText(found.Body, func(page io.Writer) { table.write(page, found.Events) })
+				err = p.emitText(found.Body, func(page io.Writer) { table.write(page, found.Events, found.Unknown) })
 				wanted.After = found.Next
 			}
 		}
@@ -216,6 +216,7 @@ func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Co
 			return err
 		}
 
+		p.noteUnknown(result.Unknown)
 		if result.Next == 0 {
 			p.spellDate(asked.Event.ID)
 			return nil

@@ -69,6 +69,8 @@ func show[T interface{ Common() *client.Reply }](
 		if err != nil {
 			return err
 		}
+
+		defer p.noteUnknown(answer.Common().Unknown)
 		return p.emit(answer.Common().Body, func(page io.Writer) { people(page, answer) })
 	}
 }

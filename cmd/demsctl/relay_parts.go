@@ -84,6 +84,8 @@ func smallerSize(refused int) int { return max(minPartBytes, min(refused/2, refu
 
 // split returns the parts of a change, or nil if it cannot be divided.
 func split(change []byte, size int) [][]byte {
-	parts, _ := webhook.Split(change, size, dividedLists...) // the client has read it as a JSON object
+	// A newer cluster has further lists. Short ones may be parameters, which every part should have.
+	lists := append(webhook.ListsOver(change, size/2), dividedLists...)
+	parts, _ := webhook.Split(change, size, lists...) // the client has read it as a JSON object
 	return parts
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -12,9 +13,12 @@ import (
 
 // writeResult prints the result of an operation for people.
 func (p *program) writeResult(page io.Writer, asked *dems.Command, result *client.Result) {
+	unknown := result.Unknown
+	outcome := cmp.Or(unknown["/outcome"], result.Outcome.Title())
+
 	switch asked.Op {
 	case dems.AddEvent:
-		fmt.Fprintf(page, "%s: %s\n", result.Outcome.Title(), describe(result.Event))
+		fmt.Fprintf(page, "%s: %s\n", outcome, describe(result.Event))
 		writeDetails(page, &result.Event)
 	case dems.GetEvent:
 		fmt.Fprintln(page, describe(result.Event))
@@ -29,20 +33,20 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
 		}
-		for _, booked := range result.Bookings {
-			fmt.Fprintln(page, booked.Customer)
+		for i, booked := range result.Bookings {
+			fmt.Fprintln(page, unknown.Text(element("bookings", i)+"/customerID", booked.Customer))
 		}
 	case dems.GetBooking:
 		booked := result.Booking
 		fmt.Fprintf(page, "%s has booked %s/%s\n", booked.Customer, booked.Type, booked.ID)
 	case dems.ListEventAvailability:
 		if len(result.Events) > 0 && isTerminal(p.stdout) {
-			new(eventTable).write(page, result.Events)
+			new(eventTable).write(page, result.Events, unknown)
 		}
-		fmt.Fprintln(page, oneLine(asked.Event.Type, result.Events))
+		fmt.Fprintln(page, oneLine(asked.Event.Type, result.Events, unknown))
 	case dems.BookEvent, dems.CancelEvent:
 		booked := result.Booking
-		fmt.Fprintf(page, "%s: %s/%s for %s\n", result.Outcome.Title(), booked.Type, booked.ID, booked.Customer)
+		fmt.Fprintf(page, "%s: %s/%s for %s\n", outcome, booked.Type, booked.ID, booked.Customer)
 	case dems.SwapEvent:
 		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", asked.OldEvent, asked.Event, asked.Customer)
 	case dems.GetBookingSchedule:
@@ -59,8 +63,8 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
 		}
-		for _, wait := range result.Waits {
-			fmt.Fprintf(page, "%6d  %s\n", wait.Position, wait.Customer)
+		for i, wait := range result.Waits {
+			fmt.Fprintf(page, "%6d  %s\n", wait.Position, unknown.Text(element("waits", i)+"/customerID", wait.Customer))
 		}
 	}
 }
@@ -72,15 +76,20 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 		be, hold, wait = "would be ", "hold would be released", "wait would end"
 	}
 
-	for _, affected := range result.Affected {
-		fmt.Fprintf(page, "%s\t%s%s\t%s\n", affected.Customer, be, affected.Outcome, affected.ID)
+	text := result.Unknown.Text
+	for i, affected := range result.Affected {
+		at := element("affected", i)
+		fmt.Fprintf(page, "%s\t%s%s\t%s\n", text(at+"/customerID", affected.Customer), be,
+			text(at+"/outcome", affected.Outcome), text(at+"/eventID", affected.ID))
 	}
-	for _, ended := range result.Released {
+	for i, ended := range result.Released {
 		what := hold
 		if ended.Outcome == dems.Left {
 			what = wait
 		}
-		fmt.Fprintf(page, "%s\t%s\t\n", ended.Customer, what)
+
+		at := element("released", i)
+		fmt.Fprintf(page, "%s\t%s\t\n", text(at+"/customerID", ended.Customer), cmp.Or(result.Unknown[at+"/outcome"], what))
 	}
 }
 
@@ -90,7 +99,7 @@ type eventTable struct {
 	begun, wide bool
 }
 
-func (t *eventTable) write(page io.Writer, events []dems.EventBody) {
+func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
 	const head = "EVENT                  DATE                   CAPACITY   BOOKED  AVAILABLE"
 	needsWidth := func(e dems.EventBody) bool { return e.Held+e.Waiting > 0 || e.Caption() != dems.Caption{} }
 
@@ -105,9 +114,10 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody) {
 	}
 	t.begun = true
 
-	for _, event := range events {
-		fmt.Fprintf(page, "%-21s  %s %-9s  %9d %8d  %9d", event.Key(), event.ID.Date, event.ID.Slot, event.Capacity,
-			event.Booked, event.Available)
+	for i, event := range events {
+		fmt.Fprintf(page, "%-21s  %-10s %-9s  %9d %8d  %9d", eventText(unknown, element("events", i), event.Key()),
+			cmp.Or(event.ID.Date, event.Date), cmp.Or(event.ID.Slot, event.Slot), event.Capacity, event.Booked,
+			event.Available)
 		if t.wide {
 			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
 		}
@@ -121,10 +131,10 @@ var typeTitles = map[dems.EventType]string{
 }
 
 // oneLine lists events with their free seats, as in Seminars - MTLE130519 3, OTWA060519 6.
-func oneLine(eventType dems.EventType, events []dems.EventBody) string {
+func oneLine(eventType dems.EventType, events []dems.EventBody, unknown client.Unknown) string {
 	parts := make([]string, len(events))
 	for i, event := range events {
-		parts[i] = fmt.Sprintf("%s %d", event.ID, event.Available)
+		parts[i] = fmt.Sprintf("%s %d", unknown.Text(element("events", i)+"/eventID", event.ID), event.Available)
 	}
 	if len(parts) == 0 {
 		parts = []string{"none"}

@@ -47,12 +47,18 @@ func (p *program) printCalendar(command *cobra.Command) error {
 		return err
 	}
 
-	entries := make([]calendar.Entry, len(schedule.Bookings))
+	var entries []calendar.Entry
 	for i, booking := range schedule.Bookings {
-		entries[i] = calendar.Entry{
-			Event: dems.EventKey{Type: booking.Type, ID: booking.ID}, Title: booking.Title, Venue: booking.Venue,
-			StartTime: booking.StartTime.String(), EndTime: booking.EndTime.String(),
+		event := dems.EventKey{Type: booking.Type, ID: booking.ID}
+		if !event.Valid() {
+			p.warnNewer("has left %s out of the calendar", eventText(schedule.Unknown, element("bookings", i), event))
+			continue
 		}
+
+		entries = append(entries, calendar.Entry{
+			Event: event, Title: booking.Title, Venue: booking.Venue,
+			StartTime: booking.StartTime.String(), EndTime: booking.EndTime.String(),
+		})
 	}
 
 	var text strings.Builder
@@ -64,8 +70,9 @@ func (p *program) printCalendar(command *cobra.Command) error {
 
 // writeSchedule prints a customer's bookings, then the holds, then the waits.
 func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
-	row := func(eventType dems.EventType, id dems.EventID, state string, c dems.Caption) {
-		fmt.Fprintf(page, "%s/%s\t%s %s\t%s%s\n", eventType, id, id.Date, id.Slot, state, caption(c))
+	row := func(at string, eventType dems.EventType, id dems.EventID, state string, c dems.Caption) {
+		event := eventText(result.Unknown, at, dems.EventKey{Type: eventType, ID: id})
+		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", event, id.Date, id.Slot, state, caption(c))
 	}
 
 	if len(result.Bookings) == 0 {
@@ -76,18 +83,18 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 	if len(result.Holds)+len(result.Waits) > 0 {
 		booked = "booked\t"
 	}
-	for _, booking := range result.Bookings {
-		row(booking.Type, booking.ID, booked, booking.Caption)
+	for i, booking := range result.Bookings {
+		row(element("bookings", i), booking.Type, booking.ID, booked, booking.Caption)
 	}
 
-	for _, hold := range result.Holds {
+	for i, hold := range result.Holds {
 		state := "held"
 		if hold.Offer {
 			state = "offered"
 		}
-		row(hold.Type, hold.ID, state+until(hold.Expires)+"\t", hold.Caption)
+		row(element("holds", i), hold.Type, hold.ID, state+until(hold.Expires)+"\t", hold.Caption)
 	}
-	for _, wait := range result.Waits {
-		row(wait.Type, wait.ID, fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
+	for i, wait := range result.Waits {
+		row(element("waits", i), wait.Type, wait.ID, fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
 	}
 }

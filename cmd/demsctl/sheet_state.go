@@ -3,6 +3,10 @@ package main
 import (
 	"context"
 	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/client"
@@ -12,15 +16,32 @@ import (
 // gets the own city, also where authentication is off. Bookings may be left out unless wanted.
 func readState(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
 	each func(dems.ExportLine) error) error {
+	return readStateLines(ctx, api, wanted, knownOnly(each))
+}
+
+// knownOnly passes on the lines about the events and customers that this version can name. A file to import has no others.
+func knownOnly(each func(dems.ExportLine) error) func(client.ExportedLine) error {
+	return func(line client.ExportedLine) error {
+		if !line.Event.Key.Valid() || line.Unknown["/customerID"] != "" {
+			return nil
+		}
+		return each(line.ExportLine)
+	}
+}
+
+// readStateLines is readState with all that a newer cluster sends.
+func readStateLines(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
+	each func(client.ExportedLine) error) error {
 	user := api.User()
-	filtered := func(line dems.ExportLine) error {
-		if user.IsManager() && line.Event.Key.ID.City != user.City {
+	filtered := func(line client.ExportedLine) error {
+		id := line.Unknown.Text("/eventID", line.Event.Key.ID) // every form begins with the city
+		if user.IsManager() && id != "" && !strings.HasPrefix(id, user.City.String()) {
 			return nil
 		}
 		return each(line)
 	}
 
-	_, err := api.Export(ctx, filtered)
+	_, err := api.ExportLines(ctx, filtered)
 	if lacksExport(err) && user.IsManager() {
 		return readLists(ctx, api, wanted, each)
 	}
@@ -34,7 +55,7 @@ func lacksExport(err error) bool {
 
 // readLists is readState for a manager at level 1, which has no export. Each list is of its own moment.
 func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
-	each func(dems.ExportLine) error) error {
+	each func(client.ExportedLine) error) error {
 	var events []dems.EventBody
 	for _, eventType := range dems.EventTypes {
 		list, err := api.ListEventAvailability(ctx, eventType)
@@ -51,9 +72,9 @@ func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKe
 		var err error
 		bookings := event.Booked > 0 && wanted(event.Key())
 		if bookings || event.Revision != 0 { // after a raise there may be a description, which lists omit
-			err = readOneEvent(ctx, api, event.Key(), bookings, each)
+			err = readEventLines(ctx, api, event.Key(), bookings, each)
 		} else {
-			err = each(eventLine(event))
+			err = each(client.ExportedLine{ExportLine: eventLine(event)})
 		}
 
 		if err != nil && dems.CodeOf(err) != dems.EventNotFound { // it may have been removed meanwhile
@@ -66,10 +87,22 @@ func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKe
 // readOneEvent passes on an event, and its bookings if they are wanted. It needs a manager.
 func readOneEvent(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
 	each func(dems.ExportLine) error) error {
+	return readEventLines(ctx, api, event, bookings, knownOnly(each))
+}
+
+// readEventLines is readOneEvent with all that a newer cluster sends.
+func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
+	each func(client.ExportedLine) error) error {
 	result, err := api.GetEvent(ctx, event)
-	if err == nil {
-		err = each(eventLine(result.Event))
+	if err != nil {
+		return err
 	}
+
+	var shown struct {
+		Event rawObject `json:"event"`
+	}
+	_ = json.Unmarshal(result.Body, &shown) // the client has read it
+	err = passAsLine(dems.ExportEvent, event, shown.Event, each)
 	if err != nil || !bookings {
 		return err
 	}
@@ -80,8 +113,12 @@ func readOneEvent(ctx context.Context, api *client.Client, event dems.EventKey, 
 			return err
 		}
 
-		for _, booking := range result.Bookings {
-			if err := each(bookingLine(event, booking.Customer)); err != nil {
+		var listed struct {
+			Bookings []rawObject `json:"bookings"`
+		}
+		_ = json.Unmarshal(result.Body, &listed) // the client has read it
+		for _, booking := range listed.Bookings {
+			if err := passAsLine(dems.ExportBooking, event, booking, each); err != nil {
 				return err
 			}
 		}
@@ -89,6 +126,27 @@ func readOneEvent(ctx context.Context, api *client.Client, event dems.EventKey, 
 			return nil
 		}
 	}
+}
+
+// rawObject has the members of a JSON object as they came.
+type rawObject map[string]jsontext.Value
+
+// passAsLine passes on an event or a booking of an answer as the line that an export would have.
+func passAsLine(kind dems.ExportKind, event dems.EventKey, object rawObject, each func(client.ExportedLine) error) error {
+	members := map[string]any{"kind": kind, "op": kind.Op(), "eventType": event.Type, "eventID": event.ID}
+	for name, value := range object {
+		members[name] = value
+	}
+
+	text, err := json.Marshal(members)
+	if err != nil {
+		return err
+	}
+	line, err := client.ReadExportLine(text)
+	if err != nil {
+		return err
+	}
+	return each(line)
 }
 
 func eventLine(event dems.EventBody) dems.ExportLine {

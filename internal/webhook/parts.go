@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
 
@@ -49,6 +50,22 @@ func Split(object []byte, size int, names ...string) ([][]byte, error) {
 		parts[i] = assemble(fixed, lists, group, i+1, len(groups))
 	}
 	return parts, nil
+}
+
+// ListsOver returns the names of the lists of a JSON object that have more than size bytes.
+func ListsOver(object []byte, size int) (names []string) {
+	var members map[string]jsontext.Value
+	if json.Unmarshal(object, &members) != nil {
+		return nil
+	}
+
+	for name, value := range members {
+		if value.Kind() == '[' && len(value) > size {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // list is a member whose elements are divided among the parts.
