@@ -83,11 +83,11 @@ func newReportedRow(step *sheet.Step) reportedRow {
 	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.Type}
 }
 
-func (r *importReport) refuse(step sheet.Step, code dems.Code, detail string) error {
+func (r *importReport) refuse(step sheet.Step, code, detail string) error {
 	r.Refused++
 
 	row := newReportedRow(&step)
-	row.Code, row.Detail = code.String(), detail
+	row.Code, row.Detail = code, detail
 	return r.print(row, fmt.Sprintf("refused %s: %s: %s", subject(&step.Command), code, detail))
 }
 

@@ -105,7 +105,7 @@ func (j *importJob) count(step sheet.Step, answer *client.BatchAnswer) error {
 	case exitStatus(refusal) > exitUsage:
 		return refusal
 	default:
-		return j.report.refuse(step, refusal.Code, refusal.Detail)
+		return j.report.refuse(step, refusal.CodeName(), refusal.Detail)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (j *importJob) preview() error {
 		}
 
 		if refusal != dems.OK {
-			err = j.report.refuse(step, refusal, step.Command.Advice(refusal))
+			err = j.report.refuse(step, refusal.String(), step.Command.Advice(refusal))
 		} else {
 			err = j.report.announce(step, present)
 		}
