@@ -13,6 +13,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // adminCalls decides how nodes answer Replace and Inject, and records these calls.
@@ -181,7 +182,7 @@ func TestInjection(t *testing.T) {
 	withAdminCalls(t, func(h *harness, c *adminCalls) {
 		fault := cluster.Fault{Kind: cluster.Slow, Requests: 3, Delay: time.Second}
 		inject := func(id cluster.NodeID) error {
-			return within(t, nodeTimeout, func(ctx context.Context) error { return h.core.Inject(ctx, id, fault) })
+			return within(t, members.NodeTimeout, func(ctx context.Context) error { return h.core.Inject(ctx, id, fault) })
 		}
 		wantCode(t, inject("n2"), dems.OK, "")
 		equal(t, map[string][]cluster.Fault{h.node(2).address: {fault}}, maps.Clone(c.injected))
@@ -225,7 +226,7 @@ func TestEndFaults(t *testing.T) {
 			for i, answer := range test.answers {
 				c.inject[h.w.nodes[i].address] = answer
 			}
-			wantCode(t, within(t, nodeTimeout, h.core.EndFaults), test.code, test.detail)
+			wantCode(t, within(t, members.NodeTimeout, h.core.EndFaults), test.code, test.detail)
 			for address, faults := range c.injected {
 				if len(faults) != 1 || !reflect.DeepEqual(faults[0], cluster.Fault{}) {
 					t.Errorf("%s got %v", address, faults)

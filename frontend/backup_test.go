@@ -11,6 +11,8 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
+	"dems/frontend/internal/backups"
+	"dems/frontend/internal/members"
 )
 
 func (r *fakeReplica) StateAt(ctx context.Context, index uint64) (digest cluster.Digest, err error) {
@@ -192,11 +194,11 @@ func TestBackupNeedsAMajority(t *testing.T) {
 		h.w.set(h.node(2), dead)
 		h.wantBackup(2, "n1", "n3")
 		h.w.set(h.node(3), hanging)
-		h.wantNoBackup(dems.Unavailable, nodeTimeout)
+		h.wantNoBackup(dems.Unavailable, members.NodeTimeout)
 		h.w.set(h.node(2), up)
 		started := time.Now()
 		h.wantBackup(2, "n1", "n2")
-		if took := time.Since(started); took > nodeTimeout {
+		if took := time.Since(started); took > members.NodeTimeout {
 			t.Errorf("it took %v", took)
 		}
 		h.w.set(h.node(3), up)
@@ -218,7 +220,7 @@ func TestBackupContainsWhatOthersAcknowledged(t *testing.T) {
 		if of.ID.Index < reply.Sequence {
 			t.Errorf("%+v, and %d was acknowledged", of, reply.Sequence)
 		}
-		if took := time.Since(started); took > headTimeout+time.Second { // n2 is asked first, in vain
+		if took := time.Since(started); took > backups.HeadTimeout+time.Second { // n2 is asked first, in vain
 			t.Errorf("it took %v", took)
 		}
 		h.w.setLagging(h.node(2), false)
@@ -239,7 +241,7 @@ func TestNodeInventsABackup(t *testing.T) {
 		if of := h.wantBackup(2, "n3"); of.ID.Index < reply.Sequence {
 			t.Errorf("%+v, and %d was acknowledged", of, reply.Sequence)
 		}
-		if took := time.Since(started); took > confirmTimeout+time.Second {
+		if took := time.Since(started); took > backups.ConfirmTimeout+time.Second {
 			t.Errorf("it took %v", took)
 		}
 	})
@@ -256,7 +258,7 @@ func TestNodeDeniesAWrite(t *testing.T) {
 			stateAt: func(_ uint64, digest *cluster.Digest) { digest[0]++ },
 			part:    func(int, *cluster.BackupPart) error { return &cluster.ReplicaError{Kind: cluster.BadRequest} },
 		})
-		h.wantNoBackup(dems.NoMajority, nodeTimeout+3*headTimeout+confirmTimeout)
+		h.wantNoBackup(dems.NoMajority, members.NodeTimeout+3*backups.HeadTimeout+backups.ConfirmTimeout)
 		h.w.setLagging(h.node(3), false)
 		h.wantBackup(2, "n1", "n3")
 	})
@@ -271,7 +273,7 @@ func TestClaimOfARestartedNodeDoesNotCount(t *testing.T) {
 		h.w.set(h.node(1), dead)
 		h.w.change(func() { h.node(2).unready = true })
 		h.w.setLies(h.node(2), lies{status: func(status *cluster.NodeStatus) { status.Applied = 1 }})
-		h.wantNoBackup(dems.Unavailable, nodeTimeout)
+		h.wantNoBackup(dems.Unavailable, members.NodeTimeout)
 	})
 }
 
@@ -299,7 +301,7 @@ func TestBackupWaitsForLaggingVoters(t *testing.T) {
 
 // A node is slow to describe its backup, or to send the first part of it.
 func TestBackupSkipsASlowNode(t *testing.T) {
-	for at, timeout := range map[int]time.Duration{0: headTimeout, 1: partTimeout} {
+	for at, timeout := range map[int]time.Duration{0: backups.HeadTimeout, 1: backups.PartTimeout} {
 		ready(t, 3, func(h *harness) {
 			h.must(addEvent(1, 5), 0)
 			h.w.setLies(h.node(2), lies{part: func(number int, _ *cluster.BackupPart) error {
@@ -380,7 +382,7 @@ func TestStoppingEndsBackups(t *testing.T) {
 				close(stopping)
 			}()
 			return writerFunc(func(data []byte) (int, error) {
-				<-h.core.workers.ctx.Done()
+				<-h.core.workers.Done()
 				return 0, errors.New("the connection is closed")
 			}), nil
 		})

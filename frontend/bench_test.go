@@ -168,27 +168,3 @@ func BenchmarkRead(b *testing.B) {
 		})
 	}
 }
-
-// BenchmarkTally counts the votes of one batch: the leader's results, then the others' digests.
-func BenchmarkTally(b *testing.B) {
-	for _, voters := range []int{3, 5} {
-		b.Run(fmt.Sprint(voters), func(b *testing.B) {
-			v, s := newTestView(voters), &session{}
-			results := cluster.AppendResults(nil, make([]dems.Result, 64))
-			reply := cluster.BatchReply{Results: results,
-				Vote: cluster.Vote{Node: "n1", Results: cluster.DigestOf(results)}}
-			votes := make([]cluster.Vote, voters)
-			for i, n := range v.voters {
-				votes[i] = cluster.Vote{Node: n.name(), Results: reply.Vote.Results}
-			}
-			b.ReportAllocs()
-			for b.Loop() {
-				batch := newBatch(1, 1, nil)
-				s.castReply(batch, v.voters[0], &reply)
-				for i := 1; !batch.tally(v).Won; i++ {
-					s.cast(batch, v.voters[i], &votes[i], nil)
-				}
-			}
-		})
-	}
-}

@@ -8,6 +8,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/feed"
+	"dems/frontend/internal/members"
 )
 
 func (h *harness) cityLog(first uint64, within time.Duration) (cluster.CityLogPage, error) {
@@ -77,8 +79,8 @@ func TestCityLogInPages(t *testing.T) {
 				h.await(result, time.Second)
 			}
 		}
-		if page, err := h.cityLog(0, 0); err != nil || len(page.Records) > cityLogPageBytes ||
-			len(page.Records) < cityLogPageBytes/2 {
+		if page, err := h.cityLog(0, 0); err != nil || len(page.Records) > feed.CityLogPageBytes ||
+			len(page.Records) < feed.CityLogPageBytes/2 {
 			t.Errorf("a page of %d bytes, %v", len(page.Records), err)
 		}
 		h.wantLog(0)
@@ -149,7 +151,7 @@ func TestCityLogIsTheCommonBeginning(t *testing.T) {
 				}
 				h.w.set(h.node(3), hanging)
 				h.w.setLies(h.node(2), lie)
-				page, err := h.cityLog(0, pageTimeout)
+				page, err := h.cityLog(0, feed.PageTimeout)
 				if err != nil || bytes.Count(page.Records, []byte{'\n'}) != 4 ||
 					!bytes.HasSuffix(page.Records, []byte{'\n'}) {
 					t.Errorf("got %d records of %d: %v", bytes.Count(page.Records, []byte{'\n'}), page.Total, err)
@@ -176,7 +178,7 @@ func TestCityLogWithoutAMajority(t *testing.T) {
 		}
 		h.w.set(h.node(1), dead)
 		h.w.set(h.node(2), hanging)
-		if _, err := h.cityLog(0, nodeTimeout); dems.CodeOf(err) != dems.Unavailable {
+		if _, err := h.cityLog(0, members.NodeTimeout); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}
 	})

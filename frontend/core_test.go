@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // stopping are situations in which a front end may stop.
@@ -64,7 +65,7 @@ func TestRunEnds(t *testing.T) {
 							t.Errorf("got %v", err)
 						}
 					}
-					if took := time.Since(started); took > pollTimeout {
+					if took := time.Since(started); took > members.PollTimeout {
 						t.Errorf("requests were answered %v after the end", took)
 					}
 					for address, dialled := range h.w.dialled {
@@ -117,7 +118,7 @@ func TestRequestsBeforeRun(t *testing.T) {
 		go func() { _, err := core.Do(context.Background(), addEvent(1, 5)); results <- err }()
 		go func() { _, err := core.Read(context.Background(), getEvent(1)); results <- err }()
 		synctest.Wait()
-		if core.cities.Load() != nil {
+		if core.reader.FirstCities() != nil {
 			t.Error("cities are known before Run")
 		}
 		ctx, cancel := context.WithCancel(context.Background())

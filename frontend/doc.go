@@ -5,39 +5,28 @@
 // no state that matters, so clients can change to another front end at any time. It knows the nodes
 // only through its cluster.Replica interface. Package frontend/rest serves a Core to clients.
 //
-// # The path of a write
+// # Parts
 //
-//   - Core.Do (core.go) calls proposer.submit (proposer.go), which puts the command into the queue
-//     (queue.go) and waits for the answer.
-//   - session.run (session.go) takes all commands that wait as one batch.
-//   - batchRun.run (batch_run.go) proposes the batch to the leader, or to a voter that relays it
-//     (target.go), until it is decided. The table at event has its states.
-//   - session.receive gets the nodes' votes, and batch.tally (batch.go) counts them.
-//   - batchRun.answerWhole (batch_answer.go) answers each command with the results of the majority.
-//   - judge.ballot (judge.go) compares each node's vote with the decision. reporter.add
-//     (reports.go) reports nodes that were wrong.
+// Core (core.go) assembles these packages of frontend/internal, and forwards each call to one of them.
+// Each gets only what it needs of the others.
 //
-// Core.DoSome (stream.go) puts the next lines of a batch stream into the queue as one request.
+//   - members polls the nodes, and knows the voters and the leader. All others rely on it.
+//   - writes has commands ordered through the log, in batches.
+//   - reads asks the voters without the leader.
+//   - judge counts and reports the answers that differ from the majority's.
+//   - feed serves changes, exports and city logs.
+//   - backups passes on a backup that a majority confirms.
+//   - admin carries out the commands of operators.
+//   - health has the status and the checks of readiness.
 //
-// # The path of a read
-//
-//   - Core.Read calls reader.read (reader.go), which asks every voter through its queue
-//     (node_queue.go).
-//   - reading.tally (reading.go) looks for a majority with the same answer for the same version.
-//
-// # The path of a change
-//
-//   - Core.Changes (feed_changes.go) waits for the follower (feed_follower.go), which asks the voters
-//     what follows the history that it knows (feed_history.go).
-//   - Sealed segments come from one node, and are checked by their confirmed digests (feed_segments.go).
-//   - Core.Export (feed_export.go) does the same with the parts of an export.
-//
-// All rely on members (members.go), which polls the nodes and knows the voters and the leader.
+// Four small parts stand here. The guard (guard.go) checks a command against the cluster's level and the
+// nodes' space before it is written. The sampler (votes.go) shows people what the nodes answer. Two watches
+// follow the revocations (revocations.go) and a history that has gone back (rollback.go).
 //
 // # Goroutines
 //
 // Core.Run starts goroutines, and returns when they have ended: one that polls each node, one that
 // forms batches and takes them to a majority, one that receives the votes of each node, one that
-// follows the history, and one for each proposal, query or segment. A method that asks all nodes,
-// such as Status, waits for its own.
+// follows the history, one for each watch, and one for each proposal, query or segment. A method that asks
+// all nodes, such as Status, waits for its own.
 package frontend

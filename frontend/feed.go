@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/feed"
 )
 
 // Feed is a Cluster whose changes can be followed. Core implements it. A majority has confirmed
@@ -24,14 +25,23 @@ type Feed interface {
 	Export(ctx context.Context, city dems.City, begin func(Export) (io.Writer, error)) error
 }
 
+var _ Feed = (*Core)(nil)
+
+// ChangesAtOnce is how many changes a page holds in memory. A longer page is read twice: once to find its
+// end, and once while its consumer takes it.
+const ChangesAtOnce = feed.ChangesAtOnce
+
 // Start says where a page of changes begins.
 type Start uint8
 
 // The starts.
 const (
-	StartOldest Start = iota // with the oldest change that is kept
-	StartAfter               // after ChangesQuery.After
-	StartRecent              // with the newest ChangesQuery.Recent changes that match; with 0, at the present end
+	// StartOldest begins with the oldest change that is kept.
+	StartOldest = Start(feed.StartOldest)
+	// StartAfter begins after ChangesQuery.After.
+	StartAfter = Start(feed.StartAfter)
+	// StartRecent begins with the newest ChangesQuery.Recent changes that match; with 0, at the present end.
+	StartRecent = Start(feed.StartRecent)
 )
 
 // ChangesQuery asks for a page of changes.
@@ -72,4 +82,18 @@ type Export struct {
 	Bytes    int64
 	Agreeing int // voters that have the same export
 	Asked    int
+}
+
+// Changes implements Feed.
+func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, error) {
+	page, err := c.follower.Changes(ctx, feed.Query{
+		Start: feed.Start(query.Start), After: query.After, Check: query.Check, Recent: query.Recent,
+		Filter: query.Filter, Limit: query.Limit, Wait: query.Wait, Continues: query.Continues,
+	})
+	return ChangePage(page), err
+}
+
+// Export implements Feed.
+func (c *Core) Export(ctx context.Context, city dems.City, begin func(Export) (io.Writer, error)) error {
+	return c.follower.Export(ctx, city, func(export feed.Export) (io.Writer, error) { return begin(Export(export)) })
 }

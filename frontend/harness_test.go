@@ -91,7 +91,7 @@ func (h *harness) stop() {
 func (h *harness) awaitReady(core *Core) {
 	h.t.Helper()
 	for range 1000 {
-		if core.cities.Load() != nil && core.proposer.session.Load() != nil {
+		if core.reader.FirstCities() != nil && core.proposer.Session() != 0 {
 			return
 		}
 		time.Sleep(time.Millisecond)

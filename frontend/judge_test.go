@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // reports returns the reports that the nodes got, and checks that all reachable nodes got the same.
@@ -166,7 +167,7 @@ func TestStrikesAreCountedByCommand(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ready(t, 3, func(h *harness) {
 				old := h.w.suspendLeadership()
-				time.Sleep(2 * pollInterval)
+				time.Sleep(2 * members.PollInterval)
 				var results []<-chan outcome
 				for i := range 5 {
 					results = append(results, h.background(addEvent(i, 5)))
@@ -186,7 +187,7 @@ func TestStrikesAreCountedByCommand(t *testing.T) {
 					kinds = append(kinds, report.Kind)
 				}
 				equal(t, test.kinds, kinds)
-				equal(t, test.strikes, h.core.judge.strikesOf("n2", 1))
+				equal(t, test.strikes, h.core.judge.StrikesOf("n2", 1))
 			})
 		})
 	}
@@ -293,7 +294,7 @@ func TestRechecksAreLimited(t *testing.T) {
 		if ordered != 1 {
 			t.Errorf("ordered %d times", ordered)
 		}
-		equal(t, 100, h.core.judge.strikesOf("n3", 1)) // a right vote on the recheck does not end the row
+		equal(t, 100, h.core.judge.StrikesOf("n3", 1)) // a right vote on the recheck does not end the row
 	})
 }
 

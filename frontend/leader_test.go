@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 // claims are what a node can do with an entry when it falsely claims to lead.
@@ -43,12 +45,12 @@ func TestFalseLeaderWithANodeDown(t *testing.T) {
 				ready(t, 3, func(h *harness) {
 					h.w.set(h.node(3), into)
 					h.w.setLies(h.node(2), lies{propose: claim, status: claimToLead("n2")})
-					time.Sleep(2 * pollInterval)
+					time.Sleep(2 * members.PollInterval)
 					slow := 0
 					for i := range 100 {
 						started := time.Now()
-						h.wantView(h.must(addEvent(i, 5), leaderTimeout+4*voteTimeout), 5, 0)
-						if time.Since(started) > voteTimeout {
+						h.wantView(h.must(addEvent(i, 5), writes.LeaderTimeout+4*writes.VoteTimeout), 5, 0)
+						if time.Since(started) > writes.VoteTimeout {
 							slow++
 						}
 						time.Sleep(300 * time.Millisecond)
@@ -69,7 +71,7 @@ func TestFalseLeaderDuringAnElection(t *testing.T) {
 			ready(t, 3, func(h *harness) {
 				h.w.setLies(h.node(2), lies{propose: claim, status: claimToLead("n2")})
 				h.w.suspendLeadership()
-				time.Sleep(2 * pollInterval)
+				time.Sleep(2 * members.PollInterval)
 				result := h.background(addEvent(1, 5))
 				time.Sleep(700 * time.Millisecond)
 				h.w.elect(h.node(3))
@@ -108,7 +110,7 @@ func TestLostProposalIsSentAgain(t *testing.T) {
 			}
 			return next(ctx, entry)
 		}})
-		h.must(addEvent(1, 5), leaderTimeout+4*voteTimeout)
+		h.must(addEvent(1, 5), writes.LeaderTimeout+4*writes.VoteTimeout)
 		h.wantApplied(addEvent(1, 5), 1)
 	})
 }

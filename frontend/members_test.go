@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // addMember makes a node a member in a new configuration. Callers hold mu.
@@ -27,8 +28,8 @@ func (w *fakeCluster) addMember(n *fakeNode, suffrage cluster.Suffrage) {
 // voters returns the voters as the front end knows them.
 func (h *harness) voters() []cluster.NodeID {
 	var voters []cluster.NodeID
-	for _, n := range h.core.members.view().voters {
-		voters = append(voters, n.name())
+	for _, n := range h.core.members.View().Voters {
+		voters = append(voters, n.Name())
 	}
 	return voters
 }
@@ -39,7 +40,7 @@ func TestClusterGrows(t *testing.T) {
 		for number := 4; number <= 5; number++ {
 			var n *fakeNode
 			h.w.change(func() { n = h.w.addNode(); h.w.addMember(n, cluster.Nonvoter) })
-			time.Sleep(2 * pollInterval)
+			time.Sleep(2 * members.PollInterval)
 			if voters := h.voters(); len(voters) != number-1 {
 				t.Errorf("voters %v although %s does not vote yet", voters, n.id)
 			}
@@ -47,7 +48,7 @@ func TestClusterGrows(t *testing.T) {
 				t.Errorf("%d nodes were asked, one of %d does not vote", reply.Asked, number)
 			}
 			h.w.change(func() { h.w.addMember(n, cluster.Voter) })
-			time.Sleep(2 * pollInterval)
+			time.Sleep(2 * members.PollInterval)
 			if reply := h.must(book(2*number+1, 1), 0); reply.Asked != number || reply.Agreeing < number/2+1 {
 				t.Errorf("with %d nodes: %+v", number, reply)
 			}
@@ -65,7 +66,7 @@ func TestClusterGrows(t *testing.T) {
 // the next poll.
 func TestConfigurationIsLearnedAtOnce(t *testing.T) {
 	ready(t, 3, func(h *harness) {
-		time.Sleep(pollInterval / 2)
+		time.Sleep(members.PollInterval / 2)
 		h.w.change(func() {
 			h.w.addMember(h.w.addNode(), cluster.Voter)
 			h.w.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterNodeEntry,
@@ -73,7 +74,7 @@ func TestConfigurationIsLearnedAtOnce(t *testing.T) {
 					ID: "n4", Address: "host4:7000", Time: time.UnixMilli(0), Cities: dems.DefaultCities().String(),
 				}}))
 		})
-		time.Sleep(2 * pollPause)
+		time.Sleep(2 * members.PollPause)
 		equal(t, []cluster.NodeID{"n1", "n2", "n3", "n4"}, h.voters())
 	})
 }
@@ -92,7 +93,7 @@ func TestMissedReplacements(t *testing.T) {
 			h.w.members = members
 			h.w.configuration = uint64(len(h.w.log) + 1)
 		})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		if reply := h.must(book(1, 1), 0); reply.Asked != 3 {
 			t.Errorf("%+v", reply)
 		}
@@ -106,7 +107,7 @@ func TestNonvotersDoNotCount(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		var n *fakeNode
 		h.w.change(func() { n = h.w.addNode(); h.w.addMember(n, cluster.Nonvoter) })
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		for _, liar := range []*fakeNode{n, h.node(3)} {
 			h.w.setLies(liar, lies{results: alterCapacity(1)})
 		}
@@ -157,14 +158,14 @@ func TestConfigurationOfAWrongNodeIsIgnored(t *testing.T) {
 						for i := range 5 {
 							h.wantView(h.must(addEvent(i, 5), 0), 5, 0)
 							h.wantView(h.must(getEvent(i), 0), 5, 0)
-							time.Sleep(pollInterval)
+							time.Sleep(members.PollInterval)
 						}
 						equal(t, []cluster.NodeID{"n1", "n2", "n3"}, h.voters())
 						if dialled := len(h.w.dialled); dialled != 3 {
 							t.Errorf("%d addresses were dialled: %v", dialled, h.w.dialled)
 						}
-						if v := h.core.members.view(); v.leader == nil || v.leader.name() != "n1" || v.term != 1 {
-							t.Errorf("leader %v in term %d", v.leader, v.term)
+						if v := h.core.members.View(); v.Leader == nil || v.Leader.Name() != "n1" || v.Term != 1 {
+							t.Errorf("leader %v in term %d", v.Leader, v.Term)
 						}
 					})
 				})
@@ -180,12 +181,12 @@ func TestNodeDownAtTheStartIsMatchedByAddress(t *testing.T) {
 		h.w.set(h.node(3), dead)
 		h.core = h.start("fe1")
 		h.awaitReady(h.core)
-		if nodes := len(h.core.members.view().nodes); nodes != 3 {
+		if nodes := len(h.core.members.View().Nodes); nodes != 3 {
 			t.Errorf("%d nodes", nodes)
 		}
 		h.w.set(h.node(3), up)
 		h.w.set(h.node(2), dead)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.wantVotes(h.must(addEvent(1, 5), 0), 2, 3)
 		if len(h.w.dialled) != 3 || h.w.dialled["host3:7000"] != 1 {
 			t.Errorf("dialled %v", h.w.dialled)
@@ -200,7 +201,7 @@ func TestNodesAreFoundInTheConfiguration(t *testing.T) {
 		h.w.set(h.node(1), hanging)
 		h.w.set(h.node(2), dead)
 		h.w.elect(h.node(5))
-		h.wantVotes(h.must(addEvent(1, 5), pollTimeout), 3, 5)
+		h.wantVotes(h.must(addEvent(1, 5), members.PollTimeout), 3, 5)
 	}, func(c *Config) { c.Nodes = c.Nodes[:3] })
 }
 
@@ -235,13 +236,13 @@ func TestAnotherNodeAtTheAddress(t *testing.T) {
 		h.w.set(h.node(3), dead)
 		h.w.setLies(h.node(2), lies{results: alterCapacity(3), answer: answerWith(capacity9)})
 		h.w.change(func() { h.w.aliases = map[string]string{h.node(3).address: h.node(2).address} })
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		for _, node := range h.core.Status(context.Background()).Nodes {
 			if healthy := node.State == "healthy"; healthy != (node.ID != "n3") {
 				t.Errorf("got %+v", node)
 			}
 		}
-		if h.core.members.view().find("n3").peer().Answers {
+		if h.core.members.View().Find("n3").Peer().Answers {
 			t.Error("the status of n2 is taken for that of n3")
 		}
 		h.fails(addEvent(1, 5), dems.Indeterminate, requestDeadline)

@@ -13,8 +13,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/wait"
-	"dems/quorum"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/reads"
 )
 
 func counterValue(t *testing.T, counter prometheus.Counter) int {
@@ -96,7 +96,7 @@ func TestReadWithAFaultyNode(t *testing.T) {
 					h.must(addEvent(1, 5), 0)
 					if number == 1 {
 						h.w.elect(h.node(2))
-						time.Sleep(2 * pollInterval) // until the front end has relayDelay
+						time.Sleep(2 * members.PollInterval) // until the front end has relayDelay
 					}
 					h.w.setLies(h.node(number), test.lie)
 					if test.change != nil {
@@ -138,7 +138,7 @@ func TestLaggingNodeIsAskedAgain(t *testing.T) {
 		if took := time.Since(started); took < 100*time.Millisecond {
 			t.Errorf("answered after %v, before there was a majority", took)
 		}
-		if rounds := counterValue(t, fresh.reader.metrics.rounds); rounds == 0 {
+		if rounds := counterValue(t, fresh.metrics.Rounds); rounds == 0 {
 			t.Error("no node was asked again")
 		}
 	})
@@ -215,7 +215,7 @@ func TestOldAnswersAreNotAMajority(t *testing.T) {
 		h.w.setLagging(h.node(3), true)
 		h.must(book(1, 1), 0)
 		h.w.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
-		h.wantView(h.must(getEvent(1), readTimeout), 5, 1)
+		h.wantView(h.must(getEvent(1), reads.ReadTimeout), 5, 1)
 		// The same holds for a front end that has only read the new data.
 		h.w.setLies(h.node(2), lies{})
 		second := h.start("fe2")
@@ -226,7 +226,7 @@ func TestOldAnswersAreNotAMajority(t *testing.T) {
 		h.must(book(2, 1), 0)
 		h.wantView(h.mustAt(second, getEvent(1), 0), 5, 2)
 		h.w.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
-		h.wantView(h.mustAt(second, getEvent(1), readTimeout), 5, 2)
+		h.wantView(h.mustAt(second, getEvent(1), reads.ReadTimeout), 5, 2)
 	})
 }
 
@@ -240,7 +240,7 @@ func TestHugeVersionsDelayNoRead(t *testing.T) {
 		started := time.Now()
 		for range 10 {
 			var reading sync.WaitGroup
-			for range 2 * retryLimit {
+			for range 2 * reads.RetryLimit {
 				reading.Go(func() {
 					reply, err := h.core.Read(ctx, getEvent(1))
 					if err != nil || reply.Result.Event.Capacity != 5 {
@@ -254,7 +254,7 @@ func TestHugeVersionsDelayNoRead(t *testing.T) {
 			t.Errorf("took %v", took)
 		}
 		synctest.Wait()
-		if waiting := len(h.core.reader.retries); waiting != 0 {
+		if waiting := h.core.reader.Retrying(); waiting != 0 {
 			t.Errorf("%d nodes are still being asked again", waiting)
 		}
 	})
@@ -278,9 +278,9 @@ func TestReadIsOrderedWithoutACommonVersion(t *testing.T) {
 		for i, n := range h.w.nodes {
 			h.w.setLies(n, lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { answer.Version += uint64(i) }})
 		}
-		reply := h.must(getEvent(1), readTimeout)
+		reply := h.must(getEvent(1), reads.ReadTimeout)
 		h.wantView(reply, 5, 0)
-		if reply.Sequence != uint64(h.w.length()) || counterValue(t, h.core.reader.metrics.ordered) != 1 {
+		if reply.Sequence != uint64(h.w.length()) || counterValue(t, h.core.metrics.Ordered) != 1 {
 			t.Errorf("the read was not ordered: %+v", reply)
 		}
 		// The read needs the log, and there is no leader. It is unavailable, never indeterminate.
@@ -309,7 +309,7 @@ func TestListIsNotOrdered(t *testing.T) {
 			}})
 		}
 		length := h.w.length()
-		if reply := h.must(listEvents(), nodeTimeout+readTimeout); len(reply.Result.Events) != 1 || h.w.length() != length {
+		if reply := h.must(listEvents(), members.NodeTimeout+reads.ReadTimeout); len(reply.Result.Events) != 1 || h.w.length() != length {
 			t.Errorf("%+v, and the log has %d more entries", reply, h.w.length()-length)
 		}
 	})
@@ -335,7 +335,7 @@ func TestReadWhileDataChanges(t *testing.T) {
 		}()
 		last := uint32(0)
 		for range 200 {
-			view := h.must(getEvent(1), readTimeout+100*time.Millisecond)
+			view := h.must(getEvent(1), reads.ReadTimeout+100*time.Millisecond)
 			if view.Result.Event.Booked < last {
 				t.Errorf("%d seats were booked, and then %d", last, view.Result.Event.Booked)
 			}
@@ -383,7 +383,7 @@ func TestUnreadyNodesAreAskedAgain(t *testing.T) {
 		time.Sleep(200 * time.Millisecond)
 		h.w.change(func() { h.node(2).unready = false })
 		h.wantView(h.await(result, 300*time.Millisecond), 5, 0)
-		if counterValue(t, h.core.reader.metrics.ordered) != 0 {
+		if counterValue(t, h.core.metrics.Ordered) != 0 {
 			t.Error("the read was ordered")
 		}
 	})
@@ -417,22 +417,22 @@ func TestReadQueueOverflows(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
 		h.w.set(h.node(3), hanging)
-		for range readQueueLimit + 2*cluster.MaxQueries {
+		for range reads.ReadQueueLimit + 2*cluster.MaxQueries {
 			if took := h.must(getEvent(1), 0); took.Agreeing != 2 {
 				t.Fatalf("got %+v", took)
 			}
 		}
-		if counterValue(t, h.core.reader.metrics.queueFull) == 0 {
+		if counterValue(t, h.core.metrics.QueueFull) == 0 {
 			t.Error("the queue did not overflow")
 		}
 		h.w.set(h.node(3), up)
 		h.w.set(h.node(2), hanging)
-		time.Sleep(nodeTimeout)
+		time.Sleep(members.NodeTimeout)
 		h.wantView(h.must(getEvent(1), 0), 5, 0)
 	})
 }
 
-func TestFinishedReadsKeepNoAnswers(t *testing.T) {
+func TestReadEndsWithItsContext(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
 		h.w.set(h.node(2), hanging)
@@ -441,16 +441,6 @@ func TestFinishedReadsKeepNoAnswers(t *testing.T) {
 		defer cancel()
 		if _, err := h.core.Read(ctx, getEvent(1)); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
-		}
-		for size, kept := range map[int]int{keptBytes: keptBytes, keptBytes + 1: len(cluster.Digest{})} {
-			q := &reading{answered: wait.NewSignal()}
-			view := h.core.members.view()
-			q.add(quorum.ReadAnswer{Voter: view.incarnations[0]})
-			q.decide(&cluster.Answer{Result: make([]byte, size)})
-			q.add(quorum.ReadAnswer{Voter: view.incarnations[1]})
-			if len(q.answers) != 0 || len(q.right.Result) != kept {
-				t.Errorf("a reading that is over keeps %d answers; of %d bytes: %d", len(q.answers), size, len(q.right.Result))
-			}
 		}
 	})
 }

@@ -7,6 +7,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/health"
+	"dems/frontend/internal/members"
 )
 
 // swallowProposals has the nodes answer everything but proposals.
@@ -46,7 +48,7 @@ func TestOneFailedWriteIsLookedInto(t *testing.T) {
 		time.Sleep(2 * time.Second)
 
 		equal(h.t, "", h.failed())
-		time.Sleep(probeTimeout)
+		time.Sleep(health.ProbeTimeout)
 		equal(h.t, "writes", h.failed())
 	})
 }
@@ -69,9 +71,9 @@ func TestReadyThroughAnElection(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
 		h.w.retire(h.node(1), dead)
-		time.Sleep(pollInterval + pollTimeout)
+		time.Sleep(members.PollInterval + members.PollTimeout)
 
-		time.AfterFunc(probeWait/2, func() { h.w.elect(h.node(2)) })
+		time.AfterFunc(health.ProbeWait/2, func() { h.w.elect(h.node(2)) })
 		equal(h.t, "", h.failed())
 	})
 }

@@ -8,7 +8,9 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/wait"
+	"dems/frontend/internal/judge"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 // Equal results are not enough for a decision: if the states differ, later results will differ.
@@ -36,13 +38,13 @@ func TestNoMajorityIsReportedOnceASecond(t *testing.T) {
 		h.w.setLies(h.node(2), lies{results: alterCapacity(1)})
 		h.w.setLies(h.node(3), lies{results: alterCapacity(2)})
 		for i := range 31 {
-			h.fails(addEvent(i, 5), dems.NoMajority, voteTimeout)
+			h.fails(addEvent(i, 5), dems.NoMajority, writes.VoteTimeout)
 			time.Sleep(100 * time.Millisecond)
 		}
 		if reports := h.reports(); len(reports) != 4 {
 			t.Errorf("%d reports in 3 seconds", len(reports))
 		}
-		if noted := counterValue(t, h.core.proposer.metrics.noMajority); noted != 31 {
+		if noted := counterValue(t, h.core.metrics.NoMajority); noted != 31 {
 			t.Errorf("%d counted", noted)
 		}
 	})
@@ -54,7 +56,7 @@ func TestNonvotersAreNotJudged(t *testing.T) {
 			h.w.members[3].Suffrage = cluster.Nonvoter
 			h.w.configuration++
 		})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.w.setLies(h.node(4), lies{results: alterCapacity(1), vote: stateLie})
 		for i := range 5 {
 			if reply := h.must(addEvent(i, 5), 0); reply.Asked != 3 || reply.Agreeing > 3 {
@@ -75,7 +77,7 @@ func TestOtherIncarnationsDoNotCount(t *testing.T) {
 					h.w.configuration++
 					h.node(3).incarnation = incarnation
 				})
-				time.Sleep(2 * pollInterval)
+				time.Sleep(2 * members.PollInterval)
 				h.slowAnswers()
 				h.w.setLies(h.node(3), lies{results: alterCapacity(1), answer: answerWith(nil)})
 				for i := range 5 {
@@ -89,9 +91,9 @@ func TestOtherIncarnationsDoNotCount(t *testing.T) {
 				h.fails(getEvent(1), dems.Unavailable, requestDeadline)
 				h.w.change(func() { h.node(3).incarnation = 2 })
 				h.w.set(h.node(2), up)
-				time.Sleep(2 * pollInterval)
+				time.Sleep(2 * members.PollInterval)
 				h.w.set(h.node(2), dead)
-				h.must(addEvent(7, 5), leaderTimeout)
+				h.must(addEvent(7, 5), writes.LeaderTimeout)
 				h.must(getEvent(7), time.Millisecond)
 			})
 		})
@@ -109,7 +111,7 @@ func TestNewIncarnationHasNoStrikes(t *testing.T) {
 			h.w.members[2].Incarnation, h.node(3).incarnation = 2, 2
 			h.w.configuration++
 		})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.wantStrikes(3, 0, "healthy")
 		h.must(addEvent(3, 5), 0)
 		h.wantStrikes(3, 1, "suspected")
@@ -157,7 +159,7 @@ func TestStatesOfNodes(t *testing.T) {
 				if test.change != nil {
 					h.w.change(func() { test.change(h.node(3)) })
 				}
-				time.Sleep(2 * pollInterval)
+				time.Sleep(2 * members.PollInterval)
 				h.wantStrikes(3, 0, test.want)
 				h.wantStrikes(1, 0, "healthy")
 			})
@@ -169,16 +171,16 @@ func TestStatesOfNodes(t *testing.T) {
 func TestReportsToANodeThatHangs(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.set(h.node(2), hanging)
-		for strikes := 1; strikes <= 3*reportLimit; strikes++ {
-			h.core.judge.reporter.add(cluster.Report{Kind: cluster.WrongAnswerReport, Node: "n3", Incarnation: 1,
+		for strikes := 1; strikes <= 3*judge.ReportLimit; strikes++ {
+			h.core.judge.Report(cluster.Report{Kind: cluster.WrongAnswerReport, Node: "n3", Incarnation: 1,
 				Strikes: strikes})
 			synctest.Wait()
 		}
-		h.core.judge.reporter.add(cluster.Report{Kind: cluster.AccusationReport, Node: "n3", Incarnation: 1,
+		h.core.judge.Report(cluster.Report{Kind: cluster.AccusationReport, Node: "n3", Incarnation: 1,
 			Strikes: 3})
 		synctest.Wait()
 		h.w.mu.Lock()
-		if reports := len(h.node(1).reports); reports != 3*reportLimit+1 {
+		if reports := len(h.node(1).reports); reports != 3*judge.ReportLimit+1 {
 			t.Errorf("n1 got %d reports", reports)
 		}
 		h.w.mu.Unlock()
@@ -187,52 +189,8 @@ func TestReportsToANodeThatHangs(t *testing.T) {
 		h.w.mu.Lock()
 		defer h.w.mu.Unlock()
 		reports := h.node(2).reports
-		if len(reports) != reportLimit+1 || reports[reportLimit].Kind != cluster.AccusationReport {
+		if len(reports) != judge.ReportLimit+1 || reports[judge.ReportLimit].Kind != cluster.AccusationReport {
 			t.Errorf("n2 got %d reports", len(reports))
 		}
 	})
-}
-
-// A full queue drops a report of a wrong answer before an accusation.
-func TestAccusationsAreNotDropped(t *testing.T) {
-	n, r := &node{}, newReporter(&common{workers: newWorkers()}) // nothing is sent
-	r.queues.add(n, cluster.Report{Kind: cluster.AccusationReport, Node: "n2", Incarnation: 1})
-	for strikes := range 2 * reportLimit {
-		r.queues.add(n, cluster.Report{Kind: cluster.WrongAnswerReport, Node: "n2", Incarnation: 1, Strikes: strikes})
-	}
-	waiting := r.queues.queues[n].waiting
-	if len(waiting) != reportLimit || waiting[0].Kind != cluster.AccusationReport {
-		t.Errorf("%d wait, the first is %+v", len(waiting), waiting[0])
-	}
-}
-
-// A recheck is alone in its batch.
-func TestRechecksAreTakenAlone(t *testing.T) {
-	q := &queue{filled: wait.NewSignal()}
-	for _, recheck := range []bool{false, false, true, false, true, true, false} {
-		q.add(&request{commands: []dems.Command{getEvent(1)}, recheck: recheck})
-	}
-	var sizes []int
-	for {
-		taken := q.take(cluster.MaxBatchCommands)
-		if taken == nil {
-			break
-		}
-		sizes = append(sizes, len(taken))
-		for _, waiter := range taken {
-			if waiter.recheck && len(taken) > 1 {
-				t.Error("a recheck is not alone in its batch")
-			}
-		}
-	}
-	equal(t, []int{2, 1, 1, 1, 1, 1}, sizes)
-}
-
-func TestRightAnswersDoNotAllocate(t *testing.T) {
-	j := newJudge(&common{})
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if cost := testing.AllocsPerRun(100, func() { j.right("n1", 1) }); cost != 0 {
-		t.Errorf("%v allocations", cost)
-	}
 }

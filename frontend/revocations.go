@@ -2,81 +2,45 @@ package frontend
 
 import (
 	"context"
-	"errors"
 	"slices"
+	"sync/atomic"
+	"time"
 
-	"dems"
 	"dems/cluster"
-	"dems/internal/wait"
+	"dems/frontend/internal/members"
 )
 
-// Revocations implements Cluster.
-func (c *Core) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
-	revocations, _, err := readAgain(ctx, c, cluster.Query{Kind: cluster.RevocationsQuery}, cluster.DecodeRevocations)
-	return revocations, err
+// revocationWatch keeps Config.Revoked informed of the tokens that are void.
+type revocationWatch struct {
+	members *members.Tracker
+	read    func(ctx context.Context) ([]cluster.Revocation, error)
+	revoked func(map[string]time.Time) // Config.Revoked; nil: nobody needs them
+
+	knowsVoid atomic.Bool // a majority has said what is void
 }
 
-// Revoke implements Cluster. A request whose outcome is unknown is repeated, which changes nothing.
-// It does not rely on the leader alone, which may claim a revocation that is not in force.
-func (c *Core) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
-	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
-	mayBeApplied := false
-	err = c.askLeader(ctx, func(ctx context.Context, leader *node) (final, err error) {
-		reply, err := leader.replica.Propose(ctx, entry)
-		if err == nil {
-			sequence = reply.Vote.Index
-			c.members.refresh()
-			mayBeApplied = true
-			return nil, c.confirmRevoked(ctx, revocation)
-		}
-		kind, reason := refusal(err)
-		if kind == cluster.BadRequest {
-			return dems.Errorf(dems.Unavailable, "Nothing was revoked: %s.", reason), nil
-		}
-		mayBeApplied = mayBeApplied || kind == cluster.UnknownOutcome
-		return nil, err
-	})
-	if err != nil && mayBeApplied {
-		return 0, dems.Errorf(dems.Indeterminate, "It may be revoked or not; ask again.")
-	}
-	return sequence, err
-}
+// isInformed reports whether Config.Revoked has what it needs to check tokens.
+func (w *revocationWatch) isInformed() bool { return w.revoked == nil || w.knowsVoid.Load() }
 
-// confirmRevoked returns an error unless a majority soon says that a revocation is in force.
-func (c *Core) confirmRevoked(ctx context.Context, wanted cluster.Revocation) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
-	defer cancel()
-	for ctx.Err() == nil {
-		revocations, _ := c.Revocations(ctx)
-		if slices.ContainsFunc(revocations, func(r cluster.Revocation) bool {
-			return r.Subject == wanted.Subject && r.Before.UnixMilli() >= wanted.Before.UnixMilli()
-		}) {
-			return nil
-		}
-		wait.For(ctx, retryPause)
-	}
-	return errors.New("no majority has what the leader claims to have revoked")
-}
-
-// watchRevocations calls Config.Revoked with what is void, first and whenever that changes. The
+// run calls Config.Revoked with what is void, first and whenever that changes. The
 // nodes' statuses say when there is news, and a majority says what it is. While the nodes cannot be
 // reached, what is known stays.
-func (c *Core) watchRevocations(ctx context.Context) {
+func (w *revocationWatch) run(ctx context.Context) {
 	var known []uint64 // the index of the newest revocation, by node
-	for ; ctx.Err() == nil; c.members.polled.Wait(ctx, pollInterval) {
+	for ; ctx.Err() == nil; w.members.AwaitPoll(ctx) {
 		var newest []uint64
-		for _, n := range c.members.view().nodes {
-			newest = append(newest, n.peer().Status.Revocations)
+		for _, n := range w.members.View().Nodes {
+			newest = append(newest, n.Peer().Status.Revocations)
 		}
 		if slices.Equal(newest, known) {
 			continue
 		}
-		revocations, err := c.Revocations(ctx)
+		revocations, err := w.read(ctx)
 		if err != nil {
 			continue
 		}
-		c.config.Revoked(cluster.VoidBefore(revocations))
-		c.knowsVoid.Store(true)
+		w.revoked(cluster.VoidBefore(revocations))
+		w.knowsVoid.Store(true)
 		known = newest
 	}
 }

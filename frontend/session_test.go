@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // forgetSessions opens as many sessions as the nodes remember, so that they forget all others.
@@ -36,7 +37,7 @@ func isBatch(t *testing.T, data []byte) bool {
 }
 
 func (h *harness) session() uint64 {
-	return h.core.proposer.session.Load().id
+	return h.core.proposer.Session()
 }
 
 func TestSessionIsLost(t *testing.T) {
@@ -178,7 +179,7 @@ func TestOpeningTheSession(t *testing.T) {
 				const away = 2300 * time.Millisecond // while an attempt has no answer
 				time.Sleep(away)
 				test.after(h)
-				h.wantView(h.await(result, away+pollInterval), 5, 0)
+				h.wantView(h.await(result, away+members.PollInterval), 5, 0)
 			})
 		})
 	}
@@ -225,37 +226,5 @@ func TestOneBatchIsInProgress(t *testing.T) {
 				h.wantApplied(addEvent(i, 5), 1)
 			}
 		})
-	}
-}
-
-func TestDecidedBatchesAreBounded(t *testing.T) {
-	s := newSession(nil, 1, target{})
-	finish := func(b *batch) {
-		s.batches[b.number] = b
-		s.finish(b)
-	}
-	for number := uint64(1); number <= 3*decidedLimit; number++ {
-		finish(newBatch(1, number, nil))
-	}
-	if s.batches[2*decidedLimit] != nil || s.batches[2*decidedLimit+1] == nil {
-		t.Error("the newest batches are not the ones that are kept")
-	}
-	v := newTestView(1)
-	for number := uint64(3*decidedLimit + 1); number <= 4*decidedLimit; number++ {
-		b := newBatch(1, number, nil)
-		s.castReply(b, v.nodes[0], &cluster.BatchReply{Vote: cluster.Vote{Node: "n1"}, Results: make([]byte, 1<<20)})
-		count := b.tally(v)
-		b.decide(v, &count, nil)
-		finish(b)
-		bytes := 0
-		for _, kept := range s.batches {
-			bytes += kept.resultBytes()
-		}
-		if bytes > decidedByteLimit || bytes != s.decidedBytes {
-			t.Fatalf("%d bytes are kept, counted as %d", bytes, s.decidedBytes)
-		}
-	}
-	if kept := len(s.batches); kept != decidedByteLimit>>20 {
-		t.Errorf("%d batches are kept", kept)
 	}
 }

@@ -1,6 +1,12 @@
 package frontend
 
-import "dems/cluster"
+import (
+	"dems/cluster"
+	"dems/frontend/internal/members"
+)
+
+// NodesHint says what to do if a front end cannot confirm who the cluster's nodes are.
+const NodesHint = members.NodesHint
 
 // Standing is what a front end knows of its cluster without asking any node.
 type Standing struct {
@@ -10,6 +16,6 @@ type Standing struct {
 
 // Standing returns what the last polls have shown.
 func (c *Core) Standing() Standing {
-	view := c.members.view()
-	return Standing{Level: max(view.configuration.Topology.Level, cluster.Level1), InTouch: view.isInTouch()}
+	view := c.members.View()
+	return Standing{Level: view.Level(), InTouch: view.IsInTouch()}
 }

@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 func TestStatus(t *testing.T) {
@@ -36,7 +37,7 @@ func TestStatus(t *testing.T) {
 func TestStatusOfUnhealthyNodes(t *testing.T) {
 	ready(t, 5, func(h *harness) {
 		applied := uint64(h.w.length())
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.w.set(h.node(2), dead)
 		h.w.set(h.node(3), hanging)
 		h.w.change(func() { h.node(4).unready = true })
@@ -46,7 +47,7 @@ func TestStatusOfUnhealthyNodes(t *testing.T) {
 		}})
 		started := time.Now()
 		status := h.core.Status(context.Background())
-		if took := time.Since(started); took > pollTimeout {
+		if took := time.Since(started); took > members.PollTimeout {
 			t.Errorf("took %v", took)
 		}
 		if status.Leader != "n1" || status.Term != 1 {
@@ -67,9 +68,9 @@ func TestStatusOfUnhealthyNodes(t *testing.T) {
 func TestStatusOfNonvoters(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.change(func() { h.w.addMember(h.w.addNode(), cluster.Nonvoter) })
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.w.change(func() { h.w.members = h.w.members[1:]; h.w.configuration = 50; h.w.leader = h.node(2) })
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		var got []string
 		for _, node := range h.core.Status(context.Background()).Nodes {
 			got = append(got, fmt.Sprint(node.ID, " ", node.Suffrage))
@@ -96,7 +97,7 @@ func TestChecks(t *testing.T) {
 		equal(t, "majority leader session cities", h.failed())
 		h.w.suspendLeadership() // first, or the front end may open its session in between
 		h.eachNode(func(n *fakeNode) { h.w.set(n, up) })
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		equal(t, "leader session", h.failed())
 		h.w.elect(h.node(1))
 		h.awaitReady(h.core)
@@ -156,10 +157,10 @@ func TestNearlyFullNodes(t *testing.T) {
 		h.must(addEvent(1, 5), 0)
 		h.must(book(1, 1), 0)
 		h.w.setLies(h.node(3), full)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.must(book(2, 1), 0)
 		h.w.setLies(h.node(2), full)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.fails(book(3, 1), dems.Unavailable, 0)
 		h.fails(addEvent(2, 5), dems.Unavailable, 0)
 		h.wantView(h.must(addEvent(1, 6), 0), 6, 2)
@@ -174,10 +175,10 @@ func TestNearlyFullNodes(t *testing.T) {
 		}
 		cancelAgain()
 		h.w.setLies(h.node(3), logs)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		cancelAgain()
 		h.w.setLies(h.node(2), logs)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		ordered := h.w.length()
 		h.fails(cancellation, dems.Unavailable, 0)
 		h.fails(addEvent(1, 7), dems.Unavailable, 0)
@@ -190,7 +191,7 @@ func TestNearlyFullNodes(t *testing.T) {
 		h.must(cancellation, 0)
 		h.must(removal, 0)
 		h.w.setLies(h.node(3), lies{})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.must(addEvent(1, 5), 0)
 		h.must(book(3, 1), 0)
 	})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,7 +12,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/wait"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 	"dems/test/race"
 )
 
@@ -154,65 +154,6 @@ func TestStreamsKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// Whatever waits, a batch fits into an entry, and streams share its room evenly after the single requests.
-func TestBatchesFit(t *testing.T) {
-	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)})
-	for seed := range uint64(60) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		command := addEvent(1, 1)
-		if seed%2 == 0 {
-			command.Patch = long
-		}
-
-		q := &queue{filled: wait.NewSignal()}
-		streams := 1 + random.IntN(5)
-		for range streams {
-			q.add(requestOf(slices.Repeat([]dems.Command{command}, cluster.MaxStreamCommands)...))
-		}
-		for range random.IntN(1 << random.IntN(11)) {
-			q.add(requestOf(command))
-		}
-
-		limit := []int{cluster.MaxBatchCommands, cluster.MaxStreamCommands}[random.IntN(2)]
-		taken := q.take(cluster.MaxBatchCommands)
-		share(taken, limit)
-
-		commands := commandsOf(taken)
-		batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
-		entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
-		if _, err := cluster.DecodeEntry(entry); err != nil {
-			t.Fatalf("seed %d: %v", seed, err)
-		}
-		if want := min(limit, cluster.MaxBatchBytes/cluster.CommandBytes(&command)); len(commands) != want {
-			t.Errorf("seed %d: %d commands, want %d", seed, len(commands), want)
-		}
-
-		last := taken[len(taken)-streams:]
-		for _, r := range last {
-			if !r.isStream || len(last[0].commands)-len(r.commands) > 1 {
-				t.Errorf("seed %d: a request at the end has %d commands, another %d",
-					seed, len(r.commands), len(last[0].commands))
-			}
-		}
-	}
-}
-
-// Large batches need level 2, and would keep single requests waiting.
-func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, first, second := &session{}, &view{}, &view{}
-		second.configuration.Topology.Level = cluster.Level2
-		stream, single := requestOf(book(1, 1), book(2, 1)), requestOf(book(3, 1))
-
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(first, []*request{stream}))
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream, single}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream}))
-		time.Sleep(singlesTimeout)
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
-	})
-}
-
 // The nodes skip the rest of a batch whose results are too large. The stream goes on there.
 func TestStreamGoesOnAfterLargeResults(t *testing.T) {
 	ready(t, 1, func(h *harness) {
@@ -225,13 +166,13 @@ func TestStreamGoesOnAfterLargeResults(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		commands = append(slices.Repeat([]dems.Command{schedule(1)}, maxStreamReads), book(2, 1))
+		commands = append(slices.Repeat([]dems.Command{schedule(1)}, writes.MaxStreamReads), book(2, 1))
 		results, calls, err := h.doAll(commands...)
 		if err != nil || calls != 2 {
 			t.Fatalf("%d calls, %v", calls, err)
 		}
-		equal(t, events, len(results[maxStreamReads-1].Bookings))
-		equal(t, dems.Booked, results[maxStreamReads].Outcome)
+		equal(t, events, len(results[writes.MaxStreamReads-1].Bookings))
+		equal(t, dems.Booked, results[writes.MaxStreamReads].Outcome)
 	})
 }
 
@@ -255,7 +196,7 @@ func TestStreamOnNearlyFullNodes(t *testing.T) {
 		full := lies{status: func(status *cluster.NodeStatus) { status.Short = "disk" }}
 		h.w.setLies(h.node(2), full)
 		h.w.setLies(h.node(3), full)
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 
 		removal := addEvent(2, 0)
 		removal.Op = dems.RemoveEvent

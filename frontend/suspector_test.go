@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 // actOnSuspicions has the nodes act on suspicions: if the leader is at fault, the first node that
@@ -80,7 +82,7 @@ func writePause(t *testing.T, seed uint64, into reach) time.Duration {
 	time.Sleep(300 * time.Millisecond)
 	stop()
 	clients.Wait()
-	if suspicions := counterValue(t, h.core.proposer.metrics.suspicions); suspicions < 1 || suspicions > 2 {
+	if suspicions := counterValue(t, h.core.metrics.Suspicions); suspicions < 1 || suspicions > 2 {
 		t.Errorf("%d suspicions", suspicions)
 	}
 	return longest
@@ -94,7 +96,7 @@ func TestLeaderIgnoresProposals(t *testing.T) {
 				h.actOnSuspicions(20 * time.Millisecond)
 				h.must(addEvent(1, 5), 0)
 				h.w.setLies(h.node(1), lies{propose: claims[name]})
-				h.wantView(h.must(addEvent(2, 5), firstDeadline+40*time.Millisecond), 5, 0)
+				h.wantView(h.must(addEvent(2, 5), writes.FirstDeadline+40*time.Millisecond), 5, 0)
 				h.wantApplied(addEvent(2, 5), 1)
 				h.wantView(h.must(addEvent(3, 5), 0), 5, 0)
 			})
@@ -123,7 +125,7 @@ func TestLeaderAnswersAndNobodyVotes(t *testing.T) {
 				})
 			}
 		})
-		h.wantView(h.must(addEvent(2, 5), 4*minDeadline+takes+20*message), 5, 0)
+		h.wantView(h.must(addEvent(2, 5), 4*writes.MinDeadline+takes+20*message), 5, 0)
 		h.wantApplied(addEvent(2, 5), 1)
 		h.wantView(h.must(addEvent(3, 5), 20*message), 5, 0)
 	})
@@ -147,17 +149,17 @@ func TestLeaderRestartsAtOnce(t *testing.T) {
 	})
 }
 
-// All other voters get a suspicion, with the term, but at most one every suspicionPause.
+// All other voters get a suspicion, with the term, but at most one every writes.SuspicionPause.
 func TestVotersGetSuspicions(t *testing.T) {
 	ready(t, 5, func(h *harness) {
 		h.w.change(func() { h.w.members[4].Suffrage = cluster.Nonvoter; h.w.configuration++ })
 		h.w.elect(h.node(2))
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.must(addEvent(1, 5), 0)
 		h.w.set(h.node(2), hanging)
 		started := time.Now()
 		result := h.background(addEvent(2, 5))
-		time.Sleep(firstDeadline + 3*suspicionPause + time.Millisecond)
+		time.Sleep(writes.FirstDeadline + 3*writes.SuspicionPause + time.Millisecond)
 		h.w.retire(h.node(2), dead)
 		h.w.elect(h.node(3))
 		h.await(result, time.Since(started)+20*time.Millisecond)
@@ -213,41 +215,13 @@ func TestSlowLeaderIsNotSuspected(t *testing.T) {
 			delay.Store(int64(slow))
 			h.must(addEvent(i, 5), slow)
 			slow += slow / 10
-			if slow > maxDeadline-time.Millisecond {
-				slow = maxDeadline - time.Millisecond
+			if slow > writes.MaxDeadline-time.Millisecond {
+				slow = writes.MaxDeadline - time.Millisecond
 			}
 		}
-		if suspicions := counterValue(t, h.core.proposer.metrics.suspicions); suspicions != 0 {
+		if suspicions := counterValue(t, h.core.metrics.Suspicions); suspicions != 0 {
 			t.Errorf("%d suspicions", suspicions)
 		}
-	})
-}
-
-func TestLeadersDeadline(t *testing.T) {
-	const recentWindow = 2500 * time.Millisecond // of quorum.Slowest
-	synctest.Test(t, func(t *testing.T) {
-		s := &suspector{}
-		want := func(deadline time.Duration) {
-			t.Helper()
-			if got := s.deadline(); got != deadline {
-				t.Errorf("got %v, want %v", got, deadline)
-			}
-		}
-		want(firstDeadline)
-		s.answered(time.Millisecond)
-		want(minDeadline)
-		s.answered(40 * time.Millisecond)
-		s.answered(20 * time.Millisecond)
-		want(80 * time.Millisecond)
-		time.Sleep(recentWindow)
-		s.answered(25 * time.Millisecond)
-		want(80 * time.Millisecond) // the slow answer is still recent
-		time.Sleep(recentWindow)
-		want(50 * time.Millisecond)
-		s.answered(time.Minute)
-		want(maxDeadline)
-		time.Sleep(2 * recentWindow)
-		want(firstDeadline)
 	})
 }
 
@@ -259,7 +233,7 @@ func TestPollsAreFastAfterASuspicion(t *testing.T) {
 			during()
 			return int(h.node(3).statuses.Load() - before)
 		}
-		if calm := asked(func() { time.Sleep(10 * pollInterval) }); calm > 12 {
+		if calm := asked(func() { time.Sleep(10 * members.PollInterval) }); calm > 12 {
 			t.Errorf("%d polls in 10 seconds of calm", calm)
 		}
 		h.w.set(h.node(1), hanging)
@@ -269,7 +243,7 @@ func TestPollsAreFastAfterASuspicion(t *testing.T) {
 		}
 		h.w.elect(h.node(2))
 		h.await(result, 600*time.Millisecond)
-		if calm := asked(func() { time.Sleep(10 * pollInterval) }); calm > 25 {
+		if calm := asked(func() { time.Sleep(10 * members.PollInterval) }); calm > 25 {
 			t.Errorf("%d polls in 10 seconds of calm afterwards", calm)
 		}
 	})
@@ -281,7 +255,7 @@ func TestSessionOpensAfterASuspicion(t *testing.T) {
 		h.actOnSuspicions(20 * time.Millisecond)
 		h.w.setLies(h.node(1), lies{propose: claims["hangs"]})
 		second := h.start("fe2")
-		h.wantView(h.mustAt(second, addEvent(1, 5), firstDeadline+100*time.Millisecond), 5, 0)
+		h.wantView(h.mustAt(second, addEvent(1, 5), writes.FirstDeadline+100*time.Millisecond), 5, 0)
 		if len(h.node(2).suspects) == 0 {
 			t.Error("n2 got no suspicion")
 		}

@@ -10,6 +10,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 // unreachable are ways in which the front end does not reach the leader, while the nodes do.
@@ -17,7 +19,7 @@ var unreachable = map[string]reach{"cut off": cut, "silent": silent}
 
 // relayDelay is how long it may take until a front end uses a relay. A poll of the leader has to
 // fail first.
-const relayDelay = pollInterval + pollTimeout + 2*voteTimeout
+const relayDelay = members.PollInterval + members.PollTimeout + 2*writes.VoteTimeout
 
 // Only the front end does not reach the leader. Batches are relayed without an election, until the
 // front end reaches the leader again.
@@ -30,21 +32,21 @@ func TestLeaderReachesNodesOnly(t *testing.T) {
 					h.w.set(h.node(1), into)
 					h.wantView(h.must(addEvent(1, 5), relayDelay), 5, 0)
 					for i := range 20 {
-						h.wantView(h.must(addEvent(2+i, 5), voteTimeout), 5, 0)
+						h.wantView(h.must(addEvent(2+i, 5), writes.VoteTimeout), 5, 0)
 					}
 					h.wantApplied(addEvent(1, 5), 1)
 					h.wantApplied(addEvent(2, 5), 1)
-					if forwarded := counterValue(t, h.core.proposer.metrics.relayed); forwarded < 21 || forwarded > 25 {
+					if forwarded := counterValue(t, h.core.metrics.Relayed); forwarded < 21 || forwarded > 25 {
 						t.Errorf("%d batches were forwarded", forwarded)
 					}
-					if h.core.members.view().leader.name() != "n1" || h.w.term != 1 {
-						t.Errorf("%s leads in term %d", h.core.members.view().leader.name(), h.w.term)
+					if h.core.members.View().Leader.Name() != "n1" || h.w.term != 1 {
+						t.Errorf("%s leads in term %d", h.core.members.View().Leader.Name(), h.w.term)
 					}
 					h.w.set(h.node(1), up)
-					time.Sleep(2 * pollInterval)
-					before := counterValue(t, h.core.proposer.metrics.relayed)
+					time.Sleep(2 * members.PollInterval)
+					before := counterValue(t, h.core.metrics.Relayed)
 					h.must(addEvent(30, 5), 0)
-					if forwarded := counterValue(t, h.core.proposer.metrics.relayed); forwarded != before {
+					if forwarded := counterValue(t, h.core.metrics.Relayed); forwarded != before {
 						t.Error("the leader is there again, and a batch was forwarded")
 					}
 				})
@@ -95,9 +97,9 @@ func TestRelayFails(t *testing.T) {
 				ready(t, 5, func(h *harness) {
 					h.w.setLies(h.node(2), lies{forward: forward})
 					h.w.set(h.node(1), into)
-					h.must(addEvent(0, 5), relayDelay+leaderTimeout)
+					h.must(addEvent(0, 5), relayDelay+writes.LeaderTimeout)
 					for i := range 10 {
-						h.must(addEvent(1+i, 5), voteTimeout)
+						h.must(addEvent(1+i, 5), writes.VoteTimeout)
 						h.wantApplied(addEvent(1+i, 5), 1)
 					}
 				})
@@ -135,11 +137,11 @@ func TestRelayChangesBatches(t *testing.T) {
 				for customer := range 3 {
 					booking := book(customer, 0)
 					booking.Key = "mine"
-					if reply := h.must(booking, relayDelay+leaderTimeout); reply.Result.Booking != testEvent(0) {
+					if reply := h.must(booking, relayDelay+writes.LeaderTimeout); reply.Result.Booking != testEvent(0) {
 						t.Errorf("%+v", reply)
 					}
 				}
-				h.wantView(h.must(getEvent(0), voteTimeout), 5, 3)
+				h.wantView(h.must(getEvent(0), writes.VoteTimeout), 5, 3)
 				synctest.Wait() // until the reports are sent
 				if ahead > 1 {
 					return // to the nodes, later batches are old ones, and the front end opens another session
@@ -164,9 +166,9 @@ func TestRelayFailsToRegister(t *testing.T) {
 				h.awaitReady(other)
 				first := addEvent(0, 5)
 				first.Key = "first" // without a key, its outcome may be unknown, because the session does not exist
-				h.mustAt(other, first, leaderTimeout+sessionTimeout)
+				h.mustAt(other, first, writes.LeaderTimeout+writes.SessionTimeout)
 				for i := range 10 {
-					h.mustAt(other, addEvent(1+i, 5), voteTimeout)
+					h.mustAt(other, addEvent(1+i, 5), writes.VoteTimeout)
 				}
 			})
 		})
@@ -195,7 +197,7 @@ func TestRelayOpensNoSession(t *testing.T) {
 			for client := range 4 {
 				clients.Go(func() {
 					for i := range 10 {
-						h.mustAt(other, addEvent(client*10+i, 5), 2*takes+3*voteTimeout)
+						h.mustAt(other, addEvent(client*10+i, 5), 2*takes+3*writes.VoteTimeout)
 					}
 				})
 			}
@@ -209,7 +211,7 @@ func TestRelayOpensNoSession(t *testing.T) {
 func TestRelayDeniesABatch(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.setLies(h.node(3), lies{status: func(s *cluster.NodeStatus) { s.Leader = "" }})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.w.setLies(h.node(2), lies{forward: func(ctx context.Context, entry []byte) (batchReply, error) {
 			_, _ = (&fakeReplica{h.w, h.node(2).address}).forward(ctx, entry)
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
@@ -250,14 +252,14 @@ func TestNodeWithoutALeaderIsNoRelay(t *testing.T) {
 				asked++
 				return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotLeader}
 			}})
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		h.w.set(h.node(1), silent)
 		h.must(addEvent(0, 5), relayDelay)
-		before := counterValue(t, h.core.proposer.metrics.suspicions)
+		before := counterValue(t, h.core.metrics.Suspicions)
 		for i := range 20 {
-			h.must(addEvent(1+i, 5), voteTimeout)
+			h.must(addEvent(1+i, 5), writes.VoteTimeout)
 		}
-		if after := counterValue(t, h.core.proposer.metrics.suspicions); asked > 0 || after != before {
+		if after := counterValue(t, h.core.metrics.Suspicions); asked > 0 || after != before {
 			t.Errorf("asked %d times, %d suspicions", asked, after-before)
 		}
 	})
@@ -270,7 +272,7 @@ func TestRelayLies(t *testing.T) {
 		h.w.set(h.node(1), silent)
 		h.must(addEvent(0, 5), relayDelay)
 		for i := range 10 {
-			reply := h.must(addEvent(1+i, 5), voteTimeout)
+			reply := h.must(addEvent(1+i, 5), writes.VoteTimeout)
 			if reply.Sequence >= 1000 || reply.Agreeing < 3 {
 				t.Errorf("%+v", reply)
 			}

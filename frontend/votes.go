@@ -3,12 +3,13 @@ package frontend
 import (
 	"context"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/frontend/internal/writes"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -32,59 +33,27 @@ type NodeVote struct {
 	State   cluster.Digest `json:"state"`   // after that entry
 }
 
-// watch passes batches to the clients of Votes. Without such clients it costs an atomic load for
-// each batch.
-type watch struct {
-	watched atomic.Bool
-	newest  atomic.Pointer[batch]
-
-	mu       sync.Mutex
-	watchers map[chan *batch]bool // they get the batches about which a node is wrong
+// sampler shows people what the nodes answer.
+type sampler struct {
+	watch   *writes.Watch
+	members *members.Tracker
+	workers *work.Group
 }
 
-// join returns the batches about which a node is wrong, until leave is called.
-func (w *watch) join() (wrong chan *batch, leave func()) {
-	wrong = make(chan *batch, 64)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.watchers[wrong] = true
-	w.watched.Store(true)
-	return wrong, func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if delete(w.watchers, wrong); len(w.watchers) == 0 {
-			w.watched.Store(false)
-			w.newest.Store(nil)
-		}
-	}
-}
-
-// differs passes on a batch about which a node is wrong. A watcher that is far behind misses it.
-func (w *watch) differs(b *batch) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for watcher := range w.watchers {
-		select {
-		case watcher <- b:
-		default:
-		}
-	}
-}
-
-// Votes implements Cluster. It asks the nodes again for what they answered.
-func (c *Core) Votes(ctx context.Context, show func(Votes) error) error {
-	ctx, cancel := c.workers.bind(ctx)
+// run is Cluster.Votes. It asks the nodes again for what they answered.
+func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
+	ctx, cancel := s.workers.Bind(ctx)
 	defer cancel()
-	wrong, leave := c.watch.join()
+	wrong, leave := s.watch.Join()
 	defer leave()
 	ticker := time.NewTicker(samplePeriod)
 	defer ticker.Stop()
-	for last := (*batch)(nil); ; {
+	for last := (*writes.Batch)(nil); ; {
 		next := last
 		select {
 		case next = <-wrong:
 		case <-ticker.C:
-			next = c.watch.newest.Load()
+			next = s.watch.Newest()
 		case <-ctx.Done():
 			return nil
 		}
@@ -92,8 +61,8 @@ func (c *Core) Votes(ctx context.Context, show func(Votes) error) error {
 			continue
 		}
 		last = next
-		wait.For(ctx, voteTimeout) // the last node votes a little later
-		for _, votes := range c.votesOn(ctx, next) {
+		wait.For(ctx, writes.VoteTimeout) // the last node votes a little later
+		for _, votes := range s.votesOn(ctx, next) {
 			if err := show(votes); err != nil {
 				return err
 			}
@@ -103,12 +72,12 @@ func (c *Core) Votes(ctx context.Context, show func(Votes) error) error {
 
 // votesOn returns the commands of a batch to which a node gave another answer than the majority, or
 // else the first one.
-func (c *Core) votesOn(ctx context.Context, b *batch) []Votes {
-	decision := b.decision.Load()
-	if decision == nil || len(decision.asked) == 0 {
+func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
+	asked := b.Asked()
+	if len(asked) == 0 {
 		return nil
 	}
-	asked := decision.asked
+	decision, _ := b.Decided()
 	ctx, cancel := context.WithTimeout(ctx, samplePeriod)
 	defer cancel()
 	votes := make([]Votes, len(asked))
@@ -120,18 +89,17 @@ func (c *Core) votesOn(ctx context.Context, b *batch) []Votes {
 		}
 	}
 	wrong := make([]bool, len(asked))
-	ask := func(ctx context.Context, n *node) (cluster.BatchReply, error) { return askResults(ctx, n, b) }
-	for n, got := range askNodes(ctx, c.workers, c.members.view().voters, ask) {
-		if got.err != nil {
+	for n, got := range members.All(ctx, s.workers, s.members.View().Voters, b.AskResults) {
+		if got.Err != nil {
 			continue
 		}
-		vote := NodeVote{Results: cluster.DigestOf(got.value.Results), State: got.value.Vote.State}
-		for i, compared := range decision.Compare(got.value.Results) {
+		vote := NodeVote{Results: cluster.DigestOf(got.Value.Results), State: got.Value.Vote.State}
+		for i, compared := range decision.Compare(got.Value.Results) {
 			vote.Answer = votes[i].Answer
 			if compared.Judgment == quorum.Wrong {
 				wrong[i], vote.Answer = true, inWords(asked[i].Op, &compared.Answered)
 			}
-			votes[i].Nodes[n.name()] = vote
+			votes[i].Nodes[n.Name()] = vote
 		}
 	}
 	var different []Votes

@@ -9,13 +9,14 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/writes"
 )
 
 // A watcher gets four samples a second, and every wrong answer of a node.
 func TestVotes(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(0, 100), 0)
-		if h.core.judge.watch.newest.Load() != nil {
+		if h.core.sampler.watch.Newest() != nil {
 			t.Error("a batch is kept although nobody watches")
 		}
 		ctx, leave := context.WithCancel(context.Background())
@@ -32,7 +33,7 @@ func TestVotes(t *testing.T) {
 			h.must(book(customer, 0), 0)
 			time.Sleep(50 * time.Millisecond)
 		}
-		time.Sleep(samplePeriod + voteTimeout)
+		time.Sleep(samplePeriod + writes.VoteTimeout)
 		synctest.Wait()
 		if len(shown) < 3 || len(shown) > 5 {
 			t.Errorf("%d samples in a second", len(shown))
@@ -62,7 +63,7 @@ func TestVotes(t *testing.T) {
 			t.Errorf("%d of %d are different, want 5: %+v", different, len(shown), shown)
 		}
 		leave()
-		if err := <-left; err != nil || h.core.watch.watched.Load() || h.core.watch.newest.Load() != nil {
+		if err := <-left; err != nil || h.core.sampler.watch.IsWatched() || h.core.sampler.watch.Newest() != nil {
 			t.Errorf("%v; after the last watcher has left, batches are kept", err)
 		}
 	})

@@ -8,6 +8,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
 )
 
 func TestMajorityAnswers(t *testing.T) {
@@ -84,7 +86,7 @@ func TestWrongLeader(t *testing.T) {
 			ready(t, 3, func(h *harness) {
 				h.w.setLies(h.node(1), lie)
 				for i := range 20 {
-					h.wantView(h.must(addEvent(i, 5), voteTimeout), 5, 0)
+					h.wantView(h.must(addEvent(i, 5), writes.VoteTimeout), 5, 0)
 					h.wantApplied(addEvent(i, 5), 1)
 					h.wantView(h.must(getEvent(i), 0), 5, 0)
 				}
@@ -117,7 +119,7 @@ func TestLeaderOnlyClaimsToHaveApplied(t *testing.T) {
 			}
 			return next(ctx, entry)
 		}})
-		h.wantView(h.must(addEvent(1, 5), 3*leaderTimeout+200*time.Millisecond), 5, 0)
+		h.wantView(h.must(addEvent(1, 5), 3*writes.LeaderTimeout+200*time.Millisecond), 5, 0)
 		h.wantApplied(addEvent(1, 5), 1)
 	})
 }
@@ -235,7 +237,7 @@ func TestBatchIsCommittedTwice(t *testing.T) {
 				return batchReply{}, errGone
 			}})
 		for i := range 5 {
-			h.wantView(h.must(addEvent(i, 5), firstDeadline+2*voteTimeout), 5, 0)
+			h.wantView(h.must(addEvent(i, 5), writes.FirstDeadline+2*writes.VoteTimeout), 5, 0)
 			h.wantApplied(addEvent(i, 5), 1)
 		}
 	})
@@ -307,7 +309,7 @@ func TestEveryLeaderRefuses(t *testing.T) {
 func TestLeaderDeniesABatch(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.suspendLeadership()
-		time.Sleep(2 * pollInterval)
+		time.Sleep(2 * members.PollInterval)
 		ctx, cancel := context.WithCancel(context.Background())
 		given := make(chan error, 1)
 		go func() { _, err := h.core.Do(ctx, addEvent(1, 5)); given <- err }()
@@ -335,7 +337,7 @@ func TestLeaderDeniesABatch(t *testing.T) {
 		if err := <-given; dems.CodeOf(err) != dems.Unavailable { // the leader has denied it
 			t.Errorf("got %v", err)
 		}
-		time.Sleep(2 * retryPause)
+		time.Sleep(2 * members.RetryPause)
 		h.w.setLies(h.node(2), lies{})
 		reply := h.await(kept, requestDeadline)
 		equal(t, testEvent(2), reply.Result.Event.Key)
@@ -372,7 +374,7 @@ func TestNoMajority(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.setLies(h.node(2), lies{results: alterCapacity(1)})
 		h.w.setLies(h.node(3), lies{results: alterCapacity(2)})
-		h.fails(addEvent(1, 5), dems.NoMajority, voteTimeout)
+		h.fails(addEvent(1, 5), dems.NoMajority, writes.VoteTimeout)
 		h.w.setLies(h.node(3), lies{})
 		h.must(addEvent(2, 5), 0)
 	})
@@ -383,7 +385,7 @@ func TestNoMajorityWithoutResults(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.setLies(h.node(2), lies{results: alterCapacity(1), noResults: true})
 		h.w.setLies(h.node(3), lies{results: alterCapacity(2)})
-		h.fails(addEvent(1, 5), dems.NoMajority, leaderTimeout+2*voteTimeout)
+		h.fails(addEvent(1, 5), dems.NoMajority, writes.LeaderTimeout+2*writes.VoteTimeout)
 	})
 }
 

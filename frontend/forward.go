@@ -1,0 +1,94 @@
+package frontend
+
+import (
+	"context"
+
+	"dems"
+	"dems/cluster"
+)
+
+// Cities implements Cluster.
+func (c *Core) Cities(ctx context.Context) (dems.Cities, bool) {
+	return c.reader.Cities(ctx)
+}
+
+// Do implements Cluster.
+func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
+	return c.guard.Do(ctx, command)
+}
+
+// Read implements Cluster.
+func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
+	return c.guard.Read(ctx, command)
+}
+
+// Browse implements Cluster.
+func (c *Core) Browse(ctx context.Context, browse dems.Browse) (Reply, error) {
+	reply, err := c.reader.Browse(ctx, browse)
+	return Reply(reply), err
+}
+
+// Registry implements Cluster.
+func (c *Core) Registry(ctx context.Context) (cluster.Registry, error) {
+	return c.reader.Registry(ctx)
+}
+
+// Status implements Cluster.
+func (c *Core) Status(ctx context.Context) cluster.Status {
+	status, _ := c.checker.Status(ctx)
+	return status
+}
+
+// Votes implements Cluster.
+func (c *Core) Votes(ctx context.Context, show func(Votes) error) error {
+	return c.sampler.run(ctx, show)
+}
+
+// Transfer implements Cluster.
+func (c *Core) Transfer(ctx context.Context, to cluster.NodeID) error {
+	return c.operator.Transfer(ctx, to)
+}
+
+// CityLog implements Cluster.
+func (c *Core) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
+	return c.follower.CityLog(ctx, city, first)
+}
+
+// Incidents implements Cluster.
+func (c *Core) Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error) {
+	return c.reader.Incidents(ctx, from)
+}
+
+// Replace implements Cluster.
+func (c *Core) Replace(ctx context.Context, id cluster.NodeID) error {
+	return c.operator.Replace(ctx, id)
+}
+
+// Revocations implements Cluster.
+func (c *Core) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
+	return c.reader.Revocations(ctx)
+}
+
+// Revoke implements Cluster.
+func (c *Core) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
+	return c.operator.Revoke(ctx, revocation)
+}
+
+// Inject implements Cluster.
+func (c *Core) Inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) error {
+	return c.operator.Inject(ctx, id, fault)
+}
+
+// EndFaults implements Cluster.
+func (c *Core) EndFaults(ctx context.Context) error {
+	return c.operator.EndFaults(ctx)
+}
+
+// Checks implements Cluster.
+func (c *Core) Checks(ctx context.Context) []Check {
+	var checks []Check
+	for _, check := range c.checker.Checks(ctx) {
+		checks = append(checks, Check(check))
+	}
+	return checks
+}

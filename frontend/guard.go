@@ -1,0 +1,115 @@
+package frontend
+
+import (
+	"context"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
+)
+
+// guard keeps commands from the log that the cluster's level or the nodes' space does not allow.
+type guard struct {
+	members *members.Tracker
+	reads   guardReads
+	writes  guardWrites
+}
+
+type guardReads interface {
+	Read(ctx context.Context, command dems.Command) (members.Reply, error)
+	RequireLevel(ctx context.Context, level cluster.Level) error
+}
+
+type guardWrites interface {
+	Do(ctx context.Context, command dems.Command) (members.Reply, error)
+	DoSome(ctx context.Context, commands []dems.Command) (writes.Replies, error)
+}
+
+// Do is Cluster.Do. While a majority of the nodes has nearly no disk or memory left, nothing
+// is added to the state, so everything else can go on. Every ordered command makes the city logs
+// longer, refused ones too. So when the disk for them runs short as well, only commands that remove
+// something are ordered.
+func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
+	if err := g.reads.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+		return Reply{}, err
+	}
+
+	short := g.members.View().Short
+	if short != "" && g.adds(ctx, command) || short == cluster.LogDisk && !g.removes(ctx, command) {
+		return Reply{}, dems.Errorf(dems.Unavailable,
+			"The nodes have nearly no %s left, so nothing can be added; ask an operator, or remove something.", short)
+	}
+
+	reply, err := g.writes.Do(ctx, command)
+	return Reply(reply), err
+}
+
+// adds reports whether a command can make the state grow. An effect that is not known counts as growth.
+func (g *guard) adds(ctx context.Context, command dems.Command) bool {
+	switch command.Op.Describe().Effect {
+	case dems.Reads, dems.Changes, dems.Removes:
+		return false
+	case dems.AddsOrChanges:
+		// A user who may not look may not add either, and gets that refusal from the nodes.
+		reply, err := g.Read(ctx, command.Lookup())
+		return err != nil || reply.Result.Code != dems.OK && reply.Result.Code != dems.ForbiddenRole
+	}
+	return true
+}
+
+// removes reports whether a command takes something out of the state.
+func (g *guard) removes(ctx context.Context, command dems.Command) bool {
+	if command.Op.Describe().Effect != dems.Removes {
+		return false
+	}
+
+	reply, err := g.Read(ctx, command.Lookup())
+	if err != nil {
+		return false
+	}
+
+	result := &reply.Result
+	switch command.Op {
+	case dems.ReleaseHold:
+		return slices.ContainsFunc(result.Holds, func(h dems.Hold) bool { return h.Event == command.Event })
+	case dems.LeaveWaitlist:
+		return slices.ContainsFunc(result.Waits, func(w dems.Wait) bool { return w.Event == command.Event })
+	}
+
+	found := result.Code == dems.OK || result.Code == dems.AmbiguousEventType
+	return found && (command.Bookings != dems.Refuse || result.Event.Booked+result.Event.Held == 0)
+}
+
+// Read is Cluster.Read.
+func (g *guard) Read(ctx context.Context, command dems.Command) (Reply, error) {
+	reply, err := g.reads.Read(ctx, command)
+	return Reply(reply), err
+}
+
+// DoSome is Streamer.DoSome.
+func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
+	if len(commands) == 0 {
+		return Replies{}, nil
+	}
+
+	// The gate and the low-space guard read the state that the earlier commands have left.
+	view := g.members.View()
+	count := writes.Batchable(commands, view.Level())
+	if count == 0 || view.Short != "" {
+		return g.doAlone(ctx, commands[0])
+	}
+
+	replies, err := g.writes.DoSome(ctx, commands[:count])
+	return Replies(replies), err
+}
+
+// doAlone executes one command of a stream like a single request.
+func (g *guard) doAlone(ctx context.Context, command dems.Command) (Replies, error) {
+	replies, err := doOne(ctx, g, command)
+	if err == nil && writes.IsSkipped(&replies.Results[0]) {
+		return Replies{}, &dems.Error{Code: dems.Unavailable}
+	}
+	return replies, err
+}

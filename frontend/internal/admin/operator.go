@@ -1,0 +1,179 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/frontend/internal/writes"
+	"dems/internal/wait"
+)
+
+// Operator carries out the commands of operators. All its fields are required.
+type Operator struct {
+	FrontEnd, Version string // the ID of this front end, and the version of its program
+	Members           *members.Tracker
+	Targets           Router
+	// Revocations returns the revocations that a majority has.
+	Revocations func(ctx context.Context) ([]cluster.Revocation, error)
+	Workers     *work.Group
+	Logger      *slog.Logger
+}
+
+// Router chooses the node through which the leader is reached.
+type Router interface {
+	Choose(v *members.View) writes.Target
+	Avoid(to writes.Target)
+}
+
+// Replace is frontend.Cluster.Replace.
+//
+// It does not repeat a request whose outcome is unknown: if the first
+// one was carried out, another would replace the node again.
+func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
+	if _, err := o.awaitNode(ctx, id); err != nil {
+		return err
+	}
+	return o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, err error) {
+		if _, err := members.AskStatus(ctx, leader); err != nil { // a leader that hangs would leave the outcome unknown
+			return nil, err
+		}
+
+		err = leader.Replica.Replace(ctx, id)
+		if err == nil {
+			o.Members.Refresh()
+			return nil, nil
+		}
+		switch kind, reason := members.Refusal(err); kind {
+		case cluster.BadRequest:
+			return dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %s.", id, reason), nil
+		case cluster.UnknownOutcome:
+			return dems.Errorf(dems.Indeterminate,
+				"Node %s may be replaced or not; look at GET /v1/cluster before you ask again.", id), nil
+		}
+		return nil, err
+	})
+}
+
+// askLeader calls ask for the leader. If ask returns a retry error, another node may lead, and
+// askLeader calls ask again. Otherwise, it returns the final error.
+func (o *Operator) askLeader(
+	ctx context.Context, ask func(ctx context.Context, leader *members.Node) (final, retry error),
+) error {
+	ctx, cancel := o.Workers.Bind(ctx)
+	defer cancel()
+	for {
+		view, ok := o.Members.Await(ctx, (*members.View).HasLeader)
+		if !ok {
+			return dems.Errorf(dems.Unavailable, "No leader answers; look at GET /v1/cluster and try again.")
+		}
+		asking, stop := o.whileLeading(ctx, view.Leader)
+		final, retry := ask(asking, view.Leader)
+		stop()
+		if retry == nil {
+			return final
+		}
+		if kind, reason := members.Refusal(retry); kind == cluster.Unauthenticated {
+			return dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
+		}
+		o.Logger.Warn("the leader refused a request", "leader", view.Leader.Name(), "error", retry)
+		o.Members.Fail(view.Leader)
+		o.Members.Burst()
+		view.AwaitChange(ctx)
+	}
+}
+
+// whileLeading returns a context that ends once another node has led for writes.LeaderTimeout. A leader that
+// hangs keeps a call waiting for longer than an operator does. One that has handed over still answers.
+func (o *Operator) whileLeading(ctx context.Context, leader *members.Node) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		o.Members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && v.Leader != leader })
+		wait.For(ctx, writes.LeaderTimeout)
+		cancel()
+	})
+
+	return ctx, func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+// Inject is frontend.Cluster.Inject.
+func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) error {
+	n, err := o.awaitNode(ctx, id)
+	if err != nil {
+		return err
+	}
+	return o.inject(ctx, []*members.Node{n}, fault)
+}
+
+// EndFaults is frontend.Cluster.EndFaults.
+//
+// Nodes that cannot be reached do not matter if others answer: mostly
+// their processes have ended, and the faults with them.
+func (o *Operator) EndFaults(ctx context.Context) error {
+	view, err := o.Members.AwaitVoters(ctx, o.Workers)
+	if err != nil {
+		return err
+	}
+	return o.inject(ctx, view.Distinct(), cluster.Fault{})
+}
+
+// inject gives nodes a fault. It succeeds if at least one of them takes it and no outcome is
+// unknown.
+func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault cluster.Fault) error {
+	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+	defer cancel()
+	taken := false
+	var refused, unknown error
+	var silent []string
+	ask := func(ctx context.Context, n *members.Node) (struct{}, error) {
+		return struct{}{}, n.Replica.Inject(ctx, fault)
+	}
+	for n, got := range members.All(ctx, o.Workers, nodes, ask) {
+		if got.Err == nil {
+			taken = true
+			continue
+		}
+		switch kind, reason := members.Refusal(got.Err); kind {
+		case cluster.BadRequest:
+			refused = dems.Errorf(dems.NotFound, "Node %s takes no faults: %s.", n.Name(), reason)
+		case cluster.Unauthenticated:
+			refused = dems.Errorf(dems.Unauthenticated, "The nodes do not accept the token: %s", reason)
+		case cluster.UnknownOutcome:
+			unknown = dems.Errorf(dems.Indeterminate,
+				"Node %s did not answer in time, so it may have the fault or not; end all faults before you go on.",
+				n.Name())
+		default:
+			silent = append(silent, string(n.Name()))
+		}
+	}
+	if taken {
+		return unknown
+	}
+	slices.Sort(silent)
+	return cmp.Or(unknown, refused,
+		dems.Errorf(dems.Unavailable, "No answer from %s; look at GET /v1/cluster.", strings.Join(silent, ", ")))
+}
+
+// awaitNode returns the node with an ID. It waits until the nodes are known.
+func (o *Operator) awaitNode(ctx context.Context, id cluster.NodeID) (*members.Node, error) {
+	view, err := o.Members.AwaitVoters(ctx, o.Workers)
+	if err != nil {
+		return nil, err
+	}
+	if n := view.Find(id); n != nil {
+		return n, nil
+	}
+	return nil, dems.Errorf(dems.NotFound, "There is no node %s; GET /v1/cluster lists the nodes.", id)
+}

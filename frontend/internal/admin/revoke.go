@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/writes"
+	"dems/internal/wait"
+)
+
+// Revoke is frontend.Cluster.Revoke.
+//
+// A request whose outcome is unknown is repeated, which changes nothing.
+// It does not rely on the leader alone, which may claim a revocation that is not in force.
+func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
+	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
+	mayBeApplied := false
+	err = o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, err error) {
+		reply, err := leader.Replica.Propose(ctx, entry)
+		if err == nil {
+			sequence = reply.Vote.Index
+			o.Members.Refresh()
+			mayBeApplied = true
+			return nil, o.confirmRevoked(ctx, revocation)
+		}
+		kind, reason := members.Refusal(err)
+		if kind == cluster.BadRequest {
+			return dems.Errorf(dems.Unavailable, "Nothing was revoked: %s.", reason), nil
+		}
+		mayBeApplied = mayBeApplied || kind == cluster.UnknownOutcome
+		return nil, err
+	})
+	if err != nil && mayBeApplied {
+		return 0, dems.Errorf(dems.Indeterminate, "It may be revoked or not; ask again.")
+	}
+	return sequence, err
+}
+
+// confirmRevoked returns an error unless a majority soon says that a revocation is in force.
+func (o *Operator) confirmRevoked(ctx context.Context, wanted cluster.Revocation) error {
+	ctx, cancel := context.WithTimeout(ctx, writes.LeaderTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		revocations, _ := o.Revocations(ctx)
+		if slices.ContainsFunc(revocations, func(r cluster.Revocation) bool {
+			return r.Subject == wanted.Subject && r.Before.UnixMilli() >= wanted.Before.UnixMilli()
+		}) {
+			return nil
+		}
+		wait.For(ctx, members.RetryPause)
+	}
+	return errors.New("no majority has what the leader claims to have revoked")
+}

@@ -1,0 +1,102 @@
+package admin
+
+import (
+	"context"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/planted"
+	"dems/quorum"
+)
+
+// Transfer is frontend.Cluster.Transfer.
+//
+// It asks a leader to hand over only once: each attempt pauses the writes.
+func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
+	var successor *members.Node // nil: any
+	if to != "" {
+		found, err := o.awaitNode(ctx, to)
+		if err != nil {
+			return err
+		}
+		successor = found
+	}
+
+	var asked *members.Node // the leader that may have handed over
+	isDone := func(leader *members.Node) bool {
+		if to != "" {
+			return leader.Is(to)
+		}
+		return asked != nil && leader != asked
+	}
+
+	err := o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
+		status, err := members.AskStatus(ctx, leader)
+		if err != nil || isDone(leader) {
+			return nil, err
+		}
+		if err := checkSuccessor(ctx, successor, &status); err != nil {
+			return err, nil
+		}
+
+		asked = leader
+		err = leader.Replica.Transfer(ctx, to)
+		if err == nil {
+			return nil, nil
+		}
+
+		switch kind, reason := members.Refusal(err); kind {
+		case cluster.BadRequest:
+			return cannotLead(to, reason), nil
+		case cluster.UnknownOutcome:
+			return dems.Errorf(dems.Indeterminate,
+				"Node %s may have handed over or not; look at GET /v1/cluster before you ask again.", leader.Name()), nil
+		}
+		return nil, err
+	})
+	if err != nil {
+		return err
+	}
+	return o.awaitLeader(ctx, isDone)
+}
+
+// checkSuccessor returns an error if a node certainly cannot take over from a leader. Leaders of
+// earlier versions do not check that it answers, and stop all writes for it.
+func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluster.NodeStatus) error {
+	if successor == nil {
+		return nil
+	}
+
+	id, roster := successor.Name(), quorum.Roster{MemberStatuses: leader.MemberStatuses}
+	switch {
+	case !quorum.VotersOf(leader.Members).Has(id):
+		return dems.Errorf(dems.NotFound, "Node %s cannot lead: it is no voter of the cluster.", id)
+	case roster.IsConvicted(id):
+		return dems.Errorf(dems.NotFound, "Node %s cannot lead: it is to be replaced, and would hand over at once.", id)
+	}
+
+	if _, err := members.AskStatus(ctx, successor); err != nil && !planted.Has(planted.StuckTransfer) {
+		return cannotLead(id, "it does not answer")
+	}
+	return nil
+}
+
+func cannotLead(id cluster.NodeID, reason string) error {
+	if id == "" {
+		return dems.Errorf(dems.UnsafeChange, "No other node can lead now: %s. The leader stays.", reason)
+	}
+	return dems.Errorf(dems.UnsafeChange, "Node %s cannot lead now: %s. The leader stays.", id, reason)
+}
+
+// awaitLeader waits until this front end knows the leader that an operator has asked for.
+func (o *Operator) awaitLeader(ctx context.Context, isWanted func(leader *members.Node) bool) error {
+	ctx, cancel := o.Workers.Bind(ctx)
+	defer cancel()
+
+	o.Members.Burst()
+	if _, ok := o.Members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && isWanted(v.Leader) }); !ok {
+		return dems.Errorf(dems.Unavailable, "The leader has handed over, but no new leader is known yet.")
+	}
+	return nil
+}

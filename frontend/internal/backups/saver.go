@@ -1,0 +1,223 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/internal/confirm"
+	"dems/internal/feature"
+	"dems/internal/replica"
+	"dems/quorum"
+)
+
+const (
+	// HeadTimeout is how long a node may take until it names the index and the state of its backup.
+	HeadTimeout = 2 * time.Second
+	// PartTimeout is how long a node may take for each part of a backup. Before the first, it
+	// computes the digest of its state again and syncs its city logs to disk.
+	PartTimeout = 30 * time.Second
+	// ConfirmTimeout is how long the voters may take to report their states.
+	ConfirmTimeout = 3 * time.Second
+)
+
+// Backup describes a backup. It converts to frontend.Backup, which describes the fields.
+type Backup struct {
+	ID       cluster.BackupID
+	Node     cluster.NodeID
+	Agreeing int
+	Asked    int
+}
+
+// Saver passes on backups. All its exported fields are required.
+type Saver struct {
+	Members *members.Tracker
+	// LatestIndex returns a log index beyond every write that was acknowledged before the call.
+	LatestIndex func(ctx context.Context) (uint64, error)
+	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
+	StrikesOf func(id cluster.NodeID, incarnation uint64) int
+	Workers   *work.Group
+	Logger    *slog.Logger
+
+	last atomic.Pointer[members.Node] // gave the last backup, or a part of it
+}
+
+// Save asks one node after another for a backup. It passes a backup on only if a majority of the voters
+// report that they had the same state at the same index.
+func (s *Saver) Save(ctx context.Context, withHistory bool, begin func(Backup) (io.Writer, error)) error {
+	ctx, cancel := s.Workers.Bind(ctx)
+	defer cancel()
+
+	index, err := s.LatestIndex(ctx)
+	if err == nil && !withHistory && !feature.Has(s.Members.View().Level(), feature.History) {
+		return dems.Errorf(dems.UpgradeRequired, "At level 1 every backup has the city logs; save one with history, "+
+			"or run demsctl cluster upgrade --yes.")
+	}
+	if err == nil {
+		err = s.backupSince(ctx, index, withHistory, begin)
+	}
+	if err != nil && s.Workers.Stopping() {
+		return dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
+	}
+	return err
+}
+
+// backupSince asks one node after another for a backup of an index or a later one, until one has
+// begun to give it.
+func (s *Saver) backupSince(ctx context.Context, index uint64, withHistory bool,
+	begin func(Backup) (io.Writer, error)) error {
+	view, code := s.Members.View(), dems.Unavailable
+	var failures []string
+	for _, n := range s.bySuitability(view) {
+		attempt := &backupAttempt{view: view, from: n, minIndex: index, withHistory: withHistory, begin: begin}
+		err := attempt.run(ctx)
+		if attempt.begun {
+			s.last.Store(n)
+		}
+		if attempt.begun || ctx.Err() != nil {
+			return err
+		}
+		s.Logger.Warn("a node gives no backup", "node", n.Name(), "index", index, "error", err)
+		failures = append(failures, fmt.Sprintf("%s: %v", n.Name(), err))
+		if errors.Is(err, errDisagree) {
+			code = dems.NoMajority
+		}
+	}
+	return dems.Errorf(code, "No node gives a backup that a majority confirms (%s).", strings.Join(failures, "; "))
+}
+
+// bySuitability returns the voters in the order in which they are asked for a backup: first
+// followers without strikes, then the leader, then nodes with strikes or without all history, then
+// unreachable ones. Among equals, the node that gave the last backup comes last: a client whose backup
+// broke off asks again, and should get it from another node.
+func (s *Saver) bySuitability(view *members.View) []*members.Node {
+	last := s.last.Load()
+	weight := func(n *members.Node) int {
+		weight := 0
+		if n == last {
+			weight = 1
+		}
+		peer := n.Peer()
+		switch {
+		case !peer.Answers:
+			weight += 6
+		case s.StrikesOf(peer.ID, peer.Status.Incarnation) > 0 || len(peer.Status.Gaps) > 0:
+			weight += 4
+		case n == view.Leader:
+			weight += 2
+		}
+		return weight
+	}
+	voters := slices.Clone(view.Voters)
+	slices.SortStableFunc(voters, func(a, b *members.Node) int { return cmp.Compare(weight(a), weight(b)) })
+	return voters
+}
+
+// backupAttempt passes on the backup of one node.
+type backupAttempt struct {
+	view        *members.View
+	from        *members.Node
+	minIndex    uint64
+	withHistory bool
+	begin       func(Backup) (io.Writer, error)
+	backup      Backup // Asked is 0 before the first part
+	begun       bool   // begin was called
+	to          io.Writer
+}
+
+var (
+	errDisagree = errors.New("its state is not that of a majority")
+	errSlow     = errors.New("it takes too long")
+)
+
+// run asks the node.
+func (a *backupAttempt) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	slow := time.AfterFunc(HeadTimeout, func() { cancel(errSlow) })
+	defer slow.Stop()
+
+	ask := a.from.Replica.Backup
+	if !a.withHistory {
+		ask = a.from.Replica.BackupState
+	}
+
+	err := ask(ctx, a.minIndex, func(part cluster.BackupPart) error {
+		slow.Stop() // the node does not answer for the time that the client takes
+		defer slow.Reset(PartTimeout)
+		return a.take(ctx, part)
+	})
+	if replica.Lacks(err) && !a.begun {
+		return errors.New("it gives no backup without history")
+	}
+	if err != nil && errors.Is(context.Cause(ctx), errSlow) {
+		return errSlow
+	}
+	if err == nil && !a.begun {
+		return errors.New("it has sent nothing")
+	}
+	return err
+}
+
+// take takes a part. The first one names the index and the state of the backup.
+func (a *backupAttempt) take(ctx context.Context, part cluster.BackupPart) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if a.backup.Asked == 0 {
+		if part.ID.Index < a.minIndex {
+			return fmt.Errorf("its backup is of index %d", part.ID.Index)
+		}
+		a.backup = Backup{ID: part.ID, Node: a.from.Name(), Asked: len(a.view.Voters)}
+		return a.confirm(ctx)
+	}
+	if !a.begun {
+		a.begun = true
+		var err error
+		if a.to, err = a.begin(a.backup); err != nil {
+			return err
+		}
+	}
+	_, err := a.to.Write(part.Data)
+	return err
+}
+
+// confirm asks all voters for their state at the index of the backup, until a majority reports the
+// same state.
+func (a *backupAttempt) confirm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, ConfirmTimeout)
+	defer cancel()
+
+	voters := make([]confirm.Voter, len(a.view.Voters))
+	for i, n := range a.view.Voters {
+		voters[i] = n.Replica
+	}
+
+	id, asked := a.backup.ID, a.backup.Asked
+	count := quorum.NewDigestCount(id.Digest, asked)
+	decided, problems := confirm.Majority(ctx, count, voters, id.Index, confirm.NotReady)
+	a.backup.Agreeing = count.Same()
+
+	if other, having := count.Contradicted(); having > 0 {
+		return fmt.Errorf("%w: at index %d it has %s, and %d of %d have %s",
+			errDisagree, id.Index, id.Digest, having, asked, other)
+	}
+	if decided {
+		return nil
+	}
+	if count.Disputed() {
+		return fmt.Errorf("%w: only %d of %d have it at index %d", errDisagree, count.Same(), asked, id.Index)
+	}
+	return fmt.Errorf("only %d of %d confirm its state at index %d: %w", count.Same(), asked, id.Index, problems)
+}

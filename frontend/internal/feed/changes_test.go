@@ -1,0 +1,117 @@
+package feed
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/work"
+)
+
+// loaded returns a segment with some changes, as the cache holds it.
+func loaded(changes []dems.Change) *cachedSegment {
+	cached := &cachedSegment{ready: make(chan struct{}), changes: changes}
+	close(cached.ready)
+	return cached
+}
+
+// drawFollower returns a follower whose cache has all segments that have changes, and these changes. Each
+// segment counts for a quarter of what a filtered request may look at.
+func drawFollower(t *rapid.T) (f *Follower, all []dems.Change) {
+	f = NewFollower(nil, nil, nil, work.NewGroup(), nil)
+	history := new(knownHistory)
+
+	counts := rapid.SliceOfN(rapid.SampledFrom([]int{0, 1, 7, 300}), 1, 12).Draw(t, "changes by segment")
+	for number, count := range counts {
+		first := len(all)
+		for range count {
+			history.end = dems.Position{Index: uint64(1 + len(all)/3), Place: uint32(len(all) % 3)}
+			all = append(all, dems.Change{ID: history.end})
+			all[len(all)-1].Event.Type = dems.EventTypes[min(len(all)%100, 1)] // conferences are rare
+		}
+
+		if number == len(counts)-1 {
+			history.changes = all[first:]
+			break
+		}
+
+		described := cluster.Segment{Number: uint64(number), Records: maxScanned / 4, LastChange: history.end}
+		history.sealed = append(history.sealed, described)
+		if count > 0 {
+			f.segments.held[described.Number] = loaded(all[first:])
+		}
+	}
+
+	f.known.Store(history)
+	return f, all
+}
+
+func TestPagesHaveEachChangeOnce(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		f, all := drawFollower(t)
+		filter := dems.ChangeFilter{Type: dems.EventType(rapid.IntRange(0, 3).Draw(t, "type"))}
+		limit := rapid.SampledFrom([]int{7, ChangesAtOnce, ChangesAtOnce + 1, 1000}).Draw(t, "limit")
+
+		var got, want []dems.Position
+		for i := range all {
+			if filter.Matches(&all[i]) {
+				want = append(want, all[i].ID)
+			}
+		}
+
+		history, at := f.known.Load(), dems.Position{}
+		for more := true; more; {
+			found := &scan{filter: filter, limit: limit, bounded: !filter.IsZero(), at: at}
+			if err := f.scan(t.Context(), history, found); err != nil {
+				t.Fatal(err)
+			}
+			if found.count > limit || len(found.first) > ChangesAtOnce || found.bounded && found.scanned > maxScanned {
+				t.Fatalf("%d changes, %d in memory, after %d facts", found.count, len(found.first), found.scanned)
+			}
+
+			for change, err := range f.changesOf(t.Context(), found) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = append(got, change.ID)
+			}
+
+			more = found.stopsShort(history)
+			if more && (found.at == at || filter.IsZero() && found.count < limit) {
+				t.Fatalf("the page after %v ends early at %v, with %d changes", at, found.at, found.count)
+			}
+			at = found.at
+		}
+
+		if !slices.Equal(got, want) {
+			t.Fatalf("%v, want %v", got, want)
+		}
+	})
+}
+
+func TestCacheDropsTheSegmentThatWasUsedLongestAgo(t *testing.T) {
+	cache := newSegmentCache(nil, work.NewGroup(), nil)
+	quarter := make([]byte, segmentCacheBytes/8) // facts count twice
+	add := func(number uint64) {
+		cache.held[number] = loaded(nil)
+		cache.held[number].facts = quarter
+		cache.keep(number, cache.held[number])
+	}
+
+	for number := range uint64(4) {
+		add(number)
+	}
+	cache.find(&cluster.Segment{Number: 0})
+	add(4)
+	if len(cache.held) != 4 || cache.held[1] != nil {
+		t.Errorf("the cache has %d segments; segment 1: %v", len(cache.held), cache.held[1] != nil)
+	}
+
+	cache.clear()
+	if len(cache.held) != 0 || cache.bytes != 0 {
+		t.Errorf("a cleared cache has %d segments and %d bytes", len(cache.held), cache.bytes)
+	}
+}

@@ -1,0 +1,207 @@
+package feed
+
+import (
+	"cmp"
+	"context"
+	"sort"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/feature"
+	"dems/quorum"
+)
+
+const (
+	// CityLogPageBytes is how much of a city log is read from each node at once.
+	CityLogPageBytes = 256 << 10
+	// cityLogPageSegments is how many sealed segments are fetched for one page of a quiet city.
+	cityLogPageSegments = 16
+	// PageTimeout is how long a page waits for more nodes after a majority has answered and
+	// disagrees.
+	PageTimeout = 250 * time.Millisecond
+)
+
+// CityLog returns a page of a city's log from a record on.
+//
+// From level 2 on, the records of level 1 are followed by those that the front end
+// renders from the history. If records from first on were trimmed or lost, the page begins with the next one
+// that exists.
+func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
+	if !feature.Has(f.members.View().Level(), feature.History) {
+		page, _, err := f.storedRecords(ctx, city, first)
+		return page, err
+	}
+
+	history, err := f.fresh(ctx)
+	if err != nil {
+		return cluster.CityLogPage{}, err
+	}
+
+	log := history.cityLog(city)
+	if first >= log.level1 {
+		return f.renderedRecords(ctx, log, first)
+	}
+
+	page, lost, err := f.storedRecords(ctx, city, first)
+	switch {
+	case lost:
+		return f.renderedRecords(ctx, log, first)
+	case err != nil || len(page.Records) == 0:
+		return cluster.CityLogPage{}, dems.Errorf(cmp.Or(dems.CodeOf(err), dems.Unavailable),
+			"No majority of the nodes gives the same records from before the upgrade now; try again later, "+
+				"or begin at record %d.", log.level1)
+	}
+
+	page.Total = log.total
+	return page, nil
+}
+
+// cityHistory is where a history has the records of one city's log.
+type cityHistory struct {
+	history *knownHistory
+	city    dems.City
+	level1  uint64 // records of level 1 that nodes should have
+	oldest  uint64 // number of the first record in the history
+	open    uint64 // number of the first record in the open segment
+	total   uint64
+}
+
+func (h *knownHistory) cityLog(city dems.City) *cityHistory {
+	log := &cityHistory{history: h, city: city}
+	for _, stored := range h.origin.Level1 {
+		if stored.City == city && !stored.Gone {
+			log.level1 = stored.Records
+		}
+	}
+	for _, records := range h.origin.Logs {
+		if records.City == city {
+			log.oldest = records.First
+		}
+	}
+
+	log.open = log.oldest
+	if len(h.sealed) > 0 {
+		last := h.sealed[len(h.sealed)-1].City(city)
+		log.open = last.First + last.Records
+	}
+
+	log.total = log.open
+	for fact, err := range cluster.Facts(h.tail) {
+		if err == nil && fact.InCity(city) {
+			log.total++
+		}
+	}
+	return log
+}
+
+// renderedRecords returns a page of the records that the history gives.
+func (f *Follower) renderedRecords(ctx context.Context, log *cityHistory, first uint64) (cluster.CityLogPage, error) {
+	page := cluster.CityLogPage{First: max(first, log.oldest), Total: log.total}
+	sealed := log.history.sealed
+	sealed = sealed[sort.Search(len(sealed), func(i int) bool {
+		records := sealed[i].City(log.city)
+		return records.First+records.Records > page.First
+	}):]
+
+	fetched := 0
+	for i := range sealed {
+		records := sealed[i].City(log.city)
+		if records.Records == 0 {
+			continue
+		}
+
+		cached, err := f.segments.get(ctx, &sealed[i])
+		switch {
+		case err == nil:
+		case len(page.Records) > 0: // the next page gets the error
+			return page, nil
+		case dems.CodeOf(err) == dems.Unavailable && ctx.Err() == nil:
+			next := records.First + records.Records
+			return cluster.CityLogPage{}, dems.Errorf(dems.Unavailable, "No node gives the records %d to %d now; "+
+				"try again later, or begin at record %d. GET /v1/cluster shows whether the nodes have lost them.",
+				records.First, next-1, next)
+		default:
+			return cluster.CityLogPage{}, err
+		}
+
+		fetched++
+		log.render(&page, cached.facts, records.First)
+		if len(page.Records) >= CityLogPageBytes || fetched == cityLogPageSegments {
+			return page, nil
+		}
+	}
+
+	log.render(&page, log.history.tail, log.open)
+	return page, nil
+}
+
+// render fills a page with the records of a segment's facts, of which the first has a number.
+func (l *cityHistory) render(page *cluster.CityLogPage, facts []byte, number uint64) {
+	for fact, err := range cluster.Facts(facts) {
+		if err != nil || len(page.Records) >= CityLogPageBytes { // confirmed facts were decoded before
+			return
+		}
+		if !fact.InCity(l.city) {
+			continue
+		}
+
+		if number >= page.First {
+			page.Records = cluster.AppendCityRecord(page.Records, fact)
+		}
+		number++
+	}
+}
+
+// storedRecords returns a page of the records of level 1. All nodes append the same records in the same
+// order, so one correct node's page begins another's. The result is the longest run of records with which
+// the pages of a majority begin. It may lack the newest records if one node is lagging and another does not
+// answer. Lost says that a majority lacks the first record, and no node that answers has it.
+func (f *Follower) storedRecords(
+	ctx context.Context, city dems.City, first uint64,
+) (confirmed cluster.CityLogPage, lost bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+	defer cancel()
+
+	view := f.members.View()
+	ask := func(ctx context.Context, n *members.Node) (cluster.CityLogPage, error) {
+		return n.Replica.CityLog(ctx, city, first, CityLogPageBytes)
+	}
+
+	var pages []*cluster.CityLogPage
+	having, lacking, settled := 0, 0, false
+	for _, got := range members.All(ctx, f.workers, view.Voters, ask) {
+		switch {
+		case len(got.Value.Records) > 0:
+			having++
+		case got.Err == nil || cluster.KindOf(got.Err) == cluster.NotReady:
+			lacking++
+		}
+		if got.Err != nil {
+			continue
+		}
+
+		pages = append(pages, &got.Value)
+		if len(pages) < view.Majority() {
+			continue
+		}
+
+		confirmed, settled = quorum.ConfirmPage(pages, first, view.Majority())
+		if settled {
+			break
+		}
+		time.AfterFunc(PageTimeout, cancel)
+	}
+
+	lost = having == 0 && lacking >= view.Majority()
+	switch {
+	case settled:
+	case !view.HasVoters() || len(pages) < view.Majority():
+		err = dems.Errorf(dems.Unavailable, "No majority of the nodes answers; try again later.")
+		return cluster.CityLogPage{}, lost, err
+	case len(confirmed.Records) == 0 && confirmed.Total > first:
+		return cluster.CityLogPage{}, lost, &dems.Error{Code: dems.NoMajority}
+	}
+	return confirmed, lost, nil
+}

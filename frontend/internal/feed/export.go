@@ -1,0 +1,190 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/bookmark"
+	"dems/quorum"
+)
+
+const (
+	// exportStepTimeout is how long a node may take for each message about an export. Before the first, it waits
+	// for the export's index.
+	exportStepTimeout = 4 * time.Second
+	// maxExportParts bounds what a wrong node can describe: 64 GiB, far more than a state in memory gives.
+	maxExportParts = 1 << 18
+)
+
+// exportLeads say, for each attempt, how many entries ahead of the nodes an export lies. Busy nodes pass a
+// near index before they are asked, and hardly busy ones give up on a far one at different moments.
+var exportLeads = [...]uint64{8, 32, 128, 512, 8, 32, 128, 2048}
+
+var (
+	errWrongPart = errors.New("its lines are not those of the majority")
+	errNoExport  = errors.New("no majority gave the same export")
+	errNoVoter   = errors.New("the voters have changed")
+)
+
+// Export is frontend.Feed.Export. All voters make the export of the same state, and send only the digests of its
+// parts. The parts come from one node of a majority that agrees.
+func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export) (io.Writer, error)) error {
+	ctx, cancel := f.workers.Bind(ctx)
+	defer cancel()
+
+	id, err := f.clusterID(ctx)
+	if err != nil {
+		return err
+	}
+
+	deadline := time.Now().Add(refreshTimeout)
+	for attempt, lead := range exportLeads {
+		history, err := f.fresh(ctx)
+		if err != nil {
+			return err
+		}
+
+		run := &exportRun{follower: f, cluster: id, view: f.members.View()}
+		least := f.minIndex(run.view, history)
+		run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: city, MinIndex: least, Index: least + lead}
+		if err := run.run(ctx, begin); !errors.Is(err, errNoExport) {
+			return err
+		}
+		if attempt > 0 && time.Now().After(deadline) {
+			break
+		}
+	}
+	return dems.Errorf(dems.NoMajority, "No majority of the nodes gives the same export now; try again later.")
+}
+
+// exportRun is one attempt to have an export confirmed, and its transfer.
+type exportRun struct {
+	follower *Follower
+	cluster  cluster.ID
+	view     *members.View
+	request  cluster.ExportRequest
+}
+
+// run returns errNoExport, and has not called begin, if no majority agrees.
+func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, error)) error {
+	var keepers sync.WaitGroup
+	defer keepers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	answers := make(chan *cluster.ExportSummary, len(r.view.Voters))
+	for _, n := range r.view.Voters {
+		keepers.Go(func() { r.keep(ctx, n, answers) })
+	}
+
+	var summaries []*cluster.ExportSummary
+	for range r.view.Voters {
+		summary := <-answers
+		if summary == nil {
+			continue
+		}
+
+		summaries = append(summaries, summary)
+		if agreeing := quorum.AgreeingExports(summaries, summary); agreeing >= r.view.Majority() {
+			return r.transfer(ctx, summary, agreeing, begin)
+		}
+	}
+	return errNoExport
+}
+
+// keep has a node keep its export until ctx ends. It answers once: with the summary, or with nil if there is
+// none that counts.
+func (r *exportRun) keep(ctx context.Context, n *members.Node, answers chan<- *cluster.ExportSummary) {
+	var once sync.Once
+	defer once.Do(func() { answers <- nil })
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	slow := time.AfterFunc(exportStepTimeout, cancel)
+	defer slow.Stop()
+
+	var parts []cluster.ExportPart
+	err := n.Replica.Export(ctx, r.request, func(progress cluster.ExportProgress) error {
+		switch {
+		case !progress.Done && len(parts) == maxExportParts:
+			return errors.New("its export has too many parts")
+		case !progress.Done:
+			parts = append(parts, progress.Part)
+			slow.Reset(exportStepTimeout)
+			return nil
+		case !r.follower.counts(r.view, n, progress.Witness):
+			return errNoVoter
+		}
+
+		slow.Stop()
+		once.Do(func() { answers <- &cluster.ExportSummary{Position: progress.Position, Parts: slices.Clip(parts)} })
+		return nil
+	})
+	r.follower.logger.Debug("a node's export has ended", "node", n.Name(), "error", err)
+}
+
+// transfer writes the parts of a confirmed export.
+func (r *exportRun) transfer(
+	ctx context.Context, summary *cluster.ExportSummary, agreeing int, begin func(Export) (io.Writer, error),
+) error {
+	export := Export{Cluster: r.cluster, Position: summary.Position, Agreeing: agreeing, Asked: len(r.view.Voters)}
+	for _, part := range summary.Parts {
+		export.Bytes += int64(part.Bytes)
+	}
+
+	export.Check = r.check(ctx, summary.Position)
+
+	to, err := begin(export)
+	if err != nil {
+		return err
+	}
+
+	from := new(sources)
+	for number, part := range summary.Parts {
+		lines, err := from.fetch(ctx, r.view.Voters, func(ctx context.Context, n *members.Node) ([]byte, error) {
+			return r.askPart(ctx, n, uint64(number), part)
+		})
+		if err != nil {
+			r.follower.logger.Warn("no node gives a part of an export", "part", number, "error", err)
+			return dems.Errorf(dems.Unavailable, "The nodes that made the export do not answer any more; ask again.")
+		}
+
+		if _, err := to.Write(lines); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check returns the check for the position of an export. An export is the way out for consumers whose changes
+// are missing, so it must not fail for want of them.
+func (r *exportRun) check(ctx context.Context, at dems.Position) string {
+	var check string
+	history, err := r.follower.fresh(ctx)
+	if err == nil {
+		check, err = r.follower.verify(ctx, history, r.cluster.String(), at, "")
+	}
+	if err != nil {
+		return bookmark.OfCluster(r.cluster.String())
+	}
+	return check
+}
+
+// askPart returns a node's lines of a part, if they are the confirmed ones.
+func (r *exportRun) askPart(
+	ctx context.Context, n *members.Node, number uint64, part cluster.ExportPart,
+) ([]byte, error) {
+	lines, err := n.Replica.ExportPart(ctx, r.request.Ticket, number)
+	if err == nil && cluster.DigestOf(lines) != part.Digest {
+		return nil, errWrongPart
+	}
+	return lines, err
+}

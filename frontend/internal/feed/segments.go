@@ -1,0 +1,244 @@
+package feed
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/internal/ask"
+	"dems/internal/segment"
+	"dems/internal/wait"
+)
+
+const (
+	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is about
+	// 40 segments, and more than one filtered request looks at.
+	segmentCacheBytes = 64 << 20
+	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
+	// cannot take all processors or the connections to the nodes.
+	maxSegmentLoads = 4
+	// fetchTimeout bounds fetching one segment, or one part of an export, from all nodes together.
+	fetchTimeout = 8 * time.Second
+	// fetchPatience is how long a node may take for it until the next one is asked, too.
+	fetchPatience = 250 * time.Millisecond
+)
+
+// segmentCache fetches sealed segments and keeps those that were used last. Consumers share each fetch.
+type segmentCache struct {
+	members *members.Tracker
+	workers *work.Group
+	logger  *slog.Logger
+	sources sources
+	loads   chan struct{} // holds one for each fetch, up to maxSegmentLoads
+	open    atomic.Uint64 // number of the open segment
+	failing atomic.Uint64 // number of the segment whose failure was logged last, until it is fetched
+
+	mu    sync.Mutex
+	held  map[uint64]*cachedSegment // by number
+	used  list.List                 // of the numbers of loaded segments, the longest unused first
+	bytes int
+}
+
+// cachedSegment is a segment that has its contents, or an error, once ready is closed.
+type cachedSegment struct {
+	ready   chan struct{}
+	digest  cluster.Digest // after a history has gone back, a number can mean another segment
+	facts   []byte
+	changes []dems.Change
+	err     error
+	use     *list.Element // nil until it is loaded; the cache's lock guards it
+}
+
+// size returns about how much memory the segment takes. Keys, texts and lists take as much as their facts.
+func (s *cachedSegment) size() int {
+	return 2*len(s.facts) + cap(s.changes)*int(unsafe.Sizeof(dems.Change{}))
+}
+
+func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.Logger) *segmentCache {
+	return &segmentCache{
+		members: tracker, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
+		held: map[uint64]*cachedSegment{},
+	}
+}
+
+// get returns the segment that a majority has described.
+func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*cachedSegment, error) {
+	cached := c.find(described)
+	select {
+	case <-cached.ready:
+		return cached, cached.err
+	case <-ctx.Done():
+		return nil, c.members.Unavailable()
+	case <-c.workers.Done():
+		return nil, errStopping()
+	}
+}
+
+// find returns the entry of a segment. It has a new one loaded, also if the caller leaves.
+func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	cached := c.held[described.Number]
+	if cached != nil && cached.digest == described.Digest {
+		if cached.use != nil {
+			c.used.MoveToBack(cached.use)
+		}
+		return cached
+	}
+	if cached != nil && cached.use != nil {
+		c.dropLocked(cached.use)
+	}
+
+	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest}
+	c.held[described.Number] = cached
+	c.workers.Start(func(ctx context.Context) {
+		cached.err = c.load(ctx, described, cached)
+		c.keep(described.Number, cached)
+		close(cached.ready)
+	})
+	return cached
+}
+
+// keep adds a segment that was loaded, and drops others until the rest fits. A failure is not kept.
+func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.held[number] != cached { // another has taken its number meanwhile
+		return
+	}
+	if cached.err != nil {
+		delete(c.held, number)
+		return
+	}
+
+	c.shrinkLocked(segmentCacheBytes - cached.size())
+	cached.use = c.used.PushBack(number)
+	c.bytes += cached.size()
+}
+
+// clear drops all segments that are loaded.
+func (c *segmentCache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.shrinkLocked(0)
+}
+
+func (c *segmentCache) shrinkLocked(bytes int) {
+	for c.bytes > bytes && c.used.Len() > 0 {
+		c.dropLocked(c.used.Front())
+	}
+}
+
+func (c *segmentCache) dropLocked(use *list.Element) {
+	number := c.used.Remove(use).(uint64)
+	c.bytes -= c.held[number].size()
+	delete(c.held, number)
+}
+
+// load takes a segment from any node whose copy has the confirmed digest.
+func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, into *cachedSegment) (err error) {
+	// Live consumers need the segments that were just sealed, and must not wait behind those that catch up.
+	if described.Number+maxSegmentLoads < c.open.Load() {
+		select {
+		case c.loads <- struct{}{}:
+			defer func() { <-c.loads }()
+		case <-ctx.Done():
+			return errStopping()
+		}
+	}
+
+	question := func(ctx context.Context, n *members.Node) ([]byte, error) { return c.ask(ctx, n, described) }
+	into.facts, err = c.sources.fetch(ctx, c.members.View().Voters, question)
+	if err != nil {
+		if c.failing.Swap(described.Number) != described.Number { // consumers ask again and again
+			c.logger.Warn("no node gives a segment of the history", "segment", described.Number, "error", err)
+		}
+		return dems.Errorf(dems.Unavailable, "No node gives the history from %s to %s now; try again later. "+
+			"If GET /v1/cluster shows history_lost, an operator has to put a copy back or trim the history; "+
+			"to go on without these changes, begin again with GET /v1/export.", described.First, described.Last)
+	}
+
+	c.failing.CompareAndSwap(described.Number, 0)
+	into.changes = make([]dems.Change, 0, described.Records)
+	for fact, err := range cluster.Facts(into.facts) {
+		if err != nil {
+			c.logger.Error("a confirmed segment cannot be decoded", "segment", described.Number, "error", err)
+			return &dems.Error{Code: dems.Internal}
+		}
+		if change, changed := fact.Change(); changed {
+			into.changes = append(into.changes, change)
+		}
+	}
+	return nil
+}
+
+// ask returns the facts of one node's copy of a segment, if they are the described ones.
+func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *cluster.Segment) ([]byte, error) {
+	packed, err := n.Replica.Segment(ctx, described.Number)
+	if err != nil {
+		return nil, err
+	}
+
+	facts, err := segment.Unpack(packed, *described)
+	if err != nil {
+		c.logger.Warn("a node gives a wrong segment", "node", n.Name(), "segment", described.Number, "error", err)
+	}
+	return facts, err
+}
+
+// sources fetches data that one node is enough for, because a majority has confirmed its digest.
+type sources struct {
+	last atomic.Pointer[members.Node] // has given the last data
+}
+
+// fetch returns the first data that a node gives without an error. It begins with the node that gave the last
+// data, and asks the next one when one fails or is slow.
+func (s *sources) fetch(
+	ctx context.Context, nodes []*members.Node, question func(context.Context, *members.Node) ([]byte, error),
+) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+
+	first := max(0, slices.Index(nodes, s.last.Load()))
+	nodes = slices.Concat(nodes[first:], nodes[:first])
+	failed := make([]wait.Signal, len(nodes))
+	for i := range failed {
+		failed[i] = wait.NewSignal()
+	}
+
+	inTurn := func(ctx context.Context, n *members.Node) members.Answer[[]byte] {
+		turn := slices.Index(nodes, n)
+		if turn > 0 && !failed[turn-1].Wait(ctx, time.Duration(turn)*fetchPatience) {
+			return members.Answer[[]byte]{Err: ctx.Err()}
+		}
+
+		data, err := question(ctx, n)
+		if err != nil {
+			failed[turn].Set()
+		}
+		return members.Answer[[]byte]{Value: data, Err: err}
+	}
+
+	failures := errors.New("no node gives it")
+	for n, got := range ask.All(ctx, nodes, inTurn) {
+		if got.Err == nil {
+			s.last.Store(n)
+			return got.Value, nil
+		}
+		failures = fmt.Errorf("%w; %s: %w", failures, n.Name(), got.Err)
+	}
+	return nil, failures
+}

@@ -1,0 +1,54 @@
+package feed
+
+import (
+	"iter"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+// Package frontend has released types with these fields, and describes them.
+
+// Start says where a page of changes begins.
+type Start uint8
+
+// The starts.
+const (
+	StartOldest Start = iota
+	StartAfter
+	StartRecent
+)
+
+// Query asks for a page of changes.
+type Query struct {
+	Start     Start
+	After     dems.Position
+	Check     string
+	Recent    int
+	Filter    dems.ChangeFilter
+	Limit     int
+	Wait      time.Duration
+	Continues bool
+}
+
+// Page is successive changes that match a filter. It converts to frontend.ChangePage.
+type Page struct {
+	Cluster              cluster.ID
+	After                dems.Position
+	End                  dems.Position
+	AfterCheck, EndCheck string
+	Count                int
+	More                 bool
+	Changes              iter.Seq2[*dems.Change, error]
+}
+
+// Export describes an export. It converts to frontend.Export.
+type Export struct {
+	Cluster  cluster.ID
+	Position dems.Position
+	Check    string
+	Bytes    int64
+	Agreeing int
+	Asked    int
+}

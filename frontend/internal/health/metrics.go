@@ -1,0 +1,57 @@
+package health
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"dems/cluster"
+)
+
+var (
+	nodeHealthyMetric = prometheus.NewDesc("dems_frontend_node_healthy",
+		"1 while a node could carry the cluster if another one died, by node.", []string{"node"}, nil)
+	nodeProblemMetric = prometheus.NewDesc("dems_frontend_node_problem",
+		"1 while a node has a problem, by node and code.", []string{"node", "code"}, nil)
+	readyMetric = prometheus.NewDesc("dems_frontend_ready", "1 while the checks of /readyz pass.", nil, nil)
+)
+
+// healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.
+type healthMetrics struct{ checker *Checker }
+
+// Metrics returns the metrics of health.
+func (c *Checker) Metrics() prometheus.Collector { return healthMetrics{c} }
+
+func (healthMetrics) Describe(to chan<- *prometheus.Desc) {
+	to <- nodeHealthyMetric
+	to <- nodeProblemMetric
+	to <- readyMetric
+}
+
+func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
+	gauge := func(metric *prometheus.Desc, holds bool, labels ...string) {
+		value := 0.0
+		if holds {
+			value = 1
+		}
+		to <- prometheus.MustNewConstMetric(metric, prometheus.GaugeValue, value, labels...)
+	}
+
+	ctx := context.Background() // every question has a timeout of its own
+	status, voters := m.checker.Status(ctx)
+	for _, node := range status.Nodes {
+		if node.ID == "" {
+			continue
+		}
+		gauge(nodeHealthyMetric, node.State == cluster.Healthy, string(node.ID))
+		for _, code := range cluster.ProblemCodes() {
+			gauge(nodeProblemMetric, node.Problems.Has(code), string(node.ID), string(code))
+		}
+	}
+
+	ready := true
+	for _, check := range m.checker.readiness(ctx, voters) {
+		ready = ready && check.Err == nil
+	}
+	gauge(readyMetric, ready)
+}

@@ -1,0 +1,142 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dems/frontend/internal/reads"
+	"dems/internal/wait"
+)
+
+const (
+	// ProbeTimeout bounds a write by which the front end finds out whether it can write.
+	ProbeTimeout = 5 * time.Second
+	// ProbeWait is how long after its start checks wait for a probe. Later checks get its outcome.
+	ProbeWait = time.Second
+)
+
+// Check is one check of /readyz. It converts to frontend.Check, which describes the fields.
+type Check struct {
+	Name    string
+	Err     error
+	Warning string
+}
+
+// Checks returns the checks of /readyz.
+//
+// A convicted voter that answers counts as available: the others outvote
+// it, and the service goes on. The problems of nodes are warnings.
+func (c *Checker) Checks(ctx context.Context) []Check {
+	status, ready := c.Status(ctx)
+	checks := c.readiness(ctx, ready)
+
+	unknown := 0
+	for _, node := range status.Nodes {
+		if node.ID == "" { // it has only an address, and anybody may read the checks
+			unknown++
+			continue
+		}
+		for _, problem := range node.Problems.All() {
+			name := fmt.Sprintf("node %s %s", node.ID, problem.Code)
+			checks = append(checks, Check{Name: name, Warning: problem.Detail})
+		}
+	}
+
+	if unknown > 0 {
+		warning := fmt.Sprintf("%d of %d never answered this front end; see demsctl cluster status.",
+			unknown, len(status.Nodes))
+		checks = append(checks, Check{Name: "nodes", Warning: warning})
+	}
+	return checks
+}
+
+// readiness returns the checks that can fail, given how many voters are ready.
+func (c *Checker) readiness(ctx context.Context, ready int) []Check {
+	view := c.Members.View()
+	hasMajority := view.HasVoters() && ready >= view.Majority()
+
+	writes := c.Writes.NotePolls(hasMajority && view.HasLeader())
+	if writes.ProbeDue(time.Now()) && (hasMajority || view.HasLeader()) {
+		probe := c.startProbe()
+		if probe != nil && !writes.OutweighPolls(time.Now()) {
+			probe.done.Wait(ctx, ProbeWait-time.Since(probe.started))
+			writes = c.Writes.Outcomes()
+		}
+	}
+
+	check := func(name string, passed bool, problem string) Check {
+		if passed {
+			return Check{Name: name}
+		}
+		return Check{Name: name, Err: errors.New(problem)}
+	}
+	polled := func(name string, passed bool, problem string) Check {
+		if !passed && writes.OutweighPolls(time.Now()) {
+			return Check{Name: name, Warning: problem + ", but writes succeed"}
+		}
+		return check(name, passed, problem)
+	}
+
+	shortfall := "no majority of the nodes has reported the voters"
+	if view.HasVoters() {
+		shortfall = fmt.Sprintf("%d of %d voters answer and are ready", ready, len(view.Voters))
+	}
+	checks := []Check{
+		polled("majority", hasMajority, shortfall),
+		polled("leader", view.HasLeader(), "no leader is known"),
+		check("session", c.Writes.Session() != 0,
+			"the nodes have not opened a session for this front end yet"),
+		check("cities", c.Cities() != nil, "the registry has not been read yet"),
+		check("revocations", c.KnowsVoid(),
+			"no majority has said yet which tokens are void"),
+	}
+
+	// Writes that nobody has tried have not failed, but they are not known to work either.
+	written := check("writes", !writes.KeepFailing(), "no majority has answered the last writes")
+	if written.Err == nil && slices.ContainsFunc(checks, func(other Check) bool { return other.Err != nil }) {
+		written.Warning = "not expected to succeed while a check above fails"
+	}
+	return append(checks, written)
+}
+
+// probe is a write of the front end itself.
+type probe struct {
+	started time.Time
+	done    wait.Signal // closed when its outcome is noted
+}
+
+// startProbe returns the probe that is under way, and starts one if there is none. It returns nil if
+// the front end cannot write yet. A load balancer sends no writes to a front end that is not ready,
+// so without probes it would never be ready again.
+//
+// A probe is a read that is ordered through the log. It takes the whole path of a write, on nodes of
+// every version, and changes no event and no city log. As a recheck it costs no node a strike.
+func (c *Checker) startProbe() *probe {
+	cities := c.Cities()
+	if cities == nil || c.Writes.Session() == 0 {
+		return nil
+	}
+
+	p := &probe{started: time.Now(), done: wait.NewSignal()}
+	if !c.probe.CompareAndSwap(nil, p) {
+		return c.probe.Load()
+	}
+
+	started := c.Workers.Start(func(ctx context.Context) {
+		defer close(p.done)
+		defer c.probe.Store(nil)
+
+		ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+		defer cancel()
+		if err := c.Writes.Probe(ctx, reads.AnyRead(*cities)); err != nil {
+			c.Logger.Warn("the front end cannot write", "error", err)
+		}
+	})
+	if !started { // the front end stops
+		close(p.done)
+	}
+	return p
+}

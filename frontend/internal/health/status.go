@@ -1,0 +1,121 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/quorum"
+)
+
+// Checker finds out how the nodes and this front end are. All its exported fields are required.
+type Checker struct {
+	Members *members.Tracker
+	Writes  Prober
+	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
+	StrikesOf func(id cluster.NodeID, incarnation uint64) int
+	// Cities returns the cities of the registry, or nil until it has been read.
+	Cities func() *dems.Cities
+	// KnowsVoid reports whether the front end knows which tokens are void, or need not.
+	KnowsVoid func() bool
+	Workers   *work.Group
+	Logger    *slog.Logger
+
+	probe atomic.Pointer[probe] // under way; nil: none is
+}
+
+// Prober knows whether the writes of this front end succeed.
+type Prober interface {
+	Session() uint64
+	NotePolls(canWrite bool) quorum.Writes
+	Outcomes() quorum.Writes
+	Probe(ctx context.Context, command dems.Command) error
+}
+
+// Status asks all nodes for their status. It also returns how many voters answer and are ready.
+func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int) {
+	failures := map[*members.Node]error{}
+	for n, got := range members.All(ctx, c.Workers, c.Members.View().Distinct(), members.AskStatusAndHealth) {
+		failures[n] = got.Err
+		if got.Err == nil {
+			c.Members.Update(n, got.Value, nil)
+		}
+	}
+
+	view := c.Members.View()
+	nodes := view.Distinct()
+	peers, reports := make([]quorum.Peer, len(nodes)), map[cluster.NodeID]cluster.Health{}
+	for i, n := range nodes {
+		peers[i] = n.Peer()
+		peers[i].Answers = peers[i].Answers && failures[n] == nil
+		if health := n.LastHealth(); health != nil {
+			reports[peers[i].ID] = *health
+		}
+	}
+
+	for i, health := range c.Members.Assess(view, peers, reports) {
+		if !peers[i].Answers {
+			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]]))
+		}
+		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
+	}
+
+	if view.Configuration.Topology.HasID() {
+		isRumoured := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
+		status.Nodes = slices.DeleteFunc(status.Nodes, isRumoured)
+		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
+	}
+
+	status.Term, status.ID = view.Term, view.Configuration.Topology.Cluster
+	if view.Leader != nil {
+		status.Leader = view.Leader.Name()
+	}
+	if view.HasVoters() {
+		status.Level = max(view.Configuration.Topology.Level, cluster.Level1)
+		ready = view.Configuration.Ready(peers)
+	}
+	return status, ready
+}
+
+// whyNoAnswer returns the problem of a node that has not given its status. The error may be nil.
+func whyNoAnswer(err error) cluster.Problem {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	if ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter) {
+		return cluster.Problemf(cluster.CertificateExpired, "Its certificate expired at %s, so it cannot be reached.",
+			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
+	}
+
+	if kind := cluster.KindOf(err); kind == cluster.NotReady || kind == cluster.OtherCluster {
+		_, reason := members.Refusal(err)
+		return cluster.Problemf(cluster.Unreachable, "It gives no status: %.200q.", reason)
+	}
+	return cluster.Problemf(cluster.Unreachable, "It does not answer this front end.")
+}
+
+// nodeView describes a node by its last status.
+func (c *Checker) nodeView(
+	v *members.View, n *members.Node, peer *quorum.Peer, health quorum.Assessment,
+) cluster.NodeView {
+	last := &peer.Status
+	strikes := c.StrikesOf(peer.ID, last.Incarnation)
+	site, maxLevel := v.Configuration.Topology.Site(peer.ID), last.MaxLevel
+	if last.ID != "" {
+		maxLevel = max(maxLevel, cluster.Level1)
+	}
+
+	return cluster.NodeView{
+		MaxLevel: maxLevel, Address: cmp.Or(site.Address, n.Address), Phase: site.Phase,
+		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: v.Suffrage(n), Applied: last.Applied,
+		Digest: last.Digest, Strikes: strikes, Problems: cluster.NewProblems(health.Problems...),
+		State: cluster.StateOf(health.Carries, v.Configuration.Condition(v.Peers(), peer.ID), strikes),
+	}
+}

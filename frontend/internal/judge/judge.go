@@ -1,0 +1,272 @@
+package judge
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/metrics"
+	"dems/frontend/internal/work"
+	"dems/quorum"
+)
+
+const (
+	// compareLimit is how many nodes may be asked at the same time for results that differ from the
+	// majority's. Beyond it, a wrong vote is ignored. A node that is wrong so often will be wrong
+	// again.
+	compareLimit = 32
+	// recheckTimeout bounds a read that is ordered through the log as evidence.
+	recheckTimeout = 2 * time.Second
+)
+
+// Judge counts the wrong answers of each voter to requests of this front end, and reports them to
+// all nodes. It convicts no node. The nodes do that, and only if their own records prove it.
+type Judge struct {
+	members  *members.Tracker
+	workers  *work.Group
+	metrics  *metrics.Set
+	logger   *slog.Logger
+	reporter *reporter
+	slots    chan struct{} // for compareLimit
+	turns    turns
+
+	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
+
+	mu         sync.Mutex
+	strikes    quorum.Strikes
+	rechecking map[cluster.NodeID]bool // nodes against which a recheck is being ordered
+}
+
+// Batch is a batch of commands on which the nodes have voted.
+type Batch interface {
+	// Judge compares a ballot with the decision. It takes a copy, so that a vote costs no allocation.
+	Judge(ballot quorum.Ballot) quorum.Judgment
+	// Decided returns the decision and the number of commands for which it holds.
+	Decided() (decision *quorum.Decision, commands int)
+	// IsRecheck reports whether the batch gives evidence but no strikes.
+	IsRecheck() bool
+	// Number returns the number of the batch in its session.
+	Number() uint64
+	// AskResults asks a node for its results.
+	AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error)
+}
+
+// Recheck has a read ordered through the log as a recheck.
+type Recheck func(ctx context.Context, command dems.Command) (members.Reply, error)
+
+// New returns a judge before which no node has strikes.
+func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logger *slog.Logger) *Judge {
+	return &Judge{
+		members: tracker, workers: group, metrics: counts, logger: logger,
+		reporter: newReporter(tracker, group, counts, logger), slots: make(chan struct{}, compareLimit),
+		rechecking: map[cluster.NodeID]bool{},
+	}
+}
+
+// Report has a report sent to every node. It does not wait.
+func (j *Judge) Report(report cluster.Report) { j.reporter.add(report) }
+
+// WrongInTurn counts a wrong answer of a voter after its earlier answers.
+func (j *Judge) WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence) {
+	j.turns.take(voter.Node, func() { j.wrong(voter.Node, voter.Number, evidence) })
+}
+
+// RightInTurn counts a right answer of a node after its earlier answers.
+func (j *Judge) RightInTurn(id cluster.NodeID, incarnation uint64) {
+	if j.turns.busy.Load() || j.struck.Load() { // in this order: a turn ends after its strike
+		j.turns.take(id, func() { j.right(id, incarnation) })
+	}
+}
+
+// right counts a right answer of a node.
+func (j *Judge) right(id cluster.NodeID, incarnation uint64) {
+	if !j.struck.Load() {
+		return
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.strikes.Right(id, incarnation) {
+		j.metrics.Strikes.WithLabelValues(string(id)).Set(0)
+	}
+	j.struck.Store(j.strikes.Any() > 0)
+}
+
+// wrong counts a wrong answer of a node and reports it. Both happen under one lock, so the nodes
+// get the reports in the order of the strikes.
+func (j *Judge) wrong(id cluster.NodeID, incarnation uint64, evidence quorum.Evidence) {
+	j.metrics.Wrong.WithLabelValues(string(id)).Inc()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	report, due := j.strikes.Wrong(id, incarnation, evidence, time.Now())
+	j.metrics.Strikes.WithLabelValues(string(id)).Set(float64(j.strikes.Of(id, incarnation)))
+	j.struck.Store(true)
+	if due {
+		j.logger.Warn("a node answered wrongly", "node", id, "incarnation", incarnation, "strikes", report.Strikes,
+			"expected", report.Expected, "answered", report.Answered, "indexes", report.Indexes)
+		j.reporter.add(report)
+	}
+}
+
+// prove adds an entry on which a node voted wrongly to the evidence.
+func (j *Judge) prove(id cluster.NodeID, incarnation, index uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if report, due := j.strikes.Prove(id, incarnation, index, time.Now()); due {
+		j.reporter.add(report)
+	}
+}
+
+// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
+func (j *Judge) StrikesOf(id cluster.NodeID, incarnation uint64) int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.strikes.Of(id, incarnation)
+}
+
+// Ballot judges a vote on a decided batch.
+func (j *Judge) Ballot(b Batch, ballot quorum.Ballot) {
+	view := j.members.View()
+	if !view.Incarnations.Counts(ballot.Node, ballot.Incarnation) {
+		return
+	}
+	switch b.Judge(ballot) {
+	case quorum.Right:
+		if !b.IsRecheck() {
+			j.RightInTurn(ballot.Node, ballot.Incarnation)
+		}
+	case quorum.Wrong:
+		vote := ballot
+		j.turns.take(vote.Node, func() { j.wrongState(b, &vote) })
+	case quorum.Different:
+		j.different(b, view.Find(ballot.Node), ballot)
+	}
+}
+
+// wrongState counts every command of a batch as answered wrongly.
+func (j *Judge) wrongState(b Batch, ballot *quorum.Ballot) {
+	decision, commands := b.Decided()
+	expected, answered := decision.State.String(), ballot.State.String()
+	if ballot.Contradicted {
+		expected, answered = "results that match its vote", "other results"
+	}
+	for range commands {
+		j.wrongVote(b, ballot, "state "+expected, "state "+answered)
+	}
+}
+
+// different judges a vote for other results than the majority's. It asks the node for the results
+// unless they came with the vote.
+func (j *Judge) different(b Batch, n *members.Node, vote quorum.Ballot) {
+	fill := j.turns.reserve(vote.Node)
+	if vote.Bytes != nil {
+		fill(func() { j.compare(b, &vote, vote.Bytes) })
+		return
+	}
+
+	asks := j.workers.StartLimited(j.slots, func(ctx context.Context) {
+		reply, err := b.AskResults(ctx, n)
+		if err != nil || cluster.DigestOf(reply.Results) != vote.Results {
+			j.logger.Debug("no results for a wrong vote", "node", vote.Node, "batch", b.Number(), "error", err)
+			reply.Results = nil
+		}
+		fill(func() { j.compare(b, &vote, reply.Results) })
+	})
+	if !asks {
+		fill(func() {})
+	}
+}
+
+// compare judges a node's results command by command. Without results, all are wrong.
+func (j *Judge) compare(b Batch, ballot *quorum.Ballot, results []byte) {
+	decision, _ := b.Decided()
+	for _, c := range decision.Compare(results) {
+		switch {
+		case c.Judgment == quorum.Wrong:
+			j.wrongVote(b, ballot, describeResult(&c.Expected), describeResult(&c.Answered))
+		case c.Judgment == quorum.Right && !b.IsRecheck():
+			j.right(ballot.Node, ballot.Incarnation)
+		}
+	}
+}
+
+// wrongVote counts a wrong result of one command. A recheck only adds evidence to the wrong read
+// that it repeats.
+func (j *Judge) wrongVote(b Batch, ballot *quorum.Ballot, expected, answered string) {
+	decision, _ := b.Decided()
+	if b.IsRecheck() {
+		j.prove(ballot.Node, ballot.Incarnation, decision.Index)
+		return
+	}
+	evidence := quorum.Evidence{Index: decision.Index, Expected: expected, Answered: answered}
+	j.wrong(ballot.Node, ballot.Incarnation, evidence)
+}
+
+// WrongRead counts a wrong answer to a read. Nodes keep no records of reads, so the read is ordered
+// through the log as a recheck. The nodes vote on the result and keep a record of the votes.
+func (j *Judge) WrongRead(
+	recheck Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte,
+) {
+	id := voter.Node
+	evidence := quorum.Evidence{Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered)}
+	j.WrongInTurn(voter, evidence)
+	if query.Kind != cluster.OperationQuery {
+		return
+	}
+	command := query.Command
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.rechecking[id] {
+		return
+	}
+	j.rechecking[id] = j.workers.StartLimited(j.slots, func(ctx context.Context) {
+		defer func() {
+			j.mu.Lock()
+			defer j.mu.Unlock()
+			delete(j.rechecking, id)
+		}()
+		ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+		defer cancel()
+		if _, err := recheck(ctx, command); err != nil {
+			j.logger.Debug("a recheck could not be ordered", "node", id, "error", err)
+		}
+	})
+}
+
+// describeResult returns a result for people to read. It ends with a digest, because results may
+// differ in what is left out.
+func describeResult(result *dems.Result) string {
+	encoded := cluster.AppendResult(nil, result)
+	text := &strings.Builder{}
+	text.WriteString(strings.TrimSpace(result.Code.String() + " " + result.Outcome.String()))
+	if event := &result.Event; *event != (dems.EventView{}) {
+		fmt.Fprintf(text, " %s capacity %d booked %d", event.Key.AppendText(nil), event.Capacity, event.Booked)
+	}
+	if result.Booking != (dems.EventKey{}) {
+		fmt.Fprintf(text, " %s for %s", result.Booking.AppendText(nil), result.Customer.AppendText(nil))
+	}
+	if result.Sequence != 0 {
+		fmt.Fprintf(text, " sequence %d", result.Sequence)
+	}
+	if n := len(result.Events) + len(result.Bookings) + len(result.Affected); n > 0 {
+		fmt.Fprintf(text, " %d listed", n)
+	}
+	fmt.Fprintf(text, " (digest %.8s)", cluster.DigestOf(encoded))
+	return text.String()
+}
+
+// describeAnswer returns the answer to a read for people to read.
+func describeAnswer(query *cluster.Query, encoded []byte) string {
+	if query.Kind == cluster.OperationQuery {
+		if results, err := cluster.DecodeResults(encoded); err == nil && len(results) == 1 {
+			return describeResult(&results[0])
+		}
+	}
+	return fmt.Sprintf("an answer with the digest %.8s", cluster.DigestOf(encoded))
+}

@@ -1,0 +1,79 @@
+package judge
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/metrics"
+	"dems/frontend/internal/work"
+)
+
+const (
+	// ReportLimit is how many reports may wait for one node.
+	ReportLimit = 32
+	// reportTimeout bounds one report to one node.
+	reportTimeout = 500 * time.Millisecond
+	// noMajorityPause is the least time between two reports that no answer had a majority.
+	noMajorityPause = time.Second
+)
+
+// reporter sends reports about wrong nodes to all nodes. No request waits for it.
+type reporter struct {
+	members *members.Tracker
+	metrics *metrics.Set
+	logger  *slog.Logger
+	queues  members.Queues[cluster.Report]
+
+	mu         sync.Mutex
+	noMajority time.Time // of the last report of that kind
+}
+
+func newReporter(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logger *slog.Logger) *reporter {
+	r := &reporter{members: tracker, metrics: counts, logger: logger}
+	r.queues = members.Queues[cluster.Report]{
+		Workers: group, Limit: ReportLimit, Evict: evictReport, Send: r.send,
+		Next: func(waiting []cluster.Report) (request, rest []cluster.Report) { return waiting, nil },
+	}
+	return r
+}
+
+// add has a report sent to every node.
+func (r *reporter) add(report cluster.Report) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if report.Kind == cluster.NoMajorityReport {
+		now := time.Now()
+		if now.Sub(r.noMajority) < noMajorityPause {
+			return
+		}
+		r.noMajority = now
+	}
+	r.metrics.Reports.WithLabelValues(metrics.ReportNames[report.Kind]).Inc()
+	for _, n := range r.members.View().Distinct() {
+		r.queues.Add(n, report)
+	}
+}
+
+// evictReport makes room for a report. It removes one about the same incarnation that says no more
+// than the new one or, if there is none, the oldest.
+func evictReport(waiting []cluster.Report, report cluster.Report) []cluster.Report {
+	at := max(0, slices.IndexFunc(waiting, func(other cluster.Report) bool {
+		return other.Node == report.Node && other.Incarnation == report.Incarnation && other.Kind <= report.Kind
+	}))
+	return slices.Delete(waiting, at, at+1)
+}
+
+func (r *reporter) send(ctx context.Context, n *members.Node, reports []cluster.Report) {
+	for _, report := range reports {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		if err := n.Replica.Report(ctx, report); err != nil {
+			r.logger.Debug("report", "node", n.Address, "kind", metrics.ReportNames[report.Kind], "error", err)
+		}
+		cancel()
+	}
+}

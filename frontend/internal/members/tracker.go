@@ -1,0 +1,277 @@
+package members
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/metrics"
+	"dems/frontend/internal/work"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// PollInterval is how often a node is asked for its status while all is well.
+	PollInterval = time.Second
+	// PollTimeout bounds one question for a node's status.
+	PollTimeout = 500 * time.Millisecond
+	// PollPause is the least time between two polls of a node. It is short because the first write
+	// after the leader's death waits for a poll.
+	PollPause = 5 * time.Millisecond
+	// pollBurst is how long nodes are polled without a longer pause after the leader has failed.
+	pollBurst = 250 * time.Millisecond
+	// RefreshInterval is how often nodes are polled while a request waits for a leader or the
+	// voters.
+	RefreshInterval = 50 * time.Millisecond
+)
+
+// Tracker polls the nodes and derives a view of the cluster: its nodes, the voters and the leader.
+// No single node can falsify it. Only a majority of the voters can name other voters, and a wrong
+// leader costs time, never a wrong answer.
+type Tracker struct {
+	dial      func(address string) cluster.Replica
+	logger    *slog.Logger
+	metrics   *metrics.Set
+	lapsed    func(id cluster.NodeID, incarnation uint64)
+	pollers   *work.Group // one goroutine per node
+	current   atomic.Pointer[View]
+	polled    wait.Signal               // a poll has ended
+	burstEnds atomic.Pointer[time.Time] // see pollBurst; nil: no burst
+
+	mu        sync.Mutex              // held while current is replaced
+	convicted map[cluster.NodeID]bool // as a majority last reported it
+	progress  quorum.Progress
+	lostTouch time.Time // since when no majority confirms the members; zero while one does
+	warned    bool      // the log has said so since then
+}
+
+// NewTracker returns a tracker that begins with the nodes at some addresses. It calls lapsed, with its lock
+// held, for each voter whose conviction has lapsed.
+func NewTracker(
+	addresses []string, dial func(address string) cluster.Replica, lapsed func(id cluster.NodeID, incarnation uint64),
+	metrics *metrics.Set, logger *slog.Logger,
+) *Tracker {
+	m := &Tracker{
+		dial: dial, logger: logger, metrics: metrics, lapsed: lapsed,
+		pollers: work.NewGroup(), polled: wait.NewSignal(), convicted: map[cluster.NodeID]bool{},
+	}
+	first := &View{Replaced: make(chan struct{})}
+	for _, address := range addresses {
+		first.Nodes = append(first.Nodes, NewNode(address, dial(address)))
+	}
+	m.current.Store(first)
+	return m
+}
+
+// Start polls every node until stop.
+func (m *Tracker) Start() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.pollers.Open()
+	for _, n := range m.View().Nodes {
+		m.startPolling(n)
+	}
+}
+
+// Stop stops polling and closes the connections.
+func (m *Tracker) Stop() {
+	m.pollers.Stop()
+	for _, n := range m.View().Nodes {
+		m.drop(n)
+	}
+}
+
+func (m *Tracker) startPolling(n *Node) {
+	m.pollers.Start(func(ctx context.Context) {
+		for {
+			status, err := AskStatus(ctx, n)
+			if ctx.Err() != nil || n.dropped.Load() {
+				return
+			}
+			m.Update(n, status, err)
+			m.polled.Set()
+			if !wait.For(ctx, PollPause) {
+				return
+			}
+			if end := m.burstEnds.Load(); end != nil && time.Now().Before(*end) {
+				continue
+			}
+			if !n.pollNow.Wait(ctx, PollInterval) {
+				return
+			}
+		}
+	})
+}
+
+// Refresh has every node polled soon. It does not wait for the answers.
+func (m *Tracker) Refresh() {
+	for _, n := range m.View().Nodes {
+		n.pollNow.Set()
+	}
+}
+
+// Burst has every node polled often until another leader is known, but for at most pollBurst.
+func (m *Tracker) Burst() {
+	end := time.Now().Add(pollBurst)
+	m.burstEnds.Store(&end)
+	m.Refresh()
+}
+
+// View returns the current view.
+func (m *Tracker) View() *View { return m.current.Load() }
+
+// Await returns the first view that meets a condition, which may be the current one. It reports
+// false if ctx ends first.
+func (m *Tracker) Await(ctx context.Context, condition func(v *View) bool) (*View, bool) {
+	for ctx.Err() == nil {
+		v := m.View()
+		if condition(v) {
+			return v, true
+		}
+		m.Refresh()
+		v.AwaitChange(ctx)
+	}
+	return nil, false
+}
+
+// AwaitVoters returns the view of the cluster once it has voters. It gives up when ctx or the workers end.
+func (m *Tracker) AwaitVoters(ctx context.Context, w *work.Group) (*View, error) {
+	if view := m.View(); view.HasVoters() {
+		return view, nil
+	}
+	ctx, cancel := w.Bind(ctx)
+	defer cancel()
+	view, ok := m.Await(ctx, (*View).HasVoters)
+	if !ok {
+		return nil, m.Unavailable()
+	}
+	return view, nil
+}
+
+// AwaitPoll waits until a poll has ended, for at most PollInterval. Only one goroutine may call it.
+func (m *Tracker) AwaitPoll(ctx context.Context) { m.polled.Wait(ctx, PollInterval) }
+
+// Update records the outcome of a poll.
+func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil && n.id.Load() == nil {
+		n.id.Store(&status.ID)
+	}
+	n.usurper = ""
+	if err == nil {
+		err = m.checkAnswererLocked(n, &status)
+	}
+	if (err == nil) != n.Peer().Answers {
+		m.logger.Info("node reachability changed", "node", n.Address, "reachable", err == nil, "error", err)
+	}
+	n.Learn(func(peer *quorum.Peer) {
+		if peer.Polled, peer.Answers = true, err == nil; err == nil {
+			peer.Status = status
+		}
+	})
+	m.reconsiderLocked()
+}
+
+// Assess returns the health of each of the peers.
+func (m *Tracker) Assess(v *View, peers []quorum.Peer, reports map[cluster.NodeID]cluster.Health) []quorum.Assessment {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return quorum.Assess(&v.Configuration, peers, &m.progress, reports, time.Now())
+}
+
+// Fail records that a node did not do a leader's work.
+func (m *Tracker) Fail(n *Node) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n.Learn(func(peer *quorum.Peer) { peer.Failed, peer.Proven = time.Now(), false })
+	m.reconsiderLocked()
+}
+
+// reconsiderLocked derives a new view from what the nodes have reported.
+func (m *Tracker) reconsiderLocked() {
+	current := m.View()
+	next := new(*current)
+	next.Replaced = make(chan struct{})
+	if newer, found := next.Configuration.Newer(next.Peers()); found {
+		next.Configuration, next.Incarnations = newer, quorum.VotersOf(newer.Members)
+		next.Cities, _ = dems.ParseCities(newer.Topology.Cities) // none at level 1
+		m.logger.Info("configuration", "index", newer.Index, "voters", len(next.Incarnations))
+		for _, member := range newer.Members {
+			m.metrics.Begin(member.ID)
+		}
+	}
+	m.followUsurpersLocked(next)
+	m.arrangeLocked(next, current)
+	next.Voters = m.votersLocked(next)
+	peers := next.Peers()
+	leader, term := next.Configuration.Leader(peers, time.Now())
+	next.Leader, next.Term, next.Short = next.Find(leader), term, next.Configuration.Short(peers)
+	m.noteLapsesLocked(next, peers)
+	m.noteTouchLocked(next)
+	m.progress.Observe(&next.Configuration, peers, time.Now())
+	if next.Leader == current.Leader && next.Term == current.Term && next.Short == current.Short &&
+		next.Configuration.Index == current.Configuration.Index && slices.Equal(next.Nodes, current.Nodes) &&
+		slices.Equal(next.Voters, current.Voters) &&
+		len(next.Configuration.Members) == len(current.Configuration.Members) {
+		return
+	}
+	if next.Leader != current.Leader && next.Leader != nil {
+		m.burstEnds.Store(nil)
+		m.logger.Info("leader changed", "leader", next.Leader.Name(), "term", next.Term)
+	}
+	m.current.Store(next)
+	close(current.Replaced)
+}
+
+// noteLapsesLocked clears the strikes of every voter whose conviction has lapsed.
+func (m *Tracker) noteLapsesLocked(v *View, peers []quorum.Peer) {
+	for _, n := range v.Voters {
+		condition := v.Configuration.Condition(peers, n.Name())
+		if m.convicted[n.Name()] && condition == cluster.Correct {
+			m.lapsed(n.Name(), n.Peer().Status.Incarnation)
+		}
+		m.convicted[n.Name()] = condition == cluster.Convicted
+	}
+}
+
+// votersLocked returns the voters that the configuration of a new view names. It adds members that
+// are not known yet to the view and starts to poll them.
+func (m *Tracker) votersLocked(next *View) (voters []*Node) {
+	for _, member := range next.Configuration.Members {
+		n := next.Find(member.ID)
+		if n == nil {
+			n = m.contactLocked(next, cluster.Site{Node: member.ID, Address: member.Address})
+			n.id.Store(&member.ID)
+		}
+		if member.Suffrage == cluster.Voter {
+			voters = append(voters, n)
+		}
+	}
+	return voters
+}
+
+// ForgetConfiguration lets the configuration that a majority reports take the place of the one with an index.
+func (m *Tracker) ForgetConfiguration(index uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	current := m.View()
+	if current.Configuration.Index != index {
+		return
+	}
+	m.logger.Warn("the cluster has lost the configuration that this front end knows", "index", index)
+
+	next := new(*current)
+	next.Replaced = make(chan struct{})
+	next.Configuration.Index, next.Configuration.Topology.Index = 0, 0
+	m.current.Store(next)
+	close(current.Replaced)
+	m.reconsiderLocked()
+}

@@ -1,0 +1,100 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"dems/cluster"
+)
+
+// Set are the metrics that the parts of a front end count.
+type Set struct {
+	BatchSize  prometheus.Histogram
+	Decided    prometheus.Histogram
+	Split      prometheus.Counter
+	NoMajority prometheus.Counter
+	Relayed    prometheus.Counter
+	Suspicions prometheus.Counter
+	Rounds     prometheus.Counter
+	Ordered    prometheus.Counter
+	QueueFull  prometheus.Counter
+
+	Reports *prometheus.CounterVec // by kind
+	Wrong   *prometheus.CounterVec // by node
+	Strikes *prometheus.GaugeVec   // by node
+}
+
+// New registers the metrics, unless registerer is nil.
+func New(registerer prometheus.Registerer) *Set {
+	with := promauto.With(registerer)
+	counter := func(name, help string) prometheus.Counter {
+		return with.NewCounter(prometheus.CounterOpts{Name: "dems_frontend_" + name, Help: help})
+	}
+	histogram := func(name, help string, first float64, buckets int) prometheus.Histogram {
+		return with.NewHistogram(prometheus.HistogramOpts{
+			Name: "dems_frontend_" + name, Help: help, Buckets: prometheus.ExponentialBuckets(first, 2, buckets),
+		})
+	}
+	m := &Set{
+		BatchSize:  histogram("batch_commands", "Commands in a batch.", 1, 10),
+		Decided:    histogram("batch_seconds", "Time from the first proposal of a batch to its majority.", 0.0005, 14),
+		Split:      counter("batches_split_total", "Batches decided command by command for want of a majority."),
+		NoMajority: counter("no_majority_total", "Batches with at least one command that had no majority."),
+		Relayed:    counter("batches_relayed_total", "Batches relayed by a voter because the leader did not answer."),
+		Suspicions: counter("suspicions_total", "Times that the leader did not answer in time."),
+		Rounds:     counter("reads_retried_total", "Times that a read asked lagging nodes again."),
+		Ordered:    counter("reads_ordered_total", "Reads ordered through the log for want of a majority."),
+		QueueFull:  counter("reads_queue_full_total", "Reads sent to fewer nodes because too many waited for one."),
+		Reports: with.NewCounterVec(prometheus.CounterOpts{
+			Name: "dems_frontend_reports_total", Help: "Reports about wrong nodes and missing majorities, by kind.",
+		}, []string{"kind"}),
+		Wrong: with.NewCounterVec(prometheus.CounterOpts{
+			Name: "dems_frontend_wrong_answers_total", Help: "Requests answered unlike the majority, by node.",
+		}, []string{"node"}),
+		Strikes: with.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "dems_frontend_strikes", Help: "Wrong answers since the last right one, by node.",
+		}, []string{"node"}),
+	}
+	for _, kind := range ReportNames[cluster.WrongAnswerReport:] {
+		m.Reports.WithLabelValues(kind)
+	}
+
+	if registerer != nil {
+		registerer.MustRegister(
+			formerName("batches_forwarded_total", "batches_relayed_total", m.Relayed),
+			formerName("reads_asked_again_total", "reads_retried_total", m.Rounds),
+			formerName("reads_lane_full_total", "reads_queue_full_total", m.QueueFull),
+		)
+	}
+	return m
+}
+
+// renamed serves a metric without labels under a second name.
+type renamed struct {
+	prometheus.Metric
+	description *prometheus.Desc
+}
+
+// formerName keeps dashboards working that use the name that a metric had in commit 0efb4f2.
+func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
+	help := "The former name of dems_frontend_" + name + "."
+	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
+}
+
+func (r renamed) Desc() *prometheus.Desc              { return r.description }
+func (r renamed) Describe(to chan<- *prometheus.Desc) { to <- r.description }
+func (r renamed) Collect(to chan<- prometheus.Metric) { to <- r }
+
+// Begin has the metrics of a node exist before its first wrong answer. Prometheus cannot see the
+// increase of a counter that begins at 1.
+func (m *Set) Begin(id cluster.NodeID) {
+	m.Wrong.WithLabelValues(string(id))
+	m.Strikes.WithLabelValues(string(id))
+}
+
+// ReportNames are the values of the label kind.
+var ReportNames = [...]string{
+	cluster.WrongAnswerReport: "wrong-answer",
+	cluster.AccusationReport:  "accusation",
+	cluster.NoMajorityReport:  "no-majority",
+}

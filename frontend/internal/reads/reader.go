@@ -1,0 +1,289 @@
+package reads
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/judge"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/metrics"
+	"dems/frontend/internal/work"
+	"dems/internal/planted"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// ReadQueueLimit is how many reads may wait for one node. Any more are answered without this
+	// node.
+	ReadQueueLimit = 8192
+	// lateReads is how many reads may wait for a node while it is still asked for reads that are
+	// decided. Its answers to those only show whether it is wrong. A node that is further behind is
+	// spared them.
+	lateReads = 16
+	// ReadTimeout is how long a read waits for a majority before it ends with errUndecided.
+	ReadTimeout = 400 * time.Millisecond
+	// retryTimeout is how long a lagging node may take to reach the version that the others have.
+	retryTimeout = 250 * time.Millisecond
+	// RetryLimit is how many lagging nodes may be asked again at the same time, over all reads.
+	RetryLimit = 256
+	// maxRounds is how often a read asks lagging nodes again before it ends with errUndecided.
+	maxRounds = 3
+)
+
+// Reader answers reads without the leader. It asks every voter, and the answer that a majority
+// gives for one version of the data is the result. Such a read is linearizable: a write is
+// acknowledged only when a majority has applied it, and any two majorities have a node in common.
+//
+// A node with a lower version is lagging and is asked again. A node with the same version and
+// another answer is wrong.
+type Reader struct {
+	members      *members.Tracker
+	workers      *work.Group
+	metrics      *metrics.Set
+	logger       *slog.Logger
+	judge        Judge
+	log          Orderer
+	acknowledged *members.Acknowledged
+
+	queues  members.Queues[*reading]
+	lists   members.Queues[*reading] // for long reads: one may take as long as a thousand other reads
+	retries chan struct{}            // slots for RetryLimit
+
+	cities atomic.Pointer[dems.Cities] // nil: not known yet
+}
+
+// Judge keeps the strikes of the nodes. No method waits for a node.
+type Judge interface {
+	RightInTurn(id cluster.NodeID, incarnation uint64)
+	WrongRead(recheck judge.Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte)
+}
+
+// Orderer has reads ordered through the log: those without a majority, and those that a node answered wrongly.
+type Orderer interface {
+	Order(ctx context.Context, command dems.Command) (members.Reply, error)
+	Recheck(ctx context.Context, command dems.Command) (members.Reply, error)
+}
+
+// NewReader returns a reader. It asks the nodes only while the workers run.
+func NewReader(
+	tracker *members.Tracker, answers Judge, log Orderer, acknowledged *members.Acknowledged,
+	group *work.Group, counts *metrics.Set, logger *slog.Logger,
+) *Reader {
+	r := &Reader{
+		members: tracker, workers: group, metrics: counts, logger: logger,
+		judge: answers, log: log, acknowledged: acknowledged, retries: make(chan struct{}, RetryLimit),
+	}
+	queues := func(most int) members.Queues[*reading] {
+		return members.Queues[*reading]{Workers: group, Limit: ReadQueueLimit, Send: r.ask,
+			Next: func(waiting []*reading) (readings, rest []*reading) { return nextReadings(waiting, most) }}
+	}
+	r.queues, r.lists = queues(cluster.MaxQueries), queues(1)
+	return r
+}
+
+// isLong reports whether the answer to a query may have megabytes: a list of all events of a type, or
+// a large page of events with descriptions. Such a read cannot be done within ReadTimeout, and asking
+// again only adds to the load.
+func isLong(query *cluster.Query) bool {
+	return query.IsList() || query.Kind == cluster.BrowseQuery && query.Browse.Limit > dems.DefaultPage
+}
+
+var errUndecided = errors.New("no majority gave the same answer for the same version")
+
+// read returns what a majority answers to a query, and the log index at which that holds.
+func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, reply members.Reply, err error) {
+	for {
+		view, err := r.members.AwaitVoters(ctx, r.workers)
+		if err != nil {
+			return nil, members.Reply{}, err
+		}
+		result, reply, err = r.readUnder(ctx, view, query)
+		if !errors.Is(err, errOtherVoters) {
+			return result, reply, err
+		}
+		query.Log = false // the nodes have recorded it
+	}
+}
+
+var errOtherVoters = errors.New("the voters have changed")
+
+// readUnder is read with the voters of one view. Answers of different configurations make no majority.
+func (r *Reader) readUnder(
+	ctx context.Context, view *members.View, query cluster.Query,
+) ([]byte, members.Reply, error) {
+	q := &reading{
+		query: query, view: view, enough: view.Majority(), answered: wait.NewSignal(),
+		answers: make(quorum.ReadTally, 0, len(view.Voters)),
+	}
+	if planted.Has(planted.StaleRead) {
+		q.enough = 1
+	}
+	defer q.decide(nil)
+	for _, n := range view.Voters {
+		r.enqueue(n, q)
+	}
+	timeout := time.NewTimer(ReadTimeout)
+	defer timeout.Stop()
+	if isLong(&query) { // it may wait behind other long reads, so its time starts with the answers
+		timeout.Stop()
+	}
+	var retrying context.Context // ends with the read
+	for rounds, latest := 0, view; ; {
+		select {
+		case <-latest.Replaced:
+			latest = r.members.View()
+			if latest.Configuration.Index != view.Configuration.Index || !slices.Equal(latest.Voters, view.Voters) {
+				return nil, members.Reply{}, errOtherVoters
+			}
+		case <-q.answered:
+			if right, reply, ok := q.tally(view); ok {
+				r.acknowledged.Raise(reply.Sequence)
+				answers, kept := q.decide(&right)
+				for _, got := range answers {
+					r.compare(&q.query, kept, &got)
+				}
+				return right.Result, reply, nil
+			}
+			if isLong(&query) {
+				timeout.Reset(members.NodeTimeout)
+			}
+			lagging := q.lagging(view)
+			if len(lagging) == 0 {
+				continue
+			}
+			if rounds++; rounds > maxRounds {
+				return nil, members.Reply{}, errUndecided
+			}
+			if retrying == nil {
+				var cancel context.CancelFunc
+				retrying, cancel = r.workers.Bind(ctx)
+				defer cancel()
+			}
+			r.metrics.Rounds.Inc()
+			r.retryLagging(retrying, view, lagging, q)
+		case <-timeout.C:
+			return nil, members.Reply{}, errUndecided
+		case <-ctx.Done():
+			return nil, members.Reply{}, r.members.Unavailable()
+		case <-r.workers.Done():
+			return nil, members.Reply{}, &dems.Error{Code: dems.Unavailable}
+		}
+	}
+}
+
+// compare compares a node's answer to a decided read with the majority's. An answer of another
+// version proves nothing.
+func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quorum.ReadAnswer) {
+	name, incarnation, answered := got.Voter.Node, got.Voter.Number, shortened(got.Result)
+	switch {
+	case got.Version != right.Version:
+	case !r.members.View().Incarnations.Counts(name, incarnation):
+	case bytes.Equal(answered, right.Result):
+		r.judge.RightInTurn(name, incarnation)
+	default:
+		r.judge.WrongRead(r.log.Recheck, got.Voter, query, right.Result, answered)
+	}
+}
+
+// enqueue has a node asked for a read, together with others that wait for the node.
+func (r *Reader) enqueue(n *members.Node, q *reading) {
+	queues := &r.queues
+	if isLong(&q.query) {
+		queues = &r.lists
+	}
+	if !queues.Add(n, q) {
+		r.metrics.QueueFull.Inc()
+	}
+}
+
+// ask asks a node for the answers to some reads, in one request if possible. After a failure,
+// reads that are still undecided join the queue again.
+func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) {
+	batch := cluster.QueryBatch{MinIndex: r.acknowledged.Load(), Queries: make([]cluster.Query, len(readings))}
+	for i, q := range readings {
+		batch.Queries[i] = q.query
+		batch.MinIndex = max(batch.MinIndex, q.view.Configuration.Topology.Index) // covers what former voters answered
+	}
+	if planted.Has(planted.StaleRead) {
+		batch.MinIndex = 0
+	}
+	request, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+	defer cancel()
+	reply, err := n.Replica.Query(request, batch)
+	if err == nil && r.receive(n, &reply, readings) {
+		return
+	}
+	r.logger.Debug("query failed", "node", n.Address, "error", err)
+	if cluster.KindOf(err) == cluster.BadRequest && len(readings) > 1 { // together, the answers may be too large
+		half := len(readings) / 2
+		r.ask(ctx, n, readings[:half])
+		r.ask(ctx, n, readings[half:])
+		return
+	}
+	r.members.Refresh()
+	if !wait.For(ctx, 5*members.RetryPause) {
+		return
+	}
+	for _, q := range readings {
+		if q.isWorthAsking(false) {
+			r.enqueue(n, q)
+		}
+	}
+}
+
+// receive adds a node's answers to their reads. It reports false if they do not fit the reads, or
+// do not count because the node is no voter.
+func (r *Reader) receive(n *members.Node, reply *cluster.QueryReply, readings []*reading) bool {
+	if len(reply.Answers) != len(readings) || !r.members.View().Counts(n, reply.Node, reply.Incarnation) {
+		return false
+	}
+	voter := cluster.Incarnation{Node: reply.Node, Number: reply.Incarnation}
+	for i, q := range readings {
+		if quorum.Outdates(reply.Topology, q.view.Configuration.Index) ||
+			!q.view.Counts(n, reply.Node, reply.Incarnation) {
+			r.members.Refresh() // the read begins again under the next view
+			continue
+		}
+		got := quorum.ReadAnswer{Answer: reply.Answers[i], Voter: voter, Applied: reply.Applied}
+		if right := q.add(got); right != nil {
+			r.compare(&q.query, right, &got)
+		}
+	}
+	return true
+}
+
+// Retrying returns how many lagging nodes are being asked again.
+func (r *Reader) Retrying() int { return len(r.retries) }
+
+// retryLagging asks lagging nodes again. Each request is about one read only, so that
+// a version that does not exist holds up no other read.
+func (r *Reader) retryLagging(ctx context.Context, v *members.View, lagging []quorum.ReadRetry, q *reading) {
+	for _, again := range lagging {
+		n, query := v.Find(again.Node), q.query
+		query.Log = false
+		if query.Kind == cluster.BrowseQuery {
+			query.From = again.Version
+		}
+		timeout := retryTimeout
+		if isLong(&query) {
+			timeout = members.NodeTimeout
+		}
+		r.workers.StartLimited(r.retries, func(context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			batch := cluster.QueryBatch{MinIndex: again.Version, Queries: []cluster.Query{query}}
+			reply, err := n.Replica.Query(ctx, batch)
+			if err == nil {
+				r.receive(n, &reply, []*reading{q})
+			}
+		})
+	}
+}

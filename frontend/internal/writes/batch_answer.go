@@ -1,0 +1,188 @@
+package writes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/quorum"
+)
+
+// answerWhole answers every request with the majority's results. A majority without results does
+// not know the session, so the batch was not executed.
+func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
+	if r.state == applied {
+		r.attempt.target.Leader.Learn(func(peer *quorum.Peer) { peer.Proven = true })
+	}
+	results, entry, err := cluster.DecodeExecuted(count.Winner.Bytes)
+	requests := r.requestsOf(entry, len(results))
+	r.judge(r.batch.decide(v, count, requests))
+	switch {
+	case err == nil && len(results) == 0:
+		r.session.lost()
+		r.requeue(r.mayBeApplied > 1 || r.mayBeApplied > 0 && r.state == proposed)
+	case err != nil:
+		r.proposer.logger.Error("a majority gives results that cannot be read", "batch", r.batch.number, "error", err)
+		r.answerAll(dems.Indeterminate)
+	case requests == nil:
+		r.judgeChange(v, count.Winner.Index)
+		r.requeue(len(r.variants) > 0) // some of the commands may be as they were
+	default:
+		for _, request := range requests {
+			own := len(request.commands)
+			r.answer(request, Replies{Results: results[:own:own], Agreeing: count.Agreeing}, v)
+			results = results[own:]
+		}
+	}
+}
+
+// answerEach decides each command by itself, because the nodes' results for the whole batch have no
+// majority. Two nodes that are wrong in different places still leave a majority for every command.
+// A command without a majority gets no result.
+func (r *batchRun) answerEach(v *members.View) {
+	r.proposer.metrics.Split.Inc()
+	decided, ballots := r.batch.decideEach(v, r.variants)
+	r.judge(ballots)
+	each := r.batch.decision.Load().Each
+	if slices.ContainsFunc(each, func(command quorum.CommandResult) bool { return command.Agreeing == 0 }) {
+		r.reportNoMajority(ballots)
+	}
+
+	for _, request := range decided.requests {
+		own := len(request.commands)
+		if replies := decidedPrefix(each[:own]); len(replies.Results) > 0 {
+			r.answer(request, replies, v)
+		}
+		each = each[own:]
+	}
+	r.answerAll(dems.NoMajority)
+}
+
+// decidedPrefix returns the results before the first command without a majority.
+func decidedPrefix(commands []quorum.CommandResult) Replies {
+	replies := Replies{Agreeing: commands[0].Agreeing}
+	for i := range commands {
+		if commands[i].Agreeing == 0 {
+			break
+		}
+		replies.Results = append(replies.Results, commands[i].Result)
+		replies.Agreeing = min(replies.Agreeing, commands[i].Agreeing)
+	}
+	return replies
+}
+
+// answerStopped answers every request when the front end stops.
+func (r *batchRun) answerStopped() {
+	if r.mayBeApplied > 0 || r.state == proposed {
+		r.answerAll(dems.Indeterminate)
+		return
+	}
+	for _, request := range r.batch.requests {
+		request.answer(answer{err: request.unproposed()})
+	}
+}
+
+// requestsOf returns the requests whose results an entry gave, or nil if it was never proposed. A
+// node that denied having taken the batch may still have put it into the log, and since then
+// requests may have been abandoned.
+func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
+	for _, proposed := range r.variants {
+		if proposed.entry == entry && countCommands(proposed.requests) == results {
+			return proposed.requests
+		}
+	}
+	return nil
+}
+
+// judgeChange handles a batch under whose number the nodes executed other commands. The node to
+// which it was proposed has changed it, or has ordered another batch first.
+func (r *batchRun) judgeChange(v *members.View, index uint64) {
+	r.proposer.logger.Error("another batch was executed than the one proposed", "batch", r.batch.number, "index", index)
+	if r.attempt == nil || r.mayBeApplied > 1 { // it may have been any of several nodes
+		return
+	}
+	r.proposer.targets.fail(r.attempt.target)
+	evidence := quorum.Evidence{Index: index, Expected: "the batch that it was given", Answered: "another batch"}
+	for _, voter := range v.Incarnations {
+		if r.attempt.target.Node.Is(voter.Node) {
+			r.proposer.judge.WrongInTurn(voter, evidence)
+		}
+	}
+}
+
+// answer answers a request with the results that a majority has for its first commands.
+func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
+	for i := range replies.Results { // not the index in a vote, which is one node's claim
+		replies.Sequence = max(replies.Sequence, replies.Results[i].Sequence)
+	}
+	r.proposer.acknowledged.Raise(replies.Sequence)
+	replies.Asked = len(v.Voters)
+
+	switch {
+	case IsSkipped(&replies.Results[0]) && request.maybeApplied.Load():
+		request.answer(answer{err: request.unproposed()})
+	case len(replies.Results) < len(request.commands):
+		request.answer(answer{replies, &dems.Error{Code: dems.NoMajority}})
+	default:
+		request.answer(answer{replies: replies})
+	}
+}
+
+// IsSkipped reports whether the nodes did not execute a command, because the results before it in
+// its batch were too large. They skip all later ones, too.
+func IsSkipped(result *dems.Result) bool { return result.Code == dems.Unavailable }
+
+// answerAll answers every request that has no answer yet with an error.
+func (r *batchRun) answerAll(code dems.Code) {
+	for _, request := range r.batch.requests {
+		request.answer(answer{err: &dems.Error{Code: code}})
+	}
+}
+
+// requeue puts the requests of a batch back into the queue, because their session was lost or their
+// batch was changed. If they may have been applied before that, the session does not keep a command
+// from being applied twice. Then only a lone command with a key of its own goes back. Of several,
+// the next batch might take only the first, and the others would pass for never proposed.
+func (r *batchRun) requeue(maybeApplied bool) {
+	var requests []*request
+	for _, request := range r.batch.requests {
+		mutates := slices.ContainsFunc(request.commands, func(c dems.Command) bool { return c.Op.Mutates() })
+		if maybeApplied && mutates {
+			if len(request.commands) > 1 || request.commands[0].Key == "" {
+				request.answer(answer{err: &dems.Error{Code: dems.Indeterminate}})
+				continue
+			}
+			request.maybeApplied.Store(true)
+		}
+		request.state.CompareAndSwap(isProposed, isWaiting)
+		if request.state.Load() == isWaiting {
+			requests = append(requests, request)
+		}
+	}
+	r.proposer.queue.putBack(requests)
+}
+
+// judge judges the votes that came before the decision.
+func (r *batchRun) judge(ballots []quorum.Ballot) {
+	for i := range ballots {
+		r.proposer.judge.Ballot(r.batch, ballots[i])
+	}
+}
+
+// reportNoMajority reports that at least one command of the batch has no majority.
+func (r *batchRun) reportNoMajority(ballots []quorum.Ballot) {
+	r.proposer.metrics.NoMajority.Inc()
+	var answered strings.Builder
+	for i := range ballots {
+		fmt.Fprintf(&answered, "%s: results %.8s, state %.8s; ", ballots[i].Node, ballots[i].Results, ballots[i].State)
+	}
+	index := r.batch.decision.Load().Index
+	r.proposer.logger.Error("no majority", "batch", r.batch.number, "index", index, "answered", answered.String())
+	r.proposer.judge.Report(cluster.Report{
+		Kind: cluster.NoMajorityReport, Indexes: []uint64{index}, Expected: "a majority with equal results and states",
+		Answered: answered.String()[:min(answered.Len(), cluster.MaxEvidenceBytes)],
+	})
+}

@@ -1,0 +1,325 @@
+package writes
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// VoteTimeout is how long a batch waits for votes before it asks the voters that have not
+	// voted.
+	VoteTimeout = 50 * time.Millisecond
+	// LeaderTimeout is how long the first attempt may take to answer, and a majority to vote after
+	// the answer, before the batch is proposed again. It is also how long a split vote waits for
+	// results.
+	LeaderTimeout = time.Second
+	// askPause is the least time between two questions to a node for its results of one batch.
+	askPause = 20 * time.Millisecond
+	// askTimeout bounds one such question.
+	askTimeout = time.Second
+	// usualCommandBytes is the memory reserved for the encoding of each command. Most fit.
+	usualCommandBytes = 80
+)
+
+// runState is the state of a batch that has no majority yet.
+//
+// A batch can end in every state: when a majority has the same results and the same state; when no
+// majority is possible any more, after which each command is decided by itself; when nobody waits
+// for an answer; and when the front end stops.
+type runState int
+
+const (
+	idle runState = iota
+	proposed
+	applied
+	backingOff
+)
+
+// An event maps each state that it changes to the next state. An attempt that is given up while
+// proposed may still be applied.
+type event map[runState]runState
+
+var (
+	submitted    = event{idle: proposed}
+	answered     = event{proposed: applied}                               // the node has applied the batch
+	failed       = event{proposed: backingOff}                            // the node refuses, or the connection breaks
+	overdue      = event{proposed: idle, applied: idle}                   // no answer or no majority in time
+	pauseOver    = event{backingOff: idle}                                // see members.RetryPause
+	leaderCutOff = event{proposed: idle}                                  // the leader is reached only by a relay now
+	otherLeader  = event{proposed: idle, applied: idle}                   // another node leads, in no later term
+	newLeader    = event{proposed: idle, applied: idle, backingOff: idle} // another node leads, in a later term
+)
+
+// attempt is one proposal of a batch and its outcome.
+type attempt struct {
+	target  Target
+	term    uint64 // of the leader, as far as it was known
+	started time.Time
+	stop    context.CancelFunc
+	reply   cluster.BatchReply
+	err     error
+}
+
+// variant is a batch as it was proposed. Each variant has fewer requests than the one before,
+// because some were abandoned.
+type variant struct {
+	entry    cluster.Digest // as results name it
+	requests []*request
+}
+
+// batchRun takes one batch to a majority. Its fields belong to the goroutine of run.
+type batchRun struct {
+	session  *session
+	proposer *Proposer
+	batch    *Batch
+	ctx      context.Context
+
+	state        runState
+	since        time.Time     // when the state began
+	attempt      *attempt      // the latest; nil while idle
+	ended        chan *attempt // attempts that were answered or failed
+	timer        *time.Timer   // when to suspect the leader or, while backing off, when to go on
+	timeout      time.Duration // see LeaderTimeout; it doubles, which relieves a slow cluster
+	mayBeApplied int           // earlier attempts that may have been applied, or may be yet
+	variants     []variant     // what was proposed
+	splitSince   time.Time     // since when no majority is possible; zero: one is
+	asking       sync.Map      // the nodes that are being asked for their results, or were just asked
+	group        sync.WaitGroup
+}
+
+// runBatch proposes a batch until it is decided, and answers its requests.
+func runBatch(ctx context.Context, s *session, b *Batch) {
+	ctx, cancel := context.WithCancel(ctx)
+	r := &batchRun{
+		session: s, proposer: s.proposer, batch: b, ctx: ctx,
+		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: LeaderTimeout,
+	}
+	defer r.group.Wait()
+	defer cancel()
+	defer r.timer.Stop()
+	r.run()
+}
+
+func (r *batchRun) run() {
+	p, started := r.proposer, time.Now()
+	ticker := time.NewTicker(VoteTimeout)
+	defer ticker.Stop()
+	for {
+		view := p.members.View()
+		count := r.batch.tally(view)
+		switch {
+		case count.Won:
+			took := time.Since(started)
+			p.metrics.Decided.Observe(took.Seconds())
+			r.session.linger.answering(len(r.batch.requests), p.queue.length(), took)
+			r.answerWhole(view, &count)
+			return
+		case r.isSplit(&count):
+			r.answerEach(view)
+			return
+		case r.state != proposed: // otherwise the answer to the proposal brings the results
+			r.ask(view.Named(count.Missing))
+		}
+		if !r.proposeIfDue(view) {
+			return
+		}
+		select {
+		case <-r.batch.voted:
+		case <-view.Replaced:
+		case ended := <-r.ended:
+			r.handle(ended)
+		case <-r.timer.C:
+			r.handleTimer()
+		case <-ticker.C:
+			if r.isAbandoned() {
+				return
+			}
+			p.members.Refresh()
+			r.ask(view.Named(count.Missing))
+			r.ask(r.batch.silent(view))
+			r.checkTimeout()
+		case <-r.ctx.Done():
+			r.answerStopped()
+			return
+		}
+	}
+}
+
+// on makes the transition for an event. It reports false if the event does not change the state.
+func (r *batchRun) on(e event) bool {
+	next, found := e[r.state]
+	if !found {
+		return false
+	}
+	if next == idle {
+		if r.state == proposed {
+			r.attempt.stop()
+			r.mayBeApplied++
+		}
+		r.attempt = nil
+	}
+	r.state, r.since = next, time.Now()
+	return true
+}
+
+// proposeIfDue proposes the batch if the state asks for it. It reports false if all requests have
+// been abandoned, so that nothing is left to propose.
+func (r *batchRun) proposeIfDue(v *members.View) bool {
+	if v.Leader == nil {
+		return true
+	}
+	to := r.proposer.targets.Choose(v)
+	if r.follow(v, to); r.state != idle {
+		return true
+	}
+	if r.mayBeApplied == 0 {
+		r.batch.requests = claim(r.batch.requests)
+	}
+	if len(r.batch.requests) == 0 {
+		return false
+	}
+	r.propose(to, v.Term)
+	return true
+}
+
+// follow compares the latest attempt with the leader of a view and the target under it.
+func (r *batchRun) follow(v *members.View, to Target) {
+	switch a := r.attempt; {
+	case a == nil:
+	case a.target.Leader != v.Leader && a.term < v.Term:
+		r.on(newLeader)
+	case a.target.Leader != v.Leader:
+		r.on(otherLeader)
+	case a.target.isLeader() && !to.isLeader():
+		r.on(leaderCutOff)
+	}
+}
+
+// claim marks requests as proposed. It returns those that are not abandoned.
+func claim(requests []*request) []*request {
+	isAbandoned := func(r *request) bool { return !r.state.CompareAndSwap(isWaiting, isProposed) }
+	return slices.DeleteFunc(slices.Clone(requests), isAbandoned)
+}
+
+// propose submits the batch to a target.
+func (r *batchRun) propose(to Target, term uint64) {
+	b := r.batch
+	commands := commandsOf(b.requests)
+	entry := cluster.AppendEntry(make([]byte, 0, usualCommandBytes*(len(commands)+1)), &cluster.Entry{
+		Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: b.session, Number: b.number, Commands: commands},
+	})
+	if n := len(r.variants); n == 0 || len(r.variants[n-1].requests) != len(b.requests) {
+		r.variants = append(r.variants, variant{cluster.DigestOf(entry), b.requests})
+	}
+	ctx, stop := context.WithCancel(r.ctx)
+	a := &attempt{target: to, term: term, started: time.Now(), stop: stop}
+	r.on(submitted)
+	r.attempt = a
+	r.proposer.targets.use(to)
+	r.timer.Reset(r.proposer.suspector.deadline())
+	r.group.Go(func() {
+		defer stop()
+		a.reply, a.err = to.Node.Replica.Propose(ctx, entry)
+		select {
+		case r.ended <- a:
+		case <-r.ctx.Done():
+		}
+	})
+}
+
+// handle records the outcome of an attempt and enters the next state.
+func (r *batchRun) handle(a *attempt) {
+	if a.err == nil {
+		r.session.castReply(r.batch, a.target.Node, &a.reply)
+	}
+	if a != r.attempt { // it was given up
+		return
+	}
+	if a.err == nil {
+		r.proposer.suspector.answered(time.Since(a.started))
+		r.mayBeApplied++
+		r.on(answered)
+		// A leader that is cut off from the other nodes can answer, but they never get to vote.
+		r.timer.Reset(r.proposer.suspector.voteDeadline())
+		return
+	}
+	r.proposer.logger.Debug("proposal failed", "node", a.target.Node.Address, "batch", r.batch.number, "error", a.err)
+	refused, ok := errors.AsType[*cluster.ReplicaError](a.err)
+	// A leader is believed when it says that it has not taken the batch. A relay is not.
+	unknown := !ok || refused.Kind == cluster.UnknownOutcome || !a.target.isLeader()
+	if unknown {
+		r.mayBeApplied++
+	}
+	// A leader that was killed and restarts at once refuses, too, before its peers notice.
+	if unknown || refused.Kind == cluster.NotApplied || refused.Kind == cluster.NotLeader && refused.Leader == "" {
+		r.proposer.suspector.suspect(a.target.Leader)
+	}
+	if r.mayBeApplied == 0 {
+		for _, request := range r.batch.requests {
+			request.state.CompareAndSwap(isProposed, isWaiting)
+		}
+	}
+	r.on(failed)
+	r.timer.Reset(members.RetryPause)
+	r.proposer.targets.refused(a.target)
+}
+
+// handleTimer ends the pause after a failure, or suspects a leader that takes too long.
+func (r *batchRun) handleTimer() {
+	if !r.on(pauseOver) && r.attempt != nil {
+		r.proposer.suspector.suspect(r.attempt.target.Leader)
+		r.timer.Reset(SuspicionPause)
+	}
+}
+
+// checkTimeout gives up an attempt that takes too long to be answered, or to get a majority. The
+// batch is then proposed again, to another node if there is a better one.
+func (r *batchRun) checkTimeout() {
+	if last := r.attempt; time.Since(r.since) > r.timeout && r.on(overdue) {
+		r.proposer.targets.fail(last.target)
+		r.timeout *= 2
+	}
+}
+
+// isAbandoned reports whether nobody waits for an answer any more.
+func (r *batchRun) isAbandoned() bool {
+	return !slices.ContainsFunc(r.batch.requests, func(r *request) bool { return r.state.Load() != isAbandoned })
+}
+
+// isSplit reports whether each command has to be decided by itself, because no majority is possible
+// for the whole batch. Before that, the missing results and votes get LeaderTimeout to arrive.
+func (r *batchRun) isSplit(count *quorum.Count) bool {
+	switch {
+	case !count.Split && !count.Scattered:
+		r.splitSince = time.Time{}
+		return false
+	case r.splitSince.IsZero():
+		r.splitSince = time.Now()
+	}
+	return count.Split && len(count.Missing) == 0 || time.Since(r.splitSince) > LeaderTimeout
+}
+
+// ask asks nodes for their results, which count as votes. A node that is being asked, or was asked
+// less than askPause ago, is left out: a wrong node's answer may be useless however often it comes.
+func (r *batchRun) ask(nodes []*members.Node) {
+	for _, n := range nodes {
+		if _, asking := r.asking.LoadOrStore(n, nil); asking {
+			continue
+		}
+		r.group.Go(func() {
+			defer r.asking.Delete(n)
+			if reply, err := r.batch.AskResults(r.ctx, n); err == nil {
+				r.session.castReply(r.batch, n, &reply)
+			}
+			wait.For(r.ctx, askPause)
+		})
+	}
+}

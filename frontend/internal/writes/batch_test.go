@@ -1,0 +1,86 @@
+package writes
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+)
+
+// hangingReplica answers no proposal.
+type hangingReplica struct{ cluster.Replica }
+
+func (hangingReplica) Propose(ctx context.Context, _ []byte) (cluster.BatchReply, error) {
+	<-ctx.Done()
+	return cluster.BatchReply{}, ctx.Err()
+}
+
+// newTestView returns a view with some voters and one node that does not vote.
+func newTestView(voters int) *members.View {
+	v := &members.View{}
+	for i := range voters + 1 {
+		n := members.NewNode("", hangingReplica{})
+		n.Identify(cluster.NodeID(fmt.Sprint("n", i+1)))
+		v.Nodes = append(v.Nodes, n)
+	}
+	v.Voters = v.Nodes[:voters]
+	for _, n := range v.Voters {
+		v.Incarnations = append(v.Incarnations, cluster.Incarnation{Node: n.Name()})
+	}
+	return v
+}
+
+func TestVoteInTheNameOfAnotherNode(t *testing.T) {
+	v := newTestView(3)
+	b, s := newBatch(1, 1, nil), &session{}
+	for _, n := range v.Voters {
+		s.cast(b, n, &cluster.Vote{Node: "n1", Results: cluster.DigestOf([]byte("a"))}, nil)
+	}
+	if got := b.tally(v); got.Agreeing != 0 || len(b.votes.Ballots()) != 1 {
+		t.Errorf("got %+v and %d ballots", got, len(b.votes.Ballots()))
+	}
+	equal(t, 2, len(b.silent(v)))
+}
+
+// Missing results count as wrong results. The node is not asked for them again and again.
+func TestReplyWithoutResults(t *testing.T) {
+	v := newTestView(3)
+	b, s := newBatch(1, 1, nil), &session{}
+	digest := cluster.DigestOf([]byte("a"))
+	for _, n := range v.Voters {
+		s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name(), Results: digest}})
+	}
+	if got := b.tally(v); !got.Won || len(got.Winner.Bytes) != 0 || len(got.Missing) != 0 {
+		t.Errorf("got %+v", got)
+	}
+	if got := b.silent(v); len(got) != 0 {
+		t.Errorf("%d are silent", len(got))
+	}
+}
+
+// BenchmarkTally counts the votes of one batch: the leader's results, then the others' digests.
+func BenchmarkTally(b *testing.B) {
+	for _, voters := range []int{3, 5} {
+		b.Run(fmt.Sprint(voters), func(b *testing.B) {
+			v, s := newTestView(voters), &session{}
+			results := cluster.AppendResults(nil, make([]dems.Result, 64))
+			reply := cluster.BatchReply{Results: results,
+				Vote: cluster.Vote{Node: "n1", Results: cluster.DigestOf(results)}}
+			votes := make([]cluster.Vote, voters)
+			for i, n := range v.Voters {
+				votes[i] = cluster.Vote{Node: n.Name(), Results: reply.Vote.Results}
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				batch := newBatch(1, 1, nil)
+				s.castReply(batch, v.Voters[0], &reply)
+				for i := 1; !batch.tally(v).Won; i++ {
+					s.cast(batch, v.Voters[i], &votes[i], nil)
+				}
+			}
+		})
+	}
+}

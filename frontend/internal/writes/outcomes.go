@@ -1,0 +1,76 @@
+package writes
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/frontend/internal/members"
+	"dems/quorum"
+)
+
+// leastPatience is how long a client has to wait until its leaving counts as a failed write.
+const leastPatience = time.Second
+
+// writeOutcomes is quorum.Writes for concurrent use.
+type writeOutcomes struct {
+	inDoubt atomic.Bool // otherwise a success takes no lock
+
+	mu     sync.Mutex
+	writes quorum.Writes
+}
+
+func (o *writeOutcomes) update(change func(*quorum.Writes)) quorum.Writes {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	change(&o.writes)
+	o.inDoubt.Store(o.writes.InDoubt())
+	return o.writes
+}
+
+// noteWrite notes the outcome of a write that began at a time, and after an index was acknowledged.
+func (p *Proposer) noteWrite(ctx context.Context, err error, started time.Time, acknowledged uint64) {
+	switch {
+	case err == nil:
+		if p.outcomes.inDoubt.Load() {
+			p.outcomes.update(func(w *quorum.Writes) { w.Succeeded(time.Now()) })
+		}
+	case p.acknowledged.Load() != acknowledged:
+		// Other writes have succeeded meanwhile: the front end is only busy.
+	case dems.CodeOf(err) == dems.NoMajority, errors.Is(ctx.Err(), context.DeadlineExceeded),
+		time.Since(started) >= leastPatience:
+		p.outcomes.update(func(w *quorum.Writes) { w.Failed(time.Now()) })
+	}
+}
+
+// Do has a command ordered and notes the outcome.
+func (p *Proposer) Do(ctx context.Context, command dems.Command) (members.Reply, error) {
+	return p.write(ctx, command, false)
+}
+
+// Probe is Recheck whose outcome is noted like that of a write.
+func (p *Proposer) Probe(ctx context.Context, command dems.Command) error {
+	_, err := p.write(ctx, command, true)
+	return err
+}
+
+func (p *Proposer) write(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
+	started, acknowledged := time.Now(), p.acknowledged.Load()
+	reply, err := p.submit(ctx, command, recheck)
+	p.noteWrite(ctx, err, started, acknowledged)
+	return reply, err
+}
+
+// NotePolls notes whether the polls say that writes can succeed, and returns what is known of them then.
+func (p *Proposer) NotePolls(canWrite bool) quorum.Writes {
+	return p.outcomes.update(func(w *quorum.Writes) { w.Polled(canWrite) })
+}
+
+// Outcomes returns what is known of the last writes.
+func (p *Proposer) Outcomes() quorum.Writes {
+	return p.outcomes.update(func(*quorum.Writes) {})
+}

@@ -1,0 +1,202 @@
+package writes
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/judge"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/metrics"
+	"dems/frontend/internal/work"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// SessionTimeout bounds one attempt to open a session.
+	SessionTimeout = 2 * time.Second
+)
+
+// Proposer has commands ordered through the log. It keeps a session with the nodes, which takes the
+// commands that wait and proposes them in batches.
+type Proposer struct {
+	members      *members.Tracker
+	metrics      *metrics.Set
+	logger       *slog.Logger
+	judge        Judge
+	self         cluster.Registration // without a session and a time
+	acknowledged *members.Acknowledged
+
+	suspector *suspector
+	targets   *Targets
+	queue     queue
+	watch     Watch
+	outcomes  writeOutcomes
+	session   atomic.Pointer[session] // nil while none is open
+	ended     chan struct{}           // closed when run has returned
+}
+
+// Judge keeps the strikes of the nodes. No method waits for a node.
+type Judge interface {
+	Ballot(b judge.Batch, ballot quorum.Ballot)
+	WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence)
+	Report(report cluster.Report)
+}
+
+// NewProposer returns the proposer of the front end that self describes. It proposes nothing before Run.
+func NewProposer(
+	self cluster.Registration, tracker *members.Tracker, votes Judge, acknowledged *members.Acknowledged,
+	group *work.Group, counts *metrics.Set, logger *slog.Logger,
+) *Proposer {
+	s := &suspector{members: tracker, workers: group, metrics: counts, logger: logger}
+	return &Proposer{
+		members: tracker, metrics: counts, logger: logger, judge: votes, self: self, acknowledged: acknowledged,
+		suspector: s, targets: &Targets{members: tracker, metrics: counts, suspector: s},
+		queue: queue{filled: wait.NewSignal()}, ended: make(chan struct{}),
+	}
+}
+
+// Targets returns the choice of the node to which entries are submitted.
+func (p *Proposer) Targets() *Targets { return p.targets }
+
+// Watch returns where people can watch the batches.
+func (p *Proposer) Watch() *Watch { return &p.watch }
+
+// Session returns the ID of the session, or 0 while none is open.
+func (p *Proposer) Session() uint64 {
+	if s := p.session.Load(); s != nil {
+		return s.id
+	}
+	return 0
+}
+
+// Waiting returns how many requests wait for a batch.
+func (p *Proposer) Waiting() int { return p.queue.length() }
+
+// Order has a read ordered through the log. Its outcome says nothing of whether writes succeed.
+func (p *Proposer) Order(ctx context.Context, command dems.Command) (members.Reply, error) {
+	return p.submit(ctx, command, false)
+}
+
+// Recheck is Order for a read of the front end itself. It has a batch of its own, and the votes on it are
+// evidence but cost no node a strike.
+func (p *Proposer) Recheck(ctx context.Context, command dems.Command) (members.Reply, error) {
+	return p.submit(ctx, command, true)
+}
+
+// submit has a command ordered and returns the majority's answer. If ctx ends first, the error says
+// whether the command may yet be applied.
+func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
+	if !command.Op.Mutates() {
+		// Nodes record an ordered read only if it has a time. This one was recorded as a query, or is no user's.
+		command.Time = time.Time{}
+	}
+
+	replies, err := p.await(ctx, &request{commands: []dems.Command{command}, recheck: recheck})
+	if err != nil {
+		return members.Reply{}, err
+	}
+
+	result := &replies.Results[0]
+	return members.Reply{
+		Result: *result, Sequence: result.Sequence, Agreeing: replies.Agreeing, Asked: replies.Asked,
+	}, nil
+}
+
+// await puts a request into the queue and waits for its answer, or abandons it when ctx ends.
+func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
+	r.done = make(chan answer, 1)
+	if !p.queue.add(r) {
+		return Replies{}, dems.Errorf(dems.Unavailable, "Too many requests wait for the nodes; send it again later.")
+	}
+	select {
+	case got := <-r.done:
+		return got.replies, got.err
+	case <-ctx.Done():
+	case <-p.ended:
+	}
+	last := r.state.Swap(isAbandoned)
+	if last == isWaiting {
+		p.queue.remove(r)
+	}
+	select { // the answer may have come at the last moment
+	case got := <-r.done:
+		return got.replies, got.err
+	default:
+	}
+	if last == isWaiting && !r.maybeApplied.Load() {
+		return Replies{}, p.members.Unavailable()
+	}
+	return Replies{}, &dems.Error{Code: dems.Indeterminate}
+}
+
+// Run keeps a session open until ctx ends. If the nodes have forgotten it, run opens another.
+func (p *Proposer) Run(ctx context.Context) {
+	defer close(p.ended)
+	for ctx.Err() == nil {
+		s := p.openSession(ctx)
+		if s == nil {
+			return
+		}
+		p.session.Store(s)
+		s.run(ctx)
+		p.session.Store(nil)
+	}
+}
+
+// openSession registers the front end, which opens a session. It tries until it succeeds, and
+// returns nil if ctx ends first.
+func (p *Proposer) openSession(ctx context.Context) *session {
+	registration := p.self
+	registration.Session, registration.Time = rand.Uint64()|1, time.Now() // 0 is no session
+	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
+	for {
+		view, ok := p.members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && v.HasVoters() })
+		if !ok {
+			return nil
+		}
+		to := p.targets.Choose(view)
+		err := p.register(ctx, to, entry)
+		if err == nil {
+			p.logger.Info("session open", "session", registration.Session)
+			return newSession(p, registration.Session, to)
+		}
+		p.logger.Debug("open session", "node", to.Node.Address, "error", err)
+		p.targets.refused(to)
+		view.AwaitChange(ctx)
+	}
+}
+
+// register submits a registration. It gives up when another node leads, or when the leader turns
+// out to be reachable only through a relay.
+func (p *Proposer) register(ctx context.Context, to Target, entry []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, SessionTimeout)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() {
+		_, err := to.Node.Replica.Propose(ctx, entry)
+		done <- err
+	}()
+	suspicion := time.NewTimer(p.suspector.deadline())
+	defer suspicion.Stop()
+	for {
+		view := p.members.View()
+		if view.Leader != to.Leader || to.isLeader() && !p.targets.Choose(view).isLeader() {
+			cancel()
+			return <-done
+		}
+		select {
+		case err := <-done:
+			return err
+		case <-view.Replaced:
+		case <-suspicion.C:
+			p.suspector.suspect(to.Leader)
+			suspicion.Reset(SuspicionPause)
+		}
+	}
+}

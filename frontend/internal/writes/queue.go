@@ -1,0 +1,198 @@
+package writes
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/wait"
+)
+
+// QueueLimit is how many requests may wait for a batch. Any more are refused as unavailable.
+const QueueLimit = 8192
+
+// The states of a request. A batch takes only requests that are waiting, so a command that is
+// abandoned while it waits is never proposed.
+const (
+	isWaiting   int32 = iota
+	isProposed        // the outcome of a proposal is open
+	isAbandoned       // nobody waits for the answer any more
+)
+
+// request is a command that is to be ordered through the log, or the next commands of a stream.
+type request struct {
+	commands     []dems.Command // of one user; those of a stream are cut to its share of a batch
+	isStream     bool
+	recheck      bool // it gives evidence but no strikes; see Proposer.Recheck
+	state        atomic.Int32
+	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
+	done         chan answer // holds one
+}
+
+// answer has the results of a request's first commands, and the error of the next one, if any.
+type answer struct {
+	replies Replies
+	err     error
+}
+
+// commandsOf returns the commands of requests, as their batch has them.
+func commandsOf(requests []*request) []dems.Command {
+	if len(requests) == 1 {
+		return requests[0].commands
+	}
+
+	commands := make([]dems.Command, 0, countCommands(requests))
+	for _, r := range requests {
+		commands = append(commands, r.commands...)
+	}
+	return commands
+}
+
+func countCommands(requests []*request) (count int) {
+	for _, r := range requests {
+		count += len(r.commands)
+	}
+	return count
+}
+
+// answer answers the request. Only the first answer counts.
+func (r *request) answer(got answer) {
+	select {
+	case r.done <- got:
+	default:
+	}
+}
+
+// unproposed returns the error for a request that is given up before it is proposed.
+func (r *request) unproposed() error {
+	if r.maybeApplied.Load() {
+		return &dems.Error{Code: dems.Indeterminate}
+	}
+	return &dems.Error{Code: dems.Unavailable}
+}
+
+// queue holds the requests that wait for a batch, the oldest first. Only one goroutine may take.
+type queue struct {
+	filled wait.Signal
+
+	mu       sync.Mutex
+	requests []*request
+	wanted   int // with fewer requests, filled is not set
+}
+
+// add appends a request. It reports false if too many wait.
+func (q *queue) add(r *request) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.requests) >= QueueLimit {
+		return false
+	}
+	q.requests = append(q.requests, r)
+	if len(q.requests) >= q.wanted {
+		q.filled.Set()
+	}
+	return true
+}
+
+// putBack puts requests that are safe to propose again before all others. No limit applies to them.
+func (q *queue) putBack(requests []*request) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.requests = slices.Concat(requests, q.requests)
+	q.filled.Set()
+}
+
+// remove removes a request, unless it has been taken.
+func (q *queue) remove(r *request) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if at := slices.Index(q.requests, r); at >= 0 {
+		q.requests = slices.Delete(q.requests, at, at+1)
+	}
+}
+
+// take removes and returns the requests that fit into a batch, at most limit, or nil if none wait.
+// If more wait, users take turns. A recheck is taken alone. Of a stream only the first command
+// counts here; see share.
+func (q *queue) take(limit int) []*request {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.requests) == 0 {
+		return nil
+	}
+
+	if fitting(q.requests, limit) < len(q.requests) {
+		q.takeTurnsLocked()
+	}
+	limit = fitting(q.requests, limit)
+	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.recheck }); at >= 0 {
+		limit = max(at, 1)
+	}
+	taken := slices.Clone(q.requests[:limit])
+	q.requests = slices.Delete(q.requests, 0, limit)
+	return taken
+}
+
+// fitting returns how many requests fit into a batch with their first commands.
+func fitting(requests []*request, limit int) int {
+	requests = requests[:min(limit, len(requests))]
+
+	bytes := 0
+	for i, r := range requests {
+		bytes += cluster.CommandBytes(&r.commands[0])
+		if bytes > cluster.MaxBatchBytes {
+			return i
+		}
+	}
+	return len(requests)
+}
+
+// takeTurnsLocked puts everybody's first request before everybody's second, and so on.
+func (q *queue) takeTurnsLocked() {
+	asked := map[dems.UserID]int{}
+	var turns [][]*request
+	for _, r := range q.requests {
+		by := r.commands[0].By
+		turn := asked[by]
+		if asked[by]++; turn == len(turns) {
+			turns = append(turns, nil)
+		}
+		turns[turn] = append(turns[turn], r)
+	}
+	q.requests = slices.Concat(turns...)
+}
+
+func (q *queue) length() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.requests)
+}
+
+// wait waits for a request. It reports false if ctx ends first.
+func (q *queue) wait(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		if q.waitFor(ctx, 1, time.Minute) > 0 {
+			return ctx.Err() == nil
+		}
+	}
+	return false
+}
+
+// waitFor waits until some requests wait, for at most a duration, or until ctx ends. It returns how
+// many wait.
+func (q *queue) waitFor(ctx context.Context, wanted int, atMost time.Duration) int {
+	q.mu.Lock()
+	q.wanted = wanted
+	q.mu.Unlock()
+
+	for end := time.Now().Add(atMost); ; {
+		waiting, left := q.length(), time.Until(end)
+		if waiting >= wanted || left <= 0 || !q.filled.Wait(ctx, left) {
+			return waiting
+		}
+	}
+}

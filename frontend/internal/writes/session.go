@@ -1,0 +1,191 @@
+package writes
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+// session is one session with the nodes. Its batches are numbered, and the nodes execute each
+// number once, however often it is proposed. It takes the requests that wait, proposes them in
+// batches, and receives the nodes' votes.
+//
+// While a batch is in progress, the next one fills. So batches grow with the load. A request waits
+// for others only right after a batch; see linger.
+type session struct {
+	proposer *Proposer
+	id       uint64
+	opened   Target // to which the registration was submitted
+
+	// These belong to run.
+	isLost     bool
+	linger     linger
+	lastSingle time.Time // when a batch last had a request that was not a stream's
+
+	mu           sync.Mutex
+	batches      map[uint64]*Batch // in progress and decided lately, by number
+	decided      []*Batch          // the oldest first
+	decidedBytes int               // of their results
+}
+
+const (
+	// decidedLimit is how many decided batches are kept to judge late votes.
+	decidedLimit = 1024
+	// decidedByteLimit is how large their results may be together, those of about 80,000 bookings. The
+	// newest is always kept.
+	decidedByteLimit = 2 << 20
+)
+
+func newSession(p *Proposer, id uint64, opened Target) *session {
+	return &session{proposer: p, id: id, opened: opened, batches: map[uint64]*Batch{}}
+}
+
+// run forms batches until ctx ends or the session is lost. It answers each before it forms the
+// next: the nodes remember only the last ones, by which they recognise one that is proposed again.
+func (s *session) run(ctx context.Context) {
+	listening, stopListening := context.WithCancel(ctx)
+	var listeners sync.WaitGroup
+	listeners.Go(func() { s.listen(listening) })
+	for number := uint64(1); !s.isLost; number++ {
+		requests := s.collect(ctx)
+		if requests == nil {
+			break
+		}
+		b := newBatch(s.id, number, requests)
+		if w := &s.proposer.watch; w.IsWatched() {
+			b.watch = w
+		}
+		s.mu.Lock()
+		s.batches[number] = b
+		s.mu.Unlock()
+		s.proposer.metrics.BatchSize.Observe(float64(countCommands(requests)))
+		runBatch(ctx, s, b)
+		s.finish(b)
+	}
+	stopListening()
+	listeners.Wait()
+}
+
+// lost ends the session, because a majority of the nodes does not know it. The relay may have
+// claimed wrongly that it was opened, so another one opens the next.
+func (s *session) lost() {
+	s.proposer.logger.Warn("the nodes do not know the session any more", "session", s.id)
+	s.proposer.targets.Avoid(s.opened)
+	s.isLost = true
+}
+
+// collect waits until there is a leader and a request waits, and takes all requests that wait then.
+// It returns nil if ctx ends first. Until there is a leader, requests stay in the queue, so that
+// their callers can still withdraw them.
+func (s *session) collect(ctx context.Context) []*request {
+	p := s.proposer
+	for p.queue.wait(ctx) {
+		s.linger.wait(ctx, &p.queue)
+		if view := p.members.View(); !view.HasLeader() {
+			p.members.Refresh()
+			view.AwaitChange(ctx)
+		} else if requests := p.queue.take(cluster.MaxBatchCommands); requests != nil {
+			share(requests, s.batchLimit(view, requests))
+			return requests
+		}
+	}
+	return nil
+}
+
+// finish keeps an answered batch for a while, to judge votes that come late.
+func (s *session) finish(b *Batch) {
+	if b.watch != nil {
+		b.watch.newest.Store(b)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b.requests = nil
+	s.decided = append(s.decided, b)
+	s.decidedBytes += b.resultBytes()
+	for len(s.decided) > decidedLimit || len(s.decided) > 1 && s.decidedBytes > decidedByteLimit {
+		oldest := s.decided[0]
+		s.decided[0] = nil
+		s.decided = s.decided[1:]
+		s.decidedBytes -= oldest.resultBytes()
+		delete(s.batches, oldest.number)
+	}
+}
+
+// listen receives the votes of every node until ctx ends.
+func (s *session) listen(ctx context.Context) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	listening := map[*members.Node]bool{}
+	for {
+		view := s.proposer.members.View()
+		for _, n := range view.Nodes {
+			if !listening[n] {
+				listening[n] = true
+				group.Go(func() { s.listenTo(ctx, n) })
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-view.Replaced:
+		}
+	}
+}
+
+func (s *session) listenTo(ctx context.Context, n *members.Node) {
+	for ctx.Err() == nil && !n.IsDropped() {
+		err := n.Replica.Votes(ctx, s.id, func(votes []cluster.Vote) error {
+			s.receive(n, votes)
+			return nil
+		})
+		if ctx.Err() == nil {
+			s.proposer.logger.Debug("votes ended", "node", n.Address, "error", err)
+			s.proposer.members.Refresh()
+		}
+		wait.For(ctx, 10*members.RetryPause)
+	}
+}
+
+// receive adds a node's votes to their batches.
+func (s *session) receive(n *members.Node, votes []cluster.Vote) {
+	known := s.proposer.members.View().Configuration.Index
+	for i := range votes {
+		if votes[i].Session == 0 || quorum.Outdates(votes[i].Topology, known) { // the voters may have changed
+			s.proposer.members.Refresh()
+		}
+		if votes[i].Session != s.id {
+			continue
+		}
+		s.mu.Lock()
+		b := s.batches[votes[i].Batch]
+		s.mu.Unlock()
+		if b != nil {
+			s.cast(b, n, &votes[i], nil)
+		}
+	}
+}
+
+// cast adds a node's vote to a batch, with the node's results if they are known. If the batch is
+// decided, the vote is only judged.
+func (s *session) cast(b *Batch, n *members.Node, vote *cluster.Vote, results []byte) {
+	if !n.Is(vote.Node) {
+		return
+	}
+	if ballot := quorum.NewBallot(vote, results); !b.cast(ballot) {
+		s.proposer.judge.Ballot(b, ballot)
+	}
+}
+
+// castReply adds a node's vote and results to a batch.
+func (s *session) castReply(b *Batch, n *members.Node, reply *cluster.BatchReply) {
+	results := reply.Results
+	if results == nil { // missing results are wrong results; nil would mean that they are not known yet
+		results = []byte{}
+	}
+	s.cast(b, n, &reply.Vote, results)
+}

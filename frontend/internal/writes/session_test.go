@@ -1,0 +1,39 @@
+package writes
+
+import (
+	"testing"
+
+	"dems/cluster"
+)
+
+func TestDecidedBatchesAreBounded(t *testing.T) {
+	s := newSession(nil, 1, Target{})
+	finish := func(b *Batch) {
+		s.batches[b.number] = b
+		s.finish(b)
+	}
+	for number := uint64(1); number <= 3*decidedLimit; number++ {
+		finish(newBatch(1, number, nil))
+	}
+	if s.batches[2*decidedLimit] != nil || s.batches[2*decidedLimit+1] == nil {
+		t.Error("the newest batches are not the ones that are kept")
+	}
+	v := newTestView(1)
+	for number := uint64(3*decidedLimit + 1); number <= 4*decidedLimit; number++ {
+		b := newBatch(1, number, nil)
+		s.castReply(b, v.Nodes[0], &cluster.BatchReply{Vote: cluster.Vote{Node: "n1"}, Results: make([]byte, 1<<20)})
+		count := b.tally(v)
+		b.decide(v, &count, nil)
+		finish(b)
+		bytes := 0
+		for _, kept := range s.batches {
+			bytes += kept.resultBytes()
+		}
+		if bytes > decidedByteLimit || bytes != s.decidedBytes {
+			t.Fatalf("%d bytes are kept, counted as %d", bytes, s.decidedBytes)
+		}
+	}
+	if kept := len(s.batches); kept != decidedByteLimit>>20 {
+		t.Errorf("%d batches are kept", kept)
+	}
+}

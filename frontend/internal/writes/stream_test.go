@@ -1,0 +1,74 @@
+package writes
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/internal/wait"
+)
+
+// Whatever waits, a batch fits into an entry, and streams share its room evenly after the single requests.
+func TestBatchesFit(t *testing.T) {
+	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)})
+	for seed := range uint64(60) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		command := addEvent(1, 1)
+		if seed%2 == 0 {
+			command.Patch = long
+		}
+
+		q := &queue{filled: wait.NewSignal()}
+		streams := 1 + random.IntN(5)
+		for range streams {
+			q.add(requestOf(slices.Repeat([]dems.Command{command}, cluster.MaxStreamCommands)...))
+		}
+		for range random.IntN(1 << random.IntN(11)) {
+			q.add(requestOf(command))
+		}
+
+		limit := []int{cluster.MaxBatchCommands, cluster.MaxStreamCommands}[random.IntN(2)]
+		taken := q.take(cluster.MaxBatchCommands)
+		share(taken, limit)
+
+		commands := commandsOf(taken)
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
+		entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+		if _, err := cluster.DecodeEntry(entry); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		if want := min(limit, cluster.MaxBatchBytes/cluster.CommandBytes(&command)); len(commands) != want {
+			t.Errorf("seed %d: %d commands, want %d", seed, len(commands), want)
+		}
+
+		last := taken[len(taken)-streams:]
+		for _, r := range last {
+			if !r.isStream || len(last[0].commands)-len(r.commands) > 1 {
+				t.Errorf("seed %d: a request at the end has %d commands, another %d",
+					seed, len(r.commands), len(last[0].commands))
+			}
+		}
+	}
+}
+
+// Large batches need level 2, and would keep single requests waiting.
+func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, first, second := &session{}, &members.View{}, &members.View{}
+		second.Configuration.Topology.Level = cluster.Level2
+		stream, single := requestOf(book(1, 1), book(2, 1)), requestOf(book(3, 1))
+
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(first, []*request{stream}))
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream, single}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream}))
+		time.Sleep(singlesTimeout)
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
+	})
+}

@@ -1,0 +1,80 @@
+package writes
+
+import (
+	"sync/atomic"
+
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/metrics"
+)
+
+// Target is the node to which an entry is submitted: the leader or, while this front end does not
+// reach the leader, a voter that relays entries to it.
+type Target struct {
+	Leader *members.Node
+	Node   *members.Node // the leader itself, or the relay
+	turn   uint64        // by which the relay was chosen
+}
+
+// isLeader reports whether entries go to the leader itself.
+func (t Target) isLeader() bool { return t.Node == t.Leader }
+
+// Targets chooses where entries are submitted. All go to the same node until it fails.
+type Targets struct {
+	members   *members.Tracker
+	metrics   *metrics.Set
+	suspector *suspector
+
+	turn     atomic.Uint64                // selects the relay among the voters that can be one
+	relaying atomic.Pointer[members.Node] // the leader to which the last batch was relayed; nil: it was not relayed
+}
+
+// Choose returns the target under the leader of a view.
+func (t *Targets) Choose(v *members.View) Target {
+	chosen := Target{v.Leader, v.Leader, t.turn.Load()}
+	if leader := v.Leader.Peer(); leader.Answers || !leader.Polled {
+		return chosen
+	}
+	relays := make([]*members.Node, 0, len(v.Voters))
+	for _, n := range v.Voters {
+		if peer := n.Peer(); n != v.Leader && v.Configuration.Current(&peer) && peer.Status.Leader == v.Leader.Name() {
+			relays = append(relays, n)
+		}
+	}
+	if len(relays) > 0 {
+		chosen.Node = relays[chosen.turn%uint64(len(relays))]
+	}
+	return chosen
+}
+
+// use records that a batch is submitted to a target. When the first batch is relayed, the leader is
+// suspected, because it may have failed for all nodes.
+func (t *Targets) use(to Target) {
+	if to.isLeader() {
+		t.relaying.Store(nil)
+		return
+	}
+	t.metrics.Relayed.Inc()
+	if t.relaying.Swap(to.Leader) != to.Leader {
+		t.suspector.suspect(to.Leader)
+	}
+}
+
+// fail records that a target did not do what it was asked. The next entries go to another relay if
+// there is one.
+func (t *Targets) fail(to Target) {
+	t.members.Fail(to.Leader)
+	t.Avoid(to)
+}
+
+// Avoid has the next entries go to another relay.
+func (t *Targets) Avoid(to Target) {
+	if !to.isLeader() {
+		t.turn.CompareAndSwap(to.turn, to.turn+1)
+	}
+}
+
+// refused is fail for a target that returned an error. The nodes are polled for another leader.
+func (t *Targets) refused(to Target) {
+	t.fail(to)
+	t.members.Burst()
+}
