@@ -34,8 +34,7 @@ func TestAuditTrail(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
-			h := newRESTTest(new(restFake), withTokens, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-			h.config.Verify = func(token string) (access.Identity, error) {
+			check := func(token string) (access.Identity, error) {
 				if token == "old-token" {
 					return tokens["customer-token"], &dems.Error{Code: dems.Unauthenticated}
 				}
@@ -45,6 +44,9 @@ func TestAuditTrail(t *testing.T) {
 				}
 				return identity, err
 			}
+			h := newRESTTest(new(restFake), withTokens, func(c *Config) {
+				c.Logger, c.Verify = slog.New(slog.NewTextHandler(&log, nil)), check
+			})
 			send(t, h, validCalls[test.call].bearing(test.token))
 			h.Flush()
 			if text := log.String(); !strings.Contains(text, test.want) || strings.Count(text, "msg=audit") != min(1, len(test.want)) ||

@@ -9,17 +9,25 @@ import (
 	"strconv"
 	"strings"
 
-	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/input"
 )
 
 // errHeadOnly ends a backup of which only the head was asked for.
 var errHeadOnly = errors.New("only the head was asked for")
 
+// backups serves backups.
+type backups struct{ cluster saver }
+
+type saver interface {
+	frontend.StateSaver
+	Backup(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
+}
+
 // snapshot streams a backup.
-func (h *Handler) snapshot(ctx context.Context, x *exchange) error {
-	save, err := h.backupFor(x)
+func (b *backups) snapshot(ctx context.Context, x *exchange) error {
+	save, err := b.backupFor(x)
 	if err != nil {
 		return err
 	}
@@ -45,26 +53,21 @@ func (h *Handler) snapshot(ctx context.Context, x *exchange) error {
 type backupFunc func(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
 
 // backupFor returns the kind of backup that a request asks for.
-func (h *Handler) backupFor(x *exchange) (backupFunc, error) {
+func (b *backups) backupFor(x *exchange) (backupFunc, error) {
 	if !x.query.Has("history") {
-		return h.cluster.Backup, nil
+		return b.cluster.Backup, nil
 	}
 
 	text := x.query.Get("history")
 	withHistory, err := strconv.ParseBool(strings.ToLower(input.Trim(text)))
 	if err != nil {
-		return nil, malformed("history is %s; write true or false.", shown(text))
+		return nil, api.Malformed("history is %s; write true or false.", api.Shown(text))
 	}
 	x.asked = []any{"history", withHistory}
 	if withHistory {
-		return h.cluster.Backup, nil
+		return b.cluster.Backup, nil
 	}
-
-	saver, ok := h.cluster.(frontend.StateSaver)
-	if !ok {
-		return nil, dems.Errorf(dems.Unavailable, "This front end gives no backup without history; ask another.")
-	}
-	return saver.BackupState, nil
+	return b.cluster.BackupState, nil
 }
 
 // stream sends what is written at once.

@@ -159,8 +159,8 @@ func TestSnapshotPanic(t *testing.T) {
 		if cause := recover(); cause != http.ErrAbortHandler {
 			t.Errorf("%v", cause)
 		}
-		if h.places.count() != 0 || len(h.snapshots.held) != 0 {
-			t.Errorf("%v in progress", h.places.count())
+		if h.admission.places.Count() != 0 || h.admission.snapshots.Taken() != 0 {
+			t.Errorf("%v in progress", h.admission.places.Count())
 		}
 	}()
 	send(t, h, validCalls["saveSnapshot"])

@@ -17,11 +17,14 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/batch"
 )
 
 // batchServer is a server on pipes, with a client of one version of HTTP.
 type batchServer struct {
 	t       *testing.T
+	cluster frontend.Cluster
 	handler *Handler
 	client  *http.Client
 }
@@ -31,7 +34,8 @@ func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Con
 	for _, name := range []string{"HTTP1", "HTTP2"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := NewHandler(cluster(), config)
+				served := cluster()
+				h := NewHandler(served, config)
 				connect := serveHandler(t, h, config)
 				transport := &http.Transport{
 					Protocols:   new(http.Protocols),
@@ -42,7 +46,7 @@ func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Con
 				transport.Protocols.SetUnencryptedHTTP2(name == "HTTP2")
 
 				t.Cleanup(func() { time.Sleep(time.Second) }) // net/http pauses before it closes a connection
-				test(&batchServer{t, h, &http.Client{Transport: transport}})
+				test(&batchServer{t, served, h, &http.Client{Transport: transport}})
 			})
 		})
 	}
@@ -62,7 +66,7 @@ func (s *batchServer) open(user string) *dialogue {
 	s.t.Helper()
 	body, lines := io.Pipe()
 	request, _ := http.NewRequest(http.MethodPost, "http://localhost"+batchPath, body)
-	request.Header = http.Header{"Content-Type": {linesType}, "Dems-User": {user}, "Authorization": {"Bearer t"}}
+	request.Header = http.Header{"Content-Type": {api.LinesType}, "Dems-User": {user}, "Authorization": {"Bearer t"}}
 
 	response, err := s.client.Do(request)
 	if err != nil {
@@ -103,7 +107,7 @@ func TestStreamOutlivesTimeoutsUntilItIsIdle(t *testing.T) {
 		d := s.open("TORM0001")
 		for line := 1; line <= 3; line++ {
 			d.ask(fmt.Sprint(line, ":201"))
-			time.Sleep(batchIdleTimeout - 5*time.Second)
+			time.Sleep(batch.IdleTimeout - 5*time.Second)
 		}
 
 		started := time.Now()
@@ -160,8 +164,8 @@ func TestStreamsAreLimited(t *testing.T) {
 		}
 
 		var last *wire
-		for user := range maxBatches / maxBatchesOfOne {
-			for range maxBatchesOfOne {
+		for user := range batch.MaxStreams / batch.MaxStreamsOfOne {
+			for range batch.MaxStreamsOfOne {
 				last = open(user, http.StatusOK)
 			}
 			open(user, http.StatusTooManyRequests)
@@ -197,13 +201,13 @@ func TestStreamOfAClientThatDoesNotRead(t *testing.T) {
 		go io.WriteString(d.lines, strings.Repeat(line, 20_000))
 		time.Sleep(time.Minute)
 
-		answered := len(s.handler.cluster.(*restFake).seen()) * (32 << 10)
-		if answered < maxAnswerBytes*9/10 || answered > maxAnswerBytes+256<<10 {
+		answered := len(s.cluster.(*restFake).seen()) * (32 << 10)
+		if answered < batch.MaxAnswerBytes*9/10 || answered > batch.MaxAnswerBytes+256<<10 {
 			s.t.Errorf("%d bytes of answers wait", answered)
 		}
 
-		time.Sleep(batchIdleTimeout)
-		if open := s.handler.batches.count(); open != 0 {
+		time.Sleep(batch.IdleTimeout)
+		if open := s.handler.batches.streams.Count(); open != 0 {
 			s.t.Errorf("%v streams are open", open)
 		}
 		if _, err := io.Copy(io.Discard, d.answers); err == nil {
@@ -248,7 +252,7 @@ func TestBatchOverHTTP2WithTLS(t *testing.T) {
 	defer server.Close()
 
 	request, _ := http.NewRequest(http.MethodPost, server.URL+batchPath, bookLines(2))
-	request.Header = http.Header{"Content-Type": {linesType}, "Dems-User": {"TORM0001"}}
+	request.Header = http.Header{"Content-Type": {api.LinesType}, "Dems-User": {"TORM0001"}}
 	response, err := server.Client().Do(request)
 	if err != nil || response.ProtoMajor != 2 {
 		t.Fatalf("got %+v and %v", response, err)
@@ -272,7 +276,7 @@ func TestResponseWaitsForARequestOfKnownLength(t *testing.T) {
 	}{
 		{"1.0", bookLine, "1:201 2:201", 0},
 		{"1.1", bookLine, "1:201 2:201", 0},
-		{"1.0", "", "1:201 2:503", proxyTimeout},
+		{"1.0", "", "1:201 2:503", batch.ProxyTimeout},
 		{"1.1", "", "1:201 2:503", 500 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {

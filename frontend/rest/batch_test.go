@@ -6,16 +6,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/batch"
 	"dems/test/draw"
 )
 
@@ -46,7 +46,7 @@ func decodeAnswers(t *testing.T, text string) (answers []lineAnswer) {
 }
 
 func batchCall(body string) call {
-	return call{method: "POST", target: batchPath, user: "TORM0001", contentType: linesType, body: body}
+	return call{method: "POST", target: batchPath, user: "TORM0001", contentType: api.LinesType, body: body}
 }
 
 // sendBatch returns the answers to a batch. It checks that openapi.json describes them.
@@ -83,7 +83,7 @@ func TestLinesAreSingleRequests(t *testing.T) {
 			fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { return reply, nil }}
 
 			single := &exchange{response: response{header: http.Header{}, status: http.StatusOK}}
-			if err := NewHandler(fake, Config{}).reply(single, &command, &reply); err != nil {
+			if err := NewHandler(fake, Config{}).operations.reply(single, &command, &reply); err != nil {
 				t.Fatal(err)
 			}
 
@@ -113,7 +113,7 @@ func TestLineClearsDetailsAndHasAKey(t *testing.T) {
 }
 
 func TestBatchAsPeopleSaveIt(t *testing.T) {
-	longest := bookLine + strings.Repeat(" ", maxLineBytes-len(bookLine))
+	longest := bookLine + strings.Repeat(" ", batch.MaxLineBytes-len(bookLine))
 	text := "\ufeff" + bookLine + "\r\n\r\n  \n" + longest + "\r\n" +
 		longest + " \n" + longest + longest + "\n" + bookLine
 
@@ -179,11 +179,10 @@ func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 	}
 }
 
-// streamFake is a cluster that executes streams. Its pages lag behind.
+// streamFake is a cluster that executes streams.
 type streamFake struct {
 	restFake
 	sizes []int
-	pages uint64
 }
 
 func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (frontend.Replies, error) {
@@ -193,37 +192,6 @@ func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (fronten
 	}
 	f.sizes = append(f.sizes, len(commands))
 	return replies, nil
-}
-
-func (f *streamFake) Browse(context.Context, dems.Browse) (frontend.Reply, error) {
-	f.pages++
-	return frontend.Reply{Sequence: f.pages}, nil
-}
-
-// A page shows the lines before it and none after it. A bad line does not divide a batch.
-func TestLineBrowsesInItsTurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		fake := &streamFake{}
-		x := &exchange{request: batchCall("").request()}
-		e := newLineExecutor(newBatchStream(t.Context(), NewHandler(fake, Config{}), x))
-		defer e.abort(nil)
-
-		e.execute(lines{
-			all: []line{
-				{number: 1}, {number: 2, err: malformed("No.")}, {number: 3},
-				{number: 4, browse: &dems.Browse{Limit: 1}}, {number: 5},
-			},
-			commands: slices.Repeat([]dems.Command{draw.Example(t, dems.BookEvent)}, 3),
-		})
-		e.send()
-
-		piece, _ := e.outbox.next()
-		answers := decodeAnswers(t, string(piece))
-		wantAnswers(t, answers, "1:201 2:400 3:201 4:200 5:201")
-		if answers[3].Sequence != 3 || !slices.Equal(fake.sizes, []int{2, 1}) {
-			t.Errorf("the page is of index %d, and the batches have %v", answers[3].Sequence, fake.sizes)
-		}
-	})
 }
 
 func TestBatchIsRefusedAsAWhole(t *testing.T) {
@@ -239,49 +207,6 @@ func TestBatchIsRefusedAsAWhole(t *testing.T) {
 			t.Errorf("status %d, want %d: %s", response.StatusCode, want, body)
 		}
 	}
-}
-
-// The decoder agrees with the library, and a command that is written again is the same.
-func FuzzLineDecoder(f *testing.F) {
-	for line := range badLines {
-		f.Add([]byte(line))
-	}
-	for _, op := range dems.Ops() {
-		command, _ := draw.Cities.Parse(draw.ExtendedRequest(op))
-		f.Add([]byte(lineOf(&command)))
-	}
-
-	var d lineDecoder
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var members map[string]jsontext.Value
-		isObject := json.Unmarshal(data, &members) == nil && members != nil
-
-		request, err := d.decode(data)
-		if err != nil {
-			isBroken := strings.Contains(err.Error(), "not valid JSON:")
-			if dems.CodeOf(err) != dems.MalformedRequest || isObject && isBroken {
-				t.Fatalf("refused with %v", err)
-			}
-			return
-		}
-		if !isObject || len(members) != len(d.members) {
-			t.Fatalf("the library reads %v, the decoder %v", members, d.members)
-		}
-
-		request.By = "TORM0001"
-		command, err := draw.Cities.Parse(*request)
-		if err != nil {
-			return
-		}
-		request, err = d.decode([]byte(lineOf(&command)))
-		if err != nil {
-			t.Fatalf("%s: %v", lineOf(&command), err)
-		}
-		request.By = "TORM0001"
-		if again, err := draw.Cities.Parse(*request); err != nil || lineOf(&again) != lineOf(&command) {
-			t.Fatalf("%s became %s, %v", lineOf(&command), lineOf(&again), err)
-		}
-	})
 }
 
 // repeated is an endless text.

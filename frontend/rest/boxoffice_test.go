@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 // allDetails has every field set.
@@ -156,7 +157,7 @@ func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
 		dems.PreconditionFailed: "read it again",
 	} {
 		response, body := send(t, answering(dems.Result{Code: code}), putting(`{"closes":"2019-05-01T09:00:00Z"}`))
-		if response.StatusCode != statusOf(code) || !strings.Contains(body, want) {
+		if response.StatusCode != api.StatusOf(code) || !strings.Contains(body, want) {
 			t.Errorf("%s: %d %s, want %q", code, response.StatusCode, body, want)
 		}
 	}
@@ -173,13 +174,15 @@ func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
 	for operation, code := range map[string]dems.Code{
 		"bookEvent": dems.MonthlyLimit, "addEvent": dems.CapacityBelowBooked, "removeEvent": dems.HasBookings,
 	} {
-		handler := answering(dems.Result{Code: code})
-		_, body := send(t, handler, validCalls[operation])
+		fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {
+			return frontend.Reply{Result: dems.Result{Code: code}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
+		}}
+		_, body := send(t, newRESTTest(fake), validCalls[operation])
 		if !strings.Contains(body, code.Advice()) {
 			t.Errorf("%s at level 1: %s", code, body)
 		}
 
-		raised := NewHandler(raisedFake{handler.cluster.(*restFake)}, Config{})
+		raised := NewHandler(raisedFake{fake}, Config{})
 		response, body := send(t, raised, validCalls[operation])
 		if !strings.Contains(body, " or holds") && !strings.Contains(body, " or held") {
 			t.Errorf("%s at level 2: %d %s", code, response.StatusCode, body)

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/feature"
 	"dems/internal/input"
 )
@@ -26,18 +26,19 @@ type cityBody struct {
 }
 
 // upgrade raises the cluster's level to the one that the query names, or to the highest.
-func (h *Handler) upgrade(ctx context.Context, x *exchange) error {
+func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	level := cluster.MaxLevel
 	if x.query.Has("to") {
 		to, err := strconv.ParseUint(x.query.Get("to"), 10, 8)
 		if err != nil || !feature.Has(uint8(to), feature.Topology) { // every raise gives the cluster an ID
-			return malformed("The query parameter to is a level from 2 on; this front end knows up to %d.", cluster.MaxLevel)
+			return api.Malformed("The query parameter to is a level from 2 on; this front end knows up to %d.",
+				cluster.MaxLevel)
 		}
 		level = cluster.Level(to)
 	}
 	x.asked = []any{"clusterLevel", int(level)} // every line of a log has a level of its own
 
-	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.Raise, Level: level})
+	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.Raise, Level: level})
 	return x.answer(struct {
 		Outcome string        `json:"outcome"`
 		Level   cluster.Level `json:"level"`
@@ -45,11 +46,11 @@ func (h *Handler) upgrade(ctx context.Context, x *exchange) error {
 }
 
 // putNode adds a node or gives it another address. It answers before a new node has joined.
-func (h *Handler) putNode(ctx context.Context, x *exchange) error {
+func (a *administration) putNode(ctx context.Context, x *exchange) error {
 	id, address := x.node(), input.Trim(x.body.(*nodeBody).Address)
 	x.asked = []any{"nodeAddress", address[:min(len(address), cluster.MaxNameBytes)]}
 
-	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.PutNode, Node: id, Address: address})
+	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.PutNode, Node: id, Address: address})
 	x.status = http.StatusAccepted
 	return x.answer(struct {
 		outcome
@@ -58,13 +59,13 @@ func (h *Handler) putNode(ctx context.Context, x *exchange) error {
 }
 
 // removeNode has a node removed for good. It answers before the node has left.
-func (h *Handler) removeNode(ctx context.Context, x *exchange) error {
+func (a *administration) removeNode(ctx context.Context, x *exchange) error {
 	id := x.node()
 	if !cluster.ValidName(string(id)) {
 		return noSuchNode(id)
 	}
 
-	_, err := h.change(ctx, x, cluster.Change{Kind: cluster.RemoveNode, Node: id})
+	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.RemoveNode, Node: id})
 	x.status = http.StatusAccepted
 	return x.answer(outcome{"accepted", id}, err)
 }
@@ -75,17 +76,17 @@ func (x *exchange) node() cluster.NodeID {
 }
 
 // putCity adds or renames a city.
-func (h *Handler) putCity(ctx context.Context, x *exchange) error {
+func (a *administration) putCity(ctx context.Context, x *exchange) error {
 	name := strings.Join(strings.FieldsFunc(input.Trim(x.body.(*cityBody).Name), isBlank), " ")
 	x.asked = []any{"cityName", name[:min(len(name), dems.MaxCityNameBytes)]}
 
 	code, ok := dems.ParseCity(x.variables["city"])
 	if !ok {
-		return malformed("%s is no city; write three letters, as in VAN.", shown(x.variables["city"]))
+		return api.Malformed("%s is no city; write three letters, as in VAN.", api.Shown(x.variables["city"]))
 	}
 
 	city := dems.NamedCity{City: code, Name: name}
-	changed, err := h.change(ctx, x, cluster.Change{Kind: cluster.PutCity, City: city})
+	changed, err := a.change(ctx, x, cluster.Change{Kind: cluster.PutCity, City: city})
 	done := "updated"
 	if changed.Created {
 		done, x.status = "created", http.StatusCreated
@@ -100,36 +101,12 @@ func (h *Handler) putCity(ctx context.Context, x *exchange) error {
 func isBlank(r rune) bool { return unicode.Is(unicode.Zs, r) }
 
 // change has the cluster order a change.
-func (h *Handler) change(ctx context.Context, x *exchange, change cluster.Change) (cluster.Changed, error) {
+func (a *administration) change(ctx context.Context, x *exchange, change cluster.Change) (cluster.Changed, error) {
 	if err := change.Check(); err != nil {
-		return cluster.Changed{}, malformed("The change is not valid: %v.", err)
+		return cluster.Changed{}, api.Malformed("The change is not valid: %v.", err)
 	}
 
-	changer, ok := h.cluster.(frontend.Changer)
-	if !ok {
-		return cluster.Changed{}, dems.Errorf(dems.Unavailable,
-			"This front end cannot change the cluster; ask another.")
-	}
-
-	changed, err := changer.Change(ctx, change)
+	changed, err := a.cluster.Change(ctx, change)
 	x.describe(&frontend.Reply{Sequence: changed.Index})
 	return changed, err
-}
-
-// standing returns what the front end knows of its cluster. One that does not say never changes.
-func (h *Handler) standing() frontend.Standing {
-	if core, ok := h.cluster.(interface{ Standing() frontend.Standing }); ok {
-		return core.Standing()
-	}
-	return frontend.Standing{Level: cluster.Level1, InTouch: true}
-}
-
-// detailOf returns the detail of a failure. A 503 names --nodes while the members are not confirmed,
-// whatever the request was waiting for.
-func (h *Handler) detailOf(failure *dems.Error) string {
-	hasHint := strings.Contains(failure.Detail, frontend.NodesHint)
-	if failure.Code != dems.Unavailable || hasHint || h.standing().InTouch {
-		return failure.Detail
-	}
-	return cmp.Or(failure.Detail, failure.Code.Advice()) + " " + frontend.NodesHint
 }

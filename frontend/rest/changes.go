@@ -13,6 +13,8 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/places"
 	"dems/internal/bookmark"
 	"dems/internal/wait"
 )
@@ -24,85 +26,86 @@ const (
 	recheckInterval = time.Second
 )
 
-// feedRoutes returns the routes of the change feed and the export.
-func feedRoutes() []route {
-	return []route{
-		{method: http.MethodGet, path: "/v1/changes", may: known, stream: true, serve: (*Handler).changes,
-			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"}},
-		{method: http.MethodGet, path: "/v1/export", may: managers | readers, stream: true, audited: true,
-			parameters: []string{"city"}, serve: (*Handler).export},
-	}
+// feeds serves changes and exports. These requests last long, so they have places of their own, as many as
+// all other requests.
+type feeds struct {
+	feed          frontend.Feed
+	cities        *knownCities
+	authenticator *authenticator
+	admission     *admission
+	deadline      time.Duration
+	running       context.Context // ends when the server begins to shut down
+
+	places  *places.Places
+	exports *places.Slots
 }
 
-// feedLimits bound the requests for changes and exports. These last long, so they have places of their own,
-// as many as all other requests.
-type feedLimits struct {
-	places  *places
-	exports *slots
-}
-
-func newFeedLimits(registry *prometheus.Registry) *feedLimits {
-	limits := &feedLimits{places: &places{of: map[string]share{}}, exports: newSlots(maxExports)}
+// register registers the metric of the consumers.
+func (f *feeds) register(registry *prometheus.Registry) {
 	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_frontend_feed_consumers", Help: "Requests for changes and exports in progress.",
-	}, limits.places.count)
-	return limits
+	}, f.places.Count)
+}
+
+// routes returns the routes of the change feed and the export.
+func (f *feeds) routes() []route {
+	return []route{
+		{method: http.MethodGet, path: "/v1/changes", may: known, stream: true, serve: f.changes,
+			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"}},
+		{method: http.MethodGet, path: "/v1/export", may: managers | readers, stream: true, audited: true,
+			parameters: []string{"city"}, serve: f.export},
+	}
 }
 
 // enterFeed exchanges the place of a request for one among the consumers, which the caller has to leave.
-func (h *Handler) enterFeed(ctx context.Context, x *exchange) (frontend.Feed, *tenant, error) {
-	x.slot.leave()
-	h.places.leave(x.slot.tenant)
+func (f *feeds) enterFeed(ctx context.Context, x *exchange) (*places.Tenant, error) {
+	f.admission.release(x)
 	x.slot, x.takeSlot = nil, nil
-
-	feed, ok := h.cluster.(frontend.Feed)
-	if !ok {
-		return nil, nil, &dems.Error{Code: dems.UpgradeRequired}
-	}
 
 	free := reservedPlaces
 	if readers.has(x.who.Role) {
 		free = 0
 	}
-	tenant := h.feed.places.take(x.tenantName(), free)
+	tenant := f.places.Take(x.tenantName(), free)
 	if tenant == nil {
 		wait.For(ctx, refusalPause)
-		return nil, nil, dems.Errorf(dems.RateLimited, "A front end serves %d consumers of changes, and %d of one "+
-			"user; close one, or ask another front end.", maxInProgress, maxOfOne)
+		return nil, dems.Errorf(dems.RateLimited, "A front end serves %d consumers of changes, and %d of one "+
+			"user; close one, or ask another front end.", places.MaxInProgress, places.MaxOfOne)
 	}
 
 	// The server's deadline for the response would end a request that waits.
 	_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Time{})
-	return feed, tenant, nil
+	return tenant, nil
 }
 
 // consumer is one request for changes.
 type consumer struct {
-	*exchange
-	handler *Handler
-	feed    frontend.Feed
-	query   frontend.ChangesQuery
-	broken  error // why the client takes nothing any more
+	x             *exchange
+	authenticator *authenticator
+	running       context.Context
+	feed          frontend.Feed
+	query         frontend.ChangesQuery
+	broken        error // why the client takes nothing any more
 }
 
 // changes serves a page of changes, or a stream of them.
-func (h *Handler) changes(ctx context.Context, x *exchange) error {
-	query, err := h.changesQuery(ctx, x)
+func (f *feeds) changes(ctx context.Context, x *exchange) error {
+	query, err := f.changesQuery(ctx, x)
 	if err != nil {
 		return err
 	}
 
-	feed, tenant, err := h.enterFeed(ctx, x)
+	tenant, err := f.enterFeed(ctx, x)
 	if err != nil {
 		return err
 	}
-	defer h.feed.places.leave(tenant)
+	defer f.places.Leave(tenant)
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(h.running, cancel)()
+	defer context.AfterFunc(f.running, cancel)()
 
-	c := &consumer{exchange: x, handler: h, feed: feed, query: query}
+	c := &consumer{x: x, authenticator: f.authenticator, running: f.running, feed: f.feed, query: query}
 	if acceptsEvents(x.request.Header) {
 		return c.serveEvents(ctx)
 	}
@@ -116,19 +119,19 @@ func (c *consumer) servePage(ctx context.Context) error {
 		return err
 	}
 
-	c.header.Set("Content-Type", linesType)
-	c.describePosition(page.End, page.EndCheck)
-	c.header.Set("Dems-Count", strconv.Itoa(page.Count))
+	c.x.header.Set("Content-Type", api.LinesType)
+	c.x.describePosition(page.End, page.EndCheck)
+	c.x.header.Set("Dems-Count", strconv.Itoa(page.Count))
 	if page.More {
-		c.header.Set("Dems-More", "true")
+		c.x.header.Set("Dems-More", "true")
 	}
 
 	for change, err := range page.Changes {
 		if err != nil {
-			c.header.Del("Dems-Position") // a problem may still take the page's place
-			c.header.Del("Dems-Bookmark")
-			c.header.Del("Dems-Count")
-			c.header.Del("Dems-More")
+			c.x.header.Del("Dems-Position") // a problem may still take the page's place
+			c.x.header.Del("Dems-Bookmark")
+			c.x.header.Del("Dems-Count")
+			c.x.header.Del("Dems-More")
 			return err
 		}
 		if err := c.write(ctx, change, "\n"); err != nil {
@@ -162,18 +165,18 @@ func (c *consumer) await(ctx context.Context) (frontend.ChangePage, error) {
 
 // hasLeft reports whether the client is gone. That is how waiting usually ends, so metrics and logs must not
 // show it as a failure.
-func (c *consumer) hasLeft() bool { return c.request.Context().Err() != nil }
+func (c *consumer) hasLeft() bool { return c.x.request.Context().Err() != nil }
 
 // next returns the page after the last one, if the token is still valid then.
 func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.ChangePage, error) {
 	c.query.Wait = min(patience, recheckInterval)
 	page, err := c.feed.Changes(ctx, c.query)
-	if !page.Cluster.IsZero() && !c.begun {
-		c.header.Set("Dems-Cluster", page.Cluster.String())
+	if !page.Cluster.IsZero() && !c.x.begun {
+		c.x.header.Set("Dems-Cluster", page.Cluster.String())
 	}
 
 	switch {
-	case c.handler.running.Err() != nil:
+	case c.running.Err() != nil:
 		return page, dems.Errorf(dems.Unavailable, "The front end is stopping; ask another one.")
 	case err != nil:
 		return page, err
@@ -181,51 +184,34 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 
 	c.query.Start, c.query.Continues = frontend.StartAfter, true
 	c.query.After, c.query.Check = page.End, page.EndCheck
-	return page, c.handler.verifyAgain(ctx, c.exchange)
-}
-
-// verifyAgain checks the token of a request that is about to get what the cluster holds. Unlike verify, it
-// lets nobody pass before the revocations are known: no node checks this token.
-func (h *Handler) verifyAgain(ctx context.Context, x *exchange) error {
-	if h.config.Verify == nil {
-		return nil
-	}
-
-	err := wait.While(ctx, dems.Unavailable, startTimeout, func() error {
-		_, err := h.config.Verify(x.token)
-		return err
-	})
-	if dems.CodeOf(err) == dems.Unauthenticated && !x.begun {
-		x.header.Set("Www-Authenticate", `Bearer realm="dems"`)
-	}
-	return err
+	return page, c.authenticator.verifyAgain(ctx, c.x)
 }
 
 // write adds a change, as the consumer may see it, and a text after it. It sends the output whenever that has
-// reached pieceBytes, also within a change.
+// reached api.PieceBytes, also within a change.
 func (c *consumer) write(ctx context.Context, change *dems.Change, after string) error {
-	switch c.who.Role {
+	switch c.x.who.Role {
 	case access.Customer:
-		seen := change.SeenBy(c.who.User)
+		seen := change.SeenBy(c.x.who.User)
 		change = &seen
 	case access.Manager:
 		seen := *change
-		seen.Effects = effectsIn(c.who.User.City, change.Effects)
+		seen.Effects = effectsIn(c.x.who.User.City, change.Effects)
 		change = &seen
 	}
 
 	spill := func(output []byte) []byte {
-		if len(output) < pieceBytes {
+		if len(output) < api.PieceBytes {
 			return output
 		}
 
-		c.output = output
+		c.x.output = output
 		if c.broken == nil {
-			c.broken = c.flushUntil(ctx)
+			c.broken = c.x.flushUntil(ctx)
 		}
 		return output[:0]
 	}
-	c.output = spill(append(change.AppendJSON(c.output, spill), after...))
+	c.x.output = spill(append(change.AppendJSON(c.x.output, spill), after...))
 	return c.broken
 }
 

@@ -36,7 +36,8 @@ func acceptsEvents(header http.Header) bool {
 
 // eventStream sends changes as server-sent events.
 type eventStream struct {
-	*consumer
+	consumer   *consumer
+	x          *exchange
 	clusterID  string
 	sent       dems.Position // the client would resume after it
 	positioned time.Time     // when it last got a position without a change
@@ -54,15 +55,17 @@ func (c *consumer) serveEvents(ctx context.Context) error {
 		return err
 	}
 
-	c.header.Set("Content-Type", eventsType)
-	c.header.Set("X-Accel-Buffering", "no") // nginx would hold events back
-	c.describePosition(page.After, page.AfterCheck)
-	if c.request.Method == http.MethodHead {
-		return c.flush()
+	c.x.header.Set("Content-Type", eventsType)
+	c.x.header.Set("X-Accel-Buffering", "no") // nginx would hold events back
+	c.x.describePosition(page.After, page.AfterCheck)
+	if c.x.request.Method == http.MethodHead {
+		return c.x.flush()
 	}
 
-	s := &eventStream{consumer: c, clusterID: page.Cluster.String(), sent: page.After, commented: time.Now()}
-	c.output = append(c.output, ": open\n\n"...)
+	s := &eventStream{
+		consumer: c, x: c.x, clusterID: page.Cluster.String(), sent: page.After, commented: time.Now(),
+	}
+	c.x.output = append(c.x.output, ": open\n\n"...)
 
 	// Resuming with the same query would skip what happened meanwhile, or miss that the history has gone back.
 	lacksID := isUnchecked && page.Count == 0
@@ -87,43 +90,43 @@ func (s *eventStream) sendPage(ctx context.Context, page *frontend.ChangePage) e
 		}
 
 		s.appendID(change.ID, bookmark.OfChange(s.clusterID, change.ID, change.Time), "data: ")
-		if err := s.write(ctx, change, "\n\n"); err != nil {
+		if err := s.consumer.write(ctx, change, "\n\n"); err != nil {
 			return err
 		}
 	}
 
 	// An event without data only sets the ID with which a client resumes.
-	if !s.query.Filter.IsZero() && page.End != s.sent && time.Since(s.positioned) >= positionInterval {
+	if !s.consumer.query.Filter.IsZero() && page.End != s.sent && time.Since(s.positioned) >= positionInterval {
 		s.appendID(page.End, page.EndCheck, "\n")
 		s.positioned = time.Now()
 	}
 	if time.Since(s.commented) >= commentInterval {
-		s.output = append(s.output, ": alive\n\n"...)
+		s.x.output = append(s.x.output, ": alive\n\n"...)
 		s.commented = time.Now()
 	}
 
-	if len(s.output) > 0 {
-		s.broken = s.flushUntil(ctx)
+	if len(s.x.output) > 0 {
+		s.consumer.broken = s.x.flushUntil(ctx)
 	}
-	return s.broken
+	return s.consumer.broken
 }
 
 // appendID adds the line with the ID of an event, which is a bookmark, and a text after it.
 func (s *eventStream) appendID(id dems.Position, check, after string) {
-	s.output = append(bookmark.Append(append(s.output, "id: "...), id, check), '\n')
-	s.output = append(s.output, after...)
+	s.x.output = append(bookmark.Append(append(s.x.output, "id: "...), id, check), '\n')
+	s.x.output = append(s.x.output, after...)
 	s.sent = id
 }
 
 // end tells people who read along why the stream ends.
 func (s *eventStream) end(ctx context.Context, cause error) error {
 	switch {
-	case s.broken != nil:
-		return s.broken
-	case s.hasLeft():
+	case s.consumer.broken != nil:
+		return s.consumer.broken
+	case s.consumer.hasLeft():
 		return nil
 	}
 
-	s.output = append(s.output, ": end "+dems.CodeOf(cause).String()+"\n\n"...)
-	return s.flushUntil(ctx)
+	s.x.output = append(s.x.output, ": end "+dems.CodeOf(cause).String()+"\n\n"...)
+	return s.x.flushUntil(ctx)
 }

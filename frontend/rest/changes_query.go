@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/bookmark"
 )
 
@@ -26,7 +27,7 @@ const (
 )
 
 // changesQuery returns what a request for changes asks for, narrowed to what its role may see.
-func (h *Handler) changesQuery(ctx context.Context, x *exchange) (query frontend.ChangesQuery, err error) {
+func (f *feeds) changesQuery(ctx context.Context, x *exchange) (query frontend.ChangesQuery, err error) {
 	if err := x.parseStart(&query); err != nil {
 		return query, err
 	}
@@ -41,7 +42,7 @@ func (h *Handler) changesQuery(ctx context.Context, x *exchange) (query frontend
 		return query, err
 	}
 
-	query.Filter, err = h.changeFilter(ctx, x)
+	query.Filter, err = f.changeFilter(ctx, x)
 	return query, err
 }
 
@@ -51,7 +52,7 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 	after := strings.TrimSpace(x.query.Get("after"))
 	switch {
 	case x.query.Has("after") && x.query.Has("last"):
-		return malformed("Send after or last, not both.")
+		return api.Malformed("Send after or last, not both.")
 	case x.query.Has("last"):
 		query.Start = frontend.StartRecent
 		query.Recent, err = x.count("last", 0, maxRecentChanges)
@@ -73,7 +74,7 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 func parseAfter(query *frontend.ChangesQuery, text, advice string) error {
 	position, check, ok := bookmark.Parse(text)
 	if !ok {
-		return malformed("%s is no position: %s.", shown(text), advice)
+		return api.Malformed("%s is no position: %s.", api.Shown(text), advice)
 	}
 
 	query.After, query.Check = position, check
@@ -88,7 +89,7 @@ func (x *exchange) count(name string, absent, most int) (int, error) {
 
 	count, err := strconv.Atoi(strings.TrimSpace(x.query.Get(name)))
 	if err != nil || count < 1 || count > most {
-		return 0, malformed("%s is a whole number from 1 to %d.", name, most)
+		return 0, api.Malformed("%s is a whole number from 1 to %d.", name, most)
 	}
 	return count, nil
 }
@@ -106,25 +107,25 @@ func (x *exchange) waitTime() (time.Duration, error) {
 
 	duration, err := time.ParseDuration(text)
 	if err != nil || duration < 0 || duration > maxWait {
-		return 0, malformed("wait is a time of at most %d minutes, as in 30s.", maxWait/time.Minute)
+		return 0, api.Malformed("wait is a time of at most %d minutes, as in 30s.", maxWait/time.Minute)
 	}
 	return min(duration, longestPoll), nil
 }
 
 // changeFilter returns the filter of a request, narrowed to what its role may see.
-func (h *Handler) changeFilter(ctx context.Context, x *exchange) (filter dems.ChangeFilter, err error) {
-	ctx, cancel := context.WithTimeout(ctx, h.config.Deadline)
+func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.ChangeFilter, err error) {
+	ctx, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
 
-	if _, ok := dems.ParseUserID(x.by); h.config.Verify == nil && x.by != "" && !ok {
-		return filter, &dems.Error{Code: dems.InvalidUserID}
+	if err := f.authenticator.checkUser(x); err != nil {
+		return filter, err
 	}
 
 	// Malformed values are refused below.
 	filter.City, _ = dems.ParseCity(x.parameter("city"))
 	filter.ID, _ = dems.ParseEventID(x.parameter("eventID"))
 	filter.Customer, _ = dems.ParseUserID(x.parameter("customerID"))
-	cities, err := h.cities(ctx, filter.City, filter.ID.City, filter.Customer.City)
+	cities, err := f.cities.get(ctx, filter.City, filter.ID.City, filter.Customer.City)
 	if err != nil {
 		return filter, err
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/frontend"
 	"dems/internal/feature"
 )
 
@@ -21,66 +20,76 @@ const (
 	level1CitiesTimeout = 100 * time.Millisecond
 )
 
-// cityReads reads the cities, one read at a time. All requests that have waited for a read share it,
-// so wrong cities cost the nodes little, however many requests name one.
-type cityReads struct {
-	begun atomic.Uint64 // how many reads
+// knownCities are the cluster's cities. It reads fresh ones, one read at a time. All requests that have waited
+// for a read share it, so wrong cities cost the nodes little, however many requests name one.
+type knownCities struct {
+	cluster citySource
+	begun   atomic.Uint64 // how many reads
 
 	turn   chan struct{} // full while a request uses the fields below
 	number uint64        // of the last read that succeeded
-	cities dems.Cities   // its result
+	last   dems.Cities   // its result
+}
+
+type citySource interface {
+	standingTeller
+	Cities(ctx context.Context) (dems.Cities, bool)
+	FreshCities(ctx context.Context) (dems.Cities, error)
+}
+
+func newKnownCities(source citySource) *knownCities {
+	return &knownCities{cluster: source, turn: make(chan struct{}, 1)}
 }
 
 // fresh returns the result of a read that began after the call.
-func (r *cityReads) fresh(ctx context.Context, changer frontend.Changer) (dems.Cities, error) {
-	before := r.begun.Load()
+func (k *knownCities) fresh(ctx context.Context) (dems.Cities, error) {
+	before := k.begun.Load()
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if r.number > before {
-		return r.cities, nil
+	if k.number > before {
+		return k.last, nil
 	}
 
-	number := r.begun.Add(1)
-	cities, err := changer.FreshCities(ctx)
+	number := k.begun.Add(1)
+	cities, err := k.cluster.FreshCities(ctx)
 	if err == nil {
-		r.number, r.cities = number, cities
+		k.number, k.last = number, cities
 	}
 	return cities, err
 }
 
-// cities returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
-func (h *Handler) cities(ctx context.Context, wanted ...dems.City) (dems.Cities, error) {
-	cities, known := h.cluster.Cities(ctx)
+// get returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
+func (k *knownCities) get(ctx context.Context, wanted ...dems.City) (dems.Cities, error) {
+	cities, known := k.cluster.Cities(ctx)
 	if !known {
 		return nil, &dems.Error{Code: dems.Unavailable}
 	}
-	return h.complete(ctx, cities, wanted...)
+	return k.complete(ctx, cities, wanted...)
 }
 
 // complete returns the known cities, or those of the nodes if a well-formed one is missing.
-func (h *Handler) complete(ctx context.Context, known dems.Cities, wanted ...dems.City) (dems.Cities, error) {
+func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ...dems.City) (dems.Cities, error) {
 	isMissing := func(city dems.City) bool { return city.Valid() && !known.Has(city) }
-	changer, changes := h.cluster.(frontend.Changer)
-	if !changes || !slices.ContainsFunc(wanted, isMissing) {
+	if !slices.ContainsFunc(wanted, isMissing) {
 		return known, nil
 	}
 
 	timeout := citiesTimeout
-	if !feature.Has(h.standing().Level, feature.Topology) {
+	if !feature.Has(k.cluster.Standing().Level, feature.Topology) {
 		timeout = level1CitiesTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	fresh, err := h.cityReads.fresh(ctx, changer)
+	fresh, err := k.fresh(ctx)
 	switch {
 	case err == nil:
 		return fresh, nil
-	case !feature.Has(h.standing().Level, feature.Topology): // the read may have shown a raise
+	case !feature.Has(k.cluster.Standing().Level, feature.Topology): // the read may have shown a raise
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
@@ -88,56 +97,15 @@ func (h *Handler) complete(ctx context.Context, known dems.Cities, wanted ...dem
 			"check the city, or ask again.")
 }
 
-// parse checks the syntax of an operation.
-func (h *Handler) parse(ctx context.Context, x *exchange) (dems.Command, error) {
-	cities, err := h.cities(ctx)
-	if err != nil {
-		return dems.Command{}, err
-	}
-
-	request := x.operation()
-	command, err := cities.Parse(request)
-	if code := dems.CodeOf(err); code != dems.InvalidUserID && code != dems.InvalidEventID {
-		return command, err
-	}
-
-	cities, err = h.complete(ctx, cities, citiesOf(x.route.op, request)...)
-	if err != nil {
-		return dems.Command{}, err
-	}
-	return cities.Parse(request)
-}
-
-// citiesOf returns the cities of the well-formed user IDs and event IDs in a request.
-func citiesOf(op dems.Op, request dems.Request) (cities []dems.City) {
-	values := []string{request.By}
-	for p := range op.Parameters().All() {
-		values = append(values, *request.Field(p))
-	}
-
-	for _, value := range values {
-		if user, ok := dems.ParseUserID(value); ok {
-			cities = append(cities, user.City)
-		}
-		if event, ok := dems.ParseEventID(value); ok {
-			cities = append(cities, event.City)
-		}
-	}
-	return cities
-}
-
-// verifyNewcomer checks a user's refused token again, because its city may be new. A read succeeds
-// only when the front end knows the topology of the answers, so the verifier has their cities then.
-func (h *Handler) verifyNewcomer(x *exchange) error {
-	now, cancel := context.WithCancel(x.request.Context())
+// learn asks the nodes for their cities if a well-formed one is missing. It does nothing while none is known.
+func (k *knownCities) learn(ctx context.Context, wanted dems.City) error {
+	now, cancel := context.WithCancel(ctx)
 	cancel() // no token is refused for its city while none is known, so there is nothing to wait for
 
-	if cities, known := h.cluster.Cities(now); known {
-		if _, err := h.complete(x.request.Context(), cities, x.who.User.City); err != nil {
-			return err
-		}
+	cities, known := k.cluster.Cities(now)
+	if !known {
+		return nil
 	}
-
-	_, err := h.config.Verify(x.token)
+	_, err := k.complete(ctx, cities, wanted)
 	return err
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"dems/access"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/batch"
 	"dems/internal/connlimit"
 )
 
 const (
-	// maxBodyBytes is the largest request body, in bytes. The largest that makes sense has under
-	// 300; the rest is room for whitespace and escapes.
-	maxBodyBytes = 64 << 10
+	// api.MaxBodyBytes is the largest request body, in bytes. It has room for an event whose texts are
+	// as long as allowed, with every character escaped.
 	// maxHeaderBytes is the largest head of a request, in bytes; net/http allows 4096 more.
 	maxHeaderBytes = 16 << 10
 	// headerTimeout is how long the head of a request may take to arrive.
@@ -39,7 +40,7 @@ const (
 	streamWindowBytes = 3 << 20
 	// connectionWindowBytes is how much it buffers for a connection. Other requests pass a user's
 	// stalled batches.
-	connectionWindowBytes = (maxBatchesOfOne + 1) * streamWindowBytes
+	connectionWindowBytes = (batch.MaxStreamsOfOne + 1) * streamWindowBytes
 	// retryAfterSeconds is what Retry-After says: about one election, after which a second try is
 	// worth its while.
 	retryAfterSeconds = "1"
@@ -90,6 +91,9 @@ func (c Config) withDefaults() Config {
 	if c.Registry == nil {
 		c.Registry = prometheus.NewRegistry()
 	}
+	if c.SignIns == nil {
+		c.SignIns = func() []access.SignIn { return nil }
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -122,10 +126,10 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 	server.Protocols.SetUnencryptedHTTP2(true)
 	server.HTTP2 = &http.HTTP2Config{
 		MaxConcurrentStreams:          maxStreamsOfConnection,
-		MaxReadFrameSize:              pieceBytes,
+		MaxReadFrameSize:              api.PieceBytes,
 		MaxReceiveBufferPerStream:     streamWindowBytes,
 		MaxReceiveBufferPerConnection: connectionWindowBytes,
-		WriteByteTimeout:              batchIdleTimeout,
+		WriteByteTimeout:              batch.IdleTimeout,
 	}
 
 	if h, ok := handler.(*Handler); ok {

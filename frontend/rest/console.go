@@ -10,26 +10,31 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend/console"
+	"dems/frontend/rest/internal/api"
 )
 
-// consoleRoutes returns the routes of the console. They are for people, so openapi.json leaves them
-// out.
-func consoleRoutes() []route {
+// consoleFiles serves the console.
+type consoleFiles struct {
+	signIns func() []access.SignIn // the identity providers at which it signs people in
+}
+
+// routes returns the routes of the console. They are for people, so openapi.json leaves them out.
+func (c *consoleFiles) routes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: (*Handler).console},
-		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: (*Handler).console},
+		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: c.serve},
+		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
 	}
 }
 
-// console serves a file of the console. It reveals nothing, so every page may lead there: identity
+// serve serves a file of the console. It reveals nothing, so every page may lead there: identity
 // providers do, and add parameters of their own.
-func (h *Handler) console(_ context.Context, x *exchange) error {
+func (c *consoleFiles) serve(_ context.Context, x *exchange) error {
 	file, found := console.Find(cmp.Or(x.variables["file"], "index.html"))
 	if !found {
 		return &dems.Error{Code: dems.NotFound}
 	}
 	var addresses []string
-	for _, provider := range h.signIns() {
+	for _, provider := range c.signIns() {
 		addresses = append(addresses, provider.Token)
 	}
 	x.header.Set("Content-Security-Policy", console.Policy(addresses))
@@ -37,19 +42,11 @@ func (h *Handler) console(_ context.Context, x *exchange) error {
 	x.header.Set("X-Content-Type-Options", "nosniff")
 	x.header.Set("Cache-Control", "no-cache")
 	x.header.Set("Etag", file.Tag)
-	if slices.Contains(originalTags(x.precondition("If-None-Match")), strings.Trim(file.Tag, `"`)) {
+	if slices.Contains(api.OriginalTags(x.precondition("If-None-Match")), strings.Trim(file.Tag, `"`)) {
 		x.status = http.StatusNotModified
 		return nil
 	}
 	x.header.Set("Content-Type", file.Type)
 	x.output = append(x.output, file.Data...)
 	return nil
-}
-
-// signIns returns the identity providers at which the console signs people in.
-func (h *Handler) signIns() []access.SignIn {
-	if h.config.SignIns == nil {
-		return nil
-	}
-	return h.config.SignIns()
 }

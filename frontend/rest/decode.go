@@ -6,17 +6,13 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"dems"
+	"dems/frontend/rest/internal/api"
 )
-
-// maxShownBytes is how much of a client's text a detail repeats, in bytes.
-const maxShownBytes = 64
 
 // refuseNull refuses null, which the library takes for a field that was left out. Only details may be null.
 var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, field any) error {
@@ -86,30 +82,31 @@ func decodeBody(data []byte, target any) error {
 	err := json.Unmarshal(data, target, options)
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if errors.Is(broken, jsontext.ErrDuplicateName) {
-			return malformed("The body has the field %s twice; send it once.", shown(broken.JSONPointer.LastToken()))
+			return api.Malformed("The body has the field %s twice; send it once.",
+				api.Shown(broken.JSONPointer.LastToken()))
 		}
 		if bytes.IndexByte(data, 0) >= 0 {
-			return malformed("The body is not valid JSON: it has zero bytes, as UTF-16 without a byte order mark " +
+			return api.Malformed("The body is not valid JSON: it has zero bytes, as UTF-16 without a byte order mark " +
 				"has; send UTF-8.")
 		}
-		return malformed("The body is not valid JSON: %v (offset %d); correct it and send it again.",
+		return api.Malformed("The body is not valid JSON: %v (offset %d); correct it and send it again.",
 			broken.Err, broken.ByteOffset)
 	}
 	wrong, ok := errors.AsType[*json.SemanticError](err)
 	if !ok {
 		return err // nil, since the library has no third kind of error for bytes in memory
 	}
-	field := shown(strings.TrimPrefix(string(wrong.JSONPointer), "/"))
+	field := api.Shown(strings.TrimPrefix(string(wrong.JSONPointer), "/"))
 	null, isNull := errors.AsType[nullError](err)
 	switch {
 	case errors.Is(err, json.ErrUnknownName):
-		return malformed("The body has an unknown field %s; /openapi.json lists the fields.", field)
+		return api.Malformed("The body has an unknown field %s; /openapi.json lists the fields.", field)
 	case wrong.JSONPointer == "":
-		return malformed("The body must be one JSON object; /openapi.json describes it.")
+		return api.Malformed("The body must be one JSON object; /openapi.json describes it.")
 	case isNull:
-		return malformed("The field %s is null; it must be %s.", field, wanted(null.field))
+		return api.Malformed("The field %s is null; it must be %s.", field, wanted(null.field))
 	}
-	return malformed("The field %s must be %s.", field, wanted(wrong.GoType))
+	return api.Malformed("The field %s must be %s.", field, wanted(wrong.GoType))
 }
 
 // wanted returns what a field of a type takes.
@@ -123,19 +120,6 @@ func wanted(field reflect.Type) string {
 	return "a JSON number, whole and not too large"
 }
 
-// malformed returns a MalformedRequest with a detail.
-func malformed(format string, arguments ...any) error {
-	return dems.Errorf(dems.MalformedRequest, format, arguments...)
-}
-
-// shown quotes text of a client for a detail.
-func shown(text string) string {
-	if len(text) > maxShownBytes {
-		text = text[:maxShownBytes] + "…"
-	}
-	return strconv.Quote(text)
-}
-
 // decodeQuery reads the query of a URL. It accepts the named parameters only, and each at most
 // once.
 func decodeQuery(text string, names []string) (url.Values, error) {
@@ -144,15 +128,15 @@ func decodeQuery(text string, names []string) (url.Values, error) {
 	}
 	query, err := url.ParseQuery(text)
 	if err != nil {
-		return nil, malformed("The query cannot be read; write it percent-encoded, as in name=value&name=value.")
+		return nil, api.Malformed("The query cannot be read; write it percent-encoded, as in name=value&name=value.")
 	}
 	for name, values := range query {
 		switch {
 		case !slices.Contains(names, name):
-			return nil, malformed("There is an unknown query parameter %s; /openapi.json lists the parameters.",
-				shown(name))
+			return nil, api.Malformed("There is an unknown query parameter %s; /openapi.json lists the parameters.",
+				api.Shown(name))
 		case len(values) > 1:
-			return nil, malformed("The query parameter %s was sent %d times; send it once.", name, len(values))
+			return nil, api.Malformed("The query parameter %s was sent %d times; send it once.", name, len(values))
 		}
 	}
 	return query, nil

@@ -11,13 +11,11 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/input"
 )
 
-const (
-	jsonType  = "application/json"
-	linesType = "application/x-ndjson"
-)
+const jsonType = "application/json"
 
 // exchange is one request and the response to it. One goroutine uses it.
 type exchange struct {
@@ -58,21 +56,21 @@ func (x *exchange) readBody() error {
 	}
 
 	var data []byte
-	tooLarge := x.request.ContentLength > maxBodyBytes
+	tooLarge := x.request.ContentLength > api.MaxBodyBytes
 	if !tooLarge {
-		data, err = io.ReadAll(io.LimitReader(x.request.Body, maxBodyBytes+1))
+		data, err = io.ReadAll(io.LimitReader(x.request.Body, api.MaxBodyBytes+1))
 	}
-	if tooLarge || len(data) > maxBodyBytes {
+	if tooLarge || len(data) > api.MaxBodyBytes {
 		x.header.Set("Connection", "close") // the rest of the body is not worth reading
 		return dems.Errorf(dems.PayloadTooLarge,
-			"A body has at most %d bytes; send a smaller one.", maxBodyBytes)
+			"A body has at most %d bytes; send a smaller one.", api.MaxBodyBytes)
 	}
 	if err != nil {
 		x.header.Set("Connection", "close")
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return malformed("The body did not arrive in time; send it again.")
+			return api.Malformed("The body did not arrive in time; send it again.")
 		}
-		return malformed("The body ended early, or is not as long as the header says; send it again.")
+		return api.Malformed("The body ended early, or is not as long as the header says; send it again.")
 	}
 
 	if wide && utf8.Valid(data) { // no byte order mark of UTF-16 or UTF-32 is valid UTF-8
@@ -93,7 +91,7 @@ func (x *exchange) readNothing() error {
 		return nil
 	}
 	x.header.Set("Connection", "close")
-	return malformed("%s takes no body; send none.", x.request.Method)
+	return api.Malformed("%s takes no body; send none.", x.request.Method)
 }
 
 // parameter returns a query parameter that may be left out. An empty one is not the same as none:

@@ -7,12 +7,13 @@ import (
 	"net/http"
 
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 // export streams the events with their bookings, holds and waits. Its length is known before, so a client
 // notices a cut even through a proxy.
-func (h *Handler) export(ctx context.Context, x *exchange) error {
-	filter, err := h.changeFilter(ctx, x)
+func (f *feeds) export(ctx context.Context, x *exchange) error {
+	filter, err := f.changeFilter(ctx, x)
 	if err != nil {
 		return err
 	}
@@ -20,17 +21,17 @@ func (h *Handler) export(ctx context.Context, x *exchange) error {
 		x.asked = []any{"city", city}
 	}
 
-	feed, tenant, err := h.enterFeed(ctx, x)
+	tenant, err := f.enterFeed(ctx, x)
 	if err != nil {
 		return err
 	}
-	defer h.feed.places.leave(tenant)
+	defer f.places.Leave(tenant)
 
-	held := &slot{slots: h.feed.exports, tenant: tenant}
-	defer held.leave()
-	timely, cancel := context.WithTimeout(ctx, h.config.Deadline)
+	held := f.exports.For(tenant)
+	defer held.Leave()
+	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
-	if err := held.take(timely); err != nil {
+	if err := held.Take(timely); err != nil {
 		return err
 	}
 
@@ -38,8 +39,8 @@ func (h *Handler) export(ctx context.Context, x *exchange) error {
 	x.slot = held
 	defer func() { x.slot = nil }()
 
-	err = feed.Export(ctx, filter.City, func(export frontend.Export) (io.Writer, error) {
-		if err := h.verifyAgain(ctx, x); err != nil {
+	err = f.feed.Export(ctx, filter.City, func(export frontend.Export) (io.Writer, error) {
+		if err := f.authenticator.verifyAgain(ctx, x); err != nil {
 			return nil, err
 		}
 
@@ -56,7 +57,7 @@ func (h *Handler) export(ctx context.Context, x *exchange) error {
 }
 
 func (x *exchange) describeExport(export *frontend.Export) {
-	x.header.Set("Content-Type", linesType)
+	x.header.Set("Content-Type", api.LinesType)
 	x.stateLength(export.Bytes)
 	x.header.Set("Dems-Cluster", export.Cluster.String())
 	x.describePosition(export.Position, export.Check)

@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 // restFake is a cluster whose answers the test decides. With the zero restFake, every operation
@@ -352,9 +353,12 @@ var validCalls = map[string]call{
 		body: `{"eventType":"seminar","eventID":"TORM100519"}`},
 	"leaveWaitlist": {method: "DELETE", target: "/v1/customers/MTLC0001/waits/seminar/TORM100519", user: "MTLC0001"},
 	"listWaitlist":  {method: "GET", target: "/v1/events/seminar/TORM100519/waits?limit=2&after=16", user: "TORM2345"},
-	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: linesType,
+	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
 	"getChanges":  {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
 	"export":      {method: "GET", target: "/v1/export"},
 	"trimHistory": {method: "POST", target: "/v1/history/trim", body: `{"before":"2019-01-01T00:00:00Z"}`},
 }
+
+// routes returns the table of routes, for tests that do not serve them.
+func routes() []route { return new(Handler).routeTable() }

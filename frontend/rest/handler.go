@@ -16,54 +16,94 @@ import (
 	"dems"
 	"dems/access"
 	"dems/frontend"
-	"dems/internal/wait"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/batch"
+	"dems/frontend/rest/internal/pages"
+	"dems/frontend/rest/internal/places"
 )
 
 // Every request is handled in the same order, and the first thing that is wrong is the answer:
 // route, method, the page that asks, who asks, media type, size and shape of the body, query
 // parameters, room among the requests in progress, and then what Cities.Parse checks.
 
-// Handler serves the REST interface. It has many methods because most routes have their own.
+// Handler serves the REST interface. It assembles the parts, takes each request through the checks in
+// their order, and hands it to the part that serves its route. No part knows it.
 type Handler struct {
-	cluster frontend.Cluster
 	config  Config
 	router  *mux.Router
 	routes  map[*mux.Route]*route
-	origins *http.CrossOriginProtection
 	metrics *restMetrics
 	audit   *auditTrail
+	stop    context.CancelFunc // tells long requests that the server begins to shut down
 
-	pages     *pages
-	checks    checks
-	cityReads cityReads
-	places    *places
-	large     *slots
-	snapshots *slots
-	batches   *batches
-	feed      *feedLimits
-	watchers  chan struct{}   // holds one for each request for votes, up to maxWatchers
-	running   context.Context // ends when the server begins to shut down
-	stop      context.CancelFunc
+	// These see every request.
+	origins       *originPolicy
+	authenticator *authenticator
+	admission     *admission
+	adviser       *adviser
+
+	// These serve routes.
+	operations *operations
+	browser    *browser
+	batches    *batchRoute
+	feeds      *feeds
+	overview   *overview
+	watchers   *watchers
+	admin      *administration
+	backups    *backups
+	monitoring *monitoring
+	console    *consoleFiles
+}
+
+// assemble gives each part what it needs of the cluster, the configuration and the other parts.
+func assemble(c *fullCluster, config Config) *Handler {
+	running, stop := context.WithCancel(context.Background())
+	protection, _ := newOrigins(config.Origins) // Validate has returned the error
+	cities, admitted, advice := newKnownCities(c), newAdmission(), &adviser{cluster: c}
+	callers := &authenticator{
+		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
+	}
+
+	streams := batch.NewServer(batch.Config{
+		Cluster: c, Adviser: advice, Cities: cities.get, Verify: config.Verify, Large: admitted.large,
+		Deadline: config.Deadline, Stopping: running.Done(), Now: config.Now, Logger: config.Logger,
+	}, config.Registry)
+
+	consumers := &feeds{
+		feed: c.Feed, cities: cities, authenticator: callers, admission: admitted, deadline: config.Deadline,
+		running: running, places: places.New(), exports: places.NewSlots(maxExports),
+	}
+	consumers.register(config.Registry)
+
+	return &Handler{
+		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
+		metrics: newRESTMetrics(config.Registry, admitted.places.Count), audit: newAuditTrail(config), stop: stop,
+
+		origins: &originPolicy{
+			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
+		},
+		authenticator: callers, admission: admitted, adviser: advice,
+
+		operations: &operations{cluster: c.Cluster, cities: cities, adviser: advice},
+		browser:    &browser{pages: pages.NewCache(c, config.Deadline), cities: cities, authenticator: callers},
+		batches:    &batchRoute{streams: streams, cities: cities, deadline: config.Deadline},
+		feeds:      consumers,
+		overview:   &overview{cluster: c, cities: cities},
+		admin:      &administration{cluster: c, now: config.Now},
+		backups:    &backups{cluster: c},
+		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
+		console:    &consoleFiles{signIns: config.SignIns},
+		watchers: &watchers{
+			cluster: c, verify: config.Verify, running: running, seats: make(chan struct{}, maxWatchers),
+		},
+	}
 }
 
 // NewHandler returns the handler of the REST interface. The configuration must be valid. The
 // handler is safe for concurrent use.
 func NewHandler(cluster frontend.Cluster, config Config) *Handler {
-	h := &Handler{
-		cluster: cluster, config: config.withDefaults(), router: mux.NewRouter().UseEncodedPath(),
-		routes: make(map[*mux.Route]*route),
-		pages:  &pages{held: make(map[dems.Browse]*page)},
-		places: &places{of: map[string]share{}},
-		large:  newSlots(maxLarge), snapshots: newSlots(maxSnapshots), watchers: make(chan struct{}, maxWatchers),
-	}
-	h.cityReads.turn = make(chan struct{}, 1)
-	h.running, h.stop = context.WithCancel(context.Background())
-	h.origins, _ = newOrigins(config.Origins) // Validate has returned the error
-	h.audit = newAuditTrail(h.config)
-	h.batches = newBatches(h.config.Registry)
-	h.feed = newFeedLimits(h.config.Registry)
-	h.metrics = newRESTMetrics(h.config.Registry, h.places.count)
-	for _, r := range append(routes(), consoleRoutes()...) {
+	h := assemble(complete(cluster), config.withDefaults())
+	for _, r := range append(h.routeTable(), h.console.routes()...) {
 		if r.drill && !h.config.EnableFaults {
 			continue
 		}
@@ -100,11 +140,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // dispatch finds the route of a request and serves it.
 func (h *Handler) dispatch(x *exchange) error {
 	err := h.findRoute(x)
-	if h.allowOrigin(x) {
+	if h.origins.allowOrigin(x) {
 		return nil
 	}
 	if err == nil {
-		err = h.checkOrigin(x)
+		err = h.origins.checkOrigin(x)
 	}
 	if err != nil {
 		return err
@@ -113,7 +153,7 @@ func (h *Handler) dispatch(x *exchange) error {
 		x.header.Set("Cache-Control", "no-store")
 	}
 	if x.route.may != everybody {
-		if err := h.identify(x); err != nil {
+		if err := h.authenticator.identify(x); err != nil {
 			return err
 		}
 	}
@@ -132,51 +172,16 @@ func (h *Handler) dispatch(x *exchange) error {
 	}
 	timely, cancel := context.WithTimeout(ctx, h.config.Deadline)
 	defer cancel()
-	if err := h.admit(timely, x); err != nil {
+	if err := h.admission.admit(timely, x); err != nil {
 		return err
 	}
 	if !x.route.stream {
 		ctx = timely
 	}
 	if x.route.op != 0 {
-		return h.operate(ctx, x)
+		return h.operations.operate(ctx, x)
 	}
-	return x.route.serve(h, ctx, x)
-}
-
-// admit gives a request its place and, if its answer can be large, a slot. Routes for monitoring
-// need neither.
-func (h *Handler) admit(ctx context.Context, x *exchange) error {
-	if !strings.HasPrefix(x.route.path, "/v1/") {
-		return nil
-	}
-	free := reservedPlaces
-	if x.route.may&people == 0 || readers.has(x.who.Role) {
-		free = 0
-	}
-	tenant := h.places.take(x.tenantName(), free)
-	if tenant == nil {
-		wait.For(ctx, refusalPause)
-		return &dems.Error{Code: dems.RateLimited}
-	}
-	x.slot = &slot{slots: h.large, tenant: tenant}
-	if x.route.stream {
-		x.slot.slots = h.snapshots
-	}
-	x.takeSlot = func() error {
-		err := x.slot.take(ctx)
-		if err != nil && x.route.method != http.MethodGet {
-			return ctx.Err() // it is done already
-		}
-		return err
-	}
-	if err := x.slot.serve(ctx); err != nil {
-		return err
-	}
-	if x.route.large {
-		return x.takeSlot()
-	}
-	return nil
+	return x.route.serve(ctx, x)
 }
 
 // findRoute finds the route of a request and the variables in its path.
@@ -208,12 +213,12 @@ func (h *Handler) whyNotFound(request *http.Request) string {
 	case strings.Contains(path, "//"):
 		return "The path has two slashes in a row; remove one, or put the missing identifier between them."
 	case strings.HasSuffix(path, "/") && served(strings.TrimSuffix(path, "/")):
-		return "The path has a trailing slash; ask for " + shown(strings.TrimSuffix(path, "/")) +
+		return "The path has a trailing slash; ask for " + api.Shown(strings.TrimSuffix(path, "/")) +
 			", or add the identifier if one is missing."
 	case served("/v1" + path):
-		return "The path lacks its version; ask for " + shown("/v1"+path) + "."
+		return "The path lacks its version; ask for " + api.Shown("/v1"+path) + "."
 	case served(strings.ToLower(path)):
-		return "The fixed parts of a path are in lower case; ask for " + shown(strings.ToLower(path)) + "."
+		return "The fixed parts of a path are in lower case; ask for " + api.Shown(strings.ToLower(path)) + "."
 	}
 	return ""
 }
@@ -249,21 +254,18 @@ func (h *Handler) fail(x *exchange, err error) {
 		if x.route.method != http.MethodGet {
 			failure.Code = dems.Indeterminate
 		}
-	case !ok || statusOf(failure.Code) == http.StatusInternalServerError:
+	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
 		h.config.Logger.Error("request failed", "method", x.request.Method, "path", x.request.URL.Path, "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
-	x.problem(failure.Code, h.detailOf(failure), 0)
+	x.problem(failure.Code, h.adviser.DetailOf(failure), 0)
 }
 
 // finish writes the response, also after a panic, and counts it. The request's place is free only
 // then, so that responses which nobody reads are bounded, too.
 func (h *Handler) finish(x *exchange) {
 	defer h.audit.note(x)
-	if x.slot != nil {
-		defer h.places.leave(x.slot.tenant)
-		defer x.slot.leave()
-	}
+	defer h.admission.release(x)
 	if cause := recover(); cause != nil {
 		if cause == http.ErrAbortHandler {
 			panic(cause)

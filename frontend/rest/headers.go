@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 )
 
 // checkMediaType refuses a body that is not uncompressed application/json in an encoding of Unicode.
@@ -42,7 +43,7 @@ func checkMediaType(header http.Header) (wide bool, err error) {
 	case "utf16", "utf16le", "utf16be", "utf32", "utf32le", "utf32be":
 		return true, nil
 	}
-	return false, dems.Errorf(dems.UnsupportedMediaType, "The charset %s is not read; send UTF-8.", shown(charset))
+	return false, dems.Errorf(dems.UnsupportedMediaType, "The charset %s is not read; send UTF-8.", api.Shown(charset))
 }
 
 var withoutSeparators = strings.NewReplacer("-", "", "_", "")

@@ -8,10 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 // openAPIDocument describes everything that is served.
@@ -19,15 +21,15 @@ import (
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// openAPI serves the description of the interface.
-func (h *Handler) openAPI(_ context.Context, x *exchange) error {
+// serveOpenAPI serves the description of the interface.
+func serveOpenAPI(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", jsonType)
 	x.output = append(x.output, openAPIDocument...)
 	return nil
 }
 
-// live says that the process answers.
-func (h *Handler) live(_ context.Context, x *exchange) error {
+// serveLive says that the process answers.
+func serveLive(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")
 	x.output = append(x.output, "ok"...)
 	return nil
@@ -36,33 +38,42 @@ func (h *Handler) live(_ context.Context, x *exchange) error {
 // checksPeriod is how long the results of the checks are used again.
 const checksPeriod = 100 * time.Millisecond
 
-// checks are the last results of the checks. All who ask share them, because the checks ask every
-// node, and anybody may ask for them.
-type checks struct {
+// monitoring serves readiness and metrics. All who ask share the last results of the checks, because the
+// checks ask every node, and anybody may ask for them.
+type monitoring struct {
+	cluster  checked
+	registry *prometheus.Registry
+	deadline time.Duration
+
 	mu      sync.Mutex
 	at      time.Time
 	results []frontend.Check
 }
 
-func (h *Handler) check(ctx context.Context) []frontend.Check {
-	h.checks.mu.Lock()
-	defer h.checks.mu.Unlock()
-	if time.Since(h.checks.at) > checksPeriod {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), h.config.Deadline)
+type checked interface {
+	standingTeller
+	Checks(ctx context.Context) []frontend.Check
+}
+
+func (m *monitoring) check(ctx context.Context) []frontend.Check {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.at) > checksPeriod {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), m.deadline)
 		defer cancel()
-		h.checks.results, h.checks.at = h.cluster.Checks(ctx), time.Now()
+		m.results, m.at = m.cluster.Checks(ctx), time.Now()
 	}
-	return h.checks.results
+	return m.results
 }
 
 // ready reports whether the front end can write. The checks are listed when it cannot, or on request.
-func (h *Handler) ready(ctx context.Context, x *exchange) error {
+func (m *monitoring) ready(ctx context.Context, x *exchange) error {
 	verbose := x.query.Has("verbose")
 	if value := x.query.Get("verbose"); value != "" && !strings.EqualFold(value, "true") && value != "1" {
-		return malformed("verbose takes no value, or true.")
+		return api.Malformed("verbose takes no value, or true.")
 	}
 	failed, hasSurvivor := false, false
-	for _, check := range h.check(ctx) {
+	for _, check := range m.check(ctx) {
 		hasSurvivor = hasSurvivor || strings.HasSuffix(check.Name, " "+string(cluster.Survivor))
 		line := "[+]" + check.Name + " ok"
 		switch {
@@ -74,7 +85,7 @@ func (h *Handler) ready(ctx context.Context, x *exchange) error {
 		}
 		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
-	if failed && !hasSurvivor && !h.standing().InTouch { // other addresses do not help a survivor
+	if failed && !hasSurvivor && !m.cluster.Standing().InTouch { // other addresses do not help a survivor
 		x.output = append(x.output, "[!]members: No majority confirms them. "+frontend.NodesHint+"\n"...)
 	}
 
@@ -93,7 +104,7 @@ func (h *Handler) ready(ctx context.Context, x *exchange) error {
 }
 
 // showMetrics serves the metrics of the registry.
-func (h *Handler) showMetrics(_ context.Context, x *exchange) error {
-	promhttp.HandlerFor(h.config.Registry, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(x, x.request)
+func (m *monitoring) showMetrics(_ context.Context, x *exchange) error {
+	promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(x, x.request)
 	return nil
 }

@@ -8,19 +8,36 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/wait"
 )
 
+// authenticator finds out who asks.
+type authenticator struct {
+	check   func(token string) (access.Identity, error) // Config.Verify; nil: authentication is off
+	signIns func() []access.SignIn
+	faults  bool // Config.EnableFaults
+	cities  *knownCities
+}
+
+// checkUser refuses a malformed header Dems-User on a route that needs none.
+func (a *authenticator) checkUser(x *exchange) error {
+	if _, ok := dems.ParseUserID(x.by); a.check == nil && x.by != "" && !ok {
+		return &dems.Error{Code: dems.InvalidUserID}
+	}
+	return nil
+}
+
 // identify identifies the caller, and refuses roles that may not use the route. Nodes check
 // customers and managers again when they apply a command.
-func (h *Handler) identify(x *exchange) error {
+func (a *authenticator) identify(x *exchange) error {
 	users, tokens := x.request.Header["Dems-User"], x.request.Header["Authorization"]
 	if len(users) > 1 || len(tokens) > 1 {
-		return malformed("Say once who is asking: there are %d headers Dems-User and %d Authorization.", len(users),
+		return api.Malformed("Say once who is asking: there are %d headers Dems-User and %d Authorization.", len(users),
 			len(tokens))
 	}
 	user := strings.TrimSpace(headerText(x.request.Header.Get("Dems-User")))
-	if h.config.Verify == nil {
+	if a.check == nil {
 		x.by = user
 		if x.route.op != 0 && user == "" {
 			x.header.Set("Www-Authenticate", `Dems-User realm="dems"`)
@@ -32,7 +49,7 @@ func (h *Handler) identify(x *exchange) error {
 	if scheme, token, _ := strings.Cut(x.token, " "); strings.EqualFold(scheme, "Bearer") {
 		x.token = strings.TrimSpace(token)
 	}
-	if err := h.verify(x); err != nil {
+	if err := a.verify(x); err != nil {
 		if dems.CodeOf(err) == dems.Unauthenticated {
 			x.header.Set("Www-Authenticate", `Bearer realm="dems"`)
 		}
@@ -40,7 +57,7 @@ func (h *Handler) identify(x *exchange) error {
 	}
 	x.by = x.who.Subject()
 	if claimed, _ := dems.ParseUserID(user); user != "" && claimed.String() != x.by {
-		return malformed("The token names %s, and the header Dems-User somebody else; leave the header out.", x.by)
+		return api.Malformed("The token names %s, and the header Dems-User somebody else; leave the header out.", x.by)
 	}
 	if !x.route.may.has(x.who.Role) {
 		return dems.Errorf(dems.ForbiddenRole,
@@ -54,9 +71,9 @@ func (h *Handler) identify(x *exchange) error {
 const startTimeout = 2 * time.Second
 
 // verify checks the token of a request.
-func (h *Handler) verify(x *exchange) (err error) {
+func (a *authenticator) verify(x *exchange) (err error) {
 	_ = wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() error {
-		x.who, err = h.config.Verify(x.token)
+		x.who, err = a.check(x.token)
 		if errors.Is(err, access.ErrKeysNotFetched) {
 			return nil // there is no fetch to wait for; err is the answer
 		}
@@ -67,7 +84,7 @@ func (h *Handler) verify(x *exchange) (err error) {
 	})
 
 	if dems.CodeOf(err) == dems.Unauthenticated && people.has(x.who.Role) {
-		return h.verifyNewcomer(x)
+		return a.verifyNewcomer(x)
 	}
 	return err
 }
@@ -85,21 +102,21 @@ type identityBody struct {
 }
 
 // identity serves the identity of the caller.
-func (h *Handler) identity(_ context.Context, x *exchange) error {
+func (a *authenticator) identity(_ context.Context, x *exchange) error {
 	switch {
-	case h.config.Verify == nil:
-		return x.encode(identityBody{Authentication: "off", Faults: h.config.EnableFaults})
+	case a.check == nil:
+		return x.encode(identityBody{Authentication: "off", Faults: a.faults})
 	case x.request.Header["Authorization"] == nil:
-		return x.encode(identityBody{Authentication: "token", SignIns: h.signIns()})
+		return x.encode(identityBody{Authentication: "token", SignIns: a.signIns()})
 	}
-	if err := h.identify(x); err != nil {
+	if err := a.identify(x); err != nil {
 		return err
 	}
 	body := identityBody{Authentication: "token", Name: x.who.Name, Role: x.who.Role.String(), Expires: x.who.Expires}
 	if people.has(x.who.Role) {
 		body.User = x.by
 	}
-	body.Faults = h.config.EnableFaults && x.who.Role == access.Operator
+	body.Faults = a.faults && x.who.Role == access.Operator
 	return x.encode(body)
 }
 
@@ -115,4 +132,32 @@ func (r roles) String() string {
 		}
 	}
 	return strings.Join(names, " or ")
+}
+
+// verifyNewcomer checks a user's refused token again, because its city may be new. A read succeeds
+// only when the front end knows the topology of the answers, so the verifier has their cities then.
+func (a *authenticator) verifyNewcomer(x *exchange) error {
+	if err := a.cities.learn(x.request.Context(), x.who.User.City); err != nil {
+		return err
+	}
+
+	_, err := a.check(x.token)
+	return err
+}
+
+// verifyAgain checks the token of a request that is about to get what the cluster holds. Unlike verify, it
+// lets nobody pass before the revocations are known: no node checks this token.
+func (a *authenticator) verifyAgain(ctx context.Context, x *exchange) error {
+	if a.check == nil {
+		return nil
+	}
+
+	err := wait.While(ctx, dems.Unavailable, startTimeout, func() error {
+		_, err := a.check(x.token)
+		return err
+	})
+	if dems.CodeOf(err) == dems.Unauthenticated && !x.begun {
+		x.header.Set("Www-Authenticate", `Bearer realm="dems"`)
+	}
+	return err
 }

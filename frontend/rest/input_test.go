@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/rest/internal/api"
 )
 
 // badCall is a call that must be refused with a code.
@@ -177,10 +178,10 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 	for i := range len(valid.body) {
 		add(fmt.Sprintf("the first %d bytes", i), valid.body[:i], dems.MalformedRequest)
 	}
-	add("a body of 64 KiB and a byte", valid.body+strings.Repeat(" ", maxBodyBytes+1-len(valid.body)), dems.PayloadTooLarge)
+	add("a body of 64 KiB and a byte", valid.body+strings.Repeat(" ", api.MaxBodyBytes+1-len(valid.body)), dems.PayloadTooLarge)
 	add("a body of 1 MiB", strings.Repeat("x", 1<<20), dems.PayloadTooLarge)
-	add("64 KiB of spaces", strings.Repeat(" ", maxBodyBytes), dems.MalformedRequest)
-	add("deep nesting", strings.Repeat("[", maxBodyBytes), dems.MalformedRequest)
+	add("64 KiB of spaces", strings.Repeat(" ", api.MaxBodyBytes), dems.MalformedRequest)
+	add("deep nesting", strings.Repeat("[", api.MaxBodyBytes), dems.MalformedRequest)
 	add("deep objects", strings.Repeat(`{"`+fieldsOf(r)[0].name+`":`, 3000), dems.MalformedRequest)
 	add("a byte order mark alone", "\ufeff", dems.MalformedRequest)
 	add("half a character of UTF-16", "\xff\xfe{\x00}", dems.MalformedRequest)
@@ -272,7 +273,7 @@ func TestBadInput(t *testing.T) {
 		for _, bad := range badCalls(name, r) {
 			rows++
 			response, body := send(t, h, bad.call)
-			if !strings.Contains(body, `"code":"`+bad.want.String()+`"`) || response.StatusCode != statusOf(bad.want) {
+			if !strings.Contains(body, `"code":"`+bad.want.String()+`"`) || response.StatusCode != api.StatusOf(bad.want) {
 				t.Errorf("%.150s: %d %.300s, want %s", bad.name, response.StatusCode, body, bad.want)
 			}
 			if calls := fake.seen(); len(calls) != 0 {
@@ -321,7 +322,7 @@ func TestBadVariables(t *testing.T) {
 				if name == "putNode" || name == "putCity" {
 					want = dems.MalformedRequest
 				}
-				if response.StatusCode != statusOf(want) || !strings.Contains(body, want.String()) || len(fake.seen()) != 0 {
+				if response.StatusCode != api.StatusOf(want) || !strings.Contains(body, want.String()) || len(fake.seen()) != 0 {
 					t.Errorf("%s with %s %.20q: %d %s, want %s; cluster %v", name, variable, value, response.StatusCode, body, want, fake.seen())
 				}
 			}
@@ -381,7 +382,7 @@ func TestUnknownPaths(t *testing.T) {
 // documented order.
 func TestOrderOfChecks(t *testing.T) {
 	key := []string{"Idempotency-Key", " bad key "}
-	huge := strings.Repeat("x", maxBodyBytes+1)
+	huge := strings.Repeat("x", api.MaxBodyBytes+1)
 	for _, test := range []struct {
 		call call
 		want string

@@ -14,6 +14,13 @@ import (
 // may be one that only this machine reaches. Browsers say from where such a request comes. Programs
 // say nothing, and are let in.
 
+// originPolicy says which web pages may use the front end.
+type originPolicy struct {
+	named         []string // Config.Origins
+	protection    *http.CrossOriginProtection
+	authenticates bool
+}
+
 // newOrigins returns the check of where a request comes from. Pages of the named origins are let
 // in, for example https://desk.example.org.
 func newOrigins(named []string) (*http.CrossOriginProtection, error) {
@@ -29,8 +36,8 @@ func newOrigins(named []string) (*http.CrossOriginProtection, error) {
 // checkOrigin refuses requests of foreign web pages for everything that changes or reveals
 // something. While authentication is off, a page could also give its own name the address of this
 // front end, and would not be foreign any more. So no names are served then but localhost.
-func (h *Handler) checkOrigin(x *exchange) error {
-	if h.config.Verify == nil && !isAddress(x.request.Host) {
+func (o *originPolicy) checkOrigin(x *exchange) error {
+	if !o.authenticates && !isAddress(x.request.Host) {
 		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end is served " +
 			"under its IP address and localhost only; use one of these."}
 	}
@@ -41,7 +48,7 @@ func (h *Handler) checkOrigin(x *exchange) error {
 	if x.route.method == http.MethodGet { // the check lets every GET pass, but answers are worth protecting, too
 		request = &http.Request{Method: http.MethodPost, Host: request.Host, URL: request.URL, Header: request.Header}
 	}
-	if h.origins.Check(request) != nil {
+	if o.protection.Check(request) != nil {
 		return &dems.Error{Code: dems.ForbiddenOrigin}
 	}
 	return nil
@@ -59,9 +66,9 @@ func isAddress(host string) bool {
 
 // allowOrigin sets the CORS headers for pages of the configured origins. It reports whether the
 // request was a preflight request, which is then answered.
-func (h *Handler) allowOrigin(x *exchange) (answered bool) {
+func (o *originPolicy) allowOrigin(x *exchange) (answered bool) {
 	origin := x.request.Header.Get("Origin")
-	if !slices.Contains(h.config.Origins, origin) {
+	if !slices.Contains(o.named, origin) {
 		return false
 	}
 	x.header.Set("Access-Control-Allow-Origin", origin)

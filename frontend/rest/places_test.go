@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/places"
 	"dems/test/race"
 )
 
@@ -33,13 +35,13 @@ func TestPlacesOfOneIdentity(t *testing.T) {
 		}}
 		h := newRESTTest(fake)
 		connect := serveHandler(t, h, Config{})
-		many := make([]*wire, maxOfOne)
+		many := make([]*wire, places.MaxOfOne)
 		for i := range many {
 			many[i] = connect()
 			many[i].write(bookText())
 		}
 		synctest.Wait()
-		if served.Load() != maxServedOfOne {
+		if served.Load() != places.MaxServedOfOne {
 			t.Errorf("%d requests of one identity are served at once", served.Load())
 		}
 		w := connect()
@@ -58,18 +60,25 @@ func TestPlacesOfOneIdentity(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if h.places.count() != 0 || len(h.places.of) != 0 {
-			t.Errorf("%v places are still taken by %d", h.places.count(), len(h.places.of))
+		if h.admission.places.Count() != 0 || h.admission.places.Tenants() != 0 {
+			t.Errorf("%v places are still taken by %d", h.admission.places.Count(), h.admission.places.Tenants())
 		}
 	})
+}
+
+// takePlaces takes some places for requests that never end.
+func takePlaces(h *Handler, count int) {
+	for i := range count {
+		h.admission.places.Take(strconv.Itoa(i), 0)
+	}
 }
 
 // TestAllPlaces shows that requests are refused when all places are taken. Operators have some
 // places of their own, and monitoring needs none.
 func TestAllPlaces(t *testing.T) {
-	h := newRESTTest(new(restFake))
-	for taken, operators := range map[int]int{maxInProgress - reservedPlaces: 200, maxInProgress: 429} {
-		h.places.taken = taken
+	for taken, operators := range map[int]int{places.MaxInProgress - reservedPlaces: 200, places.MaxInProgress: 429} {
+		h := newRESTTest(new(restFake))
+		takePlaces(h, taken)
 		for name, want := range map[string]int{"bookEvent": 429, "getCluster": operators, "live": 200, "ready": 200, "metrics": 200} {
 			if response, body := send(t, h, validCalls[name]); response.StatusCode != want {
 				t.Errorf("%s: %d %.200s", name, response.StatusCode, body)
@@ -103,7 +112,7 @@ func TestRefusalDoesNotWaitForTheBody(t *testing.T) {
 func TestMissingBodiesTakeNoPlaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := serve(t, new(restFake), Config{})
-		for range maxInProgress + 1 {
+		for range places.MaxInProgress + 1 {
 			connect().write(bookHead(fmt.Sprintf("Content-Length: %d\r\n", len(bookBody))))
 		}
 		synctest.Wait()
@@ -170,7 +179,7 @@ func TestUnreadSnapshotsLoseTheirSlots(t *testing.T) {
 		started, w := time.Now(), connect()
 		w.write(snapshotHead)
 		status, _, body := w.read("GET")
-		if took := time.Since(started); status != 200 || len(body) != 1<<20 || took > 2*stallTimeout {
+		if took := time.Since(started); status != 200 || len(body) != 1<<20 || took > 2*places.StallTimeout {
 			t.Errorf("%d, %d bytes after %v", status, len(body), took)
 		}
 	})

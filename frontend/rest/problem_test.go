@@ -7,24 +7,8 @@ import (
 	"testing"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 )
-
-func TestEveryCodeHasAStatus(t *testing.T) {
-	for _, code := range dems.Codes() {
-		if statuses[code] < 400 || statuses[code] > 599 {
-			t.Errorf("%s has no status of an error", code)
-		}
-		if code != dems.Internal && statusOf(code) == 500 {
-			t.Errorf("%s has the status of an internal error", code)
-		}
-	}
-	if len(statuses) != len(dems.Codes()) {
-		t.Errorf("%d statuses for %d codes", len(statuses), len(dems.Codes()))
-	}
-	if statusOf(dems.OK) != 500 || statusOf(200) != 500 {
-		t.Error("the status of a code that is no error must be 500")
-	}
-}
 
 // TestStatuses pins the status of each code.
 func TestStatuses(t *testing.T) {
@@ -40,8 +24,8 @@ func TestStatuses(t *testing.T) {
 		422: "idempotency_key_reused", 429: "rate_limited", 503: "unavailable no_majority", 504: "indeterminate", 500: "internal",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			if code, ok := dems.ParseCode(name); !ok || statusOf(code) != status {
-				t.Errorf("%s has status %d, want %d", name, statusOf(code), status)
+			if code, ok := dems.ParseCode(name); !ok || api.StatusOf(code) != status {
+				t.Errorf("%s has status %d, want %d", name, api.StatusOf(code), status)
 			}
 		}
 	}
@@ -77,8 +61,10 @@ func TestProblemOfEveryCode(t *testing.T) {
 			t.Errorf("%s: %v", code, err)
 		}
 		if problem.Code != code.String() || problem.Type != "urn:dems:error:"+code.String() || problem.Detail == "" ||
-			problem.Title == "" || problem.Status != statusOf(code) {
+			problem.Title == "" || problem.Status != api.StatusOf(code) {
 			t.Errorf("%s: %+v", code, problem)
 		}
 	}
 }
+
+func statusOf(code dems.Code) int { return api.StatusOf(code) }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,9 +12,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/places"
 )
 
-// response is an http.ResponseWriter that keeps what is written up to pieceBytes. So an error until
+// response is an http.ResponseWriter that keeps what is written up to api.PieceBytes. So an error until
 // then, even a panic, can still become a problem. More is sent while it is being made.
 type response struct {
 	writer   http.ResponseWriter
@@ -23,7 +26,7 @@ type response struct {
 	output   []byte // not sent yet
 	begun    bool   // the header is sent
 	sent     int64  // bytes
-	slot     *slot
+	slot     *places.Slot
 	takeSlot func() error // takes the slot; nil: none is needed
 }
 
@@ -50,7 +53,7 @@ func (r *response) WriteHeader(status int) { r.status = status }
 // Write implements http.ResponseWriter.
 func (r *response) Write(data []byte) (int, error) {
 	r.output = append(r.output, data...)
-	if len(r.output) <= pieceBytes {
+	if len(r.output) <= api.PieceBytes {
 		return len(data), nil
 	}
 	if r.takeSlot != nil {
@@ -67,7 +70,7 @@ func (r *response) send() error {
 		r.begun = true
 		r.writer.WriteHeader(r.status)
 	}
-	for piece := range slices.Chunk(r.output, pieceBytes) {
+	for piece := range slices.Chunk(r.output, api.PieceBytes) {
 		if err := r.sendPiece(piece); err != nil {
 			return fmt.Errorf("the client does not take it: %w", err)
 		}
@@ -78,13 +81,43 @@ func (r *response) send() error {
 
 // sendPiece sends a piece. Those of a large answer each have their own time to be read.
 func (r *response) sendPiece(piece []byte) error {
-	if r.slot != nil && r.slot.taken {
+	if r.slot != nil && r.slot.IsTaken() {
 		connection := http.NewResponseController(r.writer)
 		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // where it fails, nothing cuts the answer off
-		stop := r.slot.watch(connection)
+		stop := r.slot.Watch(connection)
 		defer stop()
 	}
 	count, err := r.writer.Write(piece)
 	r.sent += int64(count)
+	return err
+}
+
+// flush sends what has been written so far to a client that waits for more.
+func (r *response) flush() error { return r.flushUntil(context.Background()) }
+
+// flushUntil is flush for a stream that ends with a context. From then on, a client that does not read has
+// only places.StallTimeout left.
+func (r *response) flushUntil(ctx context.Context) error {
+	// Where deadlines fail, nothing cuts the answer off. None may stay: HTTP/2 would end a quiet stream.
+	connection := http.NewResponseController(r.writer)
+	_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout))
+
+	hurried := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(hurried)
+		_ = connection.SetWriteDeadline(time.Now().Add(places.StallTimeout))
+	})
+
+	err := r.send()
+	if err == nil {
+		err = connection.Flush()
+	}
+
+	if !stop() {
+		<-hurried
+	}
+	if err == nil {
+		_ = connection.SetWriteDeadline(time.Time{})
+	}
 	return err
 }

@@ -38,14 +38,15 @@ type route struct {
 	large      bool       // needs a slot, because the answer can be large
 	console    bool       // a file of the console; any query is allowed, for the browser
 	stream     bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
-	serve      func(h *Handler, ctx context.Context, x *exchange) error
+	serve      func(ctx context.Context, x *exchange) error
 }
 
 // faultsPath is served only where Config.EnableFaults.
 const faultsPath = "/v1/faults"
 
-// routes returns everything that is served. openapi.json is generated from it and openapi_source.json.
-func routes() []route {
+// routeTable returns everything that is served but the console.
+// openapi.json is generated from it and openapi_source.json.
+func (h *Handler) routeTable() []route {
 	// The router tries routes in order, and most requests are a customer's.
 	var forCustomers, forManagers []route
 	for _, op := range dems.Ops() {
@@ -55,50 +56,52 @@ func routes() []route {
 			forManagers = append(forManagers, operationRoute(op))
 		}
 	}
-	return slices.Concat(forCustomers, forManagers, otherRoutes(), feedRoutes(), batchRoutes(), historyRoutes())
+	return slices.Concat(
+		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
+	)
 }
 
 // otherRoutes returns the routes that no dems.Op describes.
-func otherRoutes() []route {
+func (h *Handler) otherRoutes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/v1/events", may: known, serve: (*Handler).browse,
+		{method: http.MethodGet, path: "/v1/events", may: known, serve: h.browser.browse,
 			parameters: []string{"city", "eventType", "from", "until", "available", "q", "limit", "after"}},
-		{method: http.MethodGet, path: "/v1/registry", may: known, serve: (*Handler).registry},
-		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: (*Handler).status},
-		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: (*Handler).votes},
+		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
+		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
+		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes},
 		{method: http.MethodPost, path: "/v1/cluster/leader", may: operators, audited: true, body: bodyOf[transferBody],
-			serve: (*Handler).transfer},
+			serve: h.admin.transfer},
 		{method: http.MethodPost, path: "/v1/cluster/nodes/{id}/replace", may: operators, audited: true,
-			serve: (*Handler).replace},
+			serve: h.admin.replace},
 		{method: http.MethodPost, path: "/v1/cluster/upgrade", may: operators, audited: true,
-			parameters: []string{"to"}, serve: (*Handler).upgrade},
+			parameters: []string{"to"}, serve: h.admin.upgrade},
 		{method: http.MethodPut, path: "/v1/cluster/nodes/{id}", may: operators, audited: true, body: bodyOf[nodeBody],
-			serve: (*Handler).putNode},
+			serve: h.admin.putNode},
 		{method: http.MethodDelete, path: "/v1/cluster/nodes/{id}", may: operators, audited: true,
-			serve: (*Handler).removeNode},
+			serve: h.admin.removeNode},
 		{method: http.MethodPut, path: "/v1/cities/{city}", may: operators, audited: true, body: bodyOf[cityBody],
-			serve: (*Handler).putCity},
+			serve: h.admin.putCity},
 		{method: http.MethodGet, path: "/v1/incidents", may: readers, large: true, parameters: []string{"from"},
-			serve: (*Handler).incidents},
+			serve: h.overview.incidents},
 		{method: http.MethodGet, path: "/v1/revocations", may: operators, large: true,
-			serve: (*Handler).revocations},
+			serve: h.overview.revocations},
 		{method: http.MethodPost, path: "/v1/revocations", may: operators, audited: true, body: bodyOf[revocationBody],
-			serve: (*Handler).revoke},
+			serve: h.admin.revoke},
 		{method: http.MethodPost, path: faultsPath, may: operators, audited: true, drill: true,
-			body: bodyOf[cluster.FaultBody], serve: (*Handler).inject},
+			body: bodyOf[cluster.FaultBody], serve: h.admin.inject},
 		{method: http.MethodDelete, path: faultsPath, may: operators, audited: true, drill: true,
-			serve: (*Handler).endFaults},
+			serve: h.admin.endFaults},
 		{method: http.MethodGet, path: "/v1/logs/{city}", may: managers | readers, large: true, audited: true,
-			parameters: []string{"from"}, serve: (*Handler).cityLog},
+			parameters: []string{"from"}, serve: h.overview.cityLog},
 		{method: http.MethodGet, path: "/v1/snapshot", may: readers, large: true, stream: true, audited: true,
-			parameters: []string{"history"}, serve: (*Handler).snapshot},
+			parameters: []string{"history"}, serve: h.backups.snapshot},
 
-		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: (*Handler).identity},
-		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: (*Handler).openAPI},
-		{method: http.MethodGet, path: "/livez", may: everybody, serve: (*Handler).live},
+		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: h.authenticator.identity},
+		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: serveOpenAPI},
+		{method: http.MethodGet, path: "/livez", may: everybody, serve: serveLive},
 		{method: http.MethodGet, path: "/readyz", may: everybody, parameters: []string{"verbose"},
-			serve: (*Handler).ready},
-		{method: http.MethodGet, path: "/metrics", may: readers, serve: (*Handler).showMetrics},
+			serve: h.monitoring.ready},
+		{method: http.MethodGet, path: "/metrics", may: readers, serve: h.monitoring.showMetrics},
 	}
 }
 

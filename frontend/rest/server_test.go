@@ -20,6 +20,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/places"
 )
 
 // pipeListener is a listener whose connections are pipes in memory, so that servers work under
@@ -303,7 +304,7 @@ func TestPanic(t *testing.T) {
 			return agreed(command), nil
 		}}
 		h := newRESTTest(fake, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-		h.places.taken = maxInProgress - reservedPlaces - 1
+		takePlaces(h, places.MaxInProgress-reservedPlaces-1)
 		w := serveHandler(t, h, Config{})()
 		for range 2 {
 			w.write(bookText())

@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 func mustUser(text string) dems.UserID {
@@ -314,14 +315,14 @@ func TestFailures(t *testing.T) {
 func TestEveryRefusal(t *testing.T) {
 	walk(t, func(name string, r *route, _ object) {
 		for _, code := range r.op.Refusals() {
-			if statusOf(code) == 400 {
+			if api.StatusOf(code) == 400 {
 				continue // malformed requests do not reach the cluster
 			}
 			h := newRESTTest(&restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {
 				return frontend.Reply{Result: dems.Result{Code: code}, Sequence: 9, Agreeing: 3, Asked: 3}, nil
 			}})
 			response, body := send(t, h, validCalls[name])
-			if response.StatusCode != statusOf(code) || !strings.Contains(body, `"code":"`+code.String()+`","sequence":9}`) {
+			if response.StatusCode != api.StatusOf(code) || !strings.Contains(body, `"code":"`+code.String()+`","sequence":9}`) {
 				t.Errorf("%s refused as %s: %d %s", name, code, response.StatusCode, body)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/input"
 )
 
@@ -22,24 +23,24 @@ type trimBody struct {
 }
 
 // historyRoutes returns the routes that change the history.
-func historyRoutes() []route {
+func (a *administration) historyRoutes() []route {
 	return []route{
 		{method: http.MethodPost, path: "/v1/history/trim", may: operators, audited: true, body: bodyOf[trimBody],
-			serve: (*Handler).trim},
+			serve: a.trim},
 	}
 }
 
 // trim drops the history before a time on all nodes.
-func (h *Handler) trim(ctx context.Context, x *exchange) error {
+func (a *administration) trim(ctx context.Context, x *exchange) error {
 	text := input.Trim(x.body.(*trimBody).Before)
 	x.asked = []any{"before", text[:min(len(text), cluster.MaxNameBytes)]}
 
-	before, err := trimTime(text, h.config.Now())
+	before, err := trimTime(text, a.now())
 	if err != nil {
 		return err
 	}
 
-	changed, err := h.change(ctx, x, cluster.Change{Kind: cluster.TrimHistory, Before: before})
+	changed, err := a.change(ctx, x, cluster.Change{Kind: cluster.TrimHistory, Before: before})
 	trimmed := &changed.Trimmed
 	x.describe(&frontend.Reply{Sequence: trimmed.Index})
 	return x.answer(struct {
@@ -62,10 +63,10 @@ func trimTime(text string, now time.Time) (time.Time, error) {
 	before, err := time.Parse(time.RFC3339, strings.Replace(strings.ToUpper(text), " ", "T", 1))
 	switch {
 	case text == "":
-		return time.Time{}, malformed(`before is missing; send {"before":"2026-01-31T00:00:00Z"}.`)
+		return time.Time{}, api.Malformed(`before is missing; send {"before":"2026-01-31T00:00:00Z"}.`)
 	case err != nil || before.UnixMilli() <= 0:
-		return time.Time{}, malformed("before is %s; write a time after 1970 with its zone, as in "+
-			"2026-01-31T00:00:00Z.", shown(text))
+		return time.Time{}, api.Malformed("before is %s; write a time after 1970 with its zone, as in "+
+			"2026-01-31T00:00:00Z.", api.Shown(text))
 	case before.After(now.Add(maxTrimAhead)):
 		return time.Time{}, dems.Errorf(dems.MalformedRequest, "%s lies in the future, so nothing was dropped. "+
 			"Check the date; to drop all history, name the present time.", before.UTC().Format(time.RFC3339))

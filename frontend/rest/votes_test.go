@@ -111,14 +111,14 @@ func TestChecksAreShared(t *testing.T) {
 func TestWatchersAreLimited(t *testing.T) {
 	h := newRESTTest(new(restFake))
 	for range maxWatchers {
-		h.watchers <- struct{}{}
+		h.watchers.seats <- struct{}{}
 	}
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("%d %s", response.StatusCode, body)
 	}
 	h = newRESTTest(new(restFake))
-	one := h.places.take("192.0.2.1", 0)
-	one.watchers.Store(maxWatchersOfOne)
+	one := h.admission.places.Take("192.0.2.1", 0)
+	one.Watchers.Store(maxWatchersOfOne)
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("one more of the same: %d %s", response.StatusCode, body)
 	}

@@ -1,10 +1,11 @@
-package rest
+package batch
 
 import (
 	"context"
 	"sync"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/wait"
 )
 
@@ -104,9 +105,9 @@ func await(ctx context.Context, signal wait.Signal) bool {
 }
 
 // answerPieces are the memory of all outboxes.
-var answerPieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+var answerPieces = sync.Pool{New: func() any { return new([api.PieceBytes]byte) }}
 
-// outbox passes at most maxAnswerBytes from one goroutine to another. It takes memory only for the
+// outbox passes at most MaxAnswerBytes from one goroutine to another. It takes memory only for the
 // bytes that wait.
 type outbox struct {
 	filled, emptied wait.Signal
@@ -142,17 +143,17 @@ func (b *outbox) copyIn(data []byte) (count int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	const maxPieces = maxAnswerBytes/pieceBytes - 1 // another is being sent
+	const maxPieces = MaxAnswerBytes/api.PieceBytes - 1 // another is being sent
 	for count < len(data) {
-		if n := len(b.pieces); n == 0 || len(b.pieces[n-1]) == pieceBytes {
+		if n := len(b.pieces); n == 0 || len(b.pieces[n-1]) == api.PieceBytes {
 			if n == maxPieces {
 				break
 			}
-			b.pieces = append(b.pieces, answerPieces.Get().(*[pieceBytes]byte)[:0])
+			b.pieces = append(b.pieces, answerPieces.Get().(*[api.PieceBytes]byte)[:0])
 		}
 
 		last := &b.pieces[len(b.pieces)-1]
-		copied := copy((*last)[len(*last):pieceBytes], data[count:])
+		copied := copy((*last)[len(*last):api.PieceBytes], data[count:])
 		*last = (*last)[:len(*last)+copied]
 		count += copied
 	}
@@ -176,7 +177,7 @@ func (b *outbox) drain(ctx context.Context, send func([]byte) error, flush func(
 			if err := send(piece); err != nil {
 				return err
 			}
-			answerPieces.Put((*[pieceBytes]byte)(piece[:pieceBytes]))
+			answerPieces.Put((*[api.PieceBytes]byte)(piece[:api.PieceBytes]))
 			continue
 		}
 

@@ -1,4 +1,4 @@
-package rest
+package api
 
 import (
 	"github.com/go-json-experiment/json"
@@ -7,8 +7,16 @@ import (
 	"dems"
 )
 
-// resultBody returns a value with the JSON of dems.Result.Body.
-func resultBody(op dems.Op, result *dems.Result) any {
+const (
+	MaxBodyBytes = 64 << 10
+	// PieceBytes is how much of a large answer is written at once.
+	PieceBytes = 64 << 10
+	// LinesType is the media type of JSON with one value a line.
+	LinesType = "application/x-ndjson"
+)
+
+// ResultBody returns a value with the JSON of dems.Result.Body.
+func ResultBody(op dems.Op, result *dems.Result) any {
 	if op != dems.ListEventAvailability {
 		return result.Body(op)
 	}

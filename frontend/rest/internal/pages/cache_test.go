@@ -1,4 +1,4 @@
-package rest
+package pages
 
 import (
 	"testing"
@@ -10,7 +10,7 @@ import (
 func TestRefusalForTheLevelIsNotKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for code, isKept := range map[dems.Code]bool{dems.Unavailable: true, dems.UpgradeRequired: false} {
-			kept, search := pages{held: map[dems.Browse]*page{}}, dems.Browse{Limit: 1, Query: "go"}
+			kept, search := Cache{held: map[dems.Browse]*page{}}, dems.Browse{Limit: 1, Query: "go"}
 
 			first, _ := kept.find(search)
 			first.err = &dems.Error{Code: code}

@@ -1,4 +1,4 @@
-package rest
+package batch
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 )
 
 // answerEncoder writes the answers of a batch. Each has the status and the body of a single request,
@@ -28,7 +29,7 @@ type answerEncoder struct {
 // reset empties the output. It does not keep the memory of a long list.
 func (a *answerEncoder) reset() {
 	a.output, a.count = a.output[:0], 0
-	if cap(a.output) > 2*pieceBytes {
+	if cap(a.output) > 2*api.PieceBytes {
 		a.output = nil
 	}
 }
@@ -40,8 +41,8 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 
 	status := http.StatusOK
 	if result.Code != dems.OK {
-		status = statusOf(result.Code)
-	} else if created(command.Op, result) {
+		status = api.StatusOf(result.Code)
+	} else if api.Created(command.Op, result) {
 		status = http.StatusCreated
 	}
 
@@ -58,7 +59,7 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 	case command.Op == dems.BookEvent || command.Op == dems.CancelEvent:
 		a.bookingBody(result)
 	default:
-		a.value(resultBody(command.Op, result))
+		a.value(api.ResultBody(command.Op, result))
 	}
 	a.text("}\n")
 }
@@ -74,7 +75,7 @@ func (a *answerEncoder) page(number int, reply *frontend.Reply, limit int) {
 
 // problem adds an answer of the front end itself.
 func (a *answerEncoder) problem(number int, code dems.Code, detail string) {
-	a.begin(number, statusOf(code))
+	a.begin(number, api.StatusOf(code))
 	a.text(`,"body":`)
 	a.problemBody(code, detail, 0)
 	a.text("}\n")
@@ -119,7 +120,7 @@ func (a *answerEncoder) problemBody(code dems.Code, detail string, sequence uint
 		a.output = append(a.output, known...)
 	} else {
 		start := len(a.output)
-		a.value(code.Problem(statusOf(code), detail))
+		a.value(code.Problem(api.StatusOf(code), detail))
 		a.output = a.output[:len(a.output)-len("}")]
 		if isUsual {
 			a.remember(code, a.output[start:])

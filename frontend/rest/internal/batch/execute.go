@@ -1,4 +1,4 @@
-package rest
+package batch
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/wait"
 )
 
@@ -18,14 +19,14 @@ const browsePause = 50 * time.Millisecond
 
 // lineExecutor has the lines in the inbox executed in their order, and puts the answers into the outbox.
 type lineExecutor struct {
-	*batchStream
+	stream   *stream
 	answers  answerEncoder
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
 }
 
-func newLineExecutor(s *batchStream) *lineExecutor {
-	return &lineExecutor{batchStream: s, answers: answerEncoder{advise: s.handler.adviceFor}}
+func newLineExecutor(s *stream) *lineExecutor {
+	return &lineExecutor{stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor}}
 }
 
 // endsStream reports whether an error is the last answer of its stream. The line may be sent again,
@@ -34,26 +35,26 @@ func endsStream(err error) bool {
 	if err == nil {
 		return false
 	}
-	status := statusOf(dems.CodeOf(err))
+	status := api.StatusOf(dems.CodeOf(err))
 	return status == http.StatusUnauthorized || status == http.StatusTooManyRequests ||
 		status >= http.StatusInternalServerError
 }
 
 // run answers lines until the last, or until one ends the stream.
 func (e *lineExecutor) run() {
-	defer e.outbox.close()
-	defer e.end(nil)
+	defer e.stream.outbox.close()
+	defer e.stream.end(nil)
 	defer e.send()
 
 	var taken lines
-	for isOver := false; e.alive.Err() == nil; {
+	for isOver := false; e.stream.alive.Err() == nil; {
 		e.send()
-		taken, isOver = e.inbox.take(e.open, taken)
+		taken, isOver = e.stream.inbox.take(e.stream.open, taken)
 		if isOver {
 			return
 		}
 		if len(taken.all) == 0 {
-			e.refuse(e.answered+1, context.Cause(e.open))
+			e.refuse(e.answered+1, context.Cause(e.stream.open))
 			return
 		}
 
@@ -95,7 +96,7 @@ func (e *lineExecutor) execute(taken lines) bool {
 		if endsStream(l.err) {
 			return false
 		}
-		if len(e.answers.output) >= pieceBytes {
+		if len(e.answers.output) >= api.PieceBytes {
 			e.send()
 		}
 	}
@@ -119,12 +120,12 @@ func commandsBeforeBrowse(all []line) (count int) {
 // begin prepares a call to the cluster. It returns an error if the stream has ended.
 func (e *lineExecutor) begin() (context.Context, context.CancelFunc, error) {
 	e.send()
-	e.checkToken()
-	e.progress.Add(1)
+	e.stream.checkToken()
+	e.stream.progress.Add(1)
 
 	// A call that has begun is completed, so that its lines get a definite answer.
-	ctx, cancel := context.WithTimeout(e.alive, e.handler.config.Deadline)
-	return ctx, cancel, context.Cause(e.open)
+	ctx, cancel := context.WithTimeout(e.stream.alive, e.stream.config.Deadline)
+	return ctx, cancel, context.Cause(e.stream.open)
 }
 
 // do executes the first commands, as frontend.Streamer does.
@@ -136,33 +137,24 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	}
 
 	isLarge := func(command dems.Command) bool { return command.Op.Describe().Large }
-	streamer, streams := e.handler.cluster.(frontend.Streamer)
-	switch {
-	case isLarge(commands[0]):
-		large := &slot{slots: e.handler.large, tenant: e.exchange.slot.tenant}
-		if err := large.take(ctx); err != nil {
+	if isLarge(commands[0]) {
+		large := e.stream.config.Large.For(e.stream.request.Tenant)
+		if err := large.Take(ctx); err != nil {
 			return frontend.Replies{}, err
 		}
-		defer large.leave()
-		commands = commands[:1]
-	case !streams:
+		defer large.Leave()
 		commands = commands[:1]
 	}
 	if at := slices.IndexFunc(commands, isLarge); at > 0 {
 		commands = commands[:at]
 	}
 
-	now := e.handler.config.Now().UTC().Truncate(time.Millisecond)
+	now := e.stream.config.Now().UTC().Truncate(time.Millisecond)
 	for i := range commands {
 		commands[i].Time = now
 	}
 
-	var replies frontend.Replies
-	if streams {
-		replies, err = streamer.DoSome(ctx, commands)
-	} else {
-		replies, err = frontend.DoOne(ctx, e.handler.cluster, commands[0])
-	}
+	replies, err := e.stream.config.Cluster.DoSome(ctx, commands)
 	e.sequence = max(e.sequence, replies.Sequence)
 	return replies, err
 }
@@ -176,7 +168,7 @@ func (e *lineExecutor) browse(l line) error {
 	}
 
 	for {
-		reply, err := e.handler.cluster.Browse(ctx, *l.browse)
+		reply, err := e.stream.config.Cluster.Browse(ctx, *l.browse)
 		if err != nil {
 			return err
 		}
@@ -195,24 +187,24 @@ func (e *lineExecutor) browse(l line) error {
 func (e *lineExecutor) refuse(number int, err error) {
 	failure, ok := errors.AsType[*dems.Error](err)
 	switch {
-	case e.alive.Err() != nil:
+	case e.stream.alive.Err() != nil:
 		return
 	case !ok && errors.Is(err, context.DeadlineExceeded):
 		failure = &dems.Error{Code: dems.Indeterminate}
-	case !ok || statusOf(failure.Code) == http.StatusInternalServerError:
-		e.handler.config.Logger.Error("a line of a batch failed", "line", number, "error", err)
+	case !ok || api.StatusOf(failure.Code) == http.StatusInternalServerError:
+		e.stream.config.Logger.Error("a line of a batch failed", "line", number, "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
 
 	if endsStream(failure) { // for the metrics and the audit trail
-		e.exchange.code, e.exchange.failure = failure.Code, err
+		e.stream.outcome.Code, e.stream.outcome.Failure = failure.Code, err
 	}
-	e.answers.problem(number, failure.Code, cmp.Or(e.handler.detailOf(failure), failure.Code.Advice()))
+	e.answers.problem(number, failure.Code, cmp.Or(e.stream.config.Adviser.DetailOf(failure), failure.Code.Advice()))
 }
 
 // send moves the answers to the outbox.
 func (e *lineExecutor) send() {
-	e.handler.batches.lines.Add(float64(e.answers.count))
-	e.outbox.put(e.alive, e.answers.output)
+	e.stream.lines.Add(float64(e.answers.count))
+	e.stream.outbox.put(e.stream.alive, e.answers.output)
 	e.answers.reset()
 }

@@ -1,4 +1,4 @@
-package rest
+package batch
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/field"
 	"dems/internal/input"
 )
@@ -45,12 +46,12 @@ func (d *lineDecoder) decode(data []byte) (*dems.Request, error) {
 
 	at := slices.IndexFunc(d.members, func(m member) bool { return m.name == "op" })
 	if at < 0 || d.members[at].kind != '"' {
-		return nil, malformed(`The line needs the field "op" with the name of an operation, as in "bookEvent".`)
+		return nil, api.Malformed(`The line needs the field "op" with the name of an operation, as in "bookEvent".`)
 	}
 	d.request = dems.Request{Op: d.members[at].text}
 	op, known := dems.ParseOp(d.request.Op)
 	if !known && d.request.Op != browseName {
-		return nil, malformed("There is no operation %s; /openapi.json lists them.", shown(d.request.Op))
+		return nil, api.Malformed("There is no operation %s; /openapi.json lists them.", api.Shown(d.request.Op))
 	}
 
 	for i := range d.members {
@@ -84,7 +85,7 @@ func (d *lineDecoder) split(data []byte) error {
 		return brokenLine(err)
 	}
 	if open.Kind() != '{' {
-		return malformed("A line must be one JSON object; /openapi.json describes it.")
+		return api.Malformed("A line must be one JSON object; /openapi.json describes it.")
 	}
 
 	for d.tokens.PeekKind() != '}' {
@@ -97,10 +98,10 @@ func (d *lineDecoder) split(data []byte) error {
 		}
 
 		if slices.ContainsFunc(d.members, func(other member) bool { return other.name == m.name }) {
-			return malformed("The line has the field %s twice; send it once.", shown(m.name))
+			return api.Malformed("The line has the field %s twice; send it once.", api.Shown(m.name))
 		}
 		if len(d.members) == maxMembers {
-			return malformed("The line has more fields than any operation; /openapi.json lists them.")
+			return api.Malformed("The line has more fields than any operation; /openapi.json lists them.")
 		}
 		d.members = append(d.members, m)
 	}
@@ -109,7 +110,7 @@ func (d *lineDecoder) split(data []byte) error {
 		return brokenLine(err)
 	}
 	if strings.Trim(text[d.tokens.InputOffset():], " \t\r\n") != "" {
-		return malformed("The line goes on after its object; send one operation a line, without a comma.")
+		return api.Malformed("The line goes on after its object; send one operation a line, without a comma.")
 	}
 	return nil
 }
@@ -139,9 +140,9 @@ func (d *lineDecoder) value(line string) (jsontext.Kind, string, error) {
 func brokenLine(err error) error {
 	broken, ok := errors.AsType[*jsontext.SyntacticError](err)
 	if !ok || errors.Is(err, io.ErrUnexpectedEOF) {
-		return malformed("The line ends inside its JSON; write each operation on one line.")
+		return api.Malformed("The line ends inside its JSON; write each operation on one line.")
 	}
-	return malformed("The line is not valid JSON: %v (offset %d); correct it and send it again.",
+	return api.Malformed("The line is not valid JSON: %v (offset %d); correct it and send it again.",
 		broken.Err, broken.ByteOffset)
 }
 
@@ -171,7 +172,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
 		m.text = "," // not the same as none, so it becomes a value that no parser accepts
 	case p == dems.ParamIfMatch:
-		if single, revisions := readIfMatch(m.text); len(revisions) == 1 { // a line takes no list
+		if single, revisions := api.ReadIfMatch(m.text); len(revisions) == 1 { // a line takes no list
 			m.text = single
 		}
 	}
@@ -209,20 +210,20 @@ func (d *lineDecoder) setBrowse(m *member) error {
 	case field != &r.Available && field != &r.Limit && m.kind != '"':
 		return wrongKind(m, "a JSON string")
 	case m.text == "":
-		m.text = " " // as exchange.parameter has it
+		m.text = " " // as an empty query parameter of a single request
 	}
 	*field = strings.Clone(m.text) // the line does not count among the bytes that wait
 	return nil
 }
 
 func (d *lineDecoder) unknown(m *member) error {
-	return malformed("The line has a field %s that %s does not take; /openapi.json lists the fields.",
-		shown(m.name), d.request.Op)
+	return api.Malformed("The line has a field %s that %s does not take; /openapi.json lists the fields.",
+		api.Shown(m.name), d.request.Op)
 }
 
 func wrongKind(m *member, wanted string) error {
 	if m.kind == 'n' {
-		return malformed("The field %s is null; it must be %s.", shown(m.name), wanted)
+		return api.Malformed("The field %s is null; it must be %s.", api.Shown(m.name), wanted)
 	}
-	return malformed("The field %s must be %s.", shown(m.name), wanted)
+	return api.Malformed("The field %s must be %s.", api.Shown(m.name), wanted)
 }

@@ -1,4 +1,4 @@
-package rest
+package batch
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/input"
 )
 
@@ -14,32 +15,32 @@ const maxDiscardedBytes = 64 << 20
 
 // lineReader reads the lines of a stream, checks their syntax, and puts them into the inbox.
 type lineReader struct {
-	*batchStream
+	stream  *stream
 	decoder lineDecoder
 	cities  dems.Cities
 	freshAt int64 // the value of reads when the nodes were last asked for their cities
 }
 
-func newLineReader(s *batchStream, cities dems.Cities) *lineReader {
-	return &lineReader{batchStream: s, cities: cities}
+func newLineReader(s *stream) *lineReader {
+	return &lineReader{stream: s, cities: s.request.Cities}
 }
 
 // run reads the request to its end. Once the stream has ended it discards the rest, because a client
 // may read no answer before it has sent everything.
 func (r *lineReader) run() {
-	defer r.mayRespond.Set()
+	defer r.stream.mayRespond.Set()
 
 	r.readLines()
-	_, _ = io.CopyN(io.Discard, r.batchStream, maxDiscardedBytes)
+	_, _ = io.CopyN(io.Discard, r.stream, maxDiscardedBytes)
 }
 
 // readLines reads lines until the request or the stream ends.
 func (r *lineReader) readLines() {
-	text := input.NewLines(r.batchStream, maxLineBytes)
-	for r.open.Err() == nil {
+	text := input.NewLines(r.stream, MaxLineBytes)
+	for r.stream.open.Err() == nil {
 		data, number, err := text.Next()
 		if err == io.EOF {
-			r.inbox.close()
+			r.stream.inbox.close()
 			return
 		}
 
@@ -50,11 +51,11 @@ func (r *lineReader) readLines() {
 			command, l.browse, l.err = r.parse(data)
 		}
 
-		r.progress.Add(1)
+		r.stream.progress.Add(1)
 		if l.err == nil && l.browse == nil {
-			r.inbox.put(r.open, l, &command, len(data))
+			r.stream.inbox.put(r.stream.open, l, &command, len(data))
 		} else {
-			r.inbox.put(r.open, l, nil, 0)
+			r.stream.inbox.put(r.stream.open, l, nil, 0)
 		}
 		if endsStream(l.err) {
 			return
@@ -64,16 +65,16 @@ func (r *lineReader) readLines() {
 
 // parse checks the syntax of a line. It returns a command, or what to browse.
 func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
-	if len(data) > maxLineBytes {
+	if len(data) > MaxLineBytes {
 		return dems.Command{}, nil, dems.Errorf(dems.PayloadTooLarge,
-			"A line has at most %d bytes; send one operation a line.", maxLineBytes)
+			"A line has at most %d bytes; send one operation a line.", MaxLineBytes)
 	}
 
 	request, err := r.decoder.decode(data)
 	if err != nil {
 		return dems.Command{}, nil, err
 	}
-	request.By = r.exchange.by
+	request.By = r.stream.request.By
 
 	if request.Op == browseName {
 		city, _ := dems.ParseCity(request.City) // ParseBrowse refuses a malformed one
@@ -87,7 +88,7 @@ func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 	command, err := r.cities.Parse(*request)
 	if code := dems.CodeOf(err); code == dems.InvalidUserID || code == dems.InvalidEventID {
 		op, _ := dems.ParseOp(request.Op)
-		if err := r.learn(citiesOf(op, *request)...); err != nil {
+		if err := r.learn(api.CitiesOf(op, *request)...); err != nil {
 			return dems.Command{}, nil, err
 		}
 		command, err = r.cities.Parse(*request)
@@ -99,20 +100,20 @@ func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 // arrived. All lines that arrived together share one read, so a file of wrong cities is not slow.
 func (r *lineReader) learn(wanted ...dems.City) error {
 	isMissing := func(city dems.City) bool { return city.Valid() && !r.cities.Has(city) }
-	if r.freshAt == r.reads.Load() || !slices.ContainsFunc(wanted, isMissing) {
+	if r.freshAt == r.stream.reads.Load() || !slices.ContainsFunc(wanted, isMissing) {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(r.open, r.handler.config.Deadline)
+	ctx, cancel := context.WithTimeout(r.stream.open, r.stream.config.Deadline)
 	defer cancel()
-	cities, err := r.handler.cities(ctx, wanted...)
+	cities, err := r.stream.config.Cities(ctx, wanted...)
 	if err != nil {
 		return err
 	}
 
 	r.cities = cities
 	if slices.ContainsFunc(wanted, isMissing) { // otherwise the nodes may not have been asked
-		r.freshAt = r.reads.Load()
+		r.freshAt = r.stream.reads.Load()
 	}
 	return nil
 }

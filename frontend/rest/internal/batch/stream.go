@@ -1,4 +1,4 @@
-package rest
+package batch
 
 import (
 	"context"
@@ -6,11 +6,16 @@ import (
 	"fmt"
 	"net/http"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/wait"
 )
 
@@ -27,15 +32,17 @@ const (
 
 var errStalled = errors.New("the client neither sends lines nor reads answers")
 
-// batchStream is one batch request. Three goroutines work on it at once, each on other lines:
+// stream is one batch request. Three goroutines work on it at once, each on other lines:
 //
-//	request ─► lineReader ─► inbox ─► lineExecutor ─► outbox ─► batchStream.write ─► response
+//	request ─► lineReader ─► inbox ─► lineExecutor ─► outbox ─► stream.write ─► response
 //
 // Each waits while the box after it is full, so a client that does not read stops its own stream. The
 // handler's goroutine supervises them.
-type batchStream struct {
-	handler    *Handler
-	exchange   *exchange
+type stream struct {
+	config     *Config
+	lines      prometheus.Counter // that were answered
+	request    Request
+	outcome    Outcome // the writer sets Sent, and the executor the rest
 	connection *http.ResponseController
 	inbox      *inbox
 	outbox     *outbox
@@ -53,9 +60,10 @@ type batchStream struct {
 	isReading  atomic.Bool  // the reader waits for the client
 }
 
-func newBatchStream(ctx context.Context, h *Handler, x *exchange) *batchStream {
-	s := &batchStream{
-		handler: h, exchange: x, connection: http.NewResponseController(x.writer), mayRespond: wait.NewSignal(),
+func newStream(ctx context.Context, config *Config, lines prometheus.Counter, request Request) *stream {
+	s := &stream{
+		config: config, lines: lines, request: request,
+		connection: http.NewResponseController(request.Writer), mayRespond: wait.NewSignal(),
 	}
 	s.inbox, s.outbox = newInbox(), newOutbox(s.mayRespond)
 
@@ -66,20 +74,19 @@ func newBatchStream(ctx context.Context, h *Handler, x *exchange) *batchStream {
 }
 
 // serve answers the lines of the request. It returns an error if the response is not complete.
-func (s *batchStream) serve(cities dems.Cities) error {
-	x := s.exchange
+func (s *stream) serve() error {
 	_ = s.connection.EnableFullDuplex() // HTTP/2 always is
 	_ = s.connection.SetWriteDeadline(time.Time{})
-	if expectsContinue(x.request) {
-		x.writer.WriteHeader(http.StatusContinue)
+	if expectsContinue(s.request.HTTP) {
+		s.request.Writer.WriteHeader(http.StatusContinue)
 	}
-	x.header.Set("Content-Type", linesType)
-	x.header.Set("Cache-Control", "no-store")
-	x.header.Set("X-Accel-Buffering", "no") // nginx passes each answer on at once
-	x.begun = true
+	header := s.request.Writer.Header()
+	header.Set("Content-Type", api.LinesType)
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Accel-Buffering", "no") // nginx passes each answer on at once
 
 	var workers sync.WaitGroup
-	read := s.start(&workers, newLineReader(s, cities).run)
+	read := s.start(&workers, newLineReader(s).run)
 	s.start(&workers, newLineExecutor(s).run)
 	written := s.start(&workers, s.write)
 
@@ -92,20 +99,20 @@ func (s *batchStream) serve(cities dems.Cities) error {
 		_ = s.connection.SetWriteDeadline(time.Unix(1, 0))
 	}
 	if s.connection.SetReadDeadline(time.Unix(1, 0)) != nil {
-		_ = x.request.Body.Close()
+		_ = s.request.HTTP.Body.Close()
 	}
 	workers.Wait()
 	return err
 }
 
 // start does some work in a goroutine. The signal is closed at its end. A panic aborts the stream.
-func (s *batchStream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) {
+func (s *stream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) {
 	done = wait.NewSignal()
 	workers.Go(func() {
 		defer close(done)
 		defer func() {
 			if cause := recover(); cause != nil {
-				s.handler.config.Logger.Error("panic in a batch stream", "cause", cause, "stack", string(debug.Stack()))
+				s.config.Logger.Error("panic in a batch stream", "cause", cause, "stack", string(debug.Stack()))
 				s.abort(fmt.Errorf("panic: %v", cause))
 			}
 		}()
@@ -116,9 +123,9 @@ func (s *batchStream) start(workers *sync.WaitGroup, work func()) (done wait.Sig
 
 // supervise ends the stream when the front end stops, the token is no longer valid, or nothing
 // happens. It returns when all answers are written or the stream is aborted.
-func (s *batchStream) supervise(written wait.Signal) {
-	hold := holdTimeout(s.exchange.request)
-	stopping := s.handler.running.Done()
+func (s *stream) supervise(written wait.Signal) {
+	hold := holdTimeout(s.request.HTTP)
+	stopping := s.config.Stopping
 	progress, quietSince := s.progress.Load(), time.Now()
 
 	ticker := time.NewTicker(holdInterval)
@@ -154,14 +161,14 @@ func (s *batchStream) supervise(written wait.Signal) {
 
 // checkProgress ends a stream that has been quiet for too long, and aborts it if the client does not
 // take the last answer either.
-func (s *batchStream) checkProgress(quiet time.Duration) {
+func (s *stream) checkProgress(quiet time.Duration) {
 	switch {
-	case quiet >= batchIdleTimeout+2*superviseInterval:
+	case quiet >= IdleTimeout+2*superviseInterval:
 		s.abort(errStalled)
-	case quiet >= batchIdleTimeout:
+	case quiet >= IdleTimeout:
 		s.end(dems.Errorf(dems.Unavailable,
-			"The stream was idle for %v; send the lines from this one on in a new one.", batchIdleTimeout))
-	case quiet >= proxyTimeout && s.isReading.Load() && !s.exchange.request.ProtoAtLeast(1, 1):
+			"The stream was idle for %v; send the lines from this one on in a new one.", IdleTimeout))
+	case quiet >= ProxyTimeout && s.isReading.Load() && !s.request.HTTP.ProtoAtLeast(1, 1):
 		s.end(dems.Errorf(dems.Unavailable,
 			"The rest of the request does not come, as from a proxy that stops sending when answers begin; "+
 				"send the lines from this one on again, or have the proxy use HTTP/2."))
@@ -169,24 +176,23 @@ func (s *batchStream) checkProgress(quiet time.Duration) {
 }
 
 // checkToken ends the stream if its token has expired or was declared void.
-func (s *batchStream) checkToken() {
-	if verify := s.handler.config.Verify; verify != nil {
-		if _, err := verify(s.exchange.token); err != nil {
+func (s *stream) checkToken() {
+	if verify := s.config.Verify; verify != nil {
+		if _, err := verify(s.request.Token); err != nil {
 			s.end(err)
 		}
 	}
 }
 
 // write sends the answers in the outbox, until that is closed and empty.
-func (s *batchStream) write() {
+func (s *stream) write() {
 	select {
 	case <-s.mayRespond:
 	case <-s.alive.Done():
 		return
 	}
 
-	x := s.exchange
-	x.writer.WriteHeader(http.StatusOK)
+	s.request.Writer.WriteHeader(http.StatusOK)
 	flush := func() error {
 		if err := s.connection.Flush(); !errors.Is(err, http.ErrNotSupported) {
 			return err
@@ -194,8 +200,8 @@ func (s *batchStream) write() {
 		return nil
 	}
 	send := func(piece []byte) error {
-		count, err := x.writer.Write(piece)
-		x.sent += int64(count)
+		count, err := s.request.Writer.Write(piece)
+		s.outcome.Sent += int64(count)
 		s.progress.Add(1)
 		return err
 	}
@@ -206,20 +212,46 @@ func (s *batchStream) write() {
 }
 
 // Read reads the request's body.
-func (s *batchStream) Read(buffer []byte) (int, error) {
+func (s *stream) Read(buffer []byte) (int, error) {
 	s.isReading.Store(true)
 	defer s.isReading.Store(false)
 	defer s.reads.Add(1)
-	return s.exchange.request.Body.Read(buffer)
+	return s.request.HTTP.Body.Read(buffer)
 }
 
 // linger waits for the end of a request whose answers are all written, while more of it arrives.
 // Closing a connection with unread data resets it, and the client may lose the last answers.
-func (s *batchStream) linger(read wait.Signal) {
+func (s *stream) linger(read wait.Signal) {
 	for range maxLingering / lingerTimeout {
 		before := s.reads.Load()
 		if !read.Wait(s.alive, lingerTimeout) || s.reads.Load() == before {
 			return
 		}
 	}
+}
+
+// holdTimeout returns how long the response to a batch is held back while the front end waits for
+// more of the request; 0 if it begins at once.
+//
+// Proxies that speak HTTP/1, such as nginx, stop sending a request when its response begins. So if
+// a request may come from one, the response waits for the end of the request. It begins earlier only
+// if no more answers can be buffered, or if the client seems to wait for them.
+func holdTimeout(request *http.Request) time.Duration {
+	isForwarded := slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"},
+		func(name string) bool { return request.Header[name] != nil })
+
+	switch {
+	case request.ProtoMajor > 1:
+		return 0
+	case request.ProtoMinor == 0: // only a proxy that has the whole request speaks HTTP/1.0
+		return ProxyTimeout
+	case request.ContentLength >= 0 || request.Close || isForwarded:
+		return 500 * time.Millisecond
+	}
+	return 0
+}
+
+// expectsContinue reports whether a client waits for permission to send its body.
+func expectsContinue(request *http.Request) bool {
+	return request.ProtoAtLeast(1, 1) && strings.EqualFold(request.Header.Get("Expect"), "100-continue")
 }

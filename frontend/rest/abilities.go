@@ -1,0 +1,81 @@
+package rest
+
+import (
+	"context"
+	"io"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+)
+
+// fullCluster is a cluster with every ability. A released interface never grows, so each later ability has an
+// interface of its own, which a cluster may lack. Only NewHandler holds the whole of it.
+type fullCluster struct {
+	frontend.Cluster
+	frontend.Changer
+	frontend.Feed
+	frontend.StateSaver
+	frontend.Streamer
+	standingTeller
+}
+
+type standingTeller interface {
+	// Standing returns what the front end knows of its cluster without asking any node.
+	Standing() frontend.Standing
+}
+
+// complete returns a cluster with every ability. It has stand-ins for those that c lacks.
+func complete(c frontend.Cluster) *fullCluster {
+	return &fullCluster{
+		Cluster:        c,
+		Changer:        ability[frontend.Changer](c),
+		Feed:           ability[frontend.Feed](c),
+		StateSaver:     ability[frontend.StateSaver](c),
+		Streamer:       ability[frontend.Streamer](c),
+		standingTeller: ability[standingTeller](c),
+	}
+}
+
+// ability returns c if it is an A, and otherwise what stands in for it.
+func ability[A any](c frontend.Cluster) A {
+	if own, has := c.(A); has {
+		return own
+	}
+	return any(standIn{c}).(A)
+}
+
+// standIn has the later abilities of a cluster that never changes, and executes one command at a time.
+type standIn struct{ cluster frontend.Cluster }
+
+func (standIn) Change(context.Context, cluster.Change) (cluster.Changed, error) {
+	return cluster.Changed{}, dems.Errorf(dems.Unavailable, "This front end cannot change the cluster; ask another.")
+}
+
+func (s standIn) FreshCities(ctx context.Context) (dems.Cities, error) {
+	cities, known := s.cluster.Cities(ctx)
+	if !known {
+		return nil, &dems.Error{Code: dems.Unavailable}
+	}
+	return cities, nil
+}
+
+func (standIn) Changes(context.Context, frontend.ChangesQuery) (frontend.ChangePage, error) {
+	return frontend.ChangePage{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) Export(context.Context, dems.City, func(frontend.Export) (io.Writer, error)) error {
+	return &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) BackupState(context.Context, func(frontend.Backup) (io.Writer, error)) error {
+	return dems.Errorf(dems.Unavailable, "This front end gives no backup without history; ask another.")
+}
+
+func (s standIn) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	return frontend.DoOne(ctx, s.cluster, commands[0])
+}
+
+func (standIn) Standing() frontend.Standing {
+	return frontend.Standing{Level: cluster.Level1, InTouch: true}
+}

@@ -1,0 +1,93 @@
+package rest
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/frontend/rest/internal/places"
+	"dems/internal/wait"
+)
+
+const (
+	// reservedPlaces are for those who run the cluster. While no majority answers, users' requests
+	// wait and take all others.
+	reservedPlaces = 64
+	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
+	refusalPause = 250 * time.Millisecond
+	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
+	// list of 320,000 events takes 10 MB until it is read.
+	maxLarge = 16
+	// maxSnapshots is how many backups may be under way. Each makes a node keep an old state in
+	// memory.
+	maxSnapshots = 2
+)
+
+// admission bounds the requests in progress.
+type admission struct {
+	places    *places.Places
+	large     *places.Slots // for answers that can be large
+	snapshots *places.Slots // for backups
+}
+
+func newAdmission() *admission {
+	return &admission{places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots)}
+}
+
+// admit gives a request its place and, if its answer can be large, a slot. Routes for monitoring
+// need neither.
+func (a *admission) admit(ctx context.Context, x *exchange) error {
+	if !strings.HasPrefix(x.route.path, "/v1/") {
+		return nil
+	}
+	free := reservedPlaces
+	if x.route.may&people == 0 || readers.has(x.who.Role) {
+		free = 0
+	}
+	tenant := a.places.Take(x.tenantName(), free)
+	if tenant == nil {
+		wait.For(ctx, refusalPause)
+		return &dems.Error{Code: dems.RateLimited}
+	}
+
+	among := a.large
+	if x.route.stream {
+		among = a.snapshots
+	}
+	x.slot = among.For(tenant)
+	x.takeSlot = func() error {
+		err := x.slot.Take(ctx)
+		if err != nil && x.route.method != http.MethodGet {
+			return ctx.Err() // it is done already
+		}
+		return err
+	}
+	if err := x.slot.Serve(ctx); err != nil {
+		return err
+	}
+	if x.route.large {
+		return x.takeSlot()
+	}
+	return nil
+}
+
+// release gives back the slot and the place of a request, if it has them.
+func (a *admission) release(x *exchange) {
+	if x.slot != nil {
+		x.slot.Leave()
+		a.places.Leave(x.slot.Tenant())
+	}
+}
+
+// tenantName returns the name under which a request takes a place: that of the caller or, if it is
+// unknown, the address.
+func (x *exchange) tenantName() string {
+	if x.by != "" {
+		return x.by
+	}
+	host, _, _ := net.SplitHostPort(x.request.RemoteAddr)
+	return host
+}

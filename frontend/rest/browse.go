@@ -1,0 +1,44 @@
+package rest
+
+import (
+	"context"
+
+	"dems"
+	"dems/frontend/rest/internal/pages"
+)
+
+// browser serves pages of events.
+type browser struct {
+	pages         *pages.Cache
+	cities        *knownCities
+	authenticator *authenticator
+}
+
+// browse serves a page of events.
+func (b *browser) browse(ctx context.Context, x *exchange) error {
+	if err := b.authenticator.checkUser(x); err != nil {
+		return err
+	}
+	city, _ := dems.ParseCity(x.parameter("city")) // ParseBrowse refuses a malformed one
+	cities, err := b.cities.get(ctx, city)
+	if err != nil {
+		return err
+	}
+	browse, err := cities.ParseBrowse(dems.Request{
+		City: x.parameter("city"), EventType: x.parameter("eventType"),
+		From: x.parameter("from"), Until: x.parameter("until"), Available: x.parameter("available"),
+		Limit: x.parameter("limit"), After: x.parameter("after"), Query: x.parameter("q"),
+	})
+	if err != nil {
+		return err
+	}
+
+	reply, body, err := b.pages.Get(ctx, browse)
+	if err != nil {
+		return err
+	}
+	x.describe(reply)
+	x.header.Set("Content-Type", jsonType)
+	_, err = x.Write(body)
+	return err
+}

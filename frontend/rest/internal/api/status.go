@@ -1,0 +1,64 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+
+	"dems"
+)
+
+// statuses maps each code to its HTTP status: the only place where that is decided.
+var statuses = map[dems.Code]int{
+	dems.MalformedRequest:      http.StatusBadRequest,
+	dems.InvalidUserID:         http.StatusBadRequest,
+	dems.InvalidEventID:        http.StatusBadRequest,
+	dems.InvalidEventType:      http.StatusBadRequest,
+	dems.InvalidCapacity:       http.StatusBadRequest,
+	dems.InvalidIdempotencyKey: http.StatusBadRequest,
+	dems.Unauthenticated:       http.StatusUnauthorized,
+	dems.ForbiddenRole:         http.StatusForbidden,
+	dems.ForbiddenOrigin:       http.StatusForbidden,
+	dems.ForbiddenCity:         http.StatusForbidden,
+	dems.ForbiddenCustomer:     http.StatusForbidden,
+	dems.EventNotFound:         http.StatusNotFound,
+	dems.NotBooked:             http.StatusNotFound,
+	dems.NotHeld:               http.StatusNotFound,
+	dems.NotWaiting:            http.StatusNotFound,
+	dems.NotFound:              http.StatusNotFound,
+	dems.MethodNotAllowed:      http.StatusMethodNotAllowed,
+	dems.PayloadTooLarge:       http.StatusRequestEntityTooLarge,
+	dems.UnsupportedMediaType:  http.StatusUnsupportedMediaType,
+	dems.AlreadyBooked:         http.StatusConflict,
+	dems.EventFull:             http.StatusConflict,
+	dems.MonthlyLimit:          http.StatusConflict,
+	dems.CapacityBelowBooked:   http.StatusConflict,
+	dems.HasBookings:           http.StatusConflict,
+	dems.AmbiguousEventType:    http.StatusConflict,
+	dems.UpgradeBlocked:        http.StatusConflict,
+	dems.UpgradeRequired:       http.StatusConflict,
+	dems.UnsafeChange:          http.StatusConflict,
+	dems.SameEvent:             http.StatusConflict,
+	dems.SalesClosed:           http.StatusConflict,
+	dems.AlreadyHeld:           http.StatusConflict,
+	dems.TooManyHolds:          http.StatusConflict,
+	dems.AlreadyWaiting:        http.StatusConflict,
+	dems.SeatsAvailable:        http.StatusConflict,
+	dems.WaitlistFull:          http.StatusConflict,
+	dems.HistoryGone:           http.StatusGone,
+	dems.PreconditionFailed:    http.StatusPreconditionFailed,
+	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
+	dems.RateLimited:           http.StatusTooManyRequests,
+	dems.Unavailable:           http.StatusServiceUnavailable,
+	dems.NoMajority:            http.StatusServiceUnavailable,
+	dems.Indeterminate:         http.StatusGatewayTimeout,
+	dems.Internal:              http.StatusInternalServerError,
+}
+
+// StatusOf returns the HTTP status of a code. A code that is not a failure's is a bug in this code.
+func StatusOf(code dems.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
+
+// Created reports whether a successful operation has made something new.
+func Created(op dems.Op, result *dems.Result) bool {
+	effect := op.Describe().Effect
+	return effect == dems.Adds || effect == dems.AddsOrChanges && result.Outcome == dems.Created
+}

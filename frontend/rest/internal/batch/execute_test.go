@@ -1,0 +1,92 @@
+package batch
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/test/draw"
+)
+
+// streamFake is a cluster that executes streams. Its pages lag behind.
+type streamFake struct {
+	sizes []int
+	pages uint64
+}
+
+func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (frontend.Replies, error) {
+	replies := frontend.Replies{Results: make([]dems.Result, len(commands)), Sequence: 3, Agreeing: 2, Asked: 3}
+	for i := range commands {
+		replies.Results[i] = dems.Result{Outcome: dems.Booked, Customer: commands[i].Customer, Booking: commands[i].Event}
+	}
+	f.sizes = append(f.sizes, len(commands))
+	return replies, nil
+}
+
+func (f *streamFake) Browse(context.Context, dems.Browse) (frontend.Reply, error) {
+	f.pages++
+	return frontend.Reply{Sequence: f.pages}, nil
+}
+
+type plainAdviser struct{}
+
+func (plainAdviser) AdviceFor(command *dems.Command, code dems.Code) string {
+	return command.Advice(code)
+}
+func (plainAdviser) DetailOf(failure *dems.Error) string { return failure.Detail }
+
+type answer struct {
+	Line     int    `json:"line"`
+	Status   int    `json:"status"`
+	Sequence uint64 `json:"sequence"`
+}
+
+// A page shows the lines before it and none after it. A bad line does not divide a batch.
+func TestLineBrowsesInItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := &streamFake{}
+		server := NewServer(Config{
+			Cluster: fake, Adviser: plainAdviser{}, Deadline: time.Minute, Now: time.Now,
+		}, prometheus.NewRegistry())
+		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{}))
+		defer e.stream.abort(nil)
+
+		e.execute(lines{
+			all: []line{
+				{number: 1}, {number: 2, err: api.Malformed("No.")}, {number: 3},
+				{number: 4, browse: &dems.Browse{Limit: 1}}, {number: 5},
+			},
+			commands: slices.Repeat([]dems.Command{draw.Example(t, dems.BookEvent)}, 3),
+		})
+		e.send()
+
+		piece, _ := e.stream.outbox.next()
+		var statuses []string
+		var answers []answer
+		for text := range bytes.Lines(piece) {
+			var got answer
+			if err := json.Unmarshal(text, &got); err != nil {
+				t.Fatalf("%s: %v", text, err)
+			}
+			answers, statuses = append(answers, got), append(statuses, fmt.Sprint(got.Line, ":", got.Status))
+		}
+
+		if want := "1:201 2:400 3:201 4:200 5:201"; strings.Join(statuses, " ") != want {
+			t.Fatalf("answers %v, want [%s]", statuses, want)
+		}
+		if answers[3].Sequence != 3 || !slices.Equal(fake.sizes, []int{2, 1}) {
+			t.Errorf("the page is of index %d, and the batches have %v", answers[3].Sequence, fake.sizes)
+		}
+	})
+}

@@ -1,0 +1,104 @@
+package rest
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"dems"
+	"dems/access"
+	"dems/cluster"
+	"dems/frontend/rest/internal/api"
+)
+
+// overview serves what people may read about the cluster. It changes nothing.
+type overview struct {
+	cluster reporter
+	cities  *knownCities
+}
+
+type reporter interface {
+	Registry(ctx context.Context) (cluster.Registry, error)
+	Status(ctx context.Context) cluster.Status
+	Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error)
+	CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error)
+	Revocations(ctx context.Context) ([]cluster.Revocation, error)
+}
+
+// registry serves the central repository.
+func (o *overview) registry(ctx context.Context, x *exchange) error {
+	return x.answer(o.cluster.Registry(ctx))
+}
+
+// status serves what this front end knows of the nodes.
+func (o *overview) status(ctx context.Context, x *exchange) error {
+	return x.encode(o.cluster.Status(ctx))
+}
+
+// incidents serves what happened to the cluster, from a log index on.
+func (o *overview) incidents(ctx context.Context, x *exchange) error {
+	from, err := x.from()
+	if err != nil {
+		return err
+	}
+	incidents, err := o.cluster.Incidents(ctx, from)
+	if err != nil {
+		return err
+	}
+	incidents = slices.Clone(incidents)
+	for i := range incidents {
+		if incidents[i].Count == 1 {
+			incidents[i].Count = 0 // is left out
+		}
+	}
+	return x.encode(map[string][]cluster.Incident{"incidents": incidents})
+}
+
+// cityLog serves a page of a city's ordered log records, from a record's number on.
+func (o *overview) cityLog(ctx context.Context, x *exchange) error {
+	first, err := x.from()
+	if err != nil {
+		return err
+	}
+	city, ok := dems.ParseCity(x.variables["city"])
+	cities, err := o.cities.get(ctx, city)
+	if err != nil {
+		return err
+	}
+	if !ok || !cities.Has(city) {
+		return &dems.Error{Code: dems.NotFound,
+			Detail: "The cluster has no such city; GET /v1/registry lists the cities."}
+	}
+	if x.who.Role == access.Manager && x.who.User.City != city {
+		return &dems.Error{Code: dems.ForbiddenCity,
+			Detail: "Managers read the log of their own city only; ask an auditor for another one."}
+	}
+	page, err := o.cluster.CityLog(ctx, city, first)
+	if err != nil {
+		return err
+	}
+	x.header.Set("Content-Type", api.LinesType)
+	x.header.Set("Dems-Log-First", strconv.FormatUint(page.First, 10))
+	x.header.Set("Dems-Log-Total", strconv.FormatUint(page.Total, 10))
+	x.stateLength(int64(len(page.Records)))
+	x.output = append(x.output, page.Records...)
+	return nil
+}
+
+// from returns the query parameter of that name, which is 0 unless it is given.
+func (x *exchange) from() (uint64, error) {
+	if !x.query.Has("from") {
+		return 0, nil
+	}
+	from, err := strconv.ParseUint(x.query.Get("from"), 10, 64)
+	if err != nil {
+		return 0, api.Malformed("The query parameter from is a whole number, the first one to show.")
+	}
+	return from, nil
+}
+
+// revocations serves the revocations.
+func (o *overview) revocations(ctx context.Context, x *exchange) error {
+	revocations, err := o.cluster.Revocations(ctx)
+	return x.answer(map[string][]cluster.Revocation{"revocations": revocations}, err)
+}
