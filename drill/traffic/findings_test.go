@@ -211,7 +211,7 @@ func TestFindings(t *testing.T) {
 				return func(request *http.Request, forward forwardTo) *http.Response {
 					answer := forward(request)
 					if request.Method == http.MethodGet && isUniqueDate(request.URL.Path) && first() {
-						return answerOf(200, `{"event":`)
+						return answerOf(200, `[]`) // whole: the client asks again for an answer that is cut
 					}
 					return answer
 				}
