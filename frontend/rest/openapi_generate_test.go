@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/openapi"
 )
 
@@ -27,7 +28,7 @@ func TestOpenAPIIsGenerated(t *testing.T) {
 		described = append(described, describeRoute(&r))
 	}
 
-	generated, err := openapi.Generate(source, described, statusOf)
+	generated, err := openapi.Generate(source, described, api.StatusOf)
 	if err != nil {
 		t.Fatalf("openapi_source.json:\n%v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/field"
 	"dems/internal/input"
 )
@@ -75,7 +76,7 @@ func (x *exchange) operation() dems.Request {
 	for p := range places.Header.All() {
 		*request.Field(p) = x.precondition(preconditionHeaders[p])
 	}
-	request.IfMatch, _ = readIfMatch(request.IfMatch)
+	request.IfMatch, _ = api.ReadIfMatch(request.IfMatch)
 
 	readFields(&request, x.body, places.Body)
 	return request

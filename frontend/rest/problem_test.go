@@ -66,5 +66,3 @@ func TestProblemOfEveryCode(t *testing.T) {
 		}
 	}
 }
-
-func statusOf(code dems.Code) int { return api.StatusOf(code) }

@@ -56,6 +56,3 @@ func (o *operations) doIfAny(ctx context.Context, command dems.Command, revision
 	}
 	return reply, err
 }
-
-// readIfMatch is api.ReadIfMatch.
-func readIfMatch(value string) (single string, revisions []uint64) { return api.ReadIfMatch(value) }
