@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"dems"
 	"dems/access"
 	"dems/cluster"
 	"dems/node/election"
+	"dems/node/internal/directory"
 	"dems/transport"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -126,13 +126,12 @@ func (c *Config) Validate() error {
 	return c.Settings.Validate()
 }
 
-func (c *Config) peers() []cluster.NodeID {
-	var ids []cluster.NodeID
-	for id := range c.Peers {
-		if id != c.ID {
-			ids = append(ids, id)
-		}
+func (c *Config) flags() directory.Flags { return directory.Flags{Self: c.ID, Peers: c.Peers} }
+
+// revoke closes the connections and refuses the tokens that were revoked.
+func (c *Config) revoke(void map[string]time.Time) {
+	c.Endpoint.Revoke(void)
+	if c.Verifier != nil {
+		c.Verifier.SetRevocations(void)
 	}
-	slices.Sort(ids)
-	return ids
 }

@@ -19,7 +19,7 @@ func TestValidate(t *testing.T) {
 		config.Endpoint = &transport.Endpoint{}
 		return config
 	}
-	if config := good(); config.Validate() != nil || len(config.founders()) != 2 || fmt.Sprint(config.peers()) != "[n2]" {
+	if config := good(); config.Validate() != nil || len(config.flags().Founders()) != 2 || fmt.Sprint(config.flags().Others()) != "[n2]" {
 		t.Fatal(config.Validate())
 	}
 	for want, change := range map[string]func(*Config){

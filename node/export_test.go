@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"reflect"
+	"sync"
 	"time"
 	"unsafe"
 
 	"dems/cluster"
+	"dems/fsm"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -14,7 +16,7 @@ import (
 
 // Raft returns the node's Raft, so that tests can bypass the node's own checks.
 func (n *Node) Raft() *raft.Raft {
-	if member := n.raft(); member != nil {
+	if member := n.raft.Member(); member != nil {
 		return inside[*raft.Raft](member, "raft")
 	}
 	return nil
@@ -31,23 +33,22 @@ func inside[T any](of any, names ...string) T {
 
 // Damage changes the state in memory as a broken memory module does, without a method of the state
 // machine.
-func (n *Node) Damage() { n.state.damage() }
-
-func (s *stateMachine) damage() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	versions := reflect.ValueOf(s.machine).Elem().FieldByName("states").Index(0).FieldByName("membership")
+func (n *Node) Damage() {
+	mu := (*sync.RWMutex)(unsafe.Pointer(reflect.ValueOf(n.state).Elem().FieldByName("mu").UnsafeAddr()))
+	mu.Lock()
+	defer mu.Unlock()
+	versions := reflect.ValueOf(inside[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0).FieldByName("membership")
 	*(*uint64)(unsafe.Pointer(versions.Index(1).UnsafeAddr()))++
 }
 
 // Confirm asks the voters of the node's configuration about another node's state.
 func (n *Node) Confirm(ctx context.Context, atMost time.Duration, index uint64, digest cluster.Digest) error {
-	return n.manager.Confirm(ctx, atMost, n.state.configuration().Members, index, digest, false)
+	return n.manager.Confirm(ctx, atMost, n.state.Configuration().Members, index, digest, false)
 }
 
 // ConfirmOwn asks them about the node's own state.
 func (n *Node) ConfirmOwn(ctx context.Context, atMost time.Duration, index uint64, digest cluster.Digest) error {
-	return n.manager.Confirm(ctx, atMost, n.state.configuration().Members, index, digest, true)
+	return n.manager.Confirm(ctx, atMost, n.state.Configuration().Members, index, digest, true)
 }
 
 // Campaign has the node campaign, as it does when the leader does not answer. It returns false if
@@ -58,7 +59,7 @@ func (n *Node) Campaign(ctx context.Context) bool {
 	}
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	select {
-	case inside[chan raft.RPC](n.raft(), "transport", "messages") <- raft.RPC{
+	case inside[chan raft.RPC](n.raft.Member(), "transport", "messages") <- raft.RPC{
 		Command: &raft.TimeoutNowRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1),
 	}:
 		return true

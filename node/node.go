@@ -12,47 +12,62 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/fsm"
-	"dems/internal/wait"
-	"dems/node/election"
+	"dems/node/internal/archive"
+	"dems/node/internal/changes"
 	"dems/node/internal/clock"
-	"dems/node/internal/faults"
+	"dems/node/internal/directory"
+	"dems/node/internal/gate"
+	"dems/node/internal/handover"
+	"dems/node/internal/health"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/membership"
+	"dems/node/internal/ordering"
 	"dems/node/internal/resources"
 	"dems/node/internal/rollback"
-	"dems/node/internal/votes"
+	"dems/node/internal/slots"
+	"dems/node/internal/state"
 	"dems/node/repair"
 	"dems/node/storage"
-
-	"github.com/hashicorp/raft"
 )
 
 // Node is one replica. It implements cluster.Replica for callers in its own process, which the
 // faults of drills do not affect. Its methods are safe for concurrent use.
 type Node struct {
-	*server
-	metrics  *metrics
+	calls
+
+	config  *Config
+	metrics *metrics
+	phase   *lifecycle.Phase
+	raft    *lifecycle.Raft
+
+	// What the node keeps, in the order in which openState opens it.
+	folder  *storage.Folder
+	peers   *directory.Directory
+	clock   *clock.Clock
+	state   *state.State
+	manager *repair.Manager
+	guard   *rollback.Guard
+	applier *state.Applier
+	archive *archive.Archive
+
+	// The parts that Run starts or asks.
+	queries    slots.Slots
+	gate       *gate.Gate
+	joiner     *membership.Joiner
+	founders   *membership.Founders
+	contact    *membership.Contact
+	followers  *handover.Followers
+	changer    *changes.Changer
+	timekeeper *ordering.Timekeeper
+	watch      *health.Watch
+	former     *archive.Former
+
 	ran      atomic.Bool // Run was called, and closes the city logs
 	closing  sync.Once
 	closeErr error
 }
 
 var _ cluster.Replica = (*Node)(nil)
-
-// replica has the fields that server, joiner and managed share.
-type replica struct {
-	*lifecycle
-	config  Config
-	folder  *storage.Folder
-	state   *stateMachine
-	manager *repair.Manager
-	peers   *directory
-	guard   *rollback.Guard
-	kept    atomic.Pointer[[]string]        // what storage.RolledBack has returned last
-	member  atomic.Pointer[election.Member] // nil until Raft has started
-	begin   uint64                          // the index of the state at the start
-	clock   *clock.Clock
-	short   *resources.Shortage
-}
 
 func (c *Config) storageConfig() storage.Config {
 	return storage.Config{Dir: c.DataDir, ID: c.ID, Cities: c.Cities, Logger: c.Logger}
@@ -85,31 +100,29 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	r := &replica{lifecycle: newLifecycle(), config: config}
-	r.short = &resources.Shortage{Look: config.ShortOf, Logger: config.Logger}
-	measured := newMetrics()
+
+	phase, measured := lifecycle.NewPhase(), newMetrics()
+	n := &Node{config: &config, metrics: measured, phase: phase, raft: lifecycle.NewRaft(phase)}
 	settings := config.storageConfig()
-	settings.Fail = r.fail
+	settings.Fail = phase.Fail
 	settings.Observe = func(took time.Duration) { measured.store.Observe(took.Seconds()) }
+
 	var err error
-	if r.folder, err = storage.Open(ctx, settings); err != nil {
-		r.stop()
+	if n.folder, err = storage.Open(ctx, settings); err != nil {
+		phase.Stop()
 		return nil, err
 	}
-	if err := r.adoptFolder(); err != nil {
-		r.stop()
-		return nil, errors.Join(err, r.folder.Close())
+	if err := n.adoptFolder(); err != nil {
+		phase.Stop()
+		return nil, errors.Join(err, n.folder.Close())
 	}
-	r.peers = newDirectory(&r.config, r.folder)
-	r.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: r.peers.timeOf, Logger: config.Logger})
-	s := newServer(r)
-	r.manager = newManager(s)
-	if err := r.openState(measured); err != nil {
-		r.stop()
-		return nil, errors.Join(err, r.peers.close(), r.folder.Close())
+
+	n.peers = directory.New(config.flags(), config.Endpoint, n.folder)
+	if err := n.assemble(); err != nil {
+		phase.Stop()
+		return nil, errors.Join(err, n.peers.Close(), n.folder.Close())
 	}
-	n := &Node{server: s, metrics: measured}
-	if err := measured.watch(s); err != nil {
+	if err := n.registerMetrics(); err != nil {
 		n.config.Metrics = nil // Close must not unregister another node's
 		return nil, errors.Join(err, n.Close())
 	}
@@ -117,107 +130,38 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 }
 
 // adoptFolder takes what the data folder knows better than the configuration.
-func (r *replica) adoptFolder() (err error) {
-	if r.folder.Topology.Site(r.config.ID).Phase == cluster.Removed {
-		return r.removedError()
+func (n *Node) adoptFolder() (err error) {
+	if n.folder.Topology.Site(n.config.ID).Phase == cluster.Removed {
+		return membership.RemovedError(n.config.ID, n.config.DataDir)
 	}
 
-	if stored := r.folder.Marker.Cities; stored != r.config.Cities.String() {
-		r.config.Logger.Info("the cluster has its own cities; --cities only founds a cluster")
-		if r.config.Cities, err = dems.ParseCities(stored); err != nil {
-			return fmt.Errorf("the cities of data folder %s: %w", r.config.DataDir, err)
+	if stored := n.folder.Marker.Cities; stored != n.config.Cities.String() {
+		n.config.Logger.Info("the cluster has its own cities; --cities only founds a cluster")
+		if n.config.Cities, err = dems.ParseCities(stored); err != nil {
+			return fmt.Errorf("the cities of data folder %s: %w", n.config.DataDir, err)
 		}
 	}
 	return nil
 }
 
-func (r *replica) openState(measured *metrics) error {
-	marker := r.folder.Marker
-	r.state = &stateMachine{
-		lifecycle: r.lifecycle, config: &r.config, folder: r.folder, metrics: measured,
-		node:   cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation},
-		recent: votes.NewRecent(), past: votes.NewPastStates(votes.MaxPastStates), machine: fsm.New(r.config.Cities),
-		membersChanged: r.manager.MembersChanged, confirm: r.manager.Confirm, revoked: r.revoked,
-		applied: appliedIndex{advanced: wait.NewSignal()}, keepTopology: r.peers.keep,
-	}
-	r.openGuard()
-	r.state.faults = faults.New(r.config.EnableFaults, r.state.corrupt, r.config.Endpoint)
-	if meta := r.folder.Newest; meta != nil {
-		machine, err := r.restore(meta)
-		if errors.Is(err, cluster.ErrNewer) {
-			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, r.config.DataDir, err)
-		}
-		if err != nil {
-			return fmt.Errorf("snapshot %s in %s cannot be restored: %w: %w", meta.ID,
-				r.config.DataDir, err, storage.ErrReplace)
-		}
-		if backup := marker.Backup; r.folder.Fresh() && machine.BackupID() != backup {
-			return fmt.Errorf("data folder %s was restored from %s, but its state is %s: "+
-				"empty it and restore the backup again", r.config.DataDir, backup, machine.BackupID())
-		}
-		r.begin = machine.Index()
-		r.state.machine = machine
-		r.state.past.Restored(machine.Index(), machine.Digest())
-		r.state.applied.advance(machine.Index())
-		r.state.configurations.applied.set(meta.ConfigurationIndex, meta.Configuration)
-	}
-	r.state.revoke()
-	r.state.followTopology()
-	if extent := r.folder.Extent; extent.ConfigurationIndex > 0 {
-		r.state.configurations.logged.set(extent.ConfigurationIndex, extent.Configuration)
-	}
-	return r.openHistory()
-}
-
-// revoked closes the connections and refuses the tokens that were revoked.
-func (r *replica) revoked(void map[string]time.Time) {
-	r.config.Endpoint.Revoke(void)
-	if r.config.Verifier != nil {
-		r.config.Verifier.SetRevocations(void)
-	}
-}
-
-func (r *replica) restore(meta *raft.SnapshotMeta) (*fsm.Machine, error) {
-	_, reader, err := r.folder.Snapshots.Open(meta.ID)
-	if err != nil {
-		return nil, err
-	}
-	machine, err := fsm.Restore(reader, r.config.Cities)
-	return machine, errors.Join(err, reader.Close())
-}
-
 // Close closes what Open opened. It is for nodes that never run: Run closes everything itself.
 func (n *Node) Close() error {
 	n.closing.Do(func() {
-		n.stop()
+		n.phase.Stop()
 		if n.config.Metrics != nil {
 			n.config.Metrics.Unregister(n.metrics)
 		}
 		if !n.ran.Load() {
-			n.closeErr = n.state.logs.Close()
+			n.closeErr = n.archive.Close()
 		}
-		n.closeErr = errors.Join(n.closeErr, n.peers.close(), n.folder.Close())
+		n.closeErr = errors.Join(n.closeErr, n.peers.Close(), n.folder.Close())
 	})
 	return n.closeErr
 }
 
+// History returns what the node's state knows of the history. The caller must not change its lists.
+func (n *Node) History() cluster.History { return n.archive.History() }
+
 // Kill makes Run end as a crash would: nothing is flushed, and leadership is not handed over. Run
 // returns ErrKilled. It is for tests.
-func (n *Node) Kill() { n.fail(ErrKilled) }
-
-// raft returns this node's member of the Raft cluster, nil until it has started.
-func (r *replica) raft() *election.Member { return r.member.Load() }
-
-// running returns the member to ask, or an error if it takes no new work.
-func (r *replica) running() (*election.Member, error) {
-	switch member := r.raft(); {
-	case r.hasFailed():
-		return nil, cluster.ErrFailed
-	case r.work.Err() != nil:
-		return nil, cluster.ErrStopping
-	case member == nil:
-		return nil, cluster.ErrStarting
-	default:
-		return member, nil
-	}
-}
+func (n *Node) Kill() { n.phase.Fail(ErrKilled) }

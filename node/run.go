@@ -10,7 +10,6 @@ import (
 	"dems/cluster"
 	"dems/node/citylog"
 	"dems/node/election"
-	"dems/node/storage"
 )
 
 // Run first makes sure that the node is no copy of one that runs. It serves until ctx ends or the
@@ -22,7 +21,7 @@ import (
 // applied, or a registration that was refused. The process should exit then, except after Replaced
 // and ErrAdmitted. Run may be called once.
 func (n *Node) Run(ctx context.Context) error {
-	defer context.AfterFunc(ctx, n.stop)()
+	defer context.AfterFunc(ctx, n.phase.Stop)()
 	guard := n.newTwinGuard()
 	if err := n.awaitTwinGuard(guard); err != nil {
 		return n.endEarly(err)
@@ -31,40 +30,30 @@ func (n *Node) Run(ctx context.Context) error {
 	n.ran.Store(true)
 	logs, endLogs := context.WithCancelCause(context.Background())
 	var writing, background sync.WaitGroup
-	writing.Go(func() {
-		if err := n.state.logs.Run(logs); err != nil {
-			n.fail(storage.WriteError("city log", n.config.DataDir, err))
-		}
-	})
-	writing.Go(func() {
-		if err := n.state.segments.Run(logs); err != nil {
-			n.fail(storage.WriteError("history", n.config.DataDir, err))
-		}
-	})
-	writing.Go(func() { n.state.renderer.Run(logs) })
+	n.archive.Start(logs, &writing, n.phase.Fail)
 	background.Go(func() {
 		select {
 		case <-n.config.Endpoint.Failed():
-			n.fail(errors.New("the UDP socket failed: nothing reaches this node any more"))
-		case <-n.work.Done():
+			n.phase.Fail(errors.New("the UDP socket failed: nothing reaches this node any more"))
+		case <-n.phase.Work.Done():
 		}
 	})
-	background.Go(func() { n.watchHealth(n.work) })
+	background.Go(func() { n.watch.Run(n.phase.Work) })
 	background.Go(func() { n.watchTwin(guard) })
-	n.config.Endpoint.Serve(serve(n.server))
-	if err := n.start(&background); err != nil && n.work.Err() == nil {
-		n.fail(err)
+	n.config.Endpoint.Serve(n.gate.Open(n.phase.Work))
+	if err := n.start(&background); err != nil && n.phase.Work.Err() == nil {
+		n.phase.Fail(err)
 	}
-	<-n.work.Done()
+	<-n.phase.Work.Done()
 
 	if n.logFailure() {
 		endLogs(citylog.ErrAbandoned)
 	}
-	if member := n.raft(); member != nil {
+	if member := n.raft.Member(); member != nil {
 		n.handOver(member)
 		member.Stop()
 	}
-	close(n.ended)
+	close(n.phase.Ended)
 	background.Wait()
 	endLogs(nil)
 	writing.Wait()
@@ -73,19 +62,19 @@ func (n *Node) Run(ctx context.Context) error {
 
 // endEarly ends a node that has started nothing.
 func (n *Node) endEarly(reason error) error {
-	if n.work.Err() == nil {
-		n.fail(reason)
+	if n.phase.Work.Err() == nil {
+		n.phase.Fail(reason)
 	}
 	n.logFailure()
-	close(n.ended)
+	close(n.phase.Ended)
 	return n.finish()
 }
 
 // finish closes the data folder, and returns the error of Run.
 func (n *Node) finish() error {
 	err := n.Close()
-	if n.hasFailed() {
-		return context.Cause(n.failed)
+	if n.phase.HasFailed() {
+		return context.Cause(n.phase.Failed)
 	}
 	return err
 }
@@ -93,7 +82,7 @@ func (n *Node) finish() error {
 // logFailure logs why the node has failed, if it has. It reports whether the city logs are not
 // needed any more: the node was removed or killed.
 func (n *Node) logFailure() (abandoned bool) {
-	reason := context.Cause(n.failed)
+	reason := context.Cause(n.phase.Failed)
 	if reason == nil {
 		return false
 	}
@@ -112,8 +101,7 @@ func (n *Node) logFailure() (abandoned bool) {
 
 // start makes the node a member of the cluster, and starts what runs until the node stops.
 func (n *Node) start(background *sync.WaitGroup) error {
-	j := joiner{n.server}
-	goal, err := j.join(n.work)
+	goal, err := n.joiner.Join(n.phase.Work)
 	if err != nil {
 		return err
 	}
@@ -122,18 +110,18 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	}
 	n.manager.Start(background)
 	background.Go(n.guard.Run)
-	background.Go(func() { n.state.committed.Run(n.ended, n.config.Logger) })
-	background.Go(func() { n.state.auditAgain(n.work) })
-	background.Go(func() { n.state.voteAgain(n.work) })
-	background.Go(func() { n.expireReplaced(n.work) })
-	background.Go(func() { n.keepContact(n.work) })
-	background.Go(func() { n.watchCallers(n.work) })
-	background.Go(func() { n.finishFounding(n.work) })
-	background.Go(func() { n.time.run(n.work) })
-	background.Go(func() { j.catchUp(n.work, goal) })
+	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
+	background.Go(func() { n.applier.AuditAgain(n.phase.Work) })
+	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
+	background.Go(func() { n.former.Expire(n.phase.Work) })
+	background.Go(func() { n.contact.Keep(n.phase.Work) })
+	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
+	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
+	background.Go(func() { n.timekeeper.Run(n.phase.Work) })
+	background.Go(func() { n.joiner.CatchUp(n.phase.Work, goal) })
 	background.Go(func() {
-		if err := j.register(n.work); err != nil {
-			n.fail(err)
+		if err := n.joiner.Register(n.phase.Work); err != nil {
+			n.phase.Fail(err)
 		}
 	})
 	return nil
@@ -147,29 +135,29 @@ func (n *Node) startRaft() error {
 			streams.Close())
 	}
 	member, err := election.Start(election.Config{
-		Settings: n.config.Settings, Node: n.state.node, Directory: n.peers, MaxCalls: n.config.MaxProposals,
-		Logger: n.config.Logger, Work: n.work, Applied: n.state.applied.advanced, Guard: n.guard,
+		Settings: n.config.Settings, Node: n.state.Node(), Directory: n.peers, MaxCalls: n.config.MaxProposals,
+		Logger: n.config.Logger, Work: n.phase.Work, Applied: n.state.Advanced(), Guard: n.guard,
 		IsConvicted: func(id cluster.NodeID) bool {
-			roster := n.state.roster()
+			roster := n.state.Roster()
 			return roster.IsConvicted(id)
 		},
 		Leads: n.manager.NoteLeader, Replaces: n.manager.NoteSilentLeader,
-	}, n.state, n.folder.Log, n.folder.Snapshots, streams)
-	n.member.Store(member)
+	}, n.applier, n.folder.Log, n.folder.Snapshots, streams)
+	n.raft.Started(member)
 	return err
 }
 
 // handOver hands over leadership, so that nobody has to wait for an election. A node that has
 // failed asks Raft for nothing any more.
 func (n *Node) handOver(member *election.Member) {
-	if n.hasFailed() || !member.IsLeader() || len(n.peers.all()) == 0 {
+	if n.phase.HasFailed() || !member.IsLeader() || len(n.peers.All()) == 0 {
 		return
 	}
 
 	looking, cancel := context.WithTimeout(context.Background(), n.config.HeartbeatTimeout)
 	defer cancel()
 
-	successor, err := n.findSuccessor(looking, "")
+	successor, err := n.followers.FindSuccessor(looking, "")
 	if err == nil {
 		err = member.Transfer(context.Background(), successor) // it has its own timeouts
 	}

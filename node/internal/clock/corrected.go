@@ -46,3 +46,7 @@ func (c *Clock) Doubt() time.Duration { return time.Duration(c.doubt.Load()) }
 func (c *Clock) Now() time.Time {
 	return c.config.Own().Add(time.Duration(c.behind.Load())).UTC().Truncate(time.Millisecond)
 }
+
+// MaxAhead is how far an entry may be ahead of the nodes' clocks. Log time follows the entries.
+// One that is far ahead would make idempotency keys expire and convictions end in quarantine.
+const MaxAhead = 5 * time.Minute

@@ -131,8 +131,8 @@ func (s *Store) sources() []cluster.NodeID {
 }
 
 func (s *Store) ask(ctx context.Context, id cluster.NodeID, of cluster.Segment) (packed, facts []byte, err error) {
-	peer, ok := s.config.Peers.Peer(id).(cluster.SegmentServer)
-	if !ok {
+	peer := s.config.Peers.Server(id)
+	if peer == nil {
 		return nil, nil, errors.New("it is no peer any more")
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/durable"
+	"dems/internal/replica"
 	"dems/internal/segment"
 	"dems/internal/wait"
 )
@@ -23,10 +24,16 @@ const unwrittenBytes = 16 << 20
 
 var errStopped = errors.New("the history is closed")
 
+// Peers are the other nodes.
+type Peers interface {
+	Peers() (ids []cluster.NodeID, changed <-chan struct{})
+	Server(id cluster.NodeID) replica.Server // nil if the node is no peer
+}
+
 // Config connects a store with its node.
 type Config struct {
 	DataDir string
-	Peers   cluster.Directory // the nodes that may have segments
+	Peers   Peers // the nodes that may have segments
 	Logger  *slog.Logger
 	// Ready reports whether the node has caught up. Before that it fetches nothing: its state may name
 	// segments that were trimmed long ago, and the log is more urgent.

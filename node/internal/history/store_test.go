@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/replica"
 	"dems/internal/segment"
 )
 
@@ -36,9 +37,7 @@ type peer struct {
 
 func (p *peer) Peers() ([]cluster.NodeID, <-chan struct{}) { return []cluster.NodeID{"n2"}, nil }
 
-func (p *peer) Peer(cluster.NodeID) cluster.Replica { return p }
-
-func (p *peer) Topology() cluster.Topology { return cluster.Topology{} }
+func (p *peer) Server(cluster.NodeID) replica.Server { return replica.Complete(p) }
 
 func (p *peer) Segment(context.Context, uint64) ([]byte, error) { return p.packed, nil }
 

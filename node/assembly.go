@@ -1,0 +1,191 @@
+package node
+
+import (
+	"cmp"
+
+	"dems/cluster"
+	"dems/node/internal/archive"
+	"dems/node/internal/changes"
+	"dems/node/internal/clock"
+	"dems/node/internal/faults"
+	"dems/node/internal/gate"
+	"dems/node/internal/handover"
+	"dems/node/internal/health"
+	"dems/node/internal/membership"
+	"dems/node/internal/ordering"
+	"dems/node/internal/reads"
+	"dems/node/internal/resources"
+	"dems/node/internal/rollback"
+	"dems/node/internal/slots"
+	"dems/node/internal/state"
+	"dems/node/internal/votes"
+	"dems/node/repair"
+	"dems/node/storage"
+)
+
+// assemble makes the parts of a node whose folder is open, and gives each what it needs of the others. No part gets
+// the Node.
+func (n *Node) assemble() error {
+	// The replica manager calls parts that call it, so it learns of them last. It does nothing before Run.
+	self := &managed{}
+	if err := n.openState(self); err != nil {
+		return err
+	}
+
+	orderer, reader := n.assembleOrdering(), n.assembleReads()
+	backups := &archive.Backups{
+		Archive: n.archive, State: n.state, Sending: slots.New(archive.MaxBackups), Work: n.phase.Work,
+		MayAnswer: reader.MayAnswer, View: n.manager.View,
+	}
+	n.assembleChanges(orderer)
+	reporter := n.assembleHealth()
+
+	n.calls = calls{
+		orderCalls: orderer, readCalls: reader, archiveCalls: n.archive, backupCalls: backups, changeCalls: n.changer,
+		transferCall: n.followers, statusCall: reporter, healthCall: n.watch,
+		complaintCalls: &complaints{raft: n.raft, recent: n.applier.Recent, report: n.manager.Report},
+		injectCall:     &drills{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
+	}
+	n.assembleMembership(orderer)
+	n.assembleGate(orderer, backups)
+
+	*self = managed{
+		Peer: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
+		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.contact.CheckBackup,
+		beforeEmptying: n.guard.BeforeEmptying,
+	}
+	return nil
+}
+
+// openState loads the state from the data folder, and opens everything that follows the log.
+func (n *Node) openState(self repair.Node) (err error) {
+	config, marker, phase := n.config, &n.folder.Marker, n.phase
+	dir, node := config.DataDir, cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation}
+
+	n.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: n.peers.TimeOf, Logger: config.Logger})
+	n.state = state.New(node, config.Cities, marker.Backup, phase)
+	n.manager = repair.New(repair.Config{
+		ID: config.ID, Incarnation: node.Number, Node: self, Directory: n.peers, Logger: config.Logger,
+		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint,
+	})
+
+	seen := guarded{state: n.state, raft: n.raft, peers: n.peers}
+	committed := rollback.OpenCommitted(dir, node.Number, n.folder.Log, n.folder.Newest)
+	n.guard = rollback.NewGuard(rollback.Config{
+		Dir: dir, Self: node, Backup: marker.Backup, Committed: committed, Node: seen, Logger: config.Logger,
+		Work: phase.Work, Fail: func(err error) { phase.Fail(storage.WriteError(rollback.NoteFile, dir, err)) },
+	})
+
+	n.applier = &state.Applier{
+		Dir: dir, Cities: config.Cities, AuditInterval: config.AuditInterval, Logger: config.Logger,
+		Metrics: n.metrics.applying, State: n.state, Phase: phase, Folder: n.folder, Committed: committed,
+		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates),
+		Faults:         faults.New(config.EnableFaults, n.state.Corrupt, config.Endpoint),
+		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
+		Confirm: n.manager.Confirm,
+	}
+	if observe := config.Applied; observe != nil {
+		n.applier.Observe = func(entry state.AppliedEntry) { observe(AppliedEntry(entry)) }
+	}
+	if err := n.applier.Load(); err != nil {
+		return err
+	}
+
+	n.archive, err = archive.Open(archive.Config{
+		Dir: dir, CityLogBytes: cmp.Or(config.CityLogBytes, DefaultConfig().CityLogBytes), Logger: config.Logger,
+		Folder: n.folder, Phase: phase, State: n.state, Peers: n.peers, Confirm: n.applier.ConfirmOwn,
+		IsConfirmed: seen.IsConfirmed,
+	})
+	n.applier.Archive = n.archive
+	return err
+}
+
+func (n *Node) assembleOrdering() *ordering.Orderer {
+	n.founders = &membership.Founders{
+		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
+		State: n.state,
+	}
+	n.timekeeper = &ordering.Timekeeper{Raft: n.raft, Clock: n.clock, State: n.state}
+	return &ordering.Orderer{
+		Raft: n.raft, Clock: n.clock, Time: n.timekeeper, Peers: n.peers, State: n.state,
+		AwaitFounders: n.founders.Await,
+	}
+}
+
+func (n *Node) assembleReads() *reads.Server {
+	n.queries = slots.New(n.config.MaxQueries)
+	return &reads.Server{
+		State: n.state, Phase: n.phase, Raft: n.raft, Recent: n.applier.Recent, Past: n.applier.Past,
+		Queries: n.queries, AppendReads: n.archive.AppendReads,
+	}
+}
+
+func (n *Node) assembleChanges(orderer *ordering.Orderer) {
+	n.followers = &handover.Followers{Self: n.config.ID, Raft: n.raft, Peers: n.peers, State: n.state}
+	n.changer = &changes.Changer{
+		Flags: n.config.flags(), Logger: n.config.Logger, Turn: changes.NewTurn(), Folder: n.folder, Raft: n.raft,
+		Clock: n.clock, State: n.state, Peers: n.peers, Log: orderer, Manager: n.manager,
+		AwaitFounders: n.founders.Await, CheckWithout: n.followers.CheckWithout,
+	}
+}
+
+func (n *Node) assembleHealth() *health.Reporter {
+	config := n.config
+	shortage := &resources.Shortage{Look: config.ShortOf, Logger: config.Logger}
+
+	n.former = &archive.Former{
+		Self: config.ID, Dir: config.DataDir, Logger: config.Logger, Archive: n.archive, Phase: n.phase,
+		Shortage: shortage, State: n.state,
+	}
+	n.former.NoteKept()
+
+	reporter := &health.Reporter{
+		Flags: config.flags(), Version: config.Version, Now: config.Now, Folder: n.folder, Phase: n.phase,
+		Raft: n.raft, Shortage: shortage, Endpoint: config.Endpoint, Peers: n.peers, State: n.state,
+		Gaps: n.archive.Gaps,
+	}
+	n.watch = &health.Watch{
+		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,
+		State: n.state, Archive: n.archive, Heard: n.manager.Heard, KnowsNothing: reporter.KnowsNothing,
+		IsAwaitedFounder: n.founders.AwaitsSelf, CertificateExpiry: config.Endpoint.CertificateExpiry,
+		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
+	}
+	return reporter
+}
+
+func (n *Node) assembleMembership(orderer *ordering.Orderer) {
+	config := n.config
+	n.joiner = &membership.Joiner{
+		Flags: config.flags(), Dir: config.DataDir, Cities: config.Cities, Level: config.Level,
+		Version: config.Version, Logger: config.Logger, Folder: n.folder, Phase: n.phase, Raft: n.raft,
+		Peers: n.peers, Endpoint: config.Endpoint, State: n.state, Manager: n.manager, Node: n.calls,
+		LeaderIndex: orderer.LeaderIndex,
+	}
+	n.contact = &membership.Contact{
+		Flags: config.flags(), Dir: config.DataDir, Logger: config.Logger, Folder: n.folder,
+		Endpoint: config.Endpoint, Raft: n.raft, Peers: n.peers, State: n.state, Manager: n.manager,
+		HandOver: n.followers.HandOver, Fail: n.phase.Fail,
+	}
+}
+
+func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver) {
+	config := n.config
+	authority := &gate.Authority{Verifier: config.Verifier, Clock: n.clock, Phase: n.phase, Logger: config.Logger}
+	proposals := &gate.Proposals{
+		Authority: authority, Raft: n.raft, Orderer: orderer, Peers: n.peers, Relays: slots.New(config.MaxProposals),
+		Work: n.phase.Work, State: n.state, Results: n.readCalls.Results, CheckRevocation: n.followers.CheckRevocation,
+	}
+	histories := &gate.Lineage{
+		Backup: n.folder.Marker.Backup, Committed: n.applier.Committed, Phase: n.phase, Raft: n.raft, Clock: n.clock,
+		State: n.state, Propose: orderer.Propose,
+	}
+
+	type guardedCalls struct {
+		calls
+		cluster.StateSaver
+	}
+	n.gate = &gate.Gate{
+		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver}, Proposals: proposals,
+		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
+	}
+}

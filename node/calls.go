@@ -1,0 +1,110 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+
+	"dems"
+	"dems/cluster"
+	"dems/node/internal/faults"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/votes"
+	"dems/transport"
+)
+
+// calls are the methods of Node that its parts answer. Each interface is one part.
+type calls struct {
+	orderCalls
+	readCalls
+	archiveCalls
+	backupCalls
+	changeCalls
+	transferCall
+	statusCall
+	healthCall
+	complaintCalls
+	injectCall
+}
+
+type (
+	orderCalls interface {
+		Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error)
+		ReadIndex(ctx context.Context) (uint64, error)
+	}
+	readCalls interface {
+		cluster.FeedSource
+		Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
+		Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
+		Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
+		StateAt(ctx context.Context, index uint64) (cluster.Digest, error)
+	}
+	archiveCalls interface {
+		cluster.SegmentServer
+		CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
+	}
+	backupCalls interface {
+		Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error
+	}
+	changeCalls interface {
+		cluster.Changer
+		Replace(ctx context.Context, id cluster.NodeID) error
+	}
+	transferCall interface {
+		Transfer(ctx context.Context, to cluster.NodeID) error
+	}
+	statusCall interface {
+		Status(ctx context.Context) (cluster.NodeStatus, error)
+	}
+	healthCall     interface{ cluster.HealthReporter }
+	complaintCalls interface {
+		Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
+		Report(ctx context.Context, report cluster.Report) error
+	}
+	injectCall interface {
+		Inject(ctx context.Context, fault cluster.Fault) error
+	}
+)
+
+// complaints passes on what other servers say against a node.
+type complaints struct {
+	raft   *lifecycle.Raft
+	recent *votes.Recent
+	report func(report *cluster.Report, by string) error
+}
+
+func (c *complaints) Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error) {
+	member, err := c.raft.Running()
+	if err != nil {
+		return cluster.Opinion{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	opinion, err := member.Suspect(ctx, suspicion)
+	if err != nil {
+		return cluster.Opinion{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	return opinion, nil
+}
+
+func (c *complaints) Report(ctx context.Context, report cluster.Report) error {
+	if _, err := c.raft.Running(); err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	c.recent.Hurry() // the nodes judge by each other's votes
+	_, by, _ := transport.Caller(ctx)
+	return c.report(&report, by)
+}
+
+// drills injects faults, and logs them.
+type drills struct {
+	self   cluster.NodeID
+	faults *faults.Faults
+	logger *slog.Logger
+}
+
+func (d *drills) Inject(ctx context.Context, fault cluster.Fault) error {
+	done, err := d.faults.Inject(ctx, fault)
+	if err != nil {
+		return err
+	}
+	d.logger.Warn("drill: a fault was injected", "done", done, "fault", fault.Body(d.self))
+	return nil
+}

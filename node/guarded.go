@@ -1,0 +1,25 @@
+package node
+
+import (
+	"context"
+
+	"dems/cluster"
+	"dems/internal/lineage"
+	"dems/node/internal/directory"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/state"
+	"dems/quorum"
+)
+
+// guarded is a node as its rollback guard sees it. It implements rollback.Node.
+type guarded struct {
+	state *state.State
+	raft  *lifecycle.Raft
+	peers *directory.Directory
+}
+
+func (g guarded) Voters() quorum.Voters                { return g.state.Voters() }
+func (g guarded) Leader() cluster.NodeID               { return g.raft.Member().Leader() }
+func (g guarded) Term() uint64                         { return g.raft.Member().Term() }
+func (g guarded) Peer(id cluster.NodeID) lineage.Peer  { return g.peers.Server(id) }
+func (g guarded) IsConfirmed(ctx context.Context) bool { return g.state.IsConfirmed(ctx, g.peers) }

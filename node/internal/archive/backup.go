@@ -1,0 +1,146 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dems/backup"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/node/citylog"
+	"dems/node/internal/resources"
+	"dems/node/internal/slots"
+	"dems/quorum"
+)
+
+// MaxBackups is how many backups a node sends at once. Each keeps a copy of what changes meanwhile.
+const MaxBackups = 2
+
+// Backups sends backups of a running node.
+type Backups struct {
+	Archive *Archive
+	State   interface {
+		WaitToAnswer(ctx context.Context, index uint64) error
+		Take(ctx context.Context) (*fsm.Snapshot, error)
+	}
+	Sending   slots.Slots                        // MaxBackups of them
+	Work      context.Context                    // ends when the node is to stop
+	MayAnswer func() error                       // nil if front ends may see the node's state
+	View      func(context.Context) *quorum.View // asks the peers what they have
+}
+
+// Backup implements cluster.Replica. The node only compares the state with its digest and the
+// history with the state. The caller has to ask other nodes whether they have the same state at
+// that index.
+func (b *Backups) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
+	return b.backup(ctx, minIndex, true, send)
+}
+
+// BackupState implements cluster.StateSaver, as Backup does.
+func (b *Backups) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
+	return b.backup(ctx, minIndex, false, send)
+}
+
+func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
+	send func(cluster.BackupPart) error) error {
+	if err := b.MayAnswer(); err != nil {
+		return err
+	}
+	release, err := b.Sending.Take()
+	if err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	defer release()
+	if err := b.State.WaitToAnswer(ctx, max(minIndex, 1)); err != nil { // the ID of a backup needs an index
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(b.Work, func() { cancel(cluster.ErrStopping) })()
+	taken, err := b.State.Take(ctx)
+	if err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	head := backup.HeadOf(taken)
+	if !withHistory && !head.Parts {
+		return cluster.NewReplicaError(cluster.BadRequest, errors.New("at level 1 every backup has the city logs"))
+	}
+	if err := send(cluster.BackupPart{ID: head.ID}); err != nil {
+		return err
+	}
+
+	defer resources.TakeSpareThread()()
+	err = b.Archive.Check(ctx, taken)
+	if errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
+		head.Parts, err = true, nil
+	}
+	if err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+
+	w, err := backup.NewWriter(pieces{ctx, send}, head)
+	if err == nil {
+		_, err = taken.WriteTo(w.State())
+	}
+	switch {
+	case err != nil || !withHistory:
+	case head.Parts:
+		err = (&historyCopy{from: b.Archive, look: b.View, to: w}).run(ctx, backup.HistoryOf(taken))
+	default:
+		err = b.writeCityLogs(w, head.Logs)
+	}
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// areGapsLost reports whether no other node could give a backup of level 1 with the logs that this one lacks.
+func (b *Backups) areGapsLost(ctx context.Context) bool {
+	gaps := b.Archive.logs.Gaps()
+	if len(gaps) == 0 || slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return !gap.Lasting }) {
+		return false
+	}
+
+	view := b.View(ctx)
+	return !slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return view.AnybodyHas(gap.File) })
+}
+
+// pieces is a writer that sends every write as a part of a backup.
+type pieces struct {
+	ctx  context.Context
+	send func(cluster.BackupPart) error
+}
+
+func (p pieces) Write(data []byte) (int, error) {
+	if err := context.Cause(p.ctx); err != nil {
+		return 0, err
+	}
+	if err := p.send(cluster.BackupPart{Data: data}); err != nil {
+		return 0, err
+	}
+	return len(data), nil
+}
+
+// writeCityLogs writes the city logs of level 1, which are complete.
+func (b *Backups) writeCityLogs(w *backup.Writer, logs []fsm.CityLog) error {
+	for _, log := range logs {
+		for number := uint64(0); number < log.Records; {
+			page, err := b.Archive.logs.Page(log.City, number, log.Records, citylog.MaxPageBytes)
+			if err == nil && len(page.Records) == 0 {
+				err = fmt.Errorf("the city log of %s ends at record %d", log.City, number)
+			}
+			if err != nil {
+				return cluster.NewReplicaError(cluster.NotReady, err)
+			}
+			if err := w.Records(log.City, page.Records); err != nil {
+				return err
+			}
+			number += uint64(bytes.Count(page.Records, []byte{'\n'}))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package archive
+
+import (
+	"path"
+	"strconv"
+	"time"
+
+	"dems/cluster"
+	"dems/node/citylog"
+	"dems/node/internal/history"
+	"dems/node/storage"
+)
+
+// Gaps returns the parts of the history that this node lacks, for cluster.NodeStatus.
+func (a *Archive) Gaps() (files []string) {
+	for _, gap := range a.logs.Gaps() {
+		files = append(files, gap.File)
+	}
+	return append(files, cluster.SegmentGaps(a.segments.Lacking())...)
+}
+
+// Problems returns the problems of the history that this node lacks.
+func (a *Archive) Problems() (problems []cluster.Problem) {
+	if a.awaitsDrop() {
+		return nil
+	}
+
+	kept := a.segments.View().History
+	for _, gap := range a.logs.Gaps() {
+		problems = append(problems, level1Problem(gap, &kept))
+	}
+
+	gaps := a.segments.Gaps()
+	if len(gaps.Missing) > 0 {
+		problems = append(problems, cluster.Problemf(cluster.HistoryMissing,
+			"It lacks history and is fetching it from its peers: %s.", describeSegments(gaps.Missing)))
+	}
+	if len(gaps.Lost) > 0 {
+		problems = append(problems, lostProblem(gaps.Lost, &kept))
+	}
+	return problems
+}
+
+// HindersSnapshots reports whether a gap in the records of level 1 keeps the node from taking snapshots.
+func (a *Archive) HindersSnapshots() bool {
+	return len(a.logs.Gaps()) > 0 && !a.segments.View().HasBegun()
+}
+
+// lostProblem returns the problem of segments that no node has, which are in order.
+func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem {
+	// A trim stops at the first segment with a fact that is too late. Clocks differ, so that need not be the last.
+	last := lost[len(lost)-1]
+	latest := last.Latest
+	for _, earlier := range kept.Sealed {
+		if earlier.Number < last.Number && earlier.Latest.After(latest) {
+			latest = earlier.Latest
+		}
+	}
+
+	return cluster.Problemf(cluster.HistoryLost, "No node has this history any more: %s. Put a copy back, "+
+		"or drop it and all earlier history: %s", describeSegments(lost), trimCommand(latest))
+}
+
+// trimCommand returns the command that drops the history up to and including a time. It lacks --yes, so
+// it first says what it would do.
+func trimCommand(latest time.Time) string {
+	return "demsctl history trim --before " + latest.Add(time.Millisecond).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func level1Problem(gap citylog.Gap, kept *cluster.History) cluster.Problem {
+	isRaised := kept.HasBegun()
+	file := path.Join(storage.CityLogFolder, gap.File)
+	if isRaised {
+		file = path.Join(storage.Level1Folder, gap.File)
+	}
+
+	switch {
+	case isRaised && gap.Lost:
+		return cluster.Problemf(cluster.HistoryLost, "No node has all records of %s any more. Put a copy back, "+
+			"or drop all records from before the raise: %s", file, trimCommand(kept.Level1End))
+	case !isRaised && gap.Lasting:
+		return cluster.Problemf(cluster.HistoryMissing, "%s lacks records, and no peer has supplied them. The node "+
+			"takes no snapshot; put a copy of the file back, or raise the level.", file)
+	}
+	return cluster.Problemf(cluster.HistoryMissing, "%s lacks records and is being repaired.", file)
+}
+
+// describeSegments names the first of some segments, and counts the rest.
+func describeSegments(all []cluster.Segment) string {
+	first := path.Join(storage.HistoryFolder, history.Name(all[0]))
+	if len(all) == 1 {
+		return first
+	}
+	return first + " and " + strconv.Itoa(len(all)-1) + " more"
+}

@@ -1,0 +1,88 @@
+package directory
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/ask"
+	"dems/quorum"
+)
+
+const (
+	// AskTimeout bounds one question to another node.
+	AskTimeout = 2 * time.Second
+	// ContactTimeout bounds one look for the cluster, and the leader's look at the address of a new node.
+	ContactTimeout = 700 * time.Millisecond
+)
+
+// LookAround asks every node that it can find for its status: its peers, those of its flags, and
+// those that have dialled it. The directory follows the topologies that they report. Strangers are
+// the nodes that belong to another cluster.
+func (d *Directory) LookAround(
+	ctx context.Context,
+) (statuses map[cluster.NodeID]cluster.NodeStatus, strangers []cluster.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, ContactTimeout)
+	defer cancel()
+
+	type contact struct {
+		id      cluster.NodeID
+		address string // "": as the directory has it
+	}
+	var contacts []contact
+	for _, id := range d.All() {
+		contacts = append(contacts, contact{id: id})
+	}
+
+	known, others := d.Topology(), maps.Clone(d.flags.Peers)
+	maps.Copy(others, d.endpoint.CallingNodes())
+	for id, address := range others {
+		if id != d.flags.Self && d.Peer(id) == nil && known.Site(id).Phase != cluster.Removed {
+			contacts = append(contacts, contact{id, address})
+		}
+	}
+
+	type answer struct {
+		status cluster.NodeStatus
+		err    error
+	}
+	question := func(ctx context.Context, c contact) (got answer) {
+		got.status, got.err = d.StatusAt(ctx, c.id, c.address)
+		return got
+	}
+	statuses = make(map[cluster.NodeID]cluster.NodeStatus)
+	for c, got := range ask.All(ctx, contacts, question) {
+		if got.status.ID == c.id {
+			statuses[c.id] = got.status
+		} else if cluster.KindOf(got.err) == cluster.OtherCluster {
+			strangers = append(strangers, c.id)
+		}
+	}
+	slices.Sort(strangers)
+
+	leads := quorum.Leads(statuses, func(id cluster.NodeID) bool {
+		return d.flags.Peers[id] != "" || known.Site(id).Phase != ""
+	})
+	if slices.ContainsFunc(leads, func(t cluster.Topology) bool { return t.Index > known.Index }) {
+		d.Follow(leads)
+	}
+	return statuses, strangers
+}
+
+// StatusAt returns the status of whatever node answers at an address or, without one, of a peer.
+func (d *Directory) StatusAt(ctx context.Context, id cluster.NodeID, address string) (cluster.NodeStatus, error) {
+	if address != "" {
+		replica := d.endpoint.Replica(address)
+		defer replica.Close()
+		return replica.Status(ctx)
+	}
+
+	peer := d.Peer(id)
+	if peer == nil {
+		return cluster.NodeStatus{}, fmt.Errorf("%s is no node of the cluster", id)
+	}
+	return peer.Status(ctx)
+}

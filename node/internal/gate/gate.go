@@ -1,0 +1,198 @@
+package gate
+
+import (
+	"context"
+
+	"dems"
+	"dems/access"
+	"dems/cluster"
+	"dems/internal/lineage"
+	"dems/internal/replica"
+	"dems/node/internal/faults"
+	"dems/node/internal/lifecycle"
+	"dems/transport"
+)
+
+// Gate is a node as other servers see it: it checks what they may do and, in drills, is slow, mute or wrong. A call
+// that a fault keeps from being answered is not carried out, so its outcome is certain. Faults do not touch what the
+// node does by itself.
+//
+// It does not embed Node: a new method of replica.Server has to be declared here, with its check or in Public. Until
+// then the node does not compile.
+type Gate struct {
+	Public
+	lineage.Peer // a Lineage, which checks its callers
+
+	Self      cluster.NodeID
+	Node      Guarded
+	Proposals *Proposals
+	Authority *Authority
+	Faults    *faults.Faults
+	Raft      *lifecycle.Raft
+	Peers     interface {
+		Server(id cluster.NodeID) replica.Server
+	}
+	// ReplaceFor has a node replaced in somebody's name.
+	ReplaceFor func(ctx context.Context, id cluster.NodeID, by string) error
+}
+
+var _ replica.Server = (*Gate)(nil)
+
+// Guarded are the calls that the gate checks, or spoils in a drill.
+type Guarded interface {
+	cluster.Changer
+	cluster.FeedSource
+	cluster.SegmentServer
+	cluster.StateSaver
+	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
+	Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
+	Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
+	Transfer(ctx context.Context, to cluster.NodeID) error
+	Inject(ctx context.Context, fault cluster.Fault) error
+	Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error
+}
+
+// Public is what every server with a certificate may call.
+type Public interface {
+	Status(ctx context.Context) (cluster.NodeStatus, error)
+	Health(ctx context.Context) (cluster.Health, error)
+	ReadIndex(ctx context.Context) (uint64, error)
+	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
+	Report(ctx context.Context, report cluster.Report) error
+	Suspect(ctx context.Context, suspicion cluster.Suspicion) (cluster.Opinion, error)
+	StateAt(ctx context.Context, index uint64) (cluster.Digest, error)
+}
+
+// Open returns the handler for the node's endpoint. Faults end with work, so no call is held longer than the node
+// runs.
+func (g *Gate) Open(work context.Context) transport.Gate {
+	if g.Faults != nil {
+		context.AfterFunc(work, g.Faults.Clear)
+	}
+	return g
+}
+
+// Admit implements transport.Gate: a slow node delays every call, and a mute one holds it. Inject
+// is never held: otherwise nobody could end the faults of a mute node.
+func (g *Gate) Admit(ctx context.Context, procedure string) error {
+	if procedure == transport.InjectProcedure {
+		return nil
+	}
+	if err := g.Faults.Hold(ctx, true); err != nil {
+		return cluster.NewReplicaError(cluster.NotApplied, err)
+	}
+	return nil
+}
+
+// Propose implements cluster.Replica.
+func (g *Gate) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
+	return g.Proposals.propose(ctx, entry)
+}
+
+// Transfer implements cluster.Replica, for operators.
+func (g *Gate) Transfer(ctx context.Context, to cluster.NodeID) error {
+	if _, err := g.Authority.authorize(ctx, "hand leadership over", access.Operator); err != nil {
+		return err
+	}
+	return g.Node.Transfer(ctx, to)
+}
+
+// Replace implements cluster.Replica, for operators.
+func (g *Gate) Replace(ctx context.Context, id cluster.NodeID) error {
+	who, err := g.Authority.authorize(ctx, "replace a node", access.Operator)
+	if err != nil {
+		return err
+	}
+	return g.ReplaceFor(ctx, id, via(ctx, who))
+}
+
+// Inject implements cluster.Replica, for operators.
+func (g *Gate) Inject(ctx context.Context, fault cluster.Fault) error {
+	if _, err := g.Authority.authorize(ctx, "inject a fault", access.Operator); err != nil {
+		return err
+	}
+	return g.Node.Inject(ctx, fault)
+}
+
+// Query implements cluster.Replica. In a drill, answers may be wrong.
+func (g *Gate) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	reply, err := g.Node.Query(ctx, batch)
+	if err == nil {
+		g.Faults.SpoilReply(batch.Queries, &reply)
+	}
+	return reply, err
+}
+
+func (g *Gate) Results(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
+	if err := g.Proposals.checkSession(ctx, session); err != nil {
+		return cluster.BatchReply{}, err
+	}
+	return g.Node.Results(ctx, session, number)
+}
+
+// Votes implements cluster.Replica. When the node becomes mute, open streams send nothing until
+// the fault ends. They break then, and readers subscribe again and get the votes that they missed.
+func (g *Gate) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
+	if err := g.Proposals.checkSession(ctx, session); err != nil {
+		return err
+	}
+	return g.Node.Votes(ctx, session, heldMessages(ctx, g.Faults, send))
+}
+
+// Backup implements cluster.Replica, for auditors and operators. A backup waits while the node is
+// mute.
+func (g *Gate) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
+	if _, err := g.Authority.authorize(ctx, "save a backup", access.Auditor, access.Operator); err != nil {
+		return err
+	}
+	return g.Node.Backup(ctx, minIndex, heldMessages(ctx, g.Faults, send))
+}
+
+// BackupState implements cluster.StateSaver, as Backup does.
+func (g *Gate) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
+	if _, err := g.Authority.authorize(ctx, "save a backup", access.Auditor, access.Operator); err != nil {
+		return err
+	}
+	return g.Node.BackupState(ctx, minIndex, heldMessages(ctx, g.Faults, send))
+}
+
+// Segment implements cluster.SegmentServer. In a drill, the bytes may be wrong.
+func (g *Gate) Segment(ctx context.Context, number uint64) ([]byte, error) {
+	packed, err := g.Node.Segment(ctx, number)
+	if err == nil {
+		g.Faults.SpoilSegment(packed)
+	}
+	return packed, err
+}
+
+// Change implements cluster.Changer, for operators. A follower relays the change of a front end that
+// does not reach the leader.
+func (g *Gate) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	who, err := g.Authority.authorize(ctx, "change the cluster", access.Operator)
+	if err != nil {
+		return cluster.Changed{}, err
+	}
+
+	if change.Kind == cluster.Raise && change.Level == 0 {
+		change.Level = cluster.Level2 // servers of version 0.2.0 name no level, and know no other
+	}
+
+	role, _, _ := transport.Caller(ctx)
+	leader := g.Peers.Server(g.Raft.Member().Leader())
+	if role == transport.RoleFrontEnd && leader != nil {
+		return leader.Change(ctx, change)
+	}
+
+	change.By = via(ctx, who)
+	return g.Node.Change(ctx, change)
+}
+
+// heldMessages returns a function that sends messages if the faults allow it.
+func heldMessages[T any](ctx context.Context, f *faults.Faults, send func(T) error) func(T) error {
+	return func(message T) error {
+		if err := f.Hold(ctx, false); err != nil {
+			return cluster.NewReplicaError(cluster.NotReady, err)
+		}
+		return send(message)
+	}
+}

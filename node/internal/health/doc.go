@@ -1,0 +1,5 @@
+// Package health is what a node says about itself: its status, and its problems.
+//
+// It owns the last look at the node's progress, and logs when a problem begins or ends. It never repairs anything
+// and never asks another server. The caller runs Watch.Run.
+package health

@@ -1,0 +1,100 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"dems/cluster"
+	"dems/fsm"
+	"dems/node/internal/directory"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/resources"
+	"dems/node/storage"
+	"dems/quorum"
+	"dems/transport"
+)
+
+// Reporter gives the status of a node. Its methods are safe for concurrent use.
+type Reporter struct {
+	Flags   directory.Flags
+	Version string
+	Now     func() time.Time // the node's own clock, not corrected
+
+	Folder   *storage.Folder
+	Phase    *lifecycle.Phase
+	Raft     *lifecycle.Raft
+	Shortage *resources.Shortage
+	Endpoint *transport.Endpoint
+
+	Peers interface{ Topology() cluster.Topology }
+	State interface {
+		Begin() uint64
+		Applied() uint64
+		Configuration() quorum.Configuration
+		TopologyOf(machine *fsm.Machine) cluster.Topology
+		ViewForAnswer(look func(*fsm.Machine)) error
+	}
+	Gaps func() []string // the parts of the history that the node lacks
+}
+
+// Status implements cluster.Replica.
+func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
+	member := r.Raft.Member()
+	if err := member.Stalled(); err != nil {
+		return cluster.NodeStatus{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+
+	status := cluster.NodeStatus{
+		ID: r.Flags.Self, Incarnation: r.Folder.Marker.Incarnation, Address: r.Flags.Peers[r.Flags.Self],
+		Version: r.Version, Fresh: r.KnowsNothing(), Ready: r.Phase.Ready.Load(), Leader: member.Leader(),
+		Term: member.Term(), Backup: r.Folder.Marker.Backup, Short: r.Shortage.Last(), Time: r.Now(),
+		MaxLevel: cluster.MaxLevel, Topology: r.Peers.Topology(), Outdated: r.Endpoint.OutdatedFrontEnds(),
+		Older: r.Endpoint.OlderFrontEnds(),
+	}
+	if status.Fresh {
+		status.Founders = r.Flags.Founders()
+	}
+
+	var known quorum.Configuration
+	err := r.State.ViewForAnswer(func(machine *fsm.Machine) {
+		status.Applied, status.Digest = machine.Index(), machine.Digest()
+		status.MemberStatuses = machine.MemberStatuses()
+		status.Revocations = machine.NewestRevocation()
+		known = r.State.Configuration()
+		known.Topology = r.State.TopologyOf(machine)
+	})
+	if err != nil {
+		return cluster.NodeStatus{}, err
+	}
+
+	status.Gaps = r.Gaps() // of the state above, or a later one
+	status.Configuration = max(known.Index, known.Topology.Index)
+	if known.Topology.Index >= status.Topology.Index {
+		status.Topology = known.Topology
+	}
+	for _, m := range known.Members {
+		m.Address = cmp.Or(status.Topology.Site(m.ID).Address, r.Flags.Peers[m.ID])
+		status.Members = append(status.Members, m)
+	}
+	return status, nil
+}
+
+// KnowsNothing reports whether this node has learned nothing of a cluster yet. A node that was
+// restored from a backup knows an old cluster, and of the new one only the two entries that it has
+// written itself.
+func (r *Reporter) KnowsNothing() bool {
+	member, marker := r.Raft.Member(), r.Folder.Marker
+	if r.State.Applied() != r.State.Begin() || member.Leader() != "" {
+		return false
+	}
+	if r.Folder.Fresh() && (member == nil || !marker.IsFounder()) {
+		return true
+	}
+	restored := marker.Backup != cluster.BackupID{} && marker.IsFounder() && r.State.Begin() == marker.Backup.Index
+	last := r.Folder.Extent.Last
+	if member != nil {
+		last = member.LastIndex()
+	}
+	return restored && last <= marker.Backup.Index+2
+}

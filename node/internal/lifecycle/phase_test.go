@@ -1,0 +1,24 @@
+package lifecycle
+
+import (
+	"errors"
+	"testing"
+
+	"dems/cluster"
+	"dems/node/repair"
+)
+
+func TestOnlyAFailedNodeSaysThatItHasFailed(t *testing.T) {
+	for reason, want := range map[error]error{
+		ErrAdmitted:                      cluster.ErrStarting,
+		&repair.Replaced{}:               cluster.ErrStarting,
+		ErrRemoved:                       cluster.ErrStopping,
+		errors.New("a write has failed"): cluster.ErrFailed,
+	} {
+		l := NewPhase()
+		l.Fail(reason)
+		if err := l.Gone(); !errors.Is(err, want) {
+			t.Errorf("after %q it says %q, want %q", reason, err, want)
+		}
+	}
+}

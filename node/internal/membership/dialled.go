@@ -1,0 +1,76 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+// undialledLooks is how many looks in a row, one every contactInterval, must find that its peers have not
+// dialled a node. They try at least once a second. Looks are counted instead of time, because a process
+// that was paused has lost its connections, and its peers have had no chance to make new ones.
+const undialledLooks = 4
+
+// WatchCallers notices, until ctx ends, that this node reaches its peers while they do not find it: it
+// runs at an address that the cluster does not know. Such a node can win an election, because Raft
+// answers on the connections that it dials. Nobody could then propose anything, not even its move, so
+// it hands over.
+func (c *Contact) WatchCallers(ctx context.Context) {
+	var warned time.Time
+	whileUndialled(ctx, c.isUndialled, func() {
+		if time.Since(warned) >= waitingLogInterval {
+			topology := c.Peers.Topology()
+			c.Logger.Warn("this node reaches its peers, but they do not reach it: let UDP pass to it, "+
+				"and if it has another address now, run demsctl cluster move", "listens", c.Endpoint.Addr(),
+				"dialled", cmp.Or(topology.Site(c.Flags.Self).Address, c.Flags.Peers[c.Flags.Self]))
+			warned = time.Now()
+		}
+		if c.Raft.Member().IsLeader() {
+			_ = c.HandOver(ctx, c.Manager.Successor(ctx)) // it is tried again
+		}
+	})
+}
+
+// whileUndialled looks until ctx ends, and calls react whenever the last undialledLooks looks all said so.
+func whileUndialled(ctx context.Context, isUndialled func(context.Context) bool, react func()) {
+	looks := 0
+	for wait.For(ctx, contactInterval) {
+		if !isUndialled(ctx) {
+			looks = 0
+			continue
+		}
+
+		looks++
+		if looks >= undialledLooks {
+			react()
+		}
+	}
+}
+
+// isUndialled reports whether this node reaches a majority, and no majority has dialled it.
+func (c *Contact) isUndialled(ctx context.Context) bool {
+	voters := c.State.Voters()
+	callers := slices.Collect(maps.Keys(c.Endpoint.CallingNodes()))
+	return !voters.IsMajority(append(callers, c.Flags.Self)) && c.reachesMajority(ctx, voters)
+}
+
+// reachesMajority reports whether this node leads, or a majority that runs Raft answers it now.
+func (c *Contact) reachesMajority(ctx context.Context, voters quorum.Voters) bool {
+	if c.Raft.Member().IsLeader() {
+		return true
+	}
+
+	reached := []cluster.NodeID{c.Flags.Self}
+	for id, status := range c.Manager.View(ctx).Statuses {
+		if !status.Fresh && status.Topology.Site(c.Flags.Self).Phase != cluster.Removed {
+			reached = append(reached, id)
+		}
+	}
+	return voters.IsMajority(reached)
+}

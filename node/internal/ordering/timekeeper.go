@@ -1,0 +1,160 @@
+package ordering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/feature"
+	"dems/internal/wait"
+	"dems/node/election"
+	"dems/node/internal/clock"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/state"
+	"dems/quorum"
+)
+
+// duePeriod is how often a node looks whether it leads and something will be due. No hold is
+// shorter, so the leader knows of each before its end.
+const duePeriod = 250 * time.Millisecond
+
+// Timekeeper is the leader's part in holds and sales windows. It stamps batches with the confirmed
+// time, and orders the end of what is due. A cluster that uses neither pays for nothing.
+type Timekeeper struct {
+	Raft  *lifecycle.Raft
+	Clock *clock.Clock
+	State interface {
+		Voters() quorum.Voters
+		NeedsTime() (level cluster.Level, needsTime bool)
+		NextDue() (due time.Time, found bool)
+	}
+
+	// The state says whether batches need a time, but only for the entries that it has applied.
+	settled atomic.Uint64 // the term in which this node has applied all entries but the pending ones
+	pending atomic.Int64  // proposals with commands of level 2 that are not applied yet
+}
+
+// propose has an entry appended, a batch with its stamp if it needs one.
+func (k *Timekeeper) propose(
+	ctx context.Context, member *election.Member, entry []byte, decoded *cluster.Entry,
+) (*state.Response, error) {
+	if !decoded.Time.IsZero() {
+		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
+	}
+
+	timed := feature.Has(decoded.Batch.Level(), feature.BoxOffice)
+	if timed {
+		k.pending.Add(1)
+		defer k.pending.Add(-1)
+	}
+
+	if decoded.Kind == cluster.BatchEntry {
+		var err error
+		entry, err = k.stamp(ctx, member, entry, decoded.Batch.Level())
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	applied, err := member.Propose(ctx, entry)
+	if err != nil {
+		if timed { // it may still be applied
+			k.settled.Store(0)
+		}
+		return nil, err
+	}
+	return applied.(*state.Response), nil // as state.Applier returns it
+}
+
+// stamp returns a batch as it is to be appended. It refuses one that needs a higher level: an
+// older follower could not decode it, and would stall.
+func (k *Timekeeper) stamp(
+	ctx context.Context, member *election.Member, batch []byte, needs cluster.Level,
+) ([]byte, error) {
+	pending := k.pending.Load() > 0 // read first: a proposal leaves it only after it is applied or unsettled
+	if err := k.settle(ctx, member); err != nil {
+		return nil, err
+	}
+
+	level, needsTime := k.State.NeedsTime()
+	if needs > level {
+		return nil, cluster.NewReplicaError(cluster.BadRequest,
+			fmt.Errorf("the batch needs level %d, and the cluster has level %d", needs, level))
+	}
+	if !feature.Has(level, feature.BoxOffice) || !needsTime && !pending {
+		return batch, nil
+	}
+
+	now, err := k.Clock.Confirm(ctx, k.voters())
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Stamp(batch, now), nil
+}
+
+// settle waits until this leader has applied the entries of former terms, and its own whose outcome
+// it has not learned.
+func (k *Timekeeper) settle(ctx context.Context, member *election.Member) error {
+	term := member.Term()
+	if k.settled.Load() == term {
+		return nil
+	}
+
+	err := member.Barrier(ctx)
+	if err != nil && cluster.KindOf(err) == cluster.UnknownOutcome { // of the barrier; the batch was not proposed
+		return cluster.NewReplicaError(cluster.NotApplied, err)
+	}
+	if err == nil {
+		k.settled.Store(term)
+	}
+	return err
+}
+
+func (k *Timekeeper) voters() []cluster.NodeID {
+	voters := k.State.Voters()
+
+	ids := make([]cluster.NodeID, len(voters))
+	for i, voter := range voters {
+		ids[i] = voter.Node
+	}
+	return ids
+}
+
+// Run orders the end of holds and waiting lists while this node leads, until ctx ends.
+func (k *Timekeeper) Run(ctx context.Context) {
+	for pause := duePeriod; wait.For(ctx, pause); {
+		pause = duePeriod
+
+		member := k.Raft.Member()
+		if member.IsLeader() {
+			pause = k.endDue(ctx, member)
+		}
+	}
+}
+
+// endDue orders one entry if something is due. It returns how long to wait before the next look.
+func (k *Timekeeper) endDue(ctx context.Context, member *election.Member) time.Duration {
+	k.Clock.KeepFresh(ctx, k.voters())
+
+	due, found := k.State.NextDue()
+	if !found {
+		return duePeriod
+	}
+
+	now, err := k.Clock.Confirm(ctx, k.voters())
+	if err != nil {
+		return duePeriod
+	}
+	if now.AtLeast.Before(due) {
+		return min(duePeriod, due.Sub(now.AtLeast))
+	}
+
+	_, err = member.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now}))
+	if err != nil {
+		return duePeriod
+	}
+	return 0
+}

@@ -1,0 +1,207 @@
+package reads
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/wait"
+	"dems/node/citylog"
+	"dems/node/internal/archive"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/slots"
+	"dems/node/internal/state"
+	"dems/node/internal/votes"
+)
+
+var (
+	errNoVoter    = errors.New("the node has no vote")
+	errNotApplied = errors.New("the node has not applied the batch, or has forgotten it")
+)
+
+// Server answers from the state of one node. Its methods are safe for concurrent use.
+type Server struct {
+	State   *state.State // no interface: each call of View would allocate
+	Phase   *lifecycle.Phase
+	Raft    *lifecycle.Raft
+	Recent  *votes.Recent
+	Past    *votes.PastStates
+	Queries slots.Slots // for the calls that may wait for the state
+	// AppendReads writes into the cities' logs of reads.
+	AppendReads func(context.Context, []citylog.Read) error
+}
+
+// Query implements cluster.Replica. All answers hold at one index, which is at least
+// batch.MinIndex, except pages of events, which hold a moment earlier.
+//
+// A node that has not caught up does not answer: its state may be older than one that it has voted
+// with. Nor does a node without a vote: a front end that has missed a change of the configuration
+// may still count its answers.
+func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	if err := checkQueries(batch.Queries); err != nil {
+		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.BadRequest, err)
+	}
+	if err := s.MayAnswer(); err != nil {
+		return cluster.QueryReply{}, err
+	}
+	release, err := s.Queries.Take()
+	if err != nil {
+		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	defer release()
+	if err := s.State.WaitToAnswer(ctx, batch.MinIndex); err != nil {
+		return cluster.QueryReply{}, err
+	}
+	reply := cluster.QueryReply{
+		Node: s.State.Node().Node, Incarnation: s.State.Node().Number,
+		Answers: make([]cluster.Answer, len(batch.Queries)),
+	}
+	cities := s.answer(ctx, &batch, &reply)
+	if err := s.Phase.Gone(); err != nil { // perhaps while it was being answered
+		return cluster.QueryReply{}, err
+	}
+	return reply, s.record(ctx, cities, batch.Queries, &reply)
+}
+
+// answer answers queries. Long answers come from pictures of the events, so they do not hold up the
+// entries that follow. It returns the cities of the state that has answered.
+func (s *Server) answer(
+	ctx context.Context, batch *cluster.QueryBatch, reply *cluster.QueryReply,
+) (cities dems.Cities) {
+	answerShort := func(machine *fsm.Machine) {
+		reply.Applied, reply.Topology = machine.Index(), machine.Topology().Index
+		cities = machine.Cities()
+		for i := range batch.Queries {
+			if q := &batch.Queries[i]; q.Kind != cluster.BrowseQuery && !q.IsList() {
+				reply.Answers[i] = machine.Query(q)
+			}
+		}
+	}
+	var present *fsm.Picture
+	if slices.ContainsFunc(batch.Queries, func(q cluster.Query) bool { return q.IsList() }) {
+		present = s.State.Present(answerShort)
+	} else {
+		s.State.View(answerShort)
+	}
+	for i := range batch.Queries {
+		switch q := &batch.Queries[i]; {
+		case q.Kind == cluster.BrowseQuery:
+			reply.Answers[i] = s.State.Picture(q.From).Browse(&q.Browse)
+		case q.Kind == cluster.ListQuery:
+			present = s.State.Picture(0)
+			for present.Index() < batch.MinIndex && wait.For(ctx, state.PicturePeriod/5) {
+				present = s.State.Picture(0)
+			}
+			reply.Applied = present.Index()
+			reply.Answers[i] = present.List(q)
+		case q.IsList():
+			reply.Answers[i] = present.List(q)
+		}
+	}
+	return cities
+}
+
+// MayAnswer returns an error unless front ends may see the node's state.
+func (s *Server) MayAnswer() error {
+	_, err := s.Raft.Running()
+	switch {
+	case err != nil:
+	case !s.Phase.Ready.Load():
+		err = lifecycle.ErrCatchingUp
+	case !s.State.IsVoter():
+		err = errNoVoter
+	default:
+		return nil
+	}
+	return cluster.NewReplicaError(cluster.NotReady, err)
+}
+
+func checkQueries(queries []cluster.Query) error {
+	if len(queries) > cluster.MaxQueries {
+		return fmt.Errorf("%d queries: at most %d", len(queries), cluster.MaxQueries)
+	}
+	for i := range queries {
+		switch q := &queries[i]; {
+		case q.Kind < cluster.OperationQuery || q.Kind > cluster.ListQuery:
+			return fmt.Errorf("query %d is of an unknown kind", i)
+		case q.Kind == cluster.OperationQuery && q.Command.Op.Mutates():
+			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
+		}
+	}
+	return nil
+}
+
+// record writes reads into the cities' logs of reads. Each record has the index at which its answer
+// holds.
+func (s *Server) record(
+	ctx context.Context, cities dems.Cities, queries []cluster.Query, reply *cluster.QueryReply,
+) error {
+	var reads []citylog.Read
+	for i := range queries {
+		q := &queries[i]
+		if !q.Log || q.Kind != cluster.OperationQuery {
+			continue
+		}
+		results, err := cluster.DecodeResults(reply.Answers[i].Result)
+		if err != nil || len(results) != 1 {
+			return cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("answer of query %d: %w", i, err))
+		}
+		results[0].Sequence = reply.Applied
+		reads = archive.AppendRead(reads, cities, &q.Command, &results[0])
+	}
+	if len(reads) == 0 {
+		return nil
+	}
+	if err := s.AppendReads(ctx, reads); err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	return nil
+}
+
+func (s *Server) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
+	if _, err := s.Raft.Running(); err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	return s.Recent.Stream(ctx, s.Phase.Ended, session, send)
+}
+
+// Results implements cluster.Replica. The vote has no digest of the state if it is no longer
+// among the recent votes.
+func (s *Server) Results(_ context.Context, session, number uint64) (cluster.BatchReply, error) {
+	if err := s.Phase.Gone(); err != nil {
+		return cluster.BatchReply{}, err
+	}
+	if b, found := s.Recent.Find(session, number); found {
+		return cluster.BatchReply{Vote: b.Vote, Results: b.Results}, nil
+	}
+	reply := cluster.BatchReply{Vote: cluster.Vote{
+		Node: s.State.Node().Node, Incarnation: s.State.Node().Number, Session: session, Batch: number,
+	}}
+	var found bool
+	err := s.State.ViewForAnswer(func(machine *fsm.Machine) {
+		reply.Vote.Index, reply.Results, reply.Vote.Results, found = machine.Batch(session, number)
+		reply.Vote.Topology = machine.Topology().Index
+	})
+	if err != nil {
+		return cluster.BatchReply{}, err
+	}
+	if !found {
+		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.NotReady, errNotApplied)
+	}
+	return reply, nil
+}
+
+func (s *Server) StateAt(_ context.Context, index uint64) (cluster.Digest, error) {
+	digest, known := s.Past.At(index)
+	if err := s.Phase.Gone(); err != nil { // perhaps while it was being looked up
+		return cluster.Digest{}, err
+	}
+	if !known {
+		return cluster.Digest{}, cluster.NewReplicaError(cluster.NotReady, errNotApplied)
+	}
+	return digest, nil
+}

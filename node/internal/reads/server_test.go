@@ -1,0 +1,29 @@
+package reads
+
+import (
+	"errors"
+	"testing"
+
+	"dems/cluster"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/votes"
+)
+
+func TestStateAtOfANodeThatHasFailedOrStopped(t *testing.T) {
+	n := &Server{Phase: lifecycle.NewPhase(), Past: votes.NewPastStates(2)}
+	n.Past.Add(7, cluster.Digest{7})
+	expect := func(index uint64, want cluster.Digest, because error) {
+		t.Helper()
+		got, err := n.StateAt(t.Context(), index)
+		refused, ok := errors.AsType[*cluster.ReplicaError](err)
+		if got != want || ok != (because != nil) || ok && (refused.Kind != cluster.NotReady || !errors.Is(err, because)) {
+			t.Errorf("index %d: %v %v", index, got, err)
+		}
+	}
+	expect(7, cluster.Digest{7}, nil)
+	expect(8, cluster.Digest{}, errNotApplied)
+	close(n.Phase.Ended)
+	expect(7, cluster.Digest{}, cluster.ErrStopping)
+	n.Phase.Fail(errors.New("a reason"))
+	expect(7, cluster.Digest{}, cluster.ErrFailed)
+}

@@ -1,0 +1,259 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/node/election"
+	"dems/node/internal/faults"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/rollback"
+	"dems/node/internal/votes"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Applier is the state machine as Raft sees it. It has many fields because every entry has to reach all that follows
+// the log. Raft calls its methods one at a time, except Persist of a snapshot. It implements raft.BatchingFSM.
+type Applier struct {
+	Dir           string
+	Cities        dems.Cities // of the data folder
+	AuditInterval time.Duration
+	Logger        *slog.Logger
+	Metrics       Metrics
+
+	State   *State
+	Phase   *lifecycle.Phase
+	Folder  *storage.Folder
+	Archive Archive
+	Recent  *votes.Recent
+	Past    *votes.PastStates
+	Faults  *faults.Faults
+	// Committed is the terms of the entries that were applied, also before the start.
+	Committed *rollback.Committed
+
+	// Observe is called with every entry, before anybody can learn of it. Nil: nothing.
+	Observe func(AppliedEntry)
+	// MembersChanged is called after entries that may concern the cluster's members.
+	MembersChanged func()
+	// KeepTopology is called with every new topology.
+	KeepTopology func(cluster.Topology) error
+	// Revoked is called with everything that is void, as access.IsVoid takes it.
+	Revoked func(map[string]time.Time)
+	// Confirm asks voters for their state at an index. It returns an error if a majority of them
+	// had another digest or, for this node's own state, if no majority had the same.
+	Confirm func(ctx context.Context, atMost time.Duration, members []cluster.Member, index uint64,
+		digest cluster.Digest, own bool) error
+
+	// snapshotFailure is why the last snapshot was not kept; nil if it was.
+	snapshotFailure atomic.Pointer[error]
+}
+
+// Archive keeps what the entries leave beside the state. Package archive explains the methods.
+type Archive interface {
+	Follow(state cluster.History, sealed []cluster.SealedSegment)
+	AwaitRoom()
+	Append(records []fsm.Record)
+	OfferReads(cities dems.Cities, facts []cluster.Fact)
+	BeforeInstall(state cluster.History) error
+	Installed(machine *fsm.Machine)
+	Check(ctx context.Context, taken *fsm.Snapshot) error
+}
+
+// Metrics are what an Applier measures.
+type Metrics struct {
+	Apply       prometheus.Observer
+	Incidents   *prometheus.CounterVec
+	EarlyKeys   prometheus.Counter
+	EarlyKeyAge prometheus.Gauge
+}
+
+// AppliedEntry is node.AppliedEntry, which explains the fields.
+type AppliedEntry struct {
+	Incarnation uint64
+	Index       uint64
+	Data        []byte
+	Members     []cluster.Member
+	Appended    time.Time
+	State       cluster.Digest
+}
+
+// Response is what a proposal's future carries. It implements election.Response.
+type Response struct {
+	Ballot  votes.Ballot
+	term    uint64
+	Refused string // why the entry was refused; "" if it was accepted, or a batch
+}
+
+func (r *Response) Entry() (index, term uint64) { return r.Ballot.Vote.Index, r.term }
+
+func (a *Applier) Apply(entry *raft.Log) any { return a.ApplyBatch([]*raft.Log{entry})[0] }
+
+// ApplyBatch implements raft.BatchingFSM. The lock is held for one entry at a time, so that reads
+// wait for one only.
+func (a *Applier) ApplyBatch(entries []*raft.Log) []any {
+	responses := make([]any, len(entries))
+	ballots := make([]votes.Ballot, 0, len(entries))
+	var records []fsm.Record
+	for i, entry := range entries {
+		if a.Phase.HasFailed() {
+			responses[i] = cluster.ErrFailed
+			continue
+		}
+		applied, err := a.applyOne(entry)
+		if err != nil {
+			responses[i] = cluster.ErrFailed
+			continue
+		}
+		b := a.ballot(entry, &applied)
+		responses[i] = &Response{Ballot: b, term: entry.Term, Refused: applied.Refused}
+		ballots = append(ballots, b)
+		records = append(records, applied.Records...)
+		a.recordReads(entry, applied.Reads)
+		a.notify(entry, &applied)
+		if len(applied.Sealed) > 0 {
+			a.Archive.AwaitRoom()
+		}
+	}
+	if len(ballots) > 0 && !a.Phase.HasFailed() {
+		last := entries[len(entries)-1]
+		a.Committed.Add(last.Index, last.Term)
+		a.Recent.Publish(ballots)
+		a.Archive.Append(records)
+		a.State.applied.advance(ballots[len(ballots)-1].Vote.Index)
+	}
+	return responses
+}
+
+// recordReads writes the reads of an entry into the cities' logs of reads, unless that was done before a restart.
+func (a *Applier) recordReads(entry *raft.Log, facts []cluster.Fact) {
+	if len(facts) == 0 || a.isReplayed(entry) {
+		return
+	}
+
+	a.Archive.OfferReads(a.State.Cities(), facts)
+}
+
+// notify keeps the metrics, follows the topology, applies revocations and wakes the replica manager.
+func (a *Applier) notify(entry *raft.Log, applied *fsm.Applied) {
+	for i := range applied.Incidents {
+		if !a.isReplayed(entry) {
+			a.Metrics.Incidents.WithLabelValues(applied.Incidents[i].Kind.String()).Inc()
+		}
+	}
+	if applied.EarlyKeys > 0 && !a.isReplayed(entry) {
+		a.Metrics.EarlyKeys.Add(float64(applied.EarlyKeys))
+		a.Metrics.EarlyKeyAge.Set(applied.EarlyKeyAge.Seconds())
+	}
+	if applied.Topology == entry.Index {
+		a.followTopology()
+	}
+	if applied.Kind == cluster.VerdictEntry && !a.isReplayed(entry) {
+		a.Recent.Hurry()
+	}
+	if applied.Kind == cluster.RevocationEntry {
+		a.revoke()
+	}
+	if entry.Type == raft.LogConfiguration || applied.Kind != cluster.BatchEntry {
+		a.MembersChanged()
+	}
+}
+
+// isReplayed reports whether an entry belongs to the past: it was in the log at the start, or this
+// incarnation replaces another one and is still catching up.
+func (a *Applier) isReplayed(entry *raft.Log) bool {
+	// An entry of a later term may have taken the place of one that was never committed.
+	wasLogged := entry.Index <= a.Folder.Extent.LastCommand && entry.Term <= a.Folder.Extent.Term
+	return wasLogged || !a.Folder.Marker.IsFounder() && !a.State.IsVoter()
+}
+
+// applyOne applies an entry. After an error the state is undefined, so the node has failed before
+// the lock is released.
+func (a *Applier) applyOne(entry *raft.Log) (fsm.Applied, error) {
+	start := time.Now()
+	a.State.mu.Lock()
+	defer a.State.mu.Unlock()
+
+	applied, observed, err := a.State.applyLocked(entry, a.Archive)
+	a.Metrics.Apply.Observe(time.Since(start).Seconds())
+	switch {
+	case errors.Is(err, cluster.ErrNewer):
+		a.Phase.Fail(fmt.Errorf("apply log entry: %w", err))
+	case err != nil:
+		a.Phase.Fail(fmt.Errorf("apply log entry: %w: this node is damaged, or runs another version than its peers",
+			err))
+	case a.Observe != nil:
+		observed.State = applied.StateDigest
+		a.Observe(observed)
+	}
+	return applied, err
+}
+
+// applyLocked changes the state by an entry, and with it all that must not be seen to lag behind the state.
+func (s *State) applyLocked(entry *raft.Log, archive Archive) (applied fsm.Applied, observed AppliedEntry, err error) {
+	observed = AppliedEntry{Incarnation: s.node.Number, Index: entry.Index}
+	if entry.Type == raft.LogConfiguration {
+		servers := raft.DecodeConfiguration(entry.Data)
+		observed.Members, observed.Appended = election.Members(servers), entry.AppendedAt
+		applied, err = s.machine.ApplyConfiguration(entry.Index, observed.Appended, observed.Members)
+		s.configurations.applied.set(entry.Index, servers)
+	} else {
+		observed.Data = entry.Data
+		applied, err = s.machine.Apply(entry.Index, entry.Data)
+	}
+
+	if err == nil {
+		s.pictures.follow(entry, s.machine)
+		archive.Follow(s.machine.History(), applied.Sealed)
+		s.exports.follow(s.machine)
+	}
+	return applied, observed, err
+}
+
+// ballot makes this node's vote for an entry. A front end's registration counts as batch 0 of its
+// session. Every other entry that is no batch counts as batch 0 of session 0.
+func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
+	b := votes.Ballot{Results: applied.Results, Vote: cluster.Vote{
+		Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: entry.Index, Session: applied.Session,
+		Batch: applied.Batch, Results: applied.ResultDigest, State: applied.StateDigest, Topology: applied.Topology,
+	}}
+	a.Past.Add(entry.Index, applied.StateDigest)
+	if applied.Kind == cluster.BatchEntry {
+		a.Faults.Spoil(applied.Commands, &b)
+	}
+	if applied.Kind == cluster.RegisterFrontEndEntry {
+		if decoded, err := cluster.DecodeEntry(entry.Data); err == nil {
+			b.Vote.Session = decoded.Registration.Session
+		}
+	}
+	return b
+}
+
+// followTopology passes the topology of the state on, before any other server can learn of the state.
+func (a *Applier) followTopology() {
+	var topology cluster.Topology
+	a.State.View(func(machine *fsm.Machine) { topology = a.State.TopologyOf(machine) })
+
+	if topology.Level == 0 {
+		return
+	}
+	if err := a.KeepTopology(topology); err != nil {
+		a.Phase.Fail(err)
+	}
+}
+
+// revoke applies the revocations of the state to this server.
+func (a *Applier) revoke() {
+	var void map[string]time.Time
+	a.State.View(func(machine *fsm.Machine) { void = cluster.VoidBefore(machine.Revocations()) })
+	a.Revoked(void)
+}

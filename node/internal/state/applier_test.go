@@ -1,0 +1,419 @@
+package state
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"reflect"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+	"unsafe"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/replica"
+	"dems/node/citylog"
+	"dems/node/internal/archive"
+	"dems/node/internal/lifecycle"
+	"dems/node/internal/rollback"
+	"dems/node/internal/votes"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// fixture is an applier over a real data folder, without Raft.
+type fixture struct{ *Applier }
+
+// noPeers is the directory of a node that is alone.
+type noPeers struct{}
+
+func (noPeers) Peers() ([]cluster.NodeID, <-chan struct{}) { return nil, nil }
+func (noPeers) Peer(cluster.NodeID) cluster.Replica        { return nil }
+func (noPeers) Server(cluster.NodeID) replica.Server       { return nil }
+func (noPeers) Topology() cluster.Topology                 { return cluster.Topology{} }
+
+func newFixture(t *testing.T) *fixture {
+	t.Helper()
+	phase, cities := lifecycle.NewPhase(), dems.DefaultCities()
+	dir := t.TempDir()
+	quiet := slog.New(slog.DiscardHandler)
+	folder, err := storage.Open(t.Context(), storage.Config{Dir: dir, ID: "n1", Cities: cities, Logger: quiet, Fail: phase.Fail})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fixture{&Applier{
+		Dir: dir, Cities: cities, Logger: quiet, Phase: phase, Folder: folder,
+		State:  New(cluster.Incarnation{Node: "n1", Number: 1}, cities, cluster.BackupID{}, phase),
+		Recent: votes.NewRecent(), Past: votes.NewPastStates(votes.MaxPastStates), Committed: rollback.OpenCommitted(dir, 1, folder.Log, nil),
+		MembersChanged: func() {}, Revoked: func(map[string]time.Time) {},
+		Metrics: Metrics{
+			Apply: prometheus.ObserverFunc(func(float64) {}), Incidents: prometheus.NewCounterVec(prometheus.CounterOpts{}, []string{"kind"}),
+		},
+	}}
+	f.answering(nil)
+	kept, err := archive.Open(archive.Config{
+		Dir: dir, CityLogBytes: 1 << 20, Logger: quiet, Folder: folder, Phase: phase, State: f.State, Peers: noPeers{},
+		Confirm: f.ConfirmOwn, IsConfirmed: func(context.Context) bool { return true },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Archive = kept
+
+	ctx, cancel := context.WithCancel(context.Background()) // t.Context ends before cleanups run
+	var writing sync.WaitGroup
+	kept.Start(ctx, &writing, func(err error) { t.Error(err) })
+	t.Cleanup(func() {
+		cancel()
+		writing.Wait()
+		if err := folder.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return f
+}
+
+// damage changes the state in memory as a broken memory module does.
+func (f *fixture) damage() {
+	f.State.mu.Lock()
+	defer f.State.mu.Unlock()
+	versions := reflect.ValueOf(f.State.machine).Elem().FieldByName("states").Index(0).FieldByName("membership")
+	*(*uint64)(unsafe.Pointer(versions.Index(1).UnsafeAddr()))++
+}
+
+// entry returns a log entry with a front end's registration or, from number 1 on, a batch of its
+// session.
+func entry(index, number uint64) *raft.Log {
+	e := cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}}
+	if number > 0 {
+		by, _ := dems.ParseUserID("TORM0001")
+		id, _ := dems.ParseEventID("TORA100519")
+		e = cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: number, Commands: []dems.Command{{
+			Op: dems.AddEvent, Time: time.UnixMilli(2), By: by, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: uint32(number),
+		}}}}
+	}
+	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: cluster.AppendEntry(nil, &e)}
+}
+
+func configurationOf(index uint64, ids ...string) *raft.Log {
+	var servers raft.Configuration
+	for _, id := range ids {
+		servers.Servers = append(servers.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
+	}
+	return &raft.Log{Index: index, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(servers)}
+}
+
+// take writes a snapshot of the state into the folder, and returns the reader that Raft would pass
+// to Restore.
+func (f *fixture) take(t *testing.T, index uint64, change func([]byte) []byte) io.ReadCloser {
+	t.Helper()
+	taken, err := f.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Release()
+	var content bytes.Buffer
+	if err := taken.Persist(&memorySink{Buffer: &content}); err != nil {
+		t.Fatal(err)
+	}
+	_, transport := raft.NewInmemTransport("n1")
+	servers := raft.DecodeConfiguration(configurationOf(1, "n1.1", "n2.1").Data)
+	sink, err := f.Folder.Snapshots.Create(1, index, 3, servers, 4, transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := sink.Write(change(content.Bytes())); err != nil {
+		t.Fatal(err)
+	}
+	if err := sink.Close(); err != nil {
+		t.Fatal(err)
+	}
+	_, reader, err := f.Folder.Snapshots.Open(sink.ID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { reader.Close() })
+	return wrapped{reader}
+}
+
+// wrapped wraps a snapshot's reader as Raft does.
+type wrapped struct{ io.ReadCloser }
+
+func (w wrapped) WrappedReadCloser() io.ReadCloser { return w.ReadCloser }
+
+type memorySink struct{ *bytes.Buffer }
+
+func (*memorySink) Close() error { return nil }
+
+func (*memorySink) Cancel() error { return nil }
+
+func (*memorySink) ID() string { return "memory" }
+
+func same(data []byte) []byte { return data }
+
+func TestEntriesAreAppliedAndVotedOn(t *testing.T) {
+	f := newFixture(t)
+	responses := f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1"), entry(2, 0), entry(5, 1), entry(6, 1)})
+	if vote := responses[0].(*Response).Ballot.Vote; vote.Index != 1 || vote.Session != 0 || vote.State == (cluster.Digest{}) {
+		t.Errorf("a configuration gave %+v", vote)
+	}
+	registered, first, again := responses[1].(*Response), responses[2].(*Response), responses[3].(*Response)
+	if vote := registered.Ballot.Vote; vote.Session != 7 || vote.Batch != 0 || vote.Index != 2 || registered.Refused != "" {
+		t.Errorf("%+v", registered)
+	}
+	if vote := first.Ballot.Vote; vote.Index != 5 || vote.Batch != 1 || vote.Results != cluster.DigestOf(first.Ballot.Results) || first.term != 3 {
+		t.Errorf("%+v", first)
+	}
+	if again.Ballot.Vote.Results != first.Ballot.Vote.Results || again.Ballot.Vote.Index != 6 {
+		t.Errorf("applied twice: %+v", again)
+	}
+	if f.State.applied.get() != 6 || len(f.State.Configuration().Members) != 2 {
+		t.Errorf("applied %d, %+v", f.State.applied.get(), f.State.Configuration())
+	}
+	if got := f.Apply(entry(9, 2)).(*Response); got.Ballot.Vote.Index != 9 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestNothingIsAppliedAfterAFailure(t *testing.T) {
+	f := newFixture(t)
+	responses := f.ApplyBatch([]*raft.Log{entry(2, 0), {Index: 3, Data: []byte("nonsense")}, entry(4, 1)})
+	if responses[1] != error(cluster.ErrFailed) || responses[2] != error(cluster.ErrFailed) || !f.Phase.HasFailed() {
+		t.Fatalf("%v, failure %v", responses, context.Cause(f.Phase.Failed))
+	}
+	if _, found := f.Recent.Find(7, 0); found || f.State.applied.get() != 0 {
+		t.Error("a failed node votes")
+	}
+	if _, err := f.Snapshot(); !errors.Is(err, cluster.ErrFailed) {
+		t.Errorf("a failed node takes a snapshot: %v", err)
+	}
+}
+
+// TestUndefinedStateIsNeverReadable shows that the node has failed before anybody can read the
+// state that an entry has left which could not be applied.
+func TestUndefinedStateIsNeverReadable(t *testing.T) {
+	f := newFixture(t)
+	fail, readable := f.Phase.Fail, false
+	f.Phase.Fail = func(err error) {
+		if f.State.mu.TryRLock() {
+			readable = true
+			f.State.mu.RUnlock()
+		}
+		fail(err)
+	}
+	f.ApplyBatch([]*raft.Log{{Index: 3, Data: []byte("nonsense")}})
+	if readable || !f.Phase.HasFailed() {
+		t.Errorf("readable %v, failed %v", readable, f.Phase.HasFailed())
+	}
+	if err := f.State.ViewForAnswer(func(*fsm.Machine) {}); !errors.Is(err, cluster.ErrFailed) {
+		t.Errorf("the state may be used for an answer: %v", err)
+	}
+}
+
+// TestSnapshotWaitsForRecords tries to take a snapshot between the entries of one ApplyBatch. It
+// would count records that the city logs get only after the last entry.
+func TestSnapshotWaitsForRecords(t *testing.T) {
+	f := newFixture(t)
+	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	tried := 0
+	f.MembersChanged = func() {
+		tried++
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := f.State.Take(ctx); !errors.Is(err, context.Canceled) {
+			t.Errorf("a snapshot was taken, %v", err)
+		}
+	}
+	f.ApplyBatch([]*raft.Log{entry(5, 1), configurationOf(6, "n1.1"), entry(7, 2)})
+	taken, err := f.State.Take(t.Context())
+	if err != nil || tried != 1 {
+		t.Fatalf("%v, tried %d times", err, tried)
+	}
+	if err := f.Archive.Check(t.Context(), taken); err != nil || taken.Index() != 7 {
+		t.Errorf("the snapshot of index %d: %v", taken.Index(), err)
+	}
+}
+
+func TestSnapshotFromTheLeaderIsInstalled(t *testing.T) {
+	leader, f := newFixture(t), newFixture(t)
+	leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1), entry(6, 2)})
+	reader := leader.take(t, 8, same)
+	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	if err := f.Restore(reader); err != nil {
+		t.Fatal(err)
+	}
+	if f.State.applied.get() != 6 || f.State.machine.Digest() != leader.State.machine.Digest() || f.State.Configuration().Index != 4 {
+		t.Fatalf("applied %d, %+v", f.State.applied.get(), f.State.Configuration())
+	}
+	if err := f.Archive.Check(t.Context(), f.State.machine.Snapshot()); !errors.Is(err, citylog.ErrGap) {
+		t.Fatalf("the city logs are incomplete, but: %v", err)
+	}
+}
+
+func TestUnusableSnapshotsAreRefusedAndRemoved(t *testing.T) {
+	f := newFixture(t)
+	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	older := f.take(t, 5, same)
+	f.ApplyBatch([]*raft.Log{entry(6, 2)})
+	before := f.State.machine.Digest()
+	for want, reader := range map[string]io.ReadCloser{
+		"but 6 is applied here": older,
+		"snapshot":              f.take(t, 7, func(data []byte) []byte { data[len(data)/2] ^= 1; return data }),
+		"snapshot from":         f.take(t, 8, func(data []byte) []byte { return data[:len(data)/2] }),
+		"does not say which":    io.NopCloser(strings.NewReader("")),
+		"not say which":         wrapped{io.NopCloser(strings.NewReader(""))},
+	} {
+		if err := f.Restore(reader); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", want, err)
+		}
+	}
+	if f.State.machine.Digest() != before || f.State.applied.get() != 6 {
+		t.Error("the state changed")
+	}
+	if left, err := f.Folder.Snapshots.List(); err != nil || len(left) != 0 {
+		t.Errorf("%d snapshots are left, %v", len(left), err)
+	}
+}
+
+// TestSnapshotThatTheLogContradicts sends a snapshot to a node whose log has later entries of an
+// old leader. They must not survive, and Raft cannot delete them while it runs, so the node has to
+// stop.
+func TestSnapshotThatTheLogContradicts(t *testing.T) {
+	for term, stale := range map[uint64]bool{2: true, 3: false} {
+		leader, f := newFixture(t), newFixture(t)
+		leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+		for index := uint64(1); index <= 9; index++ {
+			if err := f.Folder.Log.StoreLog(&raft.Log{Index: index, Term: term, Type: raft.LogNoop}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := f.Restore(leader.take(t, 6, same))
+		if errors.Is(err, errStaleLog) != stale || f.Phase.HasFailed() != stale || (f.State.applied.get() == 5) == stale {
+			t.Errorf("term %d: %v, failed %v, applied %d", term, err, f.Phase.HasFailed(), f.State.applied.get())
+		}
+	}
+}
+
+func TestConfigurationDuringReplay(t *testing.T) {
+	f := newFixture(t)
+	if got := f.State.Configuration(); got.Index != 0 {
+		t.Fatalf("%+v", got)
+	}
+	f.State.configurations.logged.set(50, raft.Configuration{Servers: []raft.Server{{ID: "n1.1"}, {ID: "n2.2"}, {ID: "n3.1"}}})
+	f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1")}) // long ago
+	if got := f.State.Configuration(); got.Index != 50 || len(got.Members) != 3 {
+		t.Fatalf("while replaying: %+v", got)
+	}
+	f.Phase.Ready.Store(true) // the entry at 50 was cut off: it never was committed
+	if got := f.State.Configuration(); got.Index != 1 {
+		t.Fatalf("when ready: %+v", got)
+	}
+	f.ApplyBatch([]*raft.Log{configurationOf(60, "n1.1")})
+	if got := f.State.Configuration(); got.Index != 60 {
+		t.Fatalf("%+v", got)
+	}
+}
+
+// question is a call of confirm.
+type question struct {
+	voters int
+	index  uint64
+	digest cluster.Digest
+	own    bool
+}
+
+// answering makes the voters answer with an error, or nil, and returns the questions that they get.
+func (f *fixture) answering(answer error) *[]question {
+	var asked []question
+	f.Confirm = func(_ context.Context, _ time.Duration, voters []cluster.Member, index uint64, digest cluster.Digest, own bool) error {
+		asked = append(asked, question{len(voters), index, digest, own})
+		return answer
+	}
+	return &asked
+}
+
+var errContradicted = errors.New("a majority had another state")
+
+func TestContradictedStateIsNotSnapshot(t *testing.T) {
+	f := newFixture(t)
+	f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1", "n3.1"), entry(2, 0), entry(5, 1)})
+	for _, answer := range []error{nil, errContradicted} {
+		asked := f.answering(answer)
+		taken, err := f.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var content bytes.Buffer
+		if err := taken.Persist(&memorySink{Buffer: &content}); !errors.Is(err, answer) || (content.Len() > 0) != (answer == nil) {
+			t.Errorf("%v: %v, %d bytes", answer, err, content.Len())
+		}
+		if want := (question{3, 5, f.State.machine.Digest(), true}); len(*asked) != 1 || (*asked)[0] != want {
+			t.Errorf("asked %+v, want %+v", *asked, want)
+		}
+	}
+	if f.Phase.HasFailed() {
+		t.Error("the node has failed")
+	}
+}
+
+func TestDamagedStateIsNotSnapshot(t *testing.T) {
+	f := newFixture(t)
+	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	f.damage()
+	asked := f.answering(nil)
+	taken, err := f.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var content bytes.Buffer
+	if err := taken.Persist(&memorySink{Buffer: &content}); err == nil || content.Len() > 0 || len(*asked) != 0 || f.Phase.HasFailed() {
+		t.Errorf("%v, %d bytes, asked %+v", err, content.Len(), *asked)
+	}
+}
+
+func TestContradictedSnapshotIsNotInstalled(t *testing.T) {
+	leader, f := newFixture(t), newFixture(t)
+	leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1), entry(6, 2)})
+	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	before := f.State.machine.Digest()
+	for i, answer := range []error{errContradicted, nil} {
+		reader := leader.take(t, 8+uint64(i), same)
+		asked := f.answering(answer)
+		if err := f.Restore(reader); !errors.Is(err, answer) {
+			t.Fatalf("%v: %v", answer, err)
+		}
+		if want := (question{2, 6, leader.State.machine.Digest(), false}); len(*asked) != 1 || (*asked)[0] != want {
+			t.Errorf("asked %+v, want %+v", *asked, want)
+		}
+		if answer != nil && (f.State.machine.Digest() != before || f.State.applied.get() != 2 || f.Phase.HasFailed()) {
+			t.Errorf("applied %d, failed: %v", f.State.applied.get(), context.Cause(f.Phase.Failed))
+		}
+	}
+	if f.State.machine.Digest() != leader.State.machine.Digest() {
+		t.Error("an uncontradicted snapshot was not installed")
+	}
+	for _, answer := range []error{nil, errContradicted} {
+		leader.answering(nil)
+		reader := leader.take(t, 10, same)
+		leader.answering(answer)
+		if err := leader.Restore(reader); !errors.Is(err, answer) {
+			t.Fatalf("%v: %v", answer, err)
+		}
+		list, err := leader.Folder.Snapshots.List()
+		if err != nil || (len(list) > 0) != (answer == nil) {
+			t.Errorf("%v: %d snapshots are left, %v", answer, len(list), err)
+		}
+		for _, kept := range list {
+			if err := leader.Folder.Snapshots.Remove(kept.ID); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package state
+
+import (
+	"context"
+	"time"
+
+	"dems/cluster"
+	"dems/fsm"
+	"dems/internal/wait"
+	"dems/node/internal/resources"
+	"dems/node/internal/votes"
+	"dems/quorum"
+)
+
+const (
+	// The pause after an audit is at least auditShare times its duration, so audits take half a
+	// percent of one processor.
+	auditShare = 200
+	// voteAgainInterval is how often a convicted node repeats its last votes.
+	voteAgainInterval = time.Second
+)
+
+// AuditAgain audits the state again and again until ctx ends: memory may change without a command.
+func (a *Applier) AuditAgain(ctx context.Context) {
+	interval := a.AuditInterval
+	for pause := interval; wait.For(ctx, pause); {
+		start := time.Now()
+		if changed, err := a.audit(ctx); err != nil {
+			return // the node stops
+		} else if changed {
+			a.Logger.Error("the state in memory changed without a command: this node is wrong, and says so to " +
+				"its peers")
+		}
+		pause = auditPause(interval, pause, time.Since(start))
+	}
+}
+
+// auditPause returns the pause after an audit, from the pause before it and the time that it took.
+// The pause at most doubles: an audit that took long because others had the processor must not
+// delay the next one for minutes.
+func auditPause(interval, last, took time.Duration) time.Duration {
+	return min(max(interval, auditShare*took), 2*last)
+}
+
+// audit compares the digest of the state with its records, and votes for the state that it finds.
+// So peers compare the state even if no entry has come for long. If memory has changed, the digest
+// becomes that of the records, and every later vote shows it. Audit returns an error, without a
+// vote, if ctx has ended or the node has failed.
+func (a *Applier) audit(ctx context.Context) (changed bool, err error) {
+	if a.Phase.HasFailed() {
+		return false, cluster.ErrFailed
+	}
+	defer resources.TakeSpareThread()()
+
+	taken := a.State.snapshot()
+	index, digest := taken.Index(), taken.Digest()
+	if taken.Recompute() != digest {
+		changed = true
+		index, digest = a.State.resum(a.Past)
+	}
+	// The vote for the entry itself has to come first: of two votes of a node at one index, the
+	// later counts. It does no harm if newer entries have come meanwhile: the vote stays true.
+	if err := a.State.applied.wait(ctx, index); err != nil {
+		return changed, err
+	}
+	if a.Phase.HasFailed() {
+		return changed, cluster.ErrFailed
+	}
+	if index > 0 {
+		vote := cluster.Vote{Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: index, State: digest}
+		a.Recent.Publish([]votes.Ballot{{Vote: vote}})
+	}
+	return changed, nil
+}
+
+// snapshot is Take without the wait.
+func (s *State) snapshot() *fsm.Snapshot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.machine.Snapshot()
+}
+
+// resum makes the digest that of the records, and notes it among the past states.
+func (s *State) resum(past *votes.PastStates) (index uint64, digest cluster.Digest) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.machine.Resum()
+	index, digest = s.machine.Index(), s.machine.Digest()
+	past.Add(index, digest)
+	return index, digest
+}
+
+// VoteAgain repeats this node's votes on the last batches while it is convicted, until ctx ends. If
+// its answers were wrong and are right again, peers learn of it even if no request comes, and the
+// conviction can lapse.
+func (a *Applier) VoteAgain(ctx context.Context) {
+	for wait.For(ctx, voteAgainInterval) {
+		if roster := a.State.Roster(); roster.IsConvicted(a.State.node.Node) && !a.Phase.HasFailed() {
+			a.Recent.Publish(a.ballotsAgain())
+		}
+	}
+}
+
+// ballotsAgain returns this node's ballots on the last batches, from the results that its state
+// keeps.
+func (a *Applier) ballotsAgain() []votes.Ballot {
+	var batches []fsm.StoredBatch
+	a.State.View(func(machine *fsm.Machine) { batches = machine.LastBatches(quorum.WrongRun) })
+	ballots := make([]votes.Ballot, len(batches))
+	for i, batch := range batches {
+		state, _ := a.Past.At(batch.Index) // zero if the node does not know it any more
+		ballots[i] = votes.Ballot{Results: batch.Results, Vote: cluster.Vote{
+			Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: batch.Index, Session: batch.Session,
+			Batch: batch.Number, Results: cluster.DigestOf(batch.Results), State: state,
+		}}
+		if results, err := cluster.DecodeResults(batch.Results); err == nil {
+			a.Faults.Spoil(len(results), &ballots[i])
+		}
+	}
+	return ballots
+}

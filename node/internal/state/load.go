@@ -1,0 +1,51 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+
+	"dems/cluster"
+	"dems/fsm"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+)
+
+// Load begins with the newest snapshot of the data folder, before anybody else uses the state. It does not need
+// the archive.
+func (a *Applier) Load() error {
+	marker := a.Folder.Marker
+	if meta := a.Folder.Newest; meta != nil {
+		machine, err := a.restore(meta)
+		if errors.Is(err, cluster.ErrNewer) {
+			return fmt.Errorf("snapshot %s in %s: %w", meta.ID, a.Dir, err)
+		}
+		if err != nil {
+			return fmt.Errorf("snapshot %s in %s cannot be restored: %w: %w", meta.ID,
+				a.Dir, err, storage.ErrReplace)
+		}
+		if backup := marker.Backup; a.Folder.Fresh() && machine.BackupID() != backup {
+			return fmt.Errorf("data folder %s was restored from %s, but its state is %s: "+
+				"empty it and restore the backup again", a.Dir, backup, machine.BackupID())
+		}
+		a.State.begin = machine.Index()
+		a.State.install(machine, meta)
+		a.Past.Restored(machine.Index(), machine.Digest())
+		a.State.applied.advance(machine.Index())
+	}
+	a.revoke()
+	a.followTopology()
+	if extent := a.Folder.Extent; extent.ConfigurationIndex > 0 {
+		a.State.Logged(extent.ConfigurationIndex, extent.Configuration)
+	}
+	return nil
+}
+
+func (a *Applier) restore(meta *raft.SnapshotMeta) (*fsm.Machine, error) {
+	_, reader, err := a.Folder.Snapshots.Open(meta.ID)
+	if err != nil {
+		return nil, err
+	}
+	machine, err := fsm.Restore(reader, a.Cities)
+	return machine, errors.Join(err, reader.Close())
+}

@@ -1,0 +1,134 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"dems/fsm"
+	"dems/node/election"
+	"dems/node/internal/resources"
+	"dems/node/storage"
+
+	"github.com/hashicorp/raft"
+)
+
+var errStaleLog = errors.New("the end of this node's log was never committed and contradicts the leader's " +
+	"snapshot: start the node again, which removes it")
+
+// Snapshot implements raft.FSM.
+func (a *Applier) Snapshot() (raft.FSMSnapshot, error) {
+	taken, err := a.State.Take(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	return &snapshot{taken, a}, nil
+}
+
+// Restore implements raft.FSM for a snapshot that the leader sent. It deletes a snapshot that
+// cannot be used or that a majority of the voters contradicts: as the newest one, it would make the
+// next start fail or spread a wrong state. The node fails if its log contradicts the snapshot.
+func (a *Applier) Restore(reader io.ReadCloser) error {
+	received, err := storage.Received(reader)
+	if err != nil {
+		return err
+	}
+	machine, err := fsm.Restore(reader, a.Cities)
+	if err == nil && machine.Index() < a.State.Applied() {
+		err = fmt.Errorf("the snapshot ends at index %d, but %d is applied here", machine.Index(), a.State.Applied())
+	}
+	if err == nil {
+		err = a.Confirm(context.Background(), installTimeout, election.Members(received.Configuration),
+			machine.Index(), machine.Digest(), false)
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("snapshot from the leader: %w", err), a.Folder.Snapshots.Remove(received.ID))
+	}
+	contradicts, err := a.Folder.Log.Contradicts(received)
+	if contradicts {
+		err = errStaleLog
+	}
+	if err != nil {
+		a.Phase.Fail(err)
+		return err
+	}
+	// The node must not look complete with a state whose segments it lacks.
+	if err := a.Archive.BeforeInstall(machine.History()); err != nil {
+		a.Phase.Fail(err)
+		return err
+	}
+	a.State.install(machine, received)
+	a.Past.Restored(machine.Index(), machine.Digest())
+	a.Committed.Add(received.Index, received.Term)
+	a.followTopology()
+	a.Archive.Installed(machine)
+	a.snapshotFailure.Store(nil)
+	a.revoke()
+	a.State.applied.advance(machine.Index())
+	a.Logger.Info("installed a snapshot from the leader", "index", machine.Index(), "digest", machine.Digest())
+	a.MembersChanged()
+	return nil
+}
+
+// snapshot is the state at one index. It implements raft.FSMSnapshot.
+type snapshot struct {
+	*fsm.Snapshot
+	of *Applier
+}
+
+const (
+	// installTimeout bounds asking the voters about a snapshot from the leader. Nothing is applied
+	// meanwhile.
+	installTimeout = 500 * time.Millisecond
+	// takeTimeout bounds asking them about a snapshot of this node's own state. Only the snapshot
+	// waits.
+	takeTimeout = 5 * time.Second
+)
+
+// Persist implements raft.FSMSnapshot. It makes the records that the state counts durable first:
+// Raft does not replay them after the snapshot.
+//
+// It refuses a snapshot whose state does not fit its digest or is not what a majority of the voters
+// had. So a wrong state does not spread. The node goes on until its peers have judged it.
+func (s *snapshot) Persist(sink raft.SnapshotSink) error {
+	if err := s.persist(sink); err != nil {
+		s.of.snapshotFailure.Store(&err)
+		return err
+	}
+
+	s.of.snapshotFailure.Store(nil)
+	return nil
+}
+
+func (s *snapshot) persist(sink raft.SnapshotSink) error {
+	defer resources.TakeSpareThread()()
+
+	ctx := context.Background()
+	if err := s.of.Archive.Check(ctx, s.Snapshot); err != nil {
+		return err
+	}
+	if err := s.of.ConfirmOwn(ctx, s.Snapshot); err != nil {
+		return err
+	}
+	if _, err := s.WriteTo(sink); err != nil {
+		return err
+	}
+	return sink.Close()
+}
+
+func (s *snapshot) Release() {}
+
+// ConfirmOwn returns an error unless a majority of the voters has had a state of this node.
+func (a *Applier) ConfirmOwn(ctx context.Context, taken *fsm.Snapshot) error {
+	return a.Confirm(ctx, takeTimeout, a.State.Configuration().Members, taken.Index(), taken.Digest(), true)
+}
+
+// SnapshotFailure returns why the last snapshot was not kept, nil if it was.
+func (a *Applier) SnapshotFailure() error {
+	if failure := a.snapshotFailure.Load(); failure != nil {
+		return *failure
+	}
+	return nil
+}
