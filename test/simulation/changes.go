@@ -24,7 +24,7 @@ const (
 type course string
 
 const (
-	foundedHigh course = "is founded at level 3"
+	foundedHigh course = "is founded above level 1"
 	raised      course = "is founded at level 1 and raised"
 	keptLow     course = "stays at level 1"
 )
@@ -33,15 +33,34 @@ func (s *simulation) course() course {
 	return []course{foundedHigh, foundedHigh, raised, keptLow}[s.stream(courseStream).IntN(4)]
 }
 
+// stopsAtLevel2 reports whether the founding or the first raise leads to level 2. A later raise goes on from there.
+func (s *simulation) stopsAtLevel2() bool { return s.stream(stopStream).IntN(3) == 0 }
+
+// foundingLevel returns the level that the founders ask for.
+func (s *simulation) foundingLevel() cluster.Level {
+	switch {
+	case s.course() != foundedHigh:
+		return cluster.Level1
+	case s.stopsAtLevel2():
+		return cluster.Level2
+	}
+	return cluster.MaxLevel
+}
+
 // changeSomething has the operator ask for a change, or for none. It does not wait for the node to
 // join or leave, so the next fault strikes in the middle.
 func (s *simulation) changeSomething(ctx context.Context, random *rand.Rand) {
 	if s.course() == keptLow || random.IntN(2) == 0 {
 		return
 	}
-	if s.history.roster().Topology.Cluster.IsZero() {
+
+	topology := s.history.roster().Topology
+	if !topology.HasID() {
 		s.raise(ctx)
 		return
+	}
+	if topology.Level < cluster.MaxLevel {
+		s.raise(ctx) // the change follows it at once
 	}
 
 	id := s.shuffled(random)[0]
@@ -79,7 +98,13 @@ func (s *simulation) change(ctx context.Context, what string, change cluster.Cha
 }
 
 func (s *simulation) raise(ctx context.Context) {
-	_ = s.change(ctx, "raise the level", cluster.Change{Kind: cluster.Raise})
+	to := cluster.MaxLevel
+	if s.stopsAtLevel2() && !s.history.roster().Topology.HasID() {
+		to = cluster.Level2
+	}
+
+	what := fmt.Sprintf("raise the level from %d to %d", max(s.history.roster().Topology.Level, cluster.Level1), to)
+	_ = s.change(ctx, what, cluster.Change{Kind: cluster.Raise, Level: to})
 }
 
 func (s *simulation) put(ctx context.Context, id cluster.NodeID, address string) error {

@@ -41,6 +41,7 @@ const (
 	consumerStream
 	damageStream
 	mistakeStream
+	stopStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

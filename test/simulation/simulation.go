@@ -149,9 +149,7 @@ func (s *simulation) configure(config *node.Config) {
 	if random := s.stream(settingsStream); random.IntN(3) == 0 {
 		config.TrailingLogs = random.Uint64N(4)
 	}
-	if s.course() != foundedHigh {
-		config.Level = cluster.Level1
-	}
+	config.Level = s.foundingLevel()
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
@@ -176,7 +174,7 @@ func tokens(t *testing.T) (*access.Verifier, string) {
 
 // play runs the cluster, its clients and the faults, and returns how long the recovery took.
 func (s *simulation) play(ctx context.Context) (time.Duration, error) {
-	s.logger.Info("the cluster " + string(s.course()))
+	s.logger.Info("the cluster "+string(s.course()), "foundingLevel", int(s.foundingLevel()))
 	s.found()
 	if err := s.awaitHealth(ctx, startTimeout); err != nil {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)

@@ -50,6 +50,7 @@ var events = []string{
 	"failed to persist snapshot", "a node is released", "a node lies", "a front end accuses",
 	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost",
 	"the MTU falls", "stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed",
+	"foundingLevel=2", "foundingLevel=3", "level from 1 to 3", "level from 2 to 3",
 	"Its addition is withdrawn", "this node is being removed", "a removed node has ended", "is added as",
 	"is renamed to", "one node is left", "a front end wakes", "nodes are exchanged",
 	"a node's clock is wrong", "a front end's clock is wrong", "a stream is interrupted",
