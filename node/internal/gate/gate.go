@@ -180,7 +180,7 @@ func (g *Gate) Change(ctx context.Context, change cluster.Change) (cluster.Chang
 	role, _, _ := transport.Caller(ctx)
 	leader := g.Peers.Server(g.Raft.Member().Leader())
 	if role == transport.RoleFrontEnd && leader != nil {
-		return leader.Change(ctx, change)
+		return relayChange(ctx, leader, change)
 	}
 
 	change.By = via(ctx, who)

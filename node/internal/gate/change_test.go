@@ -1,0 +1,48 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/replica"
+)
+
+// olderLeader knows level 2, and accepts every change.
+type olderLeader struct {
+	replica.Server
+	failure error // of its status
+	changes int
+}
+
+func (l *olderLeader) Status(context.Context) (cluster.NodeStatus, error) {
+	return cluster.NodeStatus{ID: "n2", Version: "0.2.0", MaxLevel: cluster.Level2}, l.failure
+}
+
+func (l *olderLeader) Change(context.Context, cluster.Change) (cluster.Changed, error) {
+	l.changes++
+	return cluster.Changed{}, nil
+}
+
+func TestRaiseIsRelayedOnlyToALeaderThatKnowsTheLevel(t *testing.T) {
+	leader := &olderLeader{}
+	raise := func(to cluster.Level) (cluster.Changed, error) {
+		return relayChange(t.Context(), leader, cluster.Change{Kind: cluster.Raise, Level: to})
+	}
+
+	got, err := raise(cluster.Level3)
+	if got.Code != dems.UpgradeBlocked || !strings.Contains(got.Detail, `node n2 runs version "0.2.0"`) || leader.changes != 0 {
+		t.Errorf("to level 3: %+v, %v, with %d changes", got, err, leader.changes)
+	}
+	if got, err := raise(cluster.Level2); got.Code != dems.OK || err != nil || leader.changes != 1 {
+		t.Errorf("to level 2: %+v, %v, with %d changes", got, err, leader.changes)
+	}
+
+	leader.failure = errors.New("no answer")
+	if _, err := raise(cluster.Level2); cluster.KindOf(err) != cluster.NotApplied || leader.changes != 1 {
+		t.Errorf("without a status: %v, with %d changes", err, leader.changes)
+	}
+}
