@@ -49,6 +49,8 @@ func (c *Change) parameters() ParameterSet {
 		return 0
 	case c.Timed != "":
 		return timedParameters
+	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
+		return c.Op.Parameters().With(ParamCapacity)
 	}
 	return c.Op.Parameters()
 }

@@ -14,6 +14,15 @@ import (
 	"dems/test/draw"
 )
 
+func TestRevisedEventShowsItsCapacity(t *testing.T) {
+	change := dems.Change{Command: draw.Example(t, dems.GetEvent), Outcome: dems.Updated, Revision: 2}
+	change.Capacity = 6
+
+	if text := change.AppendJSON(nil, nil); !bytes.Contains(text, []byte(`"capacity":6,`)) {
+		t.Errorf("an operation without the parameter capacity is shown as %s", text)
+	}
+}
+
 func TestPositions(t *testing.T) {
 	for text, want := range map[string]dems.Position{
 		"0": {}, "0.0": {}, "812.0": {Index: 812}, " 812.17\n": {Index: 812, Place: 17},

@@ -173,7 +173,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Outcome = dems.Released
 	case f.Timed == dems.CloseSales:
 		change.Outcome = dems.Left
-	case op == dems.AddEvent:
+	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision
 	case op == dems.CancelEvent:
 		change.Event = result.Booking
