@@ -35,8 +35,8 @@ type Router interface {
 
 // Replace is frontend.Cluster.Replace.
 //
-// It does not repeat a request whose outcome is unknown: if the first
-// one was carried out, another would replace the node again.
+// It does not repeat a request whose outcome is unknown: if the first one was carried out, another would
+// replace the node again.
 func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 	if _, err := o.awaitNode(ctx, id); err != nil {
 		return err
@@ -119,8 +119,8 @@ func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.
 
 // EndFaults is frontend.Cluster.EndFaults.
 //
-// Nodes that cannot be reached do not matter if others answer: mostly
-// their processes have ended, and the faults with them.
+// Nodes that cannot be reached do not matter if others answer: mostly their processes have ended, and the
+// faults with them.
 func (o *Operator) EndFaults(ctx context.Context) error {
 	view, err := o.Members.AwaitVoters(ctx, o.Workers)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 
 // Revoke is frontend.Cluster.Revoke.
 //
-// A request whose outcome is unknown is repeated, which changes nothing.
-// It does not rely on the leader alone, which may claim a revocation that is not in force.
+// A request whose outcome is unknown is repeated, which changes nothing. It does not rely on the leader
+// alone, which may claim a revocation that is not in force.
 func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
 	mayBeApplied := false

@@ -25,9 +25,8 @@ const (
 
 // CityLog returns a page of a city's log from a record on.
 //
-// From level 2 on, the records of level 1 are followed by those that the front end
-// renders from the history. If records from first on were trimmed or lost, the page begins with the next one
-// that exists.
+// From level 2 on, the records of level 1 are followed by those that the front end renders from the
+// history. If records from first on were trimmed or lost, the page begins with the next one that exists.
 func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
 	if !feature.Has(f.members.View().Level(), feature.History) {
 		page, _, err := f.storedRecords(ctx, city, first)

@@ -27,8 +27,8 @@ type Check struct {
 
 // Checks returns the checks of /readyz.
 //
-// A convicted voter that answers counts as available: the others outvote
-// it, and the service goes on. The problems of nodes are warnings.
+// A convicted voter that answers counts as available: the others outvote it, and the service goes on. The
+// problems of nodes are warnings.
 func (c *Checker) Checks(ctx context.Context) []Check {
 	status, ready := c.Status(ctx)
 	checks := c.readiness(ctx, ready)

@@ -15,8 +15,8 @@ import (
 
 // Read executes a command that changes nothing.
 //
-// If the data changes so fast that no majority answers for the same
-// version, the read is ordered through the log like a write. A list is too long for the log.
+// If the data changes so fast that no majority answers for the same version, the read is ordered through
+// the log like a write. A list is too long for the log.
 func (r *Reader) Read(ctx context.Context, command dems.Command) (members.Reply, error) {
 	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return members.Reply{}, err
@@ -67,8 +67,7 @@ func (r *Reader) readInOrder(ctx context.Context, command dems.Command) (members
 
 // Browse returns a page of events.
 //
-// Nodes answer with events of a moment ago, so they agree although the
-// data changes.
+// Nodes answer with events of a moment ago, so they agree although the data changes.
 func (r *Reader) Browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
 	if browse.Query != "" {
 		if err := r.Require(ctx, feature.BoxOffice); err != nil {
