@@ -220,6 +220,8 @@ func (c *cursor) write(ctx context.Context) error {
 // close releases the lock. Its file stays, because another process may have it open already.
 func (c *cursor) close() {
 	if c != nil {
+		// Closing alone leaves the lock with a child process that is between fork and exec.
+		_ = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_UN)
 		_ = c.lock.Close() // nothing was written
 	}
 }

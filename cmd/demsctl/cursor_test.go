@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
@@ -112,5 +113,23 @@ func TestCursorHasOneUserUnderAnyName(t *testing.T) {
 	defer second.close()
 	if second.position.String() != "7.1" || second.cluster != someCluster {
 		t.Errorf("the next user reads %v of %s", second.position, second.cluster)
+	}
+}
+
+// TestClosedCursorIsFree keeps a copy of the lock's descriptor, as a child process does until its exec.
+func TestClosedCursorIsFree(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cursor")
+	for range 2 {
+		place, err := openCursor(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		copied, err := syscall.Dup(int(place.lock.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { syscall.Close(copied) })
+		place.close()
 	}
 }
