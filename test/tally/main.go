@@ -1,6 +1,6 @@
-// Tally sums up what make test and make test-full printed with TESTFLAGS=-v, and fails unless every test of
-// the module has passed and none was skipped. It runs in the root of the module, reads standard input, and
-// runs no test itself. Its last line is "N passed, M failed".
+// Command tally sums up what make test and make test-full printed with TESTFLAGS=-v, and fails unless every
+// test of the module has passed and none was skipped. It runs in the root of the module, reads standard input,
+// and runs no test itself. Its last line is "N passed, M failed".
 package main
 
 import (
