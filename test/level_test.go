@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -100,6 +101,66 @@ func (c *processCluster) expectOldServersRefused(old string) {
 	delete(c.programs, "n1")
 	c.start("n1")
 	c.waitHealthy(readyDeadline)
+}
+
+// expectCalledNewer gives a folder and a backup to programs that do not know their level.
+func (c *processCluster) expectCalledNewer(old string) {
+	saved := c.saveBackup(filepath.Join(c.t.TempDir(), "backup")).File
+	oldDemsd, oldDemsctl := filepath.Join(old, "demsd"), filepath.Join(old, "demsctl")
+	c.kill("n1")
+	defer c.start("n1")
+
+	for _, command := range [][]string{
+		{oldDemsd, "recover", "--data-dir", filepath.Join(c.dataDir, "n1"), "--to", saved + ".recovered"},
+		{oldDemsd, "restore", "--from", saved, "--data-dir", c.t.TempDir()},
+		{oldDemsctl, "snapshot", "verify", saved},
+	} {
+		got := runProgram(c.t, command[0], command[1:]...)
+		if got.status == 0 || !strings.Contains(got.stderr, "newer") || callsDamaged.MatchString(got.stderr) {
+			c.t.Error(got)
+		}
+	}
+
+	// Version 0.2.0 begins every failure to save with "damaged or incomplete", and then names the cause.
+	got := runProgram(c.t, "env", "DEMS_KEY="+c.tokenKey(), oldDemsctl, "--endpoint", c.url, "snapshot", "save", saved+".again")
+	expectRefusal(c.t, got, 3, "nothing was saved", "a newer version")
+}
+
+var callsDamaged = regexp.MustCompile(`(?i)damage|corrupt`)
+
+// TestRaiseBesideOlderServers raises a cluster to level 2 while a node and a front end know no higher one.
+func TestRaiseBesideOlderServers(t *testing.T) {
+	t.Parallel()
+	old := filepath.Join(releasedPrograms(t, release.Introducing(2)), "demsd")
+	c := &processCluster{
+		members: newCluster(t, t.TempDir(), 3), nodeFlags: []string{"--level", "1"},
+		programs: map[string]string{"n2": old, "fe2": old},
+	}
+	c.startAll()
+	older := c.addFrontEnd("fe2")
+	older.waitHealthy(readyDeadline)
+	expectIn := c.sellSeats()
+
+	c.lead("n1")
+	c.expectBlocked(1, `node n2 runs version "`+oldVersion+`"; front end fe2`)
+	expectRefusal(t, older.try("cluster", "upgrade", "--yes", "--to", "3"), 2, "malformed_request")
+
+	// The old leader would take any raise for one to level 2, also from a follower that passes it on.
+	c.lead("n2")
+	c.expectBlocked(1, "node n2 runs version")
+	c.fault("n2", "partition", map[string]any{"peers": []string{cluster.FrontEnds}, "lastsMilliseconds": 5000})
+	c.waitDown("n2")
+	c.expectBlocked(1, "node n2 runs version")
+	c.waitHealthy(readyDeadline)
+
+	c.lead("n1")
+	c.demsctl("cluster", "upgrade", "--yes", "--to", "2")
+	c.expectLevel(2)
+	expectIn(older)
+	older.demsctl("cluster", "upgrade", "--yes") // it means the highest level that it knows
+	c.expectBlocked(2, "front end fe2")
+	c.waitEqual(readyDeadline)
+	c.expectNoAccusations()
 }
 
 // TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an

@@ -250,6 +250,9 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	if r.Level < highestLevel {
 		c.upgradeAndRaise()
 		c.expectOldServersRefused(old)
+		if r.Level >= 2 {
+			c.expectCalledNewer(releasedPrograms(t, r))
+		}
 	} else {
 		c.upgrade()
 	}
