@@ -35,6 +35,9 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user MTLC0001 hold seminar/TORA100519",
 			"--user OTWC0001 waitlist join seminar/TORA100519")
 	}
+	if slices.Contains(arguments, "upgrade") {
+		setup = nil // a raise needs a cluster at a lower level
+	}
 	for _, line := range setup {
 		wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
 	}
