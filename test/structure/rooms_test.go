@@ -14,7 +14,8 @@ import (
 
 // houses are the folders whose parts must not reach each other by embedding, each with the type that assembles them.
 var houses = map[string]string{
-	"node": "Node",
+	"frontend": "Core",
+	"node":     "Node",
 }
 
 // extensions are the types that may embed a pointer to a type of their own package. Each is a piece of that type's
