@@ -121,12 +121,13 @@ func assemble(config Config) *Core {
 	self := cluster.Registration{ID: config.ID, Address: config.Address, Version: config.Version}
 	writer := writes.NewProposer(self, tracker, strikes, acknowledged, group, counts, logger)
 	asker := reads.NewReader(tracker, strikes, writer, acknowledged, group, counts, logger)
+	follower := feed.NewFollower(tracker, acknowledged, asker.Require, group, logger)
 	revocations := &revocationWatch{members: tracker, read: asker.Revocations, revoked: config.Revoked}
 
 	return &Core{
 		workers: group, metrics: counts, members: tracker, judge: strikes, proposer: writer, reader: asker,
 		revocations: revocations,
-		follower:    feed.NewFollower(tracker, acknowledged, asker.Require, group, logger),
+		follower:    follower,
 		guard:       &guard{members: tracker, reads: asker, writes: writer},
 		sampler:     &sampler{watch: writer.Watch(), members: tracker, workers: group},
 		saver: &backups.Saver{
@@ -143,7 +144,7 @@ func assemble(config Config) *Core {
 		},
 		rollbacks: &rollbackWatch{
 			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, recheck: writer.Recheck,
-			logger: logger,
+			follower: follower, logger: logger,
 		},
 	}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 // A front end never goes back behind what it has seen: reads wait for the highest index that it has
-// acknowledged, and it takes only newer configurations. If the nodes' folders return from an earlier
-// moment, it would wait for entries that no longer exist.
+// acknowledged, the feed for the highest that it has followed, and it takes only newer configurations. If
+// the nodes' folders return from an earlier moment, it would wait for entries that no longer exist.
 
 // staleRounds is how many rounds of polls may be older than an answer.
 const staleRounds = 2
@@ -24,9 +24,13 @@ const staleRounds = 2
 type rollbackWatch struct {
 	members      *members.Tracker
 	acknowledged *members.Acknowledged
-	cities       func() *dems.Cities // nil until the registry has been read
-	recheck      judge.Recheck
-	logger       *slog.Logger
+	follower     interface {
+		Applied() uint64
+		ForgetApplied(index uint64)
+	}
+	cities  func() *dems.Cities // nil until the registry has been read
+	recheck judge.Recheck
+	logger  *slog.Logger
 }
 
 // run has the front end follow a cluster whose history has gone back, until ctx ends.
@@ -47,7 +51,7 @@ func (w *rollbackWatch) run(ctx context.Context) {
 		}
 
 		copy(seen[:], seen[1:])
-		seen[staleRounds-1] = max(w.acknowledged.Load(), w.members.View().Configuration.Index)
+		seen[staleRounds-1] = max(w.acknowledged.Load(), w.follower.Applied(), w.members.View().Configuration.Index)
 	}
 }
 
@@ -62,7 +66,7 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 	ctx, cancel := context.WithTimeout(ctx, health.ProbeTimeout)
 	defer cancel()
 
-	acknowledged := w.acknowledged.Load()
+	acknowledged, followed := w.acknowledged.Load(), w.follower.Applied()
 	reply, err := w.recheck(ctx, reads.AnyRead(*cities))
 	if err != nil || reply.Sequence == 0 {
 		return
@@ -72,6 +76,9 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 		w.logger.Error("the cluster has lost entries that this front end has acknowledged: data folders have "+
 			"returned from an earlier moment", "acknowledged", acknowledged, "index", reply.Sequence)
 		_, _ = w.recheck(ctx, reads.AnyRead(*cities)) // covers the answers that were given meanwhile
+	}
+	if reply.Sequence <= followed {
+		w.follower.ForgetApplied(followed)
 	}
 	if reply.Sequence <= configuration {
 		w.members.ForgetConfiguration(configuration)

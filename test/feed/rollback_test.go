@@ -215,6 +215,40 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 	}
 }
 
+// TestFrontEndOutlivesAHistoryThatStaysShorter puts the folders back, and adds hardly anything. One front end has
+// acknowledged the lost bookings, and the other has only read them.
+func TestFrontEndOutlivesAHistoryThatStaysShorter(t *testing.T) {
+	for _, hasWritten := range []bool{true, false} {
+		t.Run(fmt.Sprint("has written: ", hasWritten), func(t *testing.T) {
+			run(t, cluster.Level2, func(s *site) {
+				s.do(adding(toronto, 500))
+				survivor := serve(s.t, s.Core("fe2"))
+				survivor.do(seat(dems.BookEvent, anna, toronto))
+				copies := s.copyFolders()
+
+				writer := s.front
+				if hasWritten {
+					writer = survivor
+				}
+				writer.book("OTW", 80)
+				lost := survivor.bookmarks()
+
+				s.putBack(copies)
+				s.do(seat(dems.BookEvent, bert, toronto))
+				time.Sleep(5 * time.Second)
+
+				survivor.expectStatus(http.StatusGone, "at a front end that ran on", lost)
+				for _, target := range []string{"/v1/changes", "/v1/export"} {
+					_, want := s.get(http.StatusOK, auditor, target)
+					if _, got := survivor.get(http.StatusOK, auditor, target); !bytes.Equal(got, want) {
+						s.t.Errorf("%s at a front end that ran on:\n%s\nwant:\n%s", target, got, want)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
 	run(t, cluster.Level2, func(s *site) {
 		other := serve(s.t, s.Core("fe2"))

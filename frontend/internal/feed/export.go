@@ -47,13 +47,12 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 
 	deadline := time.Now().Add(refreshTimeout)
 	for attempt, lead := range exportLeads {
-		history, err := f.fresh(ctx)
-		if err != nil {
+		if _, err := f.fresh(ctx); err != nil { // it raises the least index
 			return err
 		}
 
 		run := &exportRun{follower: f, cluster: id, view: f.members.View()}
-		least := f.minIndex(run.view, history)
+		least := f.minIndex(run.view)
 		run.request = cluster.ExportRequest{Ticket: rand.Uint64(), City: city, MinIndex: least, Index: least + lead}
 		if err := run.run(ctx, begin); !errors.Is(err, errNoExport) {
 			return err

@@ -41,6 +41,7 @@ type Follower struct {
 	segments     *segmentCache
 	known        atomic.Pointer[knownHistory] // never nil; the result of the last refresh that succeeded
 	learnt       *knownHistory                // of the last round; only run uses it
+	applied      atomic.Uint64                // the highest index that a majority has reported
 	wanted       wait.Signal                  // somebody waits for the next refresh
 	urgent       wait.Signal                  // and not merely for news
 
@@ -178,7 +179,7 @@ func (f *Follower) round(
 	defer cancel()
 
 	view := f.members.View()
-	request := cluster.HistoryRequest{MinIndex: f.minIndex(view, before), Known: before.overlap()}
+	request := cluster.HistoryRequest{MinIndex: f.minIndex(view), Known: before.overlap()}
 	ask := func(ctx context.Context, n *members.Node) (cluster.HistoryReply, error) {
 		return n.Replica.HistorySince(ctx, request)
 	}
@@ -225,15 +226,23 @@ func (f *Follower) round(
 
 	known = before.with(&news)
 	atLeast, atMost := replies.Applied(view.Majority())
-	known.applied, known.ordered = max(before.applied, atLeast), atMost
+	known.applied, known.ordered = max(f.applied.Load(), atLeast), atMost
+	f.applied.Store(known.applied)
 	return known, true
 }
 
 // minIndex returns the index that nodes have to apply before they answer. That of the topology covers what
 // former voters have acknowledged.
-func (f *Follower) minIndex(view *members.View, known *knownHistory) uint64 {
-	return max(f.acknowledged.Load(), view.Configuration.Topology.Index, known.applied)
+func (f *Follower) minIndex(view *members.View) uint64 {
+	return max(f.acknowledged.Load(), view.Configuration.Topology.Index, f.applied.Load())
 }
+
+// Applied returns the index up to which the follower knows that the log was applied.
+func (f *Follower) Applied() uint64 { return f.applied.Load() }
+
+// ForgetApplied says that the cluster has lost the entry of that index, so that nobody waits for it.
+// The next round finds out which history is left.
+func (f *Follower) ForgetApplied(index uint64) { f.applied.CompareAndSwap(index, 0) }
 
 // counts reports whether an answer of a node counts among those of a view's voters.
 func (f *Follower) counts(view *members.View, n *members.Node, witness cluster.Witness) bool {
