@@ -241,6 +241,9 @@ func notDEMS(endpoint string, status int, mediaType string) *failure {
 	if status/100 == 5 {
 		failed.again = later
 	}
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout {
+		failed.err.Detail = "A proxy at this address reaches no DEMS front end; check the front ends behind it."
+	}
 	return failed
 }
 

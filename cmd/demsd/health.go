@@ -42,8 +42,8 @@ func newHealthCommand() *cobra.Command {
 well. It takes the flags of that server, or its environment, and serves as the health check of a
 container that has no shell.
 
-With --live it asks only whether the process answers, whatever the other servers do. Use that where
-a failure leads to a restart.`,
+With --live after node or frontend, it asks only whether the process answers, whatever the other
+servers do. Use that where a failure leads to a restart.`,
 		Example: `  demsd health node --id n1 --listen 127.0.0.1:7001
   demsd health node --id n1 --listen 127.0.0.1:7001 --live
   demsd health frontend --listen 127.0.0.1:8080 --wait 1m`,
