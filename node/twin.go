@@ -16,7 +16,9 @@ func (n *Node) newTwinGuard() *twin.Guard {
 	registered := make(map[cluster.NodeID]string)
 	n.state.View(func(machine *fsm.Machine) {
 		if machine.Index() > n.folder.Marker.Backup.Index { // else they are those of the backup's cluster
-			registered = machine.RegisteredAddresses()
+			for _, node := range machine.RegisteredNodes() {
+				registered[cluster.NodeID(node.ID)] = node.Address
+			}
 		}
 	})
 	maps.Copy(registered, n.folder.Extent.Registered)
