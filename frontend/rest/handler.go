@@ -66,7 +66,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 
 	streams := batch.NewServer(batch.Config{
 		Cluster: c, Adviser: advice, Cities: cities.get, Verify: config.Verify, Large: admitted.large,
-		Deadline: config.Deadline, Stopping: running.Done(), Now: config.Now, Logger: config.Logger,
+		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
 	consumers := &feeds{

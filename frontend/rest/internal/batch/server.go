@@ -59,7 +59,7 @@ type Config struct {
 	Verify   func(token string) (access.Identity, error)
 	Large    *places.Slots    // for answers that can be large
 	Deadline time.Duration    // of each call to the cluster
-	Stopping <-chan struct{}  // closed when the server begins to shut down
+	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands
 	Logger   *slog.Logger
 }

@@ -125,7 +125,7 @@ func (s *stream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) 
 // happens. It returns when all answers are written or the stream is aborted.
 func (s *stream) supervise(written wait.Signal) {
 	hold := holdTimeout(s.request.HTTP)
-	stopping := s.config.Stopping
+	stopping := s.config.Running.Done()
 	progress, quietSince := s.progress.Load(), time.Now()
 
 	ticker := time.NewTicker(holdInterval)
