@@ -22,7 +22,7 @@ var crashes = map[string]struct {
 	"panic":              {func() { panic("on purpose") }, "panic: on purpose"},
 	"another goroutine":  {func() { go panic("on purpose") }, "panic: on purpose"},
 	"fatal error":        {func() { new(sync.Mutex).Unlock() }, "fatal error: sync: unlock of unlocked mutex"},
-	"stack overflow":     {func() { debug.SetMaxStack(1 << 16); descend(1 << 30) }, "fatal error: stack overflow"},
+	"stack overflow":     {func() { debug.SetMaxStack(1 << 16); os.Exit(descend(1 << 30)) }, "fatal error: stack overflow"},
 	"a mapped file ends": {readPastTheEnd, "fatal error: fault"},
 	"a signal":           {func() { _ = syscall.Kill(os.Getpid(), syscall.SIGSEGV) }, "SIGSEGV"},
 }
