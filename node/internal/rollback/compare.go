@@ -2,6 +2,7 @@ package rollback
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,27 +71,61 @@ func (g *Guard) ask(ctx context.Context, present reign) (c comparison) {
 		return g.answerOf(ctx, voter.Node)
 	}
 
-	agreeing, awaitsLeader := 0, present.leader != ""
+	answers := make(map[cluster.NodeID]answer)
 	for voter, theirs := range ask.All(ctx, voters, answerOf) {
-		index, contradicts := own.Contradicts(theirs.committed)
-		if contradicts {
-			c.others, c.differs = append(c.others, voter.Node), index
-		} else if theirs.answered {
-			agreeing++
-		}
+		answers[voter.Node] = theirs
+		c = compare(own, answers, present, voters.Majority())
 
-		if voter.Node == present.leader {
-			hasCommitted := theirs.isOlder || theirs.committed.End().Term == present.term
-			c.followsLeader, awaitsLeader = hasCommitted && !contradicts, false
-		}
-
-		c.agreed, c.contradicted = agreeing >= voters.Majority(), len(c.others) >= voters.Majority()
+		_, hasLeaderAnswered := answers[present.leader]
+		awaitsLeader := present.leader != "" && !hasLeaderAnswered
 		if c.contradicted || c.agreed && !awaitsLeader {
 			break
 		}
 	}
-	slices.Sort(c.others)
 	return c
+}
+
+// compare compares a node's history with the answers so far.
+func compare(own lineage.Lineage, answers map[cluster.NodeID]answer, present reign, majority int) (c comparison) {
+	agreeing := 0
+	for _, id := range slices.Sorted(maps.Keys(answers)) {
+		theirs := answers[id]
+		index, contradicts := difference(own, theirs.committed, answers)
+		if contradicts {
+			c.others, c.differs = append(c.others, id), index
+		} else if theirs.answered {
+			agreeing++
+		}
+
+		if id == present.leader {
+			hasCommitted := theirs.isOlder || theirs.committed.End().Term == present.term
+			c.followsLeader = hasCommitted && !contradicts
+		}
+	}
+
+	c.agreed, c.contradicted = agreeing >= majority, len(c.others) >= majority
+	return c
+}
+
+// difference returns an index at which a voter's history differs from a node's own.
+//
+// A voter that has caught up by a snapshot knows no terms before it. But if it has committed in a later term
+// of another voter, it has that voter's history, and differs wherever that one does.
+func difference(own, theirs lineage.Lineage, all map[cluster.NodeID]answer) (index uint64, found bool) {
+	index, found = own.Contradicts(theirs)
+	term := theirs.End().Term
+	if found || term <= own.End().Term {
+		return index, found
+	}
+
+	for _, other := range all {
+		hasTerm := slices.ContainsFunc(other.committed, func(s lineage.Span) bool { return s.Term == term })
+		_, isApart := theirs.Contradicts(other.committed)
+		if index, found := own.Contradicts(other.committed); found && hasTerm && !isApart {
+			return index, true
+		}
+	}
+	return 0, false
 }
 
 // Run compares histories until the node stops: after its start, without a leader, and with each new one.

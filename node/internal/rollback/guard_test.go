@@ -196,3 +196,23 @@ func BenchmarkBooking(b *testing.B) {
 		}
 	}
 }
+
+// TestVoterThatKnowsOnlyASnapshot has n2 contradict the node, and n3 know nothing of the entries that differ.
+func TestVoterThatKnowsOnlyASnapshot(t *testing.T) {
+	other := lineage.Lineage{{Term: 3, First: 4, Last: 19}, {Term: 7, First: 20, Last: 30, Began: 7000}}
+
+	for name, test := range map[string]struct {
+		third          lineage.Span
+		isContradicted bool
+	}{
+		"in the term of n2":            {lineage.Span{Term: 7, First: 25, Last: 28}, true},
+		"in a term that n2 lacks":      {lineage.Span{Term: 8, First: 40, Last: 41}, false},
+		"in that term at another time": {lineage.Span{Term: 7, First: 20, Last: 28, Began: 9000}, false},
+		"behind the node":              {known[0], false},
+	} {
+		g := newTestGuard(t, trio{"n2": other, "n3": {test.third}})
+		if c := g.ask(t.Context(), reign{"n2", 7}); c.contradicted != test.isContradicted || c.agreed == c.contradicted {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
