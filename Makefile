@@ -135,7 +135,7 @@ test: ## the tests that need only Go, make and a shell; takes a few minutes
 .PHONY: test-full
 test-full: tools ## all that make test leaves out; needs root, a git clone and more programs
 	@$(MAKE) --no-print-directory -j 2 other-processes meanwhile
-	$(RACE) -vet=off -timeout 5m $(TESTFLAGS) $(PACKAGES)
+	$(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(PACKAGES)
 	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
 
 # Some of these tests call make, which must not look for the jobs of this one.
@@ -161,7 +161,7 @@ screenshot: ## docs/console.png: the operator's view of a cluster in which a nod
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 5m $(TESTFLAGS) $(PACKAGES)
+	$(RACE) -timeout 10m $(TESTFLAGS) $(PACKAGES)
 
 .PHONY: reliability
 reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)

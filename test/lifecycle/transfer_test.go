@@ -11,6 +11,7 @@ import (
 	"dems/cluster"
 	"dems/node"
 	"dems/test/faultnet"
+	"dems/test/race"
 )
 
 // unnoticed bounds a booking that no handover has held up. A follower may learn of a commit 100 ms late.
@@ -117,7 +118,7 @@ func TestTransferToUnfitNodeIsRefused(t *testing.T) {
 func TestSuccessorFailsDuringHandover(t *testing.T) {
 	const delay = 2 * time.Millisecond
 	run(t, 3, productionTimeouts, func(s *site) {
-		for moment := time.Duration(0); moment < 14*delay; moment += delay {
+		for moment := time.Duration(0); moment < 14*delay; moment += race.Slowdown * delay {
 			s.Network.SetAll(faultnet.Link{Delay: delay})
 			_, successor, _ := s.roles()
 

@@ -12,15 +12,19 @@ import (
 	"dems/cluster"
 	"dems/node"
 	"dems/test/faultnet"
+	"dems/test/race"
 )
 
 var cut = faultnet.Link{Cut: true}
 
-// atBothLevels runs a test with a cluster of three nodes at each level.
+// atBothLevels runs a test with a cluster of three nodes at level 1 and at the highest one. Under the race
+// detector, only the latter runs.
 func atBothLevels(t *testing.T, test func(*site)) {
 	t.Parallel()
-	t.Run("level 1", func(t *testing.T) { run(t, 3, atLevel1, test) })
-	t.Run("level 2", func(t *testing.T) { run(t, 3, nil, test) })
+	if race.Slowdown == 1 {
+		t.Run("level 1", func(t *testing.T) { run(t, 3, atLevel1, test) })
+	}
+	t.Run("the highest level", func(t *testing.T) { run(t, 3, nil, test) })
 }
 
 // rehearse copies the cluster, and starts the front end of the copy. A customer tries to book there
