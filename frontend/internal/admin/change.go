@@ -25,7 +25,8 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 		change.Level = cmp.Or(change.Level, cluster.MaxLevel)
 	}
 	if change.Level > cluster.MaxLevel {
-		reason := fmt.Sprintf("front end %s runs version %.64q", o.FrontEnd, o.Version)
+		reason := fmt.Sprintf("front end %s runs version %.64q, whose highest level is %d", o.FrontEnd, o.Version,
+			cluster.MaxLevel)
 		blocked := quorum.RaiseBlocked(change.Level, reason)
 		return cluster.Changed{}, dems.Errorf(blocked.Code, "%s", blocked.Detail)
 	}
