@@ -92,7 +92,18 @@ func (c *Configuration) isWitnessed(peers []Peer, next *Configuration) bool {
 		}
 	}
 
-	return witnesses >= witnessesNeeded(len(voters), len(c.electorate(peers))) && c.MayBelongTo(peers, &next.Topology)
+	isOwn := c.MayBelongTo(peers, &next.Topology) || c.isVouchedFor(peers, next)
+	return witnesses >= witnessesNeeded(len(voters), len(c.electorate(peers))) && isOwn
+}
+
+// isVouchedFor reports whether a known voter reports a newer configuration that has no cluster ID. That shows
+// in place of the ID that it is of this cluster. A server may have last seen the two voters of a replacement,
+// of which one has died since.
+func (c *Configuration) isVouchedFor(peers []Peer, next *Configuration) bool {
+	if len(c.Members) == 0 || next.Topology.HasID() {
+		return false
+	}
+	return slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool { return c.reports(p, next) })
 }
 
 // MayBelongTo reports whether a topology may be that of this server's cluster. While the server has no

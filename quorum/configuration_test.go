@@ -145,3 +145,31 @@ func TestCondition(t *testing.T) {
 	peers[0].Answers = false
 	want(cluster.Correct)
 }
+
+// TestVoterDiesJustAfterAReplacement has a server at level 1 that has missed the return of n1, and then n2 dies.
+func TestVoterDiesJustAfterAReplacement(t *testing.T) {
+	voter := func(id cluster.NodeID, incarnation uint64) cluster.Member {
+		return cluster.Member{ID: id, Incarnation: incarnation, Suffrage: cluster.Voter}
+	}
+	known := Configuration{Index: 5, Members: []cluster.Member{voter("n2", 1), voter("n3", 1)}}
+	reporting := func(id cluster.NodeID) Peer {
+		return Peer{ID: id, Polled: true, Answers: true, Status: cluster.NodeStatus{
+			ID: id, Ready: true, Configuration: 9,
+			Members: []cluster.Member{voter("n1", 2), voter("n2", 1), voter("n3", 1)},
+		}}
+	}
+	silent := func(id cluster.NodeID) Peer { return Peer{ID: id, Polled: true} }
+
+	for name, test := range map[string]struct {
+		peers      []Peer
+		isFollowed bool
+	}{
+		"both others report it": {[]Peer{reporting("n1"), silent("n2"), reporting("n3")}, true},
+		"only the known voter":  {[]Peer{silent("n1"), silent("n2"), reporting("n3")}, false},
+		"only the new voter":    {[]Peer{reporting("n1"), silent("n2"), silent("n3")}, false},
+	} {
+		if _, found := known.Newer(test.peers); found != test.isFollowed {
+			t.Errorf("%s: followed: %t", name, found)
+		}
+	}
+}
