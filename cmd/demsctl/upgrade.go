@@ -18,7 +18,7 @@ import (
 func upgradeCaveats(level cluster.Level) string {
 	return fmt.Sprintf(`This is one way: at level %d, servers before version 0.%[1]d.0 cannot run in the cluster.
 REST clients keep working, with two exceptions:
-  - an old demsctl snapshot save cannot verify a level-%[1]d backup
+  - an old demsctl snapshot save cannot verify a level-%[1]d backup, and may save none
   - old Go clients show new error codes as internal`, level)
 }
 
