@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -121,6 +122,12 @@ func (l liar) Status(ctx context.Context) (cluster.NodeStatus, error) {
 		status.Topology.Sites = l.falsify(status.Topology.Sites, status.ID)
 	}
 	return status, err
+}
+
+// Inject implements cluster.Replica. A liar is served without the checks of its node, so the late request
+// of a hostile server would alter a state that the simulation takes for correct.
+func (liar) Inject(context.Context, cluster.Fault) error {
+	return cluster.NewReplicaError(cluster.BadRequest, errors.New("a liar takes no faults"))
 }
 
 func (l liar) falsify(sites []cluster.Site, own cluster.NodeID) []cluster.Site {
