@@ -74,10 +74,14 @@ func (g *Guard) Await(ctx context.Context) error {
 		}
 
 		why := l.objection()
-		if why == "" {
+		isSettled := said == "" || l.isAtHome() || l.isDialled()
+		if why == "" && isSettled {
 			return nil
 		}
-		if why != said || time.Since(saidAt) >= logInterval {
+
+		if why == "" {
+			said = "" // the look may have fallen between the end of the original and its restart, so one more follows
+		} else if why != said || time.Since(saidAt) >= logInterval {
 			g.Logger.Warn("waiting: this node may be a copy of another one", "why", why, "advice", copyAdvice)
 			said, saidAt = why, time.Now()
 		}
