@@ -52,7 +52,8 @@ func (d *tokenFrontEnd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // TestTokens runs demsctl with each source of tokens.
 func TestTokens(t *testing.T) {
-	const smallBench = "bench --connections 2 --events 3 --customers 10 --operations 20 --warmup 0s"
+	// With a customer for each operation, no seed leads to a cancellation, which could overtake its booking.
+	const smallBench = "bench --connections 2 --events 3 --customers 20 --operations 20 --warmup 0s"
 	dir := t.TempDir()
 	if err := access.CreateKey(dir, dir, "tokens"); err != nil {
 		t.Fatal(err)

@@ -31,7 +31,8 @@ func TestTokens(t *testing.T) {
 	defer server.Close()
 	config := Defaults
 	config.Endpoints, config.Connections, config.Operations = []string{server.URL}, 4, 300
-	config.Warmup, config.Duration, config.Mix, config.Events, config.Customers = 0, time.Minute, Mixed, 7, 100
+	config.Warmup, config.Duration, config.Mix, config.Events = 0, time.Minute, Mixed, 7
+	config.Customers = 1000 // so many that no seed leads to a cancellation, which could overtake its booking
 	if report, err := Run(t.Context(), config); report != nil || err == nil || !strings.Contains(err.Error(), "token") {
 		t.Errorf("without tokens: %+v, %v", report, err)
 	}
