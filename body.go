@@ -23,6 +23,11 @@ type ResultBody struct {
 	Holds    []HoldBody   `json:"holds,omitzero"`    // getBookingSchedule
 	Waits    []WaitBody   `json:"waits,omitzero"`    // getBookingSchedule, listWaitlist
 	Released []EffectBody `json:"released,omitzero"` // removeEvent, previewRemoval: holds and waits that end
+
+	// TypeName is set if Type is OwnType. The API has it as eventType, which front ends and package client
+	// translate.
+	TypeName  string    `json:"typeName,omitzero"`
+	NamedType NamedType `json:"type,omitzero"` // addType
 }
 
 // PageBody is a page of events in JSON.
@@ -39,10 +44,10 @@ func (r *Result) PageBody(limit int) PageBody {
 	for i := range body.Events {
 		event := &r.Events[i]
 		body.Events[i] = event.body()
-		body.Events[i].Date, body.Events[i].Slot = event.Key.ID.Date, event.Key.ID.Slot
+		body.Events[i].Date, body.Events[i].Slot = event.Place().Date, event.Place().Slot
 	}
 	if len(r.Events) > limit {
-		body.Next = r.Events[limit-1].Key
+		body.Next = r.Events[limit-1].Cursor()
 	}
 	return body
 }
@@ -52,7 +57,7 @@ type EventBody struct {
 	ID        EventID   `json:"eventID"`
 	Type      EventType `json:"eventType"`
 	City      City      `json:"city"`
-	Date      Date      `json:"date,omitzero"` // browseEvents only, as is Slot
+	Date      Date      `json:"date,omitzero"` // of own IDs, and of all in browseEvents, as is Slot
 	Slot      Slot      `json:"slot,omitzero"`
 	Capacity  uint32    `json:"capacity"`
 	Booked    uint32    `json:"booked"`
@@ -60,19 +65,28 @@ type EventBody struct {
 	Held      uint32    `json:"held"`
 	Waiting   uint32    `json:"waiting"`
 	Revision  uint64    `json:"revision,omitzero"` // from level 2 on; only addEvent raises it
+	TypeName  string    `json:"typeName,omitzero"` // if Type is OwnType
 	Details
 }
 
 // Key returns what identifies the event.
-func (e EventBody) Key() EventKey { return EventKey{Type: e.Type, ID: e.ID} }
+func (e EventBody) Key() EventKey { return EventKey{Type: e.Type, TypeName: e.TypeName, ID: e.ID} }
 
 // BookingBody is a booked event.
 type BookingBody struct {
 	Customer UserID    `json:"customerID,omitzero"` // all but getBookingSchedule
 	ID       EventID   `json:"eventID,omitzero"`    // all but listBookings, as is Type
 	Type     EventType `json:"eventType,omitzero"`
-	City     City      `json:"city,omitzero"` // getBookingSchedule, as is Caption
+	City     City      `json:"city,omitzero"`     // getBookingSchedule, as is Caption
+	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 	Caption
+}
+
+// Key returns what identifies the event.
+func (b BookingBody) Key() EventKey { return EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID} }
+
+func bookingOf(customer UserID, event EventKey) BookingBody {
+	return BookingBody{Customer: customer, ID: event.ID, Type: event.Type, TypeName: event.TypeName}
 }
 
 // AffectedBody is one booking of a removed event.
@@ -80,6 +94,35 @@ type AffectedBody struct {
 	Customer UserID  `json:"customerID"`
 	Outcome  Outcome `json:"outcome"`          // Rebooked or Cancelled
 	ID       EventID `json:"eventID,omitzero"` // the event that a rebooked one moved to
+	// Type is that of the event, if the removed one had another.
+	Type     EventType `json:"eventType,omitzero"`
+	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	Title    string    `json:"title,omitzero"`    // of the event, from level 3 on
+	Date     Date      `json:"date,omitzero"`     // of the event, if it has an own ID
+}
+
+// affectedBodies returns the bookings of a removed event, each with the title of its new event.
+func (r *Result) affectedBodies() []AffectedBody {
+	captions := r.captions()
+
+	return bodies(r.Affected, func(a *Affected) AffectedBody {
+		caption := captions[a.Event]
+		body := AffectedBody{
+			Customer: a.Customer, Outcome: a.Outcome, ID: a.Event.ID, Title: caption.Title, Date: caption.Date,
+		}
+		if !a.Event.SameType(r.Event.Key) {
+			body.Type, body.TypeName = a.Event.Type, a.Event.TypeName
+		}
+		return body
+	})
+}
+
+func (r *Result) captions() map[EventKey]Caption {
+	captions := make(map[EventKey]Caption, len(r.Captions))
+	for _, c := range r.Captions {
+		captions[c.Event] = c.Caption
+	}
+	return captions
 }
 
 // Body returns the result of an operation as clients see it.
@@ -94,13 +137,10 @@ func (r *Result) Body(op Op) ResultBody {
 			body.Bookings[i].Customer = r.Seats[i].Customer
 		}
 	case RemoveEvent, PreviewRemoval:
-		body.Event, body.Affected = r.Event.body(), make([]AffectedBody, len(r.Affected))
-		for i, affected := range r.Affected {
-			body.Affected[i] = AffectedBody{affected.Customer, affected.Outcome, affected.Event.ID}
-		}
+		body.Event, body.Affected = r.Event.body(), r.affectedBodies()
 		body.Released = bodies(r.Released, (*SeatEffect).Body)
 	case ListEventAvailability:
-		body.Type, body.Events = r.Type, make([]EventBody, len(r.Events))
+		body.Type, body.TypeName, body.Events = r.Type, r.TypeName, make([]EventBody, len(r.Events))
 		for i := range r.Events {
 			body.Events[i] = r.Events[i].body()
 			body.Events[i].Details = shortening.Apply(body.Events[i].Details)
@@ -108,10 +148,10 @@ func (r *Result) Body(op Op) ResultBody {
 	case GetBookingSchedule:
 		r.fillSchedule(&body)
 	case SwapEvent:
-		body.Old = BookingBody{ID: r.Old.ID, Type: r.Old.Type}
-		body.New = BookingBody{ID: r.Booking.ID, Type: r.Booking.Type}
+		body.Old = bookingOf(UserID{}, r.Old)
+		body.New = bookingOf(UserID{}, r.Booking)
 	case BookEvent, CancelEvent, GetBooking:
-		body.Booking = BookingBody{Customer: r.Customer, ID: r.Booking.ID, Type: r.Booking.Type}
+		body.Booking = bookingOf(r.Customer, r.Booking)
 	case HoldSeat, ReleaseHold:
 		if len(r.Holds) > 0 {
 			body.Hold = r.Holds[0].Body()
@@ -125,20 +165,21 @@ func (r *Result) Body(op Op) ResultBody {
 		body.Waits = bodies(r.Waits, func(w *Wait) WaitBody {
 			return WaitBody{Customer: w.Customer, Position: w.Position}
 		})
+	case AddType:
+		body.NamedType = NamedType{Name: r.typeString(), Label: r.Label}
 	}
 	return body
 }
 
 // fillSchedule adds a customer's bookings, holds and waits to a body, each with its caption.
 func (r *Result) fillSchedule(body *ResultBody) {
-	captions := make(map[EventKey]Caption, len(r.Captions))
-	for _, c := range r.Captions {
-		captions[c.Event] = c.Caption
-	}
+	captions := r.captions()
 
 	body.Customer = r.Customer
 	body.Bookings = bodies(r.Bookings, func(event *EventKey) BookingBody {
-		return BookingBody{ID: event.ID, Type: event.Type, City: event.ID.City, Caption: captions[*event]}
+		booking := bookingOf(UserID{}, *event)
+		booking.City, booking.Caption = event.ID.City, captions[*event]
+		return booking
 	})
 
 	body.Holds = bodies(r.Holds, (*Hold).Body)
@@ -166,12 +207,15 @@ func (e EventView) Body() EventBody { return e.body() }
 
 func (e *EventView) body() EventBody {
 	body := EventBody{
-		ID: e.Key.ID, Type: e.Key.Type, City: e.Key.ID.City,
+		ID: e.Key.ID, Type: e.Key.Type, TypeName: e.Key.TypeName, City: e.Key.ID.City,
 		Capacity: e.Capacity, Booked: e.Booked, Available: e.Available(),
 		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
 	}
 	if e.Details != nil {
 		body.Details = *e.Details
+	}
+	if e.Key.ID.IsOwn() {
+		body.Date, body.Slot = e.Place().Date, e.Place().Slot
 	}
 	return body
 }

@@ -71,12 +71,19 @@ type HoldBody struct {
 	Type     EventType `json:"eventType"`
 	Expires  time.Time `json:"expires,omitzero"`
 	Offer    bool      `json:"offer,omitzero"`
+	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 	Caption            // getBookingSchedule
 }
 
+// Key returns what identifies the event.
+func (h HoldBody) Key() EventKey { return EventKey{Type: h.Type, TypeName: h.TypeName, ID: h.ID} }
+
 // Body returns the hold as clients see it.
 func (h *Hold) Body() HoldBody {
-	return HoldBody{Customer: h.Customer, ID: h.Event.ID, Type: h.Event.Type, Expires: h.Expires, Offer: h.Offer}
+	return HoldBody{
+		Customer: h.Customer, ID: h.Event.ID, Type: h.Event.Type, TypeName: h.Event.TypeName, Expires: h.Expires,
+		Offer: h.Offer,
+	}
 }
 
 // WaitBody is a place on a waiting list in JSON.
@@ -85,12 +92,18 @@ type WaitBody struct {
 	ID       EventID   `json:"eventID,omitzero"` // all but listWaitlist, as is Type
 	Type     EventType `json:"eventType,omitzero"`
 	Position uint32    `json:"position,omitzero"`
+	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 	Caption            // getBookingSchedule
 }
 
+// Key returns what identifies the event.
+func (w WaitBody) Key() EventKey { return EventKey{Type: w.Type, TypeName: w.TypeName, ID: w.ID} }
+
 // Body returns the wait as clients see it.
 func (w *Wait) Body() WaitBody {
-	return WaitBody{Customer: w.Customer, ID: w.Event.ID, Type: w.Event.Type, Position: w.Position}
+	return WaitBody{
+		Customer: w.Customer, ID: w.Event.ID, Type: w.Event.Type, TypeName: w.Event.TypeName, Position: w.Position,
+	}
 }
 
 // EffectBody is a SeatEffect in JSON.
@@ -101,12 +114,16 @@ type EffectBody struct {
 	Outcome  Outcome   `json:"outcome"`
 	Reason   Reason    `json:"reason"`
 	Expires  time.Time `json:"expires,omitzero"`
+	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 }
+
+// Key returns what identifies the event.
+func (e EffectBody) Key() EventKey { return EventKey{Type: e.Type, TypeName: e.TypeName, ID: e.ID} }
 
 // Body returns the effect as clients see it.
 func (e *SeatEffect) Body() EffectBody {
 	return EffectBody{
-		Customer: e.Customer, ID: e.Event.ID, Type: e.Event.Type, Outcome: e.Outcome, Reason: e.Reason,
-		Expires: e.Expires,
+		Customer: e.Customer, ID: e.Event.ID, Type: e.Event.Type, TypeName: e.Event.TypeName, Outcome: e.Outcome,
+		Reason: e.Reason, Expires: e.Expires,
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"dems/internal/feature"
 )
 
 // Browse asks for a page of events, in chronological order. Its zero fields ask for everything. It
@@ -11,20 +13,49 @@ import (
 type Browse struct {
 	City        City
 	Type        EventType
-	From, Until Date     // the first and the last day
+	From, Until Date     // only events that touch these days, or one between them
 	Available   bool     // only events with a free seat
-	After       EventKey // the last event of the page before
+	After       EventKey // Next of the page before
 	Limit       int      // 1 to MaxPage
 	Query       string   // a part of the title or the venue, in any letter case; it needs level 2
+
+	// The rest needs level 3.
+
+	TypeName  string  // if Type is OwnType
+	ID        EventID // only the events with this ID
+	ShortOnly bool    // only events for which EventKey.IsShort holds; front ends set it for older clients
 }
 
-// ParseBrowse checks the parameters of a request for events. The error is always an *Error.
-func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
-	var known bool
-	if b.Type, known = ParseEventType(r.EventType); r.EventType != "" && !known {
-		return Browse{}, c.explain(ParamEventType, r.EventType)
+// Level returns the level that a cluster needs for the request.
+func (b *Browse) Level() uint8 {
+	switch {
+	case b.Type == OwnType, b.ID != EventID{}, b.ShortOnly, !b.After.IsShort():
+		return feature.Catalogue.Level()
+	case b.Query != "":
+		return feature.BoxOffice.Level()
 	}
-	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Has(b.City)) {
+	return 1
+}
+
+// ParseBrowse checks the parameters of a request for events. The error is always an *Error. It knows only
+// the three types; Catalogue.ParseBrowse knows own ones, too.
+func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
+	catalogue := Catalogue{Cities: c}
+	return catalogue.ParseBrowse(r)
+}
+
+// ParseBrowse is Cities.ParseBrowse for a cluster that may have own types.
+func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
+	ofType, known := c.ParseType(r.EventType)
+	if r.EventType != "" && !known {
+		return Browse{}, c.Cities.explain(ParamEventType, r.EventType)
+	}
+	b.Type, b.TypeName = ofType.Type, ofType.TypeName
+
+	if b.ID, known = ParseEventID(r.EventID); r.EventID != "" && (!known || !c.Cities.Has(b.ID.City)) {
+		return Browse{}, c.Cities.explain(ParamEventID, r.EventID)
+	}
+	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Cities.Has(b.City)) {
 		return Browse{}, newError(MalformedRequest, "city is one of those that GET /v1/registry lists, as in TOR.")
 	}
 	if b.From, known = ParseDate(r.From); r.From != "" && !known {
@@ -36,7 +67,7 @@ func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	if b.Available, known = parseFlag(r.Available); r.Available != "" && !known {
 		return Browse{}, newError(MalformedRequest, "available is true or false.")
 	}
-	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !b.After.Valid()) {
+	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !isCursor(b.After)) {
 		return Browse{}, newError(MalformedRequest, wrongAfter)
 	}
 	if b.Limit = parseLimit(r.Limit); b.Limit == 0 {
@@ -49,6 +80,9 @@ func (c Cities) ParseBrowse(r Request) (b Browse, _ error) {
 	}
 	return b, nil
 }
+
+// isCursor reports whether a page can end with a key.
+func isCursor(key EventKey) bool { return key.Valid() && key.Place() != Place{} }
 
 const (
 	wrongAfter = "after is what the page before has as next."
@@ -74,7 +108,8 @@ func parseLimit(text string) int {
 	return limit
 }
 
-// Range returns the least and the largest EventKey.Order of the events that are asked for.
+// Range returns the least and the largest EventKey.Order of the short events that are asked for,
+// unless they have an endDate.
 func (b *Browse) Range() (first, last uint64) {
 	first, last = EventKey{ID: EventID{Date: b.From}}.Order(), math.MaxUint64
 	if b.After != (EventKey{}) {

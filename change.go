@@ -20,6 +20,14 @@ type Change struct {
 	Expires  time.Time  // holdSeat
 	Affected []Affected // removeEvent, in booking order
 	Effects  []SeatEffect
+
+	// Before is set if addEvent has changed an event's dates, times or venue, from level 3 on. It has the
+	// former values of all of these. Holders then has the customers with a seat: booked ones, then held ones.
+	Before  *Details
+	Holders []UserID
+
+	Title string // removeEvent: that of the event
+	Date  Date   // removeEvent: that of the event
 }
 
 // Timed names a change that no request has caused.
@@ -52,6 +60,7 @@ func (c *Change) SeenBy(customer UserID) Change {
 
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
+	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
 	return seen
 }
 
@@ -71,6 +80,7 @@ type ChangeFilter struct {
 	Type     EventType
 	ID       EventID
 	Customer UserID
+	TypeName string // if Type is OwnType
 }
 
 // IsZero reports whether the filter selects all changes.
@@ -79,6 +89,10 @@ func (f ChangeFilter) IsZero() bool { return f == ChangeFilter{} }
 // Matches reports whether a change touches a selected event for the selected customer. Both are
 // judged together, so a customer learns nothing from filters about events that others have touched.
 func (f *ChangeFilter) Matches(c *Change) bool {
+	if c.Op == AddType { // a type belongs to every city
+		return f.selects(UserID{}, c.Event.WithID(EventID{City: f.City})) && f.ID == EventID{}
+	}
+
 	if f.selects(c.Customer, c.Event) || c.Op == SwapEvent && f.selects(c.Customer, c.OldEvent) {
 		return true
 	}
@@ -87,12 +101,14 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 		return f.selects(a.Customer, c.Event) || a.Outcome == Rebooked && f.selects(a.Customer, a.Event)
 	}
 	isEffect := func(e SeatEffect) bool { return f.selects(e.Customer, e.Event) }
-	return slices.ContainsFunc(c.Affected, isAffected) || slices.ContainsFunc(c.Effects, isEffect)
+	isHolder := func(holder UserID) bool { return f.selects(holder, c.Event) }
+	return slices.ContainsFunc(c.Affected, isAffected) || slices.ContainsFunc(c.Effects, isEffect) ||
+		slices.ContainsFunc(c.Holders, isHolder)
 }
 
 func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {
 	return (f.Customer == customer || f.Customer == UserID{}) &&
 		(f.City == event.ID.City || f.City == City{}) &&
-		(f.Type == event.Type || f.Type == 0) &&
+		(f.Type == event.Type && f.TypeName == event.TypeName || f.Type == 0) &&
 		(f.ID == event.ID || f.ID == EventID{})
 }

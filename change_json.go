@@ -1,6 +1,7 @@
 package dems
 
 import (
+	"bytes"
 	"strconv"
 	"time"
 )
@@ -33,8 +34,14 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 	}
 	dst = appendInstantMember(dst, "expires", c.Expires)
 
+	if c.Before != nil {
+		dst = c.Before.appendObject(appendMemberName(dst, "before"))
+		dst = appendList(appendMemberName(dst, "holders"), c.Holders, appendHolder, spill)
+	}
 	if c.Op == RemoveEvent {
-		dst = appendList(append(dst, `,"affected":`...), c.Affected, (*Affected).appendJSON, spill)
+		dst = appendTextMember(dst, "title", c.Title)
+		dst = appendTextMember(dst, "date", c.Date.String())
+		dst = appendList(append(dst, `,"affected":`...), c.Affected, c.appendAffected, spill)
 	}
 	if len(c.Effects) > 0 {
 		dst = appendList(append(dst, `,"effects":`...), c.Effects, (*SeatEffect).appendJSON, spill)
@@ -55,11 +62,25 @@ func (c *Change) parameters() ParameterSet {
 	return c.Op.Parameters()
 }
 
-func (a *Affected) appendJSON(dst []byte) []byte {
+// appendObject appends the details that are set as a JSON object.
+func (d *Details) appendObject(dst []byte) []byte {
+	command := Command{Patch: NewPatch(*d)}
+	members := command.AppendMembers(nil, allDetails)
+	return append(append(append(dst, '{'), bytes.TrimPrefix(members, []byte{','})...), '}')
+}
+
+func appendHolder(holder *UserID, dst []byte) []byte {
+	return append(holder.AppendText(append(dst, '"')), '"')
+}
+
+func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
 	dst = append(a.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
 	dst = appendWordMember(dst, "outcome", a.Outcome.String())
 	if a.Outcome == Rebooked {
 		dst = append(a.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	}
+	if a.Outcome == Rebooked && !a.Event.SameType(c.Event) {
+		dst = appendWordMember(dst, "eventType", a.Event.TypeString())
 	}
 	return append(dst, '}')
 }
@@ -95,6 +116,14 @@ func appendWordMember(dst []byte, name, word string) []byte {
 	return append(append(append(appendMemberName(dst, name), '"'), word...), '"')
 }
 
+// appendTextMember appends a member with any text, unless that is empty.
+func appendTextMember(dst []byte, name, text string) []byte {
+	if text == "" {
+		return dst
+	}
+	return appendQuoted(appendMemberName(dst, name), text)
+}
+
 func appendNumberMember(dst []byte, name string, number uint64) []byte {
 	return strconv.AppendUint(appendMemberName(dst, name), number, 10)
 }
@@ -109,7 +138,7 @@ func appendInstantMember(dst []byte, name string, t time.Time) []byte {
 
 func appendEventMembers(dst []byte, event EventKey) []byte {
 	dst = append(event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
-	return appendWordMember(dst, "eventType", event.Type.String())
+	return appendWordMember(dst, "eventType", event.TypeString())
 }
 
 // appendKey appends a valid idempotency key as a JSON string.

@@ -11,7 +11,7 @@ type Description struct {
 	Level      uint8 // that a cluster needs for it, if that is above 1
 
 	// Parameters also decides the bytes of log entries and city logs, so it is fixed once released,
-	// except for details and preconditions.
+	// except for what Command.Extensions reports.
 	Parameters ParameterSet
 	Optional   ParameterSet // those that a request may leave out
 
@@ -71,12 +71,12 @@ var descriptions = [opCount]Description{
 		Name:       "removeEvent",
 		Permission: ManagerOfCity,
 		Effect:     Removes,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings) | PreconditionParameters,
-		Optional:   setOf(ParamBookings) | PreconditionParameters,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings, ParamTo) | PreconditionParameters,
+		Optional:   setOf(ParamBookings, ParamTo) | PreconditionParameters,
 		Method:     "DELETE",
 		Path:       "/v1/events/{eventType}/{eventID}",
 		Lookup:     GetEvent,
-		rules:      []Code{PreconditionFailed, EventNotFound, HasBookings},
+		rules:      []Code{PreconditionFailed, EventNotFound, SameEvent, HasBookings},
 	},
 	ListEventAvailability: {
 		Name:       "listEventAvailability",
@@ -158,12 +158,12 @@ var descriptions = [opCount]Description{
 		Name:       "previewRemoval",
 		Permission: ManagerOfCity,
 		Effect:     Reads,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings),
-		Optional:   setOf(ParamBookings),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamBookings, ParamTo),
+		Optional:   setOf(ParamBookings, ParamTo),
 		Method:     "GET",
 		Path:       "/v1/events/{eventType}/{eventID}/removal",
 		Large:      true,
-		rules:      []Code{EventNotFound, HasBookings},
+		rules:      []Code{EventNotFound, SameEvent, HasBookings},
 	},
 	HoldSeat: {
 		Name:       "holdSeat",
@@ -226,6 +226,17 @@ var descriptions = [opCount]Description{
 		Path:       "/v1/events/{eventType}/{eventID}/waits",
 		rules:      []Code{EventNotFound},
 	},
+	AddType: {
+		Name:       "addType",
+		Permission: AnyManager,
+		Effect:     Adds,
+		Level:      3,
+		Parameters: setOf(ParamEventType, ParamLabel),
+		Optional:   setOf(ParamLabel),
+		Method:     "PUT",
+		Path:       "/v1/types/{eventType}",
+		rules:      []Code{TooManyTypes},
+	},
 }
 
 // Ops returns every operation, in the order of their numbers.
@@ -278,7 +289,7 @@ func (o Op) Refusals() []Code {
 	}
 
 	d := o.description()
-	codes := append([]Code{InvalidUserID}, d.rules...)
+	codes := append([]Code{InvalidUserID, UpgradeRequired}, d.rules...) // any user may have an own ID
 
 	for p := range d.Parameters.All() {
 		codes = append(codes, p.description().refusal)
@@ -295,10 +306,6 @@ func (o Op) Refusals() []Code {
 
 	if o.Mutates() {
 		codes = append(codes, InvalidIdempotencyKey, IdempotencyKeyReused)
-	}
-
-	if d.Level != 0 || d.Parameters&ExtensionParameters != 0 {
-		codes = append(codes, UpgradeRequired)
 	}
 
 	slices.Sort(codes)

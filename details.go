@@ -21,10 +21,13 @@ type Details struct {
 	Closes      time.Time `json:"closes,omitzero"` // when they end
 	// OfferSeconds is how long a freed seat is held for the first customer in line. With 0 it is booked.
 	OfferSeconds uint32 `json:"offerSeconds,omitzero"`
+	// Date is the day of an event with an own ID. An event with a short ID does not store one.
+	Date    Date `json:"date,omitzero"`
+	EndDate Date `json:"endDate,omitzero"` // the last day
 }
 
-// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time or *uint32. It
-// returns nil for a parameter that is no detail.
+// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32 or *Date.
+// It returns nil for a parameter that is no detail.
 func (d *Details) Field(p Parameter) any {
 	// This is all that the table of fields cannot say: a function in it would move details to the heap.
 	switch p {
@@ -44,6 +47,10 @@ func (d *Details) Field(p Parameter) any {
 		return &d.Closes
 	case ParamOfferSeconds:
 		return &d.OfferSeconds
+	case ParamDate:
+		return &d.Date
+	case ParamEndDate:
+		return &d.EndDate
 	}
 	return nil
 }
@@ -54,16 +61,28 @@ type Caption struct {
 	Venue     string    `json:"venue,omitzero"`
 	StartTime TimeOfDay `json:"startTime,omitzero"`
 	EndTime   TimeOfDay `json:"endTime,omitzero"`
+	Date      Date      `json:"date,omitzero"` // of an own ID
+	EndDate   Date      `json:"endDate,omitzero"`
 }
 
 // Caption returns the part that schedules show.
 func (d *Details) Caption() Caption {
-	return Caption{Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime}
+	return Caption{
+		Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate,
+	}
 }
 
 // Details returns the details that have the caption and nothing else.
 func (c *Caption) Details() Details {
-	return Details{Title: c.Title, Venue: c.Venue, StartTime: c.StartTime, EndTime: c.EndTime}
+	return Details{
+		Title: c.Title, Venue: c.Venue, StartTime: c.StartTime, EndTime: c.EndTime, Date: c.Date, EndDate: c.EndDate,
+	}
+}
+
+// Appointment returns the details that say when and where: dates, times and venue. A change of these
+// concerns everybody who has a seat.
+func (d *Details) Appointment() Details {
+	return Details{Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate}
 }
 
 const (
@@ -96,6 +115,8 @@ func (d *Details) Has(p Parameter) bool {
 		return !value.IsZero()
 	case *uint32:
 		return *value != 0
+	case *Date:
+		return *value != Date{}
 	}
 	return false
 }
@@ -110,6 +131,8 @@ func (d *Details) Text(p Parameter) string {
 	case *string:
 		return *value
 	case *TimeOfDay:
+		return value.String()
+	case *Date:
 		return value.String()
 	case *time.Time:
 		return value.UTC().Format(time.RFC3339Nano)
@@ -130,6 +153,8 @@ func (d *Details) take(p Parameter, from *Details) {
 		*value = *from.Field(p).(*time.Time)
 	case *uint32:
 		*value = *from.Field(p).(*uint32)
+	case *Date:
+		*value = *from.Field(p).(*Date)
 	}
 }
 
@@ -158,6 +183,8 @@ func (d *Details) parse(p Parameter, text string) (ok bool) {
 		*value, ok = parseInstant(text)
 	case *uint32:
 		*value, ok = parseCount(text)
+	case *Date:
+		*value, ok = ParseDate(text)
 	}
 	return ok
 }
@@ -187,8 +214,32 @@ func (d *Details) accepts(p Parameter) bool {
 		return value.IsZero() || validInstant(*value) && d.inOrder(row, *value)
 	case *uint32:
 		return uint64(*value) <= uint64(row.Max)
+	case *Date:
+		return *value == Date{} || value.Valid() && d.notBefore(row, *value)
 	}
 	return false
+}
+
+// notBefore reports whether the day of a field is not before the one that it must follow.
+func (d *Details) notBefore(row *field.Field, value Date) bool {
+	if row.After == 0 {
+		return true
+	}
+
+	earlier := d.Field(Parameter(field.Table[row.After].Parameter)).(*Date)
+	return earlier.Compare(value) <= 0
+}
+
+// acceptsFor is accepts for the details of one event. A short ID has decided the date.
+func (d *Details) acceptsFor(id EventID, p Parameter) bool {
+	dated := id.Date != Date{} && d.Has(p)
+	switch {
+	case dated && p == ParamDate:
+		return d.Date == id.Date
+	case dated && p == ParamEndDate && d.EndDate.Compare(id.Date) < 0:
+		return false
+	}
+	return d.accepts(p)
 }
 
 // inOrder reports whether the instant of a field is later than the one that it must follow, if that is set.

@@ -55,6 +55,7 @@ const (
 	SeatsAvailable
 	WaitlistFull
 	NotWaiting
+	TooManyTypes
 	codeCount
 )
 
@@ -65,12 +66,13 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	MalformedRequest: {"malformed_request", "Malformed request",
 		"The request could not be read; correct it and send it again."},
 	InvalidUserID: {"invalid_user_id", "Invalid user ID",
-		"A user ID is a city of this cluster, M or C, and four digits, as in TORC0001; where a customer is asked " +
-			"for, C."},
+		"A user ID is a city of this cluster, M or C, and then four digits, as in TORC0001, or a colon and a name, " +
+			"as in TORC:48213; where a customer is asked for, C."},
 	InvalidEventID: {"invalid_event_id", "Invalid event ID",
-		"An event ID is a city of this cluster, M, A or E, and an existing date as ddmmyy, as in TORM100519."},
+		"An event ID is a city of this cluster, M, A or E, and an existing date as ddmmyy, as in TORM100519, " +
+			"or a city, a colon and a name, as in TOR:hamlet-0115."},
 	InvalidEventType: {"invalid_event_type", "Invalid event type",
-		"An event type is conference, seminar or tradeshow."},
+		"An event type is conference, seminar, tradeshow, or one that a manager has added with demsctl type add."},
 	InvalidCapacity: {"invalid_capacity", "Invalid capacity",
 		"A capacity is a whole number from 1 to 1000000."},
 	InvalidIdempotencyKey: {"invalid_idempotency_key", "Invalid idempotency key",
@@ -100,7 +102,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	EventFull: {"event_full", "Event full",
 		"Every seat is taken; choose another event or ask again after a cancellation."},
 	MonthlyLimit: {"monthly_limit", "Monthly limit reached",
-		"The customer has three bookings outside the home city in that month; cancel one or choose another month."},
+		"The customer has as many events outside the home city in that month as the limit allows; cancel one or " +
+			"choose another month."},
 	CapacityBelowBooked: {"capacity_below_booked", "Capacity below bookings",
 		"More seats are booked than that; choose a capacity of at least the seats booked."},
 	HasBookings: {"has_bookings", "Event has bookings",
@@ -149,6 +152,8 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The waiting list has 100000 customers; choose another event or ask again later."},
 	NotWaiting: {"not_waiting", "Not waiting",
 		"The customer is not on the waiting list of this event; look at the customer's schedule."},
+	TooManyTypes: {"too_many_types", "Too many types",
+		"A cluster has at most 255 types; use one of those that GET /v1/types lists."},
 }
 
 // Valid reports whether the code exists.

@@ -68,15 +68,24 @@ func (c Cities) judge(code Code, value string) (why string, wrong bool) {
 		var user UserID
 		user, valid = ParseUserID(value)
 		city = user.City
+		if _, name, own := cutOwn(value); own && !validUserName(name) {
+			return misspelling(code, value) + ": after the colon come 1 to 64 of A-Z a-z 0-9 . _ - : |", true
+		}
 	case InvalidEventID:
 		var event EventID
 		event, valid = ParseEventID(value)
 		city = event.City
+		if _, name, own := cutOwn(value); own && !validEventName(strings.Map(lowerASCII, name)) {
+			return misspelling(code, value) + ": after the colon come 1 to 64 of a-z 0-9 . _ -", true
+		}
 		if date := event.Date; !valid && city.Valid() && event.Slot != 0 {
 			return fmt.Sprintf(": there is no day 20%02d-%02d-%02d.", date.Year, date.Month, date.Day), true
 		}
 	case InvalidEventType:
-		_, valid = ParseEventType(value)
+		_, valid = parseAnyType(value)
+		if !valid && misspelling(code, value) == "" {
+			return ": the name of a type has 2 to 32 letters and digits. " + code.Advice(), true
+		}
 	}
 	if !valid || city == (City{}) || c == nil || c.Has(city) {
 		return "", !valid

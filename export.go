@@ -11,6 +11,7 @@ const (
 	ExportBooking ExportKind = "booking"
 	ExportHold    ExportKind = "hold"
 	ExportWait    ExportKind = "wait"
+	ExportType    ExportKind = "type"
 )
 
 // Op returns the operation that makes what the line describes, or 0 for an unknown kind.
@@ -24,25 +25,34 @@ func (k ExportKind) Op() Op {
 		return HoldSeat
 	case ExportWait:
 		return JoinWaitlist
+	case ExportType:
+		return AddType
 	}
 	return 0
 }
 
-// ExportLine is an event, a booking, a hold or a wait in an export. Each event comes before its
-// bookings, holds and waits, and these come in their order.
+// ExportLine is a type, an event, a booking, a hold or a wait in an export. The types that managers have
+// added or labelled come first. Each event comes before its bookings, holds and waits, and these come in
+// their order.
 type ExportLine struct {
 	Kind     ExportKind
-	Event    EventView // the other kinds have only its Key
-	Customer UserID    // all but events
+	Event    EventView // the other kinds have only its Key, and types a Key without an ID
+	Customer UserID    // all but events and types
 	Expires  time.Time // holds
 	Offer    bool      // holds: it came from the waiting list
 	Position uint32    // waits: 1 is next
+	Label    string    // types
 }
 
 // AppendJSON appends the line as an export has it, without a line break.
 func (l *ExportLine) AppendJSON(dst []byte) []byte {
 	dst = append(append(append(dst, `{"kind":"`...), l.Kind...), '"')
 	dst = appendWordMember(dst, "op", l.Kind.Op().String())
+	if l.Kind == ExportType {
+		dst = appendWordMember(dst, "eventType", l.Event.Key.TypeString())
+		return append(appendTextMember(dst, "label", l.Label), '}')
+	}
+
 	if l.Kind != ExportEvent {
 		dst = append(l.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
 	}

@@ -53,16 +53,22 @@ const (
 	Customer Role = 'C'
 )
 
-// UserID identifies a manager or a customer, for example TORM2345. It is comparable. The zero
-// UserID is no user.
+// UserID identifies a manager or a customer, by a short ID such as TORM2345 or by an own one such as
+// TORC:48213. It is comparable. The zero UserID is no user.
 type UserID struct {
 	City   City
 	Role   Role
-	Number uint16 // 0 to 9999
+	Number uint16 // of a short ID: 0 to 9999
+	Name   string // of an own ID: what follows the colon
 }
 
-// ParseUserID parses a city, M or C, and four digits, in either case, with spaces around them.
+// ParseUserID parses a city, M or C, and then four digits, or a colon and a name. Letter case counts only
+// in the name. There may be spaces around the ID.
 func ParseUserID(text string) (UserID, bool) {
+	if prefix, name, own := cutOwn(text); own {
+		return parseOwnUserID(prefix, name)
+	}
+
 	text = canonical(text)
 	if len(text) != 8 {
 		return UserID{}, false
@@ -79,7 +85,13 @@ func ParseUserID(text string) (UserID, bool) {
 
 // Valid reports whether String returns an ID that ParseUserID accepts.
 func (u UserID) Valid() bool {
-	return u.City.Valid() && (u.Role == Manager || u.Role == Customer) && u.Number <= 9999
+	if !u.City.Valid() || u.Role != Manager && u.Role != Customer {
+		return false
+	}
+	if u.IsOwn() {
+		return u.Number == 0 && validUserName(u.Name)
+	}
+	return u.Number <= 9999
 }
 
 // IsManager reports whether the user is a manager.
@@ -93,23 +105,33 @@ func (u UserID) String() string {
 	if u == (UserID{}) {
 		return ""
 	}
-	return string(u.AppendText(make([]byte, 0, 8)))
+	return string(u.AppendText(make([]byte, 0, 32)))
 }
 
 // AppendText appends the canonical form to dst. The UserID must not be zero.
 func (u UserID) AppendText(dst []byte) []byte {
 	dst = append(dst, u.City[0], u.City[1], u.City[2], byte(u.Role))
+	if u.IsOwn() {
+		return append(append(dst, ':'), u.Name...)
+	}
 	return appendDigits(dst, uint(u.Number), 4)
 }
 
 func (u UserID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
-// Order returns an integer that is unique to the user and sorts by city, role and number.
+// Compare orders users by city and role, then short IDs by number, then own ones by name.
+func (u UserID) Compare(other UserID) int {
+	return cmp.Or(cmp.Compare(u.City.order(), other.City.order()), cmp.Compare(u.Role, other.Role),
+		cmp.Compare(u.Name, other.Name), cmp.Compare(u.Number, other.Number))
+}
+
+// Order returns an integer that is unique to a short ID and sorts by city, role and number. It does not
+// tell own IDs apart.
 func (u UserID) Order() uint64 {
 	return u.City.order()<<16<<8 | uint64(u.Role)<<16 | uint64(u.Number)
 }
 
-// UserIDFromOrder is the inverse of UserID.Order for valid IDs.
+// UserIDFromOrder is the inverse of UserID.Order for valid short IDs.
 func UserIDFromOrder(order uint64) UserID {
 	return UserID{City: cityFromOrder(order >> 24), Role: Role(order >> 16), Number: uint16(order)}
 }
@@ -191,16 +213,23 @@ func (d Date) Valid() bool {
 // MonthNumber returns a number that is unique to the calendar month.
 func (d Date) MonthNumber() int { return int(d.Year)*12 + int(d.Month) }
 
-// EventID identifies an event among those of its type, for example TORM100519: city, slot, and day,
-// month and year.
+// EventID identifies an event among those of its type. A short ID such as TORM100519 has city, slot, and
+// day, month and year. An own one such as TOR:hamlet-0115 has city and name, and the event's details have
+// its date.
 type EventID struct {
 	City City
-	Slot Slot
-	Date Date
+	Slot Slot   // of a short ID
+	Date Date   // of a short ID
+	Name string // of an own ID: what follows the colon
 }
 
-// ParseEventID parses a city, M, A or E, and ddmmyy, in either case, with spaces around them.
+// ParseEventID parses a city, and then M, A or E and ddmmyy, or a colon and a name. It reads either case,
+// and there may be spaces around the ID.
 func ParseEventID(text string) (EventID, bool) {
+	if prefix, name, own := cutOwn(text); own {
+		return parseOwnEventID(prefix, name)
+	}
+
 	text = canonical(text)
 	if len(text) != 10 {
 		return EventID{}, false
@@ -222,6 +251,9 @@ func ParseEventID(text string) (EventID, bool) {
 
 // Valid reports whether String returns an ID that ParseEventID accepts.
 func (e EventID) Valid() bool {
+	if e.IsOwn() {
+		return e.City.Valid() && e.Slot == 0 && e.Date == Date{} && validEventName(e.Name)
+	}
 	return e.City.Valid() && e.Slot >= Morning && e.Slot <= Evening && e.Date.Valid()
 }
 
@@ -230,11 +262,15 @@ func (e EventID) String() string {
 	if e == (EventID{}) {
 		return ""
 	}
-	return string(e.AppendText(make([]byte, 0, 10)))
+	return string(e.AppendText(make([]byte, 0, 32)))
 }
 
 // AppendText appends the canonical form of a valid EventID to dst.
 func (e EventID) AppendText(dst []byte) []byte {
+	if e.IsOwn() {
+		return append(append(dst, e.City[0], e.City[1], e.City[2], ':'), e.Name...)
+	}
+
 	dst = append(dst, e.City[0], e.City[1], e.City[2], slotLetters[e.Slot&3])
 	dst = appendDigits(dst, uint(e.Date.Day), 2)
 	dst = appendDigits(dst, uint(e.Date.Month), 2)
@@ -243,93 +279,54 @@ func (e EventID) AppendText(dst []byte) []byte {
 
 func (e EventID) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
 
-// EventType is a kind of event. The zero EventType is none.
-type EventType uint8
-
-// The event types, in the order in which events of the same slot and city are listed.
-const (
-	Conference EventType = 1
-	Seminar    EventType = 2
-	TradeShow  EventType = 3
-)
-
-// EventTypes lists every event type in order.
-var EventTypes = [...]EventType{Conference, Seminar, TradeShow}
-
-var eventTypeNames = [...]string{"", "conference", "seminar", "tradeshow"}
-
-// ParseEventType parses the name of a type. It ignores case, spaces, hyphens, underscores and a
-// plural s.
-func ParseEventType(text string) (EventType, bool) {
-	if len(text) > maxIdentifierBytes {
-		return 0, false
-	}
-	name := strings.Map(func(r rune) rune {
-		switch {
-		case isBlank(r) || isDash(r) || r == '_':
-			return -1
-		case r >= 'A' && r <= 'Z':
-			return r + 'a' - 'A'
-		}
-		return r
-	}, text)
-	name = strings.TrimSuffix(name, "s")
-	for _, eventType := range EventTypes {
-		if eventTypeNames[eventType] == name {
-			return eventType, true
-		}
-	}
-	return 0, false
-}
-
-// Valid reports whether the type exists.
-func (t EventType) Valid() bool { return t >= Conference && t <= TradeShow }
-
-// String returns the name of the type, or "" for none.
-func (t EventType) String() string {
-	if !t.Valid() {
-		return ""
-	}
-	return eventTypeNames[t]
-}
-
-func (t EventType) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
-
-// EventKey identifies an event: its type and its ID. It is comparable and eight bytes long.
+// EventKey identifies an event: its type and its ID. It is comparable.
 type EventKey struct {
-	Type EventType
-	ID   EventID
+	Type     EventType
+	place    Place // of a cursor: see At
+	ID       EventID
+	TypeName string // if Type is OwnType
 }
 
-// Valid reports whether the key has a type and an ID that exist.
-func (k EventKey) Valid() bool { return k.Type.Valid() && k.ID.Valid() }
+// Valid reports whether the key has a type and an ID that are well formed.
+func (k EventKey) Valid() bool { return k.ValidType() && k.ID.Valid() }
 
 // String returns type/ID, for example seminar/TORM100519.
-func (k EventKey) String() string { return k.Type.String() + "/" + k.ID.String() }
-
-func (k EventKey) MarshalText() ([]byte, error) {
+func (k EventKey) String() string {
 	if k.ID == (EventID{}) {
-		return []byte(k.Type.String() + "/"), nil
+		return k.TypeString() + "/"
 	}
-	return []byte(k.String()), nil
+	return string(k.AppendText(make([]byte, 0, 64)))
 }
 
-// AppendText appends type/ID of a well-formed EventKey to dst.
+func (k EventKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
+
+// AppendText appends type/ID of a well-formed EventKey to dst, and the place of a cursor.
 func (k EventKey) AppendText(dst []byte) []byte {
-	return k.ID.AppendText(append(append(dst, k.Type.String()...), '/'))
+	dst = k.ID.AppendText(append(append(dst, k.TypeString()...), '/'))
+	if k.place != (Place{}) {
+		dst = k.place.appendText(dst)
+	}
+	return dst
 }
 
-// Compare orders events chronologically: date, slot, city, type.
-func (k EventKey) Compare(other EventKey) int { return cmp.Compare(k.Order(), other.Order()) }
+// Compare orders keys by place, city, type and ID. That is chronological for short IDs and cursors. An own
+// ID alone has no place, so it comes first; EventView.Compare knows its place.
+func (k EventKey) Compare(other EventKey) int {
+	if k.IsShort() && other.IsShort() {
+		return cmp.Compare(k.Order(), other.Order())
+	}
+	return cmp.Or(k.Place().Compare(other.Place()), cmp.Compare(k.ID.City.order(), other.ID.City.order()),
+		compareTypes(k, other), cmp.Compare(k.ID.Name, other.ID.Name))
+}
 
-// Order returns an integer that is unique to the event and sorts as Compare does. Without a type it
-// sorts before all events with the same ID.
+// Order returns an integer that is unique to a key for which IsShort holds, and sorts as Compare does.
+// Without a type it sorts before all events with the same ID. It does not tell other keys apart.
 func (k EventKey) Order() uint64 {
 	date := uint64(k.ID.Date.Year)<<9 | uint64(k.ID.Date.Month)<<5 | uint64(k.ID.Date.Day)
-	return (date<<2|uint64(k.ID.Slot))<<26 | k.ID.City.order()<<2 | uint64(k.Type)
+	return (date<<2|uint64(k.ID.Slot))<<26 | k.ID.City.order()<<2 | uint64(k.Type&3)
 }
 
-// EventKeyFromOrder is the inverse of EventKey.Order for valid keys.
+// EventKeyFromOrder is the inverse of EventKey.Order for valid short keys.
 func EventKeyFromOrder(order uint64) EventKey {
 	date := order >> 28
 	return EventKey{
@@ -345,8 +342,7 @@ func EventKeyFromOrder(order uint64) EventKey {
 // IsForeign reports whether the event is outside the customer's home city.
 func (k EventKey) IsForeign(customer UserID) bool { return k.ID.City != customer.City }
 
-// maxIdentifierBytes is the longest text that is parsed as an identifier. The longest canonical
-// form has 10 bytes.
+// maxIdentifierBytes is the longest text that is parsed as a short ID, a type, a date or a time.
 const maxIdentifierBytes = 64
 
 // canonical removes spaces around text and changes a to z to capitals. Parsers refuse anything
@@ -355,13 +351,7 @@ func canonical(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
-	text = strings.TrimFunc(text, isBlank)
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' {
-			return r - 'a' + 'A'
-		}
-		return r
-	}, text)
+	return strings.Map(upperASCII, strings.TrimFunc(text, isBlank))
 }
 
 // isBlank reports whether a character is white space or invisible. Text that is copied from a mail or

@@ -7,8 +7,18 @@ const (
 	// MaxCapacity is the largest capacity of an event, in seats.
 	MaxCapacity = 1_000_000
 	// MaxForeignBookingsPerMonth is how many bookings outside the home city a customer may have
-	// among the events of one calendar month.
+	// among the events of one calendar month, unless Settings say otherwise.
 	MaxForeignBookingsPerMonth = 3
+	// MaxMonthlyLimit is the highest limit that Settings can have.
+	MaxMonthlyLimit = 1000
+	// MaxOwnNameBytes is the longest name in an own ID, in bytes.
+	MaxOwnNameBytes = 64
+	// MaxTypes is how many types a cluster may have, the three included.
+	MaxTypes = 255
+	// MaxTypeNameBytes is the longest name of a type, in bytes.
+	MaxTypeNameBytes = 32
+	// MaxZoneBytes is the longest name of a time zone, in bytes.
+	MaxZoneBytes = 64
 	// MaxKeyBytes is the longest idempotency key, in bytes.
 	MaxKeyBytes = 128
 	// MaxKeys is how many idempotency keys the replicated state remembers. A new one replaces the
@@ -21,8 +31,8 @@ const (
 	// client says otherwise. A thousand events take 170 KB.
 	MaxPage     = 1000
 	DefaultPage = 100
-	// MaxTitleCharacters is the longest title, venue and search text, and MaxDescriptionCharacters the
-	// longest description, in Unicode code points.
+	// MaxTitleCharacters is the longest title, venue, label and search text, and MaxDescriptionCharacters
+	// the longest description, in Unicode code points.
 	MaxTitleCharacters       = 200
 	MaxDescriptionCharacters = 2000
 	// MaxHoldSeconds is the longest hold, and DefaultHoldSeconds its length unless the client says

@@ -30,6 +30,7 @@ const (
 	JoinWaitlist
 	LeaveWaitlist
 	ListWaitlist // a page of the waiting list of an event
+	AddType      // adds a type, or gives it another label
 	opCount
 )
 
@@ -96,7 +97,7 @@ type Command struct {
 	By       UserID    `json:"by,omitzero"`       // the user who asks
 	Key      string    `json:"key,omitempty"`     // idempotency key that the client sent, or ""
 	Customer UserID    `json:"customer,omitzero"` // for whom, where the operation is for a customer
-	// Event is the event; the type alone for lists; the new event for swaps. For cancelEvent and
+	// Event is the event; the type alone for lists and addType; the new event for swaps. For cancelEvent and
 	// getBooking the type may be absent.
 	Event    EventKey      `json:"event,omitzero"`
 	OldEvent EventKey      `json:"oldEvent,omitzero"` // swaps only
@@ -107,9 +108,12 @@ type Command struct {
 	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat only: 1 to MaxHoldSeconds
 	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil changes no detail. It is never changed
 	If       Precondition  `json:"if,omitzero"`      // addEvent and removeEvent
+	Label    string        `json:"label,omitzero"`   // addType only; "" keeps it
+	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the one event to rebook to
 }
 
-// Extensions returns the details and preconditions that the command uses.
+// Extensions returns the details, the preconditions and the other parameters that the command uses and
+// that its operation did not have from the beginning.
 func (c *Command) Extensions() ParameterSet {
 	var set ParameterSet
 	if c.Patch != nil {
@@ -121,6 +125,9 @@ func (c *Command) Extensions() ParameterSet {
 	if c.If.Absent {
 		set = set.With(ParamIfNoneMatch)
 	}
+	if c.To != (EventKey{}) {
+		set = set.With(ParamTo)
+	}
 	return set
 }
 
@@ -130,7 +137,15 @@ func (c *Command) Level() uint8 {
 	if c.Extensions() != 0 {
 		level = max(level, feature.BoxOffice.Level(), c.Patch.level())
 	}
+	if c.hasOwnNames() || c.To != (EventKey{}) {
+		level = max(level, feature.Catalogue.Level())
+	}
 	return level
+}
+
+// hasOwnNames reports whether the command has an own ID or an own type.
+func (c *Command) hasOwnNames() bool {
+	return c.By.IsOwn() || c.Customer.IsOwn() || !c.Event.IsShort() || !c.OldEvent.IsShort()
 }
 
 // Advice returns what to do about a refusal of the command by the nodes. It is the code's advice,
@@ -139,6 +154,13 @@ func (c *Command) Advice(code Code) string {
 	switch {
 	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
+	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
+		return "An event with an own ID needs a date, endDate must not be before it, and opens must precede " +
+			"closes; a field that the request leaves out keeps its value."
+	case code == EventNotFound && c.To != EventKey{}:
+		return "Either the event or the one in the parameter to does not exist."
+	case code == SameEvent && c.To != EventKey{}:
+		return "The parameter to names the event that is removed; name another one."
 	case code == MalformedRequest && c.Patch != nil:
 		return "opens must precede closes; a field that the request leaves out keeps its value."
 	}
@@ -167,6 +189,7 @@ type Request struct {
 	OfferSeconds, Seconds     string // as JSON numbers
 	IfMatch, IfNoneMatch      string
 	Query                     string // q of browseEvents
+	Label, To                 string
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {
@@ -182,15 +205,22 @@ type Request struct {
 // Parse checks the syntax of a request and returns the command, without a time. It checks the user,
 // the customer, event IDs, event types, the capacity and the rest, in this order. It ignores
 // parameters that the operation does not have. The error is always an *Error.
+// It knows only the three types; Catalogue.Parse knows own ones, too.
 func (c Cities) Parse(r Request) (Command, error) {
+	catalogue := Catalogue{Cities: c}
+	return catalogue.Parse(r)
+}
+
+// Parse is Cities.Parse for a cluster that may have own types.
+func (c *Catalogue) Parse(r Request) (Command, error) {
 	op, known := ParseOp(r.Op)
 	if !known {
 		return Command{}, newError(MalformedRequest, "There is no operation of that name.")
 	}
 
 	by, valid := ParseUserID(r.By)
-	if !valid || !c.Has(by.City) {
-		return Command{}, c.explainUser(r.By)
+	if !valid || !c.Cities.Has(by.City) {
+		return Command{}, c.Cities.explainUser(r.By)
 	}
 
 	command := Command{Op: op, By: by, Key: r.Key}
@@ -202,13 +232,13 @@ func (c Cities) Parse(r Request) (Command, error) {
 		}
 	}
 
-	wrong |= c.refused(&command, op.Parameters())
+	wrong |= c.Cities.refused(&command, op.Parameters()) | c.unknownTypes(&command)
 	if wrong != 0 {
 		p := firstChecked(wrong)
 		if p == field.LaterParameter {
-			p = r.wrongLaterDetail(command.Patch.Details)
+			p = r.wrongLaterDetail(command.Event.ID, command.Patch.Details)
 		}
-		return Command{}, c.explain(p, *r.Field(p))
+		return Command{}, c.Cities.explain(p, *r.Field(p))
 	}
 
 	if (r.KeyGiven || r.Key != "") && !ValidKey(r.Key) {
@@ -218,9 +248,9 @@ func (c Cities) Parse(r Request) (Command, error) {
 }
 
 // wrongLaterDetail returns the first of the later details that is wrong. A set does not tell them apart.
-func (r *Request) wrongLaterDetail(parsed Details) Parameter {
+func (r *Request) wrongLaterDetail(id EventID, parsed Details) Parameter {
 	for p := range laterDetails.All() {
-		if !parsed.parse(p, *r.Field(p)) || !parsed.accepts(p) {
+		if !parsed.parse(p, *r.Field(p)) || !parsed.acceptsFor(id, p) {
 			return p
 		}
 	}

@@ -37,6 +37,14 @@ const (
 	ParamIfMatch
 	ParamIfNoneMatch
 	ParamSeconds
+	ParamLabel
+	ParamTo
+)
+
+// The details after the first eight.
+const (
+	ParamDate    Parameter = field.LaterParameter + field.Date - field.First
+	ParamEndDate Parameter = field.LaterParameter + field.EndDate - field.First
 )
 
 const (
@@ -44,6 +52,9 @@ const (
 	PreconditionParameters ParameterSet = 1<<ParamIfMatch | 1<<ParamIfNoneMatch
 	// ExtensionParameters are the optional parameters that level 2 adds to operations of level 1.
 	ExtensionParameters = DetailParameters | PreconditionParameters
+
+	// typeParameters are those that name a type.
+	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo
 )
 
 type parameterDescription struct {
@@ -73,6 +84,8 @@ var parameters = withDetails(parameterTable{
 	ParamIfMatch:      {name: "ifMatch", refusal: MalformedRequest, advice: wrongIfMatch},
 	ParamIfNoneMatch:  {name: "ifNoneMatch", refusal: MalformedRequest, advice: wrongIfNoneMatch},
 	ParamSeconds:      {name: "seconds", number: true, refusal: MalformedRequest, advice: wrongSeconds},
+	ParamLabel:        {name: "label", refusal: MalformedRequest, advice: wrongLabel},
+	ParamTo:           {name: "to", refusal: MalformedRequest, advice: wrongTo},
 })
 
 // withDetails adds a row for each field of events.
@@ -89,6 +102,9 @@ const (
 	wrongIfMatch     = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
 	wrongIfNoneMatch = "If-None-Match (ifNoneMatch) can only be *."
 	wrongSeconds     = "seconds is a whole number from 1 to 3600."
+	wrongLabel       = "label is text of at most 200 characters, without line breaks or other control characters."
+	wrongTo          = "to names an event of the same city by a type of this cluster and an ID, as in " +
+		"seminar/TORM110519. It goes with bookings=rebook only."
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -191,6 +207,10 @@ func (r *Request) Field(p Parameter) *string {
 		return &r.IfNoneMatch
 	case ParamSeconds:
 		return &r.Seconds
+	case ParamLabel:
+		return &r.Label
+	case ParamTo:
+		return &r.To
 	}
 
 	if !p.isDetail() {
@@ -220,8 +240,11 @@ func (r *Request) gives(p Parameter) bool {
 
 // event returns the event of which a parameter is the ID or the type.
 func (c *Command) event(p Parameter) *EventKey {
-	if p == ParamOldEventID || p == ParamOldEventType {
+	switch p {
+	case ParamOldEventID, ParamOldEventType:
 		return &c.OldEvent
+	case ParamTo:
+		return &c.To
 	}
 	return &c.Event
 }
@@ -239,8 +262,8 @@ func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
 	case ParamEventID, ParamNewEventID, ParamOldEventID:
 		c.event(p).ID, ok = ParseEventID(text)
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		c.event(p).Type, ok = ParseEventType(text)
-		ok = ok || text == ""
+		key, valid := parseAnyType(text)
+		*c.event(p), ok = key.WithID(c.event(p).ID), valid || text == ""
 	case ParamCapacity:
 		c.Capacity, ok = parseCount(text)
 		ok = ok && c.Capacity != 0 || !given
@@ -260,6 +283,13 @@ func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
 		c.Seconds, ok = DefaultHoldSeconds, true
 		if text != "" {
 			c.Seconds, ok = parseCount(text)
+		}
+	case ParamLabel:
+		c.Label, ok = strings.TrimFunc(text, isBlank), true
+	case ParamTo:
+		ok = !given
+		if given {
+			ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
 		}
 	}
 	return ok
@@ -284,7 +314,7 @@ func parseCount(text string) (uint32, bool) {
 // answer for a value must never change. Without cities it accepts every city.
 func (c Cities) accepts(command *Command, p Parameter) bool {
 	if p.isDetail() {
-		return command.Patch == nil || command.Patch.Details.accepts(p)
+		return command.Patch == nil || command.Patch.Details.acceptsFor(command.Event.ID, p)
 	}
 
 	switch p {
@@ -295,8 +325,8 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		id := command.event(p).ID
 		return id.Valid() && (c == nil || c.Has(id.City))
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		eventType := command.event(p).Type
-		return eventType.Valid() || eventType == 0 && command.Op.description().Optional.Has(p)
+		key := command.event(p)
+		return key.ValidType() || key.SameType(EventKey{}) && command.Op.description().Optional.Has(p)
 	case ParamCapacity:
 		return command.Capacity >= 1 && command.Capacity <= MaxCapacity || command.keepsCapacity()
 	case ParamBookings:
@@ -307,8 +337,18 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return true
 	case ParamSeconds:
 		return command.Seconds >= 1 && command.Seconds <= MaxHoldSeconds
+	case ParamLabel:
+		return validText(command.Label, MaxTitleCharacters, "")
+	case ParamTo:
+		return command.To == EventKey{} || command.canMoveTo()
 	}
 	return false
+}
+
+// canMoveTo reports whether a removal can name its target.
+func (c *Command) canMoveTo() bool {
+	isCursor := c.To.place != Place{}
+	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
 }
 
 // keepsCapacity reports whether an addEvent changes details only.
@@ -317,7 +357,7 @@ func (c *Command) keepsCapacity() bool {
 }
 
 // appendValue appends the canonical text of a parameter, or nothing for one that is absent or a
-// malformed identifier. It does not handle details, so the text needs no escaping.
+// malformed identifier. It handles neither details nor labels, so the text needs no escaping.
 func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	switch p {
 	case ParamCustomerID:
@@ -329,7 +369,13 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 			return c.event(p).ID.AppendText(dst)
 		}
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
-		return append(dst, c.event(p).Type.String()...)
+		if c.event(p).ValidType() {
+			return append(dst, c.event(p).TypeString()...)
+		}
+	case ParamTo:
+		if c.To.Valid() {
+			return c.To.AppendText(dst)
+		}
 	case ParamCapacity:
 		if !c.keepsCapacity() {
 			return strconv.AppendUint(dst, uint64(c.Capacity), 10)
@@ -361,6 +407,10 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 	for p := range set.All() {
 		if p.isDetail() {
 			dst = c.Patch.appendMember(dst, p)
+			continue
+		}
+		if p == ParamLabel {
+			dst = appendTextMember(dst, p.String(), c.Label)
 			continue
 		}
 

@@ -125,7 +125,11 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 	case detail.IsNumber():
 		return append(dst, text...)
 	}
+	return appendQuoted(dst, text)
+}
 
+// appendQuoted appends any text as a JSON string.
+func appendQuoted(dst []byte, text string) []byte {
 	var quoted bytes.Buffer
 	encoder := json.NewEncoder(&quoted)
 	encoder.SetEscapeHTML(false)

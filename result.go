@@ -88,7 +88,7 @@ type Result struct {
 	Booking  EventKey    `json:"booking,omitzero"`
 	Old      EventKey    `json:"old,omitzero"`      // swapEvent: the event given up
 	Customer UserID      `json:"customer,omitzero"` // of the bookings
-	Type     EventType   `json:"type,omitzero"`     // listEventAvailability
+	Type     EventType   `json:"type,omitzero"`     // listEventAvailability, addType
 	Affected []Affected  `json:"affected,omitzero"` // removeEvent and previewRemoval, in booking order
 	Events   []EventView `json:"events,omitzero"`
 	Bookings []EventKey  `json:"bookings,omitzero"`
@@ -101,8 +101,12 @@ type Result struct {
 	Waits []Wait `json:"waits,omitzero"`
 	// Released has the holds and waits that removeEvent ends, or that previewRemoval would.
 	Released []SeatEffect `json:"released,omitzero"`
-	// Captions has those events of a schedule that have one, each once.
+	// Captions has those events of a schedule that have one, each once. From level 3 on it has those that
+	// the bookings of a removed event move to.
 	Captions []EventCaption `json:"captions,omitzero"`
+
+	TypeName string `json:"typeName,omitzero"` // if Type is OwnType
+	Label    string `json:"label,omitzero"`    // addType: the one that the type has now
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -152,8 +156,15 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		return appendSeat(append(dst, "Left the waiting list of "...), command.Event, command.Customer)
 	case ListWaitlist:
 		return append(strconv.AppendInt(dst, int64(len(r.Waits)), 10), " waiting."...)
+	case AddType:
+		dst = append(append(dst, "Type "...), r.typeString()...)
+		return append(append(append(dst, ' '), r.Outcome.String()...), '.')
 	}
 	return dst
+}
+
+func (r *Result) typeString() string {
+	return EventKey{Type: r.Type, TypeName: r.TypeName}.TypeString()
 }
 
 // appendBooking appends the event and the customer.

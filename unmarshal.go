@@ -29,10 +29,15 @@ func (d *Date) UnmarshalText(text []byte) error {
 }
 
 func (t *EventType) UnmarshalText(text []byte) error {
+	if string(text) == ownTypeText {
+		*t = OwnType
+		return nil
+	}
 	return unmarshal(t, text, ParseEventType, newError(InvalidEventType, ""))
 }
 
-// UnmarshalText accepts a key without a type or without an ID, as in seminar/ and /TORM100519.
+// UnmarshalText accepts a key without a type or without an ID, as in seminar/ and /TORM100519, one with
+// an own type, and a cursor.
 func (k *EventKey) UnmarshalText(text []byte) error {
 	eventType, id, found := strings.Cut(string(text), "/")
 	key := EventKey{}
@@ -40,17 +45,32 @@ func (k *EventKey) UnmarshalText(text []byte) error {
 		return newError(InvalidEventID, "")
 	}
 	if eventType != "" {
-		if err := key.Type.UnmarshalText([]byte(eventType)); err != nil {
+		if err := key.unmarshalType(eventType); err != nil {
 			return err
 		}
 	}
+
+	id, placeText, isCursor := strings.Cut(id, "@")
 	if id != "" {
 		if err := key.ID.UnmarshalText([]byte(id)); err != nil {
 			return err
 		}
 	}
+
+	if isCursor {
+		place, valid := parsePlace(placeText)
+		if !valid || !key.ID.IsOwn() {
+			return newError(MalformedRequest, wrongAfter)
+		}
+		key.place = place
+	}
 	*k = key
 	return nil
+}
+
+// unmarshalType makes the key that of a type without an ID.
+func (k *EventKey) unmarshalType(name string) error {
+	return unmarshal(k, []byte(name), parseAnyType, newError(InvalidEventType, ""))
 }
 
 func (o *Op) UnmarshalText(text []byte) error {

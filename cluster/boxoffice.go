@@ -4,17 +4,28 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/field"
 )
 
-// extendedOp is set in the first byte of a command that has a patch or a precondition. Without it a
-// command has the bytes of level 1, so the fingerprints of stored keys stay valid.
+// extendedOp is set in the first byte of a command that has a patch, a precondition or a target. Without
+// it a command has the bytes of level 1, so the fingerprints of stored keys stay valid.
 const extendedOp = 0x80
+
+// extensionParameters are those that only an extended command has.
+const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo
+
+// The flags in the first byte of an extension. Level 2 has only the first.
+const (
+	mustExist byte = 1 << iota
+	hasTarget
+	extensionFlagsEnd
+)
 
 // CommandBytes returns an upper bound for the encoded size of a command.
 func CommandBytes(command *dems.Command) int {
 	const fixed = 128 // all that is no text, and the lengths of the texts
 
-	size := fixed + len(command.Key)
+	size := fixed + len(command.Key) + len(command.Label) + nameBytes(command)
 	if command.Patch != nil {
 		size += patchBytes(command.Patch)
 	}
@@ -23,10 +34,26 @@ func CommandBytes(command *dems.Command) int {
 
 // extensionFields follow the parameters of an extended command.
 func extensionFields(c *Codec, command *dems.Command) {
-	c.Flag(&command.If.Exists)
+	var flags byte
+	if command.If.Exists {
+		flags |= mustExist
+	}
+	if command.To != (dems.EventKey{}) {
+		flags |= hasTarget
+	}
+	Byte(c, &flags)
+	c.Check(flags < extensionFlagsEnd, "an unknown extension")
+	if c.reading {
+		command.If.Exists = flags&mustExist != 0
+	}
+
 	c.Uint(&command.If.Revision)
 	c.Flag(&command.If.Absent)
 	patchFields(c, &command.Patch)
+	if flags&hasTarget != 0 {
+		c.Event(&command.To)
+		c.Check(command.To != dems.EventKey{}, "an empty target")
+	}
 
 	c.Check(command.Extensions() != 0, "an empty extension")
 	c.Check(command.Extensions()&^command.Op.Parameters() == 0, "an extension that the operation does not take")

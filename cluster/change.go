@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // ErrNewer means that data was written at a level that this program does not know.
@@ -27,15 +28,22 @@ const (
 	PutCity    ChangeKind = 4 // adds a city, or renames it
 
 	TrimHistory ChangeKind = 5 // drops the oldest history
+
+	PutZone     ChangeKind = 6 // gives a city a time zone; with a name it is PutCity, too
+	PutSettings ChangeKind = 7
 )
 
-// Change is an operator's change of the topology or the history. Repeating it has no further effect.
+// Change is an operator's change of the topology, the history or the settings. Repeating it has no further
+// effect.
 type Change struct {
 	Kind    ChangeKind
 	Node    NodeID         // PutNode, RemoveNode
 	Address string         // PutNode
-	City    dems.NamedCity // PutCity
+	City    dems.NamedCity // PutCity, PutZone
 	Before  time.Time      // TrimHistory: segments whose facts are all earlier are dropped
+
+	Zone     string        // PutZone: its name in the tz database
+	Settings dems.Settings // PutSettings
 
 	// The leader fills in the rest, but for the Level that an operator asks for.
 
@@ -87,8 +95,34 @@ func (c *Change) Check() error {
 		return checkCity(c.City)
 	case TrimHistory:
 		return checkBefore(c.Before)
+	case PutZone:
+		return checkZone(c.City, c.Zone)
+	case PutSettings:
+		return c.Settings.Validate()
 	}
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
+}
+
+// Needs returns the level that a program has to know to apply the change.
+func (c *Change) Needs() Level {
+	if c.Kind == PutZone || c.Kind == PutSettings {
+		return Level(feature.Catalogue.Level())
+	}
+	return max(Level(feature.Topology.Level()), c.Level)
+}
+
+// zoneName matches what may be the name of a time zone. Whether it is one depends on the tz database, so
+// front ends decide that, and the state machine does not.
+var zoneName = regexp.MustCompile(`^[A-Za-z][\w+-]*(/[\w+-]+)*$`)
+
+func checkZone(city dems.NamedCity, zone string) error {
+	switch {
+	case len(zone) > dems.MaxZoneBytes || !zoneName.MatchString(zone):
+		return fmt.Errorf("zone %.64q: write its name in the tz database, as in America/Vancouver", zone)
+	case city.Name == "" && city.City.Valid():
+		return nil
+	}
+	return checkCity(city)
 }
 
 // hostAndPort matches a name, an IPv4 address or an IPv6 address in brackets, and a port.
@@ -158,6 +192,12 @@ func ChangeFields(c *Codec, change *Change) {
 		Text(c, &change.City.Name, dems.MaxCityNameBytes)
 	case TrimHistory:
 		c.Time(&change.Before)
+	case PutZone:
+		c.Fixed(change.City.City[:])
+		Text(c, &change.City.Name, dems.MaxCityNameBytes)
+		Text(c, &change.Zone, dems.MaxZoneBytes)
+	case PutSettings:
+		settingsFields(c, &change.Settings)
 	default:
 		c.Check(false, "unknown kind of change")
 	}
@@ -171,7 +211,7 @@ func LevelOfEntry(data []byte) Level {
 		return Level1
 	case EntryKind(data[1]) == ChangeEntry:
 		entry, _ := DecodeEntry(data) // the state machine reports what is malformed
-		return max(Level2, entry.Change.Level)
+		return entry.Change.Needs()
 	case data[0] == stampedVersion:
 		return Level2
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"dems"
 )
 
 // ErrMalformed is wrapped by every error of a Codec.
@@ -146,27 +144,6 @@ func (c *Codec) Node(value *NodeID) {
 func (c *Codec) AnyNode(value *NodeID) {
 	Text(c, value, MaxNameBytes)
 	c.Check(*value == "" || ValidName(string(*value)), "invalid node ID")
-}
-
-// User is for a user: city (3 bytes), role (1) and number (2, little endian). It is not checked.
-func (c *Codec) User(u *dems.UserID) {
-	if !c.reading {
-		c.data = append(c.data, u.City[0], u.City[1], u.City[2], byte(u.Role), byte(u.Number), byte(u.Number>>8))
-	} else if b := c.next(6); b != nil {
-		u.City, u.Role, u.Number = dems.City(b), dems.Role(b[3]), binary.LittleEndian.Uint16(b[4:])
-	}
-}
-
-// Event is for an event: type (1 byte), city (3), slot (1), year, month and day (1 each). It is not
-// checked: an empty one, or one without a type, is valid in some places.
-func (c *Codec) Event(k *dems.EventKey) {
-	if !c.reading {
-		c.data = append(c.data, byte(k.Type), k.ID.City[0], k.ID.City[1], k.ID.City[2], byte(k.ID.Slot),
-			k.ID.Date.Year, k.ID.Date.Month, k.ID.Date.Day)
-	} else if b := c.next(8); b != nil {
-		k.Type, k.ID.City, k.ID.Slot = dems.EventType(b[0]), dems.City(b[1:]), dems.Slot(b[4])
-		k.ID.Date = dems.Date{Year: b[5], Month: b[6], Day: b[7]}
-	}
 }
 
 // Byte is for a number that takes one byte.

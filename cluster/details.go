@@ -162,6 +162,8 @@ func valueFields(c *Codec, row *field.Field, value any) {
 		optionalTimeFields(c, value)
 	case *uint32:
 		Integer(c, value, row.Max)
+	case *dems.Date:
+		c.Date(value)
 	default:
 		c.Check(false, "no encoding for the detail "+row.Name)
 	}

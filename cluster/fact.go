@@ -24,6 +24,9 @@ type Fact struct {
 	// Effects are what happened to holds and waits beyond what the command says, in order. They
 	// include Result.Released, and the hold of ExpireHold.
 	Effects []dems.SeatEffect
+	// Before and Holders are those of dems.Change.
+	Before  *dems.Details
+	Holders []dems.UserID
 }
 
 // Op returns the name of the operation or of the timed change.
@@ -98,11 +101,13 @@ func timedFields(c *Codec, f *Fact) {
 	}
 }
 
-// The flags of a fact say which fields of the result repeat the command, and are left out.
+// The flags of a fact say which fields of the result repeat the command, and are left out, and whether
+// Before and Holders follow the result.
 const (
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
+	hasBefore
 )
 
 // factResultFields are those of the result that the rest of the fact does not imply.
@@ -115,8 +120,14 @@ func factResultFields(c *Codec, f *Fact) {
 		same = omit(&rest.Booking, command.Event, sameBooking) | omit(&rest.Old, command.OldEvent, sameOld) |
 			omit(&rest.Customer, command.Customer, sameCustomer)
 	}
+	if f.Before != nil {
+		same |= hasBefore
+	}
 	Byte(c, &same)
 	ResultFields(c, &rest)
+	if same&hasBefore != 0 {
+		beforeFields(c, f)
+	}
 	if !c.reading {
 		return
 	}
@@ -135,9 +146,19 @@ func factResultFields(c *Codec, f *Fact) {
 	again := f.Result
 	canonical := omit(&again.Booking, command.Event, sameBooking) | omit(&again.Old, command.OldEvent, sameOld) |
 		omit(&again.Customer, command.Customer, sameCustomer)
-	c.Check(same == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
+	c.Check(same&^hasBefore == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
 		rest.Customer == again.Customer, "a result that repeats its command")
 	c.Check(rest.Sequence == 0 && rest.Released == nil && !rest.Replayed, "a result that no fact has")
+}
+
+func beforeFields(c *Codec, f *Fact) {
+	if c.reading {
+		f.Before = new(dems.Details)
+	}
+
+	DetailsFields(c, f.Before)
+	List(c, &f.Holders, dems.MaxCapacity, 6, (*Codec).User)
+	c.Check(f.Command.Op == dems.AddEvent && *f.Before == f.Before.Appointment(), "former values that no change has")
 }
 
 // omit clears a value and returns its flag if it repeats another one.

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 
 	"dems"
-	"dems/internal/field"
 )
 
 // entryVersion is the first byte of every entry.
@@ -114,7 +113,7 @@ func CommandFields(c *Codec, command *dems.Command) {
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
 
-	for p := range (command.Op.Parameters() &^ field.Parameters &^ dems.PreconditionParameters).All() {
+	for p := range (command.Op.Parameters() &^ extensionParameters).All() {
 		parameterFields(c, command, p)
 	}
 	if first&extendedOp != 0 {
@@ -143,6 +142,8 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		c.Uint(&command.After)
 	case dems.ParamSeconds:
 		Integer(c, &command.Seconds, dems.MaxHoldSeconds)
+	case dems.ParamLabel:
+		labelFields(c, &command.Label)
 	default:
 		c.Check(false, "no encoding for the parameter "+p.String())
 	}

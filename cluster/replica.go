@@ -119,6 +119,8 @@ const (
 	// ListQuery is the operation that lists events, answered for an index at which other nodes
 	// answer as well, so that a majority agrees however fast events change.
 	ListQuery QueryKind = 6
+	// CatalogueQuery asks for the types, the zones and the settings. Package transport uses the number 7.
+	CatalogueQuery QueryKind = 8
 )
 
 // IsList reports whether the answer has all events of a type, and so can be long.
@@ -144,7 +146,7 @@ type QueryBatch struct {
 // Answer is a node's answer to one query. Correct nodes with equal versions give equal results.
 type Answer struct {
 	Version uint64 // index of the last entry that touched what the answer depends on
-	Result  []byte // one result, a registry, incidents or revocations, encoded
+	Result  []byte // one result, a registry, a catalogue, incidents or revocations, encoded
 }
 
 // QueryReply holds an answer for each query of a batch, in order.

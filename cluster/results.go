@@ -60,6 +60,7 @@ const (
 	hasWaits
 	hasReleased
 	hasCaptions
+	hasLabel
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
@@ -67,7 +68,7 @@ func flagsOf(r *dems.Result) (flags uint64) {
 		r.Replayed, r.Event != dems.EventView{}, r.Booking != dems.EventKey{}, r.Old != dems.EventKey{},
 		r.Customer != dems.UserID{}, len(r.Affected) > 0, len(r.Events) > 0, len(r.Bookings) > 0,
 		len(r.Seats) > 0, extendedViews(r), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
-		len(r.Captions) > 0,
+		len(r.Captions) > 0, r.Label != "",
 	} {
 		if there {
 			flags |= 1 << i
@@ -93,8 +94,8 @@ func ResultFields(c *Codec, r *dems.Result) {
 	c.Check(r.Code.Valid() && r.Outcome.Valid(), "unknown code or outcome")
 	c.Uint(&flags)
 	c.Uint(&r.Sequence)
-	Byte(c, &r.Type)
-	c.Check(r.Type == 0 || r.Type.Valid(), "unknown event type")
+	c.Type(&r.Type, &r.TypeName)
+	c.Check(r.Type == 0 || dems.EventKey{Type: r.Type, TypeName: r.TypeName}.ValidType(), "unknown event type")
 
 	extended := flags&hasExtendedViews != 0
 	if flags&hasEvent != 0 {
@@ -126,6 +127,9 @@ func ResultFields(c *Codec, r *dems.Result) {
 	}
 	if flags&(hasSeats|hasWaits) != 0 {
 		c.Uint(&r.Next)
+	}
+	if flags&hasLabel != 0 {
+		labelFields(c, &r.Label)
 	}
 
 	if c.reading {

@@ -25,12 +25,14 @@ const (
 	LargeBatches
 	// MoreDetails means that events can have any number of details, not only the first eight.
 	MoreDetails
+	// Catalogue means own IDs and types, dates that can change, zones, settings, and removal to a named event.
+	Catalogue
 )
 
 // levels has the first level of each feature.
 var levels = [...]uint8{
 	Topology: 2, History: 2, BoxOffice: 2, OwnedKeys: 2, LargeBatches: 2,
-	MoreDetails: 3,
+	MoreDetails: 3, Catalogue: 3,
 }
 
 // Level returns the first level that has the feature.

@@ -27,7 +27,7 @@ type Field struct {
 	Max   int    // the most characters of a Text, or the largest Number
 	Unit  string // what a Number counts, in the plural
 	Long  bool   // the Text may have line breaks and tabs, and lists without pages leave it out
-	After int    // the number of an earlier Instant that this one must be later than, or 0
+	After int    // the number of an earlier field that an Instant must be later than and a Day not before, or 0
 
 	Caption  bool     // schedules show it, so dems.Caption has it, too
 	Help     string   // one line for the flag; the word in back quotes stands for the value
@@ -45,6 +45,7 @@ const (
 	TimeOfDay                 // dems.TimeOfDay, written as HH:MM
 	Instant                   // time.Time from 1970 to 9999, written as in RFC 3339
 	Number                    // uint32, a count from 0 to Max
+	Day                       // dems.Date from 2000 to 2099, written as in 2031-05-10
 )
 
 // The first eight fields have a bit each in a dems.ParameterSet. That has too few bits for the later
@@ -110,6 +111,7 @@ func (f *Field) Flag() string {
 // Advice returns the sentence that says which values the field accepts.
 func (f *Field) Advice() string {
 	const instant = " is an RFC 3339 time from 1970 on, with an offset, as in 2031-05-10T09:00:00-04:00"
+	const day = " is a day from 2000 to 2099, as in 2031-05-10"
 
 	switch {
 	case f.Kind == Text && f.Long:
@@ -120,6 +122,10 @@ func (f *Field) Advice() string {
 			f.Name, f.Max)
 	case f.Kind == TimeOfDay:
 		return f.Name + " is HH:MM from 00:00 to 23:59, as in 19:30."
+	case f.Kind == Day && f.After != 0:
+		return f.Name + day + ", not before " + Table[f.After].Name + "."
+	case f.Kind == Day:
+		return f.Name + day + ". An event with a short ID has the day of that ID."
 	case f.Kind == Instant && f.After != 0:
 		return f.Name + instant + ", later than " + Table[f.After].Name + "."
 	case f.Kind == Instant:

@@ -12,6 +12,8 @@ const (
 	Opens
 	Closes
 	OfferSeconds
+	Date
+	EndDate
 	Count
 )
 
@@ -52,5 +54,13 @@ var Table = numbered([Count]Field{
 	OfferSeconds: {
 		Name: "offerSeconds", Kind: Number, Max: 604_800, Unit: "seconds", Feature: feature.BoxOffice,
 		Help: "`seconds` for which a freed seat is held for the first in line; with 0 it is booked at once",
+	},
+	Date: {
+		Name: "date", Kind: Day, Caption: true, Feature: feature.Catalogue,
+		Help: "its `day`, as in 2031-05-10; a new event with an own ID needs it",
+	},
+	EndDate: {
+		Name: "endDate", Kind: Day, After: Date, Caption: true, Feature: feature.Catalogue,
+		Help: "its last `day`, if it has several",
 	},
 })
