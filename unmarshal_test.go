@@ -16,8 +16,8 @@ func TestIdentifiersRoundTripThroughJSON(t *testing.T) {
 	}
 	want := identifiers{
 		City:  City{'T', 'O', 'R'},
-		User:  UserID{City{'M', 'T', 'L'}, Customer, 7},
-		ID:    EventID{City{'O', 'T', 'W'}, Evening, Date{19, 5, 10}},
+		User:  UserID{City: City{'M', 'T', 'L'}, Role: Customer, Number: 7},
+		ID:    EventID{City: City{'O', 'T', 'W'}, Slot: Evening, Date: Date{19, 5, 10}},
 		Event: TradeShow,
 		Slot:  Afternoon,
 		Date:  Date{0, 2, 29},

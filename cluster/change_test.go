@@ -22,6 +22,12 @@ func TestChangeCheck(t *testing.T) {
 	city := func(letters, name string) cluster.Change {
 		return cluster.Change{Kind: cluster.PutCity, City: dems.NamedCity{City: dems.City([]byte(letters)), Name: name}}
 	}
+	zone := func(name string) cluster.Change {
+		return cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: dems.City{'T', 'O', 'R'}}, Zone: name}
+	}
+	limit := func(limit *int) cluster.Change {
+		return cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: limit}}
+	}
 
 	for want, changes := range map[string][]cluster.Change{
 		"": {
@@ -29,8 +35,11 @@ func TestChangeCheck(t *testing.T) {
 			{Kind: cluster.TrimHistory, Before: time.UnixMilli(0)},
 			at("n4.example.org:7000"), at("dems_n4:1"), at("192.0.2.4:65535"), at("[::1]:7000"), at("[fe80::1%eth0]:7000"),
 			city("QUE", "Ville de Québec"), city("VAN", strings.Repeat("v", dems.MaxCityNameBytes)),
+			zone("UTC"), zone("America/Argentina/Buenos_Aires"), zone("Etc/GMT+5"), limit(nil), limit(new(0)), limit(new(1000)),
 		},
-		"unknown kind": {{}, {Kind: 6}},
+		"unknown kind": {{}, {Kind: 8}},
+		"tz database":  {zone(""), zone("../etc/passwd"), zone("America/"), zone("UTC\n"), zone(strings.Repeat("a", 65))},
+		"0 to 1000":    {limit(new(-1)), limit(new(1001))},
 		"1970 to 2999": {{Kind: cluster.TrimHistory}, {Kind: cluster.TrimHistory, Before: time.UnixMilli(1 << 47)}},
 		"node ID": {
 			{Kind: cluster.RemoveNode}, {Kind: cluster.RemoveNode, Node: "4"},

@@ -36,6 +36,7 @@ func (c *Codec) User(u *dems.UserID) {
 // Event is for an event: its type and its ID. It is not checked: an empty one, or one without a type, is
 // valid in some places. The place of a cursor is left out.
 func (c *Codec) Event(k *dems.EventKey) {
+	c.Check(!c.reading || len(c.data) >= 8, "truncated")
 	c.Type(&k.Type, &k.TypeName)
 	c.EventID(&k.ID)
 }

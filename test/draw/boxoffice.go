@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"slices"
 	"time"
 
 	"pgregory.net/rapid"
@@ -23,6 +24,7 @@ func TimeOfDay(t *rapid.T) dems.TimeOfDay {
 func Details(t *rapid.T) dems.Details {
 	var details dems.Details
 	moment := Time(t) // later instants follow earlier ones
+	day := Date(t)
 
 	for _, row := range field.Table {
 		switch value := details.Field(dems.Parameter(row.Parameter)).(type) {
@@ -35,6 +37,9 @@ func Details(t *rapid.T) dems.Details {
 			moment = moment.Add(time.Hour)
 		case *uint32:
 			*value = rapid.Uint32Range(0, uint32(row.Max)).Draw(t, row.Name)
+		case *dems.Date:
+			*value = Maybe(t, row.Name, func(*rapid.T) dems.Date { return day })
+			day = slices.MaxFunc([]dems.Date{day, Date(t)}, dems.Date.Compare)
 		}
 	}
 	return details

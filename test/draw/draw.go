@@ -4,6 +4,7 @@ package draw
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"pgregory.net/rapid"
@@ -28,7 +29,8 @@ func Date(t *rapid.T) dems.Date {
 	return dems.Date{Year: uint8(date.Year() - 2000), Month: uint8(date.Month()), Day: uint8(date.Day())}
 }
 
-func User(t *rapid.T, roles ...dems.Role) dems.UserID {
+// ShortUser draws a user with a short ID.
+func ShortUser(t *rapid.T, roles ...dems.Role) dems.UserID {
 	return dems.UserID{
 		City:   City(t),
 		Role:   rapid.SampledFrom(roles).Draw(t, "role"),
@@ -36,13 +38,15 @@ func User(t *rapid.T, roles ...dems.Role) dems.UserID {
 	}
 }
 
-func EventID(t *rapid.T) dems.EventID {
+// ShortEventID draws a short ID.
+func ShortEventID(t *rapid.T) dems.EventID {
 	slot := rapid.SampledFrom([]dems.Slot{dems.Morning, dems.Afternoon, dems.Evening}).Draw(t, "slot")
 	return dems.EventID{City: City(t), Slot: slot, Date: Date(t)}
 }
 
-func Event(t *rapid.T) dems.EventKey {
-	return dems.EventKey{Type: rapid.SampledFrom(dems.EventTypes[:]).Draw(t, "type"), ID: EventID(t)}
+// ShortEvent draws a key with one of the three types and a short ID.
+func ShortEvent(t *rapid.T) dems.EventKey {
+	return dems.EventKey{Type: rapid.SampledFrom(dems.EventTypes[:]).Draw(t, "type"), ID: ShortEventID(t)}
 }
 
 func Time(t *rapid.T) time.Time {
@@ -65,7 +69,7 @@ func Command(t *rapid.T) dems.Command {
 			c.Event.ID = EventID(t)
 		case dems.ParamEventType, dems.ParamNewEventType:
 			if !op.Describe().Optional.Has(p) || rapid.Bool().Draw(t, "typed") {
-				c.Event.Type = Event(t).Type
+				c.Event = Type(t).WithID(c.Event.ID)
 			}
 		case dems.ParamOldEventID, dems.ParamOldEventType:
 			c.OldEvent = Event(t)
@@ -86,7 +90,13 @@ func Command(t *rapid.T) dems.Command {
 		case dems.ParamIfNoneMatch:
 			c.If.Absent = rapid.Bool().Draw(t, "absent")
 		case dems.ParamTitle:
-			c.Patch = Maybe(t, "patch", Patch)
+			c.Patch = Maybe(t, "patch", func(t *rapid.T) *dems.Patch { return patchFor(t, c.Event.ID) })
+		case dems.ParamLabel:
+			c.Label = strings.TrimSpace(Maybe(t, "label", Text))
+		case dems.ParamTo:
+			if c.Bookings == dems.Rebook && own(t) {
+				c.To = target(t, c.Event.ID.City)
+			}
 		default:
 			if field.Of(p) == nil {
 				t.Fatalf("draw.Command lacks the parameter %s", p)
@@ -135,7 +145,7 @@ func Seat(t *rapid.T) dems.Seat {
 }
 
 func Result(t *rapid.T) dems.Result {
-	seats := List(t, "seats", Seat)
+	seats, ofType := List(t, "seats", Seat), Maybe(t, "type", Type)
 	return dems.Result{
 		Code:     rapid.SampledFrom(append(dems.Codes(), dems.OK)).Draw(t, "code"),
 		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Left)).Draw(t, "outcome")),
@@ -145,7 +155,9 @@ func Result(t *rapid.T) dems.Result {
 		Booking:  Maybe(t, "booking", Event),
 		Old:      Maybe(t, "old", Event),
 		Customer: Maybe(t, "customer", func(t *rapid.T) dems.UserID { return User(t, dems.Customer) }),
-		Type:     Maybe(t, "type", func(t *rapid.T) dems.EventType { return Event(t).Type }),
+		Type:     ofType.Type,
+		TypeName: ofType.TypeName,
+		Label:    Maybe(t, "label", Text),
 		Affected: List(t, "affected", Affected),
 		Events:   List(t, "events", EventView),
 		Bookings: List(t, "bookings", Event),

@@ -9,14 +9,14 @@ import (
 )
 
 // ExampleRequest returns a request for an operation in which every parameter has a canonical value
-// other than its default, except for details and preconditions.
+// other than its default, except for what Command.Extensions reports.
 func ExampleRequest(op dems.Op) dems.Request {
 	return dems.Request{
 		Op: op.String(), By: "TORM0001", CustomerID: "MTLC0002",
 		EventID: "TORM100519", EventType: "seminar",
 		NewEventID: "MTLA110519", NewEventType: "conference",
 		OldEventID: "OTWE120519", OldEventType: "tradeshow",
-		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90",
+		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90", Label: "Talks & <more>",
 	}
 }
 
@@ -42,7 +42,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
 			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
-			field.Number: "1",
+			field.Number: "1", field.Day: "2019-05-10",
 		}[row.Kind]
 	}
 	return r
