@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // The messages of the RPC, each with its fields in order. docs/internals/formats.md describes them.
@@ -110,19 +111,32 @@ func queriesFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	c.Check(len(batch.Queries) > 0, "no queries")
 }
 
-// searchQuery is the kind with which a BrowseQuery is sent that has a text to search for.
-const searchQuery = cluster.ListQuery + 1
+// A BrowseQuery is sent with the kind of the lowest level that has all its fields.
+const (
+	searchQuery    = cluster.ListQuery + 1      // it has a text to search for
+	ownBrowseQuery = cluster.CatalogueQuery + 1 // it needs feature.Catalogue
+)
+
+// kindSent returns the kind with which a query is sent.
+func kindSent(query *cluster.Query) cluster.QueryKind {
+	switch {
+	case query.Kind != cluster.BrowseQuery:
+		return query.Kind
+	case feature.Has(query.Browse.Level(), feature.Catalogue):
+		return ownBrowseQuery
+	case query.Browse.Query != "":
+		return searchQuery
+	}
+	return cluster.BrowseQuery
+}
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
-	kind := query.Kind
-	if kind == cluster.BrowseQuery && query.Browse.Query != "" {
-		kind = searchQuery
-	}
-	cluster.Integer(c, &kind, int(searchQuery))
+	sent := kindSent(query)
+	cluster.Integer(c, &sent, int(ownBrowseQuery))
 
-	if kind == searchQuery {
+	kind := sent
+	if sent == searchQuery || sent == ownBrowseQuery {
 		cluster.Text(c, &query.Browse.Query, dems.MaxTitleCharacters*utf8.UTFMax)
-		c.Check(query.Browse.Query != "", "a search for nothing")
 		kind = cluster.BrowseQuery
 	}
 	if c.Reading() {
@@ -135,12 +149,16 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 		cluster.CommandFields(c, &query.Command)
 		c.Check(!query.Command.Op.Mutates(), "an operation that is not a read")
 		c.Check(query.Kind == cluster.OperationQuery || query.IsList(), "an operation that lists no events")
-	case cluster.RegistryQuery, cluster.RevocationsQuery:
+	case cluster.RegistryQuery, cluster.RevocationsQuery, cluster.CatalogueQuery:
 	case cluster.IncidentsQuery:
 		c.Uint(&query.From)
 	case cluster.BrowseQuery:
 		c.Uint(&query.From)
 		browseFields(c, &query.Browse)
+		if sent == ownBrowseQuery {
+			ownBrowseFields(c, &query.Browse)
+		}
+		c.Check(sent == kindSent(query), "a page that is asked for with the kind of another level")
 	default:
 		c.Check(false, "a query of no kind")
 	}
@@ -148,15 +166,31 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 
 func browseFields(c *cluster.Codec, browse *dems.Browse) {
 	c.Fixed(browse.City[:])
-	cluster.Byte(c, &browse.Type)
-	for _, date := range []*dems.Date{&browse.From, &browse.Until} {
-		cluster.Byte(c, &date.Year)
-		cluster.Byte(c, &date.Month)
-		cluster.Byte(c, &date.Day)
-	}
+	c.Type(&browse.Type, &browse.TypeName)
+	c.Date(&browse.From)
+	c.Date(&browse.Until)
 	c.Flag(&browse.Available)
 	c.Event(&browse.After)
 	cluster.Integer(c, &browse.Limit, dems.MaxPage)
+}
+
+// ownBrowseFields follow browseFields in an ownBrowseQuery.
+func ownBrowseFields(c *cluster.Codec, browse *dems.Browse) {
+	c.EventID(&browse.ID)
+	c.Flag(&browse.ShortOnly)
+	if !browse.After.ID.IsOwn() {
+		return
+	}
+
+	place := browse.After.Place()
+	start := int(place.Start)
+	c.Date(&place.Date)
+	cluster.Integer(c, &start, int(dems.NewTimeOfDay(23, 59)))
+	if c.Reading() {
+		place.Start = dems.TimeOfDay(start)
+		place.Slot = place.Start.Slot()
+		browse.After = browse.After.At(place)
+	}
 }
 
 func answersFields(c *cluster.Codec, reply *cluster.QueryReply) {

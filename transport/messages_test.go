@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -118,6 +119,35 @@ var (
 		MemberStatuses: []cluster.MemberStatus{{Node: "n1", Incarnation: 2, Condition: cluster.Quarantined, Since: 1 << 50}},
 	}
 )
+
+func TestQueriesOfTheCatalogueArriveWhole(t *testing.T) {
+	hamlet := dems.EventID{City: dems.City{'T', 'O', 'R'}, Name: "hamlet-0115"}
+	cursor := func(text string) (key dems.EventKey) {
+		if err := key.UnmarshalText([]byte(text)); err != nil {
+			t.Fatal(err)
+		}
+		return key
+	}
+
+	sent := cluster.QueryBatch{Queries: []cluster.Query{{Kind: cluster.CatalogueQuery}}}
+	for _, browse := range []dems.Browse{
+		{Type: dems.OwnType, TypeName: "play"},
+		{ID: hamlet, Query: "prince"},
+		{ShortOnly: true, After: cursor("seminar/TORM100519")},
+		{After: cursor("play/TORM100519")},
+		{After: cursor("play/TOR:hamlet-0115@2031-01-15")},
+		{After: cursor("seminar/TOR:hamlet-0115@2031-01-15T23:59")},
+	} {
+		sent.Queries = append(sent.Queries, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse})
+	}
+
+	message := cluster.NewWriter(nil)
+	queriesFields(message, &sent)
+	got, err := read(message.Data(), queriesFields)
+	if err != nil || message.Finish() != nil || !slices.Equal(got.Queries, sent.Queries) {
+		t.Errorf("wrote %v with %v, and read %v with %v", sent, message.Finish(), got, err)
+	}
+}
 
 func TestQueriesAreChecked(t *testing.T) {
 	booking := scheduleQuery()
