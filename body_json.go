@@ -14,7 +14,7 @@ import (
 
 // typed is a body whose two fields are hidden by the one member.
 type typed[B any] struct {
-	Body   *B     `json:",inline"`
+	Body   *B     `json:",embed"`
 	Name   string `json:"eventType,omitzero"`
 	Hidden string `json:"typeName,omitzero"`
 }

@@ -229,7 +229,7 @@ var descriptions = [opCount]Description{
 	AddType: {
 		Name:       "addType",
 		Permission: AnyManager,
-		Effect:     Adds,
+		Effect:     Changes, // there are few types, and they are small
 		Level:      3,
 		Parameters: setOf(ParamEventType, ParamLabel),
 		Optional:   setOf(ParamLabel),

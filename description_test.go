@@ -139,8 +139,10 @@ func extended(t *testing.T, op dems.Op) dems.Command {
 func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 	set := map[string]bool{"Time": true, "Key": true}
 	for _, op := range dems.Ops() {
-		for field, value := range reflect.ValueOf(extended(t, op)).Fields() {
-			set[field.Name] = set[field.Name] || !value.IsZero()
+		for _, command := range []dems.Command{draw.Example(t, op), extended(t, op)} {
+			for field, value := range reflect.ValueOf(command).Fields() {
+				set[field.Name] = set[field.Name] || !value.IsZero()
+			}
 		}
 	}
 

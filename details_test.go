@@ -17,7 +17,7 @@ import (
 
 // put returns an addEvent with nothing but the event and the given parameter.
 func put(p dems.Parameter, text string) dems.Request {
-	r := dems.Request{Op: "addEvent", By: "TORM0001", EventID: "TORM100531", EventType: "seminar"}
+	r := dems.Request{Op: "addEvent", By: "TORM0001", EventID: "TORM100519", EventType: "seminar"}
 	r.Give(p, text)
 	return r
 }
@@ -141,7 +141,7 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 		t.Fatalf("Details has %d fields, and the table %d", members.NumField(), field.Count)
 	}
 
-	types := map[field.Kind]any{field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0)}
+	types := map[field.Kind]any{field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0), field.Day: dems.Date{}}
 	for n, row := range field.Table {
 		p, member := dems.Parameter(row.Parameter), members.Type().Field(n)
 		captioned, shown := reflect.TypeFor[dems.Caption]().FieldByName(member.Name)
@@ -160,7 +160,7 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 			"numbers have a unit":              (row.Unit != "") == (row.Kind == field.Number),
 			"only texts are long":              !row.Long || row.Kind == field.Text,
 			"it has help":                      row.Help != "",
-			"it follows an earlier instant":    row.After == 0 || row.After < n && field.Table[row.After].Kind == field.Instant,
+			"it follows one of its kind":       row.After == 0 || row.After < n && field.Table[row.After].Kind == row.Kind,
 			"level 2 has just the first eight": (row.Level() > 2) == (n >= field.First),
 			"so has DetailParameters":          dems.DetailParameters.Has(p) == (n < field.First),
 		} {

@@ -98,7 +98,7 @@ func TestChangeBytes(t *testing.T) {
 
 func TestChangeRefusesWhatEncodersNeverWrite(t *testing.T) {
 	for what, data := range map[string]string{
-		"an unknown kind":  "\x06\x00\x05",
+		"an unknown kind":  "\x08\x00\x05",
 		"an invalid node":  "\x03\x00\x05\x02N4",
 		"an unknown phase": "\x01\x00\x05\x020123456789abcdef\x01\x02n1\x04gone\x00\x00",
 		"a long name":      "\x04\x00\x05VAN\x41" + strings.Repeat("v", 0x41),
@@ -114,6 +114,9 @@ func TestLevelOfEntry(t *testing.T) {
 		entry, want := drawEntry(t), cluster.Level1
 		if entry.Kind == cluster.ChangeEntry {
 			want = max(cluster.Level2, entry.Change.Level) // a folder is marked before it stores a raise
+		}
+		if entry.Change.Kind >= cluster.PutZone {
+			want = cluster.Level3
 		}
 		if got := cluster.LevelOfEntry(cluster.AppendEntry(nil, &entry)); got != want {
 			t.Fatalf("kind %d has level %d", entry.Kind, got)

@@ -138,7 +138,7 @@ func drawTopology(t *rapid.T) cluster.Topology {
 }
 
 func drawChange(t *rapid.T) cluster.Change {
-	kinds := []cluster.ChangeKind{cluster.Raise, cluster.PutNode, cluster.RemoveNode, cluster.PutCity}
+	kinds := []cluster.ChangeKind{cluster.Raise, cluster.PutNode, cluster.RemoveNode, cluster.PutCity, cluster.PutZone, cluster.PutSettings}
 	change := cluster.Change{Kind: rapid.SampledFrom(kinds).Draw(t, "change"), By: drawName(t), Time: draw.Time(t)}
 
 	switch change.Kind {
@@ -152,6 +152,10 @@ func drawChange(t *rapid.T) cluster.Change {
 	case cluster.PutCity:
 		letters := rapid.SliceOfN(rapid.Byte(), 3, 3).Draw(t, "city")
 		change.City = dems.NamedCity{City: dems.City(letters), Name: drawName(t)}
+	case cluster.PutZone:
+		change.City, change.Zone = dems.NamedCity{City: draw.City(t), Name: drawName(t)}, drawName(t)
+	case cluster.PutSettings:
+		change.Settings.MonthlyLimit = rapid.Ptr(rapid.IntRange(0, dems.MaxMonthlyLimit), true).Draw(t, "limit")
 	}
 	return change
 }

@@ -126,7 +126,7 @@ func TestCityRecords(t *testing.T) {
 		{"[TOR]", head + `"op":"addEvent","by":"TORM0001",` + event + `"capacity":3,"title":"Café \"Zoë\"; 東京",` +
 			`"venue":"<Hall 1>","description":"One line,\nand another.","startTime":"09:00","endTime":"11:30",` +
 			`"opens":"2019-01-01T10:00:00Z","closes":"2019-05-10T08:30:00.5Z","offerSeconds":300,"ifMatch":"7",` +
-			`"ifNoneMatch":"*","status":"failed","response":{"code":"precondition_failed",` +
+			`"ifNoneMatch":"*","date":"2019-05-10","endDate":"2019-05-10","status":"failed","response":{"code":"precondition_failed",` +
 			`"text":"` + dems.PreconditionFailed.Advice() + `"}}`},
 		{"[MTL TOR]", head + `"op":"expireHold","for":"MTLC0002","customerID":"MTLC0002",` + event +
 			`"status":"completed","response":{"outcome":"released",` +

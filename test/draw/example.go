@@ -31,13 +31,15 @@ func Example(t testing.TB, op dems.Op) dems.Command {
 	return command
 }
 
-// ExtendedRequest is ExampleRequest with all details and preconditions. No event meets its preconditions.
+// ExtendedRequest is ExampleRequest with all details, preconditions and a target.
+// No event meets its preconditions.
 func ExtendedRequest(op dems.Op) dems.Request {
 	r := ExampleRequest(op)
 	r.Title, r.Venue, r.Description = `Café "Zoë"; 東京`, "<Hall 1>", "One line,\nand another."
 	r.StartTime, r.EndTime, r.OfferSeconds = "09:00", "11:30", "300"
 	r.Opens, r.Closes = "2019-01-01T10:00:00Z", "2019-05-10T08:30:00.5Z"
 	r.IfMatch, r.IfNoneMatch = "7", "*"
+	r.Bookings, r.To = "rebook", "conference/TORA110519"
 
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{

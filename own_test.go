@@ -1,0 +1,205 @@
+package dems_test
+
+import (
+	"cmp"
+	stdjson "encoding/json"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+	"pgregory.net/rapid"
+
+	"dems"
+	"dems/test/draw"
+)
+
+func TestOwnIDs(t *testing.T) {
+	longest := strings.Repeat("a", dems.MaxOwnNameBytes)
+	for text, want := range map[string]string{
+		"TORC:48213": "TORC:48213", " torm:Alice\n": "TORM:Alice", "TORC:a.b_c-d:e|F": "TORC:a.b_c-d:e|F",
+		"TORC:" + longest: "TORC:" + longest, "TORC:a" + longest: "", "TORC:": "", "TORC: a": "", "TORC:a b": "",
+		"TORC:a@b": "", "TORC:é": "", "TORX:a": "", "TOR:a": "", ":a": "", "TORC1:a": "", `TORC:"`: "",
+	} {
+		if got, ok := dems.ParseUserID(text); ok != (want != "") || ok && got.String() != want {
+			t.Errorf("the user %q is %q (%t), want %q", text, got, ok, want)
+		}
+	}
+
+	for text, want := range map[string]string{
+		"TOR:hamlet-0115": "TOR:hamlet-0115", " tor:Hamlet.1_A ": "TOR:hamlet.1_a", "TOR:" + longest: "TOR:" + longest,
+		"TOR:a" + longest: "", "TOR:": "", "TOR:a:b": "", "TOR:a|b": "", "TOR:a/b": "", "TORM:a": "", "TOR:\u212a": "",
+	} {
+		if got, ok := dems.ParseEventID(text); ok != (want != "") || ok && got.String() != want {
+			t.Errorf("the event %q is %q (%t), want %q", text, got, ok, want)
+		}
+	}
+
+	short, _ := dems.ParseUserID("TORC2345")
+	own, _ := dems.ParseUserID("TORC:2345")
+	if short == own || short.Compare(own) >= 0 {
+		t.Errorf("%s does not precede %s", short, own)
+	}
+}
+
+func TestNamesOfTypes(t *testing.T) {
+	catalogue := dems.Catalogue{Types: []dems.NamedType{{Name: "class"}, {Name: "new"}, {Name: "news"}, {Name: "play"}}}
+	for text, want := range map[string]string{
+		"Plays": "play", "p-l a_y": "play", "class": "class", "news": "news", "new": "new", "Trade shows": "tradeshow",
+		"clas": "", "concert": "", "p": "", "pläy": "", "": "",
+	} {
+		if got, ok := catalogue.ParseType(text); ok != (want != "") || got.TypeString() != want {
+			t.Errorf("%q is %q (%t), want %q", text, got.TypeString(), ok, want)
+		}
+	}
+}
+
+func TestRequestsOfLevel3(t *testing.T) {
+	for name, test := range map[string]struct {
+		op     dems.Op
+		change func(*dems.Request)
+		want   dems.Code
+	}{
+		"own user":     {dems.GetEvent, func(r *dems.Request) { r.By = "TORM:alice" }, dems.OK},
+		"own customer": {dems.BookEvent, func(r *dems.Request) { r.CustomerID = "TORC:1" }, dems.OK},
+		"own event":    {dems.SwapEvent, func(r *dems.Request) { r.OldEventID = "TOR:a" }, dems.OK},
+		"own type":     {dems.BookEvent, func(r *dems.Request) { r.EventType = "Plays" }, dems.OK},
+		"new type":     {dems.AddType, func(r *dems.Request) { r.EventType = "concerts" }, dems.OK},
+		"the ID's day": {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-10") }, dems.OK},
+		"target":       {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "plays/TOR:b" }, dems.OK},
+
+		"unknown type":   {dems.AddEvent, func(r *dems.Request) { r.EventType, r.Capacity = "opera", "0" }, dems.InvalidEventType},
+		"malformed type": {dems.AddType, func(r *dems.Request) { r.EventType = "it's" }, dems.InvalidEventType},
+		"label":          {dems.AddType, func(r *dems.Request) { r.Label = "a\nb" }, dems.MalformedRequest},
+		"unknown city":   {dems.BookEvent, func(r *dems.Request) { r.EventID = "VAN:a" }, dems.InvalidEventID},
+		"another day":    {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-11") }, dems.MalformedRequest},
+		"early end":      {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamEndDate, "2019-05-09") }, dems.MalformedRequest},
+		"foreign target": {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/MTL:b" }, dems.MalformedRequest},
+		"target of none": {dems.RemoveEvent, func(r *dems.Request) { r.To = "play/TOR:b" }, dems.MalformedRequest},
+		"cursor target":  {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/TOR:b@2031-01-01" }, dems.MalformedRequest},
+	} {
+		request := draw.ExampleRequest(test.op)
+		test.change(&request)
+
+		command, err := draw.Catalogue.Parse(request)
+		if dems.CodeOf(err) != test.want {
+			t.Errorf("%s: %v, want %s", name, err, test.want.String())
+		}
+		if err == nil && (command.Level() != 3 || draw.Cities.Check(&command) != dems.OK) {
+			t.Errorf("%s: %+v has level %d, or fails the check", name, command, command.Level())
+		}
+	}
+
+	request := draw.ExampleRequest(dems.BookEvent)
+	request.EventType = "play"
+	if _, err := draw.Cities.Parse(request); !errors.Is(err, dems.InvalidEventType) {
+		t.Errorf("Cities.Parse answers an own type with %v", err)
+	}
+}
+
+func drawDatedView(t *rapid.T) dems.EventView {
+	view := dems.EventView{Key: draw.Event(t), Details: &dems.Details{StartTime: draw.Maybe(t, "start", draw.TimeOfDay)}}
+	date := dems.Date{Year: 31, Month: 1, Day: rapid.Uint8Range(1, 2).Draw(t, "day")}
+	if view.Key.ID.IsOwn() {
+		view.Details.Date = date
+	} else {
+		view.Key.ID.Date = date
+	}
+	return view
+}
+
+func TestCursorsKeepTheOrder(t *testing.T) {
+	sortText := func(e dems.EventView) string {
+		id, start, slot := e.Key.ID, "", e.Key.ID.Slot
+		if id.IsOwn() {
+			start = e.Details.StartTime.String()
+			slot = dems.Morning + dems.Slot(max(0, cmp.Compare(start, "11:59"))+max(0, cmp.Compare(start, "16:59")))
+		}
+		return strings.Join([]string{
+			id.Date.String() + e.Details.Date.String(), string(rune('0' + slot)), start, id.City.String(),
+			string(rune(e.Key.Type)), e.Key.TypeName, id.Name,
+		}, " ")
+	}
+
+	rapid.Check(t, func(t *rapid.T) {
+		a, b := drawDatedView(t), drawDatedView(t)
+		if got, want := a.Compare(b), strings.Compare(sortText(a), sortText(b)); got != want {
+			t.Fatalf("%s compared with %s: %d, want %d", a.Cursor(), b.Cursor(), got, want)
+		}
+
+		browse, err := draw.Cities.ParseBrowse(dems.Request{After: a.Cursor().String()})
+		if err != nil || browse.After != a.Cursor() {
+			t.Fatalf("%s is read as %s, %v", a.Cursor(), browse.After, err)
+		}
+	})
+}
+
+func TestLastDay(t *testing.T) {
+	day := func(text string) dems.Date {
+		date, _ := dems.ParseDate(text)
+		return date
+	}
+
+	for _, test := range []struct{ id, date, endDate, start, end, want string }{
+		{"TOR:a", "2031-12-31", "", "22:00", "02:00", "2032-01-01"},
+		{"TOR:a", "2031-12-31", "", "22:00", "00:00", "2031-12-31"},
+		{"TOR:a", "2031-12-31", "", "", "02:00", "2031-12-31"},
+		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "02:00", "2031-12-31"},
+		{"TOR:a", "2099-12-31", "", "22:00", "02:00", "2099-12-31"},
+		{"TORE311231", "", "", "22:00", "02:00", "2031-12-31"},
+		{"TORE311231", "", "2032-01-05", "", "", "2032-01-05"},
+	} {
+		id, _ := dems.ParseEventID(test.id)
+		details := dems.Details{Date: day(test.date), EndDate: day(test.endDate)}
+		details.StartTime, _ = dems.ParseTimeOfDay(test.start)
+		details.EndTime, _ = dems.ParseTimeOfDay(test.end)
+
+		if got := dems.LastDayOf(id, &details); got != day(test.want) {
+			t.Errorf("%+v ends on %s", test, got)
+		}
+	}
+}
+
+func TestBodiesHaveTheNameOfTheirType(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		view, hold, wait, effect := drawDatedView(t), draw.Hold(t), draw.Wait(t), draw.SeatEffect(t)
+		key := view.Key
+		hold.Event, wait.Event, effect.Event = key, key, key
+		hold.Expires, effect.Expires = hold.Expires.AddDate(2031-hold.Expires.Year(), 0, 0), dems.Hold{}.Expires
+
+		for _, body := range []any{
+			view.Body(), hold.Body(), wait.Body(), effect.Body(),
+			dems.BookingBody{ID: key.ID, Type: key.Type, TypeName: key.TypeName},
+			dems.AffectedBody{Customer: hold.Customer, Outcome: dems.Rebooked, Type: key.Type, TypeName: key.TypeName},
+		} {
+			text, err := json.Marshal(body)
+			if err != nil || !strings.Contains(string(text), `"eventType":"`+key.TypeString()+`"`) ||
+				strings.Contains(string(text), "typeName") {
+				t.Fatalf("%+v is written as %s, %v", body, text, err)
+			}
+
+			again := reflect.New(reflect.TypeOf(body))
+			if err := json.Unmarshal(text, again.Interface()); err != nil || again.Elem().Interface() != body {
+				t.Fatalf("%s is read as %+v, %v", text, again.Elem(), err)
+			}
+		}
+	})
+}
+
+func TestProgramsCanEmbedBodies(t *testing.T) {
+	type row struct {
+		dems.BookingBody
+		Note string `json:"note"`
+	}
+
+	for _, want := range []row{
+		{dems.BookingBody{Type: dems.Seminar}, "a"}, {dems.BookingBody{Type: dems.OwnType, TypeName: "play"}, "b"},
+	} {
+		var got row
+		text, _ := stdjson.Marshal(want)
+		if err := stdjson.Unmarshal(text, &got); err != nil || got != want {
+			t.Errorf("%s is read as %+v, %v", text, got, err)
+		}
+	}
+}
