@@ -27,6 +27,8 @@ type Fact struct {
 	// Before and Holders are those of dems.Change.
 	Before  *dems.Details
 	Holders []dems.UserID
+	// Captioned says that the change of a removal has the title and the date of its event, as from level 3 on.
+	Captioned bool
 }
 
 // Op returns the name of the operation or of the timed change.
@@ -101,13 +103,14 @@ func timedFields(c *Codec, f *Fact) {
 	}
 }
 
-// The flags of a fact say which fields of the result repeat the command, and are left out, and whether
-// Before and Holders follow the result.
+// The flags of a fact say which fields of the result repeat the command, and are left out, whether
+// Before and Holders follow the result, and whether the fact is Captioned.
 const (
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
 	hasBefore
+	isCaptioned
 )
 
 // factResultFields are those of the result that the rest of the fact does not imply.
@@ -123,6 +126,9 @@ func factResultFields(c *Codec, f *Fact) {
 	if f.Before != nil {
 		same |= hasBefore
 	}
+	if f.Captioned {
+		same |= isCaptioned
+	}
 	Byte(c, &same)
 	ResultFields(c, &rest)
 	if same&hasBefore != 0 {
@@ -132,7 +138,8 @@ func factResultFields(c *Codec, f *Fact) {
 		return
 	}
 
-	f.Result = rest
+	f.Result, f.Captioned = rest, same&isCaptioned != 0
+	c.Check(!f.Captioned || command.Op == dems.RemoveEvent, "a caption of no removal")
 	if same&sameBooking != 0 {
 		f.Result.Booking = command.Event
 	}
@@ -146,7 +153,7 @@ func factResultFields(c *Codec, f *Fact) {
 	again := f.Result
 	canonical := omit(&again.Booking, command.Event, sameBooking) | omit(&again.Old, command.OldEvent, sameOld) |
 		omit(&again.Customer, command.Customer, sameCustomer)
-	c.Check(same&^hasBefore == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
+	c.Check(same&^(hasBefore|isCaptioned) == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
 		rest.Customer == again.Customer, "a result that repeats its command")
 	c.Check(rest.Sequence == 0 && rest.Released == nil && !rest.Replayed, "a result that no fact has")
 }

@@ -166,13 +166,17 @@ func (f *Fact) Change() (dems.Change, bool) {
 
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
-		Affected: result.Affected, Effects: f.Effects,
+		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
 	}
 	switch op := f.Command.Op; {
 	case f.Timed == dems.ExpireHold:
 		change.Outcome = dems.Released
 	case f.Timed == dems.CloseSales:
 		change.Outcome = dems.Left
+	case op == dems.AddType: // the request may have the plural, and no label
+		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
+	case f.Captioned:
+		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
 	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision
 	case op == dems.CancelEvent:

@@ -16,9 +16,9 @@ const (
 	// SegmentSpan is the time after which the open segment is sealed however small it is, so a trim
 	// keeps at most this much more than it was asked to.
 	SegmentSpan = 24 * time.Hour
-	// MaxSegmentBytes is the largest segment, uncompressed. An entry can remove an event that every
-	// customer has booked.
-	MaxSegmentBytes = 64 << 20
+	// MaxSegmentBytes is the largest segment, uncompressed. It holds the facts of any entry, which
+	// can take as much as its results, after a segment that is nearly full.
+	MaxSegmentBytes = 2 * MaxResultsBytes
 )
 
 // Segment describes the facts of some successive entries. An entry's facts are in one segment.

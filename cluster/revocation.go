@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // Revocation declares void what was issued to a subject before a moment: tokens of a user, an
@@ -30,6 +31,15 @@ func (r *Revocation) Lifetime() time.Duration {
 		return MaxCertificateLifetime
 	}
 	return dems.MaxTokenLifetime
+}
+
+// Needs returns the level that a cluster needs for the revocation. Older servers match every subject in
+// any letter case, which counts in an own ID.
+func (r *Revocation) Needs() Level {
+	if user, valid := dems.ParseUserID(r.Subject); valid && user.IsOwn() {
+		return Level(feature.Catalogue.Level())
+	}
+	return Level1
 }
 
 // RevocationFields are subject, moment and who asked for it.

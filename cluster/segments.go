@@ -2,8 +2,9 @@ package cluster
 
 import "context"
 
-// MaxPackedBytes bounds a compressed segment of the history on the wire and on the disk.
-const MaxPackedBytes = 32 << 20
+// MaxPackedBytes bounds a compressed segment of the history on the wire and on the disk. The names
+// of the customers of the largest event take about half of that, if they are random.
+const MaxPackedBytes = 128 << 20
 
 // SegmentServer is a Replica that serves the sealed segments of the history.
 type SegmentServer interface {

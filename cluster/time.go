@@ -59,11 +59,11 @@ func LevelOfCommand(command *dems.Command) Level { return Level(command.Level())
 
 // Level returns the level that a cluster needs for the batch.
 func (b *Batch) Level() Level {
+	level := Level1
 	if len(b.Commands) > MaxBatchCommands {
-		return Level2
+		level = Level2
 	}
 
-	level := Level1
 	for i := range b.Commands {
 		level = max(level, LevelOfCommand(&b.Commands[i]))
 	}
