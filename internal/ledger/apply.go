@@ -11,10 +11,12 @@ import (
 // Apply follows a change. The error says which promises the change breaks:
 //
 //   - It comes after the one before, and fits the state.
-//   - Bookings and holds stay within the capacity and the monthly limit.
+//   - Bookings and holds stay within the capacity, and no seat is taken beyond the monthly limit.
 //   - No seat is free while somebody waits, and a freed seat goes to the first in line.
 //   - No hold expires and no list closes early, by the time of the change.
 //   - A revision is higher than all former ones of its event.
+//   - A change of dates, times or venue has the former values, and names everybody who has a seat.
+//   - A removal moves bookings only to the events that it may move them to.
 //
 // The ledger goes on after an error, but later errors may be its consequences.
 func (l *Ledger) Apply(c *dems.Change) error {
@@ -53,7 +55,9 @@ func (l *Ledger) operate(c *dems.Change) {
 	case dems.AddEvent:
 		l.put(c)
 	case dems.RemoveEvent:
-		l.displace(l.event(c.Event), c.Affected)
+		l.displace(l.event(c.Event), c)
+	case dems.AddType:
+		l.putType(c)
 	case dems.BookEvent:
 		l.book(l.event(c.Event), c.Customer)
 	case dems.CancelEvent:
@@ -74,44 +78,6 @@ func (l *Ledger) operate(c *dems.Change) {
 			l.objectf("it changes nothing")
 		}
 	}
-}
-
-func (l *Ledger) put(c *dems.Change) {
-	e, exists := l.events[c.Event]
-	if exists != (c.Outcome == dems.Updated) {
-		l.objectf("%s cannot be %s", c.Event, c.Outcome)
-	}
-	if !exists {
-		e = newEvent(c.Event)
-		l.events[c.Event] = e
-	}
-
-	if c.Revision <= l.revisions[c.Event] {
-		l.objectf("%s gets revision %d after %d", c.Event, c.Revision, l.revisions[c.Event])
-	}
-	e.capacity, e.details, l.revisions[c.Event] = c.Capacity, c.Patch.Apply(e.details), c.Revision
-}
-
-// displace moves or cancels the bookings of an event that is removed.
-func (l *Ledger) displace(e *event, affected []dems.Affected) {
-	for _, one := range affected {
-		if len(e.bookings) > 0 && e.bookings[0] != one.Customer {
-			l.objectf("%s is moved before %s, who booked earlier", one.Customer, e.bookings[0])
-		}
-
-		l.cancel(e, one.Customer)
-		if one.Outcome == dems.Rebooked {
-			l.book(l.event(one.Event), one.Customer)
-		}
-	}
-}
-
-// drop forgets a removed event. Its change has to name everybody who had a place.
-func (l *Ledger) drop(key dems.EventKey) {
-	if e := l.events[key]; e != nil && len(e.present) > 0 {
-		l.objectf("%d customers of %s are not told of its removal", len(e.present), key)
-	}
-	delete(l.events, key)
 }
 
 // affect applies one effect of a change.
@@ -139,7 +105,7 @@ func (l *Ledger) affect(c *dems.Change, effect *dems.SeatEffect) {
 func (l *Ledger) unjustified(e *event, c *dems.Change, effect *dems.SeatEffect) string {
 	customer, reason := effect.Customer, effect.Reason
 	isTurn := reason == dems.ReasonWaitlist || reason == dems.ReasonMonthlyLimit
-	isBarred := customer.City != e.key.ID.City && l.abroad[e.monthOf(customer)] >= dems.MaxForeignBookingsPerMonth
+	isBarred := l.isAtLimit(e, customer, l.limit.lowest)
 
 	switch {
 	case !e.gives(reason, effect.Outcome):

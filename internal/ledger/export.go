@@ -12,10 +12,12 @@ import (
 func (l *Ledger) load(line *dems.ExportLine) {
 	key := line.Event.Key
 	switch line.Kind {
+	case dems.ExportType:
+		l.labels[key.TypeString()] = line.Label
 	case dems.ExportEvent:
-		e := newEvent(key)
+		e := l.create(key)
 		e.capacity, e.details = line.Event.Capacity, line.Event.Body().Details
-		l.events[key], l.revisions[key] = e, line.Event.Revision
+		l.revisions[key] = line.Event.Revision
 	case dems.ExportBooking:
 		l.book(l.event(key), line.Customer)
 	case dems.ExportHold:
@@ -42,9 +44,16 @@ func (l *Ledger) Event(key dems.EventKey) dems.EventView {
 	return view
 }
 
-// lines returns the state as an export. Events and holds are in any order.
+// lines returns the state as an export. Types, events and holds are in any order.
 func (l *Ledger) lines() []dems.ExportLine {
 	var lines []dems.ExportLine
+	for name, label := range l.labels {
+		of := dems.EventView{Key: dems.KeyOf(name, dems.EventID{})}
+		if of.Key.Type == dems.OwnType || label != "" {
+			lines = append(lines, dems.ExportLine{Kind: dems.ExportType, Event: of, Label: label})
+		}
+	}
+
 	for key, e := range l.events {
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: l.Event(key)})
 

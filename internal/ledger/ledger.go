@@ -1,10 +1,11 @@
-// Package ledger rebuilds events, bookings, holds and waiting lists from changes alone, as a consumer
-// of the feed does, and checks that each change keeps the promises of the box office. Drills and the
-// simulation use it. It shares no code with the state machine on purpose, and starts no goroutine.
+// Package ledger rebuilds types, events, bookings, holds and waiting lists from changes alone, as a
+// consumer of the feed does, and checks that each change keeps the promises of the box office. Drills and
+// the simulation use it. It shares no code with the state machine on purpose, and starts no goroutine.
 package ledger
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,10 +15,12 @@ import (
 // Ledger is the state that follows from an export and the changes after it.
 type Ledger struct {
 	position  dems.Position
+	labels    map[string]string // of the types that were added or labelled, by name
 	events    map[dems.EventKey]*event
 	revisions map[dems.EventKey]uint64 // the last one of each event, also of removed ones
 	abroad    map[month]int            // booked and held seats outside the home city
-	problems  []string                 // of the change that is being applied
+	limit     limitRange
+	problems  []string // of the change that is being applied
 }
 
 type event struct {
@@ -35,21 +38,16 @@ type hold struct {
 	offer   bool
 }
 
-// month is what the monthly limit counts by.
-type month struct {
-	customer    dems.UserID
-	year, month uint8
-}
-
 // New returns the ledger of an export, or of a new cluster if there are no lines.
 func New(position dems.Position, export []dems.ExportLine) (*Ledger, error) {
 	l := &Ledger{
 		position: position, events: make(map[dems.EventKey]*event), revisions: make(map[dems.EventKey]uint64),
-		abroad: make(map[month]int),
+		labels: make(map[string]string), abroad: make(map[month]int), limit: anyLimit,
 	}
 	for i := range export {
-		l.load(&export[i])
+		l.load(&export[i]) // under any limit: a new date or a lower limit takes no seat away
 	}
+	l.SetMonthlyLimit(dems.DefaultSettings().MonthlyLimit)
 
 	if problems := append(l.problems, l.Differences(export)...); len(problems) > 0 {
 		return nil, fmt.Errorf("the export at %s contradicts itself: %s", position, problems[0])
@@ -80,8 +78,11 @@ func (l *Ledger) event(key dems.EventKey) *event {
 
 func (e *event) free() int { return int(e.capacity) - len(e.bookings) - len(e.holds) }
 
-func (e *event) monthOf(customer dems.UserID) month {
-	return month{customer, e.key.ID.Date.Year, e.key.ID.Date.Month}
+func (e *event) place() dems.Place { return dems.PlaceOf(e.key.ID, &e.details) }
+
+// seated returns the customers who have a seat: the booked ones in order, then the held ones in any order.
+func (e *event) seated() []dems.UserID {
+	return slices.AppendSeq(slices.Clone(e.bookings), maps.Keys(e.holds))
 }
 
 // enter notes that a customer books, holds or waits, of which it may do only one.
@@ -92,30 +93,23 @@ func (l *Ledger) enter(e *event, customer dems.UserID) {
 	e.present[customer] = true
 }
 
-// count adds to the seats that the monthly limit counts.
-func (l *Ledger) count(e *event, customer dems.UserID, seats int) {
-	if customer.City == e.key.ID.City {
-		return
-	}
-
-	of := e.monthOf(customer)
-	l.abroad[of] += seats
-	switch {
-	case l.abroad[of] == 0:
-		delete(l.abroad, of)
-	case l.abroad[of] > dems.MaxForeignBookingsPerMonth:
+// take gives a customer a new seat. Only then does the monthly limit apply.
+func (l *Ledger) take(e *event, customer dems.UserID) {
+	if l.isAtLimit(e, customer, l.limit.highest) {
 		l.objectf("%s exceeds the monthly limit with %s", customer, e.key)
 	}
+
+	l.enter(e, customer)
+	l.count(e, customer, 1)
 }
 
 // book adds a booking, in place of the customer's hold if there is one.
 func (l *Ledger) book(e *event, customer dems.UserID) {
 	if _, held := e.holds[customer]; held {
-		l.release(e, customer)
+		delete(e.holds, customer)
+	} else {
+		l.take(e, customer)
 	}
-
-	l.enter(e, customer)
-	l.count(e, customer, 1)
 	e.bookings = append(e.bookings, customer)
 }
 
@@ -134,8 +128,7 @@ func (l *Ledger) hold(e *event, customer dems.UserID, h hold) {
 		l.objectf("the hold of %s on %s has no end", customer, e.key)
 	}
 
-	l.enter(e, customer)
-	l.count(e, customer, 1)
+	l.take(e, customer)
 	e.holds[customer] = h
 }
 

@@ -1,0 +1,141 @@
+package ledger
+
+import (
+	"slices"
+
+	"dems"
+)
+
+func (l *Ledger) hasType(key dems.EventKey) bool {
+	_, added := l.labels[key.TypeString()]
+	return added || key.Type.Valid()
+}
+
+func (l *Ledger) putType(c *dems.Change) {
+	if l.hasType(c.Event) != (c.Outcome == dems.Updated) {
+		l.objectf("the type %s cannot be %s", c.Event.TypeString(), c.Outcome)
+	}
+	l.labels[c.Event.TypeString()] = c.Label
+}
+
+// create adds an event that has no seats yet.
+func (l *Ledger) create(key dems.EventKey) *event {
+	if !l.hasType(key) {
+		l.objectf("the type of %s does not exist", key)
+	}
+
+	l.events[key] = newEvent(key)
+	return l.events[key]
+}
+
+func (l *Ledger) put(c *dems.Change) {
+	e, exists := l.events[c.Event]
+	if exists != (c.Outcome == dems.Updated) {
+		l.objectf("%s cannot be %s", c.Event, c.Outcome)
+	}
+	if !exists {
+		e = l.create(c.Event)
+	}
+
+	if c.Revision <= l.revisions[c.Event] {
+		l.objectf("%s gets revision %d after %d", c.Event, c.Revision, l.revisions[c.Event])
+	}
+	e.capacity, l.revisions[c.Event] = c.Capacity, c.Revision
+
+	details := c.Patch.Apply(e.details)
+	if !c.Event.ID.IsOwn() {
+		details.Date = dems.Date{} // its ID has it
+	} else if details.Date == (dems.Date{}) {
+		l.objectf("%s has no date", c.Event)
+	}
+
+	l.checkNotice(e, c, exists && details.Appointment() != e.details.Appointment())
+	l.describe(e, details)
+}
+
+// checkNotice checks the former values and the holders that a change names. Below level 3 it names none, and
+// only an own ID or type tells the ledger that the cluster has that level.
+func (l *Ledger) checkNotice(e *event, c *dems.Change, isMoved bool) {
+	switch {
+	case c.Before == nil && isMoved && !e.key.IsShort():
+		l.objectf("the customers of %s are not told of its new date, time or venue", e.key)
+	case c.Before == nil:
+	case !isMoved || *c.Before != e.details.Appointment():
+		l.objectf("%s has other former values, or keeps them", e.key)
+	case !e.isSeated(c.Holders):
+		l.objectf("the holders are not the %d customers who have a seat at %s", len(e.seated()), e.key)
+	}
+}
+
+// isSeated reports whether some customers are those with a seat: the booked ones in order, then the held ones.
+func (e *event) isSeated(customers []dems.UserID) bool {
+	seated, booked := e.seated(), len(e.bookings)
+	if len(customers) != len(seated) {
+		return false
+	}
+
+	customers = slices.Clone(customers)
+	slices.SortFunc(customers[booked:], dems.UserID.Compare)
+	slices.SortFunc(seated[booked:], dems.UserID.Compare)
+	return slices.Equal(customers, seated)
+}
+
+// describe replaces the details of an event. Its seats count in the month of its new date.
+func (l *Ledger) describe(e *event, details dems.Details) {
+	seated := e.seated()
+	for _, customer := range seated {
+		l.count(e, customer, -1)
+	}
+
+	e.details = details
+	for _, customer := range seated {
+		l.count(e, customer, 1)
+	}
+}
+
+// displace moves or cancels the bookings of an event that is removed.
+func (l *Ledger) displace(e *event, c *dems.Change) {
+	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // as from level 3 on
+	if isCaptioned && (c.Title != e.details.Title || c.Date != e.place().Date) {
+		l.objectf("%s has another title or date", e.key)
+	}
+
+	for _, one := range c.Affected {
+		if len(e.bookings) > 0 && e.bookings[0] != one.Customer {
+			l.objectf("%s is moved before %s, who booked earlier", one.Customer, e.bookings[0])
+		}
+
+		l.cancel(e, one.Customer)
+		if one.Outcome != dems.Rebooked {
+			continue
+		}
+
+		target := l.event(one.Event)
+		if !e.mayMoveTo(target, c.To) {
+			l.objectf("%s is moved to %s, which is no replacement for %s", one.Customer, target.key, e.key)
+		}
+		l.book(target, one.Customer)
+	}
+}
+
+// mayMoveTo reports whether the removal of the event may move bookings to a target. The removal may name one.
+func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
+	if named != (dems.EventKey{}) {
+		return target.key == named
+	}
+
+	isAlike := target.key.SameType(e.key) && target.key.ID.City == e.key.ID.City
+	isLater := target.key.At(target.place()).Compare(e.key.At(e.place())) > 0
+	if e.key.ID.IsOwn() {
+		return isAlike && isLater && target.details.Title == e.details.Title
+	}
+	return isAlike && isLater && !target.key.ID.IsOwn()
+}
+
+// drop forgets a removed event. Its change has to name everybody who had a place.
+func (l *Ledger) drop(key dems.EventKey) {
+	if e := l.events[key]; e != nil && len(e.present) > 0 {
+		l.objectf("%d customers of %s are not told of its removal", len(e.present), key)
+	}
+	delete(l.events, key)
+}
