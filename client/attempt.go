@@ -21,6 +21,7 @@ import (
 
 	"dems"
 	"dems/internal/proxy"
+	"dems/internal/version"
 )
 
 // Media types of answers.
@@ -30,6 +31,9 @@ const (
 	streamType  = "application/octet-stream"
 	problemType = "application/problem+json"
 )
+
+// userAgent has the version, because front ends keep own IDs and types from clients that name none.
+const userAgent = "dems-client/" + version.Release
 
 // maxResponseBytes is the largest answer that is read, the most that a node sends.
 const maxResponseBytes = 64 << 20
@@ -181,7 +185,7 @@ func (c *Client) question(ctx context.Context, endpoint string, r *request) (*ht
 		return nil, err
 	}
 	question.Header.Set("Accept", r.accept+", "+problemType)
-	question.Header.Set("User-Agent", "dems-client")
+	question.Header.Set("User-Agent", userAgent)
 	if r.body != nil {
 		question.Header.Set("Content-Type", jsonType)
 	}

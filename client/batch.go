@@ -33,7 +33,7 @@ func (a *BatchAnswer) Result() (*Result, error) {
 
 	result := &Result{Reply: a.Reply}
 	var err error
-	result.Unknown, err = decodeAnswer(a.Body, &result.ResultBody)
+	result.Unknown, err = decodeResult(a.Body, &result.ResultBody)
 	if err != nil {
 		return nil, &Error{
 			Code: dems.Internal, Status: a.Status, Sequence: a.Sequence, Key: a.Key, Endpoint: a.Endpoint, Err: err,

@@ -21,15 +21,19 @@ type EventPage struct {
 }
 
 // Browse returns a page of events as they were less than a second ago. The next page is that after
-// Next; the last one has none. A limit of 0 is the default. Any role may browse.
+// Next; the last one has none. A limit of 0 is the default. Any role may browse. ShortOnly is not sent.
 //
 // A page is longer than the limit if it would end with an event whose key Next cannot hold.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}
-	var asked members
+	ofType := dems.EventKey{Type: browse.Type, TypeName: browse.TypeName}
+	if browse.Type == dems.OwnType && !ofType.ValidType() { // without a name, all types would come
+		return nil, refusal(dems.InvalidEventType)
+	}
 
+	var asked members
 	for _, filter := range []struct{ name, value string }{
-		{"eventType", browse.Type.String()}, {"city", browse.City.String()},
+		{"eventType", ofType.TypeString()}, {"eventID", browse.ID.String()}, {"city", browse.City.String()},
 		{"from", browse.From.String()}, {"until", browse.Until.String()}, {"q", browse.Query},
 	} {
 		if filter.value != "" {

@@ -32,6 +32,7 @@ type CityChange struct {
 	Reply
 	Outcome string `json:"outcome"` // created or updated
 	dems.NamedCity
+	Zone string `json:"zone,omitzero"`
 }
 
 // Trimmed is the result of TrimHistory. Its counts are zero if an earlier attempt has dropped the history.
@@ -93,14 +94,18 @@ func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeI
 // PutCity adds a city, or renames it. Every front end serves it when PutCity has returned. Refusals
 // are UpgradeRequired, and UnsafeChange if the cluster has dems.MaxCities.
 func (c *Client) PutCity(ctx context.Context, city dems.City, name string) (*CityChange, error) {
+	return c.putCity(ctx, city, map[string]string{"name": name})
+}
+
+func (c *Client) putCity(ctx context.Context, city dems.City, body map[string]string) (*CityChange, error) {
 	if !city.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city is three letters, as in VAN."}
 	}
-	if !utf8.ValidString(name) { // the encoder would replace its bytes without a word
+	if name := body["name"]; !utf8.ValidString(name) { // the encoder would replace its bytes without a word
 		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The name %.64q is not UTF-8.", name)}
 	}
 
-	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: map[string]string{"name": name}}
+	r := &request{method: http.MethodPut, path: "/v1/cities/" + city.String(), body: body}
 	changed, err := fetch[CityChange](ctx, c, r)
 	return changed, explainOlder(err, dems.UpgradeRequired)
 }

@@ -55,6 +55,12 @@ type ChangesQuery struct {
 	Type     dems.EventType
 	ID       dems.EventID
 	Customer dems.UserID
+	TypeName string // if Type is dems.OwnType
+}
+
+// ofType returns the filter's type as a key without an ID.
+func (q *ChangesQuery) ofType() dems.EventKey {
+	return dems.EventKey{Type: q.Type, TypeName: q.TypeName}
 }
 
 // ChangePage is a run of changes in log order. It may be empty.
@@ -136,6 +142,10 @@ type feed struct {
 }
 
 func (c *Client) newFeed(query ChangesQuery) (*feed, error) {
+	if query.Type == dems.OwnType && !query.ofType().ValidType() { // without a name, all types would come
+		return nil, refusal(dems.InvalidEventType)
+	}
+
 	if query.Bookmark != "" {
 		position, _, ok := bookmark.Parse(query.Bookmark)
 		if !ok {
@@ -224,7 +234,7 @@ func (q *ChangesQuery) values() url.Values {
 	}
 
 	for name, value := range map[string]string{
-		"city": q.City.String(), "eventType": q.Type.String(), "eventID": q.ID.String(),
+		"city": q.City.String(), "eventType": q.ofType().TypeString(), "eventID": q.ID.String(),
 		"customerID": q.Customer.String(),
 	} {
 		if value != "" {

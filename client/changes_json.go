@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,7 +16,7 @@ import (
 	"dems/internal/field"
 )
 
-// changeBody is a change in JSON, without the details of addEvent.
+// changeBody is a change in JSON, without the details of addEvent and removeEvent.
 type changeBody struct {
 	ID          dems.Position      `json:"id"`
 	Time        time.Time          `json:"time"`
@@ -24,11 +25,11 @@ type changeBody struct {
 	Key         string             `json:"key"`
 	Customer    dems.UserID        `json:"customerID"`
 	EventID     dems.EventID       `json:"eventID"`
-	EventType   dems.EventType     `json:"eventType"`
+	EventType   typeName           `json:"eventType"`
 	NewID       dems.EventID       `json:"newEventID"`
-	NewType     dems.EventType     `json:"newEventType"`
+	NewType     typeName           `json:"newEventType"`
 	OldID       dems.EventID       `json:"oldEventID"`
-	OldType     dems.EventType     `json:"oldEventType"`
+	OldType     typeName           `json:"oldEventType"`
 	Capacity    uint32             `json:"capacity"`
 	Bookings    dems.BookingPolicy `json:"bookings"`
 	Seconds     uint32             `json:"seconds"`
@@ -38,19 +39,37 @@ type changeBody struct {
 	Revision    uint64             `json:"revision"`
 	Position    uint32             `json:"position"`
 	Expires     time.Time          `json:"expires"`
+	Label       string             `json:"label"`
+	To          dems.EventKey      `json:"to"`
+	Before      *formerBody        `json:"before"`
+	Holders     []dems.UserID      `json:"holders"`
 	Affected    []affectedBody     `json:"affected"`
 	Effects     []effectBody       `json:"effects"`
 	Other       otherMembers       `json:",embed"`
 }
 
-type affectedBody struct {
-	dems.AffectedBody
+// formerBody has the dates, the times and the venue that an event had before a change.
+type formerBody struct {
+	dems.Details
 	Other otherMembers `json:",embed"`
 }
 
+type affectedBody struct {
+	Customer dems.UserID  `json:"customerID"`
+	Outcome  dems.Outcome `json:"outcome"`
+	ID       dems.EventID `json:"eventID"`
+	Type     typeName     `json:"eventType"` // if the removed event had another
+	Other    otherMembers `json:",embed"`
+}
+
 type effectBody struct {
-	dems.EffectBody
-	Other otherMembers `json:",embed"`
+	Customer dems.UserID  `json:"customerID"`
+	ID       dems.EventID `json:"eventID"`
+	Type     typeName     `json:"eventType"`
+	Outcome  dems.Outcome `json:"outcome"`
+	Reason   dems.Reason  `json:"reason"`
+	Expires  time.Time    `json:"expires"`
+	Other    otherMembers `json:",embed"`
 }
 
 // ParseChange reads a change in JSON, as the feed and webhooks have it. It leaves out what this version does not
@@ -92,8 +111,12 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 		unknown.add("/op", name)
 	}
 
-	if change.Op == dems.AddEvent {
+	switch change.Op {
+	case dems.AddEvent:
 		change.Patch = takePatch(body.Other)
+	case dems.RemoveEvent:
+		takeMember(body.Other, "title", &change.Title)
+		takeMember(body.Other, "date", &change.Date)
 	}
 	body.addOtherMembers(&unknown)
 	return change, unknown, nil
@@ -101,6 +124,9 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 
 func (b *changeBody) addOtherMembers(unknown *Unknown) {
 	unknown.addMembers("", b.Other)
+	if b.Before != nil {
+		unknown.addMembers("/before", b.Before.Other)
+	}
 	for i, a := range b.Affected {
 		if len(a.Other) > 0 {
 			unknown.addMembers(jsontext.Pointer("/affected/"+strconv.Itoa(i)), a.Other)
@@ -119,28 +145,42 @@ func (b *changeBody) change() dems.Change {
 		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
 		Command: dems.Command{
 			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
-			Seconds: b.Seconds, Event: dems.EventKey{Type: b.EventType, ID: b.EventID},
-			OldEvent: dems.EventKey{Type: b.OldType, ID: b.OldID},
+			Seconds: b.Seconds, Event: b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
+			Label: b.Label, To: b.To,
 		},
 	}
-	if b.NewType != 0 || b.NewID != (dems.EventID{}) {
-		c.Event = dems.EventKey{Type: b.NewType, ID: b.NewID}
+	if b.NewType != "" || b.NewID != (dems.EventID{}) {
+		c.Event = b.NewType.key(b.NewID)
+	}
+
+	if b.Before != nil {
+		c.Before = &b.Before.Details
+	}
+	if len(b.Holders) > 0 {
+		c.Holders = b.Holders
 	}
 
 	for _, a := range b.Affected {
 		affected := dems.Affected{Customer: a.Customer, Outcome: a.Outcome}
 		if a.Outcome == dems.Rebooked {
-			affected.Event = dems.EventKey{Type: c.Event.Type, ID: a.ID}
+			affected.Event = cmp.Or(a.Type, b.EventType).key(a.ID)
 		}
 		c.Affected = append(c.Affected, affected)
 	}
 	for _, e := range b.Effects {
 		c.Effects = append(c.Effects, dems.SeatEffect{
-			Customer: e.Customer, Event: dems.EventKey{Type: e.Type, ID: e.ID}, Outcome: e.Outcome,
+			Customer: e.Customer, Event: e.Type.key(e.ID), Outcome: e.Outcome,
 			Reason: e.Reason, Expires: e.Expires,
 		})
 	}
 	return c
+}
+
+// takeMember removes a member from the others, if it can read it.
+func takeMember(members otherMembers, name string, target any) {
+	if value, found := members[name]; found && json.Unmarshal(value, target) == nil {
+		delete(members, name)
+	}
 }
 
 // takePatch removes the details that it can read from the members of addEvent, null ones included. It returns nil
@@ -177,7 +217,15 @@ type ExportedLine struct {
 // ReadExportLine reads a line of an export. The result's JSON is a part of data.
 func ReadExportLine(data []byte) (ExportedLine, error) {
 	var body struct {
-		dems.EventBody
+		dems.Details
+		ID       dems.EventID    `json:"eventID"`
+		Type     typeName        `json:"eventType"`
+		Capacity uint32          `json:"capacity"`
+		Booked   uint32          `json:"booked"`
+		Held     uint32          `json:"held"`
+		Waiting  uint32          `json:"waiting"`
+		Revision uint64          `json:"revision"`
+		Label    string          `json:"label"`
 		Kind     dems.ExportKind `json:"kind"`
 		Customer dems.UserID     `json:"customerID"`
 		Expires  time.Time       `json:"expires"`
@@ -199,8 +247,9 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 
 	line := dems.ExportLine{
 		Kind: body.Kind, Customer: body.Customer, Expires: body.Expires, Offer: body.Offer, Position: body.Position,
+		Label: body.Label,
 		Event: dems.EventView{
-			Key: body.Key(), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held, Waiting: body.Waiting,
+			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held, Waiting: body.Waiting,
 			Revision: body.Revision,
 		},
 	}

@@ -14,7 +14,18 @@ import (
 
 // Registry returns the central repository: cities, nodes and front ends. Every role may ask.
 func (c *Client) Registry(ctx context.Context) (*RegistryView, error) {
-	return fetch[RegistryView](ctx, c, &request{method: http.MethodGet, path: "/v1/registry"})
+	return c.registry(ctx, dems.UserID{})
+}
+
+// registry asks with the token of a user.
+func (c *Client) registry(ctx context.Context, user dems.UserID) (*RegistryView, error) {
+	view, err := fetch[RegistryView](ctx, c, &request{method: http.MethodGet, path: "/v1/registry", user: user})
+	if err != nil {
+		return nil, err
+	}
+
+	view.Zones = zonesOf(view.Body)
+	return view, nil
 }
 
 // ClusterStatus returns what a front end knows of the nodes. It is for auditors and operators.

@@ -22,8 +22,9 @@ type Exported struct {
 	Bookmark string // Position with a check of the history, for ChangesQuery; "" from front ends before 0.3.0
 }
 
-// Export calls each with every event, booking, hold and wait, as they were at one position. An event
-// comes before its bookings, holds and waits. Auditors and operators get all cities, managers their own.
+// Export calls each with every added or labelled type, and every event, booking, hold and wait, as they were at one
+// position. Types come first, and an event comes before its bookings, holds and waits.
+// Auditors and operators get all cities, managers their own.
 //
 // An export that breaks off cannot be resumed, because the next one is of another position. So after
 // an error, discard what each has got. The error is that of each, or an *Error. Config.Timeout bounds

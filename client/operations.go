@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/field"
 )
 
 // AddEvent makes an event, or changes the capacity of one that exists.
@@ -20,6 +21,25 @@ func (c *Client) AddEvent(ctx context.Context, event dems.EventKey, capacity uin
 // RemoveEvent removes an event and does with its bookings what the policy says.
 func (c *Client) RemoveEvent(ctx context.Context, event dems.EventKey, policy dems.BookingPolicy) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: policy})
+}
+
+// RemoveEventTo removes an event and moves its bookings to another one of the same city. Those that do not
+// fit are cancelled.
+func (c *Client) RemoveEventTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {
+	return c.doWithTarget(ctx, dems.RemoveEvent, event, target)
+}
+
+// PreviewRemovalTo returns what RemoveEventTo would do now. Nothing changes.
+func (c *Client) PreviewRemovalTo(ctx context.Context, event, target dems.EventKey) (*Result, error) {
+	return c.doWithTarget(ctx, dems.PreviewRemoval, event, target)
+}
+
+// doWithTarget refuses a zero target, with which the bookings would go to other events.
+func (c *Client) doWithTarget(ctx context.Context, op dems.Op, event, target dems.EventKey) (*Result, error) {
+	if target == (dems.EventKey{}) {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongTarget}
+	}
+	return c.Do(ctx, dems.Command{Op: op, Event: event, To: target})
 }
 
 // GetEvent returns one event.
@@ -40,7 +60,7 @@ func (c *Client) PreviewRemoval(
 	return c.Do(ctx, dems.Command{Op: dems.PreviewRemoval, Event: event, Bookings: policy})
 }
 
-// ListEventAvailability returns the events of a type in all cities.
+// ListEventAvailability returns the events of a type in all cities. ListEventsOfType takes own types, too.
 func (c *Client) ListEventAvailability(ctx context.Context, eventType dems.EventType) (*Result, error) {
 	return c.Do(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
 }
@@ -84,7 +104,7 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	}
 	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "Details are for addEvent, " +
-			"and preconditions for addEvent and removeEvent; leave them out."}
+			"preconditions for addEvent and removeEvent, and a target for removals; leave them out."}
 	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
@@ -105,14 +125,36 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	return record[Result](ctx, c, r, command.Op.String(), id, asked)
 }
 
-// explainRefusal returns the error for a command that is not well-formed. It names a wrong detail.
+const (
+	wrongTarget = "The target of a removal has a type and an ID, and is in the same city. Only rebooking has one."
+	wrongLabel  = "A label is text of at most 200 characters, without line breaks or other control characters."
+)
+
+// explainRefusal returns the error for a command that is not well-formed. It names the wrong parameter.
 func explainRefusal(command *dems.Command, code dems.Code) *Error {
-	if code == dems.MalformedRequest && command.Patch != nil {
-		if wrong, ok := errors.AsType[*dems.Error](command.Patch.Details.Validate()); ok {
-			return &Error{Code: code, Detail: wrong.Detail}
-		}
+	switch {
+	case code != dems.MalformedRequest:
+		return refusal(code)
+	case command.Op == dems.AddType:
+		return &Error{Code: code, Detail: wrongLabel}
+	case command.To != dems.EventKey{}:
+		return &Error{Code: code, Detail: wrongTarget}
+	case command.Op == dems.AddEvent && command.Patch != nil:
+		return &Error{Code: code, Detail: explainDetails(&command.Patch.Details, command.Event.ID)}
 	}
 	return refusal(code)
+}
+
+// explainDetails says which detail an event cannot have.
+func explainDetails(details *dems.Details, id dems.EventID) string {
+	if wrong, ok := errors.AsType[*dems.Error](details.Validate()); ok {
+		return wrong.Detail
+	}
+
+	if details.Has(dems.ParamDate) && details.Date != id.Date {
+		return field.Of(dems.ParamDate).Advice()
+	}
+	return field.Of(dems.ParamEndDate).Advice()
 }
 
 // record is fetch for an operation that the user log records.

@@ -64,6 +64,7 @@ type Result struct {
 type RegistryView struct {
 	Reply
 	cluster.Registry
+	Zones []dems.CityZone `json:"-"` // of the cities that have one
 }
 
 // ClusterView is the result of ClusterStatus: what the front end knows of the nodes.

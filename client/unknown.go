@@ -77,7 +77,7 @@ func newValues(field any, kind jsontext.Kind) bool {
 	}
 
 	switch reflect.TypeOf(field).Elem().Kind() {
-	case reflect.Struct:
+	case reflect.Struct, reflect.Pointer:
 		return kind != '{'
 	case reflect.Slice:
 		return kind != '['
@@ -97,6 +97,9 @@ func decode[T any](data []byte, target *T, tolerates tolerance) (Unknown, error)
 // decodeEach is decode with a look at each value.
 func decodeEach[T any](data []byte, target *T, tolerates tolerance) (unknown Unknown, err error) {
 	each := func(decoder *jsontext.Decoder, field any) error {
+		if name, isText := field.(*string); isText && decoder.StackPointer().LastToken() == "eventType" {
+			field = (*typeName)(name) // bodies read their type as text first
+		}
 		if decoder.StackDepth() == 0 || !tolerates(field, decoder.PeekKind()) {
 			return errors.ErrUnsupported // the usual decoding goes on
 		}
@@ -120,10 +123,8 @@ func decodeEach[T any](data []byte, target *T, tolerates tolerance) (unknown Unk
 // isMisread reports whether a parser that forgives has taken a new name for another one.
 func isMisread(field any, value jsontext.Value) bool {
 	switch field := field.(type) {
-	case *dems.EventType:
-		return *field != 0 && string(value) != `"`+field.String()+`"`
 	case *dems.EventKey:
-		return hasPluralType(value)
+		return !strings.HasPrefix(string(value), `"`+field.TypeString()+"/")
 	case *cluster.IncidentKind:
 		return *field == 0
 	}
@@ -158,9 +159,8 @@ func (c *Client) warnOnce(ctx context.Context) func(Unknown) {
 
 // decodeAnswer reads the answer to a request.
 func decodeAnswer[T any](body []byte, target *T) (Unknown, error) {
-	unknown, err := decode(body, target, newNames)
-	if id, found := unknown["/event/eventID"]; found && err == nil {
-		return nil, fmt.Errorf("%.80q is not the event that the request has named", id)
+	if result, ok := any(target).(*Result); ok {
+		return decodeResult(body, &result.ResultBody)
 	}
-	return unknown, err
+	return decode(body, target, newNames)
 }

@@ -24,7 +24,7 @@ var newerChanges = [][2]string{
 	{`"op":"addEvent","title":null,"venue":"Hall","paid":true`, "/paid true"},
 	{`"op":"putOrder","by":"TORS:shop","order":{"items":[1]}`, `/by TORS:shop, /op putOrder, /order {"items":[1]}`},
 	{`"op":"merge","bookings":[1],"affected":7,"capacity":"all"`, "/affected 7, /bookings [1], /capacity all, /op merge"},
-	{`"op":"bookEvent","customerID":"TORC:2345","eventID":"TOR:m100519"`, "/customerID TORC:2345, /eventID TOR:m100519"},
+	{`"op":"bookEvent","customerID":"TORC#2345","eventID":"TOR#m100519"`, "/customerID TORC#2345, /eventID TOR#m100519"},
 	{`"op":"bookEvent","eventType":"seminars"`, "/eventType seminars"},
 	{
 		`"op":"expireHold","effects":[{"outcome":"left"},{"outcome":"moved","reason":"lottery","seats":2}]`,
@@ -64,7 +64,7 @@ func TestNewerChangesArePassedOn(t *testing.T) {
 		}
 		check(t, nil, "putOrder", page.Changes[2].Name())
 		check(t, nil, "Hall", page.Changes[1].Patch.Details.Venue)
-		check(t, nil, dems.EventKey{}, page.Changes[5].Event)
+		check(t, nil, true, page.Changes[5].Event == dems.EventKey{})
 		check(t, nil, dems.Left, page.Changes[6].Effects[0].Outcome)
 	}
 
@@ -175,8 +175,8 @@ func TestBatchPassesOnNewerAnswers(t *testing.T) {
 
 func TestBrowseGoesOnAfterAnUnknownKey(t *testing.T) {
 	pages := map[string]string{
-		"":           `{"events":[{"eventID":"TOR:a"}],"next":"play/TOR:a"}`,
-		"play/TOR:a": `{"events":[{"eventID":"TORM100519","eventType":"seminars"}],"next":"seminars/TORM100519"}`,
+		"":           `{"events":[{"eventID":"TOR#a"}],"next":"play/TOR#a"}`,
+		"play/TOR#a": `{"events":[{"eventID":"TORM100519","eventType":"seminars"}],"next":"seminars/TORM100519"}`,
 
 		"seminars/TORM100519": `{"events":[{"eventID":"TORA100519"}],"sequence":7,"next":"seminar/TORA100519"}`,
 	}
@@ -189,9 +189,9 @@ func TestBrowseGoesOnAfterAnUnknownKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(t, nil, "3 7 seminar/TORA100519", fmt.Sprint(len(page.Events), page.PageBody.Sequence, page.Next))
-	check(t, nil, "/events/0/eventID TOR:a, /events/1/eventType seminars", page.Unknown.String())
+	check(t, nil, "/events/0/eventID TOR#a, /events/1/eventType seminars", page.Unknown.String())
 
-	pages["play/TOR:a"] = pages[""]
+	pages["play/TOR#a"] = pages[""]
 	_, err = api.Browse(t.Context(), dems.Browse{Limit: 1})
 	wantError(t, err, dems.Internal)
 }

@@ -73,9 +73,34 @@ func DefaultLogFolder(getenv func(string) string) (string, error) {
 	return filepath.Join(home, ".local", "state", "dems", "logs"), nil
 }
 
-// Path returns the file of a user.
+// Path returns the file of a user: TORM2345.log, or TORC-48213.log for the own ID TORC:48213. Some file
+// systems ignore letter case or refuse characters. So the name in an own ID has _a for A and so on, _1 for a
+// colon, _2 for a bar and __ for an underscore.
 func (l *UserLog) Path(user dems.UserID) string {
-	return filepath.Join(l.folder, user.String()+".log")
+	return filepath.Join(l.folder, fileName(user)+".log")
+}
+
+func fileName(user dems.UserID) string {
+	if !user.IsOwn() {
+		return user.String()
+	}
+
+	name := append([]byte(user.City.String()), byte(user.Role), '-')
+	for _, b := range []byte(user.Name) {
+		switch {
+		case 'A' <= b && b <= 'Z':
+			name = append(name, '_', b-'A'+'a')
+		case b == ':':
+			name = append(name, "_1"...)
+		case b == '|':
+			name = append(name, "_2"...)
+		case b == '_':
+			name = append(name, "__"...)
+		default:
+			name = append(name, b)
+		}
+	}
+	return string(name)
 }
 
 // logRecord is one line of a user log.
@@ -124,6 +149,10 @@ func (l *UserLog) begin(user dems.UserID, op, id string, of members) (*logEntry,
 	if l == nil || user == (dems.UserID{}) {
 		return nil, nil
 	}
+	if !user.Valid() { // its name could lead out of the folder
+		return nil, refusal(dems.InvalidUserID)
+	}
+
 	path := l.Path(user)
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o600)
 	if err != nil {

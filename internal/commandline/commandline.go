@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems/internal/input"
+	"dems/internal/version"
 )
 
 // Finish completes a tree of commands. A command without Args takes the arguments that its Use
@@ -139,22 +140,19 @@ func FromEnvironment(command *cobra.Command, prefix string, others map[string][]
 	return wrong
 }
 
-// release is the version of this source. CHANGELOG.md says what it brings.
-const release = "0.3.0"
-
 // Version returns the version that the linker set, else the release and the commit, as in
 // 0.3.0+e57261c, where the build knows the commit.
 func Version(linked string) string {
-	version := release
+	text := version.Release
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, setting := range info.Settings {
 			switch {
 			case setting.Key == "vcs.revision":
-				version += fmt.Sprintf("+%.7s", setting.Value)
+				text += fmt.Sprintf("+%.7s", setting.Value)
 			case setting.Key == "vcs.modified" && setting.Value == "true":
-				version += ".modified"
+				text += ".modified"
 			}
 		}
 	}
-	return cmp.Or(linked, version)
+	return cmp.Or(linked, text)
 }

@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+)
+
+// TypeList is the result of Types: the three types that every cluster has, then the own ones by name.
+type TypeList struct {
+	Reply
+	Types []dems.NamedType `json:"types"`
+}
+
+// SettingsView is the result of Settings and PutSettings.
+type SettingsView struct {
+	Reply
+	dems.Settings
+}
+
+// AddType adds a type of events, or gives one another label; "" keeps the label. It is for managers. The
+// result's NamedType has the name as the cluster spells it.
+func (c *Client) AddType(ctx context.Context, name, label string) (*Result, error) {
+	ofType, err := parseType(name)
+	if err != nil {
+		return nil, err
+	}
+
+	result, err := c.Do(ctx, dems.Command{Op: dems.AddType, Event: ofType, Label: label})
+	return result, explainOlder(err, dems.UpgradeRequired)
+}
+
+// ListEventsOfType is ListEventAvailability for any type, given its name.
+func (c *Client) ListEventsOfType(ctx context.Context, name string) (*Result, error) {
+	ofType, err := parseType(name)
+	if err != nil {
+		return nil, err
+	}
+	return c.Do(ctx, dems.Command{Op: dems.ListEventAvailability, Event: ofType})
+}
+
+// parseType reads the name of a type as people write it. Only a front end knows whether the type exists.
+func parseType(name string) (dems.EventKey, error) {
+	catalogue := dems.Catalogue{AnyType: true}
+
+	ofType, valid := catalogue.ParseType(name)
+	if !valid {
+		return dems.EventKey{}, &Error{Code: dems.InvalidEventType, Detail: fmt.Sprintf(
+			"%.40q is not valid: the name of a type has 2 to %d letters and digits.", name, dems.MaxTypeNameBytes)}
+	}
+	return ofType, nil
+}
+
+// Types returns the cluster's types with their labels. Every role may ask.
+func (c *Client) Types(ctx context.Context) (*TypeList, error) {
+	list, err := fetch[TypeList](ctx, c, &request{method: http.MethodGet, path: "/v1/types", user: c.user})
+	return list, explainOlder(err, dems.UpgradeRequired)
+}
+
+// Settings returns the rules that operators can change. Every role may ask.
+func (c *Client) Settings(ctx context.Context) (*SettingsView, error) {
+	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodGet, path: "/v1/settings", user: c.user})
+	return view, explainOlder(err, dems.UpgradeRequired)
+}
+
+// PutSettings replaces all settings, so a nil MonthlyLimit removes the limit. No seat is taken away. It is
+// for operators, and safe to repeat.
+func (c *Client) PutSettings(ctx context.Context, settings dems.Settings) (*SettingsView, error) {
+	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: settings})
+	return view, explainOlder(err, dems.UpgradeRequired)
+}
+
+// PutCityZone gives a city a time zone, as in America/Vancouver. With a name it also does what PutCity does;
+// without one the city must exist. It is for operators, and safe to repeat.
+func (c *Client) PutCityZone(ctx context.Context, city dems.City, name, zone string) (*CityChange, error) {
+	if !utf8.ValidString(zone) {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The zone %.64q is not UTF-8.", zone)}
+	}
+
+	body := map[string]string{"zone": zone}
+	if name != "" {
+		body["name"] = name
+	}
+	return c.putCity(ctx, city, body)
+}
+
+// zonesOf returns the zones that a registry has beside its cities.
+func zonesOf(registry []byte) (zones []dems.CityZone) {
+	var body struct {
+		Cities []struct {
+			City string `json:"city"`
+			Zone string `json:"zone"`
+		} `json:"cities"`
+	}
+	_ = json.Unmarshal(registry, &body) // it has been read once
+
+	for _, named := range body.Cities {
+		if city, valid := dems.ParseCity(named.City); valid && named.Zone != "" {
+			zones = append(zones, dems.CityZone{City: city, Zone: named.Zone})
+		}
+	}
+	return zones
+}
+
+// Catalogue returns the cluster's cities, zones, types and settings, in three requests. Its parsers read names
+// as the cluster does. Below level 3 it has the three types and the default settings.
+func (c *Client) Catalogue(ctx context.Context) (*dems.Catalogue, error) {
+	registry, err := c.registry(ctx, c.user)
+	if err != nil {
+		return nil, err
+	}
+	catalogue := &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones, Settings: dems.DefaultSettings()}
+
+	list, err := c.Types(ctx)
+	switch {
+	case err == nil:
+		catalogue.Types = list.Types
+	case dems.CodeOf(err) == dems.UpgradeRequired:
+		for _, eventType := range dems.EventTypes {
+			catalogue.Types = append(catalogue.Types, dems.NamedType{Name: eventType.String()})
+		}
+	default:
+		return nil, err
+	}
+
+	view, err := c.Settings(ctx)
+	switch {
+	case err == nil:
+		catalogue.Settings = view.Settings
+	case dems.CodeOf(err) != dems.UpgradeRequired:
+		return nil, err
+	}
+	return catalogue, nil
+}
