@@ -57,6 +57,12 @@ const (
 	// StuckTransfer makes a leader hand over to a node without a look at it, and pause writes until that
 	// node answers.
 	StuckTransfer Bug = "stuck-transfer"
+	// FormerMonth makes the monthly limit count an event in the month that it had before its date changed.
+	FormerMonth Bug = "former-month"
+	// AnyTitle makes nodes move the bookings of a removed event with an own ID to events of any title.
+	AnyTitle Bug = "any-title"
+	// FixedLimit makes nodes apply the default monthly limit, whatever the settings say.
+	FixedLimit Bug = "fixed-limit"
 )
 
 // Bugs returns all of them.
@@ -65,5 +71,6 @@ func Bugs() []Bug {
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
 		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry, StuckTransfer,
+		FormerMonth, AnyTitle, FixedLimit,
 	}
 }
