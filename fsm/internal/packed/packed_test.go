@@ -1,0 +1,285 @@
+package packed
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+	"unsafe"
+)
+
+// wave calls add or remove until a container has grown to a size and is empty again, and then once more
+// for a tenth of it. It calls look now and then, and at each turn.
+func wave(random *rand.Rand, peak int, size func() int, add, remove, look func()) {
+	for _, goal := range []int{peak, 0, peak / 10, 0} {
+		for size() != goal {
+			towards := random.IntN(4) > 0
+			if size() == 0 || towards == (size() < goal) {
+				add()
+			} else {
+				remove()
+			}
+			if random.IntN(peak/2) == 0 {
+				look()
+			}
+		}
+		look()
+	}
+}
+
+// take removes a random element of a list.
+func take[T any](random *rand.Rand, list *[]T) T {
+	at, last := random.IntN(len(*list)), len(*list)-1
+	taken := (*list)[at]
+	(*list)[at] = (*list)[last]
+	*list = (*list)[:last]
+	return taken
+}
+
+func TestMapAgainstModel(t *testing.T) {
+	for name, keyAt := range map[string]func(random *rand.Rand, step uint64) uint64{
+		"ascending":  func(_ *rand.Rand, step uint64) uint64 { return step },
+		"descending": func(_ *rand.Rand, step uint64) uint64 { return Max48 - step },
+		"scattered":  func(random *rand.Rand, _ uint64) uint64 { return random.Uint64N(30_000) << 33 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(1, 2))
+			var m Map[Uint48]
+			var keys []uint64
+			var step uint64
+			var rechecks []func()
+			model := map[uint64]uint64{}
+
+			add := func() {
+				key, value := keyAt(random, step), random.Uint64N(Max48+1)
+				_, had := model[key]
+				if m.Set(key, NewUint48(value)) != had {
+					t.Fatalf("Set(%d) does not report %t", key, had)
+				}
+				if !had {
+					keys = append(keys, key)
+				}
+				model[key] = value
+				step++
+			}
+			remove := func() {
+				key := take(random, &keys)
+				if value, found := m.Delete(key); !found || value.Value() != model[key] {
+					t.Fatalf("Delete(%d) gives %d, %t", key, value.Value(), found)
+				}
+				if _, found := m.Delete(key); found {
+					t.Fatalf("%d is deleted twice", key)
+				}
+				delete(model, key)
+			}
+			look := func() {
+				copied, then := m, maps.Clone(model)
+				m.Share()
+				rechecks = append(rechecks, func() { compareMap(t, &copied, then) })
+			}
+
+			wave(random, 7000, m.Len, add, remove, look)
+			for _, recheck := range rechecks {
+				recheck()
+			}
+			if m.root.entries != nil || m.root.branch != nil {
+				t.Error("an empty map keeps memory")
+			}
+		})
+	}
+}
+
+func compareMap(t *testing.T, m *Map[Uint48], model map[uint64]uint64) {
+	t.Helper()
+	keys := slices.Sorted(maps.Keys(model))
+
+	rank := 0
+	for key, value := range m.All() {
+		got, found := m.Get(key)
+		at, _ := m.At(rank)
+		if key != keys[rank] || value.Value() != model[key] || !found || got != value || at != key {
+			t.Fatalf("entry %d has key %d, want %d", rank, key, keys[rank])
+		}
+		if m.Rank(key) != rank || m.Rank(key+1) != rank+1 {
+			t.Fatalf("key %d has rank %d, want %d", key, m.Rank(key), rank)
+		}
+		for next := range m.From(key + 1) {
+			if next != keys[rank+1] {
+				t.Fatalf("%d follows %d, want %d", next, key, keys[rank+1])
+			}
+			break
+		}
+		rank++
+	}
+
+	if rank != len(keys) || m.Len() != len(keys) || len(keys) > 0 && m.Last() != keys[rank-1] {
+		t.Fatalf("%d entries, counted as %d, want %d", rank, m.Len(), len(keys))
+	}
+	if room, leaves := measure(&m.root); room > 2*rank+2*leaves || leaves > rank/(minWidth/2)+1 {
+		t.Fatalf("%d entries have room for %d in %d leaves", rank, room, leaves)
+	}
+}
+
+func measure[V any](n *node[V]) (room, leaves int) {
+	if n.branch == nil {
+		return cap(n.entries), 1
+	}
+
+	for i := range n.branch.children {
+		childRoom, childLeaves := measure(&n.branch.children[i])
+		room, leaves = room+childRoom, leaves+childLeaves
+	}
+	return room, leaves
+}
+
+func TestKeysInOrderTakeTwelveBytes(t *testing.T) {
+	const count = 100 * maxWidth
+	var m Map[Uint48]
+	for key := range uint64(count) {
+		m.Set(key, Uint48{})
+	}
+
+	room, _ := measure(&m.root)
+	if size := int(unsafe.Sizeof(entry[Uint48]{})); room*size > 12*count {
+		t.Errorf("%d entries have room for %d of %d bytes", count, room, size)
+	}
+}
+
+func TestTableAgainstModel(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	var table Table[int]
+	var model []*int
+	var numbers []uint32
+	var rechecks []func()
+
+	add := func() {
+		value, lowest := new(int), slices.Index(model, nil)
+		if lowest < 0 {
+			lowest, model = len(model), append(model, nil)
+		}
+		if number := table.Add(value); int(number) != lowest {
+			t.Fatalf("number %d, want %d", number, lowest)
+		}
+		model[lowest], numbers = value, append(numbers, uint32(lowest))
+
+		other := numbers[random.IntN(len(numbers))]
+		model[other] = new(int)
+		table.Replace(other, model[other])
+	}
+	remove := func() {
+		number := take(random, &numbers)
+		table.Remove(number)
+		model[number] = nil
+	}
+	look := func() {
+		copied, then := table, slices.Clone(model)
+		table.Share()
+		rechecks = append(rechecks, func() { compareTable(t, &copied, then) })
+	}
+
+	wave(random, 2*bookWidth+100, table.Len, add, remove, look)
+	for _, recheck := range rechecks {
+		recheck()
+	}
+	if table.books != nil {
+		t.Error("an empty table keeps memory")
+	}
+}
+
+func compareTable(t *testing.T, table *Table[int], model []*int) {
+	t.Helper()
+	listed, count := make([]*int, len(model)), 0
+	for number, value := range table.All() {
+		listed[number] = value
+		count++
+	}
+	if !slices.Equal(listed, model) || count != table.Len() {
+		t.Fatalf("%d values, counted as %d, differ from the model", count, table.Len())
+	}
+
+	for number, want := range append(model, nil) {
+		if table.Get(uint32(number)) != want {
+			t.Fatalf("number %d has another value", number)
+		}
+	}
+}
+
+func TestIndexAgainstModel(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	var x Index
+	var hashes []uint64 // by number
+	var numbers []uint32
+	var rechecks []func()
+
+	add := func() {
+		hash := random.Uint64()
+		switch roll := random.IntN(200); {
+		case roll == 0:
+			hash = 0
+		case roll < 20 && len(hashes) > 0:
+			hash = hashes[random.IntN(len(hashes))]
+		}
+		x.Add(hash, uint32(len(hashes)))
+		numbers, hashes = append(numbers, uint32(len(hashes))), append(hashes, hash)
+	}
+	remove := func() {
+		number := take(random, &numbers)
+		x.Remove(hashes[number], number)
+		x.Remove(hashes[number], number)
+	}
+	look := func() {
+		copied, then := x, slices.Sorted(slices.Values(numbers))
+		x.Share()
+		rechecks = append(rechecks, func() { compareIndex(t, &copied, hashes, then) })
+	}
+
+	wave(random, divideAbove+1000, x.Len, add, remove, look)
+	for _, recheck := range rechecks {
+		recheck()
+	}
+	if x.parts != nil {
+		t.Error("an empty index keeps memory")
+	}
+}
+
+func compareIndex(t *testing.T, x *Index, hashes []uint64, numbers []uint32) {
+	t.Helper()
+	var found []uint32
+	for number, hash := range hashes {
+		for candidate := range x.Candidates(hash) {
+			if int(candidate) == number {
+				found = append(found, candidate)
+			}
+		}
+	}
+	if !slices.Equal(found, numbers) || x.Len() != len(numbers) {
+		t.Fatalf("%d numbers are found and %d counted, want %d", len(found), x.Len(), len(numbers))
+	}
+
+	room := 0
+	for i := range x.parts {
+		room += len(x.parts[i].slots)
+	}
+	if room > 8*(len(numbers)+len(x.parts)) {
+		t.Fatalf("%d numbers have room for %d", len(numbers), room)
+	}
+}
+
+// TestHashScatters looks at the bits that choose the part of an index, for names and numbers in a row.
+func TestHashScatters(t *testing.T) {
+	const each = 100
+	for name, hash := range map[string]func(i uint64) uint64{
+		"seeds":   func(i uint64) uint64 { return Hash(i, 1, "alice") },
+		"numbers": func(i uint64) uint64 { return Hash(7, i, "") },
+		"names":   func(i uint64) uint64 { return Hash(7, 1, strconv.FormatUint(i, 10)) },
+	} {
+		var counts [manyParts]int
+		for i := range uint64(each * manyParts) {
+			counts[hash(i)>>32%manyParts]++
+		}
+		if least, most := slices.Min(counts[:]), slices.Max(counts[:]); least < each/2 || most > 2*each {
+			t.Errorf("%s: parts have from %d to %d entries", name, least, most)
+		}
+	}
+}
