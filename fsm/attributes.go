@@ -4,6 +4,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/field"
+	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -60,21 +61,55 @@ func (a attributes) with(command *dems.Command) attributes {
 		a.capacity = command.Capacity
 	}
 	if command.Patch != nil {
-		a.details = newDetails(command.Patch.Apply(a.values()))
+		values := command.Patch.Apply(a.values())
+		if !command.Event.ID.IsOwn() {
+			values.Date = dems.Date{} // the ID has it
+		}
+		a.details = newDetails(values)
 	}
 	return a
 }
 
-// check returns the refusal of a command that would leave the attributes, or OK.
-func (a *attributes) check() dems.Code {
+// check returns the refusal of a command that would leave an event with the attributes, or OK.
+func (a *attributes) check(id dems.EventID) dems.Code {
+	isDated := a.details != nil && a.details.Date != dems.Date{}
+
 	switch {
 	case a.capacity < 1 || a.capacity > dems.MaxCapacity:
 		return dems.InvalidCapacity
 	case a.details != nil && a.details.Validate() != nil:
 		return dems.MalformedRequest
+	case isDated != id.IsOwn() || dems.LastDayOf(id, a.shown()).Compare(id.Date) < 0:
+		return dems.MalformedRequest
 	}
 	return dems.OK
 }
+
+// shown returns the details as views have them.
+func (a *attributes) shown() *dems.Details {
+	if a.details == nil {
+		return nil
+	}
+	return &a.details.Details
+}
+
+// title returns the title that makes events a series, to which bookings move.
+func (a *attributes) title() string {
+	if a.details == nil || planted.Has(planted.AnyTitle) {
+		return ""
+	}
+	return a.details.Title
+}
+
+// appointment returns the dates, the times and the venue.
+func (a *attributes) appointment() dems.Details {
+	values := a.values()
+	return values.Appointment()
+}
+
+func (e *event) placeByAttributes() place { return placeOf(dems.PlaceOf(e.key.ID, e.shown())) }
+
+func (e *event) lastDay() dayNumber { return dayOf(dems.LastDayOf(e.key.ID, e.shown())) }
 
 func (a *attributes) caption() dems.Caption {
 	if a.details == nil {
@@ -116,10 +151,10 @@ func (a *attributes) onSale(now uint64) bool {
 // edges returns the timers of the event's sales window.
 func (e *event) edges() (edges []timer) {
 	if opens, set := e.opens(); set {
-		edges = append(edges, timer{time: opens, event: e.key.Order()})
+		edges = append(edges, timer{time: opens, event: e.number})
 	}
 	if closes, set := e.closes(); set {
-		edges = append(edges, timer{time: closes, event: e.key.Order()})
+		edges = append(edges, timer{time: closes, event: e.number})
 	}
 	return edges
 }
@@ -143,11 +178,11 @@ func revisionFields(c *cluster.Codec, a *attributes) {
 func (e *event) hash() hash {
 	seats := uint64(e.capacity)<<32 | uint64(e.booked())
 	if e.revision == 0 {
-		return hashOf(eventSeed, e.key.Order(), seats, e.version)
+		return hashOf(eventSeed, e.tag, seats, e.version)
 	}
 
 	claims := uint64(e.held())<<32 | uint64(e.waiting())
-	return hashOf(eventSeed, e.key.Order(), seats, e.version, claims, e.revision, e.captioned)
+	return hashOf(eventSeed, e.tag, seats, e.version, claims, e.revision, e.captioned)
 }
 
 // detailsHash is the hash of the details, which are a record of their own: a booking does not hash
@@ -158,18 +193,14 @@ func (e *event) detailsHash() hash {
 	}
 
 	encoded := cluster.Append(nil, &e.details.Details, cluster.DetailsFields)
-	return xxh3.Hash128Seed(encoded, seedFor(detailsSeed, e.key.Order()))
+	return xxh3.Hash128Seed(encoded, seedFor(detailsSeed, e.tag))
 }
 
 func (e *event) view() dems.EventView {
-	view := dems.EventView{
+	return dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: e.booked(), Held: e.held(), Waiting: e.waiting(),
-		Revision: e.revision,
+		Revision: e.revision, Details: e.shown(),
 	}
-	if e.details != nil {
-		view.Details = &e.details.Details
-	}
-	return view
 }
 
 // briefView is the view for lists without pages, which omit long texts.

@@ -26,7 +26,7 @@ func TestAttributes(t *testing.T) {
 
 	for field := range reflect.TypeFor[attributes]().Fields() {
 		without := event{
-			version: added.version, captioned: added.captioned, key: added.key, attributes: added.attributes,
+			version: added.version, captioned: added.captioned, position: added.position, attributes: added.attributes,
 		}
 		address := reflect.ValueOf(&without.attributes).Elem().FieldByIndex(field.Index).Addr()
 		reflect.NewAt(field.Type, address.UnsafePointer()).Elem().SetZero() // the field is unexported
@@ -34,7 +34,7 @@ func TestAttributes(t *testing.T) {
 		switch {
 		case without.attributes == added.attributes:
 			t.Errorf("attributes.with or draw.ExampleRequest lacks %s", field.Name)
-		case without.recompute(0) == added.recompute(0):
+		case h.machine.eventSum(&without) == h.machine.eventSum(added):
 			t.Errorf("event.hash lacks %s", field.Name)
 		case without.view() == added.view():
 			t.Errorf("event.view lacks %s", field.Name)

@@ -92,7 +92,7 @@ func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 // executeOne executes one command, fills result in and adds it to results. Results are stored under
 // the command's key, refusals too, unless the syntax is wrong.
 func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
-	result.Code = m.cities.Check(command)
+	result.Code = m.check(command)
 	if result.Code != dems.OK || command.Key == "" || !command.Op.Mutates() {
 		if result.Code == dems.OK {
 			m.operate(command, result)

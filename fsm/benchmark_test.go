@@ -133,12 +133,8 @@ func (w *workload) fill(b testing.TB, m *Machine, bookings int) {
 }
 
 func countBookings(m *Machine) int {
-	count := 0
-	m.customers.Scan(func(_ uint64, c *customer) bool {
-		count += c.bookings.Len()
-		return true
-	})
-	return count
+	_, bookings := m.Counts()
+	return bookings
 }
 
 func benchmarkApply(b *testing.B, batch int, w workload) {

@@ -9,26 +9,22 @@ import (
 
 // checkBoxOffice checks revisions, holds, waiting lists and their timers.
 func (m *Machine) checkBoxOffice() error {
-	for _, e := range m.allEvents() {
+	for _, e := range m.events.All() {
 		if err := m.checkClaims(e); err != nil {
 			return err
 		}
 	}
 
 	holds, waits := m.Claims()
-	var err error
-	m.customers.Scan(func(order uint64, c *customer) bool {
-		holds -= c.holds.Len()
-		waits -= c.waits.Len()
+	for _, c := range m.customers.All() {
+		holds -= c.holds().Len()
+		waits -= c.waits().Len()
 		if c.ownHolds() > dems.MaxHolds {
-			err = broken("%s has %d holds", dems.UserIDFromOrder(order), c.ownHolds())
+			return broken("%s has %d holds", c.id, c.ownHolds())
 		}
-		return err == nil
-	})
+	}
 
 	switch {
-	case err != nil:
-		return err
 	case holds != 0 || waits != 0:
 		return broken("events have %d holds and %d waits more than customers", holds, waits)
 	case m.now.atLeast > m.now.atMost || m.now.version > m.index:
@@ -53,22 +49,19 @@ func (m *Machine) checkClaims(e *event) error {
 		return broken("%s has %d free seats, and %d are waiting", e.key, e.free(), e.waiting())
 	}
 
-	var err error
-	e.holds.Scan(func(number uint64, h hold) bool {
-		c := m.customer(h.user)
-		indexed, _ := c.hold(e.key)
-		if indexed != h || h.number != number || number > m.lastClaim || c.seated(e.key) != dems.AlreadyHeld {
-			err = broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, h.user)
+	for number, h := range e.holds.All() {
+		c := m.customers.at(h.customer)
+		indexed, _ := c.hold(e)
+		if indexed != h || h.number != number || number > m.lastClaim || c.seated(e) != dems.AlreadyHeld {
+			return broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
-		return err == nil
-	})
-	e.waits.Scan(func(number uint64, user dems.UserID) bool {
-		c := m.customer(user)
-		indexed, _ := c.wait(e.key)
-		if indexed != number || number > m.lastClaim || c.seated(e.key) != dems.OK {
-			err = broken("wait %d for %s is impossible, or not in the index of %s", number, e.key, user)
+	}
+	for number, wait := range e.waits.All() {
+		c := m.customers.at(wait.customer.Value())
+		indexed, _ := c.wait(e)
+		if indexed != number || number > m.lastClaim || c.seated(e) != dems.OK {
+			return broken("wait %d for %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
-		return err == nil
-	})
-	return err
+	}
+	return nil
 }

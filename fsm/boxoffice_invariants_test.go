@@ -24,7 +24,7 @@ func boxOfficeMachine(t testing.TB) *Machine {
 func TestDamageAtLevel2IsFound(t *testing.T) {
 	holder, waiter := user("TORC0001"), user("TORC0002")
 	alter := func(e *event, change func(*hold)) {
-		number, h, _ := e.holds.Min()
+		number, h := e.holds.At(0)
 		change(&h)
 		e.holds.Set(number, h)
 	}
@@ -34,7 +34,7 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 		invariants, digests bool // which of the two checks find it
 	}{
 		"a free seat":        {func(_ *Machine, e *event) { e.capacity++ }, true, true},
-		"a seat given twice": {func(_ *Machine, e *event) { e.holds.Set(9, hold{user: waiter}) }, true, true},
+		"a seat given twice": {func(_ *Machine, e *event) { e.holds.Set(9, hold{customer: 2}) }, true, true},
 		"no revision":        {func(_ *Machine, e *event) { e.revision = 0 }, true, true},
 		"a future revision":  {func(_ *Machine, e *event) { e.revision++ }, true, true},
 		"another title":      {func(_ *Machine, e *event) { e.details.Title = "Rock" }, false, true},
@@ -42,9 +42,9 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 		"another window":     {func(_ *Machine, e *event) { e.details.Closes = testTime.Add(time.Hour) }, true, true},
 		"another expiry":     {func(_ *Machine, e *event) { alter(e, func(h *hold) { h.expires++ }) }, true, true},
 		"no offer":           {func(_ *Machine, e *event) { alter(e, func(h *hold) { h.offer = false }) }, true, true},
-		"an unindexed hold":  {func(m *Machine, _ *event) { m.customer(holder).holds.Clear() }, true, true},
-		"an unindexed wait":  {func(m *Machine, _ *event) { m.customer(waiter).waits.Clear() }, true, true},
-		"a lost wait":        {func(_ *Machine, e *event) { e.waits.Clear() }, true, true},
+		"an unindexed hold":  {func(m *Machine, _ *event) { m.customer(holder).claims = nil }, true, true},
+		"an unindexed wait":  {func(m *Machine, _ *event) { m.customer(waiter).claims = nil }, true, true},
+		"a lost wait":        {func(_ *Machine, e *event) { e.waits.Delete(e.waits.Last()) }, true, true},
 		"a lost timer":       {func(m *Machine, _ *event) { m.timers.ends.PopMin() }, true, false},
 		"a future number":    {func(m *Machine, _ *event) { m.lastClaim = 1 }, true, true},
 		"another time":       {func(m *Machine, _ *event) { m.now.atLeast-- }, false, true},

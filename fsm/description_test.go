@@ -27,7 +27,7 @@ func exampleStates(t *testing.T) []*harness {
 
 	var states []*harness
 	for last := range steps {
-		h := boxOfficeHarness(t)
+		h := catalogueHarness(t)
 		for _, step := range steps[:last+1] {
 			h.want(dems.OK, step)
 		}
@@ -36,10 +36,11 @@ func exampleStates(t *testing.T) []*harness {
 	return states
 }
 
-// size returns the number of events, bookings, holds and waits.
+// size returns the number of types, events, bookings, holds and waits.
 func (h *harness) size() (records int) {
+	records = len(h.machine.catalogue.types)
 	for _, eventType := range dems.EventTypes {
-		for _, e := range h.machine.list(eventType) {
+		for _, e := range h.machine.list(typeID{kind: eventType}) {
 			records += 1 + int(e.Booked+e.Held+e.Waiting)
 		}
 	}
@@ -51,7 +52,11 @@ func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
 		t.Run(op.String(), func(t *testing.T) {
 			succeeded := false
 			for _, h := range exampleStates(t) {
-				succeeded = checkExample(t, h, draw.Example(t, op)) || succeeded
+				example := draw.Example(t, op)
+				if op == dems.AddType {
+					example.Event = dems.KeyOf("play", dems.EventID{}) // the example's type exists
+				}
+				succeeded = checkExample(t, h, example) || succeeded
 			}
 			if !succeeded {
 				t.Error("it never succeeds: it needs a case in operate or read, or a step in exampleStates")
@@ -63,9 +68,14 @@ func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
 // checkExample executes a command, compares it with its description and reports whether it succeeded.
 func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 	described := command.Op.Describe()
-	found := func() bool { return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK }
+	found := func() bool {
+		if command.Op == dems.AddType { // no operation reads one type
+			return h.machine.catalogue.find(typeOf(command.Event)) != nil
+		}
+		return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK
+	}
 
-	_, held := h.machine.customer(command.Customer).hold(command.Event) // a booking takes its place
+	held := h.machine.customer(command.Customer).holds().Len() > 0 // a booking takes its place
 	sizeBefore, foundBefore := h.size(), found()
 	result := h.do(command)[0]
 	growth, foundAfter := h.size()-sizeBefore, found()

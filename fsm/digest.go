@@ -74,9 +74,14 @@ const (
 	waitIndexSeed
 	segmentSeed
 	tailSeed
+	catalogueSeed
+	typeSeed
+	shelfSeed
+	departureSeed
 )
 
-// seedFor returns the seed for a record of bytes that belongs to something with a number below 2^56.
+// seedFor returns the seed for a record of bytes that belongs to something with a number. The
+// highest byte of the number does not count.
 func seedFor(kind, number uint64) uint64 { return number<<8 | kind }
 
 // hashOf hashes at most ten numbers without allocating.
@@ -89,22 +94,34 @@ func hashOf(seed uint64, numbers ...uint64) hash {
 	return xxh3.Hash128Seed(record, seed)
 }
 
-func (c *customer) hash(user dems.UserID) hash {
-	return hashOf(customerSeed, user.Order(), uint64(c.bookings.Len()), c.version)
+func (c *customer) hash() hash {
+	return hashOf(customerSeed, c.tag, uint64(c.bookings.Len()), c.version)
 }
 
-func bookingHash(eventOrder, number uint64, user dems.UserID) hash {
-	return hashOf(bookingSeed, eventOrder, number, user.Order())
+// seatHash hashes a booking or a wait. Each is hashed once more, with another seed, as the customer has
+// it. So damage on either side changes the digest.
+func seatHash(seed uint64, e *event, number uint64, c *customer) hash {
+	return hashOf(seed, e.tag, number, c.tag)
 }
 
-// indexHash hashes a booking as the customer has it, so damage on either side changes the digest.
-func indexHash(eventOrder, number uint64, user dems.UserID) hash {
-	return hashOf(indexSeed, eventOrder, number, user.Order())
+// departureHash is zero for a group of which nobody was forgotten.
+func (t *customerTable) departureHash(group uint64) hash {
+	if t.departures[group] == 0 {
+		return hash{}
+	}
+	return hashOf(departureSeed, group, t.departures[group])
 }
 
 func (c *cityState) headHash() hash {
-	return hashOf(cityHeadSeed, dems.UserID{City: c.city}.Order(), c.membership[1], c.membership[2], c.membership[3],
-		c.records, binary.LittleEndian.Uint64(c.chain[:8]), binary.LittleEndian.Uint64(c.chain[8:]))
+	city, fixed := dems.UserID{City: c.city}.Order(), c.shelves[:len(dems.EventTypes)]
+
+	var total sum
+	total.add(hashOf(cityHeadSeed, city, fixed[0].membership, fixed[1].membership, fixed[2].membership,
+		c.records, binary.LittleEndian.Uint64(c.chain[:8]), binary.LittleEndian.Uint64(c.chain[8:])))
+	for _, own := range c.shelves[len(fixed):] {
+		total.add(hashOf(shelfSeed, city, xxh3.HashString(own.eventType.name), own.membership))
+	}
+	return hash{Hi: total.high, Lo: total.low}
 }
 
 // seal updates the city's sum after its head has changed.
@@ -128,8 +145,10 @@ func (s *state) headDigest(total sum) cluster.Digest {
 	if feature.Has(s.Level(), feature.BoxOffice) {
 		total.add(s.level2Head())
 	}
-	return cluster.Digest(hashOf(headSeed, s.index, s.clock, s.lastBooking, s.typeVersions[1], s.typeVersions[2],
-		s.typeVersions[3], s.registry.version, s.cluster.time, total.high, total.low).Bytes())
+
+	types := s.catalogue.types
+	return cluster.Digest(hashOf(headSeed, s.index, s.clock, s.lastBooking, types[0].version, types[1].version,
+		types[2].version, s.registry.version, s.cluster.time, total.high, total.low).Bytes())
 }
 
 // Recompute computes the digest from the records alone, which takes about 0.1 µs a booking. If it
@@ -146,17 +165,26 @@ func (s *state) Recompute() cluster.Digest {
 func (s *state) sums() (cities []sum, common sum) {
 	cities = make([]sum, len(s.states))
 	for i := range s.states {
-		cities[i] = s.states[i].recompute()
+		cities[i].add(s.states[i].headHash())
 	}
-	s.customers.Scan(func(userOrder uint64, c *customer) bool {
-		user := dems.UserIDFromOrder(userOrder)
-		home := &common // only damage makes a customer of an unknown city
-		if at := s.cities.Index(user.City); at >= 0 {
-			home = &cities[at]
+
+	sumFor := func(city dems.City) *sum {
+		if at := s.cities.Index(city); at >= 0 {
+			return &cities[at]
 		}
-		home.addSum(c.recompute(user))
-		return true
-	})
+		return &common // only damage makes a record of an unknown city
+	}
+	for _, e := range s.events.All() {
+		sumFor(e.key.ID.City).addSum(s.eventSum(e))
+	}
+	for _, c := range s.customers.All() {
+		sumFor(c.id.City).addSum(s.customerSum(c))
+	}
+	for group := range s.customers.departures {
+		common.add(s.customers.departureHash(uint64(group)))
+	}
+
+	common.addSum(s.catalogue.recompute())
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
 	common.addSum(s.keys.recompute())
@@ -167,51 +195,39 @@ func (s *state) sums() (cities []sum, common sum) {
 	return cities, common
 }
 
-func (c *cityState) recompute() sum {
-	var total sum
-	total.add(c.headHash())
-	for eventType := range c.events {
-		c.events[eventType].Scan(func(order uint64, e *event) bool {
-			total.addSum(e.recompute(order))
-			return true
-		})
+// eventSum is the sum of an event's records. It computes the tag anew, so a damaged key shows.
+func (s *state) eventSum(stored *event) (total sum) {
+	e := *stored
+	e.tag = eventTag(e.key)
+	total.add(e.hash())
+	total.add(e.detailsHash())
+
+	for number, booking := range e.bookings.All() {
+		total.add(seatHash(bookingSeed, &e, number, s.customers.at(booking.customer.Value())))
+	}
+	for _, h := range e.holds.All() {
+		total.add(h.hash(holdSeed, &e, s.customers.at(h.customer)))
+	}
+	for number, wait := range e.waits.All() {
+		total.add(seatHash(waitSeed, &e, number, s.customers.at(wait.customer.Value())))
 	}
 	return total
 }
 
-func (e *event) recompute(order uint64) (total sum) {
-	total.add(e.hash())
-	total.add(e.detailsHash())
+// customerSum is eventSum for a customer.
+func (s *state) customerSum(stored *customer) (total sum) {
+	c := *stored
+	c.tag = userTag(c.id)
+	total.add(c.hash())
 
-	e.bookings.Scan(func(number uint64, user dems.UserID) bool {
-		total.add(bookingHash(order, number, user))
-		return true
-	})
-	e.holds.Scan(func(_ uint64, h hold) bool {
-		total.add(h.hash(holdSeed, order))
-		return true
-	})
-	e.waits.Scan(func(number uint64, user dems.UserID) bool {
-		total.add(waitHash(waitSeed, order, number, user))
-		return true
-	})
-	return total
-}
-
-func (c *customer) recompute(user dems.UserID) (total sum) {
-	total.add(c.hash(user))
-
-	c.bookings.Scan(func(eventOrder, number uint64) bool {
-		total.add(indexHash(eventOrder, number, user))
-		return true
-	})
-	c.holds.Scan(func(eventOrder uint64, h hold) bool {
-		total.add(h.hash(holdIndexSeed, eventOrder))
-		return true
-	})
-	c.waits.Scan(func(eventOrder, number uint64) bool {
-		total.add(waitHash(waitIndexSeed, eventOrder, number, user))
-		return true
-	})
+	for seatKey, number := range c.bookings.All() {
+		total.add(seatHash(indexSeed, s.eventOf(seatKey), number.Value(), &c))
+	}
+	for seatKey, h := range c.holds().All() {
+		total.add(h.hash(holdIndexSeed, s.eventOf(seatKey), &c))
+	}
+	for seatKey, number := range c.waits().All() {
+		total.add(seatHash(waitIndexSeed, s.eventOf(seatKey), number.Value(), &c))
+	}
 	return total
 }

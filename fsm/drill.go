@@ -41,14 +41,12 @@ func (m *Machine) Corrupt(seed uint64) string {
 
 // chooseEvent returns an event that the seed chooses and its city, or nil if there are no events.
 func (m *Machine) chooseEvent(seed uint64) (*cityState, *event) {
-	lists := uint64(len(m.states) * typeCount)
-	for offset := range lists {
-		at := int((seed%lists + offset) % lists)
-		state := &m.states[at/typeCount]
-		if events := &state.events[at%typeCount]; events.Len() > 0 {
-			_, e, _ := events.GetAt(int(seed / lists % uint64(events.Len())))
+	before := seed % uint64(max(1, m.events.Len()))
+	for state, e := range m.allEvents() {
+		if before == 0 {
 			return state, e
 		}
+		before--
 	}
 	return nil, nil
 }

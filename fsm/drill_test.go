@@ -97,7 +97,7 @@ func TestResumAdoptsTheRecords(t *testing.T) {
 	for name, change := range map[string]func(m *Machine){
 		"capacity": func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); e.capacity++ },
 		"customer": func(m *Machine) {
-			m.customer(user("TORC0001")).bookings.Set(key("seminar", "TORM100519").Order(), 3)
+			indexBooking(m, "TORC0001", key("seminar", "TORM100519"), 3)
 		},
 		"city log":  func(m *Machine) { m.states[2].records++ },
 		"node":      func(m *Machine) { m.registry.nodes[0].Address = "elsewhere" },

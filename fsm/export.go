@@ -8,6 +8,7 @@ import (
 
 // Export returns the events of a city in chronological order, or those of all cities for the zero
 // City. Each is followed by its bookings, holds and waits, these in the order in which they were made.
+// Before them come the types that managers have added or labelled.
 func (s *Snapshot) Export(city dems.City) iter.Seq[dems.ExportLine] { return s.export(city) }
 
 // Export is Snapshot.Export for a picture, which is cheaper to take and to keep.
@@ -15,31 +16,49 @@ func (p *Picture) Export(city dems.City) iter.Seq[dems.ExportLine] { return p.ma
 
 func (s *state) export(city dems.City) iter.Seq[dems.ExportLine] {
 	return func(yield func(dems.ExportLine) bool) {
-		merge(s.seek(city, 0, 0), func(e *event) bool { return e.export(yield) })
+		for _, t := range s.catalogue.types {
+			line := dems.ExportLine{Kind: dems.ExportType, Event: dems.EventView{Key: t.id.key()}, Label: t.label}
+			if (t.id.isOwn() || t.label != "") && !yield(line) {
+				return
+			}
+		}
+
+		for e := range s.selected(selection{city: city}) {
+			if !s.exportEvent(e, yield) {
+				return
+			}
+		}
 	}
 }
 
-// export yields the lines of an event, and reports whether more are wanted.
-func (e *event) export(yield func(dems.ExportLine) bool) bool {
-	more := yield(dems.ExportLine{Kind: dems.ExportEvent, Event: e.view()})
-	put := func(line dems.ExportLine) bool {
-		line.Event.Key = e.key
-		more = more && yield(line)
-		return more
+// exportEvent yields the lines of an event, and reports whether more are wanted.
+func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
+	if !yield(dems.ExportLine{Kind: dems.ExportEvent, Event: e.view()}) {
+		return false
 	}
 
-	e.bookings.Scan(func(_ uint64, user dems.UserID) bool {
-		return put(dems.ExportLine{Kind: dems.ExportBooking, Customer: user})
-	})
-	e.holds.Scan(func(_ uint64, h hold) bool {
-		expires := instant(h.expires)
-		return put(dems.ExportLine{Kind: dems.ExportHold, Customer: h.user, Expires: expires, Offer: h.offer})
-	})
+	put := func(customer uint32, line dems.ExportLine) bool {
+		line.Event.Key, line.Customer = e.key, s.customers.at(customer).id
+		return yield(line)
+	}
+
+	for _, booking := range e.bookings.All() {
+		if !put(booking.customer.Value(), dems.ExportLine{Kind: dems.ExportBooking}) {
+			return false
+		}
+	}
+	for _, h := range e.holds.All() {
+		if !put(h.customer, dems.ExportLine{Kind: dems.ExportHold, Expires: instant(h.expires), Offer: h.offer}) {
+			return false
+		}
+	}
 
 	position := uint32(0)
-	e.waits.Scan(func(_ uint64, user dems.UserID) bool {
+	for _, wait := range e.waits.All() {
 		position++
-		return put(dems.ExportLine{Kind: dems.ExportWait, Customer: user, Position: position})
-	})
-	return more
+		if !put(wait.customer.Value(), dems.ExportLine{Kind: dems.ExportWait, Position: position}) {
+			return false
+		}
+	}
+	return true
 }

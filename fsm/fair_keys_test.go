@@ -82,7 +82,7 @@ func TestKeysAreFairByBytes(t *testing.T) {
 		h.want(dems.OK, withKey(long, fmt.Sprint(number)))
 	}
 
-	small, _ := h.machine.keys.queues.Get(user("TORC0001").Order())
+	small := h.machine.keys.queue(user("TORC0001"))
 	if keys := &h.machine.keys; small.count != 20 || keys.bytes > 6000 || keys.count != 25 {
 		t.Errorf("%d keys of %d bytes, %d of them small", keys.count, keys.bytes, small.count)
 	}
@@ -91,7 +91,7 @@ func TestKeysAreFairByBytes(t *testing.T) {
 func TestFewKeysKeepNoLargeChunk(t *testing.T) {
 	var table keyTable
 	for i := range 5000 {
-		table.push(1, appendKeyRecord(nil, nameOfKey(user("TORC0001"), fmt.Sprint(i)), 0, 0, nil))
+		table.push(user("TORC0001"), appendKeyRecord(nil, nameOfKey(user("TORC0001"), fmt.Sprint(i)), 0, 0, nil))
 	}
 	for table.count > 1 {
 		table.pop(table.first(mostKeys))

@@ -12,18 +12,24 @@ import (
 
 func headFields(c *cluster.Codec, m *state, cities *string) {
 	cluster.Text(c, cities, dems.MaxCitiesBytes)
-	c.Uints(&m.index, &m.clock, &m.lastBooking, &m.typeVersions[1], &m.typeVersions[2], &m.typeVersions[3],
+	types := m.catalogue.types
+	c.Uints(&m.index, &m.clock, &m.lastBooking, &types[0].version, &types[1].version, &types[2].version,
 		&m.registry.version, &m.cluster.time)
 }
 
 func cityFields(c *cluster.Codec, s *cityState) {
-	c.Uints(&s.membership[1], &s.membership[2], &s.membership[3], &s.records)
+	c.Uints(&s.shelves[0].membership, &s.shelves[1].membership, &s.shelves[2].membership, &s.records)
 	c.Fixed(s.chain[:])
 }
 
+// eventFields has the details of an own ID, too: its bookings and its order depend on its date.
 func eventFields(c *cluster.Codec, e *event, bookings *uint64) {
 	c.Event(&e.key)
 	attributeFields(c, &e.attributes)
+	if e.key.ID.IsOwn() {
+		revisionFields(c, &e.attributes)
+		c.Uint(&e.captioned)
+	}
 	c.Uints(&e.version, bookings)
 }
 
@@ -104,10 +110,10 @@ func eventRevisionFields(c *cluster.Codec, e *event) {
 	c.Uint(&e.captioned)
 }
 
-func holdFields(c *cluster.Codec, key *dems.EventKey, h *hold) {
+func holdFields(c *cluster.Codec, key *dems.EventKey, h *hold, user *dems.UserID) {
 	c.Event(key)
 	c.Uints(&h.number, &h.expires)
-	c.User(&h.user)
+	c.User(user)
 	c.Flag(&h.offer)
 }
 
@@ -115,6 +121,12 @@ func waitFields(c *cluster.Codec, key *dems.EventKey, number *uint64, user *dems
 	c.Event(key)
 	c.Uint(number)
 	c.User(user)
+}
+
+func shelfFields(c *cluster.Codec, city *dems.City, s *shelf) {
+	c.Fixed(city[:])
+	c.Type(&s.eventType.kind, &s.eventType.name)
+	c.Uint(&s.membership)
 }
 
 func memberHash(member *cluster.Member) hash { return hashFields(memberSeed, member, memberFields) }

@@ -28,7 +28,7 @@ func (s *state) History() cluster.History {
 func (m *Machine) beginHistory() {
 	h := &m.history
 	*h = cluster.History{Version: m.index, Raised: m.index, Open: cluster.Segment{Number: 1}}
-	if slices.Max(m.typeVersions[:]) != 0 {
+	if m.catalogue.lastTouched() != 0 {
 		h.Floor.Index, h.Open.LastChange.Index = m.index, m.index
 	}
 
@@ -49,10 +49,11 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 	}
 
 	before := len(h.Tail)
-	f.ID.Index, f.Effects = m.index, m.effects
+	f.ID.Index, f.Effects, f.Before, f.Holders = m.index, m.effects, m.before, m.holders
+	f.Captioned = f.Result.Outcome == dems.Removed && feature.Has(m.Level(), feature.Catalogue)
 	c := m.writerOf(h.Tail)
 	cluster.FactFields(c, f)
-	h.Tail, m.effects = c.Data(), m.effects[:0]
+	h.Tail, m.effects, m.before, m.holders = c.Data(), m.effects[:0], nil, nil
 
 	m.common.addSum(tailSum(h.Tail, before))
 	applied.Facts = slices.Clip(h.Tail[before-len(applied.Facts):])

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 )
 
 // damages are ways in which memory can contradict itself, each applied to smallMachine.
@@ -17,25 +18,31 @@ var damages = map[string]func(m *Machine){
 	"capacity too large":      func(m *Machine) { _, e := m.find(key("seminar", "TORA100519")); e.capacity = dems.MaxCapacity + 1 },
 	"event without a version": func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); e.version = 0 },
 	"event of the future":     func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); e.version = m.index + 1 },
-	"event newer than type":   func(m *Machine) { m.typeVersions[dems.TradeShow] = 1 },
-	"type of the future":      func(m *Machine) { m.typeVersions[dems.TradeShow] = m.index + 1 },
+	"event newer than type":   func(m *Machine) { m.catalogue.types[2].version = 1 },
+	"type of the future":      func(m *Machine) { m.catalogue.types[2].version = m.index + 1 },
 	"membership of the future": func(m *Machine) {
-		m.states[0].membership[dems.Conference] = m.index + 1
+		m.states[0].shelves[0].membership = m.index + 1
 	},
 	"event in the wrong place": func(m *Machine) {
 		state, e := m.find(key("seminar", "TORM100519"))
-		state.events[dems.Seminar].Set(key("seminar", "TORE100519").Order(), e)
+		state.shelves[1].list([]listing{{list: allList(false), place: e.place + 1<<dayShift, event: e.number}})
 	},
+	"event in no list": func(m *Machine) {
+		state, e := m.find(key("seminar", "TORM100519"))
+		state.shelves[1].unlist(m.events.listingsOf(e)[:1])
+	},
+	"event gone":           func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); m.events.Remove(e.number) },
+	"customer not indexed": func(m *Machine) { m.customers.byID = packed.Index{} },
 	"booking of nobody": func(m *Machine) {
 		_, e := m.find(key("seminar", "TORM100519"))
-		e.bookings.Set(1, user("TORC4444"))
+		e.bookings.Set(1, seatOf(4444))
 	},
 	"booking of the future": func(m *Machine) { m.lastBooking = 1 },
 	"booking in the index alone": func(m *Machine) {
-		m.customer(user("TORC0001")).bookings.Set(key("tradeshow", "TORM100519").Order(), 3)
+		indexBooking(m, "TORC0001", key("seminar", "TORA100519"), 3)
 	},
 	"another number in the index": func(m *Machine) {
-		m.customer(user("TORC0001")).bookings.Set(key("seminar", "TORM100519").Order(), 3)
+		indexBooking(m, "TORC0001", key("seminar", "TORM100519"), 3)
 	},
 	"customer without a version": func(m *Machine) { m.customer(user("TORC0001")).version = 0 },
 	"customer of the future":     func(m *Machine) { m.customer(user("TORC0001")).version = m.index + 1 },
@@ -44,8 +51,9 @@ var damages = map[string]func(m *Machine){
 			c := m.customer(user("MTLC0001"))
 			state := m.city(user("TORC0001").City)
 			e := m.addEvent(state, key("seminar", id))
-			e.capacity = 1
-			m.book(state, e, user("MTLC0001"), c)
+			m.setAttributes(state, e, attributes{capacity: 1})
+			m.closeEvent(state, e)
+			m.book(state, e, c.number)
 		}
 	},
 	"sessions out of order": func(m *Machine) { slices.Reverse(m.sessions.open) },
@@ -61,8 +69,8 @@ var damages = map[string]func(m *Machine){
 	},
 	"key of the future": func(m *Machine) { m.clock = 1 },
 	"key not indexed": func(m *Machine) {
-		first, _ := m.keys.first(oldestKey).index.entries.Min()
-		m.keys.first(oldestKey).index.entries.Delete(first)
+		q := m.keys.first(oldestKey)
+		q.index.places.Remove(q.index.hash(keyName(q.chunks[0].records)), q.chunks[0].place)
 	},
 	"too many keys":        func(m *Machine) { m.limits.keys = 1 },
 	"members out of order": func(m *Machine) { slices.Reverse(m.cluster.members) },
@@ -105,6 +113,12 @@ var damages = map[string]func(m *Machine){
 	"too many statuses":  func(m *Machine) { m.limits.registrations = 1 },
 }
 
+// indexBooking gives a customer a booking, and not the event.
+func indexBooking(m *Machine, customer string, of dems.EventKey, number uint64) {
+	_, e := m.find(of)
+	m.customer(user(customer)).bookings.Set(e.seatKey(user(customer)), packed.NewUint48(number))
+}
+
 func TestCheckInvariantsFindsEveryDamage(t *testing.T) {
 	if err := smallMachine(t).CheckInvariants(); err != nil {
 		t.Fatal(err)
@@ -125,7 +139,7 @@ func TestRestoreChecksInvariants(t *testing.T) {
 	derived := []string{ // not in a snapshot: restoring makes them right
 		"booking in the index alone", "another number in the index", "results not counted", "keys not counted",
 		"key sizes not counted", "key not indexed", "too many keys", "event in the wrong place", "member with an address",
-		"too many incidents", "too many statuses",
+		"too many incidents", "too many statuses", "event in no list", "customer not indexed",
 	}
 	for name, damage := range damages {
 		if slices.Contains(derived, name) {
@@ -152,7 +166,7 @@ func TestDigestShowsEveryDamage(t *testing.T) {
 		"results not counted", "keys not counted", "key sizes not counted", "key not indexed", "too many keys",
 		"sessions out of order", "event in the wrong place",
 		"members out of order", "statuses out of order", "verdicts out of order", "incidents out of order", "member with an address",
-		"too many incidents", "too many statuses",
+		"too many incidents", "too many statuses", "event in no list", "customer not indexed",
 		"four foreign bookings in a month", // made by commands that keep the digest
 	}
 	seen := map[string]func(*Machine){
@@ -178,8 +192,8 @@ func TestDigestShowsEveryDamage(t *testing.T) {
 		"text of incident": func(m *Machine) { m.cluster.incidents[0].Detail = "nothing" },
 		"bookings exchanged": func(m *Machine) {
 			_, e := m.find(key("seminar", "TORM100519"))
-			e.bookings.Set(1, user("MTLC0001"))
-			e.bookings.Set(2, user("TORC0001"))
+			e.bookings.Set(1, seatOf(m.customer(user("MTLC0001")).number))
+			e.bookings.Set(2, seatOf(m.customer(user("TORC0001")).number))
 		},
 	}
 	for name, damage := range damages {

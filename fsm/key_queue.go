@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"dems"
 )
 
 // A key has one record: its name (16 bytes), the fingerprint of its request (8 bytes), the log time
@@ -45,7 +47,9 @@ func parseKeyRecord(data []byte) keyRecord {
 // keyQueue is the keys of one user, oldest first.
 type keyQueue struct {
 	generation uint64
-	owner      uint64 // UserID.Order; 0 for the keys of level 1
+	owner      dems.UserID
+	tag        uint64 // of the owner
+	number     uint32 // in the table
 	chunks     []keyChunk
 	count      int
 	bytes      int    // of all records
@@ -112,7 +116,7 @@ func (q *keyQueue) push(record []byte) {
 
 	chunk := &q.chunks[len(q.chunks)-1]
 	chunk.records = append(chunk.records, record...)
-	q.index.entries.Insert(q.index.entry(keyName(record), place))
+	q.index.places.Add(q.index.hash(keyName(record)), place)
 	q.count++
 	q.bytes += len(record)
 }
@@ -123,7 +127,7 @@ func (q *keyQueue) pop() keyRecord {
 	record := parseKeyRecord(chunk.records)
 	size := len(record.whole)
 
-	q.index.entries.Delete(q.index.entry(record.name, chunk.place))
+	q.index.places.Remove(q.index.hash(record.name), chunk.place)
 	q.count--
 	q.bytes -= size
 	*chunk = keyChunk{chunk.place + uint32(size), chunk.dropped + uint32(size), chunk.records[size:]}

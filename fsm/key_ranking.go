@@ -1,6 +1,6 @@
 package fsm
 
-import "cmp"
+import "slices"
 
 // ranking says by what the queues of keys are ordered. The order is total and follows from the state,
 // so the first queue is the same on all nodes, however their heaps were built.
@@ -20,8 +20,10 @@ func (r ranking) precedes(a, b *keyQueue) bool {
 		return a.count > b.count
 	case r == mostBytes && a.bytes != b.bytes:
 		return a.bytes > b.bytes
+	case a.since != b.since:
+		return a.since < b.since
 	}
-	return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.owner, b.owner)) < 0
+	return a.owner.Compare(b.owner) < 0
 }
 
 // keyHeap is the queues in the order of a ranking, for container/heap.
@@ -49,5 +51,8 @@ func (h *keyHeap) Pop() any {
 	last := len(h.queues) - 1
 	q := h.queues[last]
 	h.queues[last], h.queues = nil, h.queues[:last]
+	if 4*last < cap(h.queues) {
+		h.queues = slices.Clone(h.queues)
+	}
 	return q
 }

@@ -9,10 +9,10 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 	"dems/internal/feature"
 	"dems/internal/planted"
 
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
 )
 
@@ -21,9 +21,13 @@ import (
 type keyName [16]byte
 
 func nameOfKey(user dems.UserID, key string) keyName {
-	var buffer [8 + dems.MaxKeyBytes]byte
-	text := append(binary.LittleEndian.AppendUint64(buffer[:0], user.Order()), key...)
-	digest := sha256.Sum256(text)
+	var buffer [256]byte
+	text := binary.LittleEndian.AppendUint64(buffer[:0], userTag(user))
+	if user.IsOwn() {
+		text = append(user.AppendText(text), ' ') // which no ID and no key has
+	}
+
+	digest := sha256.Sum256(append(text, key...))
 	return keyName(digest[:len(keyName{})])
 }
 
@@ -43,66 +47,77 @@ func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 // nobody loses a key for other people's traffic while below an equal share. Keys of level 1 have no
 // known owner and count as one user's.
 type keyTable struct {
-	queues     btree.Map[uint64, *keyQueue] // by owner; none is empty
+	queues     packed.Table[keyQueue] // one for each owner; none is empty
 	count      int
 	bytes      int    // of all records
 	generation uint64 // number of copies made; a queue with a lower one is shared with a copy
 
 	// The rest follows from the queues, and copies do not have it.
 
-	heaps [rankingCount]keyHeap
-	seed  uint64 // of the indexes
+	byOwner packed.Index
+	heaps   [rankingCount]keyHeap
+	seed    uint64 // of the indexes
 }
 
+// nobody is the owner of the keys of level 1.
+var nobody dems.UserID
+
 // keyOwner returns the owner of the keys that a user stores now.
-func (s *state) keyOwner(user dems.UserID) uint64 {
+func (s *state) keyOwner(user dems.UserID) dems.UserID {
 	if !feature.Has(s.Level(), feature.OwnedKeys) {
-		return 0
+		return nobody
 	}
-	return user.Order()
+	return user
+}
+
+// queue returns the queue of an owner, or nil.
+func (t *keyTable) queue(owner dems.UserID) *keyQueue {
+	for number := range t.byOwner.Candidates(hashOfUser(t.seed, owner)) {
+		if q := t.queues.Get(number); q.owner == owner {
+			return q
+		}
+	}
+	return nil
 }
 
 // find looks among the keys of an owner and those of level 1.
-func (t *keyTable) find(owner uint64, name keyName) (keyRecord, bool) {
-	q, _ := t.queues.Get(owner)
-	record, found := q.find(name)
-	if found || owner == 0 {
+func (t *keyTable) find(owner dems.UserID, name keyName) (keyRecord, bool) {
+	record, found := t.queue(owner).find(name)
+	if found || owner == nobody {
 		return record, found
 	}
-
-	q, _ = t.queues.Get(0)
-	return q.find(name)
+	return t.queue(nobody).find(name)
 }
 
-// prepare seeds the indexes while the table is empty. The seed is the ID of a session: front ends draw
-// them at random, and clients never learn them.
-func (t *keyTable) prepare(open []session) {
-	if t.count == 0 && len(open) > 0 {
-		t.seed = open[0].id
+// prepare seeds the indexes while the table is empty.
+func (t *keyTable) prepare(seed uint64) {
+	if t.count == 0 {
+		t.seed = seed
 	}
 }
 
-// push appends a copy of a record, whose name must be new, to the queue of an owner.
-func (t *keyTable) push(owner uint64, record []byte) {
+// push appends a copy of a record, whose name must be new, to the queue of an owner. It returns the queue.
+func (t *keyTable) push(owner dems.UserID, record []byte) *keyQueue {
 	t.count++
 	t.bytes += len(record)
 
-	q, found := t.queues.Get(owner)
-	if found {
+	if q := t.queue(owner); q != nil {
 		q = t.open(q)
 		q.push(record)
 		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
 		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
-		return
+		return q
 	}
 
-	q = &keyQueue{generation: t.generation, owner: owner, index: &keyIndex{seed: t.seed}}
+	q := &keyQueue{generation: t.generation, owner: owner, tag: userTag(owner), index: &keyIndex{seed: t.seed}}
 	q.push(record)
-	t.queues.Set(owner, q)
+	q.number = t.queues.Add(q)
+	t.byOwner.Add(hashOfUser(t.seed, owner), q.number)
 	for by := range rankingCount {
 		t.heaps[by].by = by
 		heap.Push(&t.heaps[by], q)
 	}
+	return q
 }
 
 // first returns the first queue by a ranking. The table must not be empty.
@@ -116,7 +131,8 @@ func (t *keyTable) pop(q *keyQueue) keyRecord {
 	t.bytes -= len(record.whole)
 
 	if q.count == 0 {
-		t.queues.Delete(q.owner)
+		t.queues.Remove(q.number)
+		t.byOwner.Remove(hashOfUser(t.seed, q.owner), q.number)
 	}
 	for by := range rankingCount {
 		if q.count == 0 {
@@ -136,36 +152,42 @@ func (t *keyTable) open(q *keyQueue) *keyQueue {
 
 	opened := *q
 	opened.generation, opened.chunks = t.generation, slices.Clone(q.chunks)
-	t.queues.Set(q.owner, &opened)
+	t.queues.Replace(q.number, &opened)
 	for by := range rankingCount {
 		t.heaps[by].queues[q.ranks[by]] = &opened
 	}
 	return &opened
 }
 
-// each calls visit for every record, by owner and then oldest first, until it returns false.
-func (t *keyTable) each(visit func(owner uint64, record keyRecord) bool) {
-	t.queues.Scan(func(owner uint64, q *keyQueue) bool {
-		return q.each(func(record keyRecord) bool { return visit(owner, record) })
-	})
+// inOrder returns the queues by their owners.
+func (t *keyTable) inOrder() []*keyQueue {
+	queues := make([]*keyQueue, 0, t.queues.Len())
+	for _, q := range t.queues.All() {
+		queues = append(queues, q)
+	}
+
+	slices.SortFunc(queues, func(a, b *keyQueue) int { return a.owner.Compare(b.owner) })
+	return queues
 }
 
-// copy returns a table for each alone. Later changes do not affect it.
+// copy returns a table whose keys cannot be searched. Later changes do not affect it.
 func (t *keyTable) copy() keyTable {
+	copied := keyTable{queues: t.queues, count: t.count, bytes: t.bytes}
 	t.generation++
-	return keyTable{queues: *t.queues.Copy(), count: t.count, bytes: t.bytes}
+	t.queues.Share()
+	return copied
 }
 
-func keyHash(owner uint64, record []byte) hash {
-	return xxh3.Hash128Seed(record, seedFor(keySeed, owner))
-}
+func (q *keyQueue) hash(record []byte) hash { return xxh3.Hash128Seed(record, seedFor(keySeed, q.tag)) }
 
-func (t *keyTable) recompute() sum {
-	var total sum
-	t.each(func(owner uint64, record keyRecord) bool {
-		total.add(keyHash(owner, record.whole))
-		return true
-	})
+func (t *keyTable) recompute() (total sum) {
+	for _, q := range t.queues.All() {
+		fresh := keyQueue{tag: userTag(q.owner)}
+		q.each(func(record keyRecord) bool {
+			total.add(fresh.hash(record.whole))
+			return true
+		})
+	}
 	return total
 }
 
@@ -177,9 +199,8 @@ func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, r
 
 	var buffer [128]byte // most records fit
 	owner, record := m.keyOwner(user), appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
-	m.keys.prepare(m.sessions.open)
-	m.keys.push(owner, record)
-	m.common.add(keyHash(owner, record))
+	m.keys.prepare(secret(m.sessions.open))
+	m.common.add(m.keys.push(owner, record).hash(record))
 
 	for m.keys.bytes > m.limits.keyBytes {
 		applied.noteForgotten(m.forgetKey(mostBytes))
@@ -196,7 +217,7 @@ const keyLifetime = uint64(dems.KeyLifetime / time.Millisecond)
 func (m *Machine) forgetKey(by ranking) (age uint64) {
 	q := m.keys.first(by)
 	record := m.keys.pop(q)
-	m.common.remove(keyHash(q.owner, record.whole))
+	m.common.remove(q.hash(record.whole))
 	return m.clock - record.time
 }
 

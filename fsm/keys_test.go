@@ -169,7 +169,7 @@ func TestKeysAreBoundedBySize(t *testing.T) {
 func TestKeyTable(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var table keyTable
-	table.prepare([]session{{id: 12345}})
+	table.prepare(12345)
 	var list []keyRecord
 	var copies []keyTable
 	var contents [][]keyRecord
@@ -183,7 +183,7 @@ func TestKeyTable(t *testing.T) {
 				result = make([]byte, keyChunkBytes+random.IntN(100))
 			}
 			name := nameOfKey(user("TORC0001"), fmt.Sprint(i))
-			table.push(0, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result))
+			table.push(nobody, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result))
 			list = append(list, keyRecord{name: name, fingerprint: uint64(i), time: uint64(i) << 20, result: result})
 		}
 		if random.IntN(2000) == 0 {
@@ -195,12 +195,12 @@ func TestKeyTable(t *testing.T) {
 		compareKeys(t, &copies[i], contents[i])
 	}
 	for _, record := range list {
-		if found, ok := table.find(0, record.name); !ok || found.fingerprint != record.fingerprint {
+		if found, ok := table.find(nobody, record.name); !ok || found.fingerprint != record.fingerprint {
 			t.Fatalf("key %d is not found", record.fingerprint)
 		}
 	}
 	for i := range list[0].fingerprint {
-		if _, found := table.find(0, nameOfKey(user("TORC0001"), fmt.Sprint(i))); found {
+		if _, found := table.find(nobody, nameOfKey(user("TORC0001"), fmt.Sprint(i))); found {
 			t.Fatalf("key %d is found after it was forgotten", i)
 		}
 	}
@@ -212,10 +212,17 @@ func TestKeyTable(t *testing.T) {
 	}
 }
 
+// eachKey calls visit for every record, by owner and then oldest first.
+func eachKey(table *keyTable, visit func(keyRecord) bool) {
+	for _, q := range table.inOrder() {
+		q.each(visit)
+	}
+}
+
 func compareKeys(t *testing.T, table *keyTable, list []keyRecord) {
 	t.Helper()
 	at := 0
-	table.each(func(_ uint64, record keyRecord) bool {
+	eachKey(table, func(record keyRecord) bool {
 		want := list[at]
 		if record.name != want.name || record.fingerprint != want.fingerprint || record.time != want.time ||
 			string(record.result) != string(want.result) {
@@ -232,26 +239,25 @@ func compareKeys(t *testing.T, table *keyTable, list []keyRecord) {
 // TestKeyIndexUnderCollisions has entries of other names under the half of a hash that a name has.
 func TestKeyIndexUnderCollisions(t *testing.T) {
 	var table keyTable
-	table.prepare(nil)
 	names := make([]keyName, 10)
 	places := make([]uint32, len(names))
 	for i := range names {
 		names[i], places[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
-		table.push(0, appendKeyRecord(nil, names[i], uint64(i), 0, nil))
+		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil))
 	}
 	index := table.first(oldestKey).index
 	unknown := nameOfKey(user("TORC0001"), "unknown")
 	for _, place := range places {
 		for _, name := range append(names, unknown) {
-			index.entries.Insert(index.entry(name, place))
+			index.places.Add(index.hash(name), place)
 		}
 	}
 	for i, name := range names {
-		if found, ok := table.find(0, name); !ok || found.fingerprint != uint64(i) {
+		if found, ok := table.find(nobody, name); !ok || found.fingerprint != uint64(i) {
 			t.Errorf("key %d: found %t, %d", i, ok, found.fingerprint)
 		}
 	}
-	if _, found := table.find(0, unknown); found {
+	if _, found := table.find(nobody, unknown); found {
 		t.Error("another name's record was found")
 	}
 }

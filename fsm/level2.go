@@ -33,12 +33,7 @@ func (s *state) level2Head() hash {
 
 // beginRevisions gives every event revision 1. That changes what reads answer, so it touches the events.
 func (m *Machine) beginRevisions() {
-	var keys []dems.EventKey
-	for _, e := range m.allEvents() {
-		keys = append(keys, e.key)
-	}
-	for _, key := range keys {
-		state, e := m.find(key)
+	for state, e := range m.allEvents() {
 		e = m.openEvent(state, e)
 		e.revision, m.lastRevision = 1, 1
 		m.closeEvent(state, e)

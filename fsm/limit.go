@@ -4,10 +4,12 @@ package fsm
 
 import "dems"
 
-// plantedCount is the customer's counter of the bug monthly-limit, see package planted. Without
-// bugs it is empty.
+// plantedCount is the customer's counter of the bugs in the monthly limit, see package planted.
+// Without bugs it is empty.
 type plantedCount struct{}
 
-func (plantedCount) add(dems.UserID, dems.EventKey) {}
+func (plantedCount) add(dems.UserID, *event) {}
 
-func (plantedCount) reached(dems.UserID, dems.EventKey) bool { return false }
+func (plantedCount) moved(dems.UserID, *event) {}
+
+func (plantedCount) reached(*event, int) bool { return false }

@@ -7,21 +7,34 @@ import (
 	"dems/internal/planted"
 )
 
-// plantedCount is the bug monthly-limit: it counts foreign bookings by month and never counts down.
+// plantedCount counts foreign events by month, and never counts down. The bug monthly-limit counts each
+// booking in it, and the bug former-month the month from which an event has moved.
 type plantedCount struct {
 	months map[int]int
 }
 
-func (p *plantedCount) add(user dems.UserID, key dems.EventKey) {
-	if !planted.Has(planted.MonthlyLimit) || !key.IsForeign(user) {
+func (p *plantedCount) add(user dems.UserID, e *event) {
+	if planted.Has(planted.MonthlyLimit) {
+		p.count(user, e)
+	}
+}
+
+func (p *plantedCount) moved(user dems.UserID, former *event) {
+	if planted.Has(planted.FormerMonth) {
+		p.count(user, former)
+	}
+}
+
+func (p *plantedCount) count(user dems.UserID, e *event) {
+	if !e.key.IsForeign(user) {
 		return
 	}
 	if p.months == nil {
 		p.months = make(map[int]int)
 	}
-	p.months[key.ID.Date.MonthNumber()]++
+	p.months[e.place.month()]++
 }
 
-func (p *plantedCount) reached(user dems.UserID, key dems.EventKey) bool {
-	return key.IsForeign(user) && p.months[key.ID.Date.MonthNumber()] >= dems.MaxForeignBookingsPerMonth
+func (p *plantedCount) reached(e *event, limit int) bool {
+	return p.months != nil && p.months[e.place.month()] >= limit
 }

@@ -26,13 +26,13 @@ type Machine struct {
 	// The rest belongs to the entry that is being applied.
 
 	effects   []dems.SeatEffect // since the last fact
+	before    *dems.Details     // for the next fact
+	holders   []dems.UserID     // for the next fact
+	idle      []uint32          // customers with own IDs that were left with nothing
 	timedWork int               // how many more holds and waits may end because their time is over
 	writer    cluster.Codec     // see writerOf
 	encoded   []byte            // memory for the last request that had a key
 }
-
-// typeCount is the length of arrays indexed by event type; element 0 is unused.
-const typeCount = len(dems.EventTypes) + 1
 
 // Applied is the effect of one entry. The caller must not change Results, which the machine keeps.
 type Applied struct {
@@ -72,6 +72,7 @@ type Record struct {
 // New returns the state before the first entry. All nodes of a cluster must have the same cities.
 func New(cities dems.Cities) *Machine {
 	m := &Machine{limits: defaultLimits(), timers: newTimers()}
+	m.catalogue = newCatalogue()
 	m.beginWith(cities)
 	return m
 }
@@ -80,8 +81,7 @@ func New(cities dems.Cities) *Machine {
 func (m *Machine) beginWith(cities dems.Cities) {
 	m.cities, m.states = slices.Clone(cities), make([]cityState, len(cities))
 	for i := range m.states {
-		m.states[i].city = cities[i].City
-		m.states[i].seal()
+		m.states[i] = m.newCity(cities[i].City)
 	}
 }
 
@@ -161,6 +161,8 @@ func (m *Machine) finish(applied Applied) (Applied, error) {
 		return Applied{}, m.failure
 	}
 
+	m.effects = nil // it may be long, and has names
+	m.forgetIdle()
 	m.sealIfFull(&applied)
 	for i := range m.states {
 		if m.states[i].changed {

@@ -126,12 +126,13 @@ func user(text string) dems.UserID {
 
 // key parses type/ID.
 func key(eventType, id string) dems.EventKey {
-	parsedType, ok := dems.ParseEventType(eventType)
+	catalogue := dems.Catalogue{AnyType: true}
+	parsedType, ok := catalogue.ParseType(eventType)
 	parsedID, valid := dems.ParseEventID(id)
 	if !ok || !valid {
 		panic("no event: " + eventType + "/" + id)
 	}
-	return dems.EventKey{Type: parsedType, ID: parsedID}
+	return parsedType.WithID(parsedID)
 }
 
 func add(by, eventType, id string, capacity uint32) dems.Command {
@@ -203,13 +204,12 @@ func TestBrokenInvariantStopsTheMachine(t *testing.T) {
 			_, e := m.find(key("seminar", "TORM100519"))
 			e.bookings.Delete(1)
 		},
-		"event gone": func(m *Machine) {
-			state := m.city(user("TORC0001").City)
-			state.events[dems.Seminar].Delete(key("seminar", "TORM100519").Order())
+		"booking under another number": func(m *Machine) {
+			indexBooking(m, "TORC0001", key("seminar", "TORM100519"), 2)
 		},
 		"somebody else's booking": func(m *Machine) {
 			_, e := m.find(key("seminar", "TORM100519"))
-			e.bookings.Set(1, user("TORC0002"))
+			e.bookings.Set(1, seatOf(1))
 		},
 	}
 	for name, damage := range damages {

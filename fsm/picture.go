@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"dems"
 	"dems/cluster"
 )
@@ -8,22 +10,27 @@ import (
 // Picture is the events at one index. It shares memory with the machine, copy on write. Its methods
 // only read and may run concurrently with everything.
 type Picture struct {
-	machine Machine // which has nothing but events
+	machine Machine // which has nothing but the level, the catalogue, events, and the IDs of customers
 	last    dems.Position
 }
 
-// Picture takes a picture of the events. It takes about a microsecond for each city, however many
-// events there are. After it, the first change of each event copies what it changes. No other
-// method may run meanwhile.
+// Picture takes a picture of the events. It takes about a microsecond, however many events there are.
+// After it, the first change of each event copies what it changes. No other method may run meanwhile.
 func (m *Machine) Picture() *Picture {
 	p := &Picture{last: m.history.LastChange(), machine: Machine{state: state{
-		cities: m.cities, index: m.index, typeVersions: m.typeVersions, states: make([]cityState, len(m.states)),
+		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
+		customers: customerTable{Table: m.customers.Table}, catalogue: m.catalogue.copy(),
+		topology: m.topology, history: cluster.History{Raised: m.history.Raised},
 	}}}
-	for i := range m.states {
-		p.machine.states[i] = cityState{city: m.states[i].city, events: copyEvents(&m.states[i].events)}
-	}
-	m.pictures++
+	m.share()
 	return p
+}
+
+// share makes the machine copy what it changes of the events, and of the table of customers.
+func (m *Machine) share() {
+	m.pictures++
+	m.events.Share()
+	m.customers.Share()
 }
 
 // Index returns the log index at which the picture was taken.
@@ -38,17 +45,21 @@ func (p *Picture) List(q *cluster.Query) cluster.Answer { return p.machine.Query
 // Browse returns a page of events and, if there are more, the first event of the next page. The
 // version of the answer is the index of the picture.
 func (p *Picture) Browse(b *dems.Browse) cluster.Answer {
+	wanted := selection{
+		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
+		from: dayOf(b.From), until: dayOf(b.Until),
+		after: position{b.After, placeOf(b.After.Place())},
+	}
+
 	result := dems.Result{Sequence: p.Index()}
-	first, last := b.Range()
 	query := fold(b.Query)
-	merge(p.machine.seek(b.City, b.Type, first), func(e *event) bool {
-		if e.key.Order() > last {
-			return false
-		}
+	for e := range p.machine.selected(wanted) {
 		if (!b.Available || !e.full()) && e.matches(query) {
 			result.Events = append(result.Events, e.view())
 		}
-		return len(result.Events) <= b.Limit
-	})
+		if len(result.Events) > b.Limit {
+			break
+		}
+	}
 	return cluster.Answer{Version: p.Index(), Result: cluster.AppendResults(nil, []dems.Result{result})}
 }

@@ -71,3 +71,28 @@ func TestPlantedEarlyExpiry(t *testing.T) {
 	h.do(put(show, 1, dems.Details{}), holdSeat("TORC0001", show, 10))
 	h.wantEffects(h.tick(8*time.Second), "TORC0001 released expired")
 }
+
+func TestPlantedFormerMonth(t *testing.T) {
+	defer planted.Plant(planted.FormerMonth)()
+	h := catalogueHarness(t)
+	h.change(limitChange(new(1)))
+	h.do(put("seminar/MTL:a", 1, on("2031-01-15")), put("seminar/MTL:b", 1, on("2031-01-16")),
+		own(dems.BookEvent, "TORC:1", "seminar/MTL:a"), put("seminar/MTL:a", 0, on("2031-02-15")))
+	h.want(dems.MonthlyLimit, own(dems.BookEvent, "TORC:1", "seminar/MTL:b"))
+}
+
+func TestPlantedAnyTitle(t *testing.T) {
+	defer planted.Plant(planted.AnyTitle)()
+	h := catalogueHarness(t)
+	h.do(put("seminar/TOR:a", 1, titledOn("Hamlet", "2031-01-15")), put("seminar/TOR:b", 1, titledOn("Lear", "2031-01-16")))
+	h.bookAll("seminar/TOR:a", "TORC:1")
+	h.wantRemoval(removeTo("seminar/TOR:a", ""), "TORC:1>TOR:b TOR:b=Lear")
+}
+
+func TestPlantedFixedLimit(t *testing.T) {
+	defer planted.Plant(planted.FixedLimit)()
+	h := catalogueHarness(t)
+	h.change(limitChange(new(0)))
+	h.want(dems.OK, put(show, 1, dems.Details{}))
+	h.bookAll(show, "MTLC:1")
+}

@@ -47,7 +47,8 @@ func TestImports(t *testing.T) {
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/planted",                        // nothing, in this build
 		"dems/internal/feature", "dems/internal/field", // tables
-		"dems/internal/legacy", // decoders; test/structure holds that they are pure
+		"dems/fsm/internal/packed", // containers; test/structure holds that they are pure
+		"dems/internal/legacy",     // decoders; test/structure holds that they are pure
 	}
 	// Unicode tables differ between versions of Go, so only searches may use them.
 	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm"}

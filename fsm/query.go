@@ -1,28 +1,27 @@
 package fsm
 
 import (
-	"slices"
-
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 	"dems/internal/feature"
-
-	"github.com/tidwall/btree"
 )
 
 // Query answers a read without changing the state. The version of the answer is the index of the
 // last entry that touched what the answer depends on:
 //
 //   - a schedule: the last entry that touched a booking, a hold or a wait of the customer, the caption
-//     of one of their events, or an event that it waits for; 0 if none did
+//     of one of their events, or an event that it waits for; 0 if none did. For an own ID with none
+//     of these, the last entry that forgot a customer of its group
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
-//   - what a removal would do: the last entry that touched any event, or that brought a time
-//   - the registry: its last change
+//   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
+//   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
 //   - a refusal that does not depend on the state (syntax, role, another customer): 0
 //   - a read of level 2: at least the raise
+//   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 func (m *Machine) Query(q *cluster.Query) cluster.Answer {
@@ -30,6 +29,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	case cluster.RegistryQuery:
 		registry := m.Registry()
 		return cluster.Answer{Version: m.registry.version, Result: cluster.AppendRegistry(nil, &registry)}
+	case cluster.CatalogueQuery:
+		catalogue := m.catalogue.view()
+		return cluster.Answer{Version: m.catalogue.version, Result: cluster.AppendCatalogue(nil, &catalogue)}
 	case cluster.IncidentsQuery:
 		result := cluster.AppendIncidents(nil, m.Incidents(q.From))
 		return cluster.Answer{Version: m.cluster.lastIncident(), Result: result}
@@ -38,7 +40,7 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	}
 	var result dems.Result
 	var version uint64
-	result.Code = m.cities.Check(&q.Command)
+	result.Code = m.check(&q.Command)
 	if q.Kind != cluster.OperationQuery && q.Kind != cluster.ListQuery || q.Command.Op.Mutates() {
 		result.Code = dems.MalformedRequest
 	}
@@ -50,8 +52,14 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 			version = m.read(&q.Command, &result)
 		}
 	}
-	if feature.Has(q.Command.Level(), feature.BoxOffice) {
-		version = max(version, m.history.Raised) // before, the answer was another refusal
+
+	// Before a raise, or before its type was added, the answer was another refusal.
+	level := q.Command.Level()
+	if feature.Has(level, feature.BoxOffice) {
+		version = max(version, m.history.Raised)
+	}
+	if feature.Has(level, feature.Catalogue) {
+		version = max(version, m.catalogue.version)
 	}
 	return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{result})}
 }
@@ -60,21 +68,18 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 	switch command.Op {
 	case dems.ListEventAvailability:
-		result.Type = command.Event.Type
-		result.Events = m.list(command.Event.Type)
-		return m.typeVersions[command.Event.Type]
+		result.Type, result.TypeName = command.Event.Type, command.Event.TypeName
+		result.Events = m.list(typeOf(command.Event))
+		return m.catalogue.find(typeOf(command.Event)).version
 	case dems.GetBookingSchedule:
 		return m.readSchedule(command.Customer, result)
 	case dems.GetBooking:
 		c := m.customer(command.Customer)
-		key, _, code := c.find(command.Event)
+		e, code := m.findBooked(c, command.Event)
 		if result.Code = code; code == dems.OK {
-			result.Booking, result.Customer = key, command.Customer
+			result.Booking, result.Customer = e.key, command.Customer
 		}
-		if c == nil {
-			return 0
-		}
-		return c.version
+		return m.customerVersion(command.Customer, c)
 	case dems.GetEvent, dems.ListBookings, dems.ListWaitlist, dems.PreviewRemoval:
 		return m.readEvent(command, result)
 	}
@@ -86,49 +91,44 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	state, e := m.find(command.Event)
 	if e == nil {
 		result.Code = dems.EventNotFound
-		return state.membership[command.Event.Type]
+		return state.membership(typeOf(command.Event))
 	}
 	if command.Op == dems.PreviewRemoval {
-		if result.Code = removable(e, command.Bookings); result.Code == dems.OK {
-			result.Event, result.Affected = e.view(), m.affected(state, e, command.Bookings)
-			result.Released = e.released()
-		}
-		return max(slices.Max(m.typeVersions[:]), m.now.version)
+		result.Code = m.previewRemoval(command, e, result)
+		return max(m.catalogue.lastTouched(), m.catalogue.version, m.now.version)
 	}
 	result.Event = e.view()
 	switch command.Op {
 	case dems.ListBookings:
-		result.Seats, result.Next = pageOf(&e.bookings, command.After, command.Limit)
+		result.Seats, result.Next = m.pageOf(&e.bookings, command.After, command.Limit)
 	case dems.ListWaitlist:
-		result.Waits, result.Next = e.waitlist(command.After, command.Limit)
+		result.Waits, result.Next = m.waitlist(e, command.After, command.Limit)
 	}
 	return e.version
 }
 
 // pageOf returns a page of bookings or waits and, if there are more, the number of its last one.
-func pageOf(list *btree.Map[uint64, dems.UserID], after uint64, limit int) (page []dems.Seat, next uint64) {
-	list.Ascend(after, func(number uint64, user dems.UserID) bool {
+func (m *Machine) pageOf(list *packed.Map[seat], after uint64, limit int) (page []dems.Seat, next uint64) {
+	for number, s := range list.From(after) {
 		switch {
 		case number == after:
 		case len(page) == limit:
-			next = page[limit-1].Number
-			return false
+			return page, page[limit-1].Number
 		default:
-			page = append(page, dems.Seat{Number: number, Customer: user})
+			page = append(page, dems.Seat{Number: number, Customer: m.customers.at(s.customer.Value()).id})
 		}
-		return true
-	})
-	return page, next
+	}
+	return page, 0
 }
 
-// waitlist is pageOf for the waiting list, with positions.
-func (e *event) waitlist(after uint64, limit int) (waits []dems.Wait, next uint64) {
-	page, next := pageOf(&e.waits, after, limit)
+// waitlist is pageOf for the waiting list of an event, with positions.
+func (m *Machine) waitlist(e *event, after uint64, limit int) (waits []dems.Wait, next uint64) {
+	page, next := m.pageOf(&e.waits, after, limit)
 	if len(page) == 0 {
 		return nil, 0
 	}
 
-	first := e.position(page[0].Number)
+	first := e.inLine(page[0].Number)
 	for i, seat := range page {
 		waits = append(waits, dems.Wait{Customer: seat.Customer, Event: e.key, Position: first + uint32(i)})
 	}
@@ -136,54 +136,17 @@ func (e *event) waitlist(after uint64, limit int) (waits []dems.Wait, next uint6
 }
 
 // list returns every city's events of a type in chronological order.
-func (m *Machine) list(eventType dems.EventType) []dems.EventView {
+func (m *Machine) list(eventType typeID) []dems.EventView {
 	count := 0
 	for i := range m.states {
-		count += m.states[i].events[eventType].Len()
+		if on := m.states[i].shelf(eventType); on != nil {
+			count += on.byID.Len()
+		}
 	}
+
 	events := make([]dems.EventView, 0, count)
-	merge(m.seek(dems.City{}, eventType, 0), func(e *event) bool {
+	for e := range m.selected(selection{eventType: eventType}) {
 		events = append(events, e.briefView())
-		return true
-	})
+	}
 	return events
-}
-
-// eventIterator stands at an event of one type in one city.
-type eventIterator = btree.MapIter[uint64, *event]
-
-// seek returns iterators at the first events from an EventKey.Order on. The zero city and the zero type
-// stand for all.
-func (s *state) seek(city dems.City, only dems.EventType, first uint64) (heads []eventIterator) {
-	for i := range s.states {
-		if city != (dems.City{}) && city != s.states[i].city {
-			continue
-		}
-		for _, eventType := range dems.EventTypes {
-			head := s.states[i].events[eventType].Iter()
-			if (only == 0 || only == eventType) && head.Seek(first) {
-				heads = append(heads, head)
-			}
-		}
-	}
-	return heads
-}
-
-// merge visits the events from some iterators on, in chronological order, until visit returns
-// false.
-func merge(heads []eventIterator, visit func(*event) bool) {
-	for len(heads) > 0 {
-		first := 0
-		for i := range heads {
-			if heads[i].Key() < heads[first].Key() {
-				first = i
-			}
-		}
-		if !visit(heads[first].Value()) {
-			return
-		}
-		if !heads[first].Next() {
-			heads = slices.Delete(heads, first, first+1)
-		}
-	}
 }

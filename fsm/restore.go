@@ -51,8 +51,11 @@ type snapshotReader struct {
 	bookings uint64        // of it, still to come
 	number   uint64        // of its last booking
 
-	lastCustomer uint64        // UserID.Order of the last customer
-	named        dems.EventKey // the last event that a record of this kind has named, from level 2 on
+	named        uint32 // number of the first event that the next record of this kind may name
+	lastCustomer *customer
+	lastOwner    dems.UserID // of a key
+	lastShelf    position
+	nextGroup    uint64 // of departures
 
 	resultReader cluster.Codec // for checkResult
 	result       dems.Result
@@ -77,6 +80,8 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		level2HeadBlock: in.takeLevel2Head, revisionBlock: in.takeRevision,
 		holdBlock: in.takeHold, waitBlock: in.takeWait, ownedKeyBlock: in.takeOwnedKey,
 		segmentBlock: takeInto(&m.history.Sealed, 1<<31-1, cluster.SegmentFields),
+
+		catalogueBlock: in.takeCatalogue, shelfBlock: in.takeShelf, departureBlock: in.takeDeparture,
 	}
 	return in
 }
@@ -116,7 +121,11 @@ func (in *snapshotReader) readAll() (cluster.Digest, error) {
 			return cluster.Digest{}, err
 		}
 		if kind == trailerKind {
-			return in.readTrailer()
+			digest, err := in.readTrailer()
+			if err != nil {
+				return cluster.Digest{}, err
+			}
+			return digest, in.index()
 		}
 		if err := in.takeBlock(kind); err != nil {
 			return cluster.Digest{}, err
@@ -190,9 +199,12 @@ func (in *snapshotReader) takeBlock(kind blockKind) error {
 	if kind > topologyBlock && !feature.Has(in.machine.Level(), feature.BoxOffice) {
 		return bad("a block of kind %d at level 1", kind)
 	}
+	if kind >= catalogueBlock && !feature.Has(in.machine.Level(), feature.Catalogue) {
+		return bad("a block of kind %d at level 2", kind)
+	}
 
 	if kind != in.kind {
-		in.kind, in.named = kind, dems.EventKey{}
+		in.kind, in.named = kind, 0
 	}
 	c := cluster.NewReader(in.payload.Bytes())
 	for len(c.Data()) > 0 {
@@ -232,7 +244,6 @@ func (in *snapshotReader) readTrailer() (digest cluster.Digest, err error) {
 }
 
 func (in *snapshotReader) checkWhole(digest cluster.Digest) error {
-	in.machine.timers = timersOf(&in.machine.state)
 	if err := in.machine.CheckInvariants(); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}

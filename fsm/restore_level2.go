@@ -5,6 +5,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 )
 
 // The records that level 2 adds follow all those of level 1, so their events and customers exist.
@@ -23,26 +25,6 @@ func (in *snapshotReader) takeLevel2Head(c *cluster.Codec) error {
 	return nil
 }
 
-// nextEvent returns the event that a record names. Each kind of record has events in the order of
-// snapshots; again says whether several records may name one.
-func (in *snapshotReader) nextEvent(key dems.EventKey, again bool) (*event, error) {
-	m := in.machine
-	if !key.Valid() || !m.cities.Has(key.ID.City) {
-		return nil, bad("an event with an invalid key")
-	}
-	if in.named.Valid() && !m.before(in.named, key) && !(again && in.named == key) {
-		return nil, bad("%s is out of order after %s", key, in.named)
-	}
-
-	_, e := m.find(key)
-	if e == nil {
-		return nil, bad("a record of %s, which does not exist", key)
-	}
-
-	in.named = key
-	return e, nil
-}
-
 func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 	var read event
 	eventRevisionFields(c, &read)
@@ -52,6 +34,10 @@ func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 		return err
 	}
 
+	if e.key.ID.IsOwn() {
+		return bad("%s has its details twice", e.key)
+	}
+
 	e.revision, e.details, e.captioned = read.revision, read.details, read.captioned
 	return nil
 }
@@ -59,20 +45,22 @@ func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 func (in *snapshotReader) takeHold(c *cluster.Codec) error {
 	var key dems.EventKey
 	var h hold
-	holdFields(c, &key, &h)
+	var user dems.UserID
+	holdFields(c, &key, &h, &user)
 
 	e, err := in.nextEvent(key, true)
 	if err != nil {
 		return err
 	}
 
-	last, _, _ := e.holds.Max()
-	if !in.machine.isCustomer(h.user) || h.number <= last {
+	if !in.isNextClaim(user, h.number, e.holds.Last()) {
 		return bad("an impossible hold of %s", key)
 	}
 
-	e.holds.Load(h.number, h)
-	in.customer(h.user).holds.Set(key.Order(), h)
+	holder := in.customer(user)
+	h.customer = holder.number
+	e.holds.Set(h.number, h)
+	holder.openClaims().holds.Set(e.seatKey(user), h)
 	return nil
 }
 
@@ -85,23 +73,31 @@ func (in *snapshotReader) takeWait(c *cluster.Codec) error {
 		return err
 	}
 
-	last, _, _ := e.waits.Max()
-	if !in.machine.isCustomer(user) || number <= last {
+	if !in.isNextClaim(user, number, e.waits.Last()) {
 		return bad("an impossible wait for %s", key)
 	}
 
-	e.waits.Load(number, user)
-	in.customer(user).waits.Set(key.Order(), number)
+	waiter := in.customer(user)
+	e.waits.Set(number, seatOf(waiter.number))
+	waiter.openClaims().waits.Set(e.seatKey(user), packed.NewUint48(number))
 	return nil
+}
+
+// isNextClaim reports whether a hold or a wait can follow the one with the last number.
+func (in *snapshotReader) isNextClaim(user dems.UserID, number, last uint64) bool {
+	return in.machine.isCustomer(user) && number > last && number <= min(in.machine.lastClaim, packed.Max48)
 }
 
 func (in *snapshotReader) takeOwnedKey(c *cluster.Codec) error {
 	var owner dems.UserID
 	c.User(&owner)
 
-	last, _, _ := in.machine.keys.queues.Max()
-	if !isUser(owner, in.machine.cities) || owner.Order() < last {
+	m := in.machine
+	isTooNew := owner.IsOwn() && !feature.Has(m.Level(), feature.Catalogue)
+	if !isUser(owner, m.cities) || isTooNew || owner.Compare(in.lastOwner) < 0 {
 		return bad("an idempotency key of nobody, or one out of order")
 	}
-	return in.takeKeyOf(owner.Order(), c)
+
+	in.lastOwner = owner
+	return in.takeKeyOf(owner, c)
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 
 	"dems"
@@ -51,80 +50,9 @@ func (in *snapshotReader) takeCity(c *cluster.Codec) error {
 	return nil
 }
 
-func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
-	if in.bookings > 0 {
-		return in.takeBooking(c)
-	}
-	m, e, bookings := in.machine, &event{}, uint64(0)
-	eventFields(c, e, &bookings)
-	if !e.key.ID.Valid() || !e.key.Type.Valid() || !m.cities.Has(e.key.ID.City) {
-		return bad("an event with an invalid key")
-	}
-	if bookings > uint64(e.capacity) {
-		return bad("%s has %d bookings and a capacity of %d", e.key, bookings, e.capacity)
-	}
-	if in.event != nil && !m.before(in.event.key, e.key) {
-		return bad("%s is out of order after %s", e.key, in.event.key)
-	}
-	in.event, in.bookings, in.number = e, bookings, 0
-	m.city(e.key.ID.City).events[e.key.Type].Load(e.key.Order(), e)
-	return nil
-}
+func (in *snapshotReader) takeKey(c *cluster.Codec) error { return in.takeKeyOf(nobody, c) }
 
-// before reports whether an event precedes another in a snapshot: by city, then type, then order.
-func (s *state) before(a, b dems.EventKey) bool {
-	return cmp.Or(
-		cmp.Compare(s.cities.Index(a.ID.City), s.cities.Index(b.ID.City)), cmp.Compare(a.Type, b.Type), a.Compare(b),
-	) < 0
-}
-
-func (in *snapshotReader) takeBooking(c *cluster.Codec) error {
-	m, key, step, user := in.machine, in.event.key, uint64(0), dems.UserID{}
-	bookingFields(c, &step, &user)
-	if !m.isCustomer(user) {
-		return bad("a booking of nobody")
-	}
-	number := in.number + step
-	if number <= in.number || number > m.lastBooking {
-		return bad("a booking of %s with an impossible number", key)
-	}
-	in.number = number
-	in.bookings--
-	in.event.bookings.Load(number, user)
-	if _, replaced := in.customer(user).bookings.Set(key.Order(), number); replaced {
-		return bad("%s booked %s twice", user, key)
-	}
-	return nil
-}
-
-func (in *snapshotReader) takeCustomer(c *cluster.Codec) error {
-	m, user, version := in.machine, dems.UserID{}, uint64(0)
-	customerFields(c, &user, &version)
-	if !m.isCustomer(user) || version == 0 || user.Order() <= in.lastCustomer {
-		return bad("an impossible customer, or one out of order")
-	}
-	in.lastCustomer = user.Order()
-	in.customer(user).version = version
-	return nil
-}
-
-// customer returns a customer to change.
-func (in *snapshotReader) customer(user dems.UserID) *customer {
-	c := in.machine.customer(user)
-	if c == nil {
-		c = &customer{}
-		in.machine.customers.Set(user.Order(), c)
-	}
-	return c
-}
-
-func (s *state) isCustomer(user dems.UserID) bool {
-	return user.IsCustomer() && isUser(user, s.cities)
-}
-
-func (in *snapshotReader) takeKey(c *cluster.Codec) error { return in.takeKeyOf(0, c) }
-
-func (in *snapshotReader) takeKeyOf(owner uint64, c *cluster.Codec) error {
+func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
 	m, data := in.machine, c.Data()
 	var name keyName
 	var fingerprint [8]byte
@@ -145,7 +73,9 @@ func (in *snapshotReader) takeKeyOf(owner uint64, c *cluster.Codec) error {
 		return bad("an idempotency key too many")
 	}
 	record := data[:len(data)-len(c.Data())]
-	m.keys.prepare(m.sessions.open)
+	if m.keys.count == 0 {
+		m.keys.prepare(in.hasher.Sum64()) // which covers the sessions
+	}
 	m.keys.push(owner, record)
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // The rules are checked in this order, and the first that fails gives the answer: syntax
-// (Cities.Check), role, city, customer, precondition, existence, duplicate, sales window, capacity,
+// (check), role, city, customer, precondition, existence, duplicate, sales window, capacity,
 // monthly limit.
 
 // operate executes an operation whose syntax was checked. It fills result in; a refusal has only a
@@ -34,6 +34,8 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateJoinWaitlist(command, result)
 	case dems.LeaveWaitlist:
 		result.Code = m.operateLeaveWaitlist(command, result)
+	case dems.AddType:
+		result.Code = m.operateAddType(command, result)
 	default:
 		m.read(command, result)
 	}
@@ -83,7 +85,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		next = e.attributes
 	}
 	next = next.with(command)
-	if code := next.check(); code != dems.OK {
+	if code := next.check(command.Event.ID); code != dems.OK {
 		return code
 	}
 
@@ -93,6 +95,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	case next.capacity < e.booked()+e.held():
 		return dems.CapacityBelowBooked
 	default:
+		m.announce(e, &next)
 		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
 
@@ -107,8 +110,22 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	return dems.OK
 }
 
+// announce notes the former values and the holders for the next fact, if new attributes change the dates,
+// the times or the venue of an event.
+func (m *Machine) announce(e *event, next *attributes) {
+	before := e.appointment()
+	if !feature.Has(m.Level(), feature.Catalogue) || before == next.appointment() {
+		return
+	}
+
+	m.before = new(before)
+	for number := range e.holders() {
+		m.holders = append(m.holders, m.customers.at(number).id)
+	}
+}
+
 func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) dems.Code {
-	if code := m.bookFor(command, m.customer(command.Customer), dems.EventKey{}); code != dems.OK {
+	if code := m.bookFor(command, m.customer(command.Customer), nil); code != dems.OK {
 		return code
 	}
 	result.Outcome, result.Booking, result.Customer = dems.Booked, command.Event, command.Customer
@@ -117,20 +134,19 @@ func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) d
 
 // bookFor books the event of a command if the rules allow it, as if the booking of except were
 // cancelled. A live hold becomes the booking, whatever the window, the capacity and the limit.
-func (m *Machine) bookFor(command *dems.Command, c *customer, except dems.EventKey) dems.Code {
+func (m *Machine) bookFor(command *dems.Command, c *customer, except *event) dems.Code {
 	state, e := m.find(command.Event)
 	if e == nil {
 		return dems.EventNotFound
 	}
 
-	switch c.seated(e.key) {
+	switch c.seated(e) {
 	case dems.AlreadyBooked:
 		return dems.AlreadyBooked
 
 	case dems.AlreadyHeld:
-		h, _ := c.hold(e.key)
+		h, _ := c.hold(e)
 		e = m.unhold(state, e, h)
-		c = m.customer(command.Customer)
 
 	default:
 		if code := m.seatable(command, e, c, except); code != dems.OK {
@@ -138,17 +154,17 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, except dems.EventK
 		}
 	}
 
-	m.book(state, e, command.Customer, c)
+	m.book(state, e, m.enrol(command.Customer, c))
 	return dems.OK
 }
 
 // seated returns AlreadyBooked or AlreadyHeld if the customer has a seat of an event, and OK
 // otherwise. The receiver may be nil.
-func (c *customer) seated(key dems.EventKey) dems.Code {
-	if _, booked := c.number(key); booked {
+func (c *customer) seated(e *event) dems.Code {
+	if _, booked := c.booking(e); booked {
 		return dems.AlreadyBooked
 	}
-	if _, held := c.hold(key); held {
+	if _, held := c.hold(e); held {
 		return dems.AlreadyHeld
 	}
 	return dems.OK
@@ -156,13 +172,13 @@ func (c *customer) seated(key dems.EventKey) dems.Code {
 
 // seatable checks sales window, capacity and monthly limit, as if the booking of except were
 // cancelled. The window does not bind managers.
-func (m *Machine) seatable(command *dems.Command, e *event, c *customer, except dems.EventKey) dems.Code {
+func (m *Machine) seatable(command *dems.Command, e *event, c *customer, except *event) dems.Code {
 	switch {
 	case !command.By.IsManager() && !e.onSale(m.now.atLeast):
 		return dems.SalesClosed
 	case e.full():
 		return dems.EventFull
-	case !c.withinLimit(command.Customer, e.key, except):
+	case !m.withinLimit(command.Customer, c, e, except):
 		return dems.MonthlyLimit
 	}
 	return dems.OK
@@ -170,43 +186,49 @@ func (m *Machine) seatable(command *dems.Command, e *event, c *customer, except 
 
 func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result) dems.Code {
 	c := m.customer(command.Customer)
-	key, number, code := c.find(command.Event)
+	e, code := m.findBooked(c, command.Event)
 	if code != dems.OK {
 		return code
 	}
-	m.unbook(key, number, command.Customer, c)
-	result.Outcome, result.Booking, result.Customer = dems.Cancelled, key, command.Customer
+
+	number, _ := c.booking(e)
+	m.unbook(m.city(e.key.ID.City), e, number, c.number)
+	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
 	return dems.OK
 }
 
-// find returns the event that a customer has booked, with its type, and the number of the booking.
-// Without a type it is the one with that event ID. The receiver may be nil.
-func (c *customer) find(key dems.EventKey) (dems.EventKey, uint64, dems.Code) {
-	if key.Type == 0 {
-		held := 0
-		for _, eventType := range dems.EventTypes {
-			candidate := dems.EventKey{Type: eventType, ID: key.ID}
-			if _, found := c.number(candidate); found {
-				key = candidate
-				held++
-			}
-		}
-		if held > 1 {
-			return key, 0, dems.AmbiguousEventType
-		}
+// findBooked returns an event that a customer has booked. Without a type it is the one with that event
+// ID. The customer may be nil.
+func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code dems.Code) {
+	state := m.city(key.ID.City)
+	shelves := state.shelves
+	if key.Type != 0 {
+		shelves = []*shelf{state.shelf(typeOf(key))}
 	}
-	number, held := c.number(key)
-	if !held {
-		return key, 0, dems.NotBooked
+
+	for _, on := range shelves {
+		e := m.findOn(on, key.ID)
+		if _, booked := c.booking(e); !booked {
+			continue
+		}
+		if found != nil {
+			return nil, dems.AmbiguousEventType
+		}
+		found = e
 	}
-	return key, number, dems.OK
+
+	if found == nil {
+		return nil, dems.NotBooked
+	}
+	return found, dems.OK
 }
 
 // operateSwapEvent checks in this order: not booked, same event, existence, duplicate, sales window,
 // capacity, monthly limit.
 func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) dems.Code {
 	user, c := command.Customer, m.customer(command.Customer)
-	number, held := c.number(command.OldEvent)
+	state, old := m.find(command.OldEvent)
+	number, held := c.booking(old)
 	switch {
 	case !held:
 		return dems.NotBooked
@@ -214,11 +236,11 @@ func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) d
 		return dems.SameEvent
 	}
 
-	if code := m.bookFor(command, c, command.OldEvent); code != dems.OK {
+	if code := m.bookFor(command, c, old); code != dems.OK {
 		return code
 	}
 
-	m.unbook(command.OldEvent, number, user, m.customer(user))
+	m.unbook(state, old, number, c.number)
 	result.Outcome, result.Booking, result.Old, result.Customer = dems.Swapped, command.Event, command.OldEvent, user
 	return dems.OK
 }

@@ -4,62 +4,60 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/feature"
+	"dems/fsm/internal/packed"
 )
 
 // readSchedule fills a customer's schedule in and returns its version.
 func (m *Machine) readSchedule(user dems.UserID, result *dems.Result) (version uint64) {
 	result.Customer = user
 	c := m.customer(user)
+	version = m.customerVersion(user, c)
 	if c == nil {
-		return 0
-	}
-
-	result.Bookings, version = c.schedule(), c.version
-	if !feature.Has(m.Level(), feature.BoxOffice) {
 		return version
 	}
 
-	// A customer has an event in at most one of its lists.
-	show := func(key dems.EventKey) *event {
-		_, e := m.find(key)
-		if e == nil { // only damage does this, and the audit of the state finds it
-			return &event{}
-		}
-
-		version = max(version, e.captioned)
-		if caption := e.caption(); caption != (dems.Caption{}) {
-			result.Captions = append(result.Captions, dems.EventCaption{Event: key, Caption: caption})
-		}
-		return e
+	booked, held, awaited := eventsIn(&m.state, &c.bookings), eventsIn(&m.state, c.holds()), eventsIn(&m.state, c.waits())
+	result.Bookings = make([]dems.EventKey, len(booked))
+	for i, e := range booked {
+		result.Bookings[i] = e.key
 	}
-
-	for _, key := range result.Bookings {
-		show(key)
+	for _, e := range held {
+		h, _ := c.hold(e)
+		result.Holds = append(result.Holds, h.view(user, e))
 	}
-	c.holds.Scan(func(order uint64, h hold) bool {
-		key := dems.EventKeyFromOrder(order)
-		show(key)
-		result.Holds = append(result.Holds, h.view(key))
-		return true
-	})
-	c.waits.Scan(func(order, number uint64) bool {
-		key := dems.EventKeyFromOrder(order)
-		e := show(key)
+	for _, e := range awaited {
+		number, _ := c.wait(e)
 		version = max(version, e.version) // others move the customer up
-		result.Waits = append(result.Waits, dems.Wait{Customer: user, Event: key, Position: e.position(number)})
-		return true
-	})
+		result.Waits = append(result.Waits, dems.Wait{Customer: user, Event: e.key, Position: e.inLine(number)})
+	}
 
-	slices.SortFunc(result.Captions, func(a, b dems.EventCaption) int { return a.Event.Compare(b.Event) })
+	// A customer has an event in at most one of its lists.
+	all := slices.Concat(booked, held, awaited)
+	for _, e := range all {
+		version = max(version, e.captioned)
+	}
+	result.Captions = captionsOf(all)
 	return version
 }
 
-func (c *customer) schedule() []dems.EventKey {
-	schedule := make([]dems.EventKey, 0, c.bookings.Len())
-	c.bookings.Scan(func(order, _ uint64) bool {
-		schedule = append(schedule, dems.EventKeyFromOrder(order))
-		return true
-	})
-	return schedule
+// eventsIn returns the events of a customer's list, in their order.
+func eventsIn[V any](s *state, list *packed.Map[V]) []*event {
+	events := make([]*event, 0, list.Len())
+	for seatKey := range list.All() {
+		events = append(events, s.eventOf(seatKey))
+	}
+
+	slices.SortFunc(events, compareEvents)
+	return events
+}
+
+// captionsOf sorts some events, and returns the captions of those that have one.
+func captionsOf(events []*event) (captions []dems.EventCaption) {
+	slices.SortFunc(events, compareEvents)
+	for _, e := range events {
+		if caption := e.caption(); caption != (dems.Caption{}) {
+			captions = append(captions, dems.EventCaption{Event: e.key, Caption: caption})
+		}
+	}
+	return captions
 }

@@ -11,7 +11,6 @@ import (
 	"dems/cluster"
 	"dems/internal/feature"
 
-	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
 )
 
@@ -27,25 +26,16 @@ type Snapshot struct {
 // meanwhile.
 func (m *Machine) Snapshot() *Snapshot {
 	s := &Snapshot{m.state}
-	s.states, s.customers = slices.Clone(m.states), *m.customers.Copy()
+	s.states, s.catalogue = slices.Clone(m.states), m.catalogue.copy()
+	s.customers = customerTable{Table: m.customers.Table, departures: slices.Clone(m.customers.departures)}
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
 	s.cluster.statuses, s.cluster.verdicts = slices.Clone(m.cluster.statuses), slices.Clone(m.cluster.verdicts)
 	s.history = m.History()
 	s.revocations.held = *m.revocations.held.Copy()
-	for i := range m.states {
-		s.states[i].events = copyEvents(&m.states[i].events)
-	}
 	m.generation++
-	m.pictures++
+	m.share()
 	return s
-}
-
-func copyEvents(events *[typeCount]btree.Map[uint64, *event]) (copied [typeCount]btree.Map[uint64, *event]) {
-	for i := range events {
-		copied[i] = *events[i].Copy()
-	}
-	return copied
 }
 
 // The form of a snapshot is drawn in docs/internals/formats.md: a head, blocks of records, and a trailer.
@@ -97,13 +87,17 @@ const (
 	holdBlock
 	waitBlock
 	ownedKeyBlock
+	catalogueBlock // this and the following are of level 3
+	shelfBlock
+	departureBlock
 	blockKindCount
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// WriteTo writes the snapshot and holds at most one block in memory. Equal states give equal bytes.
-// It does not compare Recompute with Digest; callers that pass a snapshot on do so first.
+// WriteTo writes the snapshot. It holds one block in memory, and 16 bytes for each customer. Equal states
+// give equal bytes. It does not compare Recompute with Digest; callers that pass a snapshot on do so
+// first.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	block := cluster.NewWriter(make([]byte, 0, blockBytes+blockBytes/4))
 	out := &snapshotWriter{to: w, hasher: xxh3.New(), block: *block}
@@ -113,16 +107,20 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	out.writeEvents(m)
 	out.writeCustomers(m)
 	out.writeSessions(m)
-	m.keys.each(func(owner uint64, record keyRecord) bool {
-		if owner != 0 {
-			return false
-		}
-		out.record(keyBlock, func(c *cluster.Codec) { c.Fixed(record.whole) })
-		return out.err == nil
-	})
+	queues := m.keys.inOrder()
+	if len(queues) > 0 && queues[0].owner == nobody {
+		out.writeKeys(keyBlock, queues[0])
+		queues = queues[1:]
+	}
 	out.writeLists(m)
 	if feature.Has(s.Level(), feature.BoxOffice) {
 		out.writeLevel2(m)
+	}
+	for _, q := range queues {
+		out.writeKeys(ownedKeyBlock, q)
+	}
+	if feature.Has(s.Level(), feature.Catalogue) {
+		out.writeLevel3(m)
 	}
 	out.closeBlock()
 	digest := s.Digest()
@@ -185,27 +183,38 @@ func (o *snapshotWriter) writeHead(m *state) {
 }
 
 func (o *snapshotWriter) writeEvents(m *state) {
-	for i := range m.states {
-		for eventType := range m.states[i].events {
-			m.states[i].events[eventType].Scan(func(_ uint64, e *event) bool {
-				bookings, last := uint64(e.booked()), uint64(0)
-				o.record(eventBlock, func(c *cluster.Codec) { eventFields(c, e, &bookings) })
-				e.bookings.Scan(func(number uint64, user dems.UserID) bool {
-					step := number - last
-					o.record(eventBlock, func(c *cluster.Codec) { bookingFields(c, &step, &user) })
-					last = number
-					return o.err == nil
-				})
-				return o.err == nil
-			})
+	for _, e := range m.allEvents() {
+		if o.err != nil {
+			return
+		}
+
+		bookings, last := uint64(e.booked()), uint64(0)
+		o.record(eventBlock, func(c *cluster.Codec) { eventFields(c, e, &bookings) })
+		for number, booking := range e.bookings.All() {
+			step, user := number-last, m.customers.at(booking.customer.Value()).id
+			o.record(eventBlock, func(c *cluster.Codec) { bookingFields(c, &step, &user) })
+			last = number
 		}
 	}
 }
 
 func (o *snapshotWriter) writeCustomers(m *state) {
-	m.customers.Scan(func(order uint64, held *customer) bool {
-		user := dems.UserIDFromOrder(order)
-		o.record(customerBlock, func(c *cluster.Codec) { customerFields(c, &user, &held.version) })
+	for _, next := range m.customers.inOrder() {
+		if o.err != nil {
+			return
+		}
+		o.record(customerBlock, func(c *cluster.Codec) { customerFields(c, &next.customer.id, &next.customer.version) })
+	}
+}
+
+func (o *snapshotWriter) writeKeys(kind blockKind, q *keyQueue) {
+	q.each(func(record keyRecord) bool {
+		o.record(kind, func(c *cluster.Codec) {
+			if kind == ownedKeyBlock {
+				c.User(&q.owner)
+			}
+			c.Fixed(record.whole)
+		})
 		return o.err == nil
 	})
 }
@@ -241,33 +250,43 @@ func (o *snapshotWriter) writeLevel2(m *state) {
 	putAll(o, segmentBlock, m.history.Sealed, cluster.SegmentFields)
 
 	for _, e := range m.allEvents() {
-		o.record(revisionBlock, func(c *cluster.Codec) { eventRevisionFields(c, e) })
-	}
-	for _, e := range m.allEvents() {
-		e.holds.Scan(func(_ uint64, h hold) bool {
-			o.record(holdBlock, func(c *cluster.Codec) { holdFields(c, &e.key, &h) })
-			return o.err == nil
-		})
-	}
-	for _, e := range m.allEvents() {
-		e.waits.Scan(func(number uint64, user dems.UserID) bool {
-			o.record(waitBlock, func(c *cluster.Codec) { waitFields(c, &e.key, &number, &user) })
-			return o.err == nil
-		})
-	}
-
-	m.keys.each(func(owner uint64, record keyRecord) bool {
-		if owner == 0 {
-			return true
+		if !e.key.ID.IsOwn() {
+			o.record(revisionBlock, func(c *cluster.Codec) { eventRevisionFields(c, e) })
 		}
+	}
+	for _, e := range m.allEvents() {
+		for _, h := range e.holds.All() {
+			o.record(holdBlock, func(c *cluster.Codec) { holdFields(c, &e.key, &h, &m.customers.at(h.customer).id) })
+		}
+	}
+	for _, e := range m.allEvents() {
+		for number, wait := range e.waits.All() {
+			user := m.customers.at(wait.customer.Value()).id
+			o.record(waitBlock, func(c *cluster.Codec) { waitFields(c, &e.key, &number, &user) })
+		}
+	}
+}
 
-		user := dems.UserIDFromOrder(owner)
-		o.record(ownedKeyBlock, func(c *cluster.Codec) {
-			c.User(&user)
-			c.Fixed(record.whole)
-		})
-		return o.err == nil
+func (o *snapshotWriter) writeLevel3(m *state) {
+	o.record(catalogueBlock, func(c *cluster.Codec) {
+		c.Uint(&m.catalogue.version)
+		cluster.CatalogueFields(c, new(m.catalogue.view()))
+		for _, own := range m.catalogue.types[len(dems.EventTypes):] {
+			c.Uint(&own.version)
+		}
 	})
+
+	for i := range m.states {
+		for _, own := range m.states[i].shelves[len(dems.EventTypes):] {
+			o.record(shelfBlock, func(c *cluster.Codec) { shelfFields(c, &m.states[i].city, own) })
+		}
+	}
+
+	for group, index := range m.customers.departures {
+		if index != 0 {
+			o.record(departureBlock, func(c *cluster.Codec) { c.Uints(new(uint64(group)), &index) })
+		}
+	}
 }
 
 func putAll[T any](o *snapshotWriter, kind blockKind, list []T, fields func(*cluster.Codec, *T)) {

@@ -352,7 +352,7 @@ func TestRestoreRefusesMissingRecords(t *testing.T) {
 		o.writeHead(m)
 		write(o)
 		o.writeSessions(m)
-		m.keys.each(func(_ uint64, record keyRecord) bool {
+		eachKey(&m.keys, func(record keyRecord) bool {
 			o.record(keyBlock, func(c *cluster.Codec) { c.Fixed(record.whole) })
 			return true
 		})

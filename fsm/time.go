@@ -41,11 +41,17 @@ func (m *Machine) confirm(stamp cluster.Time) {
 type timer struct {
 	time  uint64
 	hold  uint64 // its number; 0, which sorts first, if the timer is of a window
-	event uint64 // EventKey.Order
+	event uint32
+	// list is the position of the event, if its waiting list ends. It orders the lists that end together,
+	// which the numbers of events must not.
+	list position
 }
 
 func (a timer) less(b timer) bool {
-	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.hold, b.hold), cmp.Compare(a.event, b.event)) < 0
+	if a.time != b.time || a.hold != b.hold {
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.hold, b.hold)) < 0
+	}
+	return cmp.Or(a.list.compare(&b.list), cmp.Compare(a.event, b.event)) < 0
 }
 
 // timers find what is due. They are not part of the state: they follow from the events.
@@ -63,15 +69,14 @@ func newTimers() timers {
 // timersOf returns the timers that follow from a state.
 func timersOf(s *state) timers {
 	t := newTimers()
-	for _, e := range s.allEvents() {
+	for _, e := range s.events.All() {
 		t.addList(e)
 		for _, edge := range e.edges() {
 			t.edges.Set(edge)
 		}
-		e.holds.Scan(func(_ uint64, h hold) bool {
-			t.ends.Set(h.timer(e.key))
-			return true
-		})
+		for _, h := range e.holds.All() {
+			t.ends.Set(h.timer(e))
+		}
 	}
 	return t
 }
@@ -84,7 +89,7 @@ func (t *timers) addList(e *event) {
 
 	t.lists++
 	if closes, set := e.closes(); set {
-		t.ends.Set(timer{time: closes, event: e.key.Order()})
+		t.ends.Set(timer{time: closes, event: e.number, list: e.position})
 	}
 }
 
@@ -96,7 +101,7 @@ func (t *timers) removeList(e *event) {
 
 	t.lists--
 	if closes, set := e.closes(); set {
-		t.ends.Delete(timer{time: closes, event: e.key.Order()})
+		t.ends.Delete(timer{time: closes, event: e.number, list: e.position})
 	}
 }
 
@@ -138,7 +143,7 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 		}
 
 		fact := cluster.Fact{ID: dems.Position{Place: place}}
-		fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: dems.EventKeyFromOrder(due.event)}
+		fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: m.events.at(due.event).key}
 		if !m.end(due, &fact) {
 			m.fail("%s has no hold or list %d that is due", fact.Command.Event, due.hold)
 			break
@@ -150,10 +155,11 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 
 // end ends what a timer stands for, and completes the fact. It reports whether there was such a thing.
 func (m *Machine) end(due timer, fact *cluster.Fact) bool {
-	state, e := m.find(fact.Command.Event)
+	e := m.events.Get(due.event)
 	if e == nil {
 		return false
 	}
+	state := m.city(e.key.ID.City)
 
 	if due.hold == 0 {
 		fact.Timed = dems.CloseSales
@@ -167,9 +173,9 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	}
 
 	// A list that closed before the hold expired has ended already. Any other is served.
-	fact.Timed, fact.Command.Customer = dems.ExpireHold, h.user
+	fact.Timed, fact.Command.Customer = dems.ExpireHold, m.customers.at(h.customer).id
 	e = m.unhold(state, e, h)
-	m.effect(h.user, e, dems.Released, dems.ReasonExpired)
+	m.effect(h.customer, e, dems.Released, dems.ReasonExpired)
 	m.serve(state, e)
 	m.timedWork -= len(m.effects)
 	return true

@@ -53,12 +53,17 @@ func (m *Machine) setTopology(next cluster.Topology) {
 	m.registry.version = m.index
 }
 
-// applyChange changes the topology or trims the history. It returns why the entry was refused, or "".
-// The leader has checked that the change is safe; these checks keep the state consistent whatever it
-// proposes.
+// applyChange changes the topology or the catalogue, or trims the history. It returns why the entry was
+// refused, or "". The leader has checked that the change is safe; these checks keep the state consistent
+// whatever it proposes.
 func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 	if change.Kind != cluster.Raise && !m.topology.HasID() {
 		return "the cluster has not begun level 2"
+	}
+
+	needsCatalogue := change.Kind == cluster.PutZone || change.Kind == cluster.PutSettings
+	if needsCatalogue && !feature.Has(m.Level(), feature.Catalogue) {
+		return "the cluster has not begun level 3"
 	}
 
 	var done, refused string
@@ -73,6 +78,10 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		done, refused = m.putCity(change.City)
 	case cluster.TrimHistory:
 		done = m.trimHistory(change.Before)
+	case cluster.PutZone:
+		done, refused = m.putZone(change.City, change.Zone)
+	case cluster.PutSettings:
+		done = m.putSettings(change.Settings)
 	}
 
 	if done != "" && change.By != "" {
@@ -139,6 +148,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level) {
 	if feature.Begins(from, to, feature.BoxOffice) {
 		m.beginRevisions()
 	}
+	if feature.Begins(from, to, feature.Catalogue) {
+		m.beginCatalogue()
+	}
 }
 
 // dropLacking drops the history that the backup of a restored cluster has lacked.
@@ -173,9 +185,12 @@ func (m *Machine) putCity(city dems.NamedCity) (done, refused string) {
 		return fmt.Sprintf("City %s is renamed to %s.", city.City, city.Name), ""
 	}
 
-	m.states = slices.Insert(m.states, at, cityState{city: city.City, changed: true})
+	m.states = slices.Insert(m.states, at, m.newCity(city.City))
 	m.history.Open.Cities = slices.Insert(m.history.Open.Cities, at, cluster.CityRecords{City: city.City})
 	m.history.Version = m.index
+	if feature.Has(m.Level(), feature.Catalogue) {
+		m.beginZone(city.City)
+	}
 	return fmt.Sprintf("City %s is added as %s.", city.City, city.Name), ""
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"dems"
+	"dems/fsm/internal/packed"
 	"dems/internal/planted"
 )
 
@@ -9,33 +10,18 @@ import (
 // list: whatever frees a seat ends with settle or serve. Serving frees no seat, so it never spreads to
 // another event.
 
-func waitHash(seed, eventOrder, number uint64, user dems.UserID) hash {
-	return hashOf(seed, eventOrder, number, user.Order())
-}
-
-// wait returns the number of the customer's wait for an event. The receiver may be nil.
-func (c *customer) wait(key dems.EventKey) (uint64, bool) {
-	if c == nil {
+// wait returns the number of the customer's wait for an event. The receiver and the event may be nil.
+func (c *customer) wait(e *event) (uint64, bool) {
+	if c == nil || e == nil {
 		return 0, false
 	}
-	return c.waits.Get(key.Order())
+
+	number, found := c.waits().Get(e.seatKey(c.id))
+	return number.Value(), found
 }
 
-// position returns the position of a wait, from 1. The tree counts its elements, so this is a binary
-// search and not a walk.
-func (e *event) position(number uint64) uint32 {
-	low, high := 0, e.waits.Len()
-	for low < high {
-		middle := (low + high) / 2
-		there, _, _ := e.waits.GetAt(middle)
-		if there < number {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	return uint32(low + 1)
-}
+// inLine returns the position of a wait, from 1.
+func (e *event) inLine(number uint64) uint32 { return uint32(e.waits.Rank(number) + 1) }
 
 func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result) dems.Code {
 	state, e := m.find(command.Event)
@@ -43,25 +29,24 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 		return dems.EventNotFound
 	}
 
-	user := command.Customer
-	if code := m.joinable(e, user); code != dems.OK {
+	user, c := command.Customer, m.customer(command.Customer)
+	if code := m.joinable(e, user, c); code != dems.OK {
 		return code
 	}
 
-	e = m.wait(state, e, user)
+	e = m.wait(state, e, m.enrol(user, c))
 	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{{Customer: user, Event: e.key, Position: e.waiting()}}
 	return dems.OK
 }
 
 // joinable checks in this order: already booked, held or waiting, window, free seats, monthly limit,
 // length of the list. The window binds managers, too: a list ends with it.
-func (m *Machine) joinable(e *event, user dems.UserID) dems.Code {
-	c := m.customer(user)
-	if code := c.seated(e.key); code != dems.OK {
+func (m *Machine) joinable(e *event, user dems.UserID, c *customer) dems.Code {
+	if code := c.seated(e); code != dems.OK {
 		return code
 	}
 
-	_, waiting := c.wait(e.key)
+	_, waiting := c.wait(e)
 	switch {
 	case waiting:
 		return dems.AlreadyWaiting
@@ -69,7 +54,7 @@ func (m *Machine) joinable(e *event, user dems.UserID) dems.Code {
 		return dems.SalesClosed
 	case !e.full():
 		return dems.SeatsAvailable
-	case !c.withinLimit(user, e.key, dems.EventKey{}):
+	case !m.withinLimit(user, c, e, nil):
 		return dems.MonthlyLimit
 	case e.waits.Len() >= m.limits.waiting:
 		return dems.WaitlistFull
@@ -78,19 +63,14 @@ func (m *Machine) joinable(e *event, user dems.UserID) dems.Code {
 }
 
 func (m *Machine) operateLeaveWaitlist(command *dems.Command, result *dems.Result) dems.Code {
-	user := command.Customer
-	number, waiting := m.customer(user).wait(command.Event)
+	user, c := command.Customer, m.customer(command.Customer)
+	state, e := m.find(command.Event)
+	number, waiting := c.wait(e)
 	if !waiting {
 		return dems.NotWaiting
 	}
 
-	state, e := m.find(command.Event)
-	if e == nil {
-		m.fail("%s waits for %s, which does not exist", user, command.Event)
-		return dems.NotWaiting
-	}
-
-	m.unwait(state, e, number, user)
+	m.unwait(state, e, number, c.number)
 	result.Outcome, result.Waits = dems.Left, []dems.Wait{{Customer: user, Event: e.key}}
 	return dems.OK
 }
@@ -108,26 +88,27 @@ func (m *Machine) settle(state *cityState, e *event) *event {
 // copy.
 func (m *Machine) serve(state *cityState, e *event) *event {
 	for e.waits.Len() > 0 && !e.full() {
-		number, user, _ := e.waits.Min()
+		number, next := e.waits.At(0)
 		if planted.Has(planted.Overtaken) {
-			number, user, _ = e.waits.Max()
+			number, next = e.waits.At(e.waits.Len() - 1)
 		}
 
-		e = m.unwait(state, e, number, user)
-		c := m.customer(user)
+		customer := next.customer.Value()
+		e = m.unwait(state, e, number, customer)
+		c := m.customers.at(customer)
 
 		switch {
-		case !c.withinLimit(user, e.key, dems.EventKey{}):
-			m.effect(user, e, dems.Left, dems.ReasonMonthlyLimit)
+		case !m.withinLimit(c.id, c, e, nil):
+			m.effect(customer, e, dems.Left, dems.ReasonMonthlyLimit)
 
 		case e.offerSeconds() == 0:
-			e = m.book(state, e, user, c)
-			m.effect(user, e, dems.Booked, dems.ReasonWaitlist)
+			e = m.book(state, e, customer)
+			m.effect(customer, e, dems.Booked, dems.ReasonWaitlist)
 
 		default:
-			offer := m.newHold(user, e.offerSeconds(), true)
+			offer := m.newHold(customer, e.offerSeconds(), true)
 			e = m.hold(state, e, offer)
-			m.effect(user, e, dems.Held, dems.ReasonWaitlist).Expires = instant(offer.expires)
+			m.effect(customer, e, dems.Held, dems.ReasonWaitlist).Expires = instant(offer.expires)
 		}
 	}
 	return e
@@ -142,60 +123,59 @@ func (m *Machine) closeList(state *cityState, e *event) *event {
 
 	first := e.waits.Len() - count
 	for range count {
-		number, user, _ := e.waits.GetAt(first)
-		e = m.unwait(state, e, number, user)
-		m.effect(user, e, dems.Left, dems.ReasonSalesClosed)
+		number, wait := e.waits.At(first)
+		e = m.unwait(state, e, number, wait.customer.Value())
+		m.effect(wait.customer.Value(), e, dems.Left, dems.ReasonSalesClosed)
 	}
 	return e
 }
 
 // effect notes an effect for the next fact, and returns it.
-func (m *Machine) effect(user dems.UserID, e *event, outcome dems.Outcome, reason dems.Reason) *dems.SeatEffect {
+func (m *Machine) effect(customer uint32, e *event, outcome dems.Outcome, reason dems.Reason) *dems.SeatEffect {
+	user := m.customers.at(customer).id
 	m.effects = append(m.effects, dems.SeatEffect{Customer: user, Event: e.key, Outcome: outcome, Reason: reason})
 	return &m.effects[len(m.effects)-1]
 }
 
 // wait adds a wait that the rules allow. It returns the event, which may be a copy.
-func (m *Machine) wait(state *cityState, e *event, user dems.UserID) *event {
+func (m *Machine) wait(state *cityState, e *event, customer uint32) *event {
 	m.lastClaim++
-	number, order := m.lastClaim, e.key.Order()
+	number := m.lastClaim
 
 	e = m.openEvent(state, e)
-	e.waits.Set(number, user)
+	e.waits.Set(number, seatOf(customer))
 	m.closeEvent(state, e)
-	state.sum.add(waitHash(waitSeed, order, number, user))
 
-	home := m.city(user.City)
-	c := m.openCustomer(home, user, m.customer(user))
-	c.waits.Set(order, number)
-	home.sum.add(waitHash(waitIndexSeed, order, number, user))
-	m.closeCustomer(home, user, c)
+	c, home := m.openCustomer(customer)
+	c.openClaims().waits.Set(e.seatKey(c.id), packed.NewUint48(number))
+	m.closeCustomer(c, home)
+
+	state.sum.add(seatHash(waitSeed, e, number, c))
+	home.add(seatHash(waitIndexSeed, e, number, c))
 	return e
 }
 
 // unwait removes a wait. It returns the event, which may be a copy.
-func (m *Machine) unwait(state *cityState, e *event, number uint64, user dems.UserID) *event {
+func (m *Machine) unwait(state *cityState, e *event, number uint64, customer uint32) *event {
 	e = m.openEvent(state, e)
-	removed, _ := e.waits.Delete(number)
-	if removed != user {
-		m.fail("wait %d for %s is not that of %s", number, e.key, user)
+	removed, found := e.waits.Delete(number)
+	if !found || removed != seatOf(customer) {
+		m.fail("wait %d for %s is not that of %s", number, e.key, m.customers.at(customer).id)
 	}
 	m.closeEvent(state, e)
-	m.forgetWait(state, e.key, number, user)
+	m.forgetWait(state, e, number, customer)
 	return e
 }
 
 // forgetWait removes a wait from everything but its event.
-func (m *Machine) forgetWait(state *cityState, key dems.EventKey, number uint64, user dems.UserID) {
-	order := key.Order()
-	state.sum.remove(waitHash(waitSeed, order, number, user))
-
-	home := m.city(user.City)
-	c := m.openCustomer(home, user, m.customer(user))
-	removed, _ := c.waits.Delete(order)
-	if removed != number {
-		m.fail("%s does not have wait %d for %s", user, number, key)
+func (m *Machine) forgetWait(state *cityState, e *event, number uint64, customer uint32) {
+	c, home := m.openCustomer(customer)
+	removed, _ := c.openClaims().waits.Delete(e.seatKey(c.id))
+	if removed.Value() != number {
+		m.fail("%s does not have wait %d for %s", c.id, number, e.key)
 	}
-	home.sum.remove(waitHash(waitIndexSeed, order, number, user))
-	m.closeCustomer(home, user, c)
+	m.closeCustomer(c, home)
+
+	state.sum.remove(seatHash(waitSeed, e, number, c))
+	home.remove(seatHash(waitIndexSeed, e, number, c))
 }

@@ -22,9 +22,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	switch {
 	case change.Kind == cluster.Raise:
 		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
-	case !v.Topology.HasID():
+	case !v.Topology.HasID(), isOfCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
 		return UpgradeRequiredFor(change.Kind)
-	case change.Kind == cluster.TrimHistory:
+	case change.Kind == cluster.TrimHistory, change.Kind == cluster.PutSettings:
 		return cluster.Changed{}
 	case change.Kind == cluster.PutNode:
 		return v.checkPutNode(change.Node, change.Address, found)
@@ -34,10 +34,17 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 
 	cities, _ := dems.ParseCities(v.Topology.Cities) // the state machine wrote them
 	isNew := !cities.Has(change.City.City)
+	if isNew && change.City.Name == "" {
+		return cluster.Refusef(dems.NotFound, "There is no city %s; give it a name to add it.", change.City.City)
+	}
 	if isNew && len(cities) >= dems.MaxCities {
 		return unsafe("A cluster has at most %d cities.", dems.MaxCities)
 	}
 	return cluster.Changed{Created: isNew}
+}
+
+func isOfCatalogue(kind cluster.ChangeKind) bool {
+	return kind == cluster.PutZone || kind == cluster.PutSettings
 }
 
 // UpgradeRequired returns the answer to a change of nodes or cities at level 1.
@@ -46,8 +53,12 @@ func UpgradeRequired() cluster.Changed {
 		"Nodes and cities change from level 2 on, and the cluster is at level 1; run demsctl cluster upgrade --yes.")
 }
 
-// UpgradeRequiredFor returns the answer to a kind of change at level 1.
+// UpgradeRequiredFor returns the answer to a kind of change that the cluster's level does not have.
 func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
+	if isOfCatalogue(kind) {
+		return cluster.Refusef(dems.UpgradeRequired,
+			"Time zones and settings change from level 3 on, and the cluster is below it; run demsctl cluster upgrade --yes.")
+	}
 	if kind != cluster.TrimHistory {
 		return UpgradeRequired()
 	}

@@ -1,0 +1,185 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
+)
+
+// checkEvents checks every event and every shelf, and returns the number of bookings.
+func (m *Machine) checkEvents() (bookings int, err error) {
+	if max(m.lastBooking, m.lastClaim) > packed.Max48 {
+		return 0, broken("the last booking has number %d, and the last hold or wait %d", m.lastBooking, m.lastClaim)
+	}
+
+	listings := 0
+	for number, e := range m.events.All() {
+		if err := m.checkEvent(number, e); err != nil {
+			return 0, err
+		}
+
+		count, err := m.checkListed(e)
+		if err != nil {
+			return 0, err
+		}
+		bookings, listings = bookings+e.bookings.Len(), listings+count
+	}
+	return bookings, m.checkShelves(listings)
+}
+
+func (m *Machine) checkEvent(number uint32, e *event) error {
+	ofType := m.catalogue.find(typeOf(e.key))
+	needsCatalogue := !e.key.IsShort() || e.values().EndDate != dems.Date{}
+
+	switch {
+	case !m.cities.Has(e.key.ID.City) || ofType == nil:
+		return broken("%s is of an unknown city or type", e.key)
+	case needsCatalogue && !feature.Has(m.Level(), feature.Catalogue):
+		return broken("%s cannot exist at level %d", e.key, m.Level())
+	case e.check(e.key.ID) != dems.OK:
+		return broken("%s has a capacity of %d, or impossible details", e.key, e.capacity)
+	case e.number != number || e.tag != eventTag(e.key) || e.place != e.placeByAttributes():
+		return broken("%s has another number, tag or place", e.key)
+	case e.bookings.Len() > int(e.capacity):
+		return broken("%s has %d bookings and a capacity of %d", e.key, e.bookings.Len(), e.capacity)
+	case e.version == 0 || e.version > m.index || e.version > ofType.version:
+		return broken("%s has version %d", e.key, e.version)
+	}
+
+	for number, booking := range e.bookings.All() {
+		c := m.customers.at(booking.customer.Value())
+		if held, found := c.booking(e); !found || held != number {
+			return broken("booking %d of %s is not in the index of %s", number, e.key, c.id)
+		}
+		if number == 0 || number > m.lastBooking {
+			return broken("booking %d of %s has an impossible number", number, e.key)
+		}
+	}
+	return nil
+}
+
+// checkListed checks that an event is on its shelf, and returns the number of its listings.
+func (m *Machine) checkListed(e *event) (int, error) {
+	state, found := m.find(e.key)
+	if found != e {
+		return 0, broken("%s is not found, or exists twice", e.key)
+	}
+
+	listings := m.events.listingsOf(e)
+	for _, want := range listings {
+		if listed, _ := state.shelf(typeOf(e.key)).listings.Get(want); listed != want {
+			return 0, broken("%s is missing in a list", e.key)
+		}
+	}
+	return len(listings), nil
+}
+
+// checkShelves checks that the shelves have nothing but the events and their listings.
+func (m *Machine) checkShelves(listings int) error {
+	events := m.events.Len()
+	for i := range m.states {
+		for _, on := range m.states[i].shelves {
+			isUnused := on.eventType.isOwn() && on.membership == 0
+			if isUnused || on.membership > m.index || m.catalogue.find(on.eventType) == nil {
+				return broken("%s has version %d of the type %s", m.states[i].city, on.membership, on.eventType.key())
+			}
+
+			var counts [listKinds]uint32
+			on.listings.Scan(func(l listing) bool {
+				counts[min(l.list.kind(), listKinds-1)]++
+				return true
+			})
+			if counts != on.counts {
+				return broken("the lists of %s in %s are miscounted", on.eventType.key(), m.states[i].city)
+			}
+			events, listings = events-on.byID.Len(), listings-on.listings.Len()
+		}
+	}
+
+	if events != 0 || listings != 0 {
+		return broken("the cities have %d events and %d listings too many", -events, -listings)
+	}
+	return nil
+}
+
+// checkCustomers checks every customer and returns the number of bookings.
+func (m *Machine) checkCustomers() (bookings int, err error) {
+	t, hasCatalogue := &m.customers, feature.Has(m.Level(), feature.Catalogue)
+	for number, c := range t.All() {
+		switch {
+		case c.number != number || c.tag != userTag(c.id) || m.customer(c.id) != c:
+			return 0, broken("%s is not found, or has another number or tag", c.id)
+		case c.version == 0 || c.version > m.index:
+			return 0, broken("%s has version %d", c.id, c.version)
+		case c.id.IsOwn() && (!hasCatalogue || c.isIdle()):
+			return 0, broken("%s is kept with nothing, or at level %d", c.id, m.Level())
+		}
+
+		// From level 3 on, a new date or a lower limit may leave a customer beyond the limit.
+		if !hasCatalogue && c.exceedsLimit() {
+			return 0, broken("%s has too many foreign bookings in a month", c.id)
+		}
+		bookings += c.bookings.Len()
+	}
+
+	if t.byID.Len() != t.Len() {
+		return 0, broken("%d customers, and %d in their index", t.Len(), t.byID.Len())
+	}
+	if (len(t.departures) > 0) != hasCatalogue || hasCatalogue && slices.Max(t.departures) > m.index {
+		return 0, broken("the versions of forgotten customers are missing or above the index")
+	}
+	return bookings, nil
+}
+
+// exceedsLimit reports whether the customer is beyond the default limit in some month.
+func (c *customer) exceedsLimit() bool {
+	exceeds := func(seatKey uint64) bool {
+		return seatKey&foreignSeat != 0 && c.foreignEvents(int(seatKey>>monthShift)) > dems.MaxForeignBookingsPerMonth
+	}
+
+	for seatKey := range c.bookings.All() {
+		if exceeds(seatKey) {
+			return true
+		}
+	}
+	for seatKey := range c.holds().All() {
+		if exceeds(seatKey) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkCatalogue checks the types, the zones and the settings.
+func (m *Machine) checkCatalogue() error {
+	c := &m.catalogue
+	if (c.version != 0) != feature.Has(m.Level(), feature.Catalogue) || max(c.version, c.lastTouched()) > m.index {
+		return broken("the catalogue has version %d, and its types up to %d", c.version, c.lastTouched())
+	}
+
+	for i, t := range c.types {
+		isInPlace := i < len(dems.EventTypes) && t.id == typeID{kind: dems.EventTypes[i]}
+		if i >= len(dems.EventTypes) {
+			isInPlace = t.id.isOwn() && c.types[i-1].id.compare(t.id) < 0
+		}
+
+		adding := dems.Command{Op: dems.AddType, Event: t.id.key(), Label: t.label}
+		if !isInPlace || m.cities.CheckParameters(&adding) != dems.OK {
+			return broken("type %d is malformed or out of order", i)
+		}
+	}
+
+	for i, zone := range c.zones {
+		at := m.cities.Index(zone.City)
+		if at < 0 || i > 0 && m.cities.Index(c.zones[i-1].City) >= at {
+			return broken("zone %d is of no city, or out of order", i)
+		}
+	}
+
+	if c.settings.Validate() != nil {
+		return broken("the settings are impossible")
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package fsm
+
+import (
+	"cmp"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+)
+
+// Events are read into a list, in the order of the snapshot. They are put on their shelves at the end,
+// when they have their details.
+
+func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
+	if in.bookings > 0 {
+		return in.takeBooking(c)
+	}
+
+	m, e, bookings := in.machine, &event{}, uint64(0)
+	eventFields(c, e, &bookings)
+	if !e.key.Valid() || !m.cities.Has(e.key.ID.City) {
+		return bad("an event with an invalid key")
+	}
+	if bookings > uint64(e.capacity) {
+		return bad("%s has %d bookings and a capacity of %d", e.key, bookings, e.capacity)
+	}
+
+	e.tag, e.place = eventTag(e.key), e.placeByAttributes()
+	if in.event != nil && !precedesInSnapshot(in.event, e) {
+		return bad("%s is out of order after %s", e.key, in.event.key)
+	}
+
+	e.number = m.events.Add(e)
+	in.event, in.bookings, in.number = e, bookings, 0
+	return nil
+}
+
+// precedesInSnapshot is the order of allEvents.
+func precedesInSnapshot(a, b *event) bool {
+	return cmp.Or(
+		a.compareShelf(b.key.ID.City, typeOf(b.key)),
+		cmp.Compare(allList(a.key.ID.IsOwn()), allList(b.key.ID.IsOwn())),
+		compareEvents(a, b),
+	) < 0
+}
+
+func (in *snapshotReader) takeBooking(c *cluster.Codec) error {
+	m, e, step, user := in.machine, in.event, uint64(0), dems.UserID{}
+	bookingFields(c, &step, &user)
+	if !m.isCustomer(user) {
+		return bad("a booking of nobody")
+	}
+
+	number := in.number + step
+	if number <= in.number || number > min(m.lastBooking, packed.Max48) {
+		return bad("a booking of %s with an impossible number", e.key)
+	}
+	in.number = number
+	in.bookings--
+
+	holder := in.customer(user)
+	e.bookings.Set(number, seatOf(holder.number))
+	if holder.bookings.Set(e.seatKey(user), packed.NewUint48(number)) {
+		return bad("%s booked %s twice", user, e.key)
+	}
+	return nil
+}
+
+func (in *snapshotReader) takeCustomer(c *cluster.Codec) error {
+	m, user, version := in.machine, dems.UserID{}, uint64(0)
+	customerFields(c, &user, &version)
+	if !m.isCustomer(user) || version == 0 {
+		return bad("an impossible customer")
+	}
+
+	read := in.customer(user)
+	if last := in.lastCustomer; last != nil && compareCustomers(last.tagged(), read.tagged()) >= 0 {
+		return bad("%s is out of order", user)
+	}
+	read.version, in.lastCustomer = version, read
+	return nil
+}
+
+// customer returns a customer to change.
+func (in *snapshotReader) customer(user dems.UserID) *customer {
+	m := in.machine
+	if c := m.customer(user); c != nil {
+		return c
+	}
+
+	if m.customers.Len() == 0 {
+		m.customers.seed = in.hasher.Sum64() // nobody knew it when the names were chosen
+	}
+	return m.customers.add(user, m.generation)
+}
+
+func (s *state) isCustomer(user dems.UserID) bool {
+	return user.IsCustomer() && isUser(user, s.cities)
+}
+
+// nextEvent returns the event that a record names. Each kind of record has events in the order of
+// snapshots, which is that of their numbers here. again says whether several records may name one.
+func (in *snapshotReader) nextEvent(key dems.EventKey, again bool) (*event, error) {
+	for ; int(in.named) < in.machine.events.Len(); in.named++ {
+		e := in.machine.events.Get(in.named)
+		if e.key != key {
+			continue
+		}
+
+		if !again {
+			in.named++
+		}
+		return e, nil
+	}
+	return nil, bad("a record of an event that does not exist, or is out of order")
+}
+
+// index builds what the state is searched by, after its last record. The hash of the whole snapshot is as
+// secret as its sessions.
+func (in *snapshotReader) index() error {
+	m := in.machine
+	m.events.seed = in.hasher.Sum64()
+	m.customers.reseed(m.events.seed)
+
+	for number, e := range m.events.All() {
+		if e.check(e.key.ID) != dems.OK {
+			return bad("%s has a capacity of %d, or impossible details", e.key, e.capacity)
+		}
+
+		on := m.openShelf(m.city(e.key.ID.City), typeOf(e.key))
+		on.byID.Add(m.events.hashOf(e.key.ID), number)
+		on.list(m.events.listingsOf(e))
+	}
+
+	m.timers = timersOf(&m.state)
+	return nil
+}

@@ -1,0 +1,182 @@
+package fsm
+
+import (
+	"container/heap"
+	"iter"
+	"slices"
+
+	"dems"
+
+	"github.com/tidwall/btree"
+)
+
+// selection says which events a list, a page or an export has. Its zero fields select everything.
+type selection struct {
+	city        dems.City
+	eventType   typeID
+	id          dems.EventID
+	shortOnly   bool
+	from, until dayNumber // the events touch a day between these
+	after       position  // of the last event of the page before
+}
+
+// selected returns the selected events in their order. It visits no other event, and needs a few searches
+// on each selected shelf to begin.
+func (s *state) selected(q selection) iter.Seq[*event] {
+	if q.until == 0 {
+		q.until = ^dayNumber(0)
+	}
+	if q.id != (dems.EventID{}) {
+		return slices.Values(s.selectedByID(&q))
+	}
+
+	return func(yield func(*event) bool) {
+		heads := s.seek(&q)
+		heap.Init(&heads)
+
+		for len(heads) > 0 && heads[0].at.place.day() <= q.until {
+			if !yield(s.events.at(heads[0].at.event)) {
+				return
+			}
+
+			if heads[0].advance() {
+				heap.Fix(&heads, 0)
+			} else {
+				heap.Pop(&heads)
+			}
+		}
+	}
+}
+
+// shelves returns the selected shelves, by city and then by type.
+func (s *state) shelves(q *selection) iter.Seq2[dems.City, *shelf] {
+	return func(yield func(dems.City, *shelf) bool) {
+		for i := range s.states {
+			state := &s.states[i]
+			if q.from > q.until || q.city != (dems.City{}) && q.city != state.city {
+				continue
+			}
+
+			for _, on := range state.shelves {
+				isWanted := q.eventType == typeID{} || q.eventType == on.eventType
+				isHidden := q.shortOnly && on.eventType.isOwn()
+				if isWanted && !isHidden && !yield(state.city, on) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *state) selectedByID(q *selection) (events []*event) {
+	if q.shortOnly && q.id.IsOwn() {
+		return nil
+	}
+
+	for _, on := range s.shelves(q) {
+		e := s.findOn(on, q.id)
+		if e != nil && e.lastDay() >= q.from && e.place.day() <= q.until && e.compare(&q.after) > 0 {
+			events = append(events, e)
+		}
+	}
+
+	slices.SortFunc(events, compareEvents)
+	return events
+}
+
+// seek returns a head for each list that has selected events.
+func (s *state) seek(q *selection) (heads heads) {
+	rank := 0
+	for city, on := range s.shelves(q) {
+		rank++
+		resumed := q.after.next(city, on.eventType)
+
+		for _, own := range [...]bool{false, true} {
+			if own && q.shortOnly {
+				continue
+			}
+
+			beginning := listing{place: place(q.from) << dayShift}
+			if beginning.less(resumed) {
+				beginning = resumed
+			}
+			heads.add(on, rank, allList(own), beginning)
+
+			for size := range spanSizes {
+				heads.add(on, rank, spanList(own, size, q.from), resumed)
+			}
+		}
+	}
+	return heads
+}
+
+// next returns the least place and name that an event of a shelf can have after the position.
+func (a *position) next(city dems.City, eventType typeID) listing {
+	switch order := a.compareShelf(city, eventType); {
+	case order < 0:
+		return listing{place: a.place}
+	case order > 0:
+		return listing{place: a.place + 1}
+	}
+	return listing{place: a.place, name: nameAfter(a.key.ID.Name)}
+}
+
+// nameAfter returns the least text that sorts after a name.
+func nameAfter(name string) string { return name + "\x00" }
+
+// head stands at an event of a list.
+type head struct {
+	at   listing
+	rank int // of the shelf
+	rest btree.IterG[listing]
+}
+
+// advance goes to the next event, and reports whether the list has one.
+func (h *head) advance() bool {
+	if !h.rest.Next() || h.rest.Item().list != h.at.list {
+		return false
+	}
+
+	h.at = h.rest.Item()
+	return true
+}
+
+// heads are ordered by their events, for container/heap.
+type heads []*head
+
+// add adds a head at the first event of a list from a place and name on, if there is one.
+func (h *heads) add(on *shelf, rank int, l list, from listing) {
+	if on.counts[l.kind()] == 0 {
+		return
+	}
+
+	from.list = l
+	added := &head{rank: rank, rest: on.listings.Iter()}
+	if added.rest.Seek(from) && added.rest.Item().list == l {
+		added.at = added.rest.Item()
+		*h = append(*h, added)
+	}
+}
+
+func (h *heads) Len() int { return len(*h) }
+
+func (h *heads) Less(i, j int) bool {
+	a, b := (*h)[i], (*h)[j]
+	switch {
+	case a.at.place != b.at.place:
+		return a.at.place < b.at.place
+	case a.rank != b.rank:
+		return a.rank < b.rank
+	}
+	return a.at.name < b.at.name
+}
+
+func (h *heads) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
+
+func (h *heads) Push(added any) { *h = append(*h, added.(*head)) }
+
+func (h *heads) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}

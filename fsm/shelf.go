@@ -1,0 +1,216 @@
+package fsm
+
+import (
+	"iter"
+	"math/bits"
+	"slices"
+
+	"dems"
+	"dems/fsm/internal/packed"
+
+	"github.com/tidwall/btree"
+)
+
+// shelf is the events of one type in one city. It has only their numbers, so bookings do not change it.
+type shelf struct {
+	eventType  typeID
+	membership uint64 // index of the last entry that added or removed an event
+	generation uint64 // as for an event
+
+	byID     packed.Index
+	listings *btree.BTreeG[listing]
+	counts   [listKinds]uint32 // of the listings, so that empty lists need no search
+}
+
+// listing is an event in one of the lists of its shelf. Each list is in the order of events.
+type listing struct {
+	list  list
+	name  string // of an own ID
+	place place
+	event uint32
+}
+
+func (a listing) less(b listing) bool {
+	switch {
+	case a.list != b.list:
+		return a.list < b.list
+	case a.place != b.place:
+		return a.place < b.place
+	}
+	return a.name < b.name
+}
+
+// list names a list: its kind is the highest byte. A shelf has these:
+//
+//   - the events with a title, for each title
+//   - all events
+//   - the events that began earlier and last throughout a span of days, for each span
+//
+// The last two exist once for short IDs and once for own IDs. A span has 2^n days and begins at a
+// multiple of that. An event is in the fewest spans that make up its days after the first. So a day lies
+// in at most one span of an event, and in one span of each size. The lists of those have exactly the
+// events that continue on that day, however many others there are.
+type list uint64
+
+// The kinds of list. Each but the first is followed by the same for own IDs.
+const (
+	titleKind = 0
+	allKind   = 1
+	spanKind  = 3 // of one day; those of 2, 4 and more days follow
+
+	spanSizes = 16
+	listKinds = spanKind + 2*spanSizes
+	kindShift = 56
+)
+
+func listOf(kind int, own bool, rest uint64) list {
+	if own {
+		kind++
+	}
+	return list(uint64(kind)<<kindShift | rest)
+}
+
+func (l list) kind() int { return int(l >> kindShift) }
+
+func allList(own bool) list { return listOf(allKind, own, 0) }
+
+// spanList returns the list of the span of 2^size days in which a day lies.
+func spanList(own bool, size int, d dayNumber) list {
+	return listOf(spanKind+2*size, own, uint64(d>>size))
+}
+
+// titleList returns the list of a title. Rarely, it has the events of another title, too.
+func (t *eventTable) titleList(title string) list {
+	return listOf(titleKind, false, packed.Hash(t.seed, 0, title)>>(64-kindShift))
+}
+
+// listingsOf returns the listings that an event has: none before it has a place.
+func (t *eventTable) listingsOf(e *event) (listings []listing) {
+	if e.place == 0 {
+		return nil
+	}
+
+	add := func(l list) { listings = append(listings, listing{l, e.key.ID.Name, e.place, e.number}) }
+	own := e.key.ID.IsOwn()
+	add(t.titleList(e.title()))
+	add(allList(own))
+
+	for first, last := e.place.day()+1, e.lastDay(); first <= last; {
+		size := min(bits.TrailingZeros32(uint32(first)), bits.Len32(uint32(last-first+1))-1)
+		add(spanList(own, size, first))
+		first += 1 << size
+	}
+	return listings
+}
+
+func (m *Machine) newShelf(eventType typeID) *shelf {
+	listings := btree.NewBTreeGOptions(listing.less, btree.Options{NoLocks: true})
+	return &shelf{eventType: eventType, generation: m.pictures, listings: listings}
+}
+
+func (c *cityState) searchShelf(eventType typeID) (int, bool) {
+	return searchType(c.shelves, eventType, func(s *shelf) typeID { return s.eventType })
+}
+
+// shelf returns the shelf of a type, or nil for an own type of which the city never had an event.
+func (c *cityState) shelf(eventType typeID) *shelf {
+	at, found := c.searchShelf(eventType)
+	if !found {
+		return nil
+	}
+	return c.shelves[at]
+}
+
+// membership returns the index of the last entry that added or removed an event of a type.
+func (c *cityState) membership(eventType typeID) uint64 {
+	if s := c.shelf(eventType); s != nil {
+		return s.membership
+	}
+	return 0
+}
+
+// openShelf returns the shelf of a type to change: the shelf itself, a copy if a snapshot or a picture
+// shares it, or a new one.
+func (m *Machine) openShelf(state *cityState, eventType typeID) *shelf {
+	if state.generation != m.pictures {
+		state.shelves, state.generation = slices.Clone(state.shelves), m.pictures
+	}
+
+	at, found := state.searchShelf(eventType)
+	if !found {
+		state.shelves = slices.Insert(state.shelves, at, m.newShelf(eventType))
+	}
+
+	if shared := state.shelves[at]; shared.generation != m.pictures {
+		opened := new(*shared)
+		opened.generation, opened.listings = m.pictures, shared.listings.Copy()
+		opened.byID.Share()
+		state.shelves[at] = opened
+	}
+	return state.shelves[at]
+}
+
+// relist moves an event whose attributes have changed in the lists of its shelf.
+func (m *Machine) relist(state *cityState, former, e *event) {
+	before, after := m.events.listingsOf(former), m.events.listingsOf(e)
+	if slices.Equal(before, after) {
+		return
+	}
+
+	opened := m.openShelf(state, typeOf(e.key))
+	opened.unlist(before)
+	opened.list(after)
+}
+
+func (s *shelf) list(listings []listing) {
+	for _, l := range listings {
+		s.listings.Set(l)
+		s.counts[l.list.kind()]++
+	}
+}
+
+func (s *shelf) unlist(listings []listing) {
+	for _, l := range listings {
+		s.listings.Delete(l)
+		s.counts[l.list.kind()]--
+	}
+}
+
+// findOn returns the event with an ID, or nil. The shelf may be nil.
+func (s *state) findOn(on *shelf, id dems.EventID) *event {
+	if on == nil {
+		return nil
+	}
+
+	for number := range on.byID.Candidates(s.events.hashOf(id)) {
+		if e := s.events.at(number); e.key.ID == id {
+			return e
+		}
+	}
+	return nil
+}
+
+// listed returns the events of a listing's list, from that listing on.
+func (s *state) listed(on *shelf, from listing) iter.Seq[*event] {
+	return func(yield func(*event) bool) {
+		on.listings.Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
+	}
+}
+
+// allEvents returns every event with its city, in the order of snapshots: by city, then type, then short
+// IDs before own ones, then order.
+func (s *state) allEvents() iter.Seq2[*cityState, *event] {
+	return func(yield func(*cityState, *event) bool) {
+		for i := range s.states {
+			for _, on := range s.states[i].shelves {
+				for _, own := range [...]bool{false, true} {
+					for e := range s.listed(on, listing{list: allList(own)}) {
+						if !yield(&s.states[i], e) {
+							return
+						}
+					}
+				}
+			}
+		}
+	}
+}
