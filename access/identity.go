@@ -45,7 +45,7 @@ func UserIdentity(user dems.UserID) Identity {
 }
 
 // Subject returns the name under which everything that was issued to the identity is revoked:
-// MTLC0001, operator/alice.
+// MTLC0001, TORC:48213, operator/alice.
 func (i Identity) Subject() string {
 	if i.Role == Customer || i.Role == Manager {
 		return i.User.String()
@@ -79,8 +79,14 @@ func ParseSubject(text string) (string, bool) {
 }
 
 // foldSubject returns one spelling for all subjects that differ only in case. It is upper case, so
-// that user IDs need no copy.
-func foldSubject(subject string) string { return strings.ToUpper(subject) }
+// that short user IDs need no copy. In the name of an own ID case counts, and no other subject has a colon.
+func foldSubject(subject string) string {
+	prefix, name, own := strings.Cut(subject, ":")
+	if own {
+		return strings.ToUpper(prefix) + ":" + name
+	}
+	return strings.ToUpper(subject)
+}
 
 // IsVoid reports whether what was issued to a subject at that time has been revoked since.
 func IsVoid(revocations map[string]time.Time, subject string, issued time.Time) bool {

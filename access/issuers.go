@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"dems"
 	"dems/internal/input"
 	"dems/internal/proxy"
 )
@@ -36,6 +37,7 @@ type entry struct {
 	Issuer   string   `json:"issuer"`   // the claim iss, and where a provider's keys are found
 	Audience string   `json:"audience"` // what the claim aud has to contain
 	User     string   `json:"user"`     // the claim with the user ID
+	Prefix   string   `json:"prefix"`   // the beginning of an own ID, which is put before that claim
 	Keys     string   `json:"keys"`     // a file with the issuer's keys, which then needs no network
 	May      []string `json:"may"`      // customer, manager; absent: both
 	Client   string   `json:"client"`   // under which the console signs people in
@@ -125,7 +127,7 @@ func withoutGoTypes(wrong *json.SemanticError) error {
 
 // trim removes space that was pasted with a value. With it, the value would silently match no token.
 func (e *entry) trim() {
-	for _, value := range []*string{&e.Issuer, &e.Audience, &e.User, &e.Keys, &e.Client} {
+	for _, value := range []*string{&e.Issuer, &e.Audience, &e.User, &e.Prefix, &e.Keys, &e.Client} {
 		*value = input.Trim(*value)
 	}
 	e.Scope = strings.Join(strings.FieldsFunc(e.Scope, input.IsSpace), " ")
@@ -163,7 +165,11 @@ func (e *entry) issuer() (*issuer, error) {
 			return nil, err
 		}
 	}
-	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User}
+	if e.Prefix != "" && !beginsOwnID(e.Prefix) {
+		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; write a city, C or M, and a colon, "+
+			"as in TORC:", e.Prefix)
+	}
+	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
 	for _, role := range []Role{Customer, Manager} {
 		if e.May == nil {
@@ -181,6 +187,12 @@ func (e *entry) issuer() (*issuer, error) {
 		}
 	}
 	return issuer, nil
+}
+
+// beginsOwnID reports whether a prefix decides the city and the role of a user, and leaves room for a name.
+func beginsOwnID(prefix string) bool {
+	user, valid := dems.ParseUserID(prefix + "x")
+	return valid && user.IsOwn()
 }
 
 // withFetchedKeys returns the issuer with the keys that have come from its provider so far.

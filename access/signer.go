@@ -86,8 +86,8 @@ func (s *Signer) Sign(identity Identity, lifetime time.Duration) (string, error)
 	}
 	subject := identity.Subject()
 	if _, ok := ParseSubject(subject); !ok || identity.Role == Nobody {
-		return "", fmt.Errorf("%q cannot have a token: name a user such as TORM2345, or an operator or auditor by "+
-			"up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @, "+
+		return "", fmt.Errorf("%q cannot have a token: name a user such as TORM2345 or TORC:48213, or an operator or "+
+			"auditor by up to 64 ASCII letters (no accents), digits, dots, hyphens, underscores and @, "+
 			"beginning with a letter or digit", subject)
 	}
 	now := time.Now()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ type issuer struct {
 	name     string // the claim iss; "" for the cluster's own tokens
 	audience string // one of the claim aud; "" for the cluster's own tokens
 	user     string // the claim with the user ID
+	prefix   string // what is put before it
 	roles    []Role // whom it may name
 	keys     []jose.JSONWebKey
 	signIn   SignIn    // without a client, the console signs nobody in there
@@ -64,6 +66,16 @@ func (c claims) moment(name string) time.Time {
 		return time.Time{}
 	}
 	return time.UnixMilli(int64(math.Round(seconds * 1000)))
+}
+
+// name returns a claim that is text, or a whole number as shops have for their customers. It returns "" for
+// a number so large that decoding may have rounded it to that of another person.
+func (c claims) name(name string) string {
+	const exact = 1 << 53
+	if number, ok := c[name].(float64); ok && number >= 0 && number < exact && number == math.Trunc(number) {
+		return strconv.FormatUint(uint64(number), 10)
+	}
+	return c.text(name)
 }
 
 func (c claims) hasAudience(audience string) bool {
@@ -185,16 +197,39 @@ func (i *issuer) identity(content claims) (Identity, error) {
 		return Identity{}, refuse("The token's claims role and sub name neither an auditor nor an operator.")
 	}
 
-	// ParseUserID forgives invisible characters in what people type. At a provider, a name with such
-	// a character is another person's account.
-	claim := strings.Trim(content.text(i.user), " \t\r\n")
-	user, ok := dems.ParseUserID(claim)
-	if !ok || !strings.EqualFold(claim, user.String()) {
-		return Identity{}, refuse("The token's claim %s holds no user ID, such as TORC0001.", i.user)
+	user, err := i.userOf(content)
+	if err != nil {
+		return Identity{}, err
 	}
 	identity := UserIdentity(user)
 	if !slices.Contains(i.roles, identity.Role) {
 		return Identity{}, refuse("The token's issuer may not name a %s.", identity.Role)
 	}
 	return identity, nil
+}
+
+// userOf returns the user that a token's claim names.
+func (i *issuer) userOf(content claims) (dems.UserID, error) {
+	if i.prefix == "" {
+		user, ok := parseExactly(strings.Trim(content.text(i.user), " \t\r\n"))
+		if !ok {
+			return user, refuse("The token's claim %s holds no user ID, such as TORC0001 or TORC:48213.", i.user)
+		}
+		return user, nil
+	}
+
+	name := content.name(i.user)
+	user, ok := parseExactly(i.prefix + name)
+	if !ok || name == "" {
+		return user, refuse("The token's claim %s makes no user ID after %s; the part after the colon has 1 to %d "+
+			"of A-Z a-z 0-9 . _ - : |.", i.user, i.prefix, dems.MaxOwnNameBytes)
+	}
+	return user, nil
+}
+
+// parseExactly parses a user ID. ParseUserID forgives invisible characters in what people type. At a provider,
+// a name with such a character is another person's account.
+func parseExactly(text string) (dems.UserID, bool) {
+	user, ok := dems.ParseUserID(text)
+	return user, ok && strings.EqualFold(text, user.String())
 }

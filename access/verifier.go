@@ -228,8 +228,8 @@ func (v *Verifier) SignIns() (all []SignIn) {
 }
 
 // SetRevocations replaces what is revoked: from a subject to the moment before which everything
-// that was issued to it is void. Names match in any case. While the map is nil, nobody knows
-// what is void, and Verify returns every identity with the code Unavailable.
+// that was issued to it is void. Names match in any case, except those of own user IDs. While the map
+// is nil, nobody knows what is void, and Verify returns every identity with the code Unavailable.
 func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
 	if revocations == nil {
 		v.revocations.Store(&revocations)
