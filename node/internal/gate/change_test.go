@@ -46,3 +46,18 @@ func TestRaiseIsRelayedOnlyToALeaderThatKnowsTheLevel(t *testing.T) {
 		t.Errorf("without a status: %v, with %d changes", err, leader.changes)
 	}
 }
+
+func TestSettingsAreNotRelayedToALeaderThatCannotDecodeThem(t *testing.T) {
+	leader := &olderLeader{}
+	for _, kind := range []cluster.ChangeKind{cluster.PutZone, cluster.PutSettings} {
+		got, err := relayChange(t.Context(), leader, cluster.Change{Kind: kind})
+		if got.Code != dems.UpgradeRequired || !strings.Contains(got.Detail, "node n2") || leader.changes != 0 {
+			t.Errorf("kind %d: %+v, %v, with %d changes", kind, got, err, leader.changes)
+		}
+	}
+
+	got, err := relayChange(t.Context(), leader, cluster.Change{Kind: cluster.PutCity})
+	if got.Code != dems.OK || err != nil || leader.changes != 1 {
+		t.Errorf("a city: %+v, %v, with %d changes", got, err, leader.changes)
+	}
+}

@@ -45,18 +45,22 @@ func (k *Timekeeper) propose(
 		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
 	}
 
-	timed := feature.Has(decoded.Batch.Level(), feature.BoxOffice)
+	needs := decoded.Batch.Level()
+	timed := feature.Has(needs, feature.BoxOffice)
 	if timed {
 		k.pending.Add(1)
 		defer k.pending.Add(-1)
 	}
 
-	if decoded.Kind == cluster.BatchEntry {
-		var err error
-		entry, err = k.stamp(ctx, member, entry, decoded.Batch.Level())
-		if err != nil {
-			return nil, err
-		}
+	var err error
+	switch decoded.Kind {
+	case cluster.BatchEntry:
+		entry, err = k.stamp(ctx, member, entry, needs)
+	case cluster.RevocationEntry:
+		err = k.require(ctx, member, "revocation", decoded.Revocation.Needs())
+	}
+	if err != nil {
+		return nil, err
 	}
 
 	applied, err := member.Propose(ctx, entry)
@@ -69,21 +73,30 @@ func (k *Timekeeper) propose(
 	return applied.(*state.Response), nil // as state.Applier returns it
 }
 
-// stamp returns a batch as it is to be appended. It refuses one that needs a higher level: an
-// older follower could not decode it, and would stall.
+// require refuses an entry that needs a higher level than the cluster has: an older follower could not
+// decode it and would stall, or would give it another meaning.
+func (k *Timekeeper) require(ctx context.Context, member *election.Member, what string, needs cluster.Level) error {
+	if err := k.settle(ctx, member); err != nil {
+		return err
+	}
+
+	if level, _ := k.State.NeedsTime(); needs > level {
+		return cluster.NewReplicaError(cluster.BadRequest,
+			fmt.Errorf("the %s needs level %d, and the cluster has level %d", what, needs, level))
+	}
+	return nil
+}
+
+// stamp returns a batch as it is to be appended, unless it needs a higher level.
 func (k *Timekeeper) stamp(
 	ctx context.Context, member *election.Member, batch []byte, needs cluster.Level,
 ) ([]byte, error) {
 	pending := k.pending.Load() > 0 // read first: a proposal leaves it only after it is applied or unsettled
-	if err := k.settle(ctx, member); err != nil {
+	if err := k.require(ctx, member, "batch", needs); err != nil {
 		return nil, err
 	}
 
 	level, needsTime := k.State.NeedsTime()
-	if needs > level {
-		return nil, cluster.NewReplicaError(cluster.BadRequest,
-			fmt.Errorf("the batch needs level %d, and the cluster has level %d", needs, level))
-	}
 	if !feature.Has(level, feature.BoxOffice) || !needsTime && !pending {
 		return batch, nil
 	}

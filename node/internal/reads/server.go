@@ -126,13 +126,17 @@ func checkQueries(queries []cluster.Query) error {
 	}
 	for i := range queries {
 		switch q := &queries[i]; {
-		case q.Kind < cluster.OperationQuery || q.Kind > cluster.ListQuery:
+		case !isKnown(q.Kind):
 			return fmt.Errorf("query %d is of an unknown kind", i)
 		case q.Kind == cluster.OperationQuery && q.Command.Op.Mutates():
 			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
 		}
 	}
 	return nil
+}
+
+func isKnown(kind cluster.QueryKind) bool {
+	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery
 }
 
 // record writes reads into the cities' logs of reads. Each record has the index at which its answer

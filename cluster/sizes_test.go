@@ -1,0 +1,41 @@
+package cluster_test
+
+import (
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+)
+
+func TestLargestRemovalFits(t *testing.T) {
+	name := strings.Repeat("x", dems.MaxOwnNameBytes)
+	customer := dems.UserID{City: cities[0].City, Role: dems.Customer, Name: name}
+	event := dems.KeyOf(name[:dems.MaxTypeNameBytes], dems.EventID{City: customer.City, Name: name})
+
+	bytesOf := func(result dems.Result) int { return len(cluster.AppendResults(nil, []dems.Result{result})) }
+	moved := dems.Affected{Customer: customer, Outcome: dems.Rebooked, Event: event}
+	left := dems.SeatEffect{Customer: customer, Event: event, Outcome: dems.Left, Reason: dems.ReasonEventRemoved}
+	booking := bytesOf(dems.Result{Affected: []dems.Affected{moved}}) - bytesOf(dems.Result{})
+	wait := bytesOf(dems.Result{Released: []dems.SeatEffect{left}}) - bytesOf(dems.Result{})
+
+	const earlier = 16 << 20 // the state machine begins no command of a batch after more results
+	if size := earlier + dems.MaxCapacity*booking + dems.MaxWaiting*wait; size > cluster.MaxResultsBytes {
+		t.Errorf("its batch has results of %d bytes", size)
+	}
+	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(name); names > cluster.MaxPackedBytes {
+		t.Errorf("its names take %d bytes if they cannot be compressed", names)
+	}
+}
+
+func TestLargeBatchHasTheLevelOfItsCommands(t *testing.T) {
+	batch := cluster.Batch{Commands: make([]dems.Command, cluster.MaxBatchCommands+1)}
+	if got := batch.Level(); got != cluster.Level2 {
+		t.Errorf("level %d with short IDs", got)
+	}
+
+	batch.Commands[cluster.MaxBatchCommands].By.Name = "alice"
+	if got := batch.Level(); got != cluster.Level3 {
+		t.Errorf("level %d with an own ID", got)
+	}
+}
