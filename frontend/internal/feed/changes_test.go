@@ -94,10 +94,9 @@ func TestPagesHaveEachChangeOnce(t *testing.T) {
 
 func TestCacheDropsTheSegmentThatWasUsedLongestAgo(t *testing.T) {
 	cache := newSegmentCache(nil, work.NewGroup(), nil)
-	quarter := make([]byte, segmentCacheBytes/8) // facts count twice
 	add := func(number uint64) {
 		cache.held[number] = loaded(nil)
-		cache.held[number].facts = quarter
+		cache.held[number].size = segmentCacheBytes / 4
 		cache.keep(number, cache.held[number])
 	}
 

@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is about
-	// 40 segments, and more than one filtered request looks at.
-	segmentCacheBytes = 64 << 20
+	// segmentCacheBytes bounds the sealed segments that a front end keeps, with their changes. That is more
+	// than one filtered request looks at.
+	segmentCacheBytes = 96 << 20
 	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
 	// cannot take all processors or the connections to the nodes.
 	maxSegmentLoads = 4
@@ -56,14 +56,42 @@ type cachedSegment struct {
 	digest  cluster.Digest // after a history has gone back, a number can mean another segment
 	facts   []byte
 	changes []dems.Change
+	size    int // about how much memory facts and changes take
 	err     error
 	use     *list.Element // nil until it is loaded; the cache's lock guards it
 }
 
-// size returns about how much memory the segment takes. Keys, texts and lists take as much as their facts.
-func (s *cachedSegment) size() int {
-	return 2*len(s.facts) + cap(s.changes)*int(unsafe.Sizeof(dems.Change{}))
+// decode fills in the changes and the size. Keys, names and texts take as much memory as their facts.
+func (s *cachedSegment) decode(records uint64) error {
+	s.changes = make([]dems.Change, 0, records)
+	s.size = 2*len(s.facts) + bytesOf(s.changes)
+
+	for fact, err := range cluster.Facts(s.facts) {
+		if err != nil {
+			return err
+		}
+		if change, changed := fact.Change(); changed {
+			s.changes = append(s.changes, change)
+			s.size += attachedBytes(&change)
+		}
+	}
+	return nil
 }
+
+// attachedBytes returns the memory to which a change points, apart from text. An element of a list takes up
+// to twelve times as much as its encoding.
+func attachedBytes(change *dems.Change) int {
+	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders)
+	if change.Patch != nil {
+		size += int(unsafe.Sizeof(*change.Patch))
+	}
+	if change.Before != nil {
+		size += int(unsafe.Sizeof(*change.Before))
+	}
+	return size
+}
+
+func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0])) }
 
 func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
@@ -124,9 +152,9 @@ func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 		return
 	}
 
-	c.shrinkLocked(segmentCacheBytes - cached.size())
+	c.shrinkLocked(segmentCacheBytes - cached.size)
 	cached.use = c.used.PushBack(number)
-	c.bytes += cached.size()
+	c.bytes += cached.size
 }
 
 // clear drops all segments that are loaded.
@@ -144,7 +172,7 @@ func (c *segmentCache) shrinkLocked(bytes int) {
 
 func (c *segmentCache) dropLocked(use *list.Element) {
 	number := c.used.Remove(use).(uint64)
-	c.bytes -= c.held[number].size()
+	c.bytes -= c.held[number].size
 	delete(c.held, number)
 }
 
@@ -172,15 +200,9 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	}
 
 	c.failing.CompareAndSwap(described.Number, 0)
-	into.changes = make([]dems.Change, 0, described.Records)
-	for fact, err := range cluster.Facts(into.facts) {
-		if err != nil {
-			c.logger.Error("a confirmed segment cannot be decoded", "segment", described.Number, "error", err)
-			return &dems.Error{Code: dems.Internal}
-		}
-		if change, changed := fact.Change(); changed {
-			into.changes = append(into.changes, change)
-		}
+	if err := into.decode(described.Records); err != nil {
+		c.logger.Error("a confirmed segment cannot be decoded", "segment", described.Number, "error", err)
+		return &dems.Error{Code: dems.Internal}
 	}
 	return nil
 }
