@@ -7,7 +7,7 @@ import (
 	"dems/cluster"
 )
 
-// Changer is a Cluster whose level, nodes, cities and history can change. Core implements it.
+// Changer is a Cluster whose level, nodes, cities, settings and history can change. Core implements it.
 type Changer interface {
 	// Change has the leader order a change, and returns when a majority confirms it. A node joins or
 	// leaves afterwards, as Status shows. Repeating a change does no harm. Errors are MalformedRequest,
@@ -29,5 +29,10 @@ func (c *Core) FreshCities(ctx context.Context) (dems.Cities, error) {
 
 // Change implements Changer.
 func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
+	if change.Kind == cluster.PutZone || change.Kind == cluster.PutSettings { // an older leader cannot decode them
+		if err := c.reader.RequireLevel(ctx, change.Needs()); err != nil {
+			return cluster.Changed{}, err
+		}
+	}
 	return c.operator.Change(ctx, change)
 }

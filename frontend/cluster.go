@@ -45,7 +45,7 @@ type Cluster interface {
 	// Revocations returns the revocations by subject.
 	Revocations(ctx context.Context) ([]cluster.Revocation, error)
 	// Revoke declares void what was issued to a subject before a moment. Errors are Unavailable,
-	// with the reason, and Indeterminate.
+	// with the reason, and Indeterminate; for an own ID also UpgradeRequired.
 	Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error)
 	// Inject makes a node misbehave for a drill. Errors are NotFound, for an unknown node or if the
 	// nodes were not started for drills; Unavailable; and Indeterminate.

@@ -71,6 +71,9 @@ func (c *Core) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
 
 // Revoke implements Cluster.
 func (c *Core) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
+	if err := c.reader.RequireLevel(ctx, revocation.Needs()); err != nil {
+		return 0, err
+	}
 	return c.operator.Revoke(ctx, revocation)
 }
 

@@ -60,7 +60,7 @@ const (
 	// maxStreams is how many calls and Raft streams one connection carries at once; more wait.
 	maxStreams = 256
 	// maxReplyBytes is the largest reply, in bytes.
-	maxReplyBytes = 64 << 20
+	maxReplyBytes = cluster.MaxResultsBytes
 	// maxRequestBytes is the largest request, in bytes: an entry or MaxQueries queries, and the
 	// call.
 	maxRequestBytes = cluster.MaxEntryBytes + maxBearerBytes + 1024

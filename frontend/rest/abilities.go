@@ -13,6 +13,7 @@ import (
 // interface of its own, which a cluster may lack. Only NewHandler holds the whole of it.
 type fullCluster struct {
 	frontend.Cluster
+	frontend.Cataloguer
 	frontend.Changer
 	frontend.Feed
 	frontend.StateSaver
@@ -29,6 +30,7 @@ type standingTeller interface {
 func complete(c frontend.Cluster) *fullCluster {
 	return &fullCluster{
 		Cluster:        c,
+		Cataloguer:     ability[frontend.Cataloguer](c),
 		Changer:        ability[frontend.Changer](c),
 		Feed:           ability[frontend.Feed](c),
 		StateSaver:     ability[frontend.StateSaver](c),
@@ -58,6 +60,10 @@ func (s standIn) FreshCities(ctx context.Context) (dems.Cities, error) {
 		return nil, &dems.Error{Code: dems.Unavailable}
 	}
 	return cities, nil
+}
+
+func (standIn) Catalogue(context.Context) (dems.Catalogue, error) {
+	return dems.Catalogue{}, &dems.Error{Code: dems.UpgradeRequired}
 }
 
 func (standIn) Changes(context.Context, frontend.ChangesQuery) (frontend.ChangePage, error) {

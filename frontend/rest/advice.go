@@ -22,9 +22,17 @@ var adviceWithHolds = map[dems.Code]string{
 	dems.HasBookings: "The event has bookings or holds; remove it with bookings=rebook or bookings=cancel.",
 }
 
+// adviceWithSettings is that for the monthly limit where operators can change it.
+const adviceWithSettings = "The customer has bookings or holds in as many events outside the home city in that " +
+	"month as the limit allows, which GET /v1/settings shows; give one up or choose another month."
+
 // AdviceFor returns the advice for a command that was refused with a code.
 func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
-	if advice, found := adviceWithHolds[code]; found && feature.Has(a.cluster.Standing().Level, feature.BoxOffice) {
+	advice, found := adviceWithHolds[code]
+	switch {
+	case code == dems.MonthlyLimit && feature.Has(a.cluster.Standing().Level, feature.Catalogue):
+		return adviceWithSettings
+	case found && feature.Has(a.cluster.Standing().Level, feature.BoxOffice):
 		return advice
 	}
 	return command.Advice(code)

@@ -16,9 +16,9 @@ const batchPath = "/v1/batch"
 
 // batchRoute checks the head of a batch request, and hands the rest to package batch.
 type batchRoute struct {
-	streams  *batch.Server
-	cities   *knownCities
-	deadline time.Duration
+	streams   *batch.Server
+	catalogue *knownCatalogue
+	deadline  time.Duration
 }
 
 // routes returns the route of batch streams.
@@ -45,12 +45,12 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	timely, cancel := context.WithTimeout(ctx, b.deadline)
 	defer cancel()
 	user, valid := dems.ParseUserID(x.by)
-	cities, err := b.cities.get(timely, user.City)
+	known, err := b.catalogue.get(timely, user.City)
 	if err != nil {
 		return err
 	}
-	if !valid || !cities.Has(user.City) {
-		_, err := cities.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by}) // it explains the user
+	if !valid || !known.Cities.Has(user.City) {
+		_, err := known.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by}) // it explains the user
 		return err
 	}
 
@@ -62,7 +62,7 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 
 	x.begun = true
 	outcome, err := b.streams.Serve(ctx, batch.Request{
-		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Tenant: x.slot.Tenant(), Cities: cities,
+		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Tenant: x.slot.Tenant(), Known: known,
 	})
 	x.sent, x.code, x.failure = outcome.Sent, outcome.Code, outcome.Failure
 	return err

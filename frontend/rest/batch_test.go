@@ -82,7 +82,7 @@ func TestLinesAreSingleRequests(t *testing.T) {
 			reply.Result.Code, reply.Result.Replayed = code, code == dems.EventFull
 			fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { return reply, nil }}
 
-			single := &exchange{response: response{header: http.Header{}, status: http.StatusOK}}
+			single := &exchange{request: new(http.Request), response: response{header: http.Header{}, status: http.StatusOK}}
 			if err := NewHandler(fake, Config{}).operations.reply(single, &command, &reply); err != nil {
 				t.Fatal(err)
 			}

@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/pages"
 )
 
 // browser serves pages of events.
 type browser struct {
 	pages         *pages.Cache
-	cities        *knownCities
+	catalogue     *knownCatalogue
 	authenticator *authenticator
 }
 
@@ -19,13 +20,8 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	if err := b.authenticator.checkUser(x); err != nil {
 		return err
 	}
-	city, _ := dems.ParseCity(x.parameter("city")) // ParseBrowse refuses a malformed one
-	cities, err := b.cities.get(ctx, city)
-	if err != nil {
-		return err
-	}
-	browse, err := cities.ParseBrowse(dems.Request{
-		City: x.parameter("city"), EventType: x.parameter("eventType"),
+	browse, err := b.catalogue.parseBrowse(ctx, &dems.Request{
+		City: x.parameter("city"), EventType: x.parameter("eventType"), EventID: x.parameter("eventID"),
 		From: x.parameter("from"), Until: x.parameter("until"), Available: x.parameter("available"),
 		Limit: x.parameter("limit"), After: x.parameter("after"), Query: x.parameter("q"),
 	})
@@ -33,6 +29,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 		return err
 	}
 
+	browse.ShortOnly = api.IsReleasedClient(x.request)
 	reply, body, err := b.pages.Get(ctx, browse)
 	if err != nil {
 		return err

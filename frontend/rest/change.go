@@ -5,9 +5,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"unicode"
 
-	"dems"
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
@@ -18,11 +16,6 @@ import (
 // nodeBody is the body of PUT /v1/cluster/nodes/{id}.
 type nodeBody struct {
 	Address string `json:"address"`
-}
-
-// cityBody is the body of PUT /v1/cities/{city}.
-type cityBody struct {
-	Name string `json:"name"`
 }
 
 // upgrade raises the cluster's level to the one that the query names, or to the highest.
@@ -74,31 +67,6 @@ func (a *administration) removeNode(ctx context.Context, x *exchange) error {
 func (x *exchange) node() cluster.NodeID {
 	return cluster.NodeID(strings.ToLower(input.Trim(x.variables["id"])))
 }
-
-// putCity adds or renames a city.
-func (a *administration) putCity(ctx context.Context, x *exchange) error {
-	name := strings.Join(strings.FieldsFunc(input.Trim(x.body.(*cityBody).Name), isBlank), " ")
-	x.asked = []any{"cityName", name[:min(len(name), dems.MaxCityNameBytes)]}
-
-	code, ok := dems.ParseCity(x.variables["city"])
-	if !ok {
-		return api.Malformed("%s is no city; write three letters, as in VAN.", api.Shown(x.variables["city"]))
-	}
-
-	city := dems.NamedCity{City: code, Name: name}
-	changed, err := a.change(ctx, x, cluster.Change{Kind: cluster.PutCity, City: city})
-	done := "updated"
-	if changed.Created {
-		done, x.status = "created", http.StatusCreated
-	}
-	return x.answer(struct {
-		Outcome string `json:"outcome"`
-		dems.NamedCity
-	}{done, city}, err)
-}
-
-// isBlank reports whether a character is a space of any width. Line ends are none.
-func isBlank(r rune) bool { return unicode.Is(unicode.Zs, r) }
 
 // change has the cluster order a change.
 func (a *administration) change(ctx context.Context, x *exchange, change cluster.Change) (cluster.Changed, error) {

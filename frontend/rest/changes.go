@@ -30,7 +30,7 @@ const (
 // all other requests.
 type feeds struct {
 	feed          frontend.Feed
-	cities        *knownCities
+	catalogue     *knownCatalogue
 	authenticator *authenticator
 	admission     *admission
 	deadline      time.Duration
@@ -182,6 +182,10 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 		return page, err
 	}
 
+	if err := c.checkReadable(&page); err != nil {
+		return page, err
+	}
+
 	c.query.Start, c.query.Continues = frontend.StartAfter, true
 	c.query.After, c.query.Check = page.End, page.EndCheck
 	return page, c.authenticator.verifyAgain(ctx, c.x)
@@ -190,16 +194,6 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 // write adds a change, as the consumer may see it, and a text after it. It sends the output whenever that has
 // reached api.PieceBytes, also within a change.
 func (c *consumer) write(ctx context.Context, change *dems.Change, after string) error {
-	switch c.x.who.Role {
-	case access.Customer:
-		seen := change.SeenBy(c.x.who.User)
-		change = &seen
-	case access.Manager:
-		seen := *change
-		seen.Effects = effectsIn(c.x.who.User.City, change.Effects)
-		change = &seen
-	}
-
 	spill := func(output []byte) []byte {
 		if len(output) < api.PieceBytes {
 			return output
@@ -211,8 +205,21 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 		}
 		return output[:0]
 	}
-	c.x.output = spill(append(change.AppendJSON(c.x.output, spill), after...))
+	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))
 	return c.broken
+}
+
+// seen returns a change as the consumer may see it.
+func (c *consumer) seen(change *dems.Change) *dems.Change {
+	switch c.x.who.Role {
+	case access.Customer:
+		return new(change.SeenBy(c.x.who.User))
+	case access.Manager:
+		seen := *change
+		seen.Effects = effectsIn(c.x.who.User.City, change.Effects)
+		return &seen
+	}
+	return change
 }
 
 // effectsIn returns the effects on the events of a city. A swap can have effects in two.

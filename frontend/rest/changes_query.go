@@ -125,7 +125,7 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 	filter.City, _ = dems.ParseCity(x.parameter("city"))
 	filter.ID, _ = dems.ParseEventID(x.parameter("eventID"))
 	filter.Customer, _ = dems.ParseUserID(x.parameter("customerID"))
-	cities, err := f.cities.get(ctx, filter.City, filter.ID.City, filter.Customer.City)
+	cities, err := f.catalogue.Cities(ctx, filter.City, filter.ID.City, filter.Customer.City)
 	if err != nil {
 		return filter, err
 	}
@@ -133,13 +133,30 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 		return filter, err
 	}
 
-	browse, err := cities.ParseBrowse(dems.Request{City: x.parameter("city"), EventType: x.parameter("eventType")})
+	request := dems.Request{City: x.parameter("city"), EventType: x.parameter("eventType")}
+	browse, err := f.catalogue.parseBrowse(ctx, &request)
 	if err != nil {
 		return filter, err
 	}
 
-	filter.Type = browse.Type
-	return narrow(filter, x.who)
+	filter.Type, filter.TypeName = browse.Type, browse.TypeName
+	if filter, err = narrow(filter, x.who); err != nil {
+		return filter, err
+	}
+	return filter, f.checkLevel(ctx, &filter)
+}
+
+// checkLevel refuses a filter with an own ID while the cluster cannot have one.
+func (f *feeds) checkLevel(ctx context.Context, filter *dems.ChangeFilter) error {
+	if !filter.ID.IsOwn() && !filter.Customer.IsOwn() {
+		return nil
+	}
+
+	possible, err := f.catalogue.mayHaveOwnNames(ctx)
+	if err == nil && !possible {
+		return &dems.Error{Code: dems.UpgradeRequired}
+	}
+	return err
 }
 
 // checkSeat refuses the parameters customerID and eventID as an operation would, with its explanation.

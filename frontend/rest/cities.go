@@ -2,11 +2,10 @@ package rest
 
 import (
 	"context"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 	"dems/internal/feature"
 )
 
@@ -14,21 +13,24 @@ import (
 // before a request is refused for an unknown city, the nodes are asked for theirs.
 
 const (
-	// citiesTimeout is how long a request waits to learn whether an unknown city is a new one.
-	citiesTimeout = 2 * time.Second
-	// level1CitiesTimeout replaces it at level 1, where a city is new only if the raise is, too.
-	level1CitiesTimeout = 100 * time.Millisecond
+	// newNameTimeout is how long a request waits to learn whether an unknown city or type is a new one.
+	newNameTimeout = 2 * time.Second
+	// newLevelTimeout replaces it at a level at which the name is new only if a raise is, too.
+	newLevelTimeout = 100 * time.Millisecond
 )
 
-// knownCities are the cluster's cities. It reads fresh ones, one read at a time. All requests that have waited
-// for a read share it, so wrong cities cost the nodes little, however many requests name one.
+// newNameTimeoutFor returns the timeout for a name that only a cluster with a feature can have added.
+func newNameTimeoutFor(cluster standingTeller, needed feature.Feature) time.Duration {
+	if feature.Has(cluster.Standing().Level, needed) {
+		return newNameTimeout
+	}
+	return newLevelTimeout
+}
+
+// knownCities are the cluster's cities.
 type knownCities struct {
 	cluster citySource
-	begun   atomic.Uint64 // how many reads
-
-	turn   chan struct{} // full while a request uses the fields below
-	number uint64        // of the last read that succeeded
-	last   dems.Cities   // its result
+	reads   *sharedRead[dems.Cities]
 }
 
 type citySource interface {
@@ -38,28 +40,7 @@ type citySource interface {
 }
 
 func newKnownCities(source citySource) *knownCities {
-	return &knownCities{cluster: source, turn: make(chan struct{}, 1)}
-}
-
-// fresh returns the result of a read that began after the call.
-func (k *knownCities) fresh(ctx context.Context) (dems.Cities, error) {
-	before := k.begun.Load()
-	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if k.number > before {
-		return k.last, nil
-	}
-
-	number := k.begun.Add(1)
-	cities, err := k.cluster.FreshCities(ctx)
-	if err == nil {
-		k.number, k.last = number, cities
-	}
-	return cities, err
+	return &knownCities{cluster: source, reads: newSharedRead(source.FreshCities)}
 }
 
 // get returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
@@ -73,19 +54,14 @@ func (k *knownCities) get(ctx context.Context, wanted ...dems.City) (dems.Cities
 
 // complete returns the known cities, or those of the nodes if a well-formed one is missing.
 func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ...dems.City) (dems.Cities, error) {
-	isMissing := func(city dems.City) bool { return city.Valid() && !known.Has(city) }
-	if !slices.ContainsFunc(wanted, isMissing) {
+	if !api.LacksCity(known, wanted...) {
 		return known, nil
 	}
 
-	timeout := citiesTimeout
-	if !feature.Has(k.cluster.Standing().Level, feature.Topology) {
-		timeout = level1CitiesTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Topology))
 	defer cancel()
 
-	fresh, err := k.fresh(ctx)
+	fresh, err := k.reads.fresh(ctx)
 	switch {
 	case err == nil:
 		return fresh, nil

@@ -12,8 +12,9 @@ import (
 
 // administration serves the requests with which operators change the cluster.
 type administration struct {
-	cluster operated
-	now     func() time.Time
+	cluster   operated
+	catalogue *knownCatalogue
+	now       func() time.Time
 }
 
 type operated interface {

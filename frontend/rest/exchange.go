@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -50,6 +51,10 @@ func (x *exchange) readBody() error {
 	if x.route.body == nil {
 		return x.readNothing()
 	}
+	if x.route.mayLackBody && x.lacksBody() {
+		x.body = x.route.body()
+		return nil
+	}
 	wide, err := checkMediaType(x.request.Header)
 	if err != nil {
 		return err
@@ -80,6 +85,22 @@ func (x *exchange) readBody() error {
 
 	x.body = x.route.body()
 	return decodeBody(input.Decode(data), x.body)
+}
+
+// lacksBody reports whether the request has no body, or an empty one. It leaves the body to be read.
+func (x *exchange) lacksBody() bool {
+	if x.request.ContentLength >= 0 {
+		return x.request.ContentLength == 0
+	}
+
+	buffered := bufio.NewReader(x.request.Body)
+	x.request.Body = struct {
+		io.Reader
+		io.Closer
+	}{buffered, x.request.Body}
+
+	_, err := buffered.Peek(1)
+	return err == io.EOF
 }
 
 // readNothing refuses a body.

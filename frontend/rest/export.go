@@ -39,6 +39,14 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 	x.slot = held
 	defer func() { x.slot = nil }()
 
+	var lines io.Writer = stream{&x.response}
+	if api.IsReleasedClient(x.request) {
+		if err := f.checkExportReadable(ctx, filter.City); err != nil {
+			return err
+		}
+		lines = shortLines{lines} // the state may have changed since
+	}
+
 	err = f.feed.Export(ctx, filter.City, func(export frontend.Export) (io.Writer, error) {
 		if err := f.authenticator.verifyAgain(ctx, x); err != nil {
 			return nil, err
@@ -48,7 +56,7 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		if x.request.Method == http.MethodHead {
 			return nil, errHeadOnly
 		}
-		return stream{&x.response}, x.send()
+		return lines, x.send()
 	})
 	if errors.Is(err, errHeadOnly) {
 		return x.send()

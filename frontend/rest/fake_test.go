@@ -357,6 +357,10 @@ var validCalls = map[string]call{
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
 	"getChanges":  {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
 	"export":      {method: "GET", target: "/v1/export"},
+	"addType":     {method: "PUT", target: "/v1/types/play", user: "TORM2345", body: `{"label":"Theatre"}`},
+	"getTypes":    {method: "GET", target: "/v1/types"},
+	"getSettings": {method: "GET", target: "/v1/settings"},
+	"putSettings": {method: "PUT", target: "/v1/settings", body: `{"monthlyLimit":5}`},
 	"trimHistory": {method: "POST", target: "/v1/history/trim", body: `{"before":"2019-01-01T00:00:00Z"}`},
 }
 

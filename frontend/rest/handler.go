@@ -24,7 +24,7 @@ import (
 
 // Every request is handled in the same order, and the first thing that is wrong is the answer:
 // route, method, the page that asks, who asks, media type, size and shape of the body, query
-// parameters, room among the requests in progress, and then what Cities.Parse checks.
+// parameters, room among the requests in progress, and then what Catalogue.Parse checks.
 
 // Handler serves the REST interface. It assembles the parts, takes each request through the checks in
 // their order, and hands it to the part that serves its route. No part knows it.
@@ -50,6 +50,7 @@ type Handler struct {
 	overview   *overview
 	watchers   *watchers
 	admin      *administration
+	catalogue  *catalogueRoutes
 	backups    *backups
 	monitoring *monitoring
 	console    *consoleFiles
@@ -60,21 +61,23 @@ func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins) // Validate has returned the error
 	cities, admitted, advice := newKnownCities(c), newAdmission(), &adviser{cluster: c}
+	names := newKnownCatalogue(c, cities)
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
 	}
 
 	streams := batch.NewServer(batch.Config{
-		Cluster: c, Adviser: advice, Cities: cities.get, Verify: config.Verify, Large: admitted.large,
+		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large,
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
 	consumers := &feeds{
-		feed: c.Feed, cities: cities, authenticator: callers, admission: admitted, deadline: config.Deadline,
+		feed: c.Feed, catalogue: names, authenticator: callers, admission: admitted, deadline: config.Deadline,
 		running: running, places: places.New(), exports: places.NewSlots(maxExports),
 	}
 	consumers.register(config.Registry)
 
+	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
 		metrics: newRESTMetrics(config.Registry, admitted.places.Count), audit: newAuditTrail(config), stop: stop,
@@ -84,12 +87,13 @@ func assemble(c *fullCluster, config Config) *Handler {
 		},
 		authenticator: callers, admission: admitted, adviser: advice,
 
-		operations: &operations{cluster: c.Cluster, cities: cities, adviser: advice},
-		browser:    &browser{pages: pages.NewCache(c, config.Deadline), cities: cities, authenticator: callers},
-		batches:    &batchRoute{streams: streams, cities: cities, deadline: config.Deadline},
+		operations: &operations{cluster: c.Cluster, catalogue: names, adviser: advice},
+		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
+		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		feeds:      consumers,
-		overview:   &overview{cluster: c, cities: cities},
-		admin:      &administration{cluster: c, now: config.Now},
+		overview:   &overview{cluster: c, catalogue: names},
+		admin:      admin,
+		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},

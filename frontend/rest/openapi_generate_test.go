@@ -49,7 +49,7 @@ const identityPath = "/v1/identity"
 func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
-		Body: hasBody(r), Codes: codesOf(r),
+		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
 		AnyToken: r.path == identityPath, User: r.may == people,
 	}
 	if r.may == everybody {

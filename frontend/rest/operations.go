@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"dems"
@@ -13,9 +14,9 @@ import (
 
 // operations serves the routes that a dems.Op describes.
 type operations struct {
-	cluster executor
-	cities  *knownCities
-	adviser *adviser
+	cluster   executor
+	catalogue *knownCatalogue
+	adviser   *adviser
 }
 
 type executor interface {
@@ -45,22 +46,13 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 
 // parse checks the syntax of an operation.
 func (o *operations) parse(ctx context.Context, x *exchange) (dems.Command, error) {
-	cities, err := o.cities.get(ctx)
+	known, err := o.catalogue.get(ctx)
 	if err != nil {
 		return dems.Command{}, err
 	}
 
 	request := x.operation()
-	command, err := cities.Parse(request)
-	if code := dems.CodeOf(err); code != dems.InvalidUserID && code != dems.InvalidEventID {
-		return command, err
-	}
-
-	cities, err = o.cities.complete(ctx, cities, api.CitiesOf(x.route.op, request)...)
-	if err != nil {
-		return dems.Command{}, err
-	}
-	return cities.Parse(request)
+	return api.Parse(ctx, &known, o.catalogue, &request)
 }
 
 // reply makes an answer of the cluster the response.
@@ -74,15 +66,29 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.problem(result.Code, o.adviser.AdviceFor(command, result.Code), reply.Sequence)
 		return nil
 	}
+	if api.IsReleasedClient(x.request) {
+		if err := api.Shorten(command, result); err != nil {
+			return err
+		}
+	}
 	if api.Created(command.Op, result) {
-		lookup := command.Lookup()
-		x.header.Set("Location", lookup.Target())
+		x.header.Set("Location", locationOf(command))
 		x.status = http.StatusCreated
 	}
 	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
 		x.header.Set("ETag", dems.ETag(result.Event.Revision))
 	}
 	return x.encode(api.ResultBody(command.Op, result))
+}
+
+// locationOf returns the address that shows what a command has made.
+func locationOf(command *dems.Command) string {
+	if command.Op == dems.AddType {
+		return typesPath
+	}
+
+	lookup := command.Lookup()
+	return strings.ReplaceAll(lookup.Target(), "|", "%7C") // the only character of an ID that a URL cannot have
 }
 
 // describe sets the headers that say how an answer came about.

@@ -13,8 +13,8 @@ import (
 
 // overview serves what people may read about the cluster. It changes nothing.
 type overview struct {
-	cluster reporter
-	cities  *knownCities
+	cluster   reporter
+	catalogue *knownCatalogue
 }
 
 type reporter interface {
@@ -27,7 +27,23 @@ type reporter interface {
 
 // registry serves the central repository.
 func (o *overview) registry(ctx context.Context, x *exchange) error {
-	return x.answer(o.cluster.Registry(ctx))
+	registry, err := o.cluster.Registry(ctx)
+	if err != nil {
+		return err
+	}
+	state, err := o.catalogue.fresh(ctx)
+	if err != nil {
+		return err
+	}
+
+	cities := make([]shownCity, len(registry.Cities))
+	for i, city := range registry.Cities {
+		cities[i] = shownCity{NamedCity: city, Zone: state.Zone(city.City)}
+	}
+	return x.encode(struct {
+		Cities []shownCity `json:"cities"` // in place of those of the registry
+		cluster.Registry
+	}{cities, registry})
 }
 
 // status serves what this front end knows of the nodes.
@@ -61,7 +77,7 @@ func (o *overview) cityLog(ctx context.Context, x *exchange) error {
 		return err
 	}
 	city, ok := dems.ParseCity(x.variables["city"])
-	cities, err := o.cities.get(ctx, city)
+	cities, err := o.catalogue.Cities(ctx, city)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ func operationRoute(op dems.Op) route {
 	if places.Body != 0 {
 		body := bodyType(places.Body)
 		r.body = func() any { return reflect.New(body).Interface() }
+		r.mayLackBody = op == dems.AddType
 	}
 	return r
 }

@@ -27,18 +27,19 @@ const (
 
 // route is one method of one path.
 type route struct {
-	method     string     // GET stands for HEAD too
-	path       string     // template with variables in braces
-	may        roles      // ask for it
-	op         dems.Op    // 0: not an operation, and serve answers
-	parameters []string   // of the query
-	body       func() any // returns a new struct to read the body into; nil: the route takes none
-	audited    bool       // changes the cluster, or exports what it holds
-	drill      bool       // served only where Config.EnableFaults
-	large      bool       // needs a slot, because the answer can be large
-	console    bool       // a file of the console; any query is allowed, for the browser
-	stream     bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
-	serve      func(ctx context.Context, x *exchange) error
+	method      string     // GET stands for HEAD too
+	path        string     // template with variables in braces
+	may         roles      // ask for it
+	op          dems.Op    // 0: not an operation, and serve answers
+	parameters  []string   // of the query
+	body        func() any // returns a new struct to read the body into; nil: the route takes none
+	mayLackBody bool       // a request without a body counts as one with an empty object
+	audited     bool       // changes the cluster, or exports what it holds
+	drill       bool       // served only where Config.EnableFaults
+	large       bool       // needs a slot, because the answer can be large
+	console     bool       // a file of the console; any query is allowed, for the browser
+	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
+	serve       func(ctx context.Context, x *exchange) error
 }
 
 // faultsPath is served only where Config.EnableFaults.
@@ -58,6 +59,7 @@ func (h *Handler) routeTable() []route {
 	}
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
+		h.catalogue.routes(),
 	)
 }
 
@@ -65,7 +67,7 @@ func (h *Handler) routeTable() []route {
 func (h *Handler) otherRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, serve: h.browser.browse,
-			parameters: []string{"city", "eventType", "from", "until", "available", "q", "limit", "after"}},
+			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},
 		{method: http.MethodGet, path: "/v1/votes", may: readers, stream: true, serve: h.watchers.votes},

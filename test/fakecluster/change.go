@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // Change implements frontend.Changer. It does not judge whether a change is safe; Fail refuses one.
@@ -20,9 +21,9 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 
 	topology := c.machine.Topology()
 	isNewNode := change.Node != "" && topology.Site(change.Node).Phase == ""
-	isNewCity := change.Kind == cluster.PutCity && !c.machine.Cities().Has(change.City.City)
+	isNewCity := change.City.Name != "" && !c.machine.Cities().Has(change.City.City)
 	switch {
-	case change.Kind != cluster.Raise && c.machine.Level() == cluster.Level1:
+	case change.Kind != cluster.Raise && c.machine.Level() < change.Needs():
 		return cluster.Changed{}, &dems.Error{Code: dems.UpgradeRequired}
 	case change.Kind == cluster.RemoveNode && isNewNode:
 		return cluster.Changed{}, dems.Errorf(dems.NotFound, "There is no node %s.", change.Node)
@@ -53,6 +54,17 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 func (c *Cluster) FreshCities(ctx context.Context) (dems.Cities, error) {
 	cities, _ := c.Cities(ctx)
 	return cities, nil
+}
+
+// Catalogue implements frontend.Cataloguer. Front ends also call it on their own, so Fail does not apply to it.
+func (c *Cluster) Catalogue(context.Context) (dems.Catalogue, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !feature.Has(c.machine.Level(), feature.Catalogue) {
+		return dems.Catalogue{}, &dems.Error{Code: dems.UpgradeRequired}
+	}
+
+	return cluster.DecodeCatalogue(c.machine.Query(&cluster.Query{Kind: cluster.CatalogueQuery}).Result)
 }
 
 // SetProblems sets the problems that Status shows of a node. While it has any, it neither joins nor leaves.

@@ -19,6 +19,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 // session is the session of all commands. It is the first one that is opened.
@@ -134,6 +135,14 @@ func (c *Cluster) failureLocked() error {
 	return &dems.Error{Code: code}
 }
 
+// requireLocked refuses what needs own IDs or types below their level, as a real front end does.
+func (c *Cluster) requireLocked(needed cluster.Level) error {
+	if feature.Has(needed, feature.Catalogue) && needed > c.machine.Level() {
+		return &dems.Error{Code: dems.UpgradeRequired}
+	}
+	return nil
+}
+
 // Check checks the digest and the invariants of the state.
 func (c *Cluster) Check() error {
 	c.mu.Lock()
@@ -156,6 +165,9 @@ func (c *Cluster) Do(_ context.Context, command dems.Command) (frontend.Reply, e
 	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
+	if err := c.requireLocked(cluster.LevelOfCommand(&command)); err != nil {
+		return frontend.Reply{}, err
+	}
 	c.applied++
 	applied, err := c.applyLocked(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
 		Session: session, Number: uint64(c.applied), Commands: []dems.Command{command},
@@ -176,6 +188,9 @@ func (c *Cluster) Read(_ context.Context, command dems.Command) (frontend.Reply,
 	if err := c.failureLocked(); err != nil {
 		return frontend.Reply{}, err
 	}
+	if err := c.requireLocked(cluster.LevelOfCommand(&command)); err != nil {
+		return frontend.Reply{}, err
+	}
 	answer := c.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
 	return c.replyLocked(answer.Result)
 }
@@ -194,6 +209,11 @@ func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply,
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.failureLocked(); err != nil {
+		return frontend.Reply{}, err
+	}
+
+	browse.ShortOnly = browse.ShortOnly && feature.Has(c.machine.Level(), feature.Catalogue)
+	if err := c.requireLocked(cluster.Level(browse.Level())); err != nil {
 		return frontend.Reply{}, err
 	}
 	answer := c.machine.Picture().Browse(&browse)

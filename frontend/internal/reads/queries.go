@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"dems"
 	"dems/cluster"
@@ -69,10 +70,22 @@ func (r *Reader) readInOrder(ctx context.Context, command dems.Command) (members
 //
 // Nodes answer with events of a moment ago, so they agree although the data changes.
 func (r *Reader) Browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
-	if browse.Query != "" {
-		if err := r.Require(ctx, feature.BoxOffice); err != nil {
-			return members.Reply{}, err
+	// Below its level, ShortOnly would leave nothing out. But the view may be older than a raise.
+	if browse.ShortOnly && !feature.Has(r.members.View().Level(), feature.Catalogue) {
+		all := browse
+		all.ShortOnly = false
+
+		reply, err := r.browse(ctx, all)
+		if !slices.ContainsFunc(reply.Result.Events, func(event dems.EventView) bool { return !event.Key.IsShort() }) {
+			return reply, err
 		}
+	}
+	return r.browse(ctx, browse)
+}
+
+func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
+	if err := r.RequireLevel(ctx, cluster.Level(browse.Level())); err != nil {
+		return members.Reply{}, err
 	}
 
 	reply, err := r.readSettled(ctx, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse})
@@ -84,6 +97,16 @@ func (r *Reader) Browse(ctx context.Context, browse dems.Browse) (members.Reply,
 func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 	registry, _, err := readAgain(ctx, r, cluster.Query{Kind: cluster.RegistryQuery}, cluster.DecodeRegistry)
 	return registry, err
+}
+
+// Catalogue returns the types, the zones and the settings.
+func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
+	if err := r.Require(ctx, feature.Catalogue); err != nil {
+		return dems.Catalogue{}, err
+	}
+
+	catalogue, _, err := readAgain(ctx, r, cluster.Query{Kind: cluster.CatalogueQuery}, cluster.DecodeCatalogue)
+	return catalogue, err
 }
 
 // Incidents returns the incidents from a log index on.

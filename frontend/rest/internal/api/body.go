@@ -22,9 +22,9 @@ func ResultBody(op dems.Op, result *dems.Result) any {
 	}
 
 	return struct {
-		Type   dems.EventType `json:"eventType"`
-		Events eventList      `json:"events"`
-	}{result.Type, result.Events}
+		Type   string    `json:"eventType"`
+		Events eventList `json:"events"`
+	}{dems.EventKey{Type: result.Type, TypeName: result.TypeName}.TypeString(), result.Events}
 }
 
 // eventList is a list of events without pages. It makes the body of one event at a time: the bodies

@@ -44,6 +44,7 @@ var statuses = map[dems.Code]int{
 	dems.AlreadyWaiting:        http.StatusConflict,
 	dems.SeatsAvailable:        http.StatusConflict,
 	dems.WaitlistFull:          http.StatusConflict,
+	dems.TooManyTypes:          http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,
 	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
@@ -59,6 +60,13 @@ func StatusOf(code dems.Code) int { return cmp.Or(statuses[code], http.StatusInt
 
 // Created reports whether a successful operation has made something new.
 func Created(op dems.Op, result *dems.Result) bool {
-	effect := op.Describe().Effect
-	return effect == dems.Adds || effect == dems.AddsOrChanges && result.Outcome == dems.Created
+	if MayUpdate(op) {
+		return result.Outcome == dems.Created
+	}
+	return op.Describe().Effect == dems.Adds
+}
+
+// MayUpdate reports whether an operation that makes something new updates it if it exists.
+func MayUpdate(op dems.Op) bool {
+	return op == dems.AddType || op.Describe().Effect == dems.AddsOrChanges
 }

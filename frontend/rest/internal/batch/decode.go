@@ -169,6 +169,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 		return wrongKind(m, "a JSON number")
 	case m.kind != '"' && !p.IsNumber():
 		return wrongKind(m, "a JSON string")
+	case p == dems.ParamLabel: // an empty one is the same as none
 	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
 		m.text = "," // not the same as none, so it becomes a value that no parser accepts
 	case p == dems.ParamIfMatch:
@@ -195,8 +196,8 @@ func parameterNamed(set dems.ParameterSet, name string) dems.Parameter {
 func (d *lineDecoder) setBrowse(m *member) error {
 	r := &d.request
 	fields := map[string]*string{
-		"city": &r.City, "eventType": &r.EventType, "from": &r.From, "until": &r.Until, "available": &r.Available,
-		"limit": &r.Limit, "after": &r.After, "q": &r.Query,
+		"city": &r.City, "eventType": &r.EventType, "eventID": &r.EventID, "from": &r.From, "until": &r.Until,
+		"available": &r.Available, "limit": &r.Limit, "after": &r.After, "q": &r.Query,
 	}
 
 	field := fields[m.name]

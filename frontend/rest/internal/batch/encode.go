@@ -108,8 +108,10 @@ func (a *answerEncoder) bookingBody(result *dems.Result) {
 	a.output = result.Customer.AppendText(a.output)
 	a.text(`","eventID":"`)
 	a.output = result.Booking.ID.AppendText(a.output)
-	a.text(`","eventType":"`)
-	a.text(result.Booking.Type.String())
+	if result.Booking.Type != 0 { // see api.Shorten
+		a.text(`","eventType":"`)
+		a.text(result.Booking.TypeString())
+	}
 	a.text(`"}}`)
 }
 

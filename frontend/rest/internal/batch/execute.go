@@ -61,6 +61,8 @@ func (e *lineExecutor) run() {
 		if !e.execute(taken) {
 			return
 		}
+		e.stream.answered.Store(int64(e.answered))
+		e.stream.advanced.Set()
 	}
 }
 
@@ -81,7 +83,7 @@ func (e *lineExecutor) execute(taken lines) bool {
 				replies, failure = e.do(commands[:commandsBeforeBrowse(taken.all[i:])])
 			}
 			if len(replies.Results) > 0 {
-				e.answers.result(l.number, &commands[0], &replies)
+				l.err = e.answer(l.number, &commands[0], &replies)
 				replies.Results = replies.Results[1:]
 			} else {
 				l.err, failure = failure, nil
@@ -101,6 +103,18 @@ func (e *lineExecutor) execute(taken lines) bool {
 		}
 	}
 	return true
+}
+
+// answer answers a line with the first of some replies, unless the client is too old for it.
+func (e *lineExecutor) answer(number int, command *dems.Command, replies *frontend.Replies) error {
+	if e.stream.isReleasedClient {
+		if err := api.Shorten(command, &replies.Results[0]); err != nil {
+			return err
+		}
+	}
+
+	e.answers.result(number, command, replies)
+	return nil
 }
 
 // commandsBeforeBrowse counts the commands of the lines before the first that browses.
@@ -167,6 +181,7 @@ func (e *lineExecutor) browse(l line) error {
 		return err
 	}
 
+	l.browse.ShortOnly = e.stream.isReleasedClient
 	for {
 		reply, err := e.stream.config.Cluster.Browse(ctx, *l.browse)
 		if err != nil {

@@ -1,9 +1,7 @@
 package batch
 
 import (
-	"context"
 	"io"
-	"slices"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
@@ -17,12 +15,11 @@ const maxDiscardedBytes = 64 << 20
 type lineReader struct {
 	stream  *stream
 	decoder lineDecoder
-	cities  dems.Cities
-	freshAt int64 // the value of reads when the nodes were last asked for their cities
+	names   streamNames
 }
 
 func newLineReader(s *stream) *lineReader {
-	return &lineReader{stream: s, cities: s.request.Cities}
+	return &lineReader{stream: s, names: streamNames{stream: s, known: s.request.Known}}
 }
 
 // run reads the request to its end. Once the stream has ended it discards the rest, because a client
@@ -51,6 +48,10 @@ func (r *lineReader) readLines() {
 			command, l.browse, l.err = r.parse(data)
 		}
 
+		if command.Op == dems.AddType {
+			r.names.expectType(number)
+		}
+
 		r.stream.progress.Add(1)
 		if l.err == nil && l.browse == nil {
 			r.stream.inbox.put(r.stream.open, l, &command, len(data))
@@ -77,43 +78,10 @@ func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 	request.By = r.stream.request.By
 
 	if request.Op == browseName {
-		city, _ := dems.ParseCity(request.City) // ParseBrowse refuses a malformed one
-		if err := r.learn(city); err != nil {
-			return dems.Command{}, nil, err
-		}
-		browse, err := r.cities.ParseBrowse(*request)
+		browse, err := api.ParseBrowse(r.stream.open, &r.names.known, &r.names, request)
 		return dems.Command{}, &browse, err
 	}
 
-	command, err := r.cities.Parse(*request)
-	if code := dems.CodeOf(err); code == dems.InvalidUserID || code == dems.InvalidEventID {
-		op, _ := dems.ParseOp(request.Op)
-		if err := r.learn(api.CitiesOf(op, *request)...); err != nil {
-			return dems.Command{}, nil, err
-		}
-		command, err = r.cities.Parse(*request)
-	}
+	command, err := api.Parse(r.stream.open, &r.names.known, &r.names, request)
 	return command, nil, err
-}
-
-// learn makes sure that a wanted city is unknown only if the cluster did not have it when the line
-// arrived. All lines that arrived together share one read, so a file of wrong cities is not slow.
-func (r *lineReader) learn(wanted ...dems.City) error {
-	isMissing := func(city dems.City) bool { return city.Valid() && !r.cities.Has(city) }
-	if r.freshAt == r.stream.reads.Load() || !slices.ContainsFunc(wanted, isMissing) {
-		return nil
-	}
-
-	ctx, cancel := context.WithTimeout(r.stream.open, r.stream.config.Deadline)
-	defer cancel()
-	cities, err := r.stream.config.Cities(ctx, wanted...)
-	if err != nil {
-		return err
-	}
-
-	r.cities = cities
-	if slices.ContainsFunc(wanted, isMissing) { // otherwise the nodes may not have been asked
-		r.freshAt = r.stream.reads.Load()
-	}
-	return nil
 }

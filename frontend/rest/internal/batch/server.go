@@ -53,8 +53,7 @@ type Adviser interface {
 type Config struct {
 	Cluster Cluster
 	Adviser Adviser
-	// Cities returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
-	Cities func(ctx context.Context, wanted ...dems.City) (dems.Cities, error)
+	Names   api.Names
 	// Verify returns an error once a token is no longer valid. Nil: authentication is off.
 	Verify   func(token string) (access.Identity, error)
 	Large    *places.Slots    // for answers that can be large
@@ -71,7 +70,7 @@ type Request struct {
 	By     string // the user
 	Token  string
 	Tenant *places.Tenant
-	Cities dems.Cities // as far as they are known
+	Known  dems.Catalogue // the cities and the types, as far as they are known
 }
 
 // Outcome describes a stream that has ended, for the metrics and the audit trail.

@@ -54,6 +54,11 @@ type stream struct {
 	open context.Context
 	end  context.CancelCauseFunc
 
+	isReleasedClient bool // see api.IsReleasedClient
+
+	answered atomic.Int64 // number of the last line that has its answer
+	advanced wait.Signal  // answered has grown
+
 	mayRespond wait.Signal  // see holdTimeout
 	progress   atomic.Int64 // grows with every line that arrives and every write that leaves
 	reads      atomic.Int64 // of the body that have returned
@@ -64,6 +69,7 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 	s := &stream{
 		config: config, lines: lines, request: request,
 		connection: http.NewResponseController(request.Writer), mayRespond: wait.NewSignal(),
+		advanced: wait.NewSignal(),
 	}
 	s.inbox, s.outbox = newInbox(), newOutbox(s.mayRespond)
 
@@ -75,6 +81,8 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 
 // serve answers the lines of the request. It returns an error if the response is not complete.
 func (s *stream) serve() error {
+	s.isReleasedClient = api.IsReleasedClient(s.request.HTTP)
+
 	_ = s.connection.EnableFullDuplex() // HTTP/2 always is
 	_ = s.connection.SetWriteDeadline(time.Time{})
 	if expectsContinue(s.request.HTTP) {

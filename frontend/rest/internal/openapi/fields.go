@@ -26,6 +26,8 @@ func requestField(f *field.Field) object {
 	case field.Instant:
 		schema = object{{"format", "date-time"}}
 		description += " RFC 3339, with an offset."
+	case field.Day:
+		schema = object{{"format", "date"}}
 	case field.Number:
 		schema = object{{"minimum", 0}, {"maximum", f.Max}}
 	}
@@ -46,6 +48,8 @@ func answerField(f *field.Field) object {
 		return reference("schemas", "TimeOfDay")
 	case field.Instant:
 		return object{{"type", "string"}, {"format", "date-time"}}
+	case field.Day:
+		return object{{"type", "string"}, {"format", "date"}}
 	case field.Number:
 		return object{{"type", "integer"}, {"minimum", 1}, {"maximum", f.Max}}
 	}

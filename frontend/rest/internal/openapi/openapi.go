@@ -23,6 +23,7 @@ type Route struct {
 	Op             dems.Op  // 0 if the route is not an operation
 	Query, Headers []string // the names of the parameters that it reads there
 	Body           bool     // it reads one
+	MayLackBody    bool
 	Codes          []dems.Code
 
 	Roles    []string // whose tokens it accepts

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"dems"
+	"dems/frontend/rest/internal/api"
 )
 
 // responseTexts is what the source says about a response.
@@ -62,11 +63,11 @@ func (g *generator) responses(r *Route, texts *routeTexts) object {
 
 // successes returns the statuses with which an operation succeeds.
 func successes(op dems.Op) []string {
-	switch op.Describe().Effect {
-	case dems.Adds:
-		return []string{"201"}
-	case dems.AddsOrChanges:
+	switch {
+	case api.MayUpdate(op):
 		return []string{"200", "201"}
+	case op.Describe().Effect == dems.Adds:
+		return []string{"201"}
 	}
 	return []string{"200"}
 }

@@ -170,5 +170,5 @@ func (g *generator) requestBody(r *Route, texts *bodyTexts) object {
 	if texts.Description != "" {
 		body = body.with("description", texts.Description)
 	}
-	return body.with("required", true).with("content", texts.content())
+	return body.with("required", !r.MayLackBody).with("content", texts.content())
 }

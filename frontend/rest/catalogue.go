@@ -1,0 +1,115 @@
+package rest
+
+import (
+	"context"
+	"sync/atomic"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/feature"
+)
+
+// knownCatalogue has the names that requests may use: the cluster's cities and types. It implements api.Names.
+//
+// No type is ever removed, and a name that is accepted once always stands for the same type. So the types of the
+// last read serve until a request names another one. Nothing is kept of such a name.
+type knownCatalogue struct {
+	cities  *knownCities
+	cluster catalogueSource
+	reads   *sharedRead[catalogueState]
+	types   atomic.Pointer[[]dems.NamedType] // of the last read
+}
+
+type catalogueSource interface {
+	standingTeller
+	frontend.Cataloguer
+}
+
+// catalogueState is a cluster's types, zones and settings.
+type catalogueState struct {
+	dems.Catalogue
+	isFixed bool // the level is too low for anything but the defaults
+}
+
+func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalogue {
+	k := &knownCatalogue{cities: cities, cluster: source}
+	k.reads = newSharedRead(k.read)
+	k.types.Store(new([]dems.NamedType))
+	return k
+}
+
+// read asks the nodes, and keeps their types.
+func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
+	catalogue, err := k.cluster.Catalogue(ctx)
+	switch {
+	case dems.CodeOf(err) == dems.UpgradeRequired:
+		return fixedCatalogue(), nil
+	case err != nil:
+		return catalogueState{}, err
+	}
+
+	k.types.Store(&catalogue.Types)
+	return catalogueState{Catalogue: catalogue}, nil
+}
+
+// fixedCatalogue returns what a cluster has before it can have more.
+func fixedCatalogue() catalogueState {
+	fixed := catalogueState{Catalogue: dems.Catalogue{Settings: dems.DefaultSettings()}, isFixed: true}
+	for _, eventType := range dems.EventTypes {
+		fixed.Types = append(fixed.Types, dems.NamedType{Name: eventType.String()})
+	}
+	return fixed
+}
+
+// fresh returns the catalogue with every change that was acknowledged before the call. It has no cities.
+func (k *knownCatalogue) fresh(ctx context.Context) (catalogueState, error) {
+	return k.reads.fresh(ctx)
+}
+
+// get returns the cities and the types as far as they are known, and the wanted cities if the cluster has them.
+func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Catalogue, error) {
+	cities, err := k.cities.get(ctx, wanted...)
+	return dems.Catalogue{Cities: cities, Types: *k.types.Load()}, err
+}
+
+// Cities implements api.Names.
+func (k *knownCatalogue) Cities(ctx context.Context, wanted ...dems.City) (dems.Cities, error) {
+	return k.cities.get(ctx, wanted...)
+}
+
+// FreshTypes implements api.Names.
+func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, error) {
+	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Catalogue))
+	defer cancel()
+
+	state, err := k.fresh(ctx)
+	switch {
+	case err == nil:
+		return state.Types, nil
+	case !feature.Has(k.cluster.Standing().Level, feature.Catalogue): // the read may have shown a raise
+		return nil, nil
+	}
+	return nil, dems.Errorf(dems.Unavailable,
+		"The request names a type that this front end does not know, and no majority says whether it is new; "+
+			"check the type, or ask again.")
+}
+
+// mayHaveOwnNames reports whether the cluster's level allows own IDs and types.
+func (k *knownCatalogue) mayHaveOwnNames(ctx context.Context) (bool, error) {
+	if feature.Has(k.cluster.Standing().Level, feature.Catalogue) {
+		return true, nil
+	}
+
+	state, err := k.fresh(ctx)
+	return !state.isFixed, err
+}
+
+// parseBrowse checks the parameters of a request for events.
+func (k *knownCatalogue) parseBrowse(ctx context.Context, request *dems.Request) (dems.Browse, error) {
+	known, err := k.get(ctx)
+	if err != nil {
+		return dems.Browse{}, err
+	}
+	return api.ParseBrowse(ctx, &known, k, request)
+}

@@ -1,0 +1,132 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"dems"
+)
+
+// Names tells a front end of the cities and types that it does not know yet.
+type Names interface {
+	// Cities returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
+	Cities(ctx context.Context, wanted ...dems.City) (dems.Cities, error)
+	// FreshTypes returns every type that was added before the request came.
+	FreshTypes(ctx context.Context) ([]dems.NamedType, error)
+}
+
+// Parse is Catalogue.Parse that refuses a city or a type only if the cluster does not have it. It adds what it
+// learns to the known catalogue.
+func Parse(ctx context.Context, known *dems.Catalogue, names Names, request *dems.Request) (dems.Command, error) {
+	command, err := parseKnown(known, request)
+	if err == nil {
+		return command, nil
+	}
+
+	if code := dems.CodeOf(err); code == dems.InvalidUserID || code == dems.InvalidEventID {
+		if err := learnCities(ctx, known, names, citiesOf(request)...); err != nil {
+			return dems.Command{}, err
+		}
+		command, err = parseKnown(known, request)
+	}
+
+	if err != nil && hingesOnTypes(known, request, err) {
+		if err := learnTypes(ctx, known, names); err != nil {
+			return dems.Command{}, err
+		}
+		command, err = parseKnown(known, request)
+	}
+	return command, err
+}
+
+// parseKnown leaves it to the nodes whether the name in addType is a plural. So every front end makes the same
+// command of a repeated request, whichever types it knows.
+func parseKnown(known *dems.Catalogue, request *dems.Request) (dems.Command, error) {
+	if request.Op == dems.AddType.String() {
+		return known.Cities.Parse(*request)
+	}
+	return known.Parse(*request)
+}
+
+// hingesOnTypes reports whether a request would not get its refusal if the cluster had more types.
+func hingesOnTypes(known *dems.Catalogue, request *dems.Request, refusal error) bool {
+	lenient := dems.Catalogue{Cities: known.Cities, AnyType: true}
+	_, err := lenient.Parse(*request)
+	return err == nil || err.Error() != refusal.Error()
+}
+
+// ParseBrowse is to Catalogue.ParseBrowse what Parse is to Catalogue.Parse.
+func ParseBrowse(ctx context.Context, known *dems.Catalogue, names Names, request *dems.Request) (dems.Browse, error) {
+	// Malformed values are refused below.
+	city, _ := dems.ParseCity(request.City)
+	id, _ := dems.ParseEventID(request.EventID)
+	var after dems.EventKey
+	_ = after.UnmarshalText([]byte(request.After))
+
+	if err := learnCities(ctx, known, names, city, id.City); err != nil {
+		return dems.Browse{}, err
+	}
+	if lacksType(known, request.EventType) || lacksType(known, after.TypeName) {
+		if err := learnTypes(ctx, known, names); err != nil {
+			return dems.Browse{}, err
+		}
+	}
+
+	browse, err := known.ParseBrowse(*request)
+	if err == nil && lacksType(known, after.TypeName) {
+		return dems.Browse{}, Malformed("after is what the page before has as next.")
+	}
+	return browse, err
+}
+
+// lacksType reports whether a text is a well-formed name of a type that is not known.
+func lacksType(known *dems.Catalogue, text string) bool {
+	lenient := dems.Catalogue{AnyType: true}
+	_, wellFormed := lenient.ParseType(text)
+	_, found := known.ParseType(text)
+	return wellFormed && !found
+}
+
+func learnTypes(ctx context.Context, known *dems.Catalogue, names Names) error {
+	types, err := names.FreshTypes(ctx)
+	if err == nil {
+		known.Types = types
+	}
+	return err
+}
+
+func learnCities(ctx context.Context, known *dems.Catalogue, names Names, wanted ...dems.City) error {
+	if !LacksCity(known.Cities, wanted...) {
+		return nil
+	}
+
+	cities, err := names.Cities(ctx, wanted...)
+	if err == nil {
+		known.Cities = cities
+	}
+	return err
+}
+
+// LacksCity reports whether one of the wanted cities is well formed and not known.
+func LacksCity(known dems.Cities, wanted ...dems.City) bool {
+	return slices.ContainsFunc(wanted, func(city dems.City) bool { return city.Valid() && !known.Has(city) })
+}
+
+// citiesOf returns the cities of the well-formed user IDs and event IDs in a request.
+func citiesOf(request *dems.Request) (cities []dems.City) {
+	op, _ := dems.ParseOp(request.Op)
+	values := []string{request.By}
+	for p := range op.Parameters().All() {
+		values = append(values, *request.Field(p))
+	}
+
+	for _, value := range values {
+		if user, ok := dems.ParseUserID(value); ok {
+			cities = append(cities, user.City)
+		}
+		if event, ok := dems.ParseEventID(value); ok {
+			cities = append(cities, event.City)
+		}
+	}
+	return cities
+}

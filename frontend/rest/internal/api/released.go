@@ -1,0 +1,99 @@
+package api
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+)
+
+// The Go clients of versions 0.1.0 and 0.2.0 fail on a whole answer if it has an own ID, an own type or the
+// operation addType. What has none of these is called short here.
+
+// IsReleasedClient reports whether a request is from such a client. Later ones add their version to their name.
+func IsReleasedClient(request *http.Request) bool {
+	agent := request.Header["User-Agent"]
+	return len(agent) == 1 && agent[0] == "dems-client"
+}
+
+// ClientTooOld returns the refusal of an answer that has to be whole, and is not short.
+func ClientTooOld() error {
+	return dems.Errorf(dems.UpgradeRequired, "This client is too old for the answer, which has own IDs or types; "+
+		"use the Go client or demsctl of version 0.3.0 or later.")
+}
+
+// Shorten leaves out of a result what a released client cannot parse. The counts of events stay as they are. It
+// returns ClientTooOld for a list of an event's customers, which has to be whole. Lists are replaced, not changed.
+func Shorten(command *dems.Command, result *dems.Result) error {
+	ownSeat := func(seat dems.Seat) bool { return seat.Customer.IsOwn() }
+	ownWaiter := func(wait dems.Wait) bool { return wait.Customer.IsOwn() }
+	isGuestList := command.Op == dems.ListBookings || command.Op == dems.ListWaitlist
+	if isGuestList && (slices.ContainsFunc(result.Seats, ownSeat) || slices.ContainsFunc(result.Waits, ownWaiter)) {
+		return ClientTooOld()
+	}
+
+	switch command.Op {
+	case dems.ListEventAvailability:
+		result.Events = without(result.Events, func(event dems.EventView) bool { return !event.Key.IsShort() })
+	case dems.GetBookingSchedule:
+		result.Bookings = without(result.Bookings, func(event dems.EventKey) bool { return !event.IsShort() })
+		result.Holds = without(result.Holds, func(hold dems.Hold) bool { return !hold.Event.IsShort() })
+		result.Waits = without(result.Waits, func(wait dems.Wait) bool { return !wait.Event.IsShort() })
+	case dems.RemoveEvent, dems.PreviewRemoval:
+		result.Affected = without(result.Affected, isOwnAffected)
+		result.Released = without(result.Released, isOwnEffect)
+	case dems.CancelEvent, dems.GetBooking: // without a type, they can find a booking of an own one
+		if command.Event.Type == 0 && result.Booking.Type == dems.OwnType {
+			result.Booking = dems.EventKey{ID: result.Booking.ID}
+		}
+	}
+	return nil
+}
+
+// without returns a list without some elements. It does not change the list.
+func without[T any](list []T, isLeftOut func(T) bool) []T {
+	if !slices.ContainsFunc(list, isLeftOut) {
+		return list
+	}
+	return slices.DeleteFunc(slices.Clone(list), isLeftOut)
+}
+
+func isOwnAffected(a dems.Affected) bool { return a.Customer.IsOwn() || !a.Event.IsShort() }
+
+func isOwnEffect(e dems.SeatEffect) bool { return e.Customer.IsOwn() || !e.Event.IsShort() }
+
+// IsShortChange reports whether a released client reads a change rightly.
+func IsShortChange(c *dems.Change) bool {
+	ownUser := c.By.IsOwn() || c.Customer.IsOwn() || slices.ContainsFunc(c.Holders, dems.UserID.IsOwn)
+	ownEvent := !c.Event.IsShort() || !c.OldEvent.IsShort() || !c.To.IsShort()
+	ownOthers := slices.ContainsFunc(c.Affected, isOwnAffected) || slices.ContainsFunc(c.Effects, isOwnEffect)
+
+	// The client would take the new event of a booking for one of the removed event's type.
+	changesType := slices.ContainsFunc(c.Affected, func(a dems.Affected) bool {
+		return a.Outcome == dems.Rebooked && !a.Event.SameType(c.Event)
+	})
+	return c.Op != dems.AddType && !ownUser && !ownEvent && !ownOthers && !changesType
+}
+
+// IsShortExport reports whether a released client can parse some whole lines of an export.
+func IsShortExport(lines []byte) bool {
+	for text := range bytes.Lines(lines) {
+		var line struct {
+			Kind     dems.ExportKind `json:"kind"`
+			Customer string          `json:"customerID"`
+			Event    string          `json:"eventID"`
+			Type     dems.EventType  `json:"eventType"` // it reads only the three
+		}
+
+		err := json.Unmarshal(text, &line)
+		hasOwnID := strings.Contains(line.Customer, ":") || strings.Contains(line.Event, ":")
+		if err != nil || hasOwnID || line.Kind == dems.ExportType {
+			return false
+		}
+	}
+	return true
+}
