@@ -287,6 +287,9 @@ type EventKey struct {
 	TypeName string // if Type is OwnType
 }
 
+// Equal is ==. With it, packages that compare by reflection need not read the unexported field.
+func (k EventKey) Equal(other EventKey) bool { return k == other }
+
 // Valid reports whether the key has a type and an ID that are well formed.
 func (k EventKey) Valid() bool { return k.ValidType() && k.ID.Valid() }
 
