@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,6 +25,8 @@ type workload struct {
 	booking int
 	keys    bool
 	level2  bool
+	level3  bool
+	own     bool // customers, events and types have own names; it needs level 3
 }
 
 const workloadSession = 7
@@ -48,10 +51,19 @@ func (w *workload) command(i int) dems.Command {
 	user := dems.UserID{City: w.cities[who%cities].City, Role: dems.Customer, Number: uint16(who / cities)}
 	key := workloadEvent(w.cities, who/cities%workloadVariants, round, (who+round)%cities)
 	command := dems.Command{Op: dems.BookEvent, Time: workloadTime(i), By: user, Customer: user, Event: key}
+	if w.own {
+		command.Customer = dems.UserID{City: user.City, Role: dems.Customer, Name: "customer-" + strconv.Itoa(who)}
+		command.By, command.Event = command.Customer, ownKeyFor(key)
+	}
 	if w.keys {
 		command.Key = "0b6c9e52-7d1f-4a58-9c3e-" + strconv.Itoa(100_000_000_000+i)
 	}
 	return command
+}
+
+// ownKeyFor returns a key with an own type and an own ID that stands for a short key.
+func ownKeyFor(key dems.EventKey) dems.EventKey {
+	return dems.KeyOf("own"+key.TypeString(), dems.EventID{City: key.ID.City, Name: "show-" + strings.ToLower(key.ID.String())})
 }
 
 func workloadTime(i int) time.Time { return time.UnixMilli(1_800_000_000_000 + int64(i)).UTC() }
@@ -76,6 +88,9 @@ func (w *workload) open(b testing.TB, m *Machine, bookings int) {
 	if w.level2 {
 		w.change(b, m, raiseOf(""))
 	}
+	if w.level3 {
+		w.change(b, m, raiseToCatalogue())
+	}
 
 	rounds := bookings/(10_000*len(w.cities)) + 1
 	if rounds > workloadRounds {
@@ -93,11 +108,24 @@ func (w *workload) open(b testing.TB, m *Machine, bookings int) {
 			}
 		}
 	}
-	for len(commands) > 0 {
-		count := min(len(commands), cluster.MaxBatchCommands)
-		index, data := w.entry(commands[:count])
+
+	if w.own {
+		for _, eventType := range dems.EventTypes {
+			w.apply(b, m, addType("own"+eventType.String(), ""))
+		}
+		for i := range commands {
+			short := commands[i].Event
+			commands[i].Event, commands[i].Patch = ownKeyFor(short), dems.NewPatch(dems.Details{Date: short.ID.Date})
+		}
+	}
+	w.apply(b, m, commands...)
+}
+
+// apply applies commands in full batches.
+func (w *workload) apply(b testing.TB, m *Machine, commands ...dems.Command) {
+	for batch := range slices.Chunk(commands, cluster.MaxBatchCommands) {
+		index, data := w.entry(batch)
 		mustApply(b, m, index, data)
-		commands = commands[count:]
 	}
 }
 
@@ -162,6 +190,10 @@ func benchmarkApply(b *testing.B, batch int, w workload) {
 		}
 		b.StopTimer()
 	}
+
+	if count := countBookings(m); count < b.N {
+		b.Fatalf("only %d of %d bookings succeeded", count, b.N)
+	}
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "bookings/s")
 }
 
@@ -176,6 +208,12 @@ func BenchmarkApplyBooking(b *testing.B) {
 		})
 		b.Run(fmt.Sprintf("batch=%d/keys,level2", batch), func(b *testing.B) {
 			benchmarkApply(b, batch, workload{keys: true, level2: true})
+		})
+		b.Run(fmt.Sprintf("batch=%d/keys,level3", batch), func(b *testing.B) {
+			benchmarkApply(b, batch, workload{keys: true, level3: true})
+		})
+		b.Run(fmt.Sprintf("batch=%d/keys,level3,own", batch), func(b *testing.B) {
+			benchmarkApply(b, batch, workload{keys: true, level3: true, own: true})
 		})
 	}
 }
@@ -296,15 +334,17 @@ func BenchmarkRemoval(b *testing.B) {
 // BenchmarkMemory reports the live heap of a machine with a million bookings, without and with a
 // million keys, and the resident memory of the process after filling it.
 func BenchmarkMemory(b *testing.B) {
-	for _, kind := range []workload{{}, {keys: true}, {keys: true, level2: true}} {
-		b.Run(fmt.Sprintf("keys=%t,level2=%t", kind.keys, kind.level2), func(b *testing.B) {
+	for _, kind := range []workload{{}, {keys: true}, {keys: true, level2: true}, {level3: true, own: true}} {
+		b.Run(fmt.Sprintf("keys=%t,level2=%t,own=%t", kind.keys, kind.level2, kind.own), func(b *testing.B) {
 			for b.Loop() {
 				before := liveHeap()
 				m, w := New(dems.DefaultCities()), newWorkload(kind.keys)
-				w.level2 = kind.level2
+				w.level2, w.level3, w.own = kind.level2, kind.level3, kind.own
 				w.fill(b, m, millionBookings)
 				resident := residentBytes(b)
-				b.ReportMetric(float64(liveHeap()-before)/(1<<20), "live-MiB")
+				live := float64(liveHeap() - before)
+				b.ReportMetric(live/(1<<20), "live-MiB")
+				b.ReportMetric(live/millionBookings, "live-B/booking")
 				b.ReportMetric(float64(resident)/(1<<20), "resident-MiB")
 				runtime.KeepAlive(m)
 			}

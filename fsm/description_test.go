@@ -36,9 +36,8 @@ func exampleStates(t *testing.T) []*harness {
 	return states
 }
 
-// size returns the number of types, events, bookings, holds and waits.
+// size returns the number of events, bookings, holds and waits.
 func (h *harness) size() (records int) {
-	records = len(h.machine.catalogue.types)
 	for _, eventType := range dems.EventTypes {
 		for _, e := range h.machine.list(typeID{kind: eventType}) {
 			records += 1 + int(e.Booked+e.Held+e.Waiting)
@@ -52,11 +51,7 @@ func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
 		t.Run(op.String(), func(t *testing.T) {
 			succeeded := false
 			for _, h := range exampleStates(t) {
-				example := draw.Example(t, op)
-				if op == dems.AddType {
-					example.Event = dems.KeyOf("play", dems.EventID{}) // the example's type exists
-				}
-				succeeded = checkExample(t, h, example) || succeeded
+				succeeded = checkExample(t, h, draw.Example(t, op)) || succeeded
 			}
 			if !succeeded {
 				t.Error("it never succeeds: it needs a case in operate or read, or a step in exampleStates")
@@ -68,12 +63,7 @@ func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
 // checkExample executes a command, compares it with its description and reports whether it succeeded.
 func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 	described := command.Op.Describe()
-	found := func() bool {
-		if command.Op == dems.AddType { // no operation reads one type
-			return h.machine.catalogue.find(typeOf(command.Event)) != nil
-		}
-		return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK
-	}
+	found := func() bool { return described.Lookup != 0 && h.do(command.Lookup())[0].Code == dems.OK }
 
 	held := h.machine.customer(command.Customer).holds().Len() > 0 // a booking takes its place
 	sizeBefore, foundBefore := h.size(), found()

@@ -1,0 +1,135 @@
+package fsm
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+)
+
+var scaleCustomers = flag.Int("customers", 200_000, "customers in the larger state of BenchmarkScale, as in 5000000")
+
+// programme is a state with own IDs: a customer for each booking, and an event for ten of them. Every day has
+// equally many events, so a larger programme covers more days.
+type programme struct {
+	workload
+	machine   *Machine
+	customers int
+}
+
+const (
+	eventsOfADay     = 50
+	programmeTypes   = 5
+	picturedBookings = 4096 // between two pictures, as on a busy node
+)
+
+func (p *programme) events() int { return p.customers / 10 }
+
+func (p *programme) event(i int) dems.EventKey {
+	id := dems.EventID{City: p.cities[i%len(p.cities)].City, Name: "show-" + strconv.Itoa(i)}
+	return dems.KeyOf(fmt.Sprint("type", i%programmeTypes), id)
+}
+
+// bookingOf returns a booking by a customer of an event, or of one next to it in the customer's city.
+func (p *programme) bookingOf(customer, event int) dems.Command {
+	city := customer % len(p.cities)
+	event = min(event, p.events()-len(p.cities))/len(p.cities)*len(p.cities) + city
+
+	by := dems.UserID{City: p.cities[city].City, Role: dems.Customer, Name: strconv.Itoa(10_000_000 + customer)}
+	return dems.Command{Op: dems.BookEvent, Time: workloadTime(0), By: by, Customer: by, Event: p.event(event)}
+}
+
+func newProgramme(b *testing.B, customers int) *programme {
+	p := &programme{workload: *newWorkload(false), machine: New(dems.DefaultCities()), customers: customers}
+	p.level3 = true
+	p.open(b, p.machine, 0)
+	for i := range programmeTypes {
+		p.apply(b, p.machine, addType(fmt.Sprint("type", i), ""))
+	}
+
+	inBatches := func(count int, command func(int) dems.Command) {
+		var batch []dems.Command
+		for i := range count {
+			batch = append(batch, command(i))
+			if len(batch) == cluster.MaxBatchCommands || i == count-1 {
+				p.apply(b, p.machine, batch...)
+				batch = batch[:0]
+			}
+		}
+	}
+
+	inBatches(p.events(), func(i int) dems.Command {
+		details := dems.Details{Title: fmt.Sprint("Title ", i/100), Date: dayAfter(i / eventsOfADay)}
+		if i%10 == 0 {
+			details.EndDate = dayAfter(i/eventsOfADay + i/10%60)
+		}
+		return put(p.event(i).String(), 10_000, details)
+	})
+	inBatches(customers, func(i int) dems.Command { return p.bookingOf(i, i*7919%p.events()) })
+
+	if count := countBookings(p.machine); count != customers {
+		b.Fatalf("%d bookings and not %d", count, customers)
+	}
+	return p
+}
+
+// BenchmarkScale measures a state with many customers and events, and one with a tenth of them.
+func BenchmarkScale(b *testing.B) {
+	for _, customers := range []int{*scaleCustomers / 10, *scaleCustomers} {
+		b.Run(fmt.Sprint("customers=", customers), func(b *testing.B) {
+			before := liveHeap()
+			p := newProgramme(b, customers)
+			live := float64(liveHeap() - before)
+
+			b.Run("page", p.benchmarkPage)
+			b.Run("snapshot", func(b *testing.B) {
+				for b.Loop() {
+					if _, err := p.machine.Snapshot().WriteTo(io.Discard); err != nil {
+						b.Fatal(err)
+					}
+				}
+				b.ReportMetric(live/float64(customers), "live-B/customer")
+			})
+			b.Run("booking", p.benchmarkBooking)
+		})
+	}
+}
+
+// benchmarkBooking lets random customers book random events.
+func (p *programme) benchmarkBooking(b *testing.B) {
+	random := rand.New(rand.NewPCG(uint64(b.N), p.index))
+	var indexes []uint64
+	var entries [][]byte
+	for done := 0; done < b.N; done += cluster.MaxBatchCommands {
+		commands := make([]dems.Command, min(cluster.MaxBatchCommands, b.N-done))
+		for i := range commands {
+			commands[i] = p.bookingOf(random.IntN(p.customers), random.IntN(p.events()))
+		}
+
+		index, data := p.entry(commands)
+		indexes, entries = append(indexes, index), append(entries, data)
+	}
+
+	b.ReportAllocs()
+	b.ResetTimer()
+	for i, data := range entries {
+		if i%(picturedBookings/cluster.MaxBatchCommands) == 0 {
+			p.machine.Picture()
+		}
+		mustApply(b, p.machine, indexes[i], data)
+	}
+}
+
+// benchmarkPage reads the first page of random days. Each has 50 events, and about 150 more that continue.
+func (p *programme) benchmarkPage(b *testing.B) {
+	random, picture, days := rand.New(rand.NewPCG(1, 2)), p.machine.Picture(), p.events()/eventsOfADay
+	for b.Loop() {
+		day := dayAfter(days/2 + random.IntN(days/2))
+		picture.Browse(&dems.Browse{From: day, Until: day, Limit: dems.DefaultPage})
+	}
+}
