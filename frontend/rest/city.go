@@ -17,8 +17,8 @@ import (
 
 // cityBody is the body of PUT /v1/cities/{city}.
 type cityBody struct {
-	Name string         `json:"name"`
-	Zone detail[string] `json:"zone"`
+	Name string  `json:"name"`
+	Zone *string `json:"zone"`
 }
 
 // shownCity is a city in an answer.
@@ -72,15 +72,14 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 	}
 
 	change := cluster.Change{Kind: cluster.PutCity, City: dems.NamedCity{City: code, Name: name}}
-	text, given := body.Zone.content()
-	if !given {
+	if body.Zone == nil {
 		return change, nil
 	}
 
 	change.Kind = cluster.PutZone
-	if change.Zone, ok = parseZone(text); !ok {
+	if change.Zone, ok = parseZone(*body.Zone); !ok {
 		return cluster.Change{}, api.Malformed(
-			"%s is no time zone; write its name in the tz database, as in America/Vancouver.", api.Shown(text))
+			"%s is no time zone; write its name in the tz database, as in America/Vancouver.", api.Shown(*body.Zone))
 	}
 	x.asked = append(x.asked, "zone", change.Zone)
 	return change, nil

@@ -112,6 +112,8 @@ func decodeBody(data []byte, target any) error {
 // wanted returns what a field of a type takes.
 func wanted(field reflect.Type) string {
 	switch field.Kind() {
+	case reflect.Pointer:
+		return wanted(field.Elem())
 	case reflect.String:
 		return "a JSON string"
 	case reflect.Slice:

@@ -219,7 +219,7 @@ func agreed(command dems.Command) frontend.Reply {
 	case dems.RemoveEvent:
 		result.Outcome, result.Event = dems.Removed, event
 	case dems.ListEventAvailability:
-		result.Type = command.Event.Type
+		result.Type, result.TypeName = command.Event.Type, command.Event.TypeName
 	case dems.BookEvent:
 		result.Outcome, result.Booking, result.Customer = dems.Booked, command.Event, command.Customer
 	case dems.GetBookingSchedule:
@@ -244,6 +244,9 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Outcome, result.Waits = dems.Waiting, waits
 	case dems.LeaveWaitlist:
 		result.Outcome, result.Waits = dems.Left, waits
+	case dems.AddType:
+		result.Outcome, result.Label = dems.Created, command.Label
+		result.Type, result.TypeName = command.Event.Type, command.Event.TypeName
 	case dems.ListWaitlist:
 		result.Event, result.Waits = event, waits
 	}
@@ -357,7 +360,7 @@ var validCalls = map[string]call{
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
 	"getChanges":  {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
 	"export":      {method: "GET", target: "/v1/export"},
-	"addType":     {method: "PUT", target: "/v1/types/play", user: "TORM2345", body: `{"label":"Theatre"}`},
+	"addType":     {method: "PUT", target: "/v1/types/seminar", user: "TORM2345", body: `{"label":"Theatre"}`},
 	"getTypes":    {method: "GET", target: "/v1/types"},
 	"getSettings": {method: "GET", target: "/v1/settings"},
 	"putSettings": {method: "PUT", target: "/v1/settings", body: `{"monthlyLimit":5}`},

@@ -60,6 +60,7 @@ var roleTable = map[string]string{
 	"holdSeat": "-✓✓--", "releaseHold": "-✓✓--", "joinWaitlist": "-✓✓--", "leaveWaitlist": "-✓✓--",
 	"listWaitlist": "-✓✓--", "batch": "-✓✓--",
 	"getChanges": "-✓✓✓✓", "export": "--✓✓✓", "trimHistory": "----✓",
+	"addType": "-✓✓--", "getTypes": "-✓✓✓✓", "getSettings": "-✓✓✓✓", "putSettings": "----✓",
 	"getCityLog": "--✓✓✓",
 	"getCluster": "---✓✓", "watchVotes": "---✓✓", "getIncidents": "---✓✓", "metrics": "---✓✓", "saveSnapshot": "---✓✓",
 	"upgradeCluster": "----✓", "putNode": "----✓", "removeNode": "----✓", "putCity": "----✓",

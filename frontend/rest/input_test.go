@@ -176,7 +176,9 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 		}
 	}
 	for i := range len(valid.body) {
-		add(fmt.Sprintf("the first %d bytes", i), valid.body[:i], dems.MalformedRequest)
+		if i > 0 || !r.mayLackBody {
+			add(fmt.Sprintf("the first %d bytes", i), valid.body[:i], dems.MalformedRequest)
+		}
 	}
 	add("a body of 64 KiB and a byte", valid.body+strings.Repeat(" ", api.MaxBodyBytes+1-len(valid.body)), dems.PayloadTooLarge)
 	add("a body of 1 MiB", strings.Repeat("x", 1<<20), dems.PayloadTooLarge)
@@ -217,7 +219,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 		add(field.name+" without a value", put(`"`+field.name+`"`), dems.MalformedRequest)
 		for _, value := range []string{"null", "true", "[]", "{}", `["x"]`, `{"x":1}`, "NaN", "'x'", "x", "", "01", "1.", ".1", "+1", "1e", "--1",
 			`"\ud800"`, `"\udc00\ud800"`, "\"\xff\"", "\"\xed\xa0\x80\"", "\"\n\"", `"\x"`, `"\u12"`, `"x`, strings.Repeat("[", 10_000)} {
-			if field.list && value == `["x"]` {
+			if field.list && value == `["x"]` || field.name == "monthlyLimit" && value == "null" {
 				continue
 			}
 			add(field.name+" "+value, put(`"`+field.name+`":`+value), dems.MalformedRequest)
@@ -239,6 +241,12 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		add(field.name+" as a number", put(`"`+field.name+`":3`), dems.MalformedRequest)
+		if field.name == "label" {
+			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
+				add("label "+value, put(`"label":"`+value+`"`), dems.MalformedRequest)
+			}
+			continue
+		}
 		if field.name == "name" { // nearly any text is one
 			for _, value := range []string{"", " ", "A,B", `A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 33)} {
 				add("name "+value, put(`"name":"`+value+`"`), dems.MalformedRequest)
@@ -312,6 +320,9 @@ func TestBadVariables(t *testing.T) {
 				if strings.HasSuffix(r.path, "{id}") && cluster.ValidName(strings.ToLower(value)) ||
 					name == "putCity" && value == "NYC" {
 					continue // a new node or city
+				}
+				if _, isName := (&dems.Catalogue{AnyType: true}).ParseType(value); isName && name == "addType" {
+					continue // a new type
 				}
 				c := validCalls[name].with(func(c *call) { c.target = strings.Replace(c.target, good, url.PathEscape(value), 1) })
 				if variable == "eventID" && r.op == dems.CancelEvent {

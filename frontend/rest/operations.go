@@ -78,7 +78,10 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
 		x.header.Set("ETag", dems.ETag(result.Event.Revision))
 	}
-	return x.encode(api.ResultBody(command.Op, result))
+
+	body := api.ResultBody(command.Op, result)
+	result.Events = nil // the body has them packed, and a client may read it slowly
+	return x.encode(body)
 }
 
 // locationOf returns the address that shows what a command has made.

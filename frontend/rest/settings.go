@@ -79,12 +79,12 @@ func (b *settingsBody) settings() (dems.Settings, error) {
 		return dems.Settings{}, nil
 	}
 
-	limit, err := strconv.Atoi(text)
+	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
 		return dems.Settings{}, api.Malformed(
 			"The body needs monthlyLimit: a whole number from 0 to %d, or null for no limit.", dems.MaxMonthlyLimit)
 	}
 
-	settings := dems.Settings{MonthlyLimit: &limit}
+	settings := dems.Settings{MonthlyLimit: new(int(limit))}
 	return settings, settings.Validate()
 }

@@ -1,10 +1,13 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/cluster"
 )
 
 const (
@@ -24,26 +27,61 @@ func ResultBody(op dems.Op, result *dems.Result) any {
 	return struct {
 		Type   string    `json:"eventType"`
 		Events eventList `json:"events"`
-	}{dems.EventKey{Type: result.Type, TypeName: result.TypeName}.TypeString(), result.Events}
+	}{dems.EventKey{Type: result.Type, TypeName: result.TypeName}.TypeString(), newEventList(result.Events)}
 }
 
-// eventList is a list of events without pages. It makes the body of one event at a time: the bodies
-// of all would take several times the memory of the result, for as long as a slow client reads.
-type eventList []dems.EventView
+// eventsAtOnce is how many events of a list are unpacked together.
+const eventsAtOnce = 1024
+
+// eventList is a list of events without pages. It stays in memory for as long as a slow client reads, so a long
+// one is packed as the nodes send it: that takes a fraction of the memory of events or their bodies.
+type eventList struct {
+	first  []dems.EventView
+	packed [][]byte // the rest, in results of up to eventsAtOnce events
+}
+
+func newEventList(events []dems.EventView) eventList {
+	if len(events) <= eventsAtOnce {
+		return eventList{first: events}
+	}
+
+	list := eventList{first: slices.Clone(events[:eventsAtOnce])}
+	for some := range slices.Chunk(events[eventsAtOnce:], eventsAtOnce) {
+		list.packed = append(list.packed, cluster.AppendResults(nil, []dems.Result{{Events: some}}))
+	}
+	return list
+}
 
 // MarshalJSONTo implements json.MarshalerTo.
 func (l eventList) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	if err := encoder.WriteToken(jsontext.BeginArray); err != nil {
 		return err
 	}
+	if err := writeEvents(encoder, l.first); err != nil {
+		return err
+	}
 
+	for _, packed := range l.packed {
+		results, err := cluster.DecodeResults(packed)
+		if err != nil {
+			return err
+		}
+		if err := writeEvents(encoder, results[0].Events); err != nil {
+			return err
+		}
+	}
+	return encoder.WriteToken(jsontext.EndArray)
+}
+
+// writeEvents writes the bodies of events, without their descriptions.
+func writeEvents(encoder *jsontext.Encoder, events []dems.EventView) error {
 	var body dems.EventBody
-	for i := range l {
-		body = l[i].Body()
+	for i := range events {
+		body = events[i].Body()
 		body.Description = ""
 		if err := json.MarshalEncode(encoder, &body); err != nil {
 			return err
 		}
 	}
-	return encoder.WriteToken(jsontext.EndArray)
+	return nil
 }
