@@ -56,7 +56,7 @@ func level2Contents(expect func(format string, arguments ...any)) {
 	}
 
 	// The table of operations is that of today, so an operation or a refusal that is added without a
-	// new level fails here.
+	// new level fails here. One that a later level adds belongs into isOfLevel2.
 	for _, op := range dems.Ops() {
 		if op.Describe().Level > 2 {
 			continue
@@ -64,8 +64,7 @@ func level2Contents(expect func(format string, arguments ...any)) {
 
 		expect("result %s ok\n", op)
 		for _, code := range op.Refusals() {
-			// No entry can hold a malformed policy, so only front ends refuse it.
-			if code != dems.MalformedRequest || !op.Parameters().Has(dems.ParamBookings) {
+			if isOfLevel2(op, code) {
 				expect("result %s %s\n", op, code)
 			}
 		}
@@ -98,6 +97,18 @@ func level2Contents(expect func(format string, arguments ...any)) {
 		expect("%s", text)
 	}
 	expectEntryRefusals(expect)
+}
+
+// isOfLevel2 reports whether the state machine of level 2 can answer an operation with one of its refusals.
+func isOfLevel2(op dems.Op, code dems.Code) bool {
+	switch code {
+	case dems.MalformedRequest, dems.SameEvent:
+		// No entry can hold a malformed policy, so only front ends refuse it. Targets of removals are of level 3.
+		return !op.Parameters().Has(dems.ParamBookings)
+	case dems.UpgradeRequired: // the other operations get it only for an own ID or type
+		return op.Describe().Level == 2 || op.Parameters()&dems.ExtensionParameters != 0
+	}
+	return true
 }
 
 // uncertainty is how far the bounds of a stamp lie apart.
