@@ -1,0 +1,262 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/node"
+	"dems/test/internal/release"
+	"dems/test/testcluster"
+)
+
+var (
+	toronto  = dems.City{'T', 'O', 'R'}
+	director = dems.UserID{City: toronto, Role: dems.Manager, Name: "auth0|a:b"}
+	hamlet   = dems.KeyOf("play", dems.EventID{City: toronto, Name: "hamlet-0115"})
+
+	// The first two differ only in case, and the last has the longest name.
+	audience = []dems.UserID{visitor("ann"), visitor("Ann"), visitor(strings.Repeat("Z._-:|09", 8))}
+
+	addingPlays = dems.Command{Op: dems.AddType, By: director, Event: hamlet.WithID(dems.EventID{}), Label: `"Théâtre"`}
+	zoneChange  = cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: toronto}, Zone: "Europe/Berlin"}
+	limitChange = cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: new(7)}}
+)
+
+func visitor(name string) dems.UserID {
+	return dems.UserID{City: event.ID.City, Role: dems.Customer, Name: name}
+}
+
+func dating(day uint8) dems.Command {
+	patch := dems.NewPatch(dems.Details{Title: "Hamlet", Date: dems.Date{Year: 31, Month: 1, Day: day}})
+	return dems.Command{Op: dems.AddEvent, By: director, Event: hamlet, Capacity: 10, Patch: patch}
+}
+
+func revoking(user dems.UserID) cluster.Revocation {
+	return cluster.Revocation{Subject: user.String(), Before: time.Now().UTC().Truncate(time.Millisecond)}
+}
+
+func (s *site) export() string {
+	s.t.Helper()
+	var lines bytes.Buffer
+	s.must(s.core.Export(s.t.Context(), toronto, func(frontend.Export) (io.Writer, error) { return &lines, nil }))
+	return lines.String()
+}
+
+// openTheatre uses all that level 3 stores. It returns a check that a cluster has it.
+func (s *site) openTheatre() (expect func(*site)) {
+	s.t.Helper()
+	s.change(zoneChange)
+	s.change(limitChange)
+	s.do(addingPlays)
+	s.do(dating(15))
+	for _, customer := range audience {
+		s.do(dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: hamlet})
+	}
+	s.do(dating(22))
+
+	_, err := s.core.Revoke(s.t.Context(), revoking(audience[1]))
+	s.must(err)
+
+	exported := s.export()
+	for _, text := range []string{`"label":"\"Théâtre\""`, `"date":"2031-01-22"`, audience[2].String()} {
+		if !strings.Contains(exported, text) {
+			s.t.Fatalf("the export lacks %s:\n%s", text, exported)
+		}
+	}
+
+	return func(s *site) {
+		s.t.Helper()
+		if got := s.export(); got != exported {
+			s.t.Errorf("the export is\n%s\nand was\n%s", got, exported)
+		}
+		s.expectOperatorsChanges()
+		for _, id := range s.IDs() {
+			s.Eventually(fmt.Sprint(id, " has the theatre in its logs"), func(ctx context.Context) error {
+				return s.checkTheatreLogs(ctx, id)
+			})
+		}
+	}
+}
+
+func (s *site) expectOperatorsChanges() {
+	s.t.Helper()
+	catalogue, err := s.core.Catalogue(s.t.Context())
+	s.must(err)
+	if limit := catalogue.Settings.MonthlyLimit; catalogue.Zone(toronto) != zoneChange.Zone || limit == nil || *limit != 7 {
+		s.t.Errorf("%+v", catalogue)
+	}
+
+	revocations, err := s.core.Revocations(s.t.Context())
+	s.must(err)
+	void := cluster.VoidBefore(revocations)
+	if void[audience[1].String()].IsZero() || !void[audience[0].String()].IsZero() {
+		s.t.Errorf("%+v", revocations)
+	}
+}
+
+// checkTheatreLogs checks that the type is in the log of its manager's city alone, and each booking in two.
+func (s *site) checkTheatreLogs(ctx context.Context, id cluster.NodeID) error {
+	for city, types := range map[dems.City]int{toronto: 1, audience[0].City: 0} {
+		records, err := s.ReadCityLog(ctx, id, city)
+		if err != nil {
+			return err
+		}
+
+		want := map[string]int{`"by":"TORM:auth0|a:b","eventType":"play","label":"\"Théâtre\""`: types}
+		for _, customer := range audience {
+			want[`"op":"bookEvent","by":"`+customer.String()+`"`] = 1
+		}
+		for text, count := range want {
+			if got := bytes.Count(records, []byte(text)); got != count {
+				return fmt.Errorf("the log of %s has %s %d times, want %d", city, text, got, count)
+			}
+		}
+	}
+	return nil
+}
+
+// startReleased starts a cluster on the folders that the release of a level has written.
+func startReleased(t *testing.T, level cluster.Level) *site {
+	fixtures := filepath.Join("..", "frozen", "testdata", release.Introducing(int(level)).Commit)
+	s, folders := &site{t: t}, t.TempDir()
+	s.must(release.Unpack(filepath.Join(fixtures, "folders.tar.gz"), folders))
+
+	text, err := os.ReadFile(filepath.Join(fixtures, "written"))
+	s.must(err)
+	written, err := time.Parse(time.RFC3339+"\n", string(text))
+	s.must(err)
+	time.Sleep(time.Until(written)) // in no time
+
+	var topology cluster.Topology
+	text, err = os.ReadFile(filepath.Join(folders, "n2", "topology.json"))
+	s.must(err)
+	s.must(json.Unmarshal(text, &topology))
+
+	s.Cluster = testcluster.New(t, testcluster.Config{
+		Logger: func(string) slog.Handler { return slog.NewTextHandler(s, nil) },
+		Change: func(config *node.Config) {
+			config.EnableFaults = true
+			config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 10, 5
+		},
+	})
+	for _, site := range topology.Sites {
+		if site.Phase == cluster.Removed {
+			s.Forget(site.Node)
+		} else {
+			s.Place(site.Node, site.Address) // in the network in memory
+		}
+	}
+	for _, id := range s.IDs() {
+		s.must(os.Rename(filepath.Join(folders, string(id)), s.Dir(id)))
+		s.Reconfigure(id)
+		s.StartNode(id)
+	}
+
+	s.WaitLeader()
+	s.core = s.Core("fe1")
+	s.awaitHealth()
+	return s
+}
+
+func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startReleased(t, cluster.Level2)
+		before := s.export()
+		s.change(raiseTo(cluster.Level3))
+		s.expectLevel(cluster.Level3)
+		if after := s.export(); after != before || !strings.Contains(before, "TORM100530") {
+			t.Errorf("the export was\n%s\nand after the raise is\n%s", before, after)
+		}
+
+		expect := s.openTheatre()
+		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 100}) // for restore
+		s.restartAll()
+		expect(s)
+
+		time.Sleep(2 * time.Second) // the nodes take snapshots
+		s.convict("n2")
+		s.restartAll()
+		expect(s)
+
+		saved := s.save()
+		if level := s.inspect(saved).Level; level != cluster.Level3 {
+			t.Errorf("the backup has level %d", level)
+		}
+		s = s.restore(saved, 1)
+		expect(s)
+
+		var recovered bytes.Buffer
+		s.StopNode("n1")
+		_, err := node.Recover(t.Context(), s.Dir("n1"), &recovered)
+		s.must(err)
+		s.StartNode("n1")
+		expect(s.restore(recovered.Bytes(), 1))
+	})
+}
+
+// TestLeaderRefusesWhatNeedsLevel3 goes past the checks of the front end.
+func TestLeaderRefusesWhatNeedsLevel3(t *testing.T) {
+	run(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *site) {
+		leader := s.Node(s.WaitLeader())
+		for _, change := range []cluster.Change{zoneChange, limitChange} {
+			if changed, err := leader.Change(s.t.Context(), change); changed.Code != dems.UpgradeRequired {
+				s.t.Errorf("%+v: %+v, %v", change, changed, err)
+			}
+		}
+
+		reading := dems.Command{Op: dems.GetBookingSchedule, By: audience[0], Customer: audience[0]}
+		short := dems.Command{Op: dems.GetEvent, By: manager, Event: event}
+		targeted := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, To: hamlet}
+		entries := []cluster.Entry{{Kind: cluster.RevocationEntry, Revocation: revoking(audience[0])}}
+		for _, commands := range [][]dems.Command{
+			{addingPlays}, {dating(15)}, {targeted},
+			append(slices.Repeat([]dems.Command{short}, cluster.MaxBatchCommands), reading),
+		} {
+			batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
+			entries = append(entries, cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+		}
+
+		for i := range entries {
+			_, err := leader.Propose(s.t.Context(), cluster.AppendEntry(nil, &entries[i]))
+			if cluster.KindOf(err) != cluster.BadRequest || !strings.Contains(err.Error(), "needs level 3") {
+				s.t.Errorf("entry %d: %v", i, err)
+			}
+		}
+		s.expectLevel(cluster.Level2)
+	})
+}
+
+func TestRepeatedChangesOfZonesAndSettingsLeaveOneIncident(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		other := s.Core("fe2")
+		for range 2 {
+			s.change(zoneChange)
+			s.change(limitChange)
+		}
+		if catalogue, err := other.Catalogue(s.t.Context()); catalogue.Zone(toronto) != zoneChange.Zone {
+			s.t.Errorf("another front end reads %+v, %v", catalogue, err)
+		}
+
+		incidents, err := s.core.Incidents(s.t.Context(), 0)
+		s.must(err)
+		incidents = slices.DeleteFunc(incidents, func(i cluster.Incident) bool { return i.Kind != cluster.ChangeIncident })
+		if len(incidents) != 2 || !strings.Contains(incidents[0].Detail, zoneChange.Zone) || incidents[1].By != "fe1" {
+			s.t.Errorf("%+v", incidents)
+		}
+	})
+}
