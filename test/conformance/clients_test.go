@@ -63,18 +63,7 @@ func TestGeneratedClients(t *testing.T) {
 
 // frontEndWithAnEvent starts a front end where seminar/TORM100519 can be booked.
 func frontEndWithAnEvent(t *testing.T) *fakecluster.FrontEnd {
-	nodes, err := fakecluster.NewCluster()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
-		t.Fatal(err)
-	}
-	frontEnd, err := fakecluster.Start(nodes, "fe1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(frontEnd.Close)
+	_, frontEnd := startAt(t, cluster.MaxLevel)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, frontEnd.URL+"/v1/events/seminar/TORM100519",
 		strings.NewReader(`{"capacity":2}`))
 	if err != nil {

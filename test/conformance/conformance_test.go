@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"dems"
+	"dems/cluster"
 	"dems/test/fakecluster"
 )
 
@@ -23,11 +25,39 @@ func (c checkedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	return response, errors.Join(err, c.cluster.Check())
 }
 
-// TestMachine runs the cases through the REST layer in front of one state machine.
+// TestMachine runs the cases through the REST layer in front of one state machine, at every level.
 func TestMachine(t *testing.T) {
-	cluster, frontEnd := fakecluster.New(t)
-	client := &http.Client{Transport: checkedTransport{fakecluster.PipesTo(t, frontEnd), cluster}}
-	Run(t, REST{BaseURL: frontEnd.URL + "/", Client: client})
+	for level := cluster.Level1; level <= cluster.MaxLevel; level++ {
+		t.Run(fmt.Sprint("at level ", level), func(t *testing.T) {
+			nodes, frontEnd := startAt(t, level)
+			client := &http.Client{Transport: checkedTransport{fakecluster.PipesTo(t, frontEnd), nodes}}
+			Run(t, REST{BaseURL: frontEnd.URL + "/", Client: client})
+		})
+	}
+}
+
+// startAt starts a front end before a state machine of a level.
+func startAt(t *testing.T, level cluster.Level) (*fakecluster.Cluster, *fakecluster.FrontEnd) {
+	nodes, err := fakecluster.NewCluster()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if level > cluster.Level1 {
+		if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	frontEnd, err := fakecluster.Start(nodes, "fe1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(frontEnd.Close)
+
+	if got := max(nodes.Status(t.Context()).Level, cluster.Level1); got != level {
+		t.Fatalf("level %d, want %d", got, level)
+	}
+	return nodes, frontEnd
 }
 
 // TestCases checks the cases themselves: each has a name of its own, and every step expects an
