@@ -40,7 +40,7 @@ type Recent struct {
 	mu      sync.Mutex
 	ballots []Ballot
 	first   uint64        // number of the first of them, counted from the start of the node
-	bytes   int           // of their results
+	weight  int           // of the ballots
 	changed chan struct{} // closed when there are new ones
 	hurried time.Time     // when Hurry was last called
 	hurries wait.Signal   // closed by the next call of Hurry
@@ -74,19 +74,23 @@ func (r *Recent) gather(ctx context.Context) {
 	}
 }
 
+// weight returns how much of maxRecentBytes the ballot takes. The results of a very large removal take just
+// over half: only one of them is kept, and the next batch does not push it out before its vote is read.
+func (b *Ballot) weight() int { return min(len(b.Results), maxRecentBytes/2+1) }
+
 // Publish adds ballots in the order of their indexes, and drops the oldest.
 func (r *Recent) Publish(ballots []Ballot) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, b := range ballots {
-		for len(r.ballots) == maxRecentBallots || r.bytes+len(b.Results) > maxRecentBytes && len(r.ballots) > 0 {
-			r.bytes -= len(r.ballots[0].Results)
+		for len(r.ballots) == maxRecentBallots || r.weight+b.weight() > maxRecentBytes {
+			r.weight -= r.ballots[0].weight()
 			r.ballots[0] = Ballot{} // the memory behind the slice may live on
 			r.ballots = r.ballots[1:]
 			r.first++
 		}
 		r.ballots = append(r.ballots, b)
-		r.bytes += len(b.Results)
+		r.weight += b.weight()
 	}
 	close(r.changed)
 	r.changed = make(chan struct{})
@@ -105,10 +109,14 @@ func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 }
 
 // Size returns the bytes of the results that are kept.
-func (r *Recent) Size() int {
+func (r *Recent) Size() (bytes int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bytes
+
+	for i := range r.ballots {
+		bytes += len(r.ballots[i].Results)
+	}
+	return bytes
 }
 
 // after returns the wanted votes from number from on, and the next number. A new reader starts at

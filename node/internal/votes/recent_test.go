@@ -47,6 +47,10 @@ func TestRecentVotesForgetTheOldest(t *testing.T) {
 	if _, found := r.Find(3, 1); !found || len(r.ballots) != 1 {
 		t.Fatal("the largest results are not kept")
 	}
+	r.Publish(ballots(4, 1, 100, 1000))
+	if _, found := r.Find(3, 1); !found {
+		t.Fatal("the next batches have pushed the largest results out")
+	}
 }
 
 func TestStreamReplaysThenFollows(t *testing.T) {
