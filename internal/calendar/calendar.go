@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	ics "github.com/arran4/golang-ical"
@@ -13,69 +15,113 @@ import (
 	"dems"
 )
 
-// Entry is a booked event. Everything but Event may be empty.
+// localTime is the layout of what the clock at a venue shows.
+const localTime = "20060102T150405"
+
+// Entry is a booked event. Everything but Event may be empty, and an own ID needs a Date.
 type Entry struct {
-	Event              dems.EventKey
-	Title, Venue       string
-	StartTime, EndTime string // HH:MM at the venue
+	Event dems.EventKey
+	dems.Caption
+	Zone string // of its city, as in America/Toronto
 }
 
 // Write writes a calendar with the entries of a customer, made at the time now.
 //
 // An entry's UID depends only on event and customer, so a calendar program that reads a later file
-// updates the entry. Times have no zone: DEMS knows only what the clock at the venue shows. An event
-// without a start fills its day.
+// updates the entry, even if its date has changed. Times are those of the clock at the venue, with the
+// zone if there is one. An event without a start fills its days.
 func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) error {
-	calendar := ics.NewCalendar()
-	calendar.SetProductId("-//DEMS//Schedule//EN")
+	var events []*ics.VEvent
+	zones := map[string]span{}
 
 	for _, entry := range entries {
-		event := calendar.AddEvent(fmt.Sprintf("%s-%s-%s@dems", entry.Event.Type, entry.Event.ID, customer))
-		event.SetDtStampTime(now)
-		event.SetSummary(cmp.Or(entry.Title, entry.Event.String()))
-		event.SetDescription(fmt.Sprintf("%s, in the %s, booked for %s.", entry.Event, entry.Event.ID.Slot, customer))
-		if entry.Venue != "" {
-			event.SetLocation(entry.Venue)
-		}
-
-		if err := setTimes(event, entry); err != nil {
+		when, err := entry.span()
+		if err != nil {
 			return fmt.Errorf("%s: %w", entry.Event, err)
 		}
+
+		event := newEvent(&entry, customer, now)
+		setTimes(event, &entry, when)
+		events = append(events, event)
+
+		if entry.Zone != "" && entry.StartTime != 0 {
+			zones[entry.Zone] = zones[entry.Zone].widen(when)
+		}
+	}
+
+	calendar := ics.NewCalendar()
+	calendar.SetProductId("-//DEMS//Schedule//EN")
+	for _, name := range slices.Sorted(maps.Keys(zones)) {
+		addZone(calendar, name, zones[name])
+	}
+	for _, event := range events {
+		calendar.AddVEvent(event)
 	}
 
 	// The library's default line end is the system's. The format demands CRLF.
 	return calendar.SerializeTo(w, ics.WithNewLineWindows)
 }
 
-func setTimes(event *ics.VEvent, entry Entry) error {
-	const (
-		given    = time.DateOnly + " 15:04"
-		floating = "20060102T150405"
-	)
-	date := entry.Event.ID.Date.String()
+// newEvent returns an entry without its times.
+func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
+	event := ics.NewEvent(fmt.Sprintf("%s-%s-%s@dems", entry.Event.TypeString(), entry.Event.ID, customer))
+	event.SetDtStampTime(now)
+	event.SetSummary(cmp.Or(entry.Title, entry.Event.String()))
 
-	start, err := time.Parse(given, date+" "+cmp.Or(entry.StartTime, "00:00"))
+	subject := entry.Event.String()
+	if !entry.Event.ID.IsOwn() {
+		subject += ", in the " + entry.Event.ID.Slot.String()
+	}
+	event.SetDescription(fmt.Sprintf("%s, booked for %s.", subject, customer))
+
+	if entry.Venue != "" {
+		event.SetLocation(entry.Venue)
+	}
+	return event
+}
+
+// span returns when the event begins and ends. If its end is not known, both are the same.
+func (e *Entry) span() (span, error) {
+	firstDay := cmp.Or(e.Event.ID.Date, e.Date)
+	lastDay := cmp.Or(e.EndDate, firstDay)
+
+	start, err := moment(firstDay, e.StartTime)
 	if err != nil {
-		return err
-	}
-	if entry.StartTime == "" {
-		event.SetAllDayStartAt(start)
-		event.SetAllDayEndAt(start.AddDate(0, 0, 1))
-		return nil
+		return span{}, err
 	}
 
-	event.SetProperty(ics.ComponentPropertyDtStart, start.Format(floating))
-	if entry.EndTime == "" || entry.EndTime == entry.StartTime {
-		return nil
+	fillsLastDay := e.StartTime == 0 || e.EndTime == 0 && lastDay != firstDay
+	if fillsLastDay {
+		midnight, err := moment(lastDay, 0)
+		return span{start, midnight.AddDate(0, 0, 1)}, err
 	}
 
-	end, err := time.Parse(given, date+" "+entry.EndTime)
-	if err != nil {
-		return err
-	}
+	end, err := moment(lastDay, cmp.Or(e.EndTime, e.StartTime))
 	if end.Before(start) { // it ends after midnight
 		end = end.AddDate(0, 0, 1)
 	}
-	event.SetProperty(ics.ComponentPropertyDtEnd, end.Format(floating))
-	return nil
+	return span{start, end}, err
+}
+
+// moment returns a time of a day, or its beginning if there is no time.
+func moment(day dems.Date, clock dems.TimeOfDay) (time.Time, error) {
+	return time.Parse(time.DateOnly+" 15:04", day.String()+" "+cmp.Or(clock.String(), "00:00"))
+}
+
+func setTimes(event *ics.VEvent, entry *Entry, when span) {
+	if entry.StartTime == 0 {
+		event.SetAllDayStartAt(when.first)
+		event.SetAllDayEndAt(when.last)
+		return
+	}
+
+	var zone []ics.PropertyParameter
+	if entry.Zone != "" {
+		zone = append(zone, ics.WithTZID(entry.Zone))
+	}
+
+	event.SetProperty(ics.ComponentPropertyDtStart, when.first.Format(localTime), zone...)
+	if when.last.After(when.first) {
+		event.SetProperty(ics.ComponentPropertyDtEnd, when.last.Format(localTime), zone...)
+	}
 }

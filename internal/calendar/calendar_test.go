@@ -1,6 +1,7 @@
 package calendar
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ func written(t rapid.TB, entry Entry) string {
 
 	id, _ := dems.ParseEventID("TORE311231")
 	customer, _ := dems.ParseUserID("MTLC0001")
-	entry.Event = dems.EventKey{Type: dems.Seminar, ID: id}
+	entry.Event = cmp.Or(entry.Event, dems.EventKey{Type: dems.Seminar, ID: id})
 
 	var text strings.Builder
 	if err := Write(&text, customer, []Entry{entry}, time.Date(2031, 1, 2, 3, 4, 5, 0, time.UTC)); err != nil {
@@ -26,8 +27,64 @@ func written(t rapid.TB, entry Entry) string {
 	return text.String()
 }
 
+func clock(text string) dems.TimeOfDay {
+	parsed, _ := dems.ParseTimeOfDay(text)
+	return parsed
+}
+
+func day(text string) dems.Date {
+	parsed, _ := dems.ParseDate(text)
+	return parsed
+}
+
+func hamlet(date, endDate string) Entry {
+	id, _ := dems.ParseEventID("TOR:hamlet")
+	return Entry{Event: dems.KeyOf("play", id), Zone: "America/Toronto", Caption: dems.Caption{
+		Date: day(date), EndDate: day(endDate), StartTime: clock("22:00"), EndTime: clock("04:00"),
+	}}
+}
+
+func TestOwnEventHasItsZone(t *testing.T) {
+	want := `BEGIN:VTIMEZONE
+TZID:America/Toronto
+BEGIN:STANDARD
+DTSTART:20310307T170000
+TZOFFSETFROM:-0500
+TZOFFSETTO:-0500
+TZNAME:EST
+END:STANDARD
+BEGIN:DAYLIGHT
+DTSTART:20310309T020000
+TZOFFSETFROM:-0500
+TZOFFSETTO:-0400
+TZNAME:EDT
+END:DAYLIGHT
+END:VTIMEZONE
+BEGIN:VEVENT
+UID:play-TOR:hamlet-MTLC0001@dems
+DTSTAMP:20310102T030405Z
+SUMMARY:play/TOR:hamlet
+DESCRIPTION:play/TOR:hamlet\, booked for MTLC0001.
+DTSTART;TZID=America/Toronto:20310308T220000
+DTEND;TZID=America/Toronto:20310309T040000
+END:VEVENT
+`
+	if got := written(t, hamlet("2031-03-08", "")); !strings.Contains(got, strings.ReplaceAll(want, "\n", "\r\n")) {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestZoneHasEveryChangeOfTheClocks(t *testing.T) {
+	got := written(t, hamlet("2031-01-15", "2099-12-31"))
+	if summers := strings.Count(got, "BEGIN:DAYLIGHT"); summers != 69 || strings.Count(got, "BEGIN:STANDARD") != 70 {
+		t.Errorf("%d summers in\n%s", summers, got)
+	}
+}
+
 func TestCalendarHasOneEntryForABooking(t *testing.T) {
-	got := written(t, Entry{Title: `Café "Zoë"; 東京`, Venue: `Hall 1, a\b`, StartTime: "19:00", EndTime: "21:30"})
+	got := written(t, Entry{Caption: dems.Caption{
+		Title: `Café "Zoë"; 東京`, Venue: `Hall 1, a\b`, StartTime: clock("19:00"), EndTime: clock("21:30"),
+	}})
 
 	want := `BEGIN:VCALENDAR
 VERSION:2.0
@@ -51,14 +108,20 @@ END:VCALENDAR
 func TestTimesAreThoseAtTheVenue(t *testing.T) {
 	const allDay = "DTSTART;VALUE=DATE:20311231\r\nDTEND;VALUE=DATE:20320101"
 
-	for _, test := range []struct{ start, end, want string }{
-		{"", "", allDay},
-		{"", "21:00", allDay},
-		{"00:00", "", "DTSTART:20311231T000000"},
-		{"19:00", "19:00", "DTSTART:20311231T190000"},
-		{"22:00", "01:30", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
+	for _, test := range []struct{ start, end, endDate, want string }{
+		{"", "", "", allDay},
+		{"", "21:00", "", allDay},
+		{"00:00", "", "", "DTSTART:20311231T000000"},
+		{"19:00", "19:00", "", "DTSTART:20311231T190000"},
+		{"22:00", "01:30", "", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
+		{"22:00", "01:30", "2032-01-01", "DTSTART:20311231T220000\r\nDTEND:20320101T013000"},
+		{"19:00", "19:00", "2032-01-02", "DTSTART:20311231T190000\r\nDTEND:20320102T190000"},
+		{"19:00", "", "2032-01-02", "DTSTART:20311231T190000\r\nDTEND:20320103T000000"},
+		{"", "", "2032-01-02", "DTSTART;VALUE=DATE:20311231\r\nDTEND;VALUE=DATE:20320103"},
 	} {
-		got := written(t, Entry{StartTime: test.start, EndTime: test.end})
+		got := written(t, Entry{Caption: dems.Caption{
+			StartTime: clock(test.start), EndTime: clock(test.end), EndDate: day(test.endDate),
+		}})
 		if !strings.Contains(got, test.want+"\r\nEND:VEVENT") {
 			t.Errorf("from %q to %q: got\n%s\nwant %s", test.start, test.end, got, test.want)
 		}
@@ -71,7 +134,7 @@ func TestFoldingKeepsEveryTitle(t *testing.T) {
 
 	rapid.Check(t, func(t *rapid.T) {
 		title := rapid.StringOfN(characters, 60, 200, -1).Draw(t, "title")
-		text := written(t, Entry{Title: title})
+		text := written(t, Entry{Caption: dems.Caption{Title: title}})
 
 		for line := range strings.SplitSeq(text, "\r\n") {
 			if len(line) > 75 || !utf8.ValidString(line) {

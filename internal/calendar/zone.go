@@ -1,0 +1,79 @@
+package calendar
+
+import (
+	"fmt"
+	"time"
+	_ "time/tzdata" // Windows and small containers have no tz database
+
+	ics "github.com/arran4/golang-ical"
+)
+
+// span is a stretch of time on the clocks of a zone, written as if it were UTC.
+type span struct{ first, last time.Time }
+
+// widen returns the least span that has this one and another. The zero span has nothing.
+func (s span) widen(other span) span {
+	if s.first.IsZero() || other.first.Before(s.first) {
+		s.first = other.first
+	}
+	if other.last.After(s.last) {
+		s.last = other.last
+	}
+	return s
+}
+
+// addZone defines a zone for the span in which the calendar uses it. A zone that is newer than this
+// program gets no definition; most calendar programs know zones by name.
+func addZone(calendar *ics.Calendar, name string, used span) {
+	location, err := time.LoadLocation(name)
+	if err != nil {
+		return
+	}
+
+	const margin = 24 * time.Hour // more than any offset
+	zone, at := calendar.AddTimezone(name), used.first.Add(-margin).In(location)
+	_, offset := at.Zone()
+	addObservance(zone, at, offset)
+
+	for at = nextBound(at); !at.IsZero() && at.Before(used.last.Add(margin)); at = nextBound(at) {
+		if _, next := at.Zone(); next != offset {
+			addObservance(zone, at, offset)
+			offset = next
+		}
+	}
+}
+
+// nextBound returns the next time at which the offset may change, or the zero time if there is none.
+func nextBound(at time.Time) time.Time {
+	_, end := at.ZoneBounds()
+	if !end.IsZero() && !end.After(at) { // package time answers so on the last day of a leap year
+		return at.Add(24 * time.Hour)
+	}
+	return end
+}
+
+// addObservance says that the zone has the offset of a time from then on.
+func addObservance(zone *ics.VTimezone, from time.Time, offsetBefore int) {
+	name, offset := from.Zone()
+
+	var rule ics.ComponentBase
+	rule.SetProperty(ics.ComponentPropertyDtStart, from.In(time.FixedZone("", offsetBefore)).Format(localTime))
+	rule.SetProperty(ics.ComponentProperty(ics.PropertyTzoffsetfrom), offsetText(offsetBefore))
+	rule.SetProperty(ics.ComponentProperty(ics.PropertyTzoffsetto), offsetText(offset))
+	rule.SetProperty(ics.ComponentProperty(ics.PropertyTzname), name)
+
+	if from.IsDST() {
+		zone.Components = append(zone.Components, &ics.Daylight{ComponentBase: rule})
+	} else {
+		zone.Components = append(zone.Components, &ics.Standard{ComponentBase: rule})
+	}
+}
+
+// offsetText returns seconds east of UTC as in -0500.
+func offsetText(seconds int) string {
+	sign := '+'
+	if seconds < 0 {
+		sign, seconds = '-', -seconds
+	}
+	return fmt.Sprintf("%c%02d%02d", sign, seconds/3600, seconds/60%60)
+}
