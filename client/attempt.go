@@ -35,8 +35,13 @@ const (
 // userAgent has the version, because front ends keep own IDs and types from clients that name none.
 const userAgent = "dems-client/" + version.Release
 
-// maxResponseBytes is the largest answer that is read, the most that a node sends.
-const maxResponseBytes = 64 << 20
+const (
+	// maxResponseBytes is the largest answer that is read, the most that a node sends.
+	maxResponseBytes = 64 << 20
+	// maxListBytes takes its place where JSON lists all events of a type, or all seats of an event. The removal
+	// of a million bookings with the longest own IDs takes 250 MB, and more with the titles of their targets.
+	maxListBytes = 1 << 30
+)
 
 // maxRetryAfter bounds what a front end may ask to wait, so that a broken one cannot put a client
 // to sleep.
@@ -61,6 +66,8 @@ type request struct {
 	decode func(answer *response) error
 	// inspect sees every answer first, and may refuse it; nil: none is refused.
 	inspect func(answer *http.Response) *failure
+	// long says that a success may have maxListBytes.
+	long bool
 	// quiet is how much longer than usual the front end may be silent. It is for doStream.
 	quiet time.Duration
 	// giveUpAt ends the attempts of doStream, but none that is under way. It is zero for other requests.
@@ -122,13 +129,18 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (*res
 	if success && r.take != nil {
 		return nil, r.take(endpoint, answer)
 	}
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes+1))
+
+	most := maxResponseBytes
+	if success && r.long {
+		most = maxListBytes
+	}
+	body, err := io.ReadAll(io.LimitReader(answer.Body, int64(most)+1))
 	switch {
 	case err != nil:
 		return nil, unreachable(endpoint, err, true)
-	case len(body) > maxResponseBytes:
+	case len(body) > most:
 		return nil, &failure{err: &Error{Code: dems.Internal, Status: answer.StatusCode,
-			Detail: fmt.Sprintf("The answer has more than the %d bytes that this client reads.", maxResponseBytes)}}
+			Detail: fmt.Sprintf("The answer has more than the %d bytes that this client reads.", most)}}
 	case success:
 		return r.receive(&response{endpoint: endpoint, header: answer.Header, body: body})
 	}

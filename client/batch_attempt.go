@@ -151,7 +151,7 @@ type answerLine struct {
 // readAnswers yields the answers of a response.
 func (a *batchAttempt) readAnswers(ctx context.Context, response io.Reader) *failure {
 	lines := bufio.NewScanner(response)
-	lines.Buffer(make([]byte, 64<<10), maxResponseBytes)
+	lines.Buffer(make([]byte, 64<<10), maxListBytes)
 
 	line, count := new(answerLine), 0
 	for !a.left && lines.Scan() {

@@ -25,9 +25,6 @@ const (
 	pollWait = 10 * time.Second
 	// followPause is the least pause before a follower asks again after a failure, or in vain.
 	followPause = 500 * time.Millisecond
-	// maxPageBytes is the size of the largest page that is read. The removal of the largest event, with
-	// a million bookings and a full waiting list, is one change of about 100 MB.
-	maxPageBytes = 256 << 20
 )
 
 // ErrClusterChanged is the cause of a dems.HistoryGone for a position of another cluster. A cluster
@@ -273,12 +270,12 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 		page.Bookmark = f.query.Bookmark
 	}
 
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxPageBytes+1))
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxListBytes+1))
 	if err != nil {
 		return nil, unreachable(endpoint, err, true)
 	}
-	if len(body) > maxPageBytes {
-		return nil, unreadable(endpoint, fmt.Errorf("the page has more than %d bytes", maxPageBytes))
+	if len(body) > maxListBytes {
+		return nil, unreadable(endpoint, fmt.Errorf("the page has more than %d bytes", maxListBytes))
 	}
 	if err := checkWhole(answer.Header, body); err != nil {
 		return nil, unreachable(endpoint, err, true)

@@ -181,6 +181,7 @@ func record[T any, A answer[T]](
 // requestOf returns the request for a command that CheckParameters accepts.
 func requestOf(command *dems.Command) *request {
 	r := &request{method: command.Op.Describe().Method, path: command.Target(), condition: command.If}
+	r.long = command.Op.Describe().Large || command.Op == dems.RemoveEvent
 
 	inBody := command.Op.Places().Body
 	if inBody != 0 {

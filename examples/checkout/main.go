@@ -31,8 +31,8 @@ func main() {
 	var o order
 	endpoints := flag.String("endpoint", defaultEndpoints(), "URLs of front ends, with commas between them")
 	flag.StringVar(&o.number, "order", "", "the shop's order number")
-	flag.TextVar(&o.customer, "customer", o.customer, "who buys, as in TORC0001")
-	flag.TextVar(&o.event, "event", o.event, "the event, as in seminar/TORE040331")
+	flag.TextVar(&o.customer, "customer", o.customer, "who buys, as in TORC0001 or TORC:48213")
+	flag.TextVar(&o.event, "event", o.event, "the event, as in seminar/TORE040331 or play/TOR:hamlet")
 	flag.BoolVar(&o.decline, "decline", false, "let the payment fail")
 	flag.Parse()
 
@@ -110,7 +110,9 @@ func pay(o order) error {
 // sendTicket follows the changes until the booking appears. A shop has one such follower for all
 // customers, which stores its position.
 func sendTicket(ctx context.Context, api *client.Client, o order) error {
-	query := client.ChangesQuery{Follow: true, Customer: o.customer, Type: o.event.Type, ID: o.event.ID}
+	query := client.ChangesQuery{
+		Follow: true, Customer: o.customer, Type: o.event.Type, TypeName: o.event.TypeName, ID: o.event.ID,
+	}
 
 	for change, err := range api.Changes(ctx, query) {
 		if err != nil {
