@@ -1,21 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"dems"
 	"dems/client"
 	"dems/internal/bookmark"
-	"dems/internal/field"
 	"dems/internal/wait"
 )
 
@@ -24,6 +19,7 @@ type changesFlags struct {
 	after, city, event       string
 	post, cursor, secretFile string
 	partBytes                int
+	eventType                typeFlag
 	query                    client.ChangesQuery // what needs no further parsing
 }
 
@@ -54,8 +50,8 @@ larger than --part-bytes, is sent in numbered parts.`,
 	flags.StringVar(&f.after, "after", "",
 		"begin after the change with this `ID`, as in 812.17, or a bookmark, or now (default: with the oldest one kept)")
 	flags.StringVar(&f.city, "city", "", "only of events in this `city`, as in TOR or Toronto")
-	flags.TextVar(&f.query.Type, "type", f.query.Type, "only of events of this `type`")
-	flags.StringVar(&f.event, "event", "", "only of this `event`, as in seminar/TORM100519 or TORM100519")
+	flags.Var(&f.eventType, "type", "only of events of this `type`")
+	flags.StringVar(&f.event, "event", "", "only of this `event`, as in play/TOR:hamlet-0115 or TORM100519")
 	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only of this `customer`'s seats")
 	flags.StringVar(&f.cursor, "cursor", "", "`file` that keeps the place")
 	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
@@ -107,25 +103,10 @@ func (f *changesFlags) read(command *cobra.Command) error {
 			f.query.Bookmark = bookmark.Text(position, check)
 		}
 	}
-	return f.readEvent()
-}
 
-func (f *changesFlags) readEvent() error {
-	if f.event == "" {
-		return nil
-	}
-
-	event, err := parseEvent(f.event)
-	switch {
-	case err != nil:
-		return err
-	case event.Type != 0 && f.query.Type != 0 && event.Type != f.query.Type:
-		return fmt.Errorf("--type says %s, and the event is a %s: leave --type out", f.query.Type, event.Type)
-	case event.Type != 0:
-		f.query.Type = event.Type
-	}
-	f.query.ID = event.ID
-	return nil
+	filter, err := f.eventType.filter(f.event)
+	f.query.Type, f.query.TypeName, f.query.ID = filter.Type, filter.TypeName, filter.ID
+	return err
 }
 
 // runChanges prints or relays the changes, and moves the cursor past them.
@@ -223,127 +204,4 @@ func (p *program) changesQuery(
 			return query, err
 		}
 	}
-}
-
-// changePrinter prints changes.
-type changePrinter struct {
-	program *program
-	named   map[string]bool // unknown members that a warning has named
-}
-
-// print prints a page, a line for each change and for each of its consequences.
-func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cursor) error {
-	p := c.program
-	if len(page.Changes) == 0 {
-		return nil
-	}
-	if p.output == "json" {
-		return p.print(string(bytes.Join(page.Lines, []byte("\n"))) + "\n")
-	}
-
-	var text strings.Builder
-	for i := range page.Changes {
-		if c.canDescribe(page.Unknown[i]) {
-			writeChange(&text, &page.Changes[i])
-		} else {
-			writeNewerChange(&text, &page.Changes[i], page.Unknown[i], page.Lines[i])
-		}
-	}
-	return p.print(legible(text.String()))
-}
-
-// describedMembers are those without which the description of a change would be wrong.
-var describedMembers = []string{
-	"op", "by", "customerID", "eventID", "eventType", "newEventID", "newEventType", "oldEventID", "oldEventType",
-	"outcome", "reason", "affected", "effects",
-}
-
-// canDescribe reports whether a change has nothing unknown but further members. It warns of each of those once.
-func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
-	var names []string
-	for pointer := range unknown {
-		name := path.Base(pointer)
-		if slices.Contains(describedMembers, name) {
-			return false
-		}
-		if !c.named[name] {
-			names = append(names, name)
-		}
-	}
-
-	if names != nil {
-		c.program.warnNewer("does not show the fields %s; -o json has them", someOf(slices.Clone(names)))
-	}
-	for _, name := range names {
-		c.named[name] = true
-	}
-	return true
-}
-
-// writeNewerChange prints a change with its JSON in place of a description.
-func writeNewerChange(text *strings.Builder, c *dems.Change, unknown client.Unknown, line []byte) {
-	fmt.Fprintf(text, "%-12s %s  %-8s  %-13s  %s\n", c.ID, instant(c.Time), unknown.Text("/by", c.By), c.Name(), line)
-}
-
-func writeChange(text *strings.Builder, c *dems.Change) {
-	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, instant(c.Time), c.By, c.Name(), changeSubject(c))
-	fmt.Fprintln(text, strings.TrimRight(line, " "))
-
-	for _, affected := range c.Affected {
-		fmt.Fprintf(text, "  %s %s", affected.Customer, affected.Outcome)
-		if affected.Outcome == dems.Rebooked {
-			fmt.Fprintf(text, " to %s", affected.Event)
-		}
-		fmt.Fprintln(text)
-	}
-
-	for _, effect := range c.Effects {
-		fmt.Fprintf(text, "  %s %s %s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
-			until(effect.Expires), effect.Reason)
-	}
-}
-
-// changeSubject says what a change did to which event. A customer does not learn that of another's operation.
-func changeSubject(c *dems.Change) string {
-	if c.Event == (dems.EventKey{}) {
-		return ""
-	}
-
-	subject := c.Event.String()
-	if c.Op == dems.SwapEvent {
-		subject = fmt.Sprintf("%s to %s", c.OldEvent, c.Event)
-	}
-	if c.Customer.Valid() && c.Customer != c.By {
-		subject += " for " + c.Customer.String()
-	}
-	if c.Outcome != dems.NoOutcome {
-		subject += ": " + c.Outcome.String() + until(c.Expires)
-	}
-
-	if c.Position != 0 {
-		subject += fmt.Sprintf(", position %d", c.Position)
-	}
-	if c.Op == dems.AddEvent {
-		subject += fmt.Sprintf(", capacity %d%s", c.Capacity, describePatch(c.Patch))
-	}
-	return subject
-}
-
-// describePatch lists what a patch changes, each after a comma. Long texts do not fit.
-func describePatch(patch *dems.Patch) (text string) {
-	for p := range dems.ParameterSet(field.Parameters).All() {
-		if !patch.Changes(p) {
-			continue
-		}
-
-		value := patch.Details.Text(p)
-		switch {
-		case value == "":
-			value = "cleared"
-		case field.Of(p).Long:
-			value = "set"
-		}
-		text += fmt.Sprintf(", %s %s", p, value)
-	}
-	return text
 }

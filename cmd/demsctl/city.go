@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -15,22 +17,29 @@ import (
 )
 
 func (p *program) cityCommand() *cobra.Command {
-	command := &cobra.Command{Use: "city", Short: "List, add and rename cities", Example: "  demsctl city list"}
-	command.AddCommand(&cobra.Command{
+	list := &cobra.Command{
 		Use:     "list",
-		Short:   "List the cities",
+		Short:   "List the cities with their time zones",
 		Example: "  demsctl city list",
 		RunE:    p.listCities,
-	}, &cobra.Command{
+	}
+
+	add := &cobra.Command{
 		Use:   "add CITY NAME",
-		Short: "Add a city, or rename it",
-		Long: `Add a city, or rename it. CITY is the three letters with which the IDs of its users and events
-begin. NAME may be several words. A city cannot be removed.`,
-		Example: `  demsctl city add VAN Vancouver
-  demsctl city add QUE Quebec City`,
+		Short: "Add a city, rename it, or set its time zone",
+		Long: `Add a city, rename it, or set its time zone. CITY is the three letters with which the IDs of its
+users and events begin. NAME may be several words; with --zone, a city that exists needs none. A city
+cannot be removed. Calendar files carry the zone, and import uses it for times in UTC.`,
+		Example: `  demsctl city add VAN Vancouver --zone America/Vancouver
+  demsctl city add QUE Quebec City
+  demsctl city add MTL --zone America/Montreal`,
 		Args: cobra.ArbitraryArgs,
 		RunE: p.addCity,
-	})
+	}
+	add.Flags().String("zone", "", "its time `zone` in the tz database, as in America/Vancouver")
+
+	command := &cobra.Command{Use: "city", Short: "List, add and rename cities", Example: list.Example}
+	command.AddCommand(list, add)
 	return command
 }
 
@@ -44,34 +53,69 @@ func (p *program) listCities(command *cobra.Command, _ []string) error {
 		return err
 	}
 
-	list := map[string]dems.Cities{"cities": registry.Cities}
-	return p.emitValue(list, func(page io.Writer) { writeCities(page, registry.Cities) })
+	list := map[string][]zonedCity{"cities": zonedCities(registry)}
+	return p.emitValue(list, func(page io.Writer) { writeCities(page, registry) })
 }
 
-func writeCities(page io.Writer, cities dems.Cities) {
-	fmt.Fprintln(page, "CITY\tNAME")
-	for _, city := range cities {
-		fmt.Fprintf(page, "%s\t%s\n", city.City, city.Name)
+// zonedCity is a city as the registry has it in JSON.
+type zonedCity struct {
+	dems.NamedCity
+	Zone string `json:"zone,omitzero"`
+}
+
+func zonedCities(registry *client.RegistryView) []zonedCity {
+	catalogue := dems.Catalogue{Zones: registry.Zones}
+
+	cities := make([]zonedCity, len(registry.Cities))
+	for i, named := range registry.Cities {
+		cities[i] = zonedCity{named, catalogue.Zone(named.City)}
+	}
+	return cities
+}
+
+// writeCities prints the cities, with a column for zones if any has one.
+func writeCities(page io.Writer, registry *client.RegistryView) {
+	if len(registry.Zones) > 0 {
+		fmt.Fprintln(page, "CITY\tNAME\tZONE")
+	} else {
+		fmt.Fprintln(page, "CITY\tNAME")
+	}
+
+	for _, city := range zonedCities(registry) {
+		fmt.Fprintf(page, "%s\t%s\t%s\n", city.City, city.Name, city.Zone)
 	}
 }
 
 func (p *program) addCity(command *cobra.Command, arguments []string) error {
-	if len(arguments) < 2 {
+	zone, hasZone := given(command.Flags(), "zone")
+	if hasZone && zone == "" {
+		return errors.New("--zone is empty: name one, as in America/Vancouver, or leave it out")
+	}
+	if len(arguments) == 0 || len(arguments) == 1 && !hasZone {
 		return fmt.Errorf("a city has three letters and a name: write %s VAN Vancouver", command.CommandPath())
 	}
+
 	city, ok := dems.ParseCity(arguments[0])
 	if !ok {
 		return fmt.Errorf("%.40q is not a city: write three letters, then the name, as in VAN Vancouver", arguments[0])
 	}
 
 	return show(p, func(api *client.Client, ctx context.Context) (*client.CityChange, error) {
-		return api.PutCity(ctx, city, strings.Join(arguments[1:], " "))
+		name := strings.Join(arguments[1:], " ")
+		if hasZone {
+			return api.PutCityZone(ctx, city, name, zone)
+		}
+		return api.PutCity(ctx, city, name)
 	}, func(page io.Writer, changed *client.CityChange) {
 		done := "Updated"
 		if changed.Outcome == "created" {
 			done = "Added"
 		}
-		fmt.Fprintf(page, "%s: %s %s\n", done, changed.City, changed.Name)
+		line := strings.TrimSpace(fmt.Sprintf("%s: %s %s", done, changed.City, changed.Name))
+		if hasZone {
+			line += ", zone " + cmp.Or(changed.Zone, zone)
+		}
+		fmt.Fprintln(page, line)
 	})(command, nil)
 }
 

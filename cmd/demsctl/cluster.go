@@ -19,7 +19,7 @@ func (p *program) registryCommand() *cobra.Command {
 		Short:   "Show the cities, the nodes and the front ends that are registered",
 		Example: "  demsctl registry",
 		RunE: show(p, (*client.Client).Registry, func(page io.Writer, view *client.RegistryView) {
-			writeCities(page, view.Cities)
+			writeCities(page, view)
 			fmt.Fprintln(page, "\nSERVER\tADDRESS\tVERSION")
 			for _, server := range append(view.Nodes, view.FrontEnds...) {
 				fmt.Fprintf(page, "%s\t%s\t%s\n", server.ID, server.Address, server.Version)

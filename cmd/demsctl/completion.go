@@ -56,9 +56,11 @@ func (p *program) values(command *cobra.Command, name string) ([]string, cobra.S
 	case "SCENARIO":
 		known = append(drill.Scenarios(), drill.All)
 	case "TYPE", "type":
-		known = names(dems.EventTypes[:])
+		known = p.typeNames(command.Context())
 	case "bookings":
 		known = names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse})
+	case "monthly-limit":
+		known = []string{noLimit}
 	case "clear":
 		known = detailNames()
 	case "output":

@@ -7,11 +7,11 @@ import (
 	"dems"
 )
 
-// spellDate shows the date of an event on a terminal. TORM270115 is valid both as ddmmyy and as
+// spellDate shows the date of a short ID on a terminal. TORM270115 is valid both as ddmmyy and as
 // yymmdd, so only the user can see the mistake. Output for programs has no such line.
 func (p *program) spellDate(id dems.EventID) {
 	switch {
-	case !id.Valid():
+	case !id.Valid() || id.IsOwn():
 	case p.output == "table" && isTerminal(p.stdout):
 		fmt.Fprintln(p.stdout, dateInWords(id, time.Now()))
 	case p.chatty:

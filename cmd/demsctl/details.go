@@ -23,7 +23,9 @@ func (p *program) addCommand() *cobra.Command {
   demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
   demsctl --user MTLM0001 event add conference/MTLA110519 --capacity 3
   demsctl --user TORM2345 event add seminar/TORE120531 --capacity 80 --title 'Night Sky' --start-time 19:30 --if-absent
-  demsctl --user TORM2345 event add seminar/TORM100519 --venue 'Hall 2' --clear opens,closes`,
+  demsctl --user TORM2345 event add seminar/TORM100519 --venue 'Hall 2' --clear opens,closes
+  demsctl --user TORM2345 event add play/TOR:lear-0201 --date 2031-02-01 --start-time 19:30 --title Lear --capacity 300
+  demsctl --user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-22`,
 		func(c *dems.Command, arguments []string) error {
 			if err := readEvent(c, arguments); err != nil {
 				return err
@@ -32,6 +34,9 @@ func (p *program) addCommand() *cobra.Command {
 		})
 	command.Long = `Add an event, or change one that exists. What you leave out keeps its value, so --capacity is
 needed only for a new event. --clear, or an empty value, removes a detail.
+
+A new event with an own ID, as in TOR:hamlet-0115, needs --date. Another --date postpones it, and
+everybody keeps the seat. An event with a short ID has the date of that ID.
 
 event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
 
@@ -167,10 +172,20 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 		*value, err = parseTimeOfDay(text)
 	case *time.Time:
 		*value, err = parseInstant(text)
+	case *dems.Date:
+		*value, err = parseDate(text)
 	case *uint32:
 		*value, err = parseNumber(text, detail.Unit, 0, uint64(detail.Max))
 	}
 	return err
+}
+
+func parseDate(text string) (dems.Date, error) {
+	date, valid := dems.ParseDate(text)
+	if !valid {
+		return date, errors.New("write year, month and day of a date from 2000 to 2099, as in 2031-05-10")
+	}
+	return date, nil
 }
 
 // parseTimeOfDay parses a time on a clock of 24 hours, or with AM or PM.
@@ -233,7 +248,8 @@ func writeDetails(page io.Writer, event *dems.EventBody) {
 // breaks keeps a description from breaking the columns around it.
 var breaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ")
 
-// caption returns title, venue, times and the rest in one line, or "" if none is set.
+// caption returns title, venue, times and the rest in one line, or "" if none is set. Tables have the date in a
+// column of its own.
 func caption(c dems.Caption) string {
 	times := c.StartTime.String()
 	switch {
@@ -252,7 +268,14 @@ func caption(c dems.Caption) string {
 
 	details := c.Details()
 	for _, later := range field.Table[field.First:] {
-		if text := details.Text(dems.Parameter(later.Parameter)); text != "" {
+		parameter := dems.Parameter(later.Parameter)
+		text := details.Text(parameter)
+
+		switch {
+		case text == "" || parameter == dems.ParamDate:
+		case parameter == dems.ParamEndDate:
+			parts = append(parts, "last day "+text)
+		default:
 			parts = append(parts, text)
 		}
 	}

@@ -67,3 +67,19 @@ func TestEventTableWidensOnce(t *testing.T) {
 		t.Errorf("got\n%s", text.String())
 	}
 }
+
+func TestEventTableMakesRoomForLongIDs(t *testing.T) {
+	var text strings.Builder
+	var table eventTable
+
+	long := dems.EventID{City: dems.City{'T', 'O', 'R'}, Name: strings.Repeat("a", dems.MaxOwnNameBytes)}
+	table.write(&text, []dems.EventBody{{}, {ID: long}}, nil)
+	table.write(&text, []dems.EventBody{{}}, nil)
+
+	lines := strings.Split(strings.TrimSpace(text.String()), "\n")
+	for _, line := range lines {
+		if len(lines) != 4 || len(line) != len(lines[0]) {
+			t.Fatalf("got\n%s", text.String())
+		}
+	}
+}

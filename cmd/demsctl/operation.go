@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,8 @@ import (
 func (p *program) operations() []*cobra.Command {
 	book := p.operation(dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
-  demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001`, readEvent)
+  demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001
+  demsctl --user TORC:48213 book play/TOR:hamlet-0115`, readEvent)
 
 	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking of a customer", `
   demsctl --user MTLC0001 booking TORM100519
@@ -42,23 +44,29 @@ func (p *program) operations() []*cobra.Command {
 		})
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
-	return append(p.holdCommands(), p.eventCommand(), book, booking, p.scheduleCommand(), cancel, swap)
+	return append(p.holdCommands(), p.eventCommand(), book, booking, p.scheduleCommand(), cancel, swap,
+		p.typeCommand())
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
 func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobra.Command {
 	var eventType string
-	command := p.operation(op, use, short, example, func(c *dems.Command, arguments []string) (err error) {
-		c.Event, err = parseEvent(arguments...)
-		if err != nil || eventType == "" {
+	command := p.operation(op, use, short, example, func(c *dems.Command, arguments []string) error {
+		event, err := parseEvent(arguments...)
+		if err != nil {
 			return err
 		}
-
-		named := c.Event.Type
-		c.Event, err = parseWholeEvent(c.Event.ID.String(), eventType)
-		if err == nil && named != 0 && named != c.Event.Type {
-			err = fmt.Errorf("--type says %s, and the event is a %s: leave --type out", c.Event.Type, named)
+		if event.ID == (dems.EventID{}) {
+			return lacksID(event, strings.Join(arguments, " "))
 		}
+
+		var named typeFlag
+		if eventType != "" {
+			if err := named.Set(eventType); err != nil {
+				return err
+			}
+		}
+		c.Event, err = named.apply(event)
 		return err
 	})
 
@@ -68,39 +76,11 @@ func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobr
 }
 
 func (p *program) eventCommand() *cobra.Command {
-	var bookings string
-	var dryRun bool
-	var remove *cobra.Command
-	remove = p.operation(dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
-  demsctl --user TORM2345 event remove TORM100519 seminar --dry-run
-  demsctl --user TORM2345 event remove TORM100519 seminar
-  demsctl --user TORM2345 event remove TORM100519 seminar --bookings cancel`,
-		func(c *dems.Command, arguments []string) (err error) {
-			c.If.Revision, err = readRevision(remove.Flags())
-			if err != nil {
-				return err
-			}
-			if dryRun {
-				c.Op, c.Key = dems.PreviewRemoval, "" // the key stays unused, for the removal itself
-			}
-
-			var ok bool
-			c.Bookings, ok = dems.ParseBookingPolicy(bookings)
-			if err := readEvent(c, arguments); err != nil || ok && bookings != "" {
-				return err
-			}
-			return fmt.Errorf("--bookings %q: write rebook, cancel or refuse", bookings)
-		})
-	remove.Flags().StringVar(&bookings, "bookings", "rebook",
-		"rebook (to the next later event of the type in the city), cancel, or refuse (to remove it)")
-	remove.Flags().BoolVar(&dryRun, "dry-run", false, "show what would happen to each booking, and change nothing")
-	addIfRevision(remove.Flags())
-
 	show := p.operation(dems.GetEvent, "show EVENT", "Show one event", `
   demsctl --user TORM2345 event show TORM100519 seminar`, readEvent)
 	command := &cobra.Command{Use: "event", Short: "Look at events; managers add and remove them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(p.addCommand(), remove, show, p.listCommand(), p.bookingsCommand())
+	command.AddCommand(p.addCommand(), p.eventRemoveCommand(), show, p.listCommand(), p.bookingsCommand())
 	return command
 }
 
@@ -120,17 +100,17 @@ func (p *program) listCommand() *cobra.Command {
 	command := p.operation(dems.ListEventAvailability, "list [TYPE]", "List events", `
   demsctl --user MTLC0001 event list --type seminar --from 2019-05-01 --available
   demsctl --user MTLC0001 event list --search 'night sky'
-  demsctl --user TORM2345 event list seminar`, func(c *dems.Command, arguments []string) (err error) {
-		c.Event, err = parseEvent(arguments[0])
-		return err
-	})
+  demsctl --user MTLC0001 event list --event TOR:hamlet-0115
+  demsctl --user TORM2345 event list seminar`, readListedType)
 	command.Long = `List events as of a moment ago, for everybody. With TYPE, managers see all events of that
 type as they are now: a table, then one line with the free seats of each event. The table is left
 out when the output goes to a pipe or a file.`
 	var wanted dems.Browse
-	var city string
+	var eventType typeFlag
+	var city, event string
 	flags := command.Flags()
-	flags.TextVar(&wanted.Type, "type", wanted.Type, "only of this `type`")
+	flags.Var(&eventType, "type", "only of this `type`")
+	flags.StringVar(&event, "event", "", "only those with this `ID`, as in TOR:hamlet-0115 or seminar/TORM100519")
 	flags.StringVar(&city, "city", "", "only in this `city`, as in TOR or Toronto")
 	flags.TextVar(&wanted.From, "from", wanted.From, "only from this `day` on, as in 2019-05-01")
 	flags.TextVar(&wanted.Until, "until", wanted.Until, "only up to this `day`")
@@ -139,7 +119,12 @@ out when the output goes to a pipe or a file.`
 	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
+		filter, err := eventType.filter(event)
+		wanted.Type, wanted.TypeName, wanted.ID = filter.Type, filter.TypeName, filter.ID
+
 		switch {
+		case err != nil:
+			return err
 		case len(arguments) > 0 && (wanted != dems.Browse{} || city != ""):
 			return fmt.Errorf("%q goes with no other flag: write --type %[1]s instead", arguments[0])
 		case len(arguments) > 0:
@@ -161,6 +146,20 @@ out when the output goes to a pipe or a file.`
 		return err
 	}
 	return command
+}
+
+// readListedType parses the argument of event list.
+func readListedType(c *dems.Command, arguments []string) (err error) {
+	if !slices.ContainsFunc(strings.Split(arguments[0], "/"), isEventID) {
+		c.Event, err = parseType(strings.Trim(arguments[0], "/"))
+		return err
+	}
+
+	c.Event, err = parseEvent(arguments[0])
+	if err == nil && c.Event.Type == 0 {
+		return dems.Errorf(dems.InvalidEventType, "%s is an ID and no type; write --event %[1]s.", c.Event.ID)
+	}
+	return err
 }
 
 // operation returns a command that does one operation as the user of this invocation. Read parses
@@ -231,8 +230,11 @@ func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Re
 		return api.Do(ctx, asked)
 	}
 
-	result, err := api.PreviewRemoval(ctx, asked.Event, asked.Bookings)
-	if err == nil && !asked.If.Holds(result.Event.Revision) {
+	condition := asked.If
+	asked.If = dems.Precondition{}
+
+	result, err := api.Do(ctx, asked)
+	if err == nil && !condition.Holds(result.Event.Revision) {
 		return nil, failuref(dems.PreconditionFailed, "%s", dems.PreconditionFailed.Advice())
 	}
 	return result, err
@@ -259,5 +261,5 @@ func browseCommand(refused *cobra.Command) string {
 	if err != nil || event.Type == 0 {
 		return "demsctl event list"
 	}
-	return fmt.Sprintf("demsctl event list --type %s", event.Type)
+	return fmt.Sprintf("demsctl event list --type %s", event.TypeString())
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // runExample runs an example in a new cluster with two events and, unless it books, one booking. For
-// holds and waits there is a third event, which is full. It returns what the example has printed and what it has
+// holds and waits there is a third event, which is full, and for own IDs there are two plays. It returns what the example has printed and what it has
 // written to user logs.
 func runExample(t *testing.T, arguments []string) (output, logged string) {
 	t.Helper()
@@ -34,6 +34,12 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user TORM2345 event add seminar/TORA100519 --capacity 1",
 			"--user MTLC0001 hold seminar/TORA100519",
 			"--user OTWC0001 waitlist join seminar/TORA100519")
+	}
+	if strings.Contains(strings.Join(arguments, " "), "TOR:") {
+		setup = append(setup,
+			"--user TORM2345 type add play",
+			"--user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-15 --title Hamlet --capacity 3",
+			"--user TORM2345 event add play/TOR:hamlet-0116 --date 2031-01-16 --title Hamlet --capacity 3")
 	}
 	if slices.Contains(arguments, "upgrade") {
 		setup = nil // a raise needs a cluster at a lower level

@@ -1,39 +1,77 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"dems"
-	"dems/internal/commandline"
 	"dems/internal/input"
 )
 
-// parseEvent parses an event in one or more words, as in seminar/TORM100519 or Trade Show
-// TORM100519. The word with digits is the ID, the others are the type. Either may be absent.
-func parseEvent(words ...string) (key dems.EventKey, err error) {
-	var types []string
-	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
-	for _, part := range strings.FieldsFunc(strings.Join(words, " "), isBetween) {
-		if !strings.ContainsAny(part, "0123456789") {
-			types = append(types, part)
-		} else if key.ID != (dems.EventID{}) {
-			return key, fmt.Errorf("%q is more than one event: write a type and an ID, as in seminar/TORM100519", words)
-		} else if err := key.ID.UnmarshalText([]byte(part)); err != nil {
-			return key, err
-		}
-	}
-	eventType := strings.Join(types, " ")
-	if eventType == "" && key.ID != (dems.EventID{}) {
+// parseType parses the name of a type. Only a front end knows whether an own one exists, and whether its s is
+// a plural. The key has no ID.
+func parseType(text string) (dems.EventKey, error) {
+	catalogue := dems.Catalogue{AnyType: true}
+	if key, valid := catalogue.ParseType(text); valid {
 		return key, nil
 	}
-	if err = key.Type.UnmarshalText([]byte(eventType)); err != nil {
-		if near := commandline.DidYouMean(eventType, names(dems.EventTypes[:])...); near != "" {
-			err = dems.Errorf(dems.InvalidEventType, "%q is not valid%s", eventType, near)
+
+	var refused dems.EventType
+	return dems.EventKey{}, cmp.Or(refused.UnmarshalText([]byte(text)), dems.Errorf(dems.InvalidEventType,
+		"%q is not valid. %s", text, dems.InvalidEventType.Advice()))
+}
+
+// parseEvent parses an event in one or more words, as in play/TOR:hamlet-0115 or Trade Show
+// TORM100519. One word is the ID, the others are the type. Either may be absent.
+func parseEvent(words ...string) (key dems.EventKey, err error) {
+	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
+	parts := strings.FieldsFunc(strings.Join(words, " "), isBetween)
+
+	var id dems.EventID
+	if at := findID(parts); at >= 0 {
+		if err := id.UnmarshalText([]byte(parts[at])); err != nil {
+			return key, err
+		}
+		parts = slices.Delete(parts, at, at+1)
+	}
+
+	switch {
+	case slices.ContainsFunc(parts, isEventID):
+		return key, fmt.Errorf("%q is more than one event: write a type and an ID, as in seminar/TORM100519", words)
+	case len(parts) == 0 && id != dems.EventID{}:
+		return dems.EventKey{ID: id}, nil
+	}
+
+	key, err = parseType(strings.Join(parts, " "))
+	return key.WithID(id), err
+}
+
+// findID returns the index of the word that is meant as the ID of an event, or -1. The name of a type may have
+// digits too, so a word with digits counts only if no other is an ID: the one with the most.
+func findID(words []string) int {
+	if at := slices.IndexFunc(words, isEventID); at >= 0 {
+		return at
+	}
+
+	found, most := -1, 1
+	for at, word := range words {
+		if digits := len(digit.FindAllString(word, -1)); digits >= most {
+			found, most = at, digits
 		}
 	}
-	return key, err
+	return found
+}
+
+var digit = regexp.MustCompile(`\d`)
+
+// isEventID reports whether a word is a short ID, or has the colon of an own one.
+func isEventID(word string) bool {
+	_, valid := dems.ParseEventID(word)
+	return valid || strings.Contains(word, ":")
 }
 
 // parseWholeEvent is parseEvent for an event with its type and its ID.
@@ -43,13 +81,20 @@ func parseWholeEvent(words ...string) (dems.EventKey, error) {
 	case err != nil:
 		return key, err
 	case key.ID == (dems.EventID{}):
-		return key, dems.Errorf(dems.InvalidEventID,
-			"Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
+		return key, lacksID(key, strings.Join(words, " "))
 	case key.Type == 0:
 		return key, dems.Errorf(dems.InvalidEventType,
 			"What is %s? Write the type, too, as in seminar/%s.", key.ID, key.ID)
 	}
 	return key, nil
+}
+
+// lacksID returns the error for a text that was read as a type alone. It may be an own ID without its city.
+func lacksID(key dems.EventKey, text string) error {
+	if key.Type == dems.OwnType {
+		return dems.Errorf(dems.InvalidEventID, "%.80q has no event ID. %s", text, dems.InvalidEventID.Advice())
+	}
+	return dems.Errorf(dems.InvalidEventID, "Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
 }
 
 // readEvent parses the arguments of a command that takes an event.

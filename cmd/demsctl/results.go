@@ -16,7 +16,12 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 	unknown := result.Unknown
 	outcome := cmp.Or(unknown["/outcome"], result.Outcome.Title())
 
+	// The answer has the type as the cluster spells it, where the command may have a plural.
+	event := cmp.Or(result.New.Key(), result.Hold.Key(), result.Wait.Key(), asked.Event)
+
 	switch asked.Op {
+	case dems.AddType:
+		fmt.Fprintf(page, "%s: type %s%s\n", outcome, result.NamedType.Name, labelled(result.NamedType.Label))
 	case dems.AddEvent:
 		fmt.Fprintf(page, "%s: %s\n", outcome, describe(result.Event))
 		writeDetails(page, &result.Event)
@@ -38,27 +43,28 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		}
 	case dems.GetBooking:
 		booked := result.Booking
-		fmt.Fprintf(page, "%s has booked %s/%s\n", booked.Customer, booked.Type, booked.ID)
+		fmt.Fprintf(page, "%s has booked %s\n", booked.Customer, booked.Key())
 	case dems.ListEventAvailability:
 		if len(result.Events) > 0 && isTerminal(p.stdout) {
 			new(eventTable).write(page, result.Events, unknown)
 		}
-		fmt.Fprintln(page, oneLine(asked.Event.Type, result.Events, unknown))
+		fmt.Fprintln(page, oneLine(cmp.Or(result.TypeName, typeTitles[asked.Event.Type]), result.Events, unknown))
 	case dems.BookEvent, dems.CancelEvent:
 		booked := result.Booking
-		fmt.Fprintf(page, "%s: %s/%s for %s\n", outcome, booked.Type, booked.ID, booked.Customer)
+		fmt.Fprintf(page, "%s: %s for %s\n", outcome, booked.Key(), booked.Customer)
 	case dems.SwapEvent:
-		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", asked.OldEvent, asked.Event, asked.Customer)
+		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", cmp.Or(result.Old.Key(), asked.OldEvent), event,
+			asked.Customer)
 	case dems.GetBookingSchedule:
 		writeSchedule(page, asked.Customer, result)
 	case dems.HoldSeat:
-		fmt.Fprintf(page, "Held: %s for %s%s\n", asked.Event, asked.Customer, until(result.Hold.Expires))
+		fmt.Fprintf(page, "Held: %s for %s%s\n", event, asked.Customer, until(result.Hold.Expires))
 	case dems.ReleaseHold:
-		fmt.Fprintf(page, "Released: %s for %s\n", asked.Event, asked.Customer)
+		fmt.Fprintf(page, "Released: %s for %s\n", event, asked.Customer)
 	case dems.JoinWaitlist:
-		fmt.Fprintf(page, "Waiting: %s for %s, position %d\n", asked.Event, asked.Customer, result.Wait.Position)
+		fmt.Fprintf(page, "Waiting: %s for %s, position %d\n", event, asked.Customer, result.Wait.Position)
 	case dems.LeaveWaitlist:
-		fmt.Fprintf(page, "Left: the waiting list of %s, for %s\n", asked.Event, asked.Customer)
+		fmt.Fprintf(page, "Left: the waiting list of %s, for %s\n", event, asked.Customer)
 	case dems.ListWaitlist:
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
@@ -80,7 +86,7 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 	for i, affected := range result.Affected {
 		at := element("affected", i)
 		fmt.Fprintf(page, "%s\t%s%s\t%s\n", text(at+"/customerID", affected.Customer), be,
-			text(at+"/outcome", affected.Outcome), text(at+"/eventID", affected.ID))
+			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected))
 	}
 	for i, ended := range result.Released {
 		what := hold
@@ -93,31 +99,58 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 	}
 }
 
-// eventTable prints events a page at a time, with the same widths on every page. It has the columns for
-// holds, waits and titles from the first page on that needs them.
-type eventTable struct {
-	begun, wide bool
+// describeTarget returns the event that a booking moves to, with its date and title. It has a type only if
+// that is not the removed event's.
+func describeTarget(unknown client.Unknown, at string, affected *dems.AffectedBody) string {
+	target := dems.EventKey{Type: affected.Type, TypeName: affected.TypeName, ID: affected.ID}
+	parts := []string{strings.TrimPrefix(eventText(unknown, at, target), "/"), affected.Date.String(), affected.Title}
+
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "  ")
 }
 
-func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
-	const head = "EVENT                  DATE                   CAPACITY   BOOKED  AVAILABLE"
-	needsWidth := func(e dems.EventBody) bool { return e.Held+e.Waiting > 0 || e.Caption() != dems.Caption{} }
+// labelled returns the label of a type after a comma, or "" if it has none.
+func labelled(label string) string {
+	if label == "" {
+		return ""
+	}
+	return ", label " + label
+}
 
+// eventTable prints events a page at a time. It has the columns for holds, waits and titles, and room for
+// long IDs, from the first page on that needs them. Such a page has a new head.
+type eventTable struct {
+	keyWidth int // 0 before the first page
+	wide     bool
+}
+
+// shortKeyWidth is the length of the longest short key.
+const shortKeyWidth = len("conference/TORM100519")
+
+func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
+	before := *t
+	t.keyWidth = max(t.keyWidth, shortKeyWidth)
+
+	keys := make([]string, len(events))
+	for i, event := range events {
+		keys[i] = eventText(unknown, element("events", i), event.Key())
+		t.keyWidth = max(t.keyWidth, len(keys[i]))
+		t.wide = t.wide || event.Held+event.Waiting > 0 || caption(event.Caption()) != ""
+	}
+
+	head := fmt.Sprintf("%-*s  DATE                   CAPACITY   BOOKED  AVAILABLE", t.keyWidth, "EVENT")
 	switch {
-	case !t.wide && slices.ContainsFunc(events, needsWidth):
-		t.wide = true
-		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
-	case !t.begun && len(events) == 0:
+	case *t == before:
+	case len(events) == 0:
 		fmt.Fprintln(page, "There are no such events.")
-	case !t.begun:
+	case t.wide:
+		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
+	default:
 		fmt.Fprintln(page, head)
 	}
-	t.begun = true
 
 	for i, event := range events {
-		fmt.Fprintf(page, "%-21s  %-10s %-9s  %9d %8d  %9d", eventText(unknown, element("events", i), event.Key()),
-			cmp.Or(event.ID.Date, event.Date), cmp.Or(event.ID.Slot, event.Slot), event.Capacity, event.Booked,
-			event.Available)
+		fmt.Fprintf(page, "%-*s  %-10s %-9s  %9d %8d  %9d", t.keyWidth, keys[i], cmp.Or(event.ID.Date, event.Date),
+			cmp.Or(event.ID.Slot, event.Slot), event.Capacity, event.Booked, event.Available)
 		if t.wide {
 			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
 		}
@@ -125,13 +158,13 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 	}
 }
 
-// typeTitles are the event types as people head a list of them.
+// typeTitles are the three types as people head a list of them.
 var typeTitles = map[dems.EventType]string{
 	dems.Conference: "Conferences", dems.Seminar: "Seminars", dems.TradeShow: "Trade shows",
 }
 
 // oneLine lists events with their free seats, as in Seminars - MTLE130519 3, OTWA060519 6.
-func oneLine(eventType dems.EventType, events []dems.EventBody, unknown client.Unknown) string {
+func oneLine(title string, events []dems.EventBody, unknown client.Unknown) string {
 	parts := make([]string, len(events))
 	for i, event := range events {
 		parts[i] = fmt.Sprintf("%s %d", unknown.Text(element("events", i)+"/eventID", event.ID), event.Available)
@@ -139,7 +172,7 @@ func oneLine(eventType dems.EventType, events []dems.EventBody, unknown client.U
 	if len(parts) == 0 {
 		parts = []string{"none"}
 	}
-	return typeTitles[eventType] + " - " + strings.Join(parts, ", ")
+	return title + " - " + strings.Join(parts, ", ")
 }
 
 // describe returns an event in one line.

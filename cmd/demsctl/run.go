@@ -70,6 +70,7 @@ func (p *program) execute(ctx context.Context, root *cobra.Command, arguments []
 	}
 	command, err := root.ExecuteContextC(ctx)
 	if err != nil {
+		p.suggestType(ctx, err)
 		p.complain(command, err)
 	}
 	return err
@@ -92,7 +93,8 @@ and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that override
 
 An endpoint without a scheme is reached by http on loopback, else by https.
 
-EVENT is a type and an ID, as in seminar/TORM100519, or in two words in either order.
+EVENT is a type and an ID, as in seminar/TORM100519 or play/TOR:hamlet-0115, or in two words in either
+order. A user is TORC2345 or TORC:48213; there, letter case counts after the colon.
 
 Exit status: 0 done; 1 the system refused it, or a drill did not pass; 2 wrong usage, or a file, the
 user log or the output cannot be read or written; 3 unavailable or too much at once, nothing was
@@ -104,7 +106,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return p.readFlags(command) },
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&p.user, "user", "", "the user who asks, for example TORM2345 (default: the token's)")
+	flags.StringVar(&p.user, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
 	flags.StringSliceVar(&p.endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
 		"URL of a front end; several, or a list with commas: the next is asked where one fails")
 	flags.StringVar(&p.caFile, "ca-file", "",
@@ -118,7 +120,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 	root.AddCommand(p.operations()...)
 	root.AddCommand(p.registryCommand(), p.clusterCommand(), p.incidentsCommand(), p.logCommand(), p.snapshotCommand(),
 		p.faultCommand(), p.shellCommand(), p.benchCommand(), p.drillCommand(), p.tokenCommand(), p.revokeCommand(),
-		p.revocationsCommand(), p.cityCommand(), p.changesCommand())
+		p.revocationsCommand(), p.cityCommand(), p.settingsCommand(), p.changesCommand())
 	root.AddCommand(p.sheetCommands()...)
 	root.AddCommand(p.historyCommands()...)
 	commandline.Finish(root, commandline.Version(version))

@@ -47,18 +47,21 @@ func (p *program) printCalendar(command *cobra.Command) error {
 		return err
 	}
 
+	registry, err := api.Registry(command.Context())
+	if err != nil {
+		return err
+	}
+	catalogue := dems.Catalogue{Zones: registry.Zones}
+
 	var entries []calendar.Entry
 	for i, booking := range schedule.Bookings {
-		event := dems.EventKey{Type: booking.Type, ID: booking.ID}
+		event := booking.Key()
 		if !event.Valid() {
 			p.warnNewer("has left %s out of the calendar", eventText(schedule.Unknown, element("bookings", i), event))
 			continue
 		}
 
-		entries = append(entries, calendar.Entry{
-			Event: event, Title: booking.Title, Venue: booking.Venue,
-			StartTime: booking.StartTime.String(), EndTime: booking.EndTime.String(),
-		})
+		entries = append(entries, calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)})
 	}
 
 	var text strings.Builder
@@ -70,9 +73,10 @@ func (p *program) printCalendar(command *cobra.Command) error {
 
 // writeSchedule prints a customer's bookings, then the holds, then the waits.
 func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
-	row := func(at string, eventType dems.EventType, id dems.EventID, state string, c dems.Caption) {
-		event := eventText(result.Unknown, at, dems.EventKey{Type: eventType, ID: id})
-		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", event, id.Date, id.Slot, state, caption(c))
+	row := func(at string, event dems.EventKey, state string, c dems.Caption) {
+		place := dems.PlaceOf(event.ID, new(c.Details()))
+		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", eventText(result.Unknown, at, event), place.Date, place.Slot, state,
+			caption(c))
 	}
 
 	if len(result.Bookings) == 0 {
@@ -84,7 +88,7 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 		booked = "booked\t"
 	}
 	for i, booking := range result.Bookings {
-		row(element("bookings", i), booking.Type, booking.ID, booked, booking.Caption)
+		row(element("bookings", i), booking.Key(), booked, booking.Caption)
 	}
 
 	for i, hold := range result.Holds {
@@ -92,9 +96,9 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 		if hold.Offer {
 			state = "offered"
 		}
-		row(element("holds", i), hold.Type, hold.ID, state+until(hold.Expires)+"\t", hold.Caption)
+		row(element("holds", i), hold.Key(), state+until(hold.Expires)+"\t", hold.Caption)
 	}
 	for i, wait := range result.Waits {
-		row(element("waits", i), wait.Type, wait.ID, fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
+		row(element("waits", i), wait.Key(), fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
 	}
 }

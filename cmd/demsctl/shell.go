@@ -24,7 +24,7 @@ func (p *program) shellCommand() *cobra.Command {
 		Use:   "shell",
 		Short: "Do operations at a prompt, as one user",
 		Long: `Read operations from standard input, a line each, and do them as one user: event,
-book, booking, schedule, cancel, swap, hold, release and waitlist, written as on the command line.
+book, booking, schedule, cancel, swap, hold, release, waitlist and type, written as on the command line.
 Words may be quoted; # begins a comment. Errors do not end it; exit, quit and the end of the input do.
 
 Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and

@@ -67,8 +67,10 @@ func (p *program) revokeCommand() *cobra.Command {
 		Short: "Declare void everything that was issued to somebody before now",
 		Long: `Declare void every token of a user, an operator or an auditor, or every certificate of a front end or
 a node, that was issued before now. New ones work at once; those of an identity provider after one
-minute, because its clock may be ahead. Names match in any case.`,
+minute, because its clock may be ahead. Names match in any case, but for what follows the colon
+of an own ID.`,
 		Example: `  demsctl revoke MTLC0001
+  demsctl revoke TORC:48213
   demsctl revoke operator/alice
   demsctl revoke frontend/fe2`,
 		RunE: func(command *cobra.Command, arguments []string) error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -41,5 +42,5 @@ func element(list string, index int) string { return fmt.Sprintf("/%s/%d", list,
 
 // eventText returns type/ID of the object at a pointer, also if this version cannot read them.
 func eventText(unknown client.Unknown, at string, event dems.EventKey) string {
-	return unknown.Text(at+"/eventType", event.Type) + "/" + unknown.Text(at+"/eventID", event.ID)
+	return cmp.Or(unknown[at+"/eventType"], event.TypeString()) + "/" + unknown.Text(at+"/eventID", event.ID)
 }

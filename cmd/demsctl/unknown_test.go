@@ -19,14 +19,14 @@ import (
 
 const (
 	newerOrder = `{"id":"1.0", "time":"2031-05-01T09:00:00Z","op":"putOrder","by":"TORS:shop","outcome":"ordered",` +
-		`"items":[{"eventID":"TOR:hamlet"}],"effects":[{"customerID":"TORC:alice","reason":"lottery"}]}`
-	newerExport = `{"kind":"type","name":"play"}
+		`"items":[{"eventID":"TOR#hamlet"}],"effects":[{"customerID":"TORC#alice","reason":"lottery"}]}`
+	newerExport = `{"kind":"order","name":"play"}
 {"kind":"event","op":"addEvent","eventID":"TORM100531","eventType":"seminar","capacity":3,"paid":true,"booked":2}
 {"kind":"booking","op":"bookEvent","customerID":"TORC0001","eventID":"TORM100531","eventType":"seminar"}
-{"kind":"booking","op":"bookEvent","customerID":"TORC:alice","eventID":"TOR:hamlet","eventType":"play"}
-{"kind":"booking","op":"bookEvent","customerID":"TORC:bob","eventID":"MTL:lear","eventType":"play"}
+{"kind":"booking","op":"bookEvent","customerID":"TORC#alice","eventID":"TOR#hamlet","eventType":"play"}
+{"kind":"booking","op":"bookEvent","customerID":"TORC#bob","eventID":"MTL#lear","eventType":"play"}
 `
-	newerEvent = `{"eventID":"TOR:hamlet","eventType":"play","date":"2031-05-10","slot":"evening","capacity":3}`
+	newerEvent = `{"eventID":"TOR#hamlet","eventType":"play","date":"2031-05-10","slot":"evening","capacity":3}`
 )
 
 // serveNewer returns the environment for a front end of a later version. It gives the answer for a
@@ -60,12 +60,13 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		"/v1/changes":   newerOrder + "\n",
 		"/v1/export":    newerExport,
 		"/v1/events":    `{"events":[` + newerEvent + `]}`,
+		"/v1/registry":  `{}`,
 		"/v1/incidents": `{"incidents":[{"sequence":7,"kind":"key-rotation","detail":"Done."}]}`,
 		"/v1/cluster":   `{"level":9,"nodes":[{"id":"n1","state":"resting","problems":[{"code":"hot"}],"zone":"a"}]}`,
 
 		"/v1/customers/TORC0001/bookings":        `{"bookings":[` + newerEvent + `]}`,
 		"/v1/events/seminar/TORM100531":          `{"event":{"eventID":"TORM100531","capacity":3,"paid":true}}`,
-		"/v1/events/seminar/TORM100531/bookings": `{"bookings":[{"customerID":"TORC:alice","seats":2}]}`,
+		"/v1/events/seminar/TORM100531/bookings": `{"bookings":[{"customerID":"TORC#alice","seats":2}]}`,
 	})
 
 	for _, test := range []struct {
@@ -75,18 +76,18 @@ func TestNewerAnswersAreShown(t *testing.T) {
 	}{
 		{"changes", 0, []string{"TORS:shop  putOrder       " + newerOrder}},
 		{"changes -o json", 0, []string{newerOrder + "\n"}},
-		{"event list", 0, []string{"play/TOR:hamlet        2031-05-10 evening"}},
-		{"schedule --customer TORC0001", 0, []string{"play/TOR:hamlet", "does not know TOR:hamlet, play"}},
-		{"schedule --customer TORC0001 --ics", 0, []string{"left play/TOR:hamlet out of the calendar"}},
+		{"event list", 0, []string{"play/TOR#hamlet        2031-05-10 evening"}},
+		{"schedule --customer TORC0001", 0, []string{"play/TOR#hamlet", "does not know TOR#hamlet;"}},
+		{"schedule --customer TORC0001 --ics", 0, []string{"left play/TOR#hamlet out of the calendar"}},
 		{"incidents", 0, []string{"7  key-rotation"}},
 		{"cluster status", 0, []string{"resting", "n1: hot", "Level: 9"}},
 
-		{"export events", 0, []string{"TORM100531", "the kinds type;", "the fields paid;"}},
+		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields paid;"}},
 		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields paid;"}},
 		{"export events -o json", 0, []string{`"eventType":"seminar","op":"addEvent","paid":true}`}},
-		{"export bookings", exitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR:hamlet"}},
-		{"export bookings seminar/TORM100531", exitUsage, []string{"lacks 1 of 1 rows", "TORC:alice"}},
-		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC:alice","eventID":"TOR:hamlet"`}},
+		{"export bookings", exitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
+		{"export bookings seminar/TORM100531", exitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
+		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC#alice","eventID":"TOR#hamlet"`}},
 	} {
 		output := wantRun(t, getenv, "", test.status, strings.Fields(test.command)...)
 		for _, want := range test.want {
@@ -118,7 +119,7 @@ func TestUnknownCodeKeepsItsName(t *testing.T) {
 func TestRelayPassesOnNewerChanges(t *testing.T) {
 	const holders = 200
 	moved := `{"id":"2.0","time":"2031-05-01T09:00:00Z","op":"moveEvent","days":[1,2],"holders":[` +
-		strings.Repeat(`"TORC:alice",`, holders-1) + `"TORC:bob"]}`
+		strings.Repeat(`"TORC#alice",`, holders-1) + `"TORC#bob"]}`
 
 	bodies := make(chan []byte, holders)
 	arguments, cursor := relayTo(t, func(_ string, body []byte) int {
