@@ -170,9 +170,17 @@ func (r *running) synced(state State) {
 
 func (r *running) expect(want [][]byte) {
 	r.t.Helper()
+	// Each page is read from the checkpoint before it, so a long log is not read in small pages.
+	const smallPage, pagesOfLongLog = 1000, 10
+	whole := bytes.Join(want, nil)
+	pageBytes := smallPage
+	if len(want) > checkpointRecords {
+		pageBytes = len(whole) / pagesOfLongLog
+	}
+
 	var got []byte
 	for first := uint64(0); ; {
-		page, err := r.Page(mtl, first, math.MaxUint64, 1000)
+		page, err := r.Page(mtl, first, math.MaxUint64, pageBytes)
 		if err != nil {
 			r.t.Fatal(err)
 		}
@@ -185,8 +193,8 @@ func (r *running) expect(want [][]byte) {
 		got = append(got, page.Records...)
 		first += uint64(bytes.Count(page.Records, []byte{'\n'}))
 	}
-	if !bytes.Equal(got, bytes.Join(want, nil)) {
-		r.t.Fatalf("the ordered records differ: got\n%s\nwant\n%s", got, bytes.Join(want, nil))
+	if !bytes.Equal(got, whole) {
+		r.t.Fatalf("the ordered records differ: got\n%s\nwant\n%s", got, whole)
 	}
 }
 
