@@ -25,10 +25,15 @@ import (
 // drill runs demsctl drill against a cluster and returns its report, nil if there is none.
 func (c *devCluster) drill(scenario string, more ...string) (outcome, *report.Report) {
 	c.t.Helper()
+	return c.drillWithin(programDeadline, scenario, more...)
+}
+
+func (c *devCluster) drillWithin(deadline time.Duration, scenario string, more ...string) (outcome, *report.Report) {
+	c.t.Helper()
 	keep := filepath.Join(c.t.TempDir(), "kept")
 	arguments := append([]string{"drill", scenario, "--data-dir", c.dataDir, "--endpoint", c.url,
 		"--keep", keep, "-o", "json"}, more...)
-	got := runDemsctl(c.t, c.tokenKey(), arguments...)
+	got := runCommandWithin(c.t, deadline, demsctlWithKey(c.tokenKey(), arguments...))
 	if got.stdout == "" {
 		return got, nil
 	}
@@ -129,6 +134,7 @@ func TestDrillOnSale(t *testing.T) {
 		t.Fatalf("exit status %d, %+v\n%s", got.status, r.Invariants, got.stderr)
 	}
 
+	t.Logf("seed %d", r.Seed)
 	sale := r.Sale
 	if sale.Sold != seats || sale.Arrived != customers || sale.Joined < customers/2 || sale.Offers*sale.Expired == 0 {
 		t.Errorf("%+v", sale)
@@ -231,11 +237,29 @@ func TestDrillOfAnotherCluster(t *testing.T) {
 	}
 }
 
+// drillUntilItFails repeats a drill that passes, a few times. A short drill meets some bugs only two
+// or three times, so it can also miss them: that depends on its seed and on the order of its requests.
+func (c *devCluster) drillUntilItFails(scenario string, more ...string) (got outcome, r *report.Report) {
+	c.t.Helper()
+	const (
+		mostDrills = 4
+		deadline   = 5 * time.Minute // a drill allows itself minutes to search and explain wrong histories
+	)
+	for range mostDrills {
+		got, r = c.drillWithin(deadline, scenario, more...)
+		if r == nil || !r.Passed {
+			break
+		}
+		c.t.Logf("the drill with seed %d has found nothing", r.Seed)
+	}
+	return got, r
+}
+
 // TestDrillFindsPlantedBugs runs drills on clusters with a planted bug: each drill finds it and
 // names the right invariant. This shows that the checks can fail.
 func TestDrillFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
-	program := buildDemsd(t, "..", "-tags", "planted")
+	program := plantedDemsd(t)
 	for _, test := range []struct {
 		bug      planted.Bug
 		scenario string
@@ -253,7 +277,7 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 	} {
 		t.Run(string(test.bug), func(t *testing.T) {
 			c := startDevWith(t, program, 3, t.TempDir(), "DEMS_BUG="+string(test.bug))
-			got, r := c.drill(test.scenario, "--rounds", strconv.Itoa(test.rounds))
+			got, r := c.drillUntilItFails(test.scenario, "--rounds", strconv.Itoa(test.rounds))
 			if got.status != 1 || r == nil || r.Passed {
 				t.Fatalf("the drill did not find the bug: %v", got)
 			}

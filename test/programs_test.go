@@ -67,16 +67,25 @@ func runProgram(t *testing.T, path string, args ...string) outcome {
 // runDemsctl runs demsctl to its end, with the key that signs the tokens of a cluster.
 func runDemsctl(t *testing.T, key string, args ...string) outcome {
 	t.Helper()
-	return runCommand(t, func(ctx context.Context) *exec.Cmd {
+	return runCommand(t, demsctlWithKey(key, args...))
+}
+
+func demsctlWithKey(key string, args ...string) func(context.Context) *exec.Cmd {
+	return func(ctx context.Context) *exec.Cmd {
 		command := exec.CommandContext(ctx, demsctl(), args...)
 		command.Env = append(os.Environ(), "DEMS_KEY="+key)
 		return command
-	})
+	}
 }
 
 func runCommand(t *testing.T, make func(context.Context) *exec.Cmd) outcome {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), programDeadline)
+	return runCommandWithin(t, programDeadline, make)
+}
+
+func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Context) *exec.Cmd) outcome {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
 	var stdout, stderr bytes.Buffer
 	command := make(ctx)

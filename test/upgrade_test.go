@@ -25,15 +25,6 @@ const (
 	buildDeadline = 5 * time.Minute
 )
 
-// buildDemsd builds demsd from a source folder and returns the program. It uses the build flags of
-// the other programs here, so that the libraries come from the build cache.
-func buildDemsd(t *testing.T, source string, flags ...string) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "demsd")
-	runTool(t, source, "go", slices.Concat([]string{"build", "-o", program}, flags, []string{"./cmd/demsd"})...)
-	return program
-}
-
 // runTool runs a program that has to succeed, and returns what it wrote to standard output.
 func runTool(t *testing.T, folder, name string, arguments ...string) string {
 	t.Helper()
