@@ -25,6 +25,10 @@ WITHOUT :=
 NAMED = '^($(subst $() ,|,$(strip $(1))))$$'
 PROCESSES := dems/test dems/test/manual
 SIMULATION := dems/test/simulation
+# The packages whose clusters all run in virtual time. Their tests may get no processor for minutes.
+VIRTUAL_TIME := dems/test/lifecycle $(SIMULATION) dems/test/health dems/test/feed dems/test/boxoffice
+# The tests of test/compare that start etcd and measure it. Neither target runs them.
+ETCD_TESTS := TestCompare TestLeaderOfEtcdIsKilled
 PACKAGES = $(filter-out $(PROCESSES),$(shell go list -e -find ./...))
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
 PLANTED = $(sort $(dir $(shell grep -rlx --include='*_test.go' '//go:build planted' .)))
@@ -36,8 +40,10 @@ lint lint-rest test test-full race: GOFLAGS += -gcflags=all=-dwarf=false -ldflag
 test test-full race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
-# By default, the race detector sleeps for a second when a program ends.
-RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -exec 'env CGO_ENABLED=0'
+# By default, the race detector sleeps for a second when a program ends. Under it, a larger heap costs more time than it saves.
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -exec 'env CGO_ENABLED=0 GOGC=100'
+# Runs a command on the processor time that nothing else wants.
+WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
 FUZZTIME := 10s
 SOAK := 30m
 # More flags for go test, for example TESTFLAGS=-v.
@@ -119,8 +125,8 @@ lint-rest: ## lint what make lint does not compile: other build tags, macOS, the
 		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
 		$(call LINT,.)
 
-# The tests of real processes measure time, so no other test runs beside them. They run programs that are not part of the
-# test's binary, so a cached result says nothing (-count=1). lint does what -vet=off leaves out.
+# The tests of real processes measure time, so here no other test runs beside them. They run programs that are not part of
+# the test's binary, so a cached result says nothing (-count=1). lint does what -vet=off leaves out.
 .PHONY: test
 test: ## the tests that need only Go, make and a shell; takes a few minutes
 	$(GO) test -vet=off $(TESTFLAGS) -skip $(call NAMED,$(DEMANDING_TESTS)) $(filter-out $(SIMULATION),$(PACKAGES))
@@ -132,23 +138,33 @@ test: ## the tests that need only Go, make and a shell; takes a few minutes
 		'  the released programs, the manual with its examples, and the longer tests of real processes.' \
 		'make test-full has all of that. make tools says what it needs.'
 
+# Two parts run side by side. The output of the second is kept until both have ended, so that their lines do not mix.
 .PHONY: test-full
 test-full: tools ## all that make test leaves out; needs root, a git clone and more programs
-	@$(MAKE) --no-print-directory -j 2 other-processes meanwhile
-	$(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(PACKAGES)
-	$(GO) test -vet=off -timeout 10m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
+	@log=$$(mktemp); trap 'cat "$$log"; rm -f "$$log"' EXIT; \
+		$(MAKE) --no-print-directory -j 2 in-real-time meanwhile MEANWHILE_LOG="$$log"
 
-# Some of these tests call make, which must not look for the jobs of this one.
-.PHONY: other-processes
-other-processes:
+# These tests have deadlines or measure time, so they run one after the other. Some call make, which must not look for the
+# jobs of this one.
+.PHONY: in-real-time
+in-real-time:
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m $(TESTFLAGS) -skip $(call NAMED,$(MAIN_TESTS) $(WITHOUT)) ./test
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
+	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(VIRTUAL_TIME),$(PACKAGES))
 
-# The tests of real processes wait much. Their idle time goes to the linters, and to compiling for the race detector.
 .PHONY: meanwhile
 meanwhile:
-	nice -n 19 $(MAKE) --no-print-directory lint lint-rest
-	CGO_ENABLED=1 nice -n 19 env $(GO) list -race -test -export $(PACKAGES) >/dev/null
+	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1
+
+# Nothing here depends on the real clock, except for the timeouts, which allow for waiting until in-real-time has ended.
+# The first step compiles for the race detector, before in-real-time needs that.
+.PHONY: at-any-speed
+at-any-speed:
+	CGO_ENABLED=1 $(GO) list -race -test -export $(PACKAGES) >/dev/null
+	$(MAKE) --no-print-directory lint lint-rest
+	cd test/compare; $(GO) test -vet=off -timeout 40m $(TESTFLAGS) -skip $(call NAMED,$(ETCD_TESTS)) .
+	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) $(VIRTUAL_TIME)
+	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
