@@ -1,0 +1,362 @@
+package rest_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/test/fakecluster"
+)
+
+const (
+	hamlet     = "/v1/events/play/TOR:hamlet"
+	firstTypes = `{"types":[{"eventType":"conference"},{"eventType":"seminar"},{"eventType":"tradeshow"}`
+)
+
+func TestTypes(t *testing.T) {
+	s := newSite(t, 3)
+	other := s.through(s.cluster)
+	other.expect(400, "GET /v1/events/play", "", "invalid_event_type", "demsctl type add")
+
+	s.expect(201, "PUT /v1/types/Play", "", `{"outcome":"created","type":{"eventType":"play"}}`)
+	s.expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`, `"type":{"eventType":"play","label":"Theatre"}`)
+	s.expect(200, "PUT /v1/types/play", "{}", `"outcome":"updated"`, "Theatre")
+	s.expect(201, "PUT /v1/types/class", "")
+	s.expect(400, "PUT /v1/types/x", "", "invalid_event_type")
+	s.as("TORC0001").expect(403, "PUT /v1/types/opera", "", "forbidden_role")
+
+	other.expect(200, "GET /v1/events/Plays", "", `{"eventType":"play","events":[]}`)
+	other.expect(200, "GET /v1/events/class", "", `"eventType":"class"`)
+	other.as("").expect(200, "GET /v1/types", "",
+		firstTypes+`,{"eventType":"class"},{"eventType":"play","label":"Theatre"}]}`)
+}
+
+func TestTypeWithAnEmptyBodyOfUnknownLength(t *testing.T) {
+	s := newSite(t, 3)
+	request := httptest.NewRequest("PUT", "http://localhost/v1/types/play", strings.NewReader(""))
+	request.ContentLength = -1
+	request.Header.Set("Dems-User", s.user)
+
+	response := httptest.NewRecorder()
+	s.handler.ServeHTTP(response, request)
+	if response.Code != http.StatusCreated || response.Header().Get("Location") != "/v1/types" {
+		t.Errorf("%d %v %s", response.Code, response.Header(), response.Body)
+	}
+}
+
+func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/types/play", "")
+	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`)
+	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
+
+	for _, target := range []string{
+		hamlet, "/v1/events?eventType=play", "/v1/events?after=play/TORM100131", "/v1/changes?eventType=plays",
+		"/v1/events/seminar/TORM100131/removal?to=play/TOR:hamlet",
+	} {
+		s.through(s.cluster).expect(200, "GET "+target, "")
+	}
+	s.through(s.cluster).take("bookings", "TORC0001", "play/TOR:hamlet")
+	s.through(s.cluster).expectBatch("200", `{"op":"browseEvents","eventType":"play","eventID":"TOR:hamlet"}`)
+
+	s.expect(200, "GET /v1/changes?eventType=play", "", "TOR:hamlet", "!TORM100131")
+	s.expect(400, "GET /v1/events?after=opera/TORM100131", "", "malformed_request")
+}
+
+// A front end that knows play and one that does not must make the same command of a request.
+func TestRepeatedAddTypeIsReplayedAnywhere(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/types/play", "")
+	s.expect(200, "GET /v1/types", "")
+
+	keyed := s.with("Idempotency-Key", "k")
+	keyed.expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`)
+	keyed.through(s.cluster).expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`)
+}
+
+func TestStreamUsesTheTypesThatItAdds(t *testing.T) {
+	const event = `{"op":"addEvent","eventType":"%s","eventID":"TOR:a","capacity":1,"date":"2031-01-15"}`
+	answers := newSite(t, 3).expectBatch("400 201 201 400 201 201 201 200",
+		fmt.Sprintf(event, "play"),
+		`{"op":"addType","eventType":"play","label":""}`,
+		fmt.Sprintf(event, "plays"),
+		fmt.Sprintf(event, "opera"),
+		`{"op":"addType","eventType":"opera"}`,
+		fmt.Sprintf(event, "opera"),
+		`{"op":"bookEvent","customerID":"TORC:Ann","eventType":"play","eventID":"tor:A"}`,
+		`{"op":"listEventAvailability","eventType":"opera"}`)
+
+	for _, part := range []string{
+		`"type":{"eventType":"play"}`, `{"customerID":"TORC:Ann","eventID":"TOR:a","eventType":"play"}`,
+		`"body":{"eventType":"opera","events":[{`,
+	} {
+		if !strings.Contains(answers, part) {
+			t.Errorf("%s\nlacks %s", answers, part)
+		}
+	}
+}
+
+// watchedCluster counts the reads of the catalogue, and can hold them up.
+type watchedCluster struct {
+	*fakecluster.Cluster
+	level cluster.Level
+	reads atomic.Int32
+	gate  chan struct{} // reads wait until it is closed; nil: they do not wait
+}
+
+func (w *watchedCluster) Standing() frontend.Standing {
+	return frontend.Standing{Level: w.level, InTouch: true}
+}
+
+func (w *watchedCluster) Catalogue(ctx context.Context) (dems.Catalogue, error) {
+	w.reads.Add(1)
+	catalogue, err := w.Cluster.Catalogue(ctx)
+	if w.gate == nil {
+		return catalogue, err
+	}
+
+	select {
+	case <-w.gate:
+		return catalogue, err
+	case <-ctx.Done():
+		return dems.Catalogue{}, &dems.Error{Code: dems.Unavailable}
+	}
+}
+
+func TestOnlyUnknownTypesCostARead(t *testing.T) {
+	s := newSite(t, 3)
+	watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
+	s = s.through(watched)
+	s.expect(201, "PUT /v1/types/play", "")
+	s.expect(200, "GET /v1/events/seminar", "")
+	s.expect(400, "GET /v1/events/a.b", "")
+	s.expect(400, "GET /v1/events/opera/TORX", "", "invalid_event_id")
+	for range 3 {
+		s.expect(200, "GET /v1/events/plays", "")
+	}
+	if reads := watched.reads.Swap(0); reads != 1 {
+		t.Errorf("%d reads for one new type", reads)
+	}
+
+	var lines []string
+	for i := range 500 {
+		lines = append(lines, fmt.Sprintf(`{"op":"listEventAvailability","eventType":"t%d"}`, i))
+	}
+	s.expectBatch(strings.TrimSpace(strings.Repeat("400 ", len(lines))), lines...)
+	if reads := watched.reads.Load(); reads > 10 {
+		t.Errorf("%d reads for one stream of wrong types", reads)
+	}
+}
+
+func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
+	s := newSite(t, 3)
+	synctest.Test(t, func(t *testing.T) {
+		watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3, gate: make(chan struct{})}
+		s.t = t
+		s = s.through(watched)
+
+		var requests sync.WaitGroup
+		requests.Go(func() { s.expect(400, "GET /v1/events/play", "") })
+		synctest.Wait()
+
+		s.expect(201, "PUT /v1/types/play", "")
+		for i := range 50 {
+			user := s.as(fmt.Sprintf("MTLM%04d", i))
+			requests.Go(func() { user.expect(200, "GET /v1/events?eventType=play", "") })
+			requests.Go(func() { user.expect(400, fmt.Sprint("GET /v1/events?eventType=t", i), "") })
+		}
+		synctest.Wait()
+		s.expect(200, "GET /v1/events/seminar", "") // it does not wait with them
+
+		close(watched.gate)
+		requests.Wait()
+		if reads := watched.reads.Load(); reads != 2 {
+			t.Errorf("%d reads, want one before the type was added and one after", reads)
+		}
+	})
+}
+
+func TestUnknownTypeWithoutMajority(t *testing.T) {
+	s := newSite(t, 3)
+	synctest.Test(t, func(t *testing.T) {
+		s.t = t
+		for level, status := range map[cluster.Level]int{cluster.Level2: 400, cluster.Level3: 503} {
+			silent := &watchedCluster{Cluster: s.cluster, level: level, gate: make(chan struct{})}
+			s.through(silent).expect(status, "GET /v1/events/play", "")
+		}
+	})
+}
+
+func TestSettings(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`)
+	for _, limit := range []string{"null", "1000", "0"} {
+		body := `{"monthlyLimit":` + limit + "}"
+		s.expect(200, "PUT /v1/settings", body, body)
+		s.through(s.cluster).expect(200, "GET /v1/settings", "", body)
+	}
+
+	for _, body := range []string{`{}`, `{"monthlyLimit":1001}`, `{"monthlyLimit":""}`, `{"limit":1}`} {
+		s.expect(400, "PUT /v1/settings", body, "malformed_request")
+	}
+
+	s = s.through(&watchedCluster{Cluster: s.cluster, level: cluster.Level3})
+	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
+	s.expect(409, "POST /v1/customers/MTLC0001/bookings", `{"eventType":"seminar","eventID":"TORM100131"}`,
+		"monthly_limit", "!three")
+}
+
+func TestZones(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(200, "GET /v1/registry", "", `{"city":"MTL","name":"Montreal","zone":"America/Toronto"}`)
+
+	s.expect(400, "PUT /v1/cities/VAN", `{"zone":"America/Vancouver"}`, "needs its name")
+	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver","zone":"America/Vancouver"}`, "America/Vancouver")
+	s.expect(201, "PUT /v1/cities/NYC", `{"name":"New York"}`, "!zone")
+	for typed, zone := range map[string]string{
+		"utc": "UTC", "Etc/GMT+5": "Etc/GMT+5", "America/Port-au-Prince": "America/Port-au-Prince",
+		" america/new york": "America/New_York",
+	} {
+		s.expect(200, "PUT /v1/cities/nyc", `{"zone":"`+typed+`"}`, `"city":"NYC","name":"New York","zone":"`+zone+`"`)
+	}
+
+	for _, zone := range []string{
+		`null`, `""`, `"Local"`, `"local"`, `"localtime"`, `"posix/UTC"`, `"America"`, `"Mars/Olympus"`, `"../UTC"`,
+		`"+02:00"`, `"UTC\u0000"`,
+	} {
+		s.expect(400, "PUT /v1/cities/VAN", `{"name":"Gastown","zone":`+zone+`}`, "malformed_request", "zone")
+	}
+	s.expect(200, "PUT /v1/cities/VAN", `{"name":"Van"}`, `"name":"Van","zone":"America/Vancouver"`)
+	s.expect(200, "GET /v1/registry", "", `{"city":"VAN","name":"Van","zone":"America/Vancouver"}`)
+}
+
+func TestCatalogueBelowItsLevel(t *testing.T) {
+	s := newSite(t, 2)
+	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
+	s.expect(200, "GET /v1/types", "", firstTypes+"]}")
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`)
+	s.expect(200, "GET /v1/registry", "", "!zone")
+	s.expect(400, "GET /v1/events/play", "", "invalid_event_type")
+	s.expect(400, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`, "invalid_event_type")
+
+	for request, body := range map[string]string{
+		"PUT /v1/types/play":                  "",
+		"PUT /v1/settings":                    `{"monthlyLimit":3}`,
+		"PUT /v1/cities/TOR":                  `{"zone":"UTC"}`,
+		"PUT /v1/events/seminar/TOR:a":        `{"capacity":2,"date":"2031-01-15"}`,
+		"PUT /v1/events/seminar/TORM100131":   `{"endDate":"2031-01-15"}`,
+		"GET /v1/customers/TORC:1/bookings":   "",
+		"GET /v1/events?eventID=TORM100131":   "",
+		"GET /v1/changes?customerID=TORC:ann": "",
+
+		"DELETE /v1/events/seminar/TORM100131?to=seminar/TORM110131": "",
+	} {
+		s.expect(409, request, body, "upgrade_required")
+	}
+
+	const book = `{"op":"bookEvent","customerID":"%s","eventType":"seminar","eventID":"TORM100131"}`
+	s.expectBatch("201 409 201", fmt.Sprintf(book, "TORC0001"), fmt.Sprintf(book, "TORC:1"), fmt.Sprintf(book, "TORC0002"))
+}
+
+func TestOwnUserIDsStayThemselves(t *testing.T) {
+	s := newSite(t, 3).as("TORM:Box|Office")
+	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":20}`)
+
+	customers := []string{
+		"TORC2345", "TORC:2345", "TORC:ann", "TORC:Ann", "TORC:..", "TORC::", "TORC:auth0|5f:._-",
+		"TORC:abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._",
+	}
+	for _, customer := range customers {
+		own, member := s.as(customer), `"customerID":"`+customer+`"`
+		response, _ := own.send("POST /v1/customers/"+customer+"/bookings", `{"eventType":"seminar","eventID":"TORM100131"}`)
+		location := response.Header.Get("Location")
+		if response.StatusCode != http.StatusCreated || strings.Contains(location, "|") {
+			t.Fatalf("%s: %d at %s", customer, response.StatusCode, location)
+		}
+
+		own.expect(200, "GET "+location, "", member)
+		own.expect(200, "GET /v1/customers/"+url.QueryEscape(customer)+"/bookings", "", member)
+		if _, changes := s.send("GET /v1/changes?customerID="+url.QueryEscape(customer), ""); strings.Count(changes, "\n") != 1 {
+			t.Errorf("the changes of %s are\n%s", customer, changes)
+		}
+	}
+	s.as("TORC:ann").expect(403, "GET /v1/customers/TORC:Ann/bookings", "", "forbidden_customer")
+}
+
+func TestCursorsOfOwnEvents(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/types/play", "")
+
+	events := []struct{ key, details string }{
+		{"seminar/TOR:..", `,"date":"2031-01-09","endDate":"2031-01-12"`},
+		{"seminar/TORM100131", `,"startTime":"11:00"`},
+		{"play/TORM100131", ""},
+		{"play/TOR:-", `,"date":"2031-01-10"`},
+		{"play/TOR:abcdefghijklmnopqrstuvwxyz0123456789._-", `,"date":"2031-01-10","startTime":"00:00"`},
+		{"seminar/TORE100131", ""},
+		{"play/TOR:0", `,"date":"2031-01-10","startTime":"23:59"`},
+	}
+	var want, got []string
+	for _, event := range events {
+		s.expect(201, "PUT /v1/events/"+event.key, `{"capacity":1`+event.details+"}")
+		want = append(want, event.key)
+	}
+
+	for after := ""; len(got) <= len(want); {
+		var page struct {
+			Events []struct{ EventID, EventType string }
+			Next   string
+		}
+		_, text := s.send("GET /v1/events?from=2031-01-10&limit=1"+after, "")
+		if err := json.Unmarshal([]byte(text), &page); err != nil || len(page.Events) != 1 {
+			t.Fatalf("%s: %s (%v)", after, text, err)
+		}
+
+		got = append(got, page.Events[0].EventType+"/"+page.Events[0].EventID)
+		if page.Next == "" {
+			break
+		}
+		after = "&after=" + page.Next
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the pages have %v, want %v", got, want)
+	}
+
+	s.expect(200, "GET /v1/events?eventID=torm100131", "", `"seminar"`, `"play"`, "!TOR:", "!TORE")
+}
+
+func TestNewDateAndRemovalToATarget(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/types/play", "")
+	s.expect(400, "PUT "+hamlet, `{"capacity":2}`, "needs a date")
+	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15","title":"Hamlet","startTime":"19:30"}`,
+		`"date":"2031-01-15","slot":"evening"`)
+	s.expect(201, "PUT /v1/events/seminar/TOR:talk", `{"capacity":1,"date":"2031-01-02","title":"Talk"}`)
+	s.take("bookings", "TORC:ann", "play/TOR:hamlet")
+	s.take("holds", "TORC:bob", "play/TOR:hamlet")
+
+	s.expect(200, "PUT "+hamlet, `{"date":"2031-01-16"}`)
+	s.expect(200, "GET /v1/customers/TORC:bob/bookings", "", `"date":"2031-01-16"`, `"eventType":"play"`)
+	s.expect(200, "GET /v1/changes", "", `"date":"2031-01-15"},"holders":["TORC:ann","TORC:bob"]`)
+	s.expect(200, "GET /v1/export", "", `{"kind":"type","op":"addType","eventType":"play"}`)
+
+	s.expect(400, "DELETE "+hamlet+"?to=seminar/MTL:talk", "")
+	s.expect(404, "DELETE "+hamlet+"?to=play/TOR:talk", "")
+	s.expect(409, "DELETE "+hamlet+"?to=play/TOR:hamlet", "", "same_event")
+	const moved = `"outcome":"rebooked","eventID":"TOR:talk","eventType":"seminar"`
+	s.expect(200, "GET "+hamlet+"/removal?to=seminar/TOR:talk", "", moved, `"title":"Talk"`)
+	s.expect(200, "DELETE "+hamlet+"?to=seminars%2Ftor:Talk", "", moved)
+	s.expect(200, "GET /v1/changes?last=1", "", moved, `"title":"Hamlet"`)
+}

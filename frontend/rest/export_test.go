@@ -1,0 +1,18 @@
+package rest
+
+import (
+	"net/http"
+	"testing"
+
+	"dems/frontend/rest/internal/api"
+)
+
+// Send is send for tests that use package fakecluster, which imports this one.
+func Send(t *testing.T, h *Handler, method, target, user, body string, headers ...string) (*http.Response, string) {
+	t.Helper()
+	c := call{method: method, target: target, user: user, body: body, headers: headers}
+	if target == batchPath {
+		c.contentType = api.LinesType
+	}
+	return send(t, h, c)
+}
