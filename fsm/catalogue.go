@@ -155,7 +155,7 @@ func (m *Machine) beginCatalogue() {
 	for _, named := range m.cities {
 		m.beginZone(named.City)
 	}
-	m.changeCatalogue(func(*catalogue) {})
+	m.changeCatalogue(func(*catalogue) {}) // gives it a version, even if no city has a zone
 }
 
 // beginZone gives a city the zone with which it begins. Only the default cities have one.
@@ -248,20 +248,22 @@ func (m *Machine) operateAddType(command *dems.Command, result *dems.Result) dem
 	}
 
 	at, found := m.catalogue.search(id)
-	result.Outcome = dems.Updated
 	switch {
 	case !found && len(m.catalogue.types) >= dems.MaxTypes:
-		result.Outcome = dems.NoOutcome
 		return dems.TooManyTypes
 
 	case !found:
-		result.Outcome = dems.Created
-		m.changeCatalogue(func(c *catalogue) { c.types = slices.Insert(c.types, at, eventType{id: id, label: command.Label}) })
+		added := eventType{id: id, label: command.Label}
+		m.changeCatalogue(func(c *catalogue) { c.types = slices.Insert(c.types, at, added) })
 
 	case command.Label != "" && command.Label != m.catalogue.types[at].label:
 		m.changeCatalogue(func(c *catalogue) { c.types[at].label = command.Label })
 	}
 
+	result.Outcome = dems.Updated
+	if !found {
+		result.Outcome = dems.Created
+	}
 	result.Type, result.TypeName, result.Label = id.kind, id.name, m.catalogue.types[at].label
 	return dems.OK
 }

@@ -20,6 +20,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(snapshotBytes(f, raisedHarness(f).machine.Snapshot()))
 	f.Add(snapshotBytes(f, New(dems.DefaultCities()).Snapshot()))
 	f.Add(snapshotBytes(f, boxOfficeMachine(f).Snapshot()))
+	f.Add(snapshotBytes(f, catalogueMachine(f).Snapshot()))
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte(snapshotMagic))
 	for _, at := range []int{20, 60, 100, 200, 300, 500, len(whole) - 40} {
@@ -98,6 +99,23 @@ func FuzzApplyAtLevel2(f *testing.F) {
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: late}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(late.AtLeast)}))
 	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, boxOfficeMachine(t), data) })
+}
+
+// FuzzApplyAtLevel3 is FuzzApply for a machine with own IDs, an own type and settings.
+func FuzzApplyAtLevel3(f *testing.F) {
+	const play = "play/TOR:hamlet"
+	for _, command := range []dems.Command{
+		addType("opera", "Opera"), put(play, 3, during("2031-03-31", "2040-01-01")), own(dems.CancelEvent, "MTLC:a", play),
+		holdSeat("TORC:b", "play/MTLM100519", 5), removeTo(play, ""), removeTo(play, "play/TOR:lear"),
+	} {
+		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k2")}}
+		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
+	}
+
+	for _, change := range []cluster.Change{limitChange(nil), zoneChange("BER", "Berlin", "Europe/Berlin")} {
+		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, catalogueMachine(t), data) })
 }
 
 func tryEntry(t *testing.T, m *Machine, data []byte) {

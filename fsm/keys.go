@@ -22,9 +22,10 @@ type keyName [16]byte
 
 func nameOfKey(user dems.UserID, key string) keyName {
 	var buffer [256]byte
-	text := binary.LittleEndian.AppendUint64(buffer[:0], userTag(user))
+	text := binary.LittleEndian.AppendUint64(buffer[:0], user.Order())
 	if user.IsOwn() {
-		text = append(user.AppendText(text), ' ') // which no ID and no key has
+		// No ID has a space. An Order ends with two zero bytes, so it begins no such text.
+		text = append(user.AppendText(buffer[:0]), ' ')
 	}
 
 	digest := sha256.Sum256(append(text, key...))

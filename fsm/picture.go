@@ -40,7 +40,13 @@ func (p *Picture) Index() uint64 { return p.machine.index }
 func (p *Picture) LastChange() dems.Position { return p.last }
 
 // List answers a query for all events of a type, as the machine did when the picture was taken.
-func (p *Picture) List(q *cluster.Query) cluster.Answer { return p.machine.Query(q) }
+// It refuses any other query.
+func (p *Picture) List(q *cluster.Query) cluster.Answer {
+	if !q.IsList() {
+		return cluster.Answer{Result: cluster.AppendResults(nil, []dems.Result{{Code: dems.MalformedRequest}})}
+	}
+	return p.machine.Query(q)
+}
 
 // Browse returns a page of events and, if there are more, the first event of the next page. The
 // version of the answer is the index of the picture.

@@ -151,6 +151,10 @@ func TestPictureListsOwnTypes(t *testing.T) {
 	query := cluster.Query{Kind: cluster.ListQuery, Command: list}
 	h.wantText(h.machine.Picture().List(&query), fmt.Sprint(h.machine.Query(&query)))
 
+	schedule := cluster.Query{Kind: cluster.ListQuery, Command: own(dems.GetBookingSchedule, "TORC:1", show)}
+	refused, _ := cluster.DecodeResults(h.machine.Picture().List(&schedule).Result)
+	h.wantText(refused[0].Code, "malformed_request")
+
 	result, _ := h.query(dems.OK, list)
 	h.wantText([]dems.EventKey{result.Events[0].Key, result.Events[1].Key, result.Events[2].Key},
 		"[play/TORM100519 play/TOR:b play/MTL:z]")

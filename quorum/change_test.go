@@ -188,3 +188,22 @@ func TestCheckPutCity(t *testing.T) {
 	equal(t, cluster.Changed{}, put(dems.MaxCities, 0))
 	wantRefusal(t, "one too many", put(dems.MaxCities, dems.MaxCities), dems.UnsafeChange, "at most")
 }
+
+func TestCheckZonesAndSettings(t *testing.T) {
+	zone := func(city, name string) *cluster.Change {
+		return &cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: dems.City([]byte(city)), Name: name}, Zone: "UTC"}
+	}
+	settings := &cluster.Change{Kind: cluster.PutSettings}
+
+	for _, v := range []*View{levelOneView(), viewAt(cluster.Level2)} {
+		wantRefusal(t, "a zone", CheckChange(v, zone("TOR", ""), &Sighting{}), dems.UpgradeRequired, "level 3")
+		wantRefusal(t, "settings", CheckChange(v, settings, &Sighting{}), dems.UpgradeRequired, "level 3")
+	}
+
+	v := viewAt(cluster.Level3)
+	v.Topology.Cities = dems.DefaultCities().String()
+	wantRefusal(t, "an unknown city", CheckChange(v, zone("VAN", ""), &Sighting{}), dems.NotFound, "no city VAN")
+	equal(t, cluster.Changed{}, CheckChange(v, settings, &Sighting{}))
+	equal(t, cluster.Changed{}, CheckChange(v, zone("TOR", ""), &Sighting{}))
+	equal(t, cluster.Changed{Created: true}, CheckChange(v, zone("VAN", "Vancouver"), &Sighting{}))
+}
