@@ -59,7 +59,7 @@ func (c *comparison) enoughOfLevel2() {
 		}
 	}
 	for _, op := range dems.Ops() {
-		if !c.succeeded[op] {
+		if !c.succeeded[op] && op.Describe().Level <= 2 {
 			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
 		}
 	}
@@ -81,6 +81,7 @@ func (c *comparison) orderRaise(level cluster.Level) {
 	if c.first.Level() != level {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
+	c.model.hasCatalogue = level > cluster.Level2
 }
 
 func (c *comparison) raise(level cluster.Level) {
@@ -112,17 +113,23 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
-		fact.Effects = c.model.effects
+		fact.Effects, fact.Before, fact.Holders = c.model.effects, c.model.before, c.model.holders
+		fact.Captioned = c.model.hasCatalogue && result.Outcome == dems.Removed
 		c.facts = append(c.facts, fact)
 	}
-	c.model.effects = nil
+	c.model.effects, c.model.before, c.model.holders = nil, nil, nil
 }
 
 // compareFacts compares the facts of an entry with those that the model expects, and follows them.
 func (c *comparison) compareFacts(applied Applied) {
 	c.t.Helper()
 	got := factsOf(c.t, applied.Facts)
-	if !reflect.DeepEqual(got, c.facts) {
+	for i := range min(len(got), len(c.facts)) {
+		if !reflect.DeepEqual(got[i], c.facts[i]) {
+			c.t.Fatalf("at %d a fact is\n%+v\nand by the model\n%+v", c.index, got[i], c.facts[i])
+		}
+	}
+	if len(got) != len(c.facts) {
 		c.t.Fatalf("at %d the facts are\n%+v\nand by the model\n%+v", c.index, got, c.facts)
 	}
 
@@ -133,6 +140,7 @@ func (c *comparison) compareFacts(applied Applied) {
 
 	for i := range got {
 		c.follower.follow(&got[i])
+		c.noteCoverage(&got[i])
 		c.happened[got[i].Op()]++
 		for _, effect := range got[i].Effects {
 			c.happened[effect.Outcome.String()+" "+effect.Reason.String()]++
@@ -171,8 +179,7 @@ func (c *comparison) passTime() {
 	c.compareFacts(applied)
 }
 
-// trim sometimes trims the history. Of four
-// clusters, one stays at level 2, one skips it, and two go on to the highest level halfway.
+// trim sometimes trims the history.
 func (c *comparison) trim() {
 	if c.random.IntN(40) != 0 {
 		return
@@ -216,6 +223,14 @@ func (c *comparison) compareVersions() {
 	c.t.Helper()
 	if len(c.watched) < 24 {
 		event := c.popularEvent()
+		if c.drawsOwn {
+			event = c.event()
+			c.watched[c.removal(dems.PreviewRemoval, event)] = version{}
+			for _, visitor := range visitors {
+				c.watched[dems.Command{Op: dems.GetBookingSchedule, By: visitor, Customer: visitor}] = version{}
+			}
+		}
+
 		by := dems.UserID{City: event.ID.City, Role: dems.Manager}
 		for _, query := range []dems.Command{
 			{Op: dems.GetBookingSchedule, By: by, Customer: c.customer()},

@@ -67,14 +67,17 @@ func (m *model) taken(bookings []modelBooking) []modelBooking {
 }
 
 func (m *model) atLimit(bookings []modelBooking, customer dems.UserID, event dems.EventKey) bool {
-	home, foreign := customer.String()[:3], 0
-	for _, b := range m.taken(bookings) {
-		id := b.event.ID.String()
-		if b.customer == customer && id[:3] != home && id[6:] == event.ID.String()[6:] { // mmyy
+	home, wanted, foreign := customer.String()[:3], m.events[event.String()], 0
+	if wanted.city() == home || m.catalogue.limit == nil {
+		return false
+	}
+
+	for _, b := range without(m.taken(bookings), func(b modelBooking) bool { return b.customer != customer }) {
+		if e := m.events[b.event.String()]; e.city() != home && e.month() == wanted.month() {
 			foreign++
 		}
 	}
-	return foreign >= 3 && event.ID.String()[:3] != home
+	return foreign >= *m.catalogue.limit
 }
 
 // take books the event of a command, if the rules allow it beside some bookings.
@@ -213,7 +216,7 @@ func (m *model) ends() (ends []dems.Hold) {
 		}
 	}
 
-	slices.SortFunc(ends, func(a, b dems.Hold) int { return inOrder(a.Event, b.Event) })
+	slices.SortFunc(ends, func(a, b dems.Hold) int { return m.inOrder(a.Event, b.Event) })
 	ends = append(ends, m.holds...)
 	slices.SortStableFunc(ends, func(a, b dems.Hold) int { return a.Expires.Compare(b.Expires) })
 	return ends
@@ -258,26 +261,26 @@ func (m *model) endNext() (ended dems.Hold, found bool) {
 	return ended, true
 }
 
-func inOrder(a, b dems.EventKey) int { return strings.Compare(chronological(a), chronological(b)) }
+func (m *model) inOrder(a, b dems.EventKey) int {
+	return strings.Compare(m.events[a.String()].order(), m.events[b.String()].order())
+}
 
 // agenda returns the whole schedule of a customer.
 func (m *model) agenda(customer dems.UserID) dems.Result {
 	result := dems.Result{Customer: customer, Bookings: m.schedule(customer)}
-	for _, e := range m.all() {
-		shown := slices.Contains(result.Bookings, e.Key)
-		if at := m.holdOf(customer, e.Key); at >= 0 {
+	for _, e := range m.sorted() {
+		shown := slices.Contains(result.Bookings, e.key)
+		if at := m.holdOf(customer, e.key); at >= 0 {
 			result.Holds, shown = append(result.Holds, m.holds[at]), true
 		}
-		for _, w := range m.line(e.Key) {
+		for _, w := range m.line(e.key) {
 			if w.Customer == customer {
 				result.Waits, shown = append(result.Waits, w), true
 			}
 		}
 
-		d := m.events[e.Key.String()].details
-		caption := dems.Caption{Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime}
-		if shown && caption != (dems.Caption{}) {
-			result.Captions = append(result.Captions, dems.EventCaption{Event: e.Key, Caption: caption})
+		if shown {
+			result.Captions = e.withCaption(result.Captions)
 		}
 	}
 	return result
@@ -286,7 +289,7 @@ func (m *model) agenda(customer dems.UserID) dems.Result {
 // mentions reports whether the title or the venue has a query. It knows the words of the tests only.
 func mentions(d *dems.Details, query string) bool {
 	has := func(text string) bool { return strings.Contains(strings.ToUpper(text), strings.ToUpper(query)) }
-	return query == "" || d != nil && (has(d.Title) || has(d.Venue))
+	return query == "" || has(d.Title) || has(d.Venue)
 }
 
 // forgetKey forgets the oldest key of the user who has most. Of several such users, it is the one with

@@ -99,9 +99,5 @@ func (c *comparison) greed() (commands []dems.Command) {
 	for _, id := range []string{"OTWM010721", "OTWA010721", "OTWE010721"} {
 		commands = append(commands, add("OTWM0001", "seminar", id, 1), book("MTLC0001", "seminar", id))
 	}
-
-	for i := range commands {
-		commands[i].Time = c.now
-	}
-	return commands
+	return c.timed(commands)
 }

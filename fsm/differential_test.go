@@ -87,6 +87,12 @@ type comparison struct {
 	follower  *follower
 	archive   *archive
 	happened  map[string]int
+
+	// Level 3.
+
+	drawsOwn  bool    // commands have own IDs and types, dates and targets
+	catalogue version // the last answer
+	reader    reader
 }
 
 type cityLog struct {
@@ -185,6 +191,11 @@ func (c *comparison) step() {
 		c.compareVersions()
 		c.trim()
 	}
+	if c.drawsOwn {
+		c.changeCatalogue()
+		c.compareCatalogue()
+		c.turnPage()
+	}
 }
 
 func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
@@ -250,15 +261,23 @@ func (c *comparison) compareQueries() {
 		switch c.random.IntN(5) {
 		case 2:
 			query.Op, query.Event = dems.GetBooking, c.bookedEvent(query.Customer)
-			query.Event.Type *= dems.EventType(c.random.IntN(2))
+			if c.random.IntN(2) == 0 {
+				query.Event = dems.EventKey{ID: query.Event.ID}
+			}
 		case 3:
 			query = dems.Command{Op: dems.PreviewRemoval, Event: c.event(), Bookings: dems.BookingPolicy(c.random.IntN(3))}
 			query.By = c.managerOf(query.Event)
+			if c.drawsOwn && query.Bookings == dems.Rebook {
+				query = c.removal(dems.PreviewRemoval, query.Event)
+			}
 		case 0:
 			query = dems.Command{Op: dems.GetEvent, By: c.manager(), Event: c.event()}
 		case 1:
 			query = dems.Command{Op: dems.ListEventAvailability, By: c.manager()}
 			query.Event.Type = dems.EventTypes[c.random.IntN(3)]
+			if c.drawsOwn {
+				query.Event = dems.KeyOf(c.anyType(), dems.EventID{})
+			}
 		}
 		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
 		if other := c.second.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query}); !reflect.DeepEqual(answer, other) {
@@ -268,7 +287,8 @@ func (c *comparison) compareQueries() {
 		c.answered(query.Op, modelled.Code)
 		want := cluster.AppendResults(nil, []dems.Result{modelled})
 		if !bytes.Equal(answer.Result, want) {
-			c.t.Fatalf("at %d %+v gives %v and by the model %v", c.index, query, answer.Result, want)
+			got, _ := cluster.DecodeResults(answer.Result)
+			c.t.Fatalf("at %d %+v gives\n%+v\nand by the model\n%+v", c.index, query, got, modelled)
 		}
 		before := c.seen[query]
 		if answer.Version < before.number || answer.Version > c.index {
@@ -310,11 +330,12 @@ func (c *comparison) compareBookings() {
 func (c *comparison) comparePages() {
 	c.t.Helper()
 	browse := dems.Browse{Limit: 1 + c.random.IntN(5), Available: c.random.IntN(2) == 0}
-	if c.random.IntN(2) == 0 {
-		browse.After = c.event()
+	after := ""
+	if last := c.event(); c.random.IntN(2) == 0 && !last.ID.IsOwn() { // turnPage has the cursors of own IDs
+		browse.After, after = last, modelEvent{key: last}.order()
 	}
-	if c.random.IntN(2) == 0 {
-		browse.City, browse.Type = c.event().ID.City, c.event().Type
+	if of := c.event(); c.random.IntN(2) == 0 {
+		browse.City, browse.Type, browse.TypeName = of.ID.City, of.Type, of.TypeName
 	}
 	if c.random.IntN(2) == 0 {
 		browse.From, browse.Until = c.event().ID.Date, c.event().ID.Date
@@ -329,11 +350,19 @@ func (c *comparison) comparePages() {
 		c.picture, c.browse = c.first.Picture(), browse
 		c.page = c.picture.Browse(&browse)
 	}
-	want := []dems.Result{{Sequence: c.index, Events: c.model.browse(browse)}}
+	c.comparePage(browse, c.model.browse(browse, after))
+}
+
+// comparePage checks that both machines answer with the events of the model.
+func (c *comparison) comparePage(browse dems.Browse, events []dems.EventView) {
+	c.t.Helper()
+	want := []dems.Result{{Sequence: c.index, Events: events}}
 	for _, m := range []*Machine{c.first, c.second} {
 		answer := m.Picture().Browse(&browse)
 		if answer.Version != c.index || !bytes.Equal(answer.Result, cluster.AppendResults(nil, want)) {
-			c.t.Fatalf("at %d %+v gives %v and by the model %+v", c.index, browse, answer, want)
+			got, _ := cluster.DecodeResults(answer.Result)
+			c.t.Fatalf("at %d %+v gives version %d and\n%+v\nand by the model\n%+v",
+				c.index, browse, answer.Version, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -15,6 +16,7 @@ import (
 type follower struct {
 	t      testing.TB
 	events map[dems.EventKey]*followedEvent
+	labels map[string]string // of the types that managers have added or labelled
 }
 
 type followedEvent struct {
@@ -23,11 +25,14 @@ type followedEvent struct {
 }
 
 func newFollower(t testing.TB, from *Picture) *follower {
-	f := &follower{t: t, events: map[dems.EventKey]*followedEvent{}}
+	f := &follower{t: t, events: map[dems.EventKey]*followedEvent{}, labels: map[string]string{}}
 	for line := range from.Export(dems.City{}) {
-		if line.Kind == dems.ExportEvent {
+		switch line.Kind {
+		case dems.ExportType:
+			f.labels[line.Event.Key.TypeString()] = line.Label
+		case dems.ExportEvent:
 			f.events[line.Event.Key] = &followedEvent{view: line.Event}
-		} else {
+		default:
 			f.add(line.Event.Key, line)
 		}
 	}
@@ -85,6 +90,10 @@ func (f *follower) follow(fact *cluster.Fact) {
 func (f *follower) followCommand(command *dems.Command, result *dems.Result) {
 	key, customer := command.Event, command.Customer
 	switch command.Op {
+	case dems.AddType:
+		if added := result.Body(dems.AddType).NamedType; result.Outcome == dems.Created || added.Label != "" {
+			f.labels[added.Name] = added.Label
+		}
 	case dems.AddEvent:
 		if f.events[key] == nil {
 			f.events[key] = &followedEvent{}
@@ -140,9 +149,13 @@ func (f *follower) compare(p *Picture) {
 	for key := range f.events {
 		keys = append(keys, key)
 	}
-	slices.SortFunc(keys, dems.EventKey.Compare)
+	slices.SortFunc(keys, func(a, b dems.EventKey) int { return f.events[a].view.Compare(f.events[b].view) })
 
 	var want []dems.ExportLine
+	for _, name := range slices.SortedFunc(maps.Keys(f.labels), inTypeOrder) {
+		view := dems.EventView{Key: dems.KeyOf(name, dems.EventID{})}
+		want = append(want, dems.ExportLine{Kind: dems.ExportType, Event: view, Label: f.labels[name]})
+	}
 	for _, key := range keys {
 		e := f.events[key]
 		bookings, holds, waits := e.of(dems.ExportBooking), e.of(dems.ExportHold), e.of(dems.ExportWait)

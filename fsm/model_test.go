@@ -1,10 +1,10 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"dems"
@@ -26,6 +26,11 @@ type model struct {
 	waits           []modelBooking
 	atLeast, atMost time.Time
 	effects         []dems.SeatEffect // of the last step
+
+	hasCatalogue bool // the level has it
+	catalogue    modelCatalogue
+	before       *dems.Details // of the last step, as are holders
+	holders      []dems.UserID
 }
 
 type modelEvent struct {
@@ -49,7 +54,9 @@ type modelKey struct {
 	stored  time.Time
 }
 
-func newModel(maxKeys int) *model { return &model{events: map[string]modelEvent{}, maxKeys: maxKeys} }
+func newModel(maxKeys int) *model {
+	return &model{events: map[string]modelEvent{}, maxKeys: maxKeys, catalogue: newModelCatalogue()}
+}
 
 // apply executes one command of the entry at an index.
 func (m *model) apply(index uint64, command dems.Command) dems.Result {
@@ -58,8 +65,12 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	}
 	changes := slices.Contains([]string{
 		"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent", "holdSeat", "releaseHold", "joinWaitlist",
-		"leaveWaitlist",
+		"leaveWaitlist", "addType",
 	}, command.Op.String())
+	if m.catalogue.lacksType(command) { // this is not stored under the key
+		return dems.Result{Code: dems.InvalidEventType, Sequence: index}
+	}
+
 	request := command
 	request.Key, request.Time = "", time.Time{}
 	if changes && command.Key != "" {
@@ -102,10 +113,14 @@ func (m *model) endOfBatch() {
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 
 func (m *model) execute(c dems.Command) dems.Result {
+	if m.catalogue.lacksType(c) {
+		return refused(dems.InvalidEventType)
+	}
+
 	manager := c.By.String()[3] == 'M'
 	switch c.Op.String() {
 	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval",
-		"listWaitlist":
+		"listWaitlist", "addType":
 		if !manager {
 			return refused(dems.ForbiddenRole)
 		}
@@ -162,13 +177,15 @@ func (m *model) execute(c dems.Command) dems.Result {
 		return m.joinWaitlist(c)
 	case dems.LeaveWaitlist:
 		return m.leaveWaitlist(c)
+	case dems.AddType:
+		return m.catalogue.addType(c)
 	case dems.GetEvent:
 		if e, found := m.events[c.Event.String()]; found {
 			return dems.Result{Event: m.view(e)}
 		}
 		return refused(dems.EventNotFound)
 	}
-	return dems.Result{Type: c.Event.Type, Events: m.list(c.Event.Type)}
+	return dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: m.list(c.Event.TypeString())}
 }
 
 func (m *model) view(e modelEvent) dems.EventView {
@@ -218,8 +235,12 @@ func (m *model) bookable(bookings []modelBooking, customer dems.UserID, event de
 }
 
 func (m *model) add(c dems.Command) dems.Result {
-	e, found := m.events[c.Event.String()]
+	before, found := m.events[c.Event.String()]
+	e := before
 	e.key, e.details = c.Event, c.Patch.Apply(e.details)
+	if !e.isOwn() {
+		e.details.Date = dems.Date{} // its ID has it
+	}
 	if c.Capacity != 0 {
 		e.capacity = c.Capacity
 	}
@@ -227,7 +248,7 @@ func (m *model) add(c dems.Command) dems.Result {
 	switch view, d := m.view(e), e.details; {
 	case e.capacity == 0:
 		return refused(dems.InvalidCapacity)
-	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes):
+	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes), e.isMisdated():
 		return refused(dems.MalformedRequest)
 	case view.Booked+view.Held > e.capacity:
 		return refused(dems.CapacityBelowBooked)
@@ -236,6 +257,9 @@ func (m *model) add(c dems.Command) dems.Result {
 	if m.raised {
 		m.revision++
 		e.revision = m.revision
+	}
+	if found {
+		m.announce(before, e)
 	}
 	m.events[c.Event.String()] = e
 	m.settle(c.Event)
@@ -247,34 +271,42 @@ func (m *model) add(c dems.Command) dems.Result {
 
 func (m *model) remove(c dems.Command) dems.Result {
 	e, found := m.events[c.Event.String()]
-	if !found {
+	_, hasTarget := m.events[c.To.String()]
+	switch {
+	case !found, c.To != dems.EventKey{} && !hasTarget:
 		return refused(dems.EventNotFound)
+	case c.To == c.Event:
+		return refused(dems.SameEvent)
 	}
+
 	result := dems.Result{Outcome: dems.Removed, Event: m.view(e)}
 	if result.Event.Booked+result.Event.Held > 0 && c.Bookings.String() == "refuse" {
 		return refused(dems.HasBookings)
 	}
 	delete(m.events, c.Event.String())
 	result.Released = m.endClaims(c.Event)
-	events := m.list(c.Event.Type)
+	targets := m.targets(c, e)
 	for _, b := range slices.Clone(m.bookings) {
 		if b.event != c.Event {
 			continue
 		}
 		m.bookings = without(m.bookings, func(other modelBooking) bool { return other == b })
 		affected := dems.Affected{Customer: b.customer, Outcome: dems.Cancelled}
-		if c.Bookings.String() == "rebook" {
-			for _, later := range events {
-				inCity := later.Key.ID.String()[:3] == c.Event.ID.String()[:3]
-				follows := chronological(later.Key) > chronological(c.Event)
-				if inCity && follows && m.bookable(m.bookings, b.customer, later.Key, false) == dems.OK {
-					m.bookings = append(m.bookings, modelBooking{b.customer, later.Key})
-					affected.Outcome, affected.Event = dems.Rebooked, later.Key
-					break
-				}
+		for _, target := range targets {
+			if m.bookable(m.bookings, b.customer, target.key, true) == dems.OK {
+				m.bookings = append(m.bookings, modelBooking{b.customer, target.key})
+				affected.Outcome, affected.Event = dems.Rebooked, target.key
+				break
 			}
 		}
 		result.Affected = append(result.Affected, affected)
+	}
+
+	for _, target := range targets {
+		isUsed := slices.ContainsFunc(result.Affected, func(a dems.Affected) bool { return a.Event == target.key })
+		if m.hasCatalogue && isUsed {
+			result.Captions = target.withCaption(result.Captions)
+		}
 	}
 	return result
 }
@@ -306,7 +338,8 @@ func (m *model) seats(key dems.EventKey) dems.Result {
 func (m *model) cancel(c dems.Command) dems.Result {
 	var held []dems.EventKey
 	for _, b := range m.bookings {
-		if b.customer == c.Customer && b.event.ID == c.Event.ID && (c.Event.Type == 0 || b.event.Type == c.Event.Type) {
+		isOfType := c.Event.Type == 0 || b.event.TypeString() == c.Event.TypeString()
+		if b.customer == c.Customer && b.event.ID == c.Event.ID && isOfType {
 			held = append(held, b.event)
 		}
 	}
@@ -337,33 +370,25 @@ func (m *model) swap(c dems.Command) dems.Result {
 	return dems.Result{Outcome: dems.Swapped, Booking: c.Event, Old: c.OldEvent, Customer: c.Customer}
 }
 
-// chronological returns text that sorts as events do: date, slot, city, type.
-func chronological(key dems.EventKey) string {
-	id := key.ID.String() // CCCSddmmyy
-	slot := map[byte]string{'M': "1", 'A': "2", 'E': "3"}[id[3]]
-	return id[8:10] + id[6:8] + id[4:6] + slot + id[:3] + key.Type.String()
-}
-
-// all returns every event in chronological order.
-func (m *model) all() []dems.EventView {
-	views := map[string]dems.EventView{}
+// sorted returns every event in chronological order.
+func (m *model) sorted() []modelEvent {
+	byOrder := map[string]modelEvent{}
 	for _, e := range m.events {
-		views[chronological(e.key)] = m.view(e)
+		byOrder[e.order()] = e
 	}
 
-	var events []dems.EventView
-	for _, order := range slices.Sorted(maps.Keys(views)) {
-		events = append(events, views[order])
+	var events []modelEvent
+	for _, order := range slices.Sorted(maps.Keys(byOrder)) {
+		events = append(events, byOrder[order])
 	}
 	return events
 }
 
 // list returns the events of a type without their descriptions.
-func (m *model) list(eventType dems.EventType) []dems.EventView {
+func (m *model) list(typeName string) []dems.EventView {
 	var events []dems.EventView
-	for _, view := range m.all() {
-		if view.Key.Type == eventType {
-			e := m.events[view.Key.String()]
+	for _, e := range m.sorted() {
+		if e.key.TypeString() == typeName {
 			e.details.Description = ""
 			events = append(events, m.view(e))
 		}
@@ -371,19 +396,25 @@ func (m *model) list(eventType dems.EventType) []dems.EventView {
 	return events
 }
 
-// browse returns a page of events and the first one of the next page.
-func (m *model) browse(b dems.Browse) []dems.EventView {
+// browse returns a page of events and the first one of the next page. After is the order of the last event
+// of the page before, or "".
+func (m *model) browse(b dems.Browse, after string) []dems.EventView {
+	ofType := dems.EventKey{Type: b.Type, TypeName: b.TypeName}.TypeString()
+
 	var page []dems.EventView
-	for _, e := range m.all() {
-		id := e.Key.ID.String()
-		day := "20" + id[8:10] + "-" + id[6:8] + "-" + id[4:6]
+	for _, e := range m.sorted() {
+		isShort := !e.isOwn() && slices.Contains(firstTypes, e.key.TypeString())
 		switch {
-		case b.City != (dems.City{}) && b.City.String() != id[:3], b.Type != 0 && b.Type != e.Key.Type,
-			day < b.From.String(), b.Until != (dems.Date{}) && day > b.Until.String(),
-			b.Available && e.Booked+e.Held >= e.Capacity, !mentions(e.Details, b.Query),
-			b.After != (dems.EventKey{}) && chronological(e.Key) <= chronological(b.After):
-		case len(page) <= b.Limit:
-			page = append(page, e)
+		case len(page) > b.Limit:
+			return page
+		case b.City != (dems.City{}) && b.City.String() != e.city(), ofType != "" && ofType != e.key.TypeString():
+		case b.ID != (dems.EventID{}) && b.ID != e.key.ID, b.ShortOnly && !isShort:
+		case max(e.day(), b.From.String()) > min(e.lastDay(), cmp.Or(b.Until.String(), "9999")): // no day in common
+		case !mentions(&e.details, b.Query), e.order() <= after:
+		default:
+			if view := m.view(e); !b.Available || view.Booked+view.Held < view.Capacity {
+				page = append(page, view)
+			}
 		}
 	}
 	return page
@@ -396,6 +427,6 @@ func (m *model) schedule(customer dems.UserID) []dems.EventKey {
 			events = append(events, b.event)
 		}
 	}
-	slices.SortFunc(events, func(a, b dems.EventKey) int { return strings.Compare(chronological(a), chronological(b)) })
+	slices.SortFunc(events, m.inOrder)
 	return events
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/cluster"
 )
 
 // A small world, in which random commands meet often: three cities with a few users, a few dates
@@ -16,14 +17,17 @@ func (c *comparison) city() dems.City {
 }
 
 func (c *comparison) manager() dems.UserID {
-	return dems.UserID{City: c.city(), Role: dems.Manager, Number: uint16(c.random.IntN(2))}
+	return c.oftenOwn(dems.UserID{City: c.city(), Role: dems.Manager, Number: uint16(c.random.IntN(2))})
 }
 
 func (c *comparison) customer() dems.UserID {
-	return dems.UserID{City: c.city(), Role: dems.Customer, Number: uint16(c.random.IntN(6))}
+	return c.oftenOwn(dems.UserID{City: c.city(), Role: dems.Customer, Number: uint16(c.random.IntN(6))})
 }
 
 func (c *comparison) event() dems.EventKey {
+	if c.drawsOwn && c.random.IntN(3) != 0 {
+		return c.ownEvent()
+	}
 	if c.model.raised && c.random.IntN(10) != 0 {
 		return c.popularEvent()
 	}
@@ -81,6 +85,9 @@ func (c *comparison) operation() dems.Command {
 	case 1, 2:
 		by = c.manager()
 	}
+	if c.drawsOwn && c.random.IntN(4) == 0 {
+		return c.catalogueOperation()
+	}
 	if c.model.raised && c.random.IntN(5) < 3 {
 		return c.boxOfficeOperation(by, customer)
 	}
@@ -98,7 +105,7 @@ func (c *comparison) operation() dems.Command {
 	case roll < 78:
 		command.Op, command.Event = dems.CancelEvent, c.bookedEvent(customer)
 		if c.random.IntN(2) == 0 {
-			command.Event.Type = 0
+			command.Event = dems.EventKey{ID: command.Event.ID}
 		}
 	case roll < 94:
 		command.Op, command.OldEvent = dems.SwapEvent, c.bookedEvent(customer)
@@ -124,11 +131,16 @@ func (c *comparison) managerOf(event dems.EventKey) dems.UserID {
 	case 1:
 		return c.customer()
 	}
-	return dems.UserID{City: event.ID.City, Role: dems.Manager, Number: uint16(c.random.IntN(2))}
+	return c.oftenOwn(dems.UserID{City: event.ID.City, Role: dems.Manager, Number: uint16(c.random.IntN(2))})
 }
 
 // malform damages a part of a command, whether or not its operation has that part.
 func (c *comparison) malform(command *dems.Command) {
+	if command.Level() > uint8(cluster.Level2) {
+		c.malformOwn(command)
+		return
+	}
+
 	switch c.random.IntN(9) {
 	case 0:
 		command.By.City = dems.City{'X', 'Y', 'Z'}

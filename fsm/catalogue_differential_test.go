@@ -1,0 +1,209 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/test/race"
+)
+
+// TestCatalogueAgainstModel is TestLevel2AgainstModel with own users, events and types beside the short
+// ones. Dates, zones and the monthly limit change, and a reader turns pages meanwhile. Of four clusters, two
+// come from level 2 and one from level 1 with their bookings, and one begins at level 3.
+func TestCatalogueAgainstModel(t *testing.T) {
+	for seed := range uint64(max(1, 4/race.Slowdown)) {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			t.Parallel()
+			c := newComparison(t, seed)
+			if seed%4 != 3 {
+				c.steps(20)
+			}
+
+			if seed%2 == 0 {
+				c.raise(cluster.Level2)
+				c.steps(30)
+				c.refuseCatalogue()
+				c.orderRaise(cluster.MaxLevel)
+			} else {
+				c.raise(cluster.MaxLevel)
+			}
+
+			c.drawsOwn = true
+			clear(c.watched)
+			for c.operations < 6000 {
+				c.step()
+			}
+
+			c.script = c.manyTypes()
+			c.steps(3)
+			c.enoughOfCatalogue()
+		})
+	}
+}
+
+func (c *comparison) steps(count int) {
+	for range count {
+		c.step()
+	}
+}
+
+func (c *comparison) enoughOfCatalogue() {
+	for _, code := range []dems.Code{dems.InvalidEventType, dems.MalformedRequest, dems.SameEvent, dems.TooManyTypes} {
+		if c.codes[code] == 0 {
+			c.t.Errorf("%s never happened", code)
+		}
+	}
+	for _, op := range dems.Ops() {
+		if !c.succeeded[op] {
+			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
+		}
+	}
+
+	for _, what := range []string{
+		"holders are told", "seats change their month", "rebooked by title", "rebooked to a target",
+		"cancelled despite a target", "a visitor is forgotten", "seats beyond the limit", "a page follows a moved event",
+		"a range touches an event",
+	} {
+		if c.happened[what] == 0 {
+			c.t.Errorf("%q never happened, but %v", what, c.happened)
+		}
+	}
+}
+
+// noteCoverage counts the situations of level 3 that a fact shows.
+func (c *comparison) noteCoverage(fact *cluster.Fact) {
+	note := func(what string, happened bool) {
+		if happened {
+			c.happened[what]++
+		}
+	}
+
+	command, event := &fact.Command, fact.Result.Event
+	if len(fact.Holders) > 0 {
+		note("holders are told", true)
+		note("seats change their month", command.Event.ID.IsOwn() && fact.Before.Date.Month != event.Details.Date.Month)
+	}
+
+	hasTarget := command.To != dems.EventKey{}
+	for _, affected := range fact.Result.Affected {
+		isMoved := affected.Outcome == dems.Rebooked
+		note("rebooked by title", isMoved && !hasTarget && command.Event.ID.IsOwn())
+		note("rebooked to a target", isMoved && hasTarget)
+		note("cancelled despite a target", !isMoved && hasTarget)
+	}
+
+	isVisitor := slices.Contains(visitors, command.Customer)
+	note("a visitor is forgotten", isVisitor && fact.Result.Outcome == dems.Cancelled)
+}
+
+// refuseCatalogue shows that a cluster at level 2 refuses all of level 3, and keeps no trace of it.
+func (c *comparison) refuseCatalogue() {
+	c.t.Helper()
+	c.batch++
+	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: c.premature()}
+	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stamp()})
+	c.compareFacts(applied)
+
+	results, err := cluster.DecodeResults(applied.Results)
+	want := slices.Repeat([]dems.Result{{Code: dems.UpgradeRequired, Sequence: c.index}}, len(batch.Commands))
+	if err != nil || !reflect.DeepEqual(results, want) {
+		c.t.Fatalf("at level 2 the results are %+v, %v", results, err)
+	}
+}
+
+// changeCatalogue sometimes has an operator change the monthly limit or a zone.
+func (c *comparison) changeCatalogue() {
+	c.t.Helper()
+	change := cluster.Change{By: "alice", Time: c.model.now}
+	switch roll := c.random.IntN(60); {
+	case roll < 4:
+		change.Kind, change.Settings.MonthlyLimit = cluster.PutSettings, anyOf(c, monthlyLimits)
+		c.model.catalogue.limit = change.Settings.MonthlyLimit
+	case roll < 5:
+		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.word("UTC", "America/Vancouver")
+		c.model.catalogue.zones[change.City.City.String()] = change.Zone
+	default:
+		return
+	}
+
+	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: change})
+	if applied.Refused != "" {
+		c.t.Fatalf("at %d %+v is refused: %s", c.index, change, applied.Refused)
+	}
+	c.compareFacts(applied) // there are none, so no seat is taken away
+	if err := c.first.CheckInvariants(); err != nil {
+		c.t.Fatal(err)
+	}
+
+	for at, booking := range c.model.bookings {
+		if c.model.atLimit(c.model.bookings[:at], booking.customer, booking.event) {
+			c.happened["seats beyond the limit"]++
+			break
+		}
+	}
+}
+
+// compareCatalogue compares the types, the zones and the settings, and checks their version.
+func (c *comparison) compareCatalogue() {
+	c.t.Helper()
+	modelled := c.model.catalogue.answer()
+	want := cluster.AppendCatalogue(nil, &modelled)
+
+	answer := c.first.Query(&cluster.Query{Kind: cluster.CatalogueQuery})
+	other := c.second.Query(&cluster.Query{Kind: cluster.CatalogueQuery})
+	if !bytes.Equal(answer.Result, want) || !reflect.DeepEqual(answer, other) {
+		c.t.Fatalf("at %d the catalogue is %q and %q, and by the model %q", c.index, answer.Result, other.Result, want)
+	}
+
+	before := c.catalogue
+	hasChanged := before.result != nil && !bytes.Equal(answer.Result, before.result)
+	if answer.Version < before.number || hasChanged && answer.Version == before.number {
+		c.t.Fatalf("at %d the catalogue has version %d after %d", c.index, answer.Version, before.number)
+	}
+	c.catalogue = version{answer.Version, answer.Result}
+}
+
+// reader turns one page in each step, while events move and disappear.
+type reader struct {
+	browse dems.Browse
+	last   modelEvent // of the page before, as it was then
+}
+
+// turnPage compares the reader's next page with the model. The cursor goes through its text.
+func (c *comparison) turnPage() {
+	c.t.Helper()
+	r, after := &c.reader, ""
+	if r.browse.After == (dems.EventKey{}) {
+		r.browse = c.anyBrowse()
+	} else {
+		after = r.last.order()
+	}
+
+	if now, exists := c.model.events[r.last.key.String()]; after != "" && exists && now.order() != after {
+		c.happened["a page follows a moved event"]++
+	}
+
+	page := dems.Result{Events: c.model.browse(r.browse, after)}
+	c.comparePage(r.browse, page.Events)
+	for _, view := range page.Events {
+		if c.model.events[view.Key.String()].day() < r.browse.From.String() {
+			c.happened["a range touches an event"]++
+		}
+	}
+
+	next := page.PageBody(r.browse.Limit).Next
+	r.browse.After = dems.EventKey{}
+	if next == (dems.EventKey{}) {
+		return
+	}
+
+	r.last = c.model.events[page.Events[r.browse.Limit-1].Key.String()]
+	if err := r.browse.After.UnmarshalText([]byte(next.String())); err != nil {
+		c.t.Fatalf("the cursor %s cannot be read: %v", next, err)
+	}
+}

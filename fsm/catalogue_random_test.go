@@ -1,0 +1,194 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"dems"
+)
+
+// At level 3 the small world also has own users, events and types. The own events move among a few days
+// around those of the short ones, and share two titles with them.
+
+var (
+	// ownNames are those of users. Two differ only in case, and one looks like a short ID.
+	ownNames = []string{"alice", "Alice", "0001", "auth0|a:b.c_d-e"}
+	// visitors are customers who have at most one seat. So they are forgotten, and return.
+	visitors = []dems.UserID{
+		{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Name: "visitor"},
+		{City: dems.City{'M', 'T', 'L'}, Role: dems.Customer, Name: "visitor"},
+	}
+	// days are in order.
+	days = []dems.Date{
+		{Year: 19, Month: 5, Day: 9}, {Year: 19, Month: 5, Day: 10}, {Year: 19, Month: 5, Day: 11},
+		{Year: 19, Month: 5, Day: 31}, {Year: 19, Month: 6, Day: 1}, {Year: 20, Month: 5, Day: 10},
+	}
+	// timesOfDay lie at the edges of the slots. The first is none.
+	timesOfDay = []dems.TimeOfDay{
+		0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(11, 59), dems.NewTimeOfDay(12, 0), dems.NewTimeOfDay(16, 59),
+		dems.NewTimeOfDay(17, 0), dems.NewTimeOfDay(23, 0),
+	}
+	monthlyLimits = []*int{nil, new(0), new(1), new(1), new(2), new(3), new(5), new(dems.MaxMonthlyLimit)}
+)
+
+func anyOf[T any](c *comparison, values []T) T { return values[c.random.IntN(len(values))] }
+
+// oftenOwn returns a user or, where own IDs are drawn, every second time an own one of its city and role.
+func (c *comparison) oftenOwn(user dems.UserID) dems.UserID {
+	if c.drawsOwn && c.random.IntN(2) == 0 {
+		user.Number, user.Name = 0, anyOf(c, ownNames)
+	}
+	return user
+}
+
+// anyType returns the name of a type, which need not exist yet. "ballet" sorts after "seminar".
+func (c *comparison) anyType() string {
+	if c.random.IntN(8) != 0 {
+		return c.word("seminar", "play")
+	}
+	return c.word("conference", "ballet", "plays", "play2")
+}
+
+// ownEvent returns an event that mostly has an own ID, and often an own type.
+func (c *comparison) ownEvent() dems.EventKey {
+	id := dems.EventID{City: c.city(), Name: c.word("a", "a-1", "m100519")}
+	if c.random.IntN(6) == 0 {
+		id = c.popularEvent().ID
+	}
+	return dems.KeyOf(c.anyType(), id)
+}
+
+// catalogueOperation returns an operation that level 3 adds or extends.
+func (c *comparison) catalogueOperation() dems.Command {
+	switch roll := c.random.IntN(100); {
+	case roll < 3:
+		return dems.Command{
+			Op: dems.AddType, By: c.managerOf(c.event()), Event: dems.KeyOf(c.anyType(), dems.EventID{}),
+			Label: c.word("", "", "Children's theatre", "東京"),
+		}
+	case roll < 13:
+		return c.removal(dems.RemoveEvent, c.event())
+	case roll < 28:
+		return c.visit()
+	}
+	return c.reschedule()
+}
+
+// removal returns a removal with rebooking, or its preview. Every second one names its target.
+func (c *comparison) removal(op dems.Op, event dems.EventKey) dems.Command {
+	command := dems.Command{Op: op, By: c.managerOf(event), Event: event}
+	if c.random.IntN(2) == 0 {
+		command.To = c.event()
+		command.To.ID.City = event.ID.City
+	}
+	return command
+}
+
+// visit has a visitor cancel its booking, or book if it has none.
+func (c *comparison) visit() dems.Command {
+	visitor := anyOf(c, visitors)
+	command := dems.Command{Op: dems.BookEvent, By: visitor, Customer: visitor, Event: c.bookedEvent(visitor)}
+	if len(c.model.schedule(visitor)) > 0 {
+		command.Op = dems.CancelEvent
+	}
+	return command
+}
+
+// reschedule returns an addEvent that sets or clears dates, times or the title.
+func (c *comparison) reschedule() dems.Command {
+	event := c.event()
+	command := dems.Command{Op: dems.AddEvent, By: c.managerOf(event), Event: event, Capacity: uint32(c.random.IntN(5))}
+
+	date := event.ID.Date
+	if event.ID.IsOwn() || c.random.IntN(10) == 0 {
+		date = anyOf(c, days)
+	}
+
+	switch roll := c.random.IntN(20); {
+	case roll < 8:
+		details := dems.Details{Date: date, Title: c.word("Hamlet", "Hamlet", "Hamlet", "hamlet", "")}
+		command.Patch = dems.NewPatch(details, dems.ParamTitle, dems.ParamEndDate)
+	case roll < 11:
+		command.Patch = dems.NewPatch(dems.Details{Date: date})
+	case roll < 14:
+		command.Patch = dems.NewPatch(dems.Details{EndDate: anyOf(c, days)})
+	case roll < 19:
+		details := dems.Details{StartTime: anyOf(c, timesOfDay), EndTime: anyOf(c, timesOfDay)}
+		command.Patch = dems.NewPatch(details, dems.ParamStartTime, dems.ParamEndTime)
+	default:
+		command.Patch = dems.NewPatch(dems.Details{}, dems.ParamDate)
+	}
+	return command
+}
+
+// malformOwn damages an own name or the target of a command.
+func (c *comparison) malformOwn(command *dems.Command) {
+	switch {
+	case command.To != dems.EventKey{}:
+		command.To.ID.City = c.city()
+		command.Bookings = dems.BookingPolicy(c.random.IntN(3))
+	case command.Event.ID.IsOwn():
+		command.Event.ID.Name = c.word("Hamlet", "a:b", "a/b")
+	case command.By.IsOwn():
+		command.By.Name = c.word("a b", `"`, "é")
+	case command.Event.TypeName != "":
+		command.Event.TypeName = c.word("Play", "x", "seminars", "unknown")
+	}
+}
+
+// anyBrowse returns a request for a first page, with any of the filters of level 3.
+func (c *comparison) anyBrowse() dems.Browse {
+	browse := dems.Browse{Limit: 1 + c.random.IntN(4), ShortOnly: c.random.IntN(8) == 0}
+	if c.random.IntN(2) == 0 {
+		browse.From = anyOf(c, days)
+	}
+	if c.random.IntN(2) == 0 {
+		browse.Until = anyOf(c, days)
+	}
+
+	event := c.event()
+	switch c.random.IntN(6) {
+	case 0:
+		browse.ID = event.ID
+	case 1:
+		browse.Type, browse.TypeName = event.Type, event.TypeName
+	case 2:
+		browse.City = event.ID.City
+	}
+	return browse
+}
+
+// premature returns commands of which each needs level 3 for another reason.
+func (c *comparison) premature() []dems.Command {
+	event := key("seminar", "TORM100519")
+	manager := dems.UserID{City: event.ID.City, Role: dems.Manager}
+	ownManager := dems.UserID{City: event.ID.City, Role: dems.Manager, Name: "alice"}
+
+	return c.timed([]dems.Command{
+		{Op: dems.AddType, By: manager, Event: dems.KeyOf("play", dems.EventID{}), Key: "1"},
+		{Op: dems.AddEvent, By: ownManager, Event: event, Capacity: 1},
+		{Op: dems.AddEvent, By: manager, Event: dems.KeyOf("play", event.ID), Capacity: 1},
+		{Op: dems.AddEvent, By: manager, Event: event.WithID(dems.EventID{City: event.ID.City, Name: "a"}), Capacity: 1},
+		{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(dems.Details{EndDate: days[2]})},
+		{Op: dems.BookEvent, By: manager, Customer: visitors[0], Event: event},
+		{Op: dems.RemoveEvent, By: manager, Event: event, To: key("seminar", "TORA100519")},
+	})
+}
+
+// manyTypes returns commands that add more types than a cluster can have, and then relabel one.
+func (c *comparison) manyTypes() (commands []dems.Command) {
+	for number := range dems.MaxTypes + 1 {
+		event := dems.KeyOf(fmt.Sprint("type", number%dems.MaxTypes), dems.EventID{})
+		commands = append(commands, dems.Command{Op: dems.AddType, By: c.manager(), Event: event, Label: "One"})
+	}
+	return c.timed(commands)
+}
+
+// timed returns commands with the present time.
+func (c *comparison) timed(commands []dems.Command) []dems.Command {
+	commands = slices.Clone(commands)
+	for i := range commands {
+		commands[i].Time = c.now
+	}
+	return commands
+}
