@@ -30,17 +30,25 @@ type Operation struct {
 	Call   time.Duration `json:"call"`   // since the history began, in nanoseconds
 	// Return is when the outcome was known; of an unknown one, when its client gave up.
 	Return  time.Duration `json:"return"`
-	Command dems.Command  `json:"command"` // without a time, which the front end sets
+	Command dems.Command  `json:"command,omitzero"` // without a time, which the front end sets
 	Outcome Outcome       `json:"outcome"`
 	Result  dems.Result   `json:"result,omitzero"` // lists have the events of the group alone
 	Error   string        `json:"error,omitempty"` // the client's error, if there was no answer
 	Sent    time.Time     `json:"sent,omitzero"`   // the call by the client's clock, which says when holds are due
+
+	// Settings, in place of a command, are in force from some instant of the operation on, in all groups.
+	// Before the first such operation the default ones are.
+	Settings *dems.Settings `json:"settings,omitzero"`
 }
 
 // String describes an operation, with command and result as they stand in a file.
 func (o *Operation) String() string {
 	text := fmt.Sprintf("operation %d of group %d, sent by client %d at %.6f s, %s", o.Number, o.Group, o.Client,
 		o.Call.Seconds(), JSON(o.Command))
+	if o.Settings != nil {
+		text = fmt.Sprintf("operation %d, sent at %.6f s, the settings %s", o.Number, o.Call.Seconds(), JSON(o.Settings))
+	}
+
 	switch o.Outcome {
 	case Answered:
 		return text + fmt.Sprintf(", answered at %.6f s: %s", o.Return.Seconds(), JSON(o.Result))

@@ -8,6 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
+
+	"dems"
 )
 
 // maxLineBytes bounds a line of a file. A list of a thousand events fits many times.
@@ -64,6 +66,10 @@ func (o *Operation) check(last uint64) error {
 		return fmt.Errorf("called at %s, returned at %s", o.Call, o.Return)
 	case o.Outcome != Answered && o.Outcome != Failed && o.Outcome != Unknown:
 		return fmt.Errorf("the outcome %.40q is not answered, failed or unknown", o.Outcome)
+	case o.Settings != nil && o.Command != dems.Command{}:
+		return errors.New("there are both settings and a command")
+	case o.Settings != nil:
+		return o.Settings.Validate()
 	case !o.Command.Op.Valid():
 		return errors.New("there is no operation")
 	}

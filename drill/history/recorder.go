@@ -35,15 +35,22 @@ func (r *Recorder) Elapsed() time.Duration { return time.Since(r.began) }
 
 // Begin records that a client is about to send an operation.
 func (r *Recorder) Begin(group, client int, command dems.Command) *Pending {
+	return r.begin(Operation{Group: group, Client: client, Command: command})
+}
+
+// BeginSettings records that the cluster is about to get some settings, or has been found with them.
+func (r *Recorder) BeginSettings(settings dems.Settings) *Pending {
+	return r.begin(Operation{Settings: &settings})
+}
+
+func (r *Recorder) begin(o Operation) *Pending {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts.Tried++
 	now := time.Now()
 	call := now.Sub(r.began)
-	p := &Pending{recorder: r, Operation: Operation{
-		Number: r.counts.Tried, Group: group, Client: client, Call: call, Return: call, Command: command,
-		Sent: now.UTC(),
-	}}
+	o.Number, o.Call, o.Return, o.Sent = r.counts.Tried, call, call, now.UTC()
+	p := &Pending{recorder: r, Operation: o}
 	r.pending = append(r.pending, p)
 	return p
 }

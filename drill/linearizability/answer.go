@@ -11,13 +11,21 @@ import (
 // take returns the state after an operation, and reports whether the rules give its answer. An
 // operation without an answer fits where it changes something.
 func (s state) take(o *input) (state, bool) {
+	if o.Settings != nil {
+		next := state{events: s.events, settings: settingsOf(o.Settings)}
+		return next, o.Outcome == history.Answered || !next.equal(s)
+	}
+
 	next, result := s.do(&o.timed)
+	isRemoval := o.Command.Op == dems.RemoveEvent
 	switch {
 	case o.Outcome != history.Answered:
 		return next, !next.equal(s)
 	case !sameAnswer(&result, &o.Result):
-		return nil, false
-	case o.Command.Op == dems.RemoveEvent || o.Command.Op == dems.ReleaseHold: // the answer shows what has ended
+		return state{}, false
+	case isRemoval && !next.namesTargets(&o.Result):
+		return state{}, false
+	case isRemoval || o.Command.Op == dems.ReleaseHold: // the answer shows what has ended
 		_, fits := s.learn(&o.Result)
 		return next, fits
 	}
@@ -25,18 +33,21 @@ func (s state) take(o *input) (state, bool) {
 }
 
 // sameAnswer compares what the rules predict of two results: not sequences, replays, revisions and
-// the ends of holds.
+// the ends of holds. The captions of a removal are left to namesTargets.
 func sameAnswer(a, b *dems.Result) bool {
 	sameListed := func(a, b dems.EventView) bool { return sameView(a, b, false) }
 	sameHold := func(a, b dems.Hold) bool {
 		return a.Customer == b.Customer && a.Event == b.Event && a.Offer == b.Offer
 	}
 
+	sameCaptions := a.Outcome == dems.Removed || sameElements(a.Captions, b.Captions, compareCaptions)
+
 	return a.Code == b.Code && a.Outcome == b.Outcome && sameView(a.Event, b.Event, true) && a.Booking == b.Booking &&
-		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type && slices.Equal(a.Affected, b.Affected) &&
+		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type && a.TypeName == b.TypeName &&
+		slices.Equal(a.Affected, b.Affected) &&
 		slices.EqualFunc(a.Events, b.Events, sameListed) && slices.Equal(a.Bookings, b.Bookings) &&
 		slices.EqualFunc(a.Holds, b.Holds, sameHold) && slices.Equal(a.Waits, b.Waits) &&
-		sameElements(a.Released, b.Released, compareEffects) && sameElements(a.Captions, b.Captions, compareCaptions)
+		sameElements(a.Released, b.Released, compareEffects) && sameCaptions
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {

@@ -24,7 +24,9 @@ type office struct {
 	expired    int // holds
 }
 
-func newOffice(t *testing.T, seed uint64) *office {
+func newOffice(t *testing.T, seed uint64) *office { return newOfficeAt(t, seed, cluster.Level2) }
+
+func newOfficeAt(t *testing.T, seed uint64, level cluster.Level) *office {
 	o := &office{
 		world: newWorld(0, rand.New(rand.NewPCG(seed, 2))), server: newServer(t),
 		revisions: make(map[dems.EventKey]uint64),
@@ -33,7 +35,7 @@ func newOffice(t *testing.T, seed uint64) *office {
 	for i := range o.events {
 		o.events[i].ID.Date.Month = 1 // so that customers reach the monthly limit
 	}
-	o.server.raise()
+	o.server.raise(level)
 	return o
 }
 

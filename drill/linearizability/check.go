@@ -7,7 +7,8 @@
 // A history is checked group by group: what happens in one group changes no answer in another one,
 // and a history is linearizable if each group's is. So groups must share no event, no monthly limit
 // of a customer, and no event ID that a customer books, and no booking may move to an event of
-// another group. The traffic takes care of that.
+// another group. The traffic takes care of that. Operations on the settings belong to every group.
+// The types that a history names have to exist.
 //
 // A hold may end between any two operations once it is due by the clients' clock, so that clock must
 // not be behind the cluster's. Sales must neither open nor close by themselves during a history.
@@ -126,14 +127,46 @@ type finding struct {
 // split returns the groups of a history by number.
 func split(operations []history.Operation) []group {
 	of := map[int][]history.Operation{}
+	var settings []history.Operation
 	for i := range operations {
-		of[operations[i].Group] = append(of[operations[i].Group], operations[i])
+		if o := &operations[i]; o.Settings != nil {
+			settings = append(settings, *o)
+		} else {
+			of[o.Group] = append(of[o.Group], *o)
+		}
 	}
+
 	groups := make([]group, 0, len(of))
 	for _, number := range slices.Sorted(maps.Keys(of)) {
-		groups = append(groups, group{number, of[number]})
+		groups = append(groups, group{number, withSettings(of[number], settings)})
 	}
 	return groups
+}
+
+// withSettings returns the operations of a group and those on the settings that can matter to them, in the
+// order of the calls. An answered one does not if another followed it and ended before the group began.
+func withSettings(operations, settings []history.Operation) []history.Operation {
+	if len(settings) == 0 {
+		return operations
+	}
+	began, ended := operations[0].Call, slices.MaxFunc(operations, byReturn).Return
+
+	var replaced time.Duration // what was answered before then is no longer in force
+	for i := range settings {
+		if o := &settings[i]; o.Outcome == history.Answered && o.Return < began {
+			replaced = max(replaced, o.Call)
+		}
+	}
+
+	for i := range settings {
+		isReplaced := settings[i].Outcome == history.Answered && settings[i].Return < replaced
+		if !isReplaced && settings[i].Call <= ended {
+			operations = append(operations, settings[i])
+		}
+	}
+
+	slices.SortStableFunc(operations, func(a, b history.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	return operations
 }
 
 func (g group) unknown() int {
@@ -167,7 +200,8 @@ func (g group) check(ctx context.Context, options Options) finding {
 // relevant leaves out what explains nothing: what was not applied, and reads without an answer.
 func relevant(operations []history.Operation) []history.Operation {
 	return slices.DeleteFunc(slices.Clone(operations), func(o history.Operation) bool {
-		return o.Outcome == history.Failed || o.Outcome != history.Answered && !o.Command.Op.Mutates()
+		isRead := !o.Command.Op.Mutates() && o.Settings == nil
+		return o.Outcome == history.Failed || o.Outcome != history.Answered && isRead
 	})
 }
 

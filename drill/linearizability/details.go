@@ -18,13 +18,14 @@ func meets(e *event, condition dems.Precondition) bool {
 	return condition.Revision == 0 || condition.Revision == e.revision && !e.revised
 }
 
-// patched returns details with the fields that a patch names. It returns nil if none is set.
-func patched(before *dems.Details, patch *dems.Patch) *dems.Details {
+// patched returns the details of an event with the fields that a patch names. It returns nil if none is
+// set. An event with a short ID stores no date.
+func patched(e *event, patch *dems.Patch) *dems.Details {
 	if patch == nil {
-		return before
+		return e.details
 	}
 
-	d, given, set := valueOf(before), &patch.Details, patch.Set
+	d, given, set := valueOf(e.details), &patch.Details, patch.Set
 	replace(&d.Title, given.Title, set.Has(dems.ParamTitle))
 	replace(&d.Venue, given.Venue, set.Has(dems.ParamVenue))
 	replace(&d.Description, given.Description, set.Has(dems.ParamDescription))
@@ -33,6 +34,8 @@ func patched(before *dems.Details, patch *dems.Patch) *dems.Details {
 	replace(&d.Opens, given.Opens, set.Has(dems.ParamOpens))
 	replace(&d.Closes, given.Closes, set.Has(dems.ParamCloses))
 	replace(&d.OfferSeconds, given.OfferSeconds, set.Has(dems.ParamOfferSeconds))
+	replace(&d.Date, given.Date, patch.Changes(dems.ParamDate) && e.isOwn())
+	replace(&d.EndDate, given.EndDate, patch.Changes(dems.ParamEndDate))
 
 	if d == (dems.Details{}) {
 		return nil
@@ -59,7 +62,9 @@ func valueOf(details *dems.Details) dems.Details {
 
 func (e *event) caption() dems.Caption {
 	d := valueOf(e.details)
-	return dems.Caption{Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime}
+	return dems.Caption{
+		Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate,
+	}
 }
 
 func (e *event) hasEmptyWindow() bool {

@@ -46,7 +46,7 @@ func (p possibilities) until(now instant, spent func() bool) possibilities {
 	for i := 0; i < len(reached) && (i == 0 || !spent()); i++ {
 		from := reached[i]
 		limit := min(now, from.state.firstShownEnd())
-		for _, e := range from.state {
+		for _, e := range from.state.events {
 			for _, h := range e.holds {
 				if h.due <= limit {
 					reached = reached.with(from.state.endHold(h.customer, e.key, h.due.time()), max(from.since, h.due))
@@ -60,7 +60,7 @@ func (p possibilities) until(now instant, spent func() bool) possibilities {
 // firstShownEnd returns the earliest end that is known exactly. No later hold ends before that one.
 func (s state) firstShownEnd() instant {
 	first := instant(math.MaxInt64)
-	for _, e := range s {
+	for _, e := range s.events {
 		for _, h := range e.holds {
 			if h.shown {
 				first = min(first, h.due)
@@ -89,8 +89,8 @@ func (p possibilities) hash() (sum uint64) {
 func (p possibilities) bytes() (sum int64) {
 	for _, one := range p {
 		sum += stepBytes
-		for _, e := range one.state {
-			sum += 8 * int64(len(e.waits))
+		for _, e := range one.state.events {
+			sum += userBytes * int64(len(e.waits))
 		}
 	}
 	return sum

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/anishathalye/porcupine"
@@ -85,12 +86,15 @@ func (v Violation) WriteHTML(ctx context.Context, w io.Writer) error {
 
 // String returns the events with who has booked them, in booking order, who holds and who waits.
 func (s state) String() string {
-	if len(s) == 0 {
+	if len(s.events) == 0 {
 		return "no events"
 	}
 	var list []string
-	for _, e := range s {
+	for _, e := range s.events {
 		text := fmt.Sprintf("%s %d of %d", e.key, len(e.bookings), e.capacity)
+		if e.isOwn() {
+			text += fmt.Sprintf(" on %s as %q", e.date(), valueOf(e.details).Title)
+		}
 		if len(e.bookings) > 0 {
 			text += fmt.Sprintf(" %v", e.bookings)
 		}
@@ -101,6 +105,11 @@ func (s state) String() string {
 			text += fmt.Sprintf(", waiting %v", e.waits)
 		}
 		list = append(list, text)
+	}
+	if s.settings.isNamed && s.settings.monthlyLimit == math.MaxInt {
+		list = append(list, "no monthly limit")
+	} else if s.settings.isNamed {
+		list = append(list, fmt.Sprint("monthly limit ", s.settings.monthlyLimit))
 	}
 	return strings.Join(list, "; ")
 }

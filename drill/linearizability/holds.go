@@ -47,7 +47,7 @@ func (s state) hold(c *dems.Command) (state, dems.Result) {
 // ownHolds counts the holds of a customer that are no offers.
 func (s state) ownHolds(customer dems.UserID) int {
 	count := 0
-	for _, e := range s {
+	for _, e := range s.events {
 		if e.heldBy(customer) && !e.holdOf(customer).Offer {
 			count++
 		}
@@ -170,7 +170,7 @@ func (e *event) holdAt(customer dems.UserID) (int, bool) {
 }
 
 func compareUsers(a, b dems.UserID) int {
-	return cmp.Or(slices.Compare(a.City[:], b.City[:]), cmp.Compare(a.Number, b.Number))
+	return cmp.Or(slices.Compare(a.City[:], b.City[:]), cmp.Compare(a.Number, b.Number), cmp.Compare(a.Name, b.Name))
 }
 
 func (e *event) heldBy(customer dems.UserID) bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"hash/maphash"
 	"slices"
-	"time"
 
 	"dems"
 )
@@ -13,9 +12,12 @@ import (
 // mistakes show, and are meant to be obviously right. Commands have been checked for syntax. Their
 // time is that of their call.
 
-// state is the events of one group and who has booked them, in chronological order. It is a value:
+// state is the events of one group, who has booked them, and the cluster's settings. It is a value:
 // operations return another one.
-type state []*event
+type state struct {
+	events   []*event // in chronological order
+	settings settings
+}
 
 // event is an event with its bookings. It is never changed.
 type event struct {
@@ -57,7 +59,7 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 		}
 		return s, refused(dems.EventNotFound)
 	case dems.ListEventAvailability:
-		return s, dems.Result{Type: c.Event.Type, Events: s.list(c.Event.Type)}
+		return s, dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: s.list(c.Event)}
 	case dems.GetBookingSchedule:
 		return s, s.schedule(c.Customer)
 	case dems.HoldSeat:
@@ -106,12 +108,12 @@ func (s state) add(c *dems.Command) (state, dems.Result) {
 	if before != nil {
 		e, outcome = *before, dems.Updated
 	}
-	e.capacity, e.details, e.revised = cmp.Or(c.Capacity, e.capacity), patched(e.details, c.Patch), true
+	e.capacity, e.details, e.revised = cmp.Or(c.Capacity, e.capacity), patched(&e, c.Patch), true
 
 	switch {
 	case e.capacity == 0:
 		return s, refused(dems.InvalidCapacity)
-	case e.hasEmptyWindow():
+	case e.hasEmptyWindow(), e.isMisdated():
 		return s, refused(dems.MalformedRequest)
 	case e.free() < 0:
 		return s, refused(dems.CapacityBelowBooked)
@@ -124,15 +126,17 @@ func (s state) add(c *dems.Command) (state, dems.Result) {
 	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view()}
 }
 
-// remove removes an event. Each booking moves, in booking order, to the next later event of the
-// type in the city that takes it, if that is what is wanted and there is one.
+// remove removes an event. Each booking moves, in booking order, to the first replacement that takes
+// it, if that is what is wanted and there is one.
 func (s state) remove(c *dems.Command) (state, dems.Result) {
 	removed := s.find(c.Event)
 	switch {
 	case !meets(removed, c.If):
 		return s, refused(dems.PreconditionFailed)
-	case removed == nil:
+	case removed == nil, c.To != dems.EventKey{} && s.find(c.To) == nil:
 		return s, refused(dems.EventNotFound)
+	case c.To == c.Event:
+		return s, refused(dems.SameEvent)
 	case c.Bookings == dems.Refuse && len(removed.bookings)+len(removed.holds) > 0:
 		return s, refused(dems.HasBookings)
 	}
@@ -142,7 +146,7 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	for _, customer := range removed.bookings {
 		affected := dems.Affected{Customer: customer, Outcome: dems.Cancelled}
 		if c.Bookings == dems.Rebook {
-			if e := s.nextFor(customer, removed.key, c.Time); e != nil {
+			if e := s.nextFor(customer, removed, c); e != nil {
 				s = s.book(customer, e.key)
 				affected.Outcome, affected.Event = dems.Rebooked, e.key
 			}
@@ -152,13 +156,12 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	return s, result
 }
 
-// nextFor returns the next event of the removed one's type and city that the customer could book
-// itself, and does not hold.
-func (s state) nextFor(customer dems.UserID, removed dems.EventKey, now time.Time) *event {
-	for _, e := range s {
-		isLater := e.key.Type == removed.Type && e.key.ID.City == removed.ID.City && e.key.Compare(removed) > 0
-		booking := dems.Command{Time: now, By: customer, Customer: customer, Event: e.key}
-		if isLater && !e.heldBy(customer) && s.bookable(&booking) == dems.OK {
+// nextFor returns the first replacement of a removed event that has a seat for a customer who has none
+// there yet.
+func (s state) nextFor(customer dems.UserID, removed *event, c *dems.Command) *event {
+	for _, e := range s.events {
+		isSeated := e.bookedBy(customer) || e.heldBy(customer)
+		if e.replaces(removed, c) && !isSeated && e.free() > 0 && !s.barred(customer, e.key) {
 			return e
 		}
 	}
@@ -167,8 +170,8 @@ func (s state) nextFor(customer dems.UserID, removed dems.EventKey, now time.Tim
 
 func (s state) cancel(c *dems.Command) (state, dems.Result) {
 	var held []dems.EventKey
-	for _, e := range s {
-		if e.key.ID == c.Event.ID && (c.Event.Type == 0 || e.key.Type == c.Event.Type) && e.bookedBy(c.Customer) {
+	for _, e := range s.events {
+		if e.key.ID == c.Event.ID && (c.Event.Type == 0 || sameType(e.key, c.Event)) && e.bookedBy(c.Customer) {
 			held = append(held, e.key)
 		}
 	}
@@ -223,21 +226,21 @@ func foreign(customer dems.UserID, key dems.EventKey) bool { return customer.Cit
 
 // barred reports whether the monthly limit keeps a customer from a seat of an event.
 func (s state) barred(customer dems.UserID, key dems.EventKey) bool {
-	seats, date := 0, key.ID.Date
-	for _, e := range s {
-		of := e.key.ID.Date
+	seats, date := 0, s.find(key).date()
+	for _, e := range s.events {
+		of := e.date()
 		isSeated := e.bookedBy(customer) || e.heldBy(customer)
 		if of.Year == date.Year && of.Month == date.Month && foreign(customer, e.key) && isSeated {
 			seats++
 		}
 	}
-	return foreign(customer, key) && seats >= 3
+	return foreign(customer, key) && seats >= s.settings.limit()
 }
 
-func (s state) list(eventType dems.EventType) []dems.EventView {
+func (s state) list(ofType dems.EventKey) []dems.EventView {
 	var views []dems.EventView
-	for _, e := range s {
-		if e.key.Type == eventType {
+	for _, e := range s.events {
+		if sameType(e.key, ofType) {
 			views = append(views, e.view())
 		}
 	}
@@ -246,7 +249,7 @@ func (s state) list(eventType dems.EventType) []dems.EventView {
 
 func (s state) schedule(customer dems.UserID) dems.Result {
 	result := dems.Result{Customer: customer}
-	for _, e := range s {
+	for _, e := range s.events {
 		switch {
 		case e.bookedBy(customer):
 			result.Bookings = append(result.Bookings, e.key)
@@ -278,7 +281,7 @@ func (e *event) view() dems.EventView {
 }
 
 func (s state) find(key dems.EventKey) *event {
-	for _, e := range s {
+	for _, e := range s.events {
 		if e.key == key {
 			return e
 		}
@@ -302,23 +305,22 @@ func (s state) unbook(customer dems.UserID, key dems.EventKey) state {
 
 // with returns the state in which an event is as given, whether it existed or not.
 func (s state) with(e event) state {
-	at, exists := slices.BinarySearchFunc(s, e.key, func(e *event, key dems.EventKey) int { return e.key.Compare(key) })
-	if !exists {
-		return slices.Insert(slices.Clip(s), at, &e)
-	}
-	next := slices.Clone(s)
-	next[at] = &e
-	return next
+	s = s.without(e.key)
+	at, _ := slices.BinarySearchFunc(s.events, &e, compareEvents)
+	s.events = slices.Insert(s.events, at, &e)
+	return s
 }
 
+// without returns the state without an event, in a list of its own.
 func (s state) without(key dems.EventKey) state {
-	return slices.DeleteFunc(slices.Clone(s), func(e *event) bool { return e.key == key })
+	s.events = slices.DeleteFunc(slices.Clone(s.events), func(e *event) bool { return e.key == key })
+	return s
 }
 
 // equal reports whether two states are the same. Most events of states that are the same are one
 // and the same in memory.
 func (s state) equal(other state) bool {
-	return slices.EqualFunc(s, other, func(a, b *event) bool {
+	return s.settings == other.settings && slices.EqualFunc(s.events, other.events, func(a, b *event) bool {
 		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings) &&
 			slices.Equal(a.holds, b.holds) && slices.Equal(a.waits, b.waits) &&
 			valueOf(a.details) == valueOf(b.details) && a.revision == b.revision && a.revised == b.revised
@@ -328,7 +330,7 @@ func (s state) equal(other state) bool {
 // hash returns a number that equal states share. Concurrent bookings leave a state for each of
 // their orders, and without it a search compares each of them with all others.
 func (s state) hash(seed maphash.Seed) (sum uint64) {
-	for _, e := range s {
+	for _, e := range s.events {
 		sum = 31*sum + uint64(e.capacity)
 		for _, customer := range e.bookings {
 			sum = 31*sum + maphash.Comparable(seed, customer)

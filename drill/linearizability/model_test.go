@@ -71,17 +71,17 @@ func TestEqual(t *testing.T) {
 	with := func(s state, at int, capacity uint32, customers ...dems.UserID) state {
 		return s.with(event{key: w.events[at], capacity: capacity, bookings: customers})
 	}
-	base := with(nil, 0, 3, w.customers[:2]...)
-	if again := with(nil, 0, 3, w.customers[0], w.customers[1]); !base.equal(again) {
+	base := with(state{}, 0, 3, w.customers[:2]...)
+	if again := with(state{}, 0, 3, w.customers[0], w.customers[1]); !base.equal(again) {
 		t.Errorf("made anew, %s is another state", again)
 	}
 	for name, other := range map[string]state{
-		"no event":      nil,
-		"another event": with(nil, 1, 3, w.customers[:2]...),
+		"no event":      {},
+		"another event": with(state{}, 1, 3, w.customers[:2]...),
 		"one more":      with(base, 1, 3),
-		"capacity":      with(nil, 0, 4, w.customers[:2]...),
-		"bookings":      with(nil, 0, 3, w.customers[0]),
-		"order":         with(nil, 0, 3, w.customers[1], w.customers[0]),
+		"capacity":      with(state{}, 0, 4, w.customers[:2]...),
+		"bookings":      with(state{}, 0, 3, w.customers[0]),
+		"order":         with(state{}, 0, 3, w.customers[1], w.customers[0]),
 	} {
 		if base.equal(other) || other.equal(base) {
 			t.Errorf("%s: %s equals %s", name, base, other)

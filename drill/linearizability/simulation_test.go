@@ -29,15 +29,15 @@ func newServer(t testing.TB) *server {
 	return s
 }
 
-// raise takes the server to level 2.
-func (s *server) raise() {
+// raise takes the server from level 1 to another.
+func (s *server) raise(level cluster.Level) {
 	members := []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}}
 	if _, err := s.machine.ApplyConfiguration(s.machine.Index()+1, time.Time{}, members); err != nil {
 		s.t.Fatal(err)
 	}
 
 	s.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
-		Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{1},
+		Kind: cluster.Raise, Level: level, Cluster: cluster.ID{1},
 		Sites: []cluster.Site{{Node: "n1", Address: "n1:7000", Phase: cluster.Joined}},
 	}})
 }
@@ -46,7 +46,7 @@ func (s *server) apply(entry *cluster.Entry) []byte { return s.applyWhole(entry)
 
 func (s *server) applyWhole(entry *cluster.Entry) fsm.Applied {
 	data := cluster.AppendEntry(nil, entry)
-	if !s.now.IsZero() {
+	if !s.now.IsZero() && entry.Kind != cluster.ChangeEntry {
 		data = cluster.Stamp(data, cluster.Time{AtLeast: s.now, AtMost: s.now})
 	}
 

@@ -38,7 +38,7 @@ func (r *Report) measure(operations []history.Operation, writes bool,
 	var moments []moment
 	for i := range operations {
 		o := &operations[i]
-		if o.Command.Op.Mutates() != writes {
+		if o.Command.Op.Mutates() != writes || o.Settings != nil {
 			continue
 		}
 		s.Tried++

@@ -1,0 +1,125 @@
+package linearizability
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"dems"
+)
+
+// settings are those of the cluster. The zero value is the default, of a history that names none.
+type settings struct {
+	isNamed      bool // so the cluster has level 3
+	monthlyLimit int  // math.MaxInt for none
+}
+
+func settingsOf(named *dems.Settings) settings {
+	if named.MonthlyLimit == nil {
+		return settings{isNamed: true, monthlyLimit: math.MaxInt}
+	}
+	return settings{isNamed: true, monthlyLimit: *named.MonthlyLimit}
+}
+
+func (s settings) limit() int {
+	if !s.isNamed {
+		return 3
+	}
+	return s.monthlyLimit
+}
+
+func (e *event) isOwn() bool { return e.key.ID.Name != "" }
+
+// date returns the first day of the event, or the zero Date if it has none.
+func (e *event) date() dems.Date {
+	if e.isOwn() && e.details != nil {
+		return e.details.Date
+	}
+	return e.key.ID.Date
+}
+
+// dayNumber returns a number that sorts as dates do, and is 0 for none.
+func dayNumber(d dems.Date) int { return 10_000*int(d.Year) + 100*int(d.Month) + int(d.Day) }
+
+// isMisdated reports whether the event has no date, or ends before it.
+func (e *event) isMisdated() bool {
+	first, last := dayNumber(e.date()), dayNumber(valueOf(e.details).EndDate)
+	return first == 0 || last != 0 && last < first
+}
+
+// start returns the slot and the start time that count for the order. A short ID has no start time.
+func (e *event) start() (dems.Slot, dems.TimeOfDay) {
+	if !e.isOwn() {
+		return e.key.ID.Slot, 0
+	}
+
+	start := valueOf(e.details).StartTime
+	switch {
+	case start < dems.NewTimeOfDay(12, 0):
+		return dems.Morning, start
+	case start < dems.NewTimeOfDay(17, 0):
+		return dems.Afternoon, start
+	}
+	return dems.Evening, start
+}
+
+// compareEvents orders events by date, slot, start time, city, type and ID. Own types follow the three.
+func compareEvents(a, b *event) int {
+	slotA, startA := a.start()
+	slotB, startB := b.start()
+
+	return cmp.Or(
+		cmp.Compare(dayNumber(a.date()), dayNumber(b.date())), cmp.Compare(slotA, slotB), cmp.Compare(startA, startB),
+		slices.Compare(a.key.ID.City[:], b.key.ID.City[:]),
+		cmp.Compare(a.key.Type, b.key.Type), strings.Compare(a.key.TypeName, b.key.TypeName),
+		strings.Compare(a.key.ID.Name, b.key.ID.Name),
+	)
+}
+
+func sameType(a, b dems.EventKey) bool { return a.Type == b.Type && a.TypeName == b.TypeName }
+
+// replaces reports whether the removal of another event may move bookings to this one. That is the event
+// that the command names. Else it is a later one of the type and city that is on sale: one with a short ID
+// for a short ID, and one with the same title for an own ID.
+func (e *event) replaces(removed *event, c *dems.Command) bool {
+	if c.To != (dems.EventKey{}) {
+		return e.key == c.To
+	}
+
+	isAlike := !e.isOwn()
+	if removed.isOwn() {
+		isAlike = valueOf(e.details).Title == valueOf(removed.details).Title
+	}
+
+	isBeside := sameType(e.key, removed.key) && e.key.ID.City == removed.key.ID.City
+	return isAlike && isBeside && compareEvents(e, removed) > 0 && e.isOnSale(c.Time)
+}
+
+// namesTargets reports whether the answer to a removal has the title and the date of each event that a
+// booking has moved to, and of no other. Below level 3 it names none.
+func (s state) namesTargets(answer *dems.Result) bool {
+	if !s.settings.isNamed && len(answer.Captions) == 0 {
+		return true
+	}
+
+	var want, got []dems.EventCaption
+	for _, affected := range answer.Affected {
+		if target := s.find(affected.Event); target != nil {
+			want = withTarget(want, target.key, target.caption())
+		}
+	}
+	for _, shown := range answer.Captions {
+		got = withTarget(got, shown.Event, shown.Caption)
+	}
+	return sameElements(want, got, compareCaptions)
+}
+
+// withTarget appends what clients see of a target's caption, unless that is nothing or is in the list.
+func withTarget(list []dems.EventCaption, key dems.EventKey, caption dems.Caption) []dems.EventCaption {
+	seen := dems.EventCaption{Event: key, Caption: dems.Caption{Title: caption.Title, Date: caption.Date}}
+	if seen.Caption == (dems.Caption{}) || slices.Contains(list, seen) {
+		return list
+	}
+	return append(list, seen)
+}
