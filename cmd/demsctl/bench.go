@@ -34,6 +34,7 @@ The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
   demsctl bench --mix read --duration 10s -o json
   demsctl bench --batch --duration 10s
+  demsctl bench --ids own --customers 1000000
   demsctl bench --events 1 --operations 100000
   demsctl bench --connections 1 --rate 20      # latency of an idle system`,
 	}
@@ -48,7 +49,9 @@ The exit status is 0 if at least one operation was done.`,
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
 		"book, read (schedules and single events) or mixed (half and half)")
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
-	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city")
+	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
+	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
+		"IDs of the events and customers: short, or own, which needs level 3")
 	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
@@ -56,6 +59,7 @@ The exit status is 0 if at least one operation was done.`,
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		config.Endpoints, config.Timeout = p.endpoints, p.timeout
 		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))
+		config.IDs = load.IDs(strings.ToLower(string(config.IDs)))
 		if config.Operations > 0 && !flags.Changed("duration") {
 			config.Duration = 24 * time.Hour
 		}
@@ -119,8 +123,8 @@ func writeReport(page io.Writer, report *load.Report) {
 	}
 	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %s\n", report.Operations, report.Seconds,
 		report.PerSecond, over)
-	fmt.Fprintf(page, "mix %s, %d events, %d customers of each city, seed %d\n", report.Mix,
-		report.Events, report.Customers, report.Seed)
+	fmt.Fprintf(page, "mix %s, %d events, %d customers of each city, seed %d, %s IDs\n", report.Mix,
+		report.Events, report.Customers, report.Seed, report.IDs)
 	fmt.Fprintf(page, "client %.1f us processor time an operation; latencies in ms\n\n", report.ClientMicroseconds)
 	kinds := report.Kinds
 	if len(kinds) != 1 {

@@ -32,6 +32,14 @@ const (
 	Mixed Mix = "mixed" // half of each
 )
 
+// IDs says which kind of ID the events and customers of a load have.
+type IDs string
+
+const (
+	ShortIDs IDs = "short" // as in TORC0001; also the meaning of ""
+	OwnIDs   IDs = "own"   // as in TORC:bench-1, which needs level 3
+)
+
 // Tokens returns a user's bearer token, as client.Config has it.
 type Tokens = func(dems.UserID) (string, error)
 
@@ -62,12 +70,13 @@ type Config struct {
 	// Batch has each connection send its operations as one stream, as a manager and with keys, without
 	// waiting for answers. Unlike a single request, a stream that breaks is sent again.
 	Batch bool
+	IDs   IDs
 }
 
 // Defaults is a load for front ends that are still to be named.
 var Defaults = Config{
 	Connections: 64, Duration: 10 * time.Second, Warmup: time.Second, Mix: Book, Events: 1000, Customers: 1000,
-	Timeout: 10 * time.Second,
+	Timeout: 10 * time.Second, IDs: ShortIDs,
 }
 
 // Progress counts the operations so far, warm-up included.
@@ -80,21 +89,29 @@ type Progress struct {
 }
 
 const (
-	maxCustomers   = 10_000 // four digits
-	maxConnections = 16_384 // a machine's file descriptors
-	maxEvents      = 100_000
-	removalTimeout = time.Minute     // of one event, which may have the bookings of all customers
-	clearTimeout   = 5 * time.Minute // of all events
+	maxCustomers    = 10_000 // four digits
+	maxOwnCustomers = 100_000_000
+	maxConnections  = 16_384 // a machine's file descriptors
+	maxEvents       = 100_000
+	removalTimeout  = time.Minute     // of one event, which may have the bookings of all customers
+	clearTimeout    = 5 * time.Minute // of all events
 )
 
 func (c Config) Validate() error {
+	customers := maxCustomers
+	if c.IDs == OwnIDs {
+		customers = maxOwnCustomers
+	}
+
 	for _, rule := range []struct {
 		holds bool
 		text  string
 	}{
 		{c.Connections >= 1 && c.Connections <= maxConnections, fmt.Sprintf("connections: 1 to %d", maxConnections)},
 		{c.Events >= 1 && c.Events <= maxEvents, fmt.Sprintf("events: 1 to %d", maxEvents)},
-		{c.Customers >= 1 && c.Customers <= maxCustomers, fmt.Sprintf("customers: 1 to %d", maxCustomers)},
+		{c.IDs == "" || c.IDs == ShortIDs || c.IDs == OwnIDs, "ids: short or own"},
+		{c.Customers >= 1 && c.Customers <= customers,
+			fmt.Sprintf("customers: 1 to %d, with own IDs to %d", maxCustomers, maxOwnCustomers)},
 		{c.Duration > 0 && c.Warmup >= 0, "duration: above zero; warmup: not below"},
 		{c.Rate >= 0 && c.Rate <= 1e6, "rate: 0 to 1000000 a second"},
 		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed, "mix: book, read or mixed"},

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -30,6 +32,7 @@ type stage struct {
 // begins with another customer.
 type event struct {
 	key     dems.EventKey
+	patch   *dems.Patch   // has the date of an own ID
 	first   uint64        // number of its first customer
 	seeded  uint64        // customers who have booked it beforehand
 	turns   atomic.Uint64 // of the others, so far
@@ -44,16 +47,25 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 	if err != nil {
 		return s, fmt.Errorf("load: %w", err)
 	}
+
+	run := strings.ToLower(client.NewKey()[:8]) // no other load has these own IDs
 	for i := range uint64(config.Events) {
 		key, free := calendar.Event()
 		if !free {
 			return s, fmt.Errorf("load: there are free dates for %d events only", i)
 		}
-		s.events = append(s.events, &event{key: key, first: i * customerStride % s.customers})
+
+		e := &event{key: key, first: i * customerStride % s.customers}
+		if config.IDs == OwnIDs {
+			e.patch = dems.NewPatch(dems.Details{Date: key.ID.Date})
+			e.key.ID = dems.EventID{City: key.ID.City, Name: fmt.Sprintf("bench-%s-%d", run, i)}
+		}
+		s.events = append(s.events, e)
 	}
 	err = parallel(ctx, s.events, func(ctx context.Context, e *event) error {
 		// Nobody gives up: an event that is made after the stage was cleared would stay.
-		added, err := api.As(manager(e.key)).AddEvent(context.WithoutCancel(ctx), e.key, dems.MaxCapacity)
+		add := dems.Command{Op: dems.AddEvent, Event: e.key, Capacity: dems.MaxCapacity, Patch: e.patch}
+		added, err := api.As(manager(e.key)).Do(context.WithoutCancel(ctx), add)
 		if err == nil && added.Outcome != dems.Created {
 			e.foreign = true
 			err = fmt.Errorf("%s was made by somebody else at this moment", e.key)
@@ -89,7 +101,7 @@ func (s *stage) clear(ctx context.Context, api *client.Client) error {
 			return nil
 		}
 		_, err := api.As(manager(e.key)).RemoveEvent(ctx, e.key, dems.CancelBookings)
-		if dems.CodeOf(err) == dems.EventNotFound { // it was not made after all
+		if code := dems.CodeOf(err); code == dems.EventNotFound || code == dems.UpgradeRequired { // it was not made
 			return nil
 		}
 		return err
@@ -121,8 +133,13 @@ func manager(event dems.EventKey) dems.UserID {
 
 // command returns the next command of a home customer of an event, who has no monthly limit.
 func (s *stage) command(op dems.Op, event *event, before uint64) dems.Command {
-	number := uint16((event.first + before) % s.customers)
-	customer := dems.UserID{City: event.key.ID.City, Role: dems.Customer, Number: number}
+	number := (event.first + before) % s.customers
+	customer := dems.UserID{City: event.key.ID.City, Role: dems.Customer}
+	if event.key.ID.IsOwn() {
+		customer.Name = "bench-" + strconv.FormatUint(number, 10)
+	} else {
+		customer.Number = uint16(number)
+	}
 	return dems.Command{Op: op, By: customer, Customer: customer, Event: event.key}
 }
 
@@ -136,7 +153,7 @@ func (s *stage) choose(mix Mix, random *rand.Rand) dems.Command {
 		return read
 	}
 	event := s.events[random.IntN(len(s.events))]
-	turn, available := event.turns.Add(1)-1, max(s.customers-event.seeded, 1)
+	turn, available := event.turns.Add(1)-1, max(min(s.customers, dems.MaxCapacity)-event.seeded, 1)
 	op := dems.BookEvent
 	if turn/available%2 == 1 {
 		op = dems.CancelEvent
