@@ -40,6 +40,9 @@ type Config struct {
 	RootCAs *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
 	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats.
 	Customers, Seats int
+	// ChangeLimit lets the drill change the cluster's monthly limit before each round. It puts the limit back at
+	// the end. That needs level 3.
+	ChangeLimit bool
 }
 
 const (
@@ -69,6 +72,7 @@ func (c Config) Validate() error {
 	check(c.Rate*c.Duration.Seconds() <= maxOfHistory, "%v operations a second for %v are more than the %d that a "+
 		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)
 	check(c.Timeout >= 0, "timeout: above zero")
+	check(!c.ChangeLimit || c.Scenario != OnSale, "%s does not change the monthly limit", OnSale)
 
 	customers, seats := cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
 	check(seats > 0 && customers/2 >= seats && customers <= dems.MaxWaiting, "%d customers for %d seats: a sale "+

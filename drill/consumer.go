@@ -217,6 +217,7 @@ func (d *drill) follow(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the events cannot be exported: %w", err)
 	}
+	d.consumer.ledger.SetMonthlyLimit(d.possibleLimits()...)
 
 	following, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})

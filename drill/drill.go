@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"dems"
 	"dems/client"
 	"dems/cluster"
 	"dems/drill/history"
@@ -51,6 +52,10 @@ type drill struct {
 	random    *rand.Rand
 	watch     *watch
 	feeds     []feed // one for each front end
+
+	settingsAPI  settingsAPI
+	settings     *dems.Settings // as the drill found them; nil below level 3
+	limitChanges uint64         // so far
 
 	load     load
 	sale     *traffic.Sale                // the load, if it is a sale
@@ -104,12 +109,12 @@ func newDrill(config Config, front *client.Client) *drill {
 	d := &drill{
 		Config: config, scenarios: chosen(config.Scenario), api: front, judge: Judge, recorder: history.NewRecorder(),
 		random: rand.New(rand.NewPCG(config.Seed, 1)), removals: make(map[cluster.NodeID]int),
-		byHand: make(map[cluster.Incarnation]bool), found: invariants,
+		byHand: make(map[cluster.Incarnation]bool), found: invariants, settingsAPI: front,
 	}
 	d.prepare = func(ctx context.Context) (load, error) {
 		clients := traffic.Config{
 			API: front, Recorder: d.recorder, Clients: config.Clients, Rate: config.Rate, Seed: config.Seed,
-			BoxOffice: feature.Has(d.level(), feature.BoxOffice),
+			BoxOffice: feature.Has(d.level(), feature.BoxOffice), Settings: d.settings,
 		}
 		if config.Scenario == OnSale {
 			return d.prepareSale(ctx, clients)
@@ -122,6 +127,9 @@ func newDrill(config Config, front *client.Client) *drill {
 
 func (d *drill) run(ctx context.Context) (*report.Report, error) {
 	if err := d.check(ctx); err != nil {
+		return nil, err
+	}
+	if err := d.readSettings(ctx); err != nil {
 		return nil, err
 	}
 	var err error
@@ -217,6 +225,8 @@ func (d *drill) round(ctx context.Context, s scenario, number int) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	d.changeLimit(ctx)
+
 	r := &round{drill: d, Round: report.Round{Scenario: s.name, Number: number}}
 	err := s.run(ctx, r)
 	if err == nil {
@@ -269,7 +279,7 @@ func (d *drill) heal(ctx context.Context) error {
 }
 
 // settle waits until clients know the outcome of every operation and all nodes have the same state,
-// and removes the events.
+// puts the settings back and removes the events.
 func (d *drill) settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout+clearTimeout)
 	defer cancel()
@@ -294,6 +304,7 @@ func (d *drill) settle(ctx context.Context) {
 		d.found[notDone].Break("the last incidents could not be read: %v", err)
 	}
 	d.report.Seconds = d.recorder.Elapsed().Seconds()
+	d.restoreLimit(ctx)
 	d.does("removing the events")
 	if err := d.load.Clear(ctx); err != nil {
 		d.note("Some events of the clients could not be removed: %v", err)

@@ -55,6 +55,7 @@ type fakeCluster struct {
 	mu        sync.Mutex
 	nodes     []*fakeNode
 	leader    cluster.NodeID
+	level     cluster.Level
 	term      uint64
 	index     uint64
 	incidents []cluster.Incident
@@ -191,7 +192,7 @@ func (w *fakeCluster) ClusterStatus(ctx context.Context) (*client.ClusterView, e
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	view := &client.ClusterView{Status: cluster.Status{Leader: w.leader, Term: w.term}}
+	view := &client.ClusterView{Status: cluster.Status{Leader: w.leader, Term: w.term, Level: w.level}}
 	for _, a := range w.nodes {
 		node := cluster.NodeView{
 			ID: a.id, Incarnation: a.incarnation, State: "healthy", Suffrage: cluster.Voter, Applied: w.index,

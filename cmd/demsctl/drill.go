@@ -51,6 +51,8 @@ func (p *program) drillCommand() *cobra.Command {
 		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers, "on-sale: customers who want a seat")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats, "on-sale: seats of the event")
+	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
+		"change the cluster's monthly limit before each round, and put it back at the end; needs level 3")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
 		"data folder of the demsd dev on this machine whose nodes are broken")
 	flags.StringVar(&more.project, "compose", "",
@@ -123,7 +125,10 @@ for the effect and until clients are answered, mends it, and ends when every nod
 again. At the end clients learn the outcome of every request and read everything, the states of all
 nodes are compared, the history of every group of events is checked for linearizability, and the
 clients' events are removed. At level 2 clients also hold seats and wait for them, and a consumer
-rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export.
+rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export. At
+level 3 they also use own IDs, change dates, and remove events by title and to a target. For that the
+drill adds the type drill, which stays. It works under any monthly limit, and changes the limit only
+with --change-limit.
 
 The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose
 brought up (--compose), and --endpoint leads to a front end of that cluster. All scenarios but those
@@ -212,7 +217,12 @@ func repetition(command *cobra.Command, scenario string) string {
 		if list, ok := flag.Value.(pflag.SliceValue); ok {
 			value = strings.Join(list.GetSlice(), ",")
 		}
-		if flag.Name != "keep" { // what was kept is there already
+
+		switch {
+		case flag.Name == "keep": // what was kept is there already
+		case flag.NoOptDefVal != "": // after a space its value would be an argument
+			line += " --" + flag.Name + "=" + quote.Shell(value)
+		default:
 			line += " --" + flag.Name + " " + quote.Shell(value)
 		}
 	})

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ type Calendar struct {
 
 var errNoRoom = errors.New("traffic: events exist up to December 2099; remove those that earlier drills left behind")
 
-// NewCalendar asks a front end for the cities and for all events.
+// NewCalendar asks a front end for the cities and for all events of the three types.
 func NewCalendar(ctx context.Context, api *client.Client, seed uint64) (*Calendar, error) {
 	registry, err := api.Registry(ctx)
 	if err != nil {
@@ -45,17 +46,32 @@ func NewCalendar(ctx context.Context, api *client.Client, seed uint64) (*Calenda
 	if len(registry.Cities) == 0 {
 		return nil, errors.New("the registry knows no cities; wait until a node has registered")
 	}
-	var existing []dems.EventKey
+
+	c := newCalendar(registry.Cities, nil, seed)
 	for _, eventType := range dems.EventTypes {
-		listed, err := api.As(manager(registry.Cities[0].City, 1)).ListEventAvailability(ctx, eventType)
-		if err != nil {
-			return nil, fmt.Errorf("the events that exist cannot be listed: %w", err)
-		}
-		for _, event := range listed.Events {
-			existing = append(existing, event.Key())
+		if err := c.avoidType(ctx, api, eventType.String()); err != nil {
+			return nil, err
 		}
 	}
-	return newCalendar(registry.Cities, existing, seed), nil
+	return c, nil
+}
+
+// avoidType asks for the events of a type, and keeps clear of them. The calendar must not be in use yet.
+func (c *Calendar) avoidType(ctx context.Context, api *client.Client, name string) error {
+	listed, err := api.As(manager(c.cities[0].City, 1)).ListEventsOfType(ctx, name)
+	if err != nil {
+		return fmt.Errorf("the events that exist cannot be listed: %w", err)
+	}
+
+	for _, event := range listed.Events {
+		c.avoid(event.Key(), cmp.Or(event.Date, event.ID.Date))
+	}
+	return nil
+}
+
+func (c *Calendar) avoid(key dems.EventKey, date dems.Date) {
+	c.taken[key] = true
+	c.month = max(c.month, date.MonthNumber()+1)
 }
 
 func newCalendar(cities dems.Cities, existing []dems.EventKey, seed uint64) *Calendar {
@@ -64,8 +80,7 @@ func newCalendar(cities dems.Cities, existing []dems.EventKey, seed uint64) *Cal
 		month: dems.Date{Year: contendedYear - 2000, Month: 1}.MonthNumber(),
 	}
 	for _, key := range existing {
-		c.taken[key] = true
-		c.month = max(c.month, key.ID.Date.MonthNumber()+1)
+		c.avoid(key, key.ID.Date)
 	}
 	return c
 }

@@ -56,11 +56,10 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		}
 		return v
 	}
-	key := func(b dems.BookingBody) dems.EventKey { return dems.EventKey{Type: b.Type, ID: b.ID} }
 	r := dems.Result{
-		Outcome: body.Outcome, Event: view(body.Event), Type: body.Type,
+		Outcome: body.Outcome, Event: view(body.Event), Type: body.Type, TypeName: body.TypeName,
 		Customer: cmp.Or(body.Customer, body.Booking.Customer),
-		Booking:  cmp.Or(key(body.Booking), key(body.New)), Old: key(body.Old),
+		Booking:  cmp.Or(body.Booking.Key(), body.New.Key()), Old: body.Old.Key(),
 	}
 	if c.Op == dems.SwapEvent {
 		r.Customer = c.Customer // which the answer does not repeat
@@ -69,17 +68,27 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		r.Events = append(r.Events, view(event))
 	}
 	for _, booking := range body.Bookings {
-		r.Bookings = append(r.Bookings, key(booking))
+		r.Bookings = append(r.Bookings, booking.Key())
 	}
-	for _, one := range body.Affected {
-		affected := dems.Affected{Customer: one.Customer, Outcome: one.Outcome}
-		if one.ID != (dems.EventID{}) {
-			affected.Event = dems.EventKey{Type: c.Event.Type, ID: one.ID} // a booking moves within its type
-		}
-		r.Affected = append(r.Affected, affected)
-	}
+	addAffected(&r, c, body)
 	addPlaces(&r, c, body)
 	return r
+}
+
+// addAffected adds the bookings of a removed event to its result, and what the answer shows of their targets.
+func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
+	for _, one := range body.Affected {
+		target := dems.EventKey{Type: one.Type, TypeName: one.TypeName, ID: one.ID}
+		if one.Type == 0 && one.ID != (dems.EventID{}) {
+			target = c.Event.WithID(one.ID) // the booking stays within its type
+		}
+		r.Affected = append(r.Affected, dems.Affected{Customer: one.Customer, Outcome: one.Outcome, Event: target})
+
+		caption := dems.EventCaption{Event: target, Caption: dems.Caption{Title: one.Title, Date: one.Date}}
+		if caption.Caption != (dems.Caption{}) && !slices.Contains(r.Captions, caption) {
+			r.Captions = append(r.Captions, caption)
+		}
+	}
 }
 
 // addPlaces adds the holds, waits and captions of an answer to its result.
@@ -96,21 +105,20 @@ func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 
 	for _, h := range append(slices.Clip(body.Holds), body.Hold) {
 		if h != (dems.HoldBody{}) {
-			event := captioned(dems.EventKey{Type: h.Type, ID: h.ID}, h.Caption)
+			event := captioned(h.Key(), h.Caption)
 			r.Holds = append(r.Holds, dems.Hold{Customer: h.Customer, Event: event, Expires: h.Expires, Offer: h.Offer})
 		}
 	}
 	for _, w := range append(slices.Clip(body.Waits), body.Wait) {
 		if w != (dems.WaitBody{}) {
-			event := captioned(cmp.Or(dems.EventKey{Type: w.Type, ID: w.ID}, c.Event), w.Caption)
+			event := captioned(cmp.Or(w.Key(), c.Event), w.Caption)
 			r.Waits = append(r.Waits, dems.Wait{Customer: w.Customer, Event: event, Position: w.Position})
 		}
 	}
 
 	for _, e := range body.Released {
 		r.Released = append(r.Released, dems.SeatEffect{
-			Customer: e.Customer, Event: dems.EventKey{Type: e.Type, ID: e.ID}, Outcome: e.Outcome, Reason: e.Reason,
-			Expires: e.Expires,
+			Customer: e.Customer, Event: e.Key(), Outcome: e.Outcome, Reason: e.Reason, Expires: e.Expires,
 		})
 	}
 }
@@ -120,7 +128,7 @@ func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 func fits(c *dems.Command, r *dems.Result) bool {
 	isEvent, booking := r.Event.Key == c.Event, r.Booking
 	if c.Event.Type == 0 {
-		booking.Type = 0
+		booking = dems.EventKey{ID: booking.ID}
 	}
 	isBooking := booking == c.Event && r.Old == c.OldEvent && r.Customer == c.Customer
 	isHold := len(r.Holds) == 1 && r.Holds[0].Event == c.Event && r.Holds[0].Customer == c.Customer
@@ -143,8 +151,8 @@ func fits(c *dems.Command, r *dems.Result) bool {
 	case dems.GetEvent, dems.ListWaitlist:
 		return isEvent
 	case dems.ListEventAvailability:
-		return r.Type == c.Event.Type &&
-			!slices.ContainsFunc(r.Events, func(v dems.EventView) bool { return v.Key.Type != r.Type })
+		return r.Type == c.Event.Type && r.TypeName == c.Event.TypeName &&
+			!slices.ContainsFunc(r.Events, func(v dems.EventView) bool { return !v.Key.SameType(c.Event) })
 	case dems.BookEvent:
 		return isBooking && r.Outcome == dems.Booked
 	case dems.CancelEvent:

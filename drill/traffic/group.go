@@ -16,9 +16,10 @@ type group struct {
 	number     int
 	events     []dems.EventKey
 	customers  []dems.UserID
-	operations int     // besides those that make the events
-	unique     *unique // nil: the group is contended
-	office     *office // nil: the group has no details, holds and waiting lists
+	operations int        // besides those that make the events
+	unique     *unique    // nil: the group is contended
+	office     *office    // nil: the group has no details, holds and waiting lists
+	programme  *programme // nil: the group has no own IDs
 	opened     atomic.Bool
 	recent     atomic.Pointer[dems.Command] // the last booking of a contended group; it may be gone again
 
@@ -40,6 +41,9 @@ func (g *group) opening(event dems.EventKey, random *rand.Rand) dems.Command {
 	command := dems.Command{Op: dems.AddEvent, By: anyManager(event.ID.City, random), Event: event, Capacity: capacity}
 	if g.office != nil {
 		furnish(&command, random)
+	}
+	if g.programme != nil {
+		g.programme.reschedule(&command, random)
 	}
 	return command
 }

@@ -25,9 +25,16 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 			return nil, false
 		}
 		random.Shuffle(len(moments), func(i, j int) { moments[i], moments[j] = moments[j], moments[i] })
+		moments = moments[:momentsOfGroup]
+
+		pairs, hasOwn := share, t.Settings != nil && (number+before)%3 != 1
+		if hasOwn && t.hasOwnType { // in a city of the team's own, as there are no more teams than cities
+			pairs = append(slices.Clip(share), pair{dems.OwnType, t.calendar.cities[number].City})
+		}
+
 		var events []dems.EventKey
-		for _, moment := range moments[:momentsOfGroup] {
-			for _, pair := range share {
+		for _, moment := range moments {
+			for _, pair := range pairs {
 				events = append(events, pair.event(moment))
 			}
 		}
@@ -35,6 +42,9 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		g.operations = max(0, t.GroupOperations-len(events))
 		if t.BoxOffice && (number+before)%2 == 0 {
 			g.office = newOffice()
+		}
+		if hasOwn {
+			t.mixOwn(g, moments)
 		}
 		before++
 		return g, true
@@ -82,7 +92,7 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 		if command.Op == dems.SwapEvent {
 			command.OldEvent, command.Event = command.Event, event
 		} else if random.IntN(2) == 0 {
-			command.Event.Type = 0
+			command.Event = dems.EventKey{ID: command.Event.ID}
 		}
 	case dems.GetBookingSchedule:
 		command.Event = dems.EventKey{}
@@ -98,6 +108,9 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	if g.office != nil {
 		g.office.vary(&command, random)
 	}
+	if g.programme != nil {
+		g.programme.vary(&command, g.events, random)
+	}
 	if random.IntN(12) == 0 { // somebody who mostly may not
 		command.By = g.customers[random.IntN(len(g.customers))]
 		if random.IntN(2) == 0 {
@@ -112,12 +125,16 @@ func anyManager(city dems.City, random *rand.Rand) dems.UserID {
 }
 
 type pair struct {
-	eventType dems.EventType
+	eventType dems.EventType // OwnType stands for ownType
 	city      dems.City
 }
 
 func (p pair) event(moment moment) dems.EventKey {
-	return dems.EventKey{Type: p.eventType, ID: dems.EventID{City: p.city, Slot: moment.slot, Date: moment.date}}
+	id := dems.EventID{City: p.city, Slot: moment.slot, Date: moment.date}
+	if p.eventType == dems.OwnType {
+		return dems.KeyOf(ownType, id)
+	}
+	return dems.EventKey{Type: p.eventType, ID: id}
 }
 
 // shares deals types and cities out to the contended teams, so that no team sees what another one
@@ -164,6 +181,9 @@ func (t *Traffic) nextUnique() (*group, bool) {
 	}
 	g := t.newGroup([]dems.EventKey{event}, customers)
 	g.unique, g.operations = &unique{}, uniqueCustomers*3/2
+	if t.Settings != nil && before%2 == 1 {
+		t.makeOwn(g)
+	}
 	return g, true
 }
 

@@ -31,6 +31,7 @@ type Sale struct {
 	traffic   *Traffic
 	group     *group
 	event     dems.EventKey
+	details   dems.Details
 	seats     uint32
 	undecided map[dems.UserID]bool // they never book
 	due       chan dems.UserID     // those whose hold is to be booked; each has at most one
@@ -40,7 +41,8 @@ type Sale struct {
 	last    dems.EventView // as Settle has read it
 }
 
-// PrepareSale chooses a free date and the customers, and changes nothing.
+// PrepareSale chooses a free date and the customers. At level 3 they and the event have own IDs. It changes
+// no more than Prepare does.
 func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sale, error) {
 	t, err := Prepare(ctx, config)
 	if err != nil {
@@ -48,12 +50,16 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 	}
 
 	cities := t.calendar.cities
-	if most := len(cities) * customersOfCity; customers > most {
+	if most := len(cities) * customersOfCity; customers > most && config.Settings == nil {
 		return nil, fmt.Errorf("the cluster's cities have %d customers, and the sale needs %d", most, customers)
 	}
 	event, free := t.calendar.Event()
 	if !free {
 		return nil, errNoRoom
+	}
+
+	if staysHome(config.Settings) {
+		cities = dems.Cities{{City: event.ID.City}}
 	}
 
 	crowd := make([]dems.UserID, customers)
@@ -62,16 +68,28 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 		crowd[i] = dems.UserID{City: city, Role: dems.Customer, Number: uint16(number / len(cities))}
 	}
 
+	g := t.newGroup([]dems.EventKey{event}, crowd)
+	details := dems.Details{Title: "On sale", OfferSeconds: saleSeconds}
+	if config.Settings != nil {
+		t.makeOwn(g)
+		details.Date = event.ID.Date
+	}
+
 	s := &Sale{
-		traffic: t, group: t.newGroup([]dems.EventKey{event}, crowd), event: event, seats: uint32(seats),
+		traffic: t, group: g, event: g.events[0], details: details, seats: uint32(seats),
 		undecided: make(map[dems.UserID]bool), due: make(chan dems.UserID, customers),
 		figures: report.Sale{Customers: customers, Seats: seats},
 	}
 	for i := 0; i < customers; i += 3 {
-		s.undecided[crowd[i]] = true
+		s.undecided[g.customers[i]] = true
 	}
 	t.end(s.group) // for Clear
 	return s, nil
+}
+
+// staysHome reports whether the settings keep customers from every seat outside their home city.
+func staysHome(settings *dems.Settings) bool {
+	return settings != nil && settings.MonthlyLimit != nil && *settings.MonthlyLimit == 0
 }
 
 // Run opens the sale, and has the clients work until ctx ends.
@@ -99,7 +117,7 @@ func (s *Sale) Run(ctx context.Context) error {
 func (s *Sale) open(u until) error {
 	k := s.traffic.workers[0].perform(u, s.group, dems.Command{
 		Op: dems.AddEvent, By: manager(s.event.ID.City, 1), Event: s.event, Capacity: s.seats,
-		Patch: dems.NewPatch(dems.Details{Title: "On sale", OfferSeconds: saleSeconds}),
+		Patch: dems.NewPatch(s.details),
 		If:    dems.Precondition{Absent: true},
 	})
 	if k.Result.Outcome != dems.Created {

@@ -55,6 +55,9 @@ type Config struct {
 	GroupOperations int    // of a contended group; default 250. Long histories take long to judge
 	MaxOperations   uint64 // default MaxOperations
 	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
+	// Settings are those that a cluster of level 3 has at first, and nil below it. With them most groups have own
+	// IDs and an own type, change dates, and remove by title and to a target.
+	Settings *dems.Settings
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -71,13 +74,14 @@ func (c Config) withDefaults() (Config, error) {
 // Traffic is the load of one drill. Findings and Notes may be called while another method runs.
 type Traffic struct {
 	Config
-	calendar *Calendar
-	prefix   string // of all idempotency keys
-	pace     pace
-	teams    []*team
-	workers  []*worker    // of all teams
-	uniques  atomic.Int64 // unique groups so far
-	full     context.CancelCauseFunc
+	calendar   *Calendar
+	prefix     string // of all idempotency keys and own IDs
+	hasOwnType bool
+	pace       pace
+	teams      []*team
+	workers    []*worker    // of all teams
+	uniques    atomic.Int64 // unique groups so far
+	full       context.CancelCauseFunc
 
 	mu       sync.Mutex
 	groups   int      // so far
@@ -90,7 +94,7 @@ type Traffic struct {
 // NewSeed returns a random seed that every reader of JSON takes for the same number.
 func NewSeed() uint64 { return rand.Uint64()>>11 + 1 }
 
-// Prepare chooses free dates, and changes nothing.
+// Prepare chooses free dates. It changes nothing, except that it adds the type drill at level 3.
 func Prepare(ctx context.Context, config Config) (*Traffic, error) {
 	config, err := config.withDefaults()
 	if err != nil {
@@ -100,13 +104,17 @@ func Prepare(ctx context.Context, config Config) (*Traffic, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, free := calendar.span(0); !free {
-		return nil, errNoRoom
-	}
 	t := &Traffic{
 		Config: config, calendar: calendar, prefix: client.NewKey()[:12], most: maxEnded, findings: invariants,
 		pace: pace{interval: time.Duration(max(0, float64(time.Second)/config.Rate))},
 	}
+	if err := t.addOwnType(ctx); err != nil {
+		return nil, err
+	}
+	if _, free := calendar.span(0); !free {
+		return nil, errNoRoom
+	}
+
 	t.form()
 	return t, nil
 }

@@ -1,0 +1,88 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/drill/history"
+)
+
+// fakeSettings are those of a cluster whose monthly limit is 7 at first.
+type fakeSettings struct {
+	set     []string // every limit that was asked for
+	failure error    // of every change
+}
+
+func (f *fakeSettings) Settings(context.Context) (*client.SettingsView, error) {
+	return &client.SettingsView{Settings: dems.Settings{MonthlyLimit: new(7)}}, nil
+}
+
+func (f *fakeSettings) PutSettings(_ context.Context, settings dems.Settings) (*client.SettingsView, error) {
+	f.set = append(f.set, history.JSON(settings.MonthlyLimit))
+	return &client.SettingsView{Settings: settings}, f.failure
+}
+
+// recordedLimits returns the monthly limits in a history.
+func recordedLimits(recorder *history.Recorder) (limits []string) {
+	for _, o := range recorder.Operations() {
+		if o.Settings != nil {
+			limits = append(limits, history.JSON(o.Settings.MonthlyLimit))
+		}
+	}
+	return limits
+}
+
+func TestLimitChangesOnlyOnRequest(t *testing.T) {
+	for name, test := range map[string]struct {
+		level         cluster.Level
+		changes       bool
+		set, recorded []string
+	}{
+		"level 2":     {level: cluster.Level2},
+		"not allowed": {level: cluster.MaxLevel, recorded: []string{"7"}},
+		"allowed": {
+			level: cluster.MaxLevel, changes: true,
+			set: []string{"2", "0", "3", "1", "null", "7"}, recorded: []string{"7", "2", "0", "3", "1", "null"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			settings := new(fakeSettings)
+			config := Config{Scenario: "leader-kill", Rounds: 5, ChangeLimit: test.changes}
+			r, w := play(t, 3, config, func(w *fakeCluster, d *drill) { w.level, d.settingsAPI = test.level, settings })
+
+			expectPassed(t, r, 5)
+			recorded := recordedLimits(w.recorder)
+			if !slices.Equal(settings.set, test.set) || !slices.Equal(recorded, test.recorded) {
+				t.Errorf("the limits %v were set, and %v recorded", settings.set, recorded)
+			}
+		})
+	}
+}
+
+func TestLimitThatIsNotPutBack(t *testing.T) {
+	settings := &fakeSettings{failure: errors.New("no answer")}
+	config := Config{Scenario: "leader-kill", Rounds: 1, ChangeLimit: true}
+	r, _ := play(t, 3, config, func(w *fakeCluster, d *drill) { w.level, d.settingsAPI = cluster.MaxLevel, settings })
+
+	expectBroken(t, r, `put back to {"monthlyLimit":7}`, notDone, unanswered)
+}
+
+func TestLimitNeedsLevel3(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeCluster(t, 3)
+		defer w.stop()
+		w.level = cluster.Level2
+
+		r, err := w.drill(Config{Scenario: "leader-kill", ChangeLimit: true}).run(t.Context())
+		if r != nil || err == nil || !strings.Contains(err.Error(), "needs level 3") {
+			t.Errorf("%v, %v", r, err)
+		}
+	})
+}
