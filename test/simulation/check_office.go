@@ -49,6 +49,7 @@ func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 		return err
 	}
 
+	r.followLimit(e, applied)
 	for fact, err := range cluster.Facts(applied.Facts) {
 		if err == nil {
 			err = r.checkFact(fact, e.at)
@@ -58,6 +59,18 @@ func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 		}
 	}
 	return nil
+}
+
+// followLimit tells the ledger of an entry that sets the monthly limit, because that is no change of the feed.
+func (r *replay) followLimit(e *entry, applied *fsm.Applied) {
+	if applied.Commands > 0 || applied.Refused != "" {
+		return
+	}
+
+	decoded, err := cluster.DecodeEntry(e.Data) // a configuration has no data
+	if err == nil && decoded.Kind == cluster.ChangeEntry && decoded.Change.Kind == cluster.PutSettings {
+		r.ledger.SetMonthlyLimit(decoded.Change.Settings.MonthlyLimit)
+	}
 }
 
 // checkFact checks a fact that was first applied at some true time.

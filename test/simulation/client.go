@@ -38,6 +38,9 @@ func newClient(s *simulation, number int) *client {
 func (c *client) run(ctx context.Context) {
 	for sent := 0; ctx.Err() == nil; sent++ {
 		command := c.command()
+		if c.simulation.history.hasCatalogue() {
+			command = withOwnIDs(command)
+		}
 		if command.Op.Mutates() {
 			command.Key = fmt.Sprintf("client-%d-%d", c.number, sent)
 		}

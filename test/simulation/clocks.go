@@ -58,7 +58,7 @@ func (o *office) checkExpiry(ctx context.Context) error {
 		time.Sleep(clockMemory)
 	}
 
-	event, customer := officeEvent(officeEvents+1), testCustomer(200)
+	event, customer := officeEvent(officeEvents+1), testCustomer(201) // at home, so no monthly limit refuses it
 	asking := client{simulation: o.simulation, frontEnd: (*o.cores.Load())[0], skew: o.skew}
 	for _, command := range []dems.Command{
 		{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1, Key: "expiring-event"},

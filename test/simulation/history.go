@@ -41,6 +41,10 @@ type history struct {
 	records map[dems.City][][]byte // the city logs
 	pages   []page
 	exports []export
+
+	// hasOwnType says that the programme's type has been added. Before that, REST would refuse the type
+	// without asking the log.
+	hasOwnType atomic.Bool
 }
 
 // state is the digest of a node's state.

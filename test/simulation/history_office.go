@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/feature"
 )
 
 // The history also records what the users of the box office saw, and gives them the present state.
@@ -24,6 +25,10 @@ func (h *history) renderLocked(applied *fsm.Applied) {
 		}
 
 		h.traceLocked(fact)
+		if fact.Command.Op == dems.AddType {
+			h.hasOwnType.Store(true)
+		}
+
 		line := cluster.AppendCityRecord(nil, fact)
 		for _, city := range fact.AppendCities(nil) {
 			h.records[city] = append(h.records[city], line)
@@ -31,10 +36,26 @@ func (h *history) renderLocked(applied *fsm.Applied) {
 	}
 }
 
-// traceLocked writes a line for each effect, which shows what a run has covered.
+// traceLocked writes a line for each effect and each seat that moves, which shows what a run has covered.
 func (h *history) traceLocked(fact *cluster.Fact) {
 	for _, effect := range fact.Effects {
 		h.logger.Info("a change has an effect", "reason", effect.Reason, "outcome", effect.Outcome)
+	}
+
+	if len(fact.Holders) > 0 {
+		h.logger.Info("an event with seats is rescheduled")
+	}
+	for _, affected := range fact.Result.Affected {
+		switch {
+		case affected.Outcome != dems.Rebooked:
+		case fact.Command.To != dems.EventKey{}:
+			h.logger.Info("a booking moves to a named target")
+		case fact.Command.Event.ID.IsOwn():
+			h.logger.Info("a booking moves to the same title")
+		}
+	}
+	if fact.Result.Code == dems.MonthlyLimit && fact.Command.Customer.IsOwn() {
+		h.logger.Info("an own customer is at the monthly limit")
 	}
 }
 
@@ -53,6 +74,13 @@ func (h *history) kept() cluster.History {
 }
 
 func (h *history) isRaised() bool { return h.kept().Raised != 0 }
+
+// hasCatalogue reports whether the cluster has own IDs and types at present.
+func (h *history) hasCatalogue() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.closed && feature.Has(h.present.Level(), feature.Catalogue)
+}
 
 // export returns the present state.
 func (h *history) export() []dems.ExportLine {

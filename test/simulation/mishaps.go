@@ -42,6 +42,7 @@ const (
 	damageStream
 	mistakeStream
 	stopStream
+	limitStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

@@ -26,7 +26,7 @@ const (
 
 // office is the users that work beside the plain clients until the cluster has recovered: one who holds
 // seats and waits for them, one who sends streams, and a consumer of the changes. They have events and
-// random numbers of their own, so they change no answer to the plain clients.
+// random numbers of their own. Only the operator who sets the monthly limit changes answers to the plain clients.
 type office struct {
 	*simulation
 	skew     time.Duration                    // of the clock of officeFrontEnd
@@ -56,6 +56,7 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 	if s.course() != keptLow {
 		running.Go(func() { o.sell(working) })
 		running.Go(func() { o.consumer.run(working) })
+		running.Go(func() { o.regulate(working) })
 	}
 
 	o.quit = func() {
@@ -122,6 +123,9 @@ func (o *office) sell(ctx context.Context) {
 	random := o.stream(sellerStream)
 	for sent := 0; wait.For(ctx, upTo(random, 100*time.Millisecond)); sent++ {
 		command := officeCommand(random)
+		if o.history.hasOwnType.Load() && random.IntN(3) == 0 {
+			command = programmeCommand(random)
+		}
 		if command.Op.Mutates() {
 			command.Key = fmt.Sprint("office-", sent)
 		}

@@ -45,6 +45,10 @@ var findings = map[planted.Bug]struct {
 	planted.EarlyExpiry: {[]uint64{0, 1, 2, 3}, Options{}, `the hold ends \S+ early`},
 
 	planted.StuckTransfer: {[]uint64{2, 2, 0, 1}, Options{}, `stops writes for`},
+
+	planted.FormerMonth: {[]uint64{0, 1, 2, 3}, Options{}, `exceeds the monthly limit`},
+	planted.AnyTitle:    {[]uint64{0, 1, 2, 3}, Options{}, `which is no replacement`},
+	planted.FixedLimit:  {[]uint64{0, 1, 2, 3}, Options{}, `exceeds the monthly limit`},
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds

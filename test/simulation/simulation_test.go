@@ -60,6 +60,8 @@ var events = []string{
 	"an operator makes mistakes", "The leader stays",
 	"copies of the folders are started", "an address changes hands",
 	"most folders return", "some folders return", "acknowledged entries are lost",
+	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
+	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 }
 
 // TestSeeds plays many seeds, or the one that is given.

@@ -51,12 +51,19 @@ func (s *streamer) run(ctx context.Context) {
 	}
 }
 
-// begin draws the lines of a stream. Some streams are so wordy that they fill a segment.
+// begin draws the lines of a stream. Some streams are so wordy that they fill a segment. At level 3 most
+// others are about the programme.
 func (s *streamer) begin() {
 	isRaised := s.history.isRaised()
 	if isRaised && s.segments > 0 {
 		s.segments--
 		s.lines = filler()
+	}
+	if len(s.lines) == 0 && s.history.hasCatalogue() && s.random.IntN(3) > 0 {
+		s.lines = programmeOpening(s.random)
+		for len(s.lines) < 2*streamLines {
+			s.lines = append(s.lines, programmeCommand(s.random))
+		}
 	}
 	for len(s.lines) < streamLines {
 		if command := officeCommand(s.random); isRaised || command.Level() == 1 {
