@@ -1,5 +1,7 @@
 package dems
 
+import "time"
+
 // ResultBody is the result of a successful operation in JSON: what front ends answer and clients
 // read. Which fields are set depends on the operation, as in Result.
 type ResultBody struct {
@@ -28,6 +30,9 @@ type ResultBody struct {
 	// translate.
 	TypeName  string    `json:"typeName,omitzero"`
 	NamedType NamedType `json:"type,omitzero"` // addType
+
+	Order  *OrderBody  `json:"order,omitzero"`  // putOrder, getOrder, cancelOrder
+	Ticket *TicketBody `json:"ticket,omitzero"` // cancelTicket, checkIn, undoCheckIn
 }
 
 // PageBody is a page of events in JSON.
@@ -67,6 +72,9 @@ type EventBody struct {
 	Revision  uint64    `json:"revision,omitzero"` // from level 2 on; only addEvent raises it
 	TypeName  string    `json:"typeName,omitzero"` // if Type is OwnType
 	Details
+
+	CheckedIn  uint32      `json:"checkedIn"`
+	ByCategory *ByCategory `json:"byCategory,omitzero"`
 }
 
 // Key returns what identifies the event.
@@ -80,6 +88,47 @@ type BookingBody struct {
 	City     City      `json:"city,omitzero"`     // getBookingSchedule, as is Caption
 	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 	Caption
+	Party
+
+	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking, from level 3 on
+	CheckedIn time.Time     `json:"checkedIn,omitzero"` // listBookings
+	Expires   time.Time     `json:"expires,omitzero"`   // listBookings of holds
+}
+
+// withTickets returns the booking with its tickets. It has a category or an order if they all have the same.
+func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
+	if len(tickets) == 0 {
+		return b
+	}
+
+	b.Party = Party{Seats: uint32(len(tickets)), Category: tickets[0].Category, OrderID: tickets[0].OrderID}
+	list := make([]TicketBody, len(tickets))
+	for i, t := range tickets {
+		t.Event = EventKey{}
+		list[i] = t.Body()
+
+		if t.Category != b.Category {
+			b.Category = ""
+		}
+		if t.OrderID != b.OrderID {
+			b.OrderID = ""
+		}
+	}
+
+	b.Tickets = &list
+	return b
+}
+
+// body returns the seat as a line of a guest list.
+func (s *Seat) body() BookingBody {
+	body := BookingBody{
+		Customer: s.Customer, Party: Party{Category: s.Category, OrderID: s.OrderID}, CheckedIn: s.CheckedIn,
+		Expires: s.Expires,
+	}
+	if s.Expires.IsZero() {
+		body.Ticket = s.Number
+	}
+	return body
 }
 
 // Key returns what identifies the event.
@@ -99,6 +148,7 @@ type AffectedBody struct {
 	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
 	Title    string    `json:"title,omitzero"`    // of the event, from level 3 on
 	Date     Date      `json:"date,omitzero"`     // of the event, if it has an own ID
+	Party
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -109,6 +159,7 @@ func (r *Result) affectedBodies() []AffectedBody {
 		caption := captions[a.Event]
 		body := AffectedBody{
 			Customer: a.Customer, Outcome: a.Outcome, ID: a.Event.ID, Title: caption.Title, Date: caption.Date,
+			Party: a.Party,
 		}
 		if !a.Event.SameType(r.Event.Key) {
 			body.Type, body.TypeName = a.Event.Type, a.Event.TypeName
@@ -132,10 +183,7 @@ func (r *Result) Body(op Op) ResultBody {
 	case AddEvent, GetEvent:
 		body.Event = r.Event.body()
 	case ListBookings:
-		body.Event, body.Bookings, body.Next = r.Event.body(), make([]BookingBody, len(r.Seats)), r.Next
-		for i := range r.Seats {
-			body.Bookings[i].Customer = r.Seats[i].Customer
-		}
+		body.Event, body.Bookings, body.Next = r.Event.body(), bodies(r.Seats, (*Seat).body), r.Next
 	case RemoveEvent, PreviewRemoval:
 		body.Event, body.Affected = r.Event.body(), r.affectedBodies()
 		body.Released = bodies(r.Released, (*SeatEffect).Body)
@@ -150,8 +198,11 @@ func (r *Result) Body(op Op) ResultBody {
 	case SwapEvent:
 		body.Old = bookingOf(UserID{}, r.Old)
 		body.New = bookingOf(UserID{}, r.Booking)
+		body.New.Party = r.Party
 	case BookEvent, CancelEvent, GetBooking:
 		body.Booking = bookingOf(r.Customer, r.Booking)
+		body.Booking.Party = r.Party
+		body.Booking = body.Booking.withTickets(r.Tickets)
 	case HoldSeat, ReleaseHold:
 		if len(r.Holds) > 0 {
 			body.Hold = r.Holds[0].Body()
@@ -163,8 +214,16 @@ func (r *Result) Body(op Op) ResultBody {
 	case ListWaitlist:
 		body.Event, body.Next = r.Event.body(), r.Next
 		body.Waits = bodies(r.Waits, func(w *Wait) WaitBody {
-			return WaitBody{Customer: w.Customer, Position: w.Position}
+			return WaitBody{Customer: w.Customer, Position: w.Position, Party: w.Party}
 		})
+	case PutOrder, GetOrder, CancelOrder:
+		if r.Order != nil {
+			body.Order = new(r.Order.Body())
+		}
+	case CancelTicket, CheckIn, UndoCheckIn:
+		if len(r.Tickets) > 0 {
+			body.Ticket = new(r.Tickets[0].Body())
+		}
 	case AddType:
 		body.NamedType = NamedType{Name: r.typeString(), Label: r.Label}
 	}
@@ -175,11 +234,16 @@ func (r *Result) Body(op Op) ResultBody {
 func (r *Result) fillSchedule(body *ResultBody) {
 	captions := r.captions()
 
+	tickets := make(map[EventKey][]Ticket, len(r.Bookings))
+	for _, t := range r.Tickets {
+		tickets[t.Event] = append(tickets[t.Event], t)
+	}
+
 	body.Customer = r.Customer
 	body.Bookings = bodies(r.Bookings, func(event *EventKey) BookingBody {
 		booking := bookingOf(UserID{}, *event)
 		booking.City, booking.Caption = event.ID.City, captions[*event]
-		return booking
+		return booking.withTickets(tickets[*event])
 	})
 
 	body.Holds = bodies(r.Holds, (*Hold).Body)
@@ -209,7 +273,7 @@ func (e *EventView) body() EventBody {
 	body := EventBody{
 		ID: e.Key.ID, Type: e.Key.Type, TypeName: e.Key.TypeName, City: e.Key.ID.City,
 		Capacity: e.Capacity, Booked: e.Booked, Available: e.Available(),
-		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
+		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
 	}
 	if e.Details != nil {
 		body.Details = *e.Details
@@ -228,6 +292,21 @@ type Problem struct {
 	Detail   string `json:"detail"`          // a sentence that says what to do
 	Code     string `json:"code"`
 	Sequence uint64 `json:"sequence,omitzero"` // the log index that ordered the request; 0 where it is not known
+
+	Item *int `json:"item,omitzero"` // the item of an order that was refused, counted from 0
+	// Ticket, CheckedIn and By say which ticket checkIn has found checked in, since when, and by whom.
+	Ticket    uint64    `json:"ticket,omitzero"`
+	CheckedIn time.Time `json:"checkedIn,omitzero"`
+	By        UserID    `json:"by,omitzero"`
+}
+
+// With returns the problem with what a refusal by the nodes says beside its code.
+func (p Problem) With(r *Result) Problem {
+	p.Item = r.Item
+	if r.Code == AlreadyCheckedIn && len(r.Tickets) > 0 {
+		p.Ticket, p.CheckedIn, p.By = r.Tickets[0].Number, r.Tickets[0].CheckedIn, r.Tickets[0].By
+	}
+	return p
 }
 
 // Problem returns the code as clients see it. Without a detail it gives the code's advice.

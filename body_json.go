@@ -117,3 +117,27 @@ func (e *EffectBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	type plain EffectBody
 	return unmarshalTyped(decoder, (*plain)(e), &e.Type, &e.TypeName)
 }
+
+// MarshalJSONTo writes the body as the API has it.
+func (b *ItemBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
+	type plain ItemBody
+	return marshalTyped(encoder, (*plain)(b), b.TypeName)
+}
+
+// UnmarshalJSONFrom is the inverse of MarshalJSONTo.
+func (b *ItemBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	type plain ItemBody
+	return unmarshalTyped(decoder, (*plain)(b), &b.Type, &b.TypeName)
+}
+
+// MarshalJSONTo writes the body as the API has it.
+func (b *TicketBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
+	type plain TicketBody
+	return marshalTyped(encoder, (*plain)(b), b.TypeName)
+}
+
+// UnmarshalJSONFrom is the inverse of MarshalJSONTo.
+func (b *TicketBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	type plain TicketBody
+	return unmarshalTyped(decoder, (*plain)(b), &b.Type, &b.TypeName)
+}

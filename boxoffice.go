@@ -8,6 +8,7 @@ type Hold struct {
 	Event    EventKey  `json:"event"`
 	Expires  time.Time `json:"expires"`        // UTC, to the millisecond; the hold never ends earlier by itself
 	Offer    bool      `json:"offer,omitzero"` // it came from the waiting list
+	Party
 }
 
 // Wait is a customer's place on the waiting list of an event.
@@ -15,6 +16,7 @@ type Wait struct {
 	Customer UserID   `json:"customer"`
 	Event    EventKey `json:"event"`
 	Position uint32   `json:"position"` // 1 is next
+	Party
 }
 
 // EventCaption is the caption of one event.
@@ -32,6 +34,7 @@ type SeatEffect struct {
 	Outcome Outcome   `json:"outcome"`
 	Reason  Reason    `json:"reason"`
 	Expires time.Time `json:"expires,omitzero"` // of the offer, if the outcome is Held
+	Party
 }
 
 // Reason says why a SeatEffect happened.
@@ -44,10 +47,16 @@ const (
 	ReasonMonthlyLimit                   // the monthly limit barred the customer when its turn came
 	ReasonSalesClosed                    // the waiting list ended with the sales window
 	ReasonEventRemoved
+	ReasonOrder           // an order has taken the hold over, or has ended the wait
+	ReasonTooManySeats    // the event's seatsPerCustomer barred the party when its turn came
+	ReasonUnknownCategory // the event's categories have changed, so the party can never fit
 	reasonCount
 )
 
-var reasonNames = [reasonCount]string{"", "waitlist", "expired", "monthly_limit", "sales_closed", "event_removed"}
+var reasonNames = [reasonCount]string{
+	"", "waitlist", "expired", "monthly_limit", "sales_closed", "event_removed", "order", "too_many_seats",
+	"unknown_category",
+}
 
 // Valid reports whether the reason exists.
 func (r Reason) Valid() bool { return r > 0 && r < reasonCount }
@@ -72,7 +81,8 @@ type HoldBody struct {
 	Expires  time.Time `json:"expires,omitzero"`
 	Offer    bool      `json:"offer,omitzero"`
 	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
-	Caption            // getBookingSchedule
+	Party
+	Caption // getBookingSchedule
 }
 
 // Key returns what identifies the event.
@@ -82,7 +92,7 @@ func (h HoldBody) Key() EventKey { return EventKey{Type: h.Type, TypeName: h.Typ
 func (h *Hold) Body() HoldBody {
 	return HoldBody{
 		Customer: h.Customer, ID: h.Event.ID, Type: h.Event.Type, TypeName: h.Event.TypeName, Expires: h.Expires,
-		Offer: h.Offer,
+		Offer: h.Offer, Party: h.Party,
 	}
 }
 
@@ -93,7 +103,8 @@ type WaitBody struct {
 	Type     EventType `json:"eventType,omitzero"`
 	Position uint32    `json:"position,omitzero"`
 	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
-	Caption            // getBookingSchedule
+	Party
+	Caption // getBookingSchedule
 }
 
 // Key returns what identifies the event.
@@ -103,6 +114,7 @@ func (w WaitBody) Key() EventKey { return EventKey{Type: w.Type, TypeName: w.Typ
 func (w *Wait) Body() WaitBody {
 	return WaitBody{
 		Customer: w.Customer, ID: w.Event.ID, Type: w.Event.Type, TypeName: w.Event.TypeName, Position: w.Position,
+		Party: w.Party,
 	}
 }
 
@@ -115,6 +127,7 @@ type EffectBody struct {
 	Reason   Reason    `json:"reason"`
 	Expires  time.Time `json:"expires,omitzero"`
 	TypeName string    `json:"typeName,omitzero"` // if Type is OwnType
+	Party
 }
 
 // Key returns what identifies the event.
@@ -124,6 +137,6 @@ func (e EffectBody) Key() EventKey { return EventKey{Type: e.Type, TypeName: e.T
 func (e *SeatEffect) Body() EffectBody {
 	return EffectBody{
 		Customer: e.Customer, ID: e.Event.ID, Type: e.Event.Type, TypeName: e.Event.TypeName, Outcome: e.Outcome,
-		Reason: e.Reason, Expires: e.Expires,
+		Reason: e.Reason, Expires: e.Expires, Party: e.Party,
 	}
 }

@@ -11,7 +11,8 @@ import (
 type Change struct {
 	ID Position
 	// Command is the operation. A cancellation has its event's type, and addEvent the capacity that it
-	// leaves. A timed change has no operation and no user.
+	// leaves. A timed change has no operation and no user. From level 3 on, Party has the seats that were
+	// booked, held, waited for or given up, and an operation on a ticket has its event and customer.
 	Command
 	Timed    Timed
 	Outcome  Outcome
@@ -28,6 +29,12 @@ type Change struct {
 
 	Title string // removeEvent: that of the event
 	Date  Date   // removeEvent: that of the event
+
+	// Orders are those that the operation or the expiry has changed, as they are afterwards and without codes.
+	// Dropped are the seats that they have lost. A removal has neither: Affected and Effects name the orders.
+	Orders    []Order
+	Dropped   []Item
+	CheckedIn time.Time // checkIn
 }
 
 // Timed names a change that no request has caused.
@@ -94,6 +101,11 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 	}
 
 	if f.selects(c.Customer, c.Event) || c.Op == SwapEvent && f.selects(c.Customer, c.OldEvent) {
+		return true
+	}
+
+	isItem := func(item Item) bool { return f.selects(c.Customer, item.Event) }
+	if slices.ContainsFunc(c.OrderItems(), isItem) || slices.ContainsFunc(c.Dropped, isItem) {
 		return true
 	}
 

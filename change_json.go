@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// timedParameters are the parameters that a timed change can have.
-var timedParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType)
+// seatParameters are those that a timed change or an operation on a ticket shows.
+var seatParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType) | partyParameters
 
 // AppendJSON appends the change as the feed shows it. A removal can affect a million bookings, so
 // spill, unless it is nil, is called between the elements of lists. It returns where to go on appending.
@@ -33,6 +33,8 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 		dst = appendNumberMember(dst, "position", uint64(c.Position))
 	}
 	dst = appendInstantMember(dst, "expires", c.Expires)
+	dst = appendInstantMember(dst, "checkedIn", c.CheckedIn)
+	dst = c.appendOrders(dst)
 
 	if c.Before != nil {
 		dst = c.Before.appendObject(appendMemberName(dst, "before"))
@@ -52,20 +54,38 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 // parameters returns those that the change shows.
 func (c *Change) parameters() ParameterSet {
 	switch {
-	case c.Event == EventKey{}: // they are another customer's
+	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
 		return 0
-	case c.Timed != "":
-		return timedParameters
+	case c.Timed != "", c.Op == CancelTicket, c.Op == CheckIn, c.Op == UndoCheckIn:
+		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
 		return c.Op.Parameters().With(ParamCapacity)
 	}
-	return c.Op.Parameters()
+	return c.Op.LoggedParameters() | partyParameters
+}
+
+// appendOrders appends the member order, or orders if cancelEvent has changed several.
+func (c *Change) appendOrders(dst []byte) []byte {
+	if len(c.Orders) == 1 {
+		dst = c.Orders[0].appendJSON(appendMemberName(dst, "order"))
+	}
+	if len(c.Orders) > 1 {
+		dst = appendList(appendMemberName(dst, "orders"), c.Orders, (*Order).appendJSON, nil)
+	}
+	if len(c.Dropped) > 0 {
+		dst = appendList(appendMemberName(dst, "dropped"), c.Dropped, (*Item).appendJSON, nil)
+	}
+	return dst
 }
 
 // appendObject appends the details that are set as a JSON object.
 func (d *Details) appendObject(dst []byte) []byte {
 	command := Command{Patch: NewPatch(*d)}
-	members := command.AppendMembers(nil, allDetails)
+	return appendObject(dst, command.AppendMembers(nil, allDetails))
+}
+
+// appendObject appends members, each after a comma, as a JSON object.
+func appendObject(dst, members []byte) []byte {
 	return append(append(append(dst, '{'), bytes.TrimPrefix(members, []byte{','})...), '}')
 }
 
@@ -82,7 +102,7 @@ func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
 	if a.Outcome == Rebooked && !a.Event.SameType(c.Event) {
 		dst = appendWordMember(dst, "eventType", a.Event.TypeString())
 	}
-	return append(dst, '}')
+	return append(a.Party.appendMembers(dst), '}')
 }
 
 func (e *SeatEffect) appendJSON(dst []byte) []byte {
@@ -90,6 +110,7 @@ func (e *SeatEffect) appendJSON(dst []byte) []byte {
 	dst = appendEventMembers(dst, e.Event)
 	dst = appendWordMember(dst, "outcome", e.Outcome.String())
 	dst = appendWordMember(dst, "reason", e.Reason.String())
+	dst = e.Party.appendMembers(dst)
 	return append(appendInstantMember(dst, "expires", e.Expires), '}')
 }
 

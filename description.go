@@ -26,21 +26,6 @@ type Description struct {
 	rules []Code // the refusals that depend on the state
 }
 
-// Permission says who may request an operation. The zero Permission allows nobody.
-type Permission uint8
-
-// The permissions.
-const (
-	CustomerOrManager Permission = iota + 1 // the customer that the operation names, or any manager
-	AnyManager
-	ManagerOfCity // of the event's city
-)
-
-// String returns the permission in words.
-func (p Permission) String() string {
-	return NameOf([]string{"nobody", "the customer, or any manager", "any manager", "a manager of the event's city"}, p)
-}
-
 // Effect says what a successful operation does to the size of the state. Front ends decide by it
 // what to refuse while the nodes are low on space.
 type Effect uint8
@@ -91,11 +76,15 @@ var descriptions = [opCount]Description{
 		Name:       "bookEvent",
 		Permission: CustomerOrManager,
 		Effect:     Adds,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory),
+		Optional:   setOf(ParamSeats, ParamCategory),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/bookings",
 		Lookup:     GetBooking,
-		rules:      []Code{EventNotFound, AlreadyBooked, SalesClosed, EventFull, MonthlyLimit},
+		rules: []Code{
+			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, SalesClosed, TooManySeats, EventFull,
+			MonthlyLimit,
+		},
 	},
 	GetBookingSchedule: {
 		Name:       "getBookingSchedule",
@@ -114,20 +103,26 @@ var descriptions = [opCount]Description{
 		Method:     "DELETE",
 		Path:       "/v1/customers/{customerID}/bookings/{eventID}",
 		Lookup:     GetBooking,
-		rules:      []Code{AmbiguousEventType, NotBooked},
+		rules:      []Code{AmbiguousEventType, NotBooked, AlreadyCheckedIn},
 	},
 	SwapEvent: {
 		Name:       "swapEvent",
 		Permission: CustomerOrManager,
 		Effect:     Changes,
-		Parameters: setOf(ParamCustomerID, ParamNewEventID, ParamNewEventType, ParamOldEventID, ParamOldEventType),
-		Method:     "POST",
-		Path:       "/v1/customers/{customerID}/swaps",
-		rules:      []Code{NotBooked, SameEvent, EventNotFound, AlreadyBooked, SalesClosed, EventFull, MonthlyLimit},
+		Parameters: setOf(
+			ParamCustomerID, ParamNewEventID, ParamNewEventType, ParamOldEventID, ParamOldEventType, ParamCategory,
+		),
+		Optional: setOf(ParamCategory),
+		Method:   "POST",
+		Path:     "/v1/customers/{customerID}/swaps",
+		rules: []Code{
+			NotBooked, InOrder, AlreadyCheckedIn, SameEvent, EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld,
+			SalesClosed, TooManySeats, EventFull, MonthlyLimit,
+		},
 	},
 	GetEvent: {
 		Name:       "getEvent",
-		Permission: AnyManager,
+		Permission: ManagerOrShop,
 		Effect:     Reads,
 		Parameters: setOf(ParamEventID, ParamEventType),
 		Method:     "GET",
@@ -148,8 +143,8 @@ var descriptions = [opCount]Description{
 		Name:       "listBookings",
 		Permission: ManagerOfCity,
 		Effect:     Reads,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamLimit, ParamAfter),
-		Optional:   setOf(ParamLimit, ParamAfter),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamLimit, ParamAfter, ParamState),
+		Optional:   setOf(ParamLimit, ParamAfter, ParamState),
 		Method:     "GET",
 		Path:       "/v1/events/{eventType}/{eventID}/bookings",
 		rules:      []Code{EventNotFound},
@@ -170,13 +165,14 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Adds,
 		Level:      2,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeconds),
-		Optional:   setOf(ParamSeconds),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeconds, ParamSeats, ParamCategory),
+		Optional:   setOf(ParamSeconds, ParamSeats, ParamCategory),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/holds",
 		Lookup:     GetBookingSchedule,
 		rules: []Code{
-			EventNotFound, AlreadyBooked, AlreadyHeld, SalesClosed, EventFull, MonthlyLimit, TooManyHolds,
+			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, SalesClosed, TooManySeats, EventFull,
+			MonthlyLimit, TooManyHolds,
 		},
 	},
 	ReleaseHold: {
@@ -195,13 +191,14 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Adds,
 		Level:      2,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory),
+		Optional:   setOf(ParamSeats, ParamCategory),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/waits",
 		Lookup:     GetBookingSchedule,
 		rules: []Code{
-			EventNotFound, AlreadyBooked, AlreadyHeld, AlreadyWaiting, SalesClosed, SeatsAvailable, MonthlyLimit,
-			WaitlistFull,
+			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, AlreadyWaiting, SalesClosed, TooManySeats,
+			SeatsAvailable, MonthlyLimit, WaitlistFull,
 		},
 	},
 	LeaveWaitlist: {
@@ -236,6 +233,73 @@ var descriptions = [opCount]Description{
 		Method:     "PUT",
 		Path:       "/v1/types/{eventType}",
 		rules:      []Code{TooManyTypes},
+	},
+	PutOrder: {
+		Name:       "putOrder",
+		Permission: CustomerOrManager,
+		Effect:     AddsOrChanges,
+		Level:      3,
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds),
+		Optional:   setOf(ParamHoldSeconds),
+		Method:     "PUT",
+		Path:       "/v1/customers/{customerID}/orders/{orderID}",
+		Lookup:     GetOrder,
+		rules: []Code{
+			InvalidEventID, InvalidEventType, AlreadyBooked, EventNotFound, UnknownCategory, AlreadyCheckedIn,
+			SalesClosed, TooManySeats, EventFull, MonthlyLimit, TooManyHolds,
+		},
+	},
+	GetOrder: {
+		Name:       "getOrder",
+		Permission: CustomerOrManager,
+		Effect:     Reads,
+		Level:      3,
+		Parameters: setOf(ParamCustomerID, ParamOrderID),
+		Method:     "GET",
+		Path:       "/v1/customers/{customerID}/orders/{orderID}",
+		rules:      []Code{OrderNotFound},
+	},
+	CancelOrder: {
+		Name:       "cancelOrder",
+		Permission: CustomerOrManager,
+		Effect:     Removes,
+		Level:      3,
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamState),
+		Optional:   setOf(ParamState),
+		Method:     "DELETE",
+		Path:       "/v1/customers/{customerID}/orders/{orderID}",
+		Lookup:     GetOrder,
+		rules:      []Code{OrderNotFound, AlreadyBooked, AlreadyCheckedIn},
+	},
+	CancelTicket: {
+		Name:       "cancelTicket",
+		Permission: TicketHolder,
+		Effect:     Changes, // no read finds a ticket, and one seat less frees little
+		Level:      3,
+		Parameters: setOf(ParamTicket),
+		Method:     "DELETE",
+		Path:       "/v1/tickets/{ticket}",
+		rules:      []Code{UnknownTicket, AlreadyCheckedIn},
+	},
+	CheckIn: {
+		Name:       "checkIn",
+		Permission: DoorOfCity,
+		Effect:     Changes, // the door stays open while the nodes are low on space
+		Level:      3,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamCode),
+		Method:     "POST",
+		Path:       "/v1/events/{eventType}/{eventID}/check-ins",
+		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, AlreadyCheckedIn},
+	},
+	UndoCheckIn: {
+		Name:       "undoCheckIn",
+		Permission: DoorOfCity,
+		Effect:     Changes,
+		Level:      3,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket),
+		Method:     "DELETE",
+		Path:       "/v1/events/{eventType}/{eventID}/check-ins/{ticket}",
+		rules:      []Code{EventNotFound, NotCheckedIn},
 	},
 }
 
@@ -272,11 +336,17 @@ func (o Op) Parameters() ParameterSet { return o.description().Parameters }
 // Mutates reports whether the operation can change the state.
 func (o Op) Mutates() bool { return o.description().Effect > Reads }
 
-// ForManagers reports whether only managers may request the operation.
-func (o Op) ForManagers() bool { return o.description().Permission == AnyManager || o.ForOwnCity() }
+// ForManagers reports whether managers may request the operation, and customers may not.
+func (o Op) ForManagers() bool {
+	permission := o.description().Permission
+	return permission == AnyManager || permission == ManagerOrShop || o.ForOwnCity()
+}
 
 // ForOwnCity reports whether managers may request the operation only for events of their own city.
-func (o Op) ForOwnCity() bool { return o.description().Permission == ManagerOfCity }
+func (o Op) ForOwnCity() bool {
+	permission := o.description().Permission
+	return permission == ManagerOfCity || permission == DoorOfCity
+}
 
 // ForCustomer reports whether the operation has a customer as a parameter.
 func (o Op) ForCustomer() bool { return o.Parameters().Has(ParamCustomerID) }
@@ -295,13 +365,12 @@ func (o Op) Refusals() []Code {
 		codes = append(codes, p.description().refusal)
 	}
 
-	switch d.Permission {
-	case CustomerOrManager:
+	codes = append(codes, ForbiddenRole)
+	if d.Permission == CustomerOrManager {
 		codes = append(codes, ForbiddenCustomer)
-	case ManagerOfCity:
-		codes = append(codes, ForbiddenRole, ForbiddenCity)
-	default:
-		codes = append(codes, ForbiddenRole)
+	}
+	if o.ForOwnCity() {
+		codes = append(codes, ForbiddenCity)
 	}
 
 	if o.Mutates() {
@@ -316,7 +385,7 @@ func (o Op) Refusals() []Code {
 func (c *Command) Lookup() Command {
 	lookup := Command{Op: c.Op.description().Lookup, Time: c.Time, By: c.By, Customer: c.Customer}
 	if lookup.Op != GetBookingSchedule {
-		lookup.Event = c.Event
+		lookup.Event, lookup.OrderID = c.Event, c.OrderID
 	}
 	return lookup
 }

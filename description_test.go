@@ -1,6 +1,7 @@
 package dems_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -109,6 +110,9 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
 			_, isNumber := got.(float64)
+			if p.IsValue() && bytes.Contains(object, []byte(`"`+p.String()+`":`+want)) {
+				got = want
+			}
 			if p.String() == "" || fmt.Sprint(got) != want || isNumber != p.IsNumber() {
 				t.Errorf("%s: parameter %d (%s) is %q in the request and %#v in the log", op, p, p, want, got)
 			}

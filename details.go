@@ -24,10 +24,14 @@ type Details struct {
 	// Date is the day of an event with an own ID. An event with a short ID does not store one.
 	Date    Date `json:"date,omitzero"`
 	EndDate Date `json:"endDate,omitzero"` // the last day
+	// SeatsPerCustomer is how many seats one customer may have booked and held together. 0 means 1.
+	SeatsPerCustomer uint32     `json:"seatsPerCustomer,omitzero"`
+	Categories       Categories `json:"categories,omitzero"`
+	Paid             bool       `json:"paid,omitzero"` // only shops and managers book, swap and cancel
 }
 
-// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32 or *Date.
-// It returns nil for a parameter that is no detail.
+// Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date,
+// *Categories or *bool. It returns nil for a parameter that is no detail.
 func (d *Details) Field(p Parameter) any {
 	// This is all that the table of fields cannot say: a function in it would move details to the heap.
 	switch p {
@@ -51,6 +55,12 @@ func (d *Details) Field(p Parameter) any {
 		return &d.Date
 	case ParamEndDate:
 		return &d.EndDate
+	case ParamSeatsPerCustomer:
+		return &d.SeatsPerCustomer
+	case ParamCategories:
+		return &d.Categories
+	case ParamPaid:
+		return &d.Paid
 	}
 	return nil
 }
@@ -117,6 +127,10 @@ func (d *Details) Has(p Parameter) bool {
 		return *value != 0
 	case *Date:
 		return *value != Date{}
+	case *Categories:
+		return *value != ""
+	case *bool:
+		return *value
 	}
 	return false
 }
@@ -134,6 +148,10 @@ func (d *Details) Text(p Parameter) string {
 		return value.String()
 	case *Date:
 		return value.String()
+	case *Categories:
+		return string(*value)
+	case *bool:
+		return strconv.FormatBool(*value)
 	case *time.Time:
 		return value.UTC().Format(time.RFC3339Nano)
 	case *uint32:
@@ -155,6 +173,10 @@ func (d *Details) take(p Parameter, from *Details) {
 		*value = *from.Field(p).(*uint32)
 	case *Date:
 		*value = *from.Field(p).(*Date)
+	case *Categories:
+		*value = *from.Field(p).(*Categories)
+	case *bool:
+		*value = *from.Field(p).(*bool)
 	}
 }
 
@@ -183,8 +205,13 @@ func (d *Details) parse(p Parameter, text string) (ok bool) {
 		*value, ok = parseInstant(text)
 	case *uint32:
 		*value, ok = parseCount(text)
+		ok = ok && int64(*value) >= int64(field.Of(p).Min)
 	case *Date:
 		*value, ok = ParseDate(text)
+	case *Categories:
+		*value, ok = ParseCategories(text)
+	case *bool:
+		*value, ok = parseFlag(text)
 	}
 	return ok
 }
@@ -216,6 +243,10 @@ func (d *Details) accepts(p Parameter) bool {
 		return uint64(*value) <= uint64(row.Max)
 	case *Date:
 		return *value == Date{} || value.Valid() && d.notBefore(row, *value)
+	case *Categories:
+		return value.Valid()
+	case *bool:
+		return true
 	}
 	return false
 }

@@ -141,7 +141,10 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 		t.Fatalf("Details has %d fields, and the table %d", members.NumField(), field.Count)
 	}
 
-	types := map[field.Kind]any{field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0), field.Day: dems.Date{}}
+	types := map[field.Kind]any{
+		field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0), field.Day: dems.Date{},
+		field.Quotas: dems.Categories(""), field.Switch: false,
+	}
 	for n, row := range field.Table {
 		p, member := dems.Parameter(row.Parameter), members.Type().Field(n)
 		captioned, shown := reflect.TypeFor[dems.Caption]().FieldByName(member.Name)

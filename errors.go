@@ -56,6 +56,14 @@ const (
 	WaitlistFull
 	NotWaiting
 	TooManyTypes
+	TooManySeats
+	UnknownCategory
+	InOrder
+	OrderNotFound
+	UnknownTicket
+	WrongEvent
+	AlreadyCheckedIn
+	NotCheckedIn
 	codeCount
 )
 
@@ -154,6 +162,22 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The customer is not on the waiting list of this event; look at the customer's schedule."},
 	TooManyTypes: {"too_many_types", "Too many types",
 		"A cluster has at most 255 types; use one of those that GET /v1/types lists."},
+	TooManySeats: {"too_many_seats", "Too many seats",
+		"The customer would have more seats of this event than its seatsPerCustomer allows; ask for fewer."},
+	UnknownCategory: {"unknown_category", "Unknown category",
+		"Name one of the categories that the event has, or none if it has none."},
+	InOrder: {"in_order", "Seats are in an order",
+		"The seats belong to an order; exchange them by changing the order."},
+	OrderNotFound: {"order_not_found", "No such order",
+		"The customer has no order with that ID; a held order is gone once it has expired."},
+	UnknownTicket: {"unknown_ticket", "Unknown ticket",
+		"There is no such ticket, or it has been cancelled."},
+	WrongEvent: {"wrong_event", "Ticket of another event",
+		"The ticket is valid, but for another event."},
+	AlreadyCheckedIn: {"already_checked_in", "Already checked in",
+		"The ticket has been checked in before."},
+	NotCheckedIn: {"not_checked_in", "Not checked in",
+		"The event has no such ticket that is checked in."},
 }
 
 // Valid reports whether the code exists.
@@ -205,6 +229,7 @@ func ParseCode(name string) (Code, bool) {
 type Error struct {
 	Code   Code
 	Detail string // what to do; if empty, the code's advice
+	Item   *int   // the item of an order that was refused, counted from 0
 }
 
 func (e *Error) Error() string {

@@ -42,6 +42,11 @@ type ExportLine struct {
 	Offer    bool      // holds: it came from the waiting list
 	Position uint32    // waits: 1 is next
 	Label    string    // types
+
+	// Party has the seats, the category and the order of a booking, a hold or a wait. A customer has a line
+	// for each order and category. Bookings are in the order of their oldest tickets.
+	Party
+	Tickets *[]Ticket // bookings, from level 3 on: Number and CheckedIn
 }
 
 // AppendJSON appends the line as an export has it, without a line break.
@@ -57,10 +62,15 @@ func (l *ExportLine) AppendJSON(dst []byte) []byte {
 		dst = append(l.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
 	}
 	dst = appendEventMembers(dst, l.Event.Key)
+	dst = l.Party.appendMembers(dst)
 
 	switch l.Kind {
 	case ExportEvent:
 		dst = l.Event.appendExported(dst)
+	case ExportBooking:
+		if l.Tickets != nil {
+			dst = appendTickets(dst, *l.Tickets)
+		}
 	case ExportHold:
 		dst = appendInstantMember(dst, "expires", l.Expires)
 		if l.Offer {
@@ -82,6 +92,9 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	dst = appendNumberMember(dst, "booked", uint64(e.Booked))
 	dst = appendNumberMember(dst, "held", uint64(e.Held))
 	dst = appendNumberMember(dst, "waiting", uint64(e.Waiting))
+	if e.CheckedIn != 0 {
+		dst = appendNumberMember(dst, "checkedIn", uint64(e.CheckedIn))
+	}
 	return appendNumberMember(dst, "revision", e.Revision)
 }
 

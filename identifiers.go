@@ -51,9 +51,11 @@ type Role byte
 const (
 	Manager  Role = 'M'
 	Customer Role = 'C'
+	Shop     Role = 'S' // acts for any customer; it has an own ID
+	Door     Role = 'D' // checks tickets in, in its city; it has an own ID
 )
 
-// UserID identifies a manager or a customer, by a short ID such as TORM2345 or by an own one such as
+// UserID identifies a user, by a short ID such as TORM2345 or by an own one such as
 // TORC:48213. It is comparable. The zero UserID is no user.
 type UserID struct {
 	City   City
@@ -62,8 +64,8 @@ type UserID struct {
 	Name   string // of an own ID: what follows the colon
 }
 
-// ParseUserID parses a city, M or C, and then four digits, or a colon and a name. Letter case counts only
-// in the name. There may be spaces around the ID.
+// ParseUserID parses a city, M or C and four digits, or a city, M, C, S or D, a colon and a name. Letter
+// case counts only in the name. There may be spaces around the ID.
 func ParseUserID(text string) (UserID, bool) {
 	if prefix, name, own := cutOwn(text); own {
 		return parseOwnUserID(prefix, name)
@@ -85,13 +87,13 @@ func ParseUserID(text string) (UserID, bool) {
 
 // Valid reports whether String returns an ID that ParseUserID accepts.
 func (u UserID) Valid() bool {
-	if !u.City.Valid() || u.Role != Manager && u.Role != Customer {
-		return false
+	isPerson := u.IsManager() || u.IsCustomer()
+	if !u.IsOwn() {
+		return u.City.Valid() && isPerson && u.Number <= 9999
 	}
-	if u.IsOwn() {
-		return u.Number == 0 && validUserName(u.Name)
-	}
-	return u.Number <= 9999
+
+	hasRole := isPerson || u.IsShop() || u.IsDoor()
+	return u.City.Valid() && hasRole && u.Number == 0 && validUserName(u.Name)
 }
 
 // IsManager reports whether the user is a manager.
@@ -99,6 +101,12 @@ func (u UserID) IsManager() bool { return u.Role == Manager }
 
 // IsCustomer reports whether the user is a customer.
 func (u UserID) IsCustomer() bool { return u.Role == Customer }
+
+// IsShop reports whether the user is a shop.
+func (u UserID) IsShop() bool { return u.Role == Shop }
+
+// IsDoor reports whether the user is a door.
+func (u UserID) IsDoor() bool { return u.Role == Door }
 
 // String returns the canonical form, or "" for the zero UserID.
 func (u UserID) String() string {

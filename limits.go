@@ -43,6 +43,12 @@ const (
 	MaxOfferSeconds = 604_800
 	// MaxHolds is how many holds a customer may have, offers not counted, so nobody blocks many seats.
 	MaxHolds = 10
+	// MaxSeats is the most seats of one request, of one order, and of one customer at one event.
+	MaxSeats = 100
+	// MaxOrderItems is how many items an order has at most.
+	MaxOrderItems = 20
+	// MaxCategories is how many categories an event has at most.
+	MaxCategories = 32
 	// MaxWaiting is how many customers a waiting list has at most.
 	MaxWaiting = 100_000
 	// MaxTokenLifetime is how long a token may be valid.

@@ -31,6 +31,12 @@ const (
 	LeaveWaitlist
 	ListWaitlist // a page of the waiting list of an event
 	AddType      // adds a type, or gives it another label
+	PutOrder
+	GetOrder
+	CancelOrder
+	CancelTicket
+	CheckIn
+	UndoCheckIn
 	opCount
 )
 
@@ -105,11 +111,18 @@ type Command struct {
 	Bookings BookingPolicy `json:"bookings,omitzero"`
 	Limit    int           `json:"limit,omitzero"`   // listBookings and listWaitlist: 1 to MaxPage
 	After    uint64        `json:"after,omitzero"`   // listBookings and listWaitlist: Next of the page before
-	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat only: 1 to MaxHoldSeconds
+	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat: 1 to MaxHoldSeconds; putOrder: those, or 0 to book
 	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil changes no detail. It is never changed
 	If       Precondition  `json:"if,omitzero"`      // addEvent and removeEvent
 	Label    string        `json:"label,omitzero"`   // addType only; "" keeps it
 	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the one event to rebook to
+
+	// Party has those of seats, category, orderID and ticket that the operation takes. Seats is 0 if the
+	// client left it out.
+	Party
+	Items    *[]Item    `json:"items,omitzero"`    // putOrder only. They are never changed
+	OnlyHeld bool       `json:"onlyHeld,omitzero"` // cancelOrder and listBookings: state=held
+	Code     TicketCode `json:"code,omitzero"`     // checkIn only
 }
 
 // Extensions returns the details, the preconditions and the other parameters that the command uses and
@@ -128,14 +141,27 @@ func (c *Command) Extensions() ParameterSet {
 	if c.To != (EventKey{}) {
 		set = set.With(ParamTo)
 	}
+	if c.Seats != 0 {
+		set = set.With(ParamSeats)
+	}
+	if c.Category != "" {
+		set = set.With(ParamCategory)
+	}
+	if c.OnlyHeld {
+		set = set.With(ParamState)
+	}
 	return set
 }
 
 // Level returns the level that a cluster needs for the command.
 func (c *Command) Level() uint8 {
 	level := max(1, c.Op.description().Level)
-	if c.Extensions() != 0 {
+	extensions := c.Extensions()
+	if extensions != 0 {
 		level = max(level, feature.BoxOffice.Level(), c.Patch.level())
+	}
+	if extensions&orderExtensions != 0 {
+		level = max(level, feature.Orders.Level())
 	}
 	if c.hasOwnNames() || c.To != (EventKey{}) {
 		level = max(level, feature.Catalogue.Level())
@@ -157,6 +183,18 @@ func (c *Command) Advice(code Code) string {
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
 		return "An event with an own ID needs a date, endDate must not be before it, and opens must precede " +
 			"closes; a field that the request leaves out keeps its value."
+	case code == AlreadyBooked && c.OrderID != "":
+		return "The order is booked, so it cannot be held or released; change it, or cancel it without state=held."
+	case code == CapacityBelowBooked && c.Patch.Changes(ParamCategories):
+		return "More seats are taken than that; the event and each category need at least the seats booked and held."
+	case code == ForbiddenRole && c.By.IsDoor():
+		return "A door browses events and checks tickets in, and does nothing else."
+	case code == ForbiddenRole && c.By.IsCustomer() && !c.Op.ForManagers():
+		return "The event is paid, so only shops and managers book, swap and cancel; a customer may hold and wait."
+	case code == ForbiddenCity && c.Op.description().Permission == DoorOfCity:
+		return "Doors and managers check tickets in for the events of their own city only."
+	case code == AlreadyCheckedIn && c.Op != CheckIn:
+		return "A ticket is checked in, so only a manager can cancel it."
 	case code == EventNotFound && c.To != EventKey{}:
 		return "Either the event or the one in the parameter to does not exist."
 	case code == SameEvent && c.To != EventKey{}:
@@ -190,6 +228,10 @@ type Request struct {
 	IfMatch, IfNoneMatch      string
 	Query                     string // q of browseEvents
 	Label, To                 string
+
+	OrderID, Category, State, Code string
+	Items                          string // as a JSON list
+	HoldSeconds, Seats, Ticket     string // as JSON numbers
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {
@@ -232,13 +274,21 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 		}
 	}
 
-	wrong |= c.Cities.refused(&command, op.Parameters()) | c.unknownTypes(&command)
+	wrong |= c.Cities.refused(&command, op.Parameters()&^setOf(ParamItems)) | c.unknownTypes(&command)
 	if wrong != 0 {
 		p := firstChecked(wrong)
 		if p == field.LaterParameter {
 			p = r.wrongLaterDetail(command.Event.ID, command.Patch.Details)
 		}
 		return Command{}, c.Cities.explain(p, *r.Field(p))
+	}
+
+	if op.Parameters().Has(ParamItems) {
+		items, refusal := c.parseItems(r.Items)
+		if refusal != nil {
+			return Command{}, refusal
+		}
+		command.Items = &items
 	}
 
 	if (r.KeyGiven || r.Key != "") && !ValidKey(r.Key) {

@@ -39,12 +39,24 @@ const (
 	ParamSeconds
 	ParamLabel
 	ParamTo
+	ParamOrderID
+	ParamItems
+	ParamHoldSeconds
+	ParamSeats
+	ParamCategory
+	ParamState
+	ParamTicket
+	ParamCode
 )
 
 // The details after the first eight.
 const (
 	ParamDate    Parameter = field.LaterParameter + field.Date - field.First
 	ParamEndDate Parameter = field.LaterParameter + field.EndDate - field.First
+
+	ParamSeatsPerCustomer Parameter = field.LaterParameter + field.SeatsPerCustomer - field.First
+	ParamCategories       Parameter = field.LaterParameter + field.Categories - field.First
+	ParamPaid             Parameter = field.LaterParameter + field.Paid - field.First
 )
 
 const (
@@ -55,11 +67,16 @@ const (
 
 	// typeParameters are those that name a type.
 	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo
+	// partyParameters are the fields of a Party.
+	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket
+	// orderExtensions are the optional parameters that orders add to older operations.
+	orderExtensions ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamState
 )
 
 type parameterDescription struct {
 	name    string // in paths, queries, bodies and logs
 	number  bool   // JSON has it as a number, not as a string
+	value   bool   // JSON has it as a list, an object, or true or false
 	refusal Code   // of a wrong value
 	advice  string // where the refusal is MalformedRequest, whose own advice names no parameter
 }
@@ -86,13 +103,22 @@ var parameters = withDetails(parameterTable{
 	ParamSeconds:      {name: "seconds", number: true, refusal: MalformedRequest, advice: wrongSeconds},
 	ParamLabel:        {name: "label", refusal: MalformedRequest, advice: wrongLabel},
 	ParamTo:           {name: "to", refusal: MalformedRequest, advice: wrongTo},
+	ParamOrderID:      {name: "orderID", refusal: MalformedRequest, advice: wrongOrderID},
+	ParamItems:        {name: "items", value: true, refusal: MalformedRequest, advice: wrongItems},
+	ParamHoldSeconds:  {name: "holdSeconds", number: true, refusal: MalformedRequest, advice: wrongHoldSeconds},
+	ParamSeats:        {name: "seats", number: true, refusal: MalformedRequest, advice: wrongSeats},
+	ParamCategory:     {name: "category", refusal: MalformedRequest, advice: wrongCategory},
+	ParamState:        {name: "state", refusal: MalformedRequest, advice: wrongState},
+	ParamTicket:       {name: "ticket", number: true, refusal: MalformedRequest, advice: wrongTicket},
+	ParamCode:         {name: "code", refusal: MalformedRequest, advice: wrongCode},
 })
 
 // withDetails adds a row for each field of events.
 func withDetails(table parameterTable) parameterTable {
 	for _, row := range field.Table {
 		table[row.Parameter] = parameterDescription{
-			name: row.Name, number: row.Kind == field.Number, refusal: MalformedRequest, advice: row.Advice(),
+			name: row.Name, number: row.Kind == field.Number, value: row.Kind == field.Quotas || row.Kind == field.Switch,
+			refusal: MalformedRequest, advice: row.Advice(),
 		}
 	}
 	return table
@@ -105,6 +131,13 @@ const (
 	wrongLabel       = "label is text of at most 200 characters, without line breaks or other control characters."
 	wrongTo          = "to names an event of the same city by a type of this cluster and an ID, as in " +
 		"seminar/TORM110519. It goes with bookings=rebook only."
+	wrongOrderID     = "orderID has 1 to 64 of A-Z a-z 0-9 . _ - : | and not only dots."
+	wrongHoldSeconds = "holdSeconds is a whole number from 1 to 3600; without it the order is booked."
+	wrongSeats       = "seats is a whole number from 1 to 100."
+	wrongCategory    = "category has 1 to 64 of a-z 0-9 . _ -"
+	wrongState       = "state is held, or is left out."
+	wrongTicket      = "ticket is the number of a ticket, as in 812."
+	wrongCode        = "code is missing; it is the code of a ticket."
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -117,8 +150,12 @@ func (p Parameter) description() *parameterDescription {
 // String returns the name that requests and logs use, for example eventID.
 func (p Parameter) String() string { return p.description().name }
 
-// IsNumber reports whether JSON has the parameter as a number. The others are strings.
+// IsNumber reports whether JSON has the parameter as a number.
 func (p Parameter) IsNumber() bool { return p.description().number }
+
+// IsValue reports whether JSON has the parameter as a list, an object, or true or false. A Request has its
+// JSON text. Parameters that are neither that nor numbers are strings.
+func (p Parameter) IsValue() bool { return p.description().value }
 
 // isDetail reports whether the parameter is a field of Details.
 func (p Parameter) isDetail() bool { return allDetails.Has(p) && int(p) < len(parameters) }
@@ -211,6 +248,22 @@ func (r *Request) Field(p Parameter) *string {
 		return &r.Label
 	case ParamTo:
 		return &r.To
+	case ParamOrderID:
+		return &r.OrderID
+	case ParamItems:
+		return &r.Items
+	case ParamHoldSeconds:
+		return &r.HoldSeconds
+	case ParamSeats:
+		return &r.Seats
+	case ParamCategory:
+		return &r.Category
+	case ParamState:
+		return &r.State
+	case ParamTicket:
+		return &r.Ticket
+	case ParamCode:
+		return &r.Code
 	}
 
 	if !p.isDetail() {
@@ -291,6 +344,8 @@ func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
 		if given {
 			ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
 		}
+	default:
+		ok = c.parseOrderValue(p, text, given)
 	}
 	return ok
 }
@@ -342,7 +397,7 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 	case ParamTo:
 		return command.To == EventKey{} || command.canMoveTo()
 	}
-	return false
+	return c.acceptsOrderValue(command, p)
 }
 
 // canMoveTo reports whether a removal can name its target.
@@ -396,6 +451,8 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 		if c.Seconds != 0 {
 			return strconv.AppendUint(dst, uint64(c.Seconds), 10)
 		}
+	default:
+		return c.appendOrderValue(dst, p)
 	}
 	return dst
 }
@@ -418,7 +475,8 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 		dst = append(dst, `,"`...)
 		dst = append(dst, p.String()...)
 		dst = append(dst, `":`...)
-		if !p.IsNumber() {
+		quoted := !p.IsNumber() && !p.IsValue()
+		if quoted {
 			dst = append(dst, '"')
 		}
 
@@ -428,7 +486,7 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 		switch {
 		case len(dst) == value:
 			dst = dst[:member]
-		case !p.IsNumber():
+		case quoted:
 			dst = append(dst, '"')
 		}
 	}

@@ -122,7 +122,9 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 	switch {
 	case text == "":
 		return append(dst, "null"...)
-	case detail.IsNumber():
+	case detail == ParamCategories && p.Details.Categories.Valid():
+		return p.Details.Categories.appendJSON(dst)
+	case detail.IsNumber(), detail == ParamPaid:
 		return append(dst, text...)
 	}
 	return appendQuoted(dst, text)

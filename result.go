@@ -3,6 +3,7 @@ package dems
 import (
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Outcome says what a successful operation did.
@@ -22,11 +23,13 @@ const (
 	Released
 	Waiting
 	Left // the waiting list
+	CheckedIn
+	Undone // a check-in
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
-	"swapped", "rebooked", "held", "released", "waiting", "left"}
+	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }
@@ -54,26 +57,36 @@ type EventView struct {
 	Waiting  uint32   `json:"waiting,omitzero"`
 	Revision uint64   `json:"revision,omitzero"` // 0 at level 1
 	Details  *Details `json:"details,omitzero"`  // nil if none is set
+
+	CheckedIn  uint32      `json:"checkedIn,omitzero"`
+	ByCategory *ByCategory `json:"byCategory,omitzero"` // nil if it has no categories
 }
 
 // Available returns the number of free seats.
 func (e EventView) Available() uint32 { return e.Capacity - e.Booked - e.Held }
 
-// Affected is the outcome for one booking of a removed event.
+// Affected is the outcome for one booking of a removed event: the seats that a customer has in one order
+// and category.
 type Affected struct {
 	Customer UserID   `json:"customer"`
 	Outcome  Outcome  `json:"outcome"`        // Rebooked or Cancelled
 	Event    EventKey `json:"event,omitzero"` // where it was rebooked to
+	Party             // with the first of the new tickets; previews have no ticket
 }
 
-// Seat is one booking of an event.
+// Seat is one booked or held seat of an event.
 type Seat struct {
 	Number   uint64 `json:"number"` // counts all bookings that were ever made
 	Customer UserID `json:"customer"`
+
+	Category  string    `json:"category,omitzero"`
+	OrderID   string    `json:"orderID,omitzero"`
+	CheckedIn time.Time `json:"checkedIn,omitzero"`
+	Expires   time.Time `json:"expires,omitzero"` // of a held seat, whose Number only orders the list
 }
 
 // Result is the answer to one command. The operation decides which fields are set. A refusal has
-// only Code, Sequence and Replayed.
+// only Code, Sequence and Replayed, and perhaps Item or Tickets.
 type Result struct {
 	Code     Code    `json:"code,omitzero"`
 	Outcome  Outcome `json:"outcome,omitzero"`
@@ -107,6 +120,15 @@ type Result struct {
 
 	TypeName string `json:"typeName,omitzero"` // if Type is OwnType
 	Label    string `json:"label,omitzero"`    // addType: the one that the type has now
+
+	// Party is what bookEvent and swapEvent have booked, and what cancelEvent has cancelled.
+	Party Party  `json:"party,omitzero"`
+	Order *Order `json:"order,omitzero"` // putOrder, getOrder and cancelOrder: as it is afterwards
+	New   bool   `json:"new,omitzero"`   // putOrder: there was no such order
+	Item  *int   `json:"item,omitzero"`  // putOrder: the one that was refused, counted from 0
+	// Tickets has those of a schedule or of getBooking, with events and codes, each event's together. Or it
+	// has the one of cancelTicket, checkIn and undoCheckIn, also if checkIn finds it checked in already.
+	Tickets []Ticket `json:"tickets,omitzero"`
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -156,6 +178,16 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		return appendSeat(append(dst, "Left the waiting list of "...), command.Event, command.Customer)
 	case ListWaitlist:
 		return append(strconv.AppendInt(dst, int64(len(r.Waits)), 10), " waiting."...)
+	case PutOrder, CancelOrder:
+		return appendOrder(append(append(dst, r.Outcome.Title()...), " order "...), command)
+	case GetOrder:
+		return appendOrder(append(dst, "Found order "...), command)
+	case CancelTicket:
+		return r.appendTicket(append(dst, "Cancelled ticket "...))
+	case CheckIn:
+		return r.appendTicket(append(dst, "Checked in ticket "...))
+	case UndoCheckIn:
+		return r.appendTicket(append(dst, "Undid the check-in of ticket "...))
 	case AddType:
 		dst = append(append(dst, "Type "...), r.typeString()...)
 		return append(append(append(dst, ' '), r.Outcome.String()...), '.')
@@ -165,6 +197,20 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 
 func (r *Result) typeString() string {
 	return EventKey{Type: r.Type, TypeName: r.TypeName}.TypeString()
+}
+
+func appendOrder(dst []byte, command *Command) []byte {
+	dst = append(command.appendValue(dst, ParamOrderID), " for "...)
+	return append(command.Customer.AppendText(dst), '.')
+}
+
+func (r *Result) appendTicket(dst []byte) []byte {
+	if len(r.Tickets) == 0 {
+		return append(dst, '.')
+	}
+
+	t := &r.Tickets[0]
+	return appendSeat(append(strconv.AppendUint(dst, t.Number, 10), " of "...), t.Event, t.Customer)
 }
 
 // appendBooking appends the event and the customer.

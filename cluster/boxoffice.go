@@ -7,17 +7,20 @@ import (
 	"dems/internal/field"
 )
 
-// extendedOp is set in the first byte of a command that has a patch, a precondition or a target. Without
-// it a command has the bytes of level 1, so the fingerprints of stored keys stay valid.
+// extendedOp is set in the first byte of a command that has extensionParameters. Without it a
+// command has the bytes of level 1, so the fingerprints of stored keys stay valid.
 const extendedOp = 0x80
 
 // extensionParameters are those that only an extended command has.
-const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo
+const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
+	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
 	mustExist byte = 1 << iota
 	hasTarget
+	hasSeatCount
+	onlyHeld
 	extensionFlagsEnd
 )
 
@@ -41,10 +44,16 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if command.To != (dems.EventKey{}) {
 		flags |= hasTarget
 	}
+	if command.Seats != 0 || command.Category != "" {
+		flags |= hasSeatCount
+	}
+	if command.OnlyHeld {
+		flags |= onlyHeld
+	}
 	Byte(c, &flags)
 	c.Check(flags < extensionFlagsEnd, "an unknown extension")
 	if c.reading {
-		command.If.Exists = flags&mustExist != 0
+		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
 	}
 
 	c.Uint(&command.If.Revision)
@@ -53,6 +62,11 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if flags&hasTarget != 0 {
 		c.Event(&command.To)
 		c.Check(command.To != dems.EventKey{}, "an empty target")
+	}
+	if flags&hasSeatCount != 0 {
+		Integer(c, &command.Seats, dems.MaxSeats)
+		categoryFields(c, &command.Category)
+		c.Check(command.Seats != 0 || command.Category != "", "neither seats nor a category")
 	}
 
 	c.Check(command.Extensions() != 0, "an empty extension")
@@ -79,14 +93,35 @@ func HoldFields(c *Codec, h *dems.Hold) {
 	c.User(&h.Customer)
 	c.Event(&h.Event)
 	optionalTimeFields(c, &h.Expires)
-	c.Flag(&h.Offer)
+
+	var offer byte
+	if h.Offer {
+		offer = 1
+	}
+	byteAndPartyFields(c, &offer, &h.Party)
+	c.Check(offer <= 1, "a flag that is neither 0 nor 1")
+	if c.reading {
+		h.Offer = offer == 1
+	}
 }
 
 // WaitFields are those of a wait in results.
 func WaitFields(c *Codec, w *dems.Wait) {
 	c.User(&w.Customer)
 	c.Event(&w.Event)
-	Integer(c, &w.Position, dems.MaxWaiting)
+
+	const partyFollows = dems.MaxWaiting + 1 // is added to the position
+	number := w.Position
+	if w.Party != (dems.Party{}) {
+		number += partyFollows
+	}
+	Integer(c, &number, partyFollows+dems.MaxWaiting)
+	if c.reading {
+		w.Position = number % partyFollows
+	}
+	if number >= partyFollows {
+		partyFields(c, &w.Party)
+	}
 }
 
 // SeatEffectFields are those of an effect. Only an offer has a time.
@@ -94,7 +129,7 @@ func SeatEffectFields(c *Codec, e *dems.SeatEffect) {
 	c.User(&e.Customer)
 	c.Event(&e.Event)
 	Byte(c, &e.Outcome)
-	Byte(c, &e.Reason)
+	byteAndPartyFields(c, &e.Reason, &e.Party)
 	c.Check(e.Reason.Valid(), "unknown reason")
 
 	switch e.Outcome {

@@ -49,7 +49,7 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 	dst = appendRecordHead(dst, command.Op.String(), command, result.Sequence)
 
 	// A customer is recorded even if the operation is unknown.
-	dst = command.AppendMembers(dst, command.Op.Parameters().With(dems.ParamCustomerID))
+	dst = command.AppendMembers(dst, command.Op.LoggedParameters().With(dems.ParamCustomerID))
 	if dems.ValidKey(command.Key) {
 		dst = strconv.AppendQuote(append(dst, `,"key":`...), command.Key) // as JSON does: it is visible ASCII
 	}

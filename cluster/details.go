@@ -30,6 +30,7 @@ func setOf(has func(dems.Parameter) bool) (set detailSet) {
 
 // patchBytes returns an upper bound for the texts of a patch, and for all of its later fields.
 func patchBytes(patch *dems.Patch) (size int) {
+	size = len(patch.Details.Categories)
 	for n := range field.Table {
 		p := dems.Parameter(field.Table[n].Parameter)
 		if text, ok := patch.Details.Field(p).(*string); ok {
@@ -164,6 +165,10 @@ func valueFields(c *Codec, row *field.Field, value any) {
 		Integer(c, value, row.Max)
 	case *dems.Date:
 		c.Date(value)
+	case *dems.Categories:
+		Text(c, value, dems.MaxCategories*(dems.MaxOwnNameBytes+len("=1000000,")))
+	case *bool:
+		c.Flag(value)
 	default:
 		c.Check(false, "no encoding for the detail "+row.Name)
 	}

@@ -10,10 +10,14 @@ import (
 )
 
 // timedChanges are the timed changes by their numbers in facts: append, never renumber.
-var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales}
+var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder}
+
+// expireOrder is ExpireHold in the encoding of a fact that has an order.
+const expireOrder dems.Timed = "expireOrder"
 
 // Fact is one record of the history: a mutation that is no replay, refused or not, or a timed change.
-// It has no sentences, so rewording one changes no digest.
+// It has no sentences, so rewording one changes no digest. Its encoding leaves out Command.Code and
+// Result.Order, so the history has no code of a ticket.
 type Fact struct {
 	ID    dems.Position // its place is that of the command in its batch, from 0
 	Timed dems.Timed    // "" for a request
@@ -27,6 +31,9 @@ type Fact struct {
 	// Before and Holders are those of dems.Change.
 	Before  *dems.Details
 	Holders []dems.UserID
+	// Orders and Dropped are those of dems.Change.
+	Orders  []dems.Order
+	Dropped []dems.Item
 	// Captioned says that the change of a removal has the title and the date of its event, as from level 3 on.
 	Captioned bool
 }
@@ -69,27 +76,75 @@ const minEffectBytes = 16
 // FactFields are those of a fact. Each fact can be decoded without those before it.
 func FactFields(c *Codec, f *Fact) {
 	PositionFields(c, &f.ID)
-	timed := slices.Index(timedChanges[:], f.Timed)
-	Integer(c, &timed, len(timedChanges)-1)
-	if c.reading {
-		f.Timed = timedChanges[timed]
-	}
+	kind := timedKindFields(c, f)
 
 	if f.Timed == "" {
-		CommandFields(c, &f.Command)
+		factCommandFields(c, &f.Command)
 		c.Check(f.Command.Op.Mutates(), "a read as a fact")
 		factResultFields(c, f)
 	} else {
 		timedFields(c, f)
+	}
+	if kind == expireOrder {
+		factOrderFields(c, f)
 	}
 	List(c, &f.Effects, math.MaxInt32, minEffectBytes, SeatEffectFields)
 
 	if c.reading {
 		f.Result.Sequence = f.ID.Index
 		if f.Command.Op == dems.RemoveEvent {
-			f.Result.Released = f.Effects
+			f.Result.Released = released(f.Effects)
 		}
 	}
+}
+
+// timedKindFields are the number of a timed change, or 0. They return its name in timedChanges.
+func timedKindFields(c *Codec, f *Fact) dems.Timed {
+	kind := f.Timed
+	if kind == dems.ExpireHold && len(f.Orders) > 0 {
+		kind = expireOrder
+	}
+
+	number := slices.Index(timedChanges[:], kind)
+	Integer(c, &number, len(timedChanges)-1)
+	if !c.reading {
+		return kind
+	}
+
+	f.Timed = timedChanges[number]
+	if f.Timed == expireOrder {
+		f.Timed = dems.ExpireHold
+	}
+	return timedChanges[number]
+}
+
+func factCommandFields(c *Codec, command *dems.Command) {
+	if command.Code != (dems.TicketCode{}) {
+		command = new(*command)
+		command.Code = dems.TicketCode{}
+	}
+
+	CommandFields(c, command)
+	c.Check(command.Code == dems.TicketCode{}, "a code in the history")
+}
+
+func factOrderFields(c *Codec, f *Fact) {
+	List(c, &f.Orders, dems.MaxSeats, minOrderBytes, OrderFields)
+	List(c, &f.Dropped, dems.MaxSeats, minItemBytes, itemFields)
+	c.Check(len(f.Orders) > 0, "a fact without its orders")
+}
+
+// released returns the effects of a removal that end a hold or a wait because the event is gone. They come
+// first. The others give away the seats that the held orders had of other events.
+func released(effects []dems.SeatEffect) []dems.SeatEffect {
+	end := slices.IndexFunc(effects, func(e dems.SeatEffect) bool { return e.Reason != dems.ReasonEventRemoved })
+	switch {
+	case end < 0:
+		return effects
+	case end == 0:
+		return nil
+	}
+	return effects[:end:end]
 }
 
 func timedFields(c *Codec, f *Fact) {
@@ -104,19 +159,20 @@ func timedFields(c *Codec, f *Fact) {
 }
 
 // The flags of a fact say which fields of the result repeat the command, and are left out, whether
-// Before and Holders follow the result, and whether the fact is Captioned.
+// Before and Holders follow the result, whether Orders and Dropped do, and whether the fact is Captioned.
 const (
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
 	hasBefore
 	isCaptioned
+	hasOrders
 )
 
 // factResultFields are those of the result that the rest of the fact does not imply.
 func factResultFields(c *Codec, f *Fact) {
 	command, rest := &f.Command, f.Result
-	rest.Sequence, rest.Released = 0, nil
+	rest.Sequence, rest.Released, rest.Order = 0, nil, nil
 
 	var same byte
 	if !c.reading {
@@ -129,10 +185,16 @@ func factResultFields(c *Codec, f *Fact) {
 	if f.Captioned {
 		same |= isCaptioned
 	}
+	if len(f.Orders) > 0 {
+		same |= hasOrders
+	}
 	Byte(c, &same)
 	ResultFields(c, &rest)
 	if same&hasBefore != 0 {
 		beforeFields(c, f)
+	}
+	if same&hasOrders != 0 {
+		factOrderFields(c, f)
 	}
 	if !c.reading {
 		return
@@ -153,9 +215,9 @@ func factResultFields(c *Codec, f *Fact) {
 	again := f.Result
 	canonical := omit(&again.Booking, command.Event, sameBooking) | omit(&again.Old, command.OldEvent, sameOld) |
 		omit(&again.Customer, command.Customer, sameCustomer)
-	c.Check(same&^(hasBefore|isCaptioned) == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
+	c.Check(same&^(hasBefore|isCaptioned|hasOrders) == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
 		rest.Customer == again.Customer, "a result that repeats its command")
-	c.Check(rest.Sequence == 0 && rest.Released == nil && !rest.Replayed, "a result that no fact has")
+	c.Check(rest.Sequence == 0 && rest.Released == nil && rest.Order == nil && !rest.Replayed, "a result that no fact has")
 }
 
 func beforeFields(c *Codec, f *Fact) {

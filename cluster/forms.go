@@ -13,7 +13,7 @@ const entryVersion = 1
 
 // The smallest binary forms, in bytes.
 const (
-	minCommandBytes      = 15 // getBookingSchedule with an empty key
+	minCommandBytes      = 10 // cancelTicket with an empty key
 	minResultBytes       = 5  // code, outcome, flags, sequence, event type
 	minRegistrationBytes = 7  // seven empty texts and zeros
 	minIncidentBytes     = 11 // eleven empty texts and small integers
@@ -140,10 +140,18 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		Integer(c, &command.Limit, dems.MaxPage)
 	case dems.ParamAfter:
 		c.Uint(&command.After)
-	case dems.ParamSeconds:
+	case dems.ParamSeconds, dems.ParamHoldSeconds:
 		Integer(c, &command.Seconds, dems.MaxHoldSeconds)
 	case dems.ParamLabel:
 		labelFields(c, &command.Label)
+	case dems.ParamOrderID:
+		orderIDFields(c, &command.OrderID)
+	case dems.ParamItems:
+		sharedListFields(c, &command.Items, dems.MaxOrderItems, minItemBytes, itemFields)
+	case dems.ParamTicket:
+		c.Uint(&command.Ticket)
+	case dems.ParamCode:
+		c.Fixed(command.Code[:])
 	default:
 		c.Check(false, "no encoding for the parameter "+p.String())
 	}

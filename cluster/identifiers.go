@@ -82,9 +82,14 @@ func nameFields(c *Codec, name *string, limit int) {
 	c.Check(*name != "", "an empty name")
 }
 
-// nameBytes returns how many bytes the own names of a command take at most, with their lengths.
+// nameBytes returns how many bytes the own names and the items of a command take at most, with their lengths.
 func nameBytes(command *dems.Command) int {
-	size := 2 + len(command.By.Name) + len(command.Customer.Name)
+	const item = 16 // all of an item that is no text, and the lengths of its texts
+
+	size := 4 + len(command.By.Name) + len(command.Customer.Name) + len(command.OrderID) + len(command.Category)
+	for _, i := range command.OrderItems() {
+		size += item + len(i.Event.TypeName) + len(i.Event.ID.Name) + len(i.Category)
+	}
 	for _, key := range [...]*dems.EventKey{&command.Event, &command.OldEvent, &command.To} {
 		size += 2 + len(key.TypeName) + len(key.ID.Name)
 	}

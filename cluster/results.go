@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"math"
+	"slices"
 
 	"dems"
 )
@@ -61,14 +62,22 @@ const (
 	hasReleased
 	hasCaptions
 	hasLabel
+	hasParty
+	hasOrder
+	hasNew
+	hasTickets
+	hasItem
+	hasTicketingViews // every event view has the fields of level 3
+	hasDetailedSeats  // every seat has them
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
 	for i, there := range [...]bool{
 		r.Replayed, r.Event != dems.EventView{}, r.Booking != dems.EventKey{}, r.Old != dems.EventKey{},
 		r.Customer != dems.UserID{}, len(r.Affected) > 0, len(r.Events) > 0, len(r.Bookings) > 0,
-		len(r.Seats) > 0, extendedViews(r), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
-		len(r.Captions) > 0, r.Label != "",
+		len(r.Seats) > 0, anyView(r, isExtendedView), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
+		len(r.Captions) > 0, r.Label != "", r.Party != dems.Party{}, r.Order != nil, r.New, len(r.Tickets) > 0,
+		r.Item != nil, anyView(r, hasTicketing), slices.ContainsFunc(r.Seats, isDetailedSeat),
 	} {
 		if there {
 			flags |= 1 << i
@@ -77,13 +86,13 @@ func flagsOf(r *dems.Result) (flags uint64) {
 	return flags
 }
 
-func extendedViews(r *dems.Result) bool {
+func anyView(r *dems.Result, has func(*dems.EventView) bool) bool {
 	for i := range r.Events {
-		if isExtendedView(&r.Events[i]) {
+		if has(&r.Events[i]) {
 			return true
 		}
 	}
-	return isExtendedView(&r.Event)
+	return has(&r.Event)
 }
 
 // ResultFields are the common fields of all results, then those that are not empty.
@@ -97,9 +106,8 @@ func ResultFields(c *Codec, r *dems.Result) {
 	c.Type(&r.Type, &r.TypeName)
 	c.Check(r.Type == 0 || dems.EventKey{Type: r.Type, TypeName: r.TypeName}.ValidType(), "unknown event type")
 
-	extended := flags&hasExtendedViews != 0
 	if flags&hasEvent != 0 {
-		viewFields(c, &r.Event, extended)
+		viewFields(c, &r.Event, flags)
 	}
 	if flags&hasBooking != 0 {
 		c.Event(&r.Booking)
@@ -114,12 +122,14 @@ func ResultFields(c *Codec, r *dems.Result) {
 		List(c, &r.Affected, math.MaxInt32, 7, affectedFields)
 	}
 	if flags&hasEvents != 0 {
-		List(c, &r.Events, math.MaxInt32, 10, func(c *Codec, e *dems.EventView) { viewFields(c, e, extended) })
+		List(c, &r.Events, math.MaxInt32, 10, func(c *Codec, e *dems.EventView) { viewFields(c, e, flags) })
 	}
 	if flags&hasBookings != 0 {
 		List(c, &r.Bookings, math.MaxInt32, 8, (*Codec).Event)
 	}
-	if flags&hasSeats != 0 {
+	if flags&hasDetailedSeats != 0 {
+		List(c, &r.Seats, dems.MaxPage, 11, detailedSeatFields)
+	} else if flags&hasSeats != 0 {
 		List(c, &r.Seats, dems.MaxPage, 7, seatFields)
 	}
 	if flags >= hasHolds {
@@ -131,9 +141,10 @@ func ResultFields(c *Codec, r *dems.Result) {
 	if flags&hasLabel != 0 {
 		labelFields(c, &r.Label)
 	}
+	orderResultFields(c, r, flags)
 
 	if c.reading {
-		r.Replayed = flags&hasReplayed != 0
+		r.Replayed, r.New = flags&hasReplayed != 0, flags&hasNew != 0
 		c.Check(flags == flagsOf(r), "an empty field or an empty list")
 	}
 }
@@ -153,17 +164,21 @@ func boxOfficeFields(c *Codec, r *dems.Result, flags uint64) {
 	}
 }
 
-func viewFields(c *Codec, e *dems.EventView, extended bool) {
-	if extended {
+func viewFields(c *Codec, e *dems.EventView, flags uint64) {
+	if flags&hasExtendedViews != 0 {
 		extendedViewFields(c, e)
 	} else {
 		eventViewFields(c, e)
+	}
+
+	if flags&hasTicketingViews != 0 {
+		ticketingFields(c, e)
 	}
 }
 
 func affectedFields(c *Codec, a *dems.Affected) {
 	c.User(&a.Customer)
-	Byte(c, &a.Outcome)
+	byteAndPartyFields(c, &a.Outcome, &a.Party)
 	c.Check(a.Outcome == dems.Rebooked || a.Outcome == dems.Cancelled, "unknown outcome of a booking")
 	if a.Outcome == dems.Rebooked {
 		c.Event(&a.Event)

@@ -27,12 +27,14 @@ const (
 	MoreDetails
 	// Catalogue means own IDs and types, dates that can change, zones, settings, and removal to a named event.
 	Catalogue
+	// Orders means several seats, categories, orders, tickets and their check-in, shops and doors.
+	Orders
 )
 
 // levels has the first level of each feature.
 var levels = [...]uint8{
 	Topology: 2, History: 2, BoxOffice: 2, OwnedKeys: 2, LargeBatches: 2,
-	MoreDetails: 3, Catalogue: 3,
+	MoreDetails: 3, Catalogue: 3, Orders: 3,
 }
 
 // Level returns the first level that has the feature.

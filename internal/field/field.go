@@ -24,6 +24,7 @@ type Field struct {
 	Kind    Kind
 	Feature feature.Feature // that a cluster needs for it; MoreDetails or a later one after the first eight
 
+	Min   int    // the smallest Number that a request may give
 	Max   int    // the most characters of a Text, or the largest Number
 	Unit  string // what a Number counts, in the plural
 	Long  bool   // the Text may have line breaks and tabs, and lists without pages leave it out
@@ -39,13 +40,16 @@ type Field struct {
 // Kind says which values a field has.
 type Kind uint8
 
-// The kinds, with their types in dems.Details. JSON has a Number as a number, and the others as strings.
+// The kinds, with their types in dems.Details. JSON has a Number as a number, Quotas as an object, a Switch
+// as true or false, and the others as strings.
 const (
 	Text      Kind = iota + 1 // string, without control characters
 	TimeOfDay                 // dems.TimeOfDay, written as HH:MM
 	Instant                   // time.Time from 1970 to 9999, written as in RFC 3339
 	Number                    // uint32, a count from 0 to Max
 	Day                       // dems.Date from 2000 to 2099, written as in 2031-05-10
+	Quotas                    // dems.Categories
+	Switch                    // bool; false is the same as not set
 )
 
 // The first eight fields have a bit each in a dems.ParameterSet. That has too few bits for the later
@@ -120,6 +124,11 @@ func (f *Field) Advice() string {
 	case f.Kind == Text:
 		return fmt.Sprintf("%s is text of at most %d characters, without line breaks or other control characters.",
 			f.Name, f.Max)
+	case f.Kind == Quotas:
+		return f.Name + ` is an object with at most 32 names, each with 0 to 1000000 seats, as in {"stalls":300}. ` +
+			"A name has 1 to 64 of a-z 0-9 . _ -"
+	case f.Kind == Switch:
+		return f.Name + " is true or false."
 	case f.Kind == TimeOfDay:
 		return f.Name + " is HH:MM from 00:00 to 23:59, as in 19:30."
 	case f.Kind == Day && f.After != 0:
@@ -131,5 +140,5 @@ func (f *Field) Advice() string {
 	case f.Kind == Instant:
 		return f.Name + instant + "."
 	}
-	return fmt.Sprintf("%s is a whole number from 0 to %d.", f.Name, f.Max)
+	return fmt.Sprintf("%s is a whole number from %d to %d.", f.Name, f.Min, f.Max)
 }

@@ -14,6 +14,9 @@ const (
 	OfferSeconds
 	Date
 	EndDate
+	SeatsPerCustomer
+	Categories
+	Paid
 	Count
 )
 
@@ -62,5 +65,17 @@ var Table = numbered([Count]Field{
 	EndDate: {
 		Name: "endDate", Kind: Day, After: Date, Caption: true, Feature: feature.Catalogue,
 		Help: "its last `day`, if it has several",
+	},
+	SeatsPerCustomer: {
+		Name: "seatsPerCustomer", Kind: Number, Min: 1, Max: 100, Unit: "seats", Feature: feature.Orders,
+		Help: "`seats` that one customer may have, from 1 to 100; without it, 1",
+	},
+	Categories: {
+		Name: "categories", Kind: Quotas, Feature: feature.Orders,
+		Help: "`list` of categories with their seats, as in stalls=300,student=50; it replaces the former one",
+	},
+	Paid: {
+		Name: "paid", Kind: Switch, Feature: feature.Orders,
+		Help: "only shops and managers book, swap and cancel; customers hold and wait",
 	},
 })

@@ -37,6 +37,10 @@ func Details(t *rapid.T) dems.Details {
 			moment = moment.Add(time.Hour)
 		case *uint32:
 			*value = rapid.Uint32Range(0, uint32(row.Max)).Draw(t, row.Name)
+		case *dems.Categories:
+			*value = Maybe(t, row.Name, Categories)
+		case *bool:
+			*value = rapid.Bool().Draw(t, row.Name)
 		case *dems.Date:
 			*value = Maybe(t, row.Name, func(*rapid.T) dems.Date { return day })
 			day = slices.MaxFunc([]dems.Date{day, Date(t)}, dems.Date.Compare)
@@ -71,19 +75,23 @@ func extend(t *rapid.T, view *dems.EventView) {
 	if details != (dems.Details{}) {
 		view.Details = &details
 	}
+	if own(t) {
+		addTicketing(t, view)
+	}
 }
 
 // Hold draws a hold or an offer.
 func Hold(t *rapid.T) dems.Hold {
 	return dems.Hold{
 		Customer: User(t, dems.Customer), Event: Event(t), Expires: Time(t), Offer: rapid.Bool().Draw(t, "offer"),
+		Party: Maybe(t, "party", Party),
 	}
 }
 
 // Wait draws a place on a waiting list.
 func Wait(t *rapid.T) dems.Wait {
 	position := rapid.Uint32Range(1, dems.MaxWaiting).Draw(t, "position")
-	return dems.Wait{Customer: User(t, dems.Customer), Event: Event(t), Position: position}
+	return dems.Wait{Customer: User(t, dems.Customer), Event: Event(t), Position: position, Party: Maybe(t, "party", Party)}
 }
 
 // SeatEffect draws an effect of any outcome and reason.
@@ -91,7 +99,8 @@ func SeatEffect(t *rapid.T) dems.SeatEffect {
 	effect := dems.SeatEffect{
 		Customer: User(t, dems.Customer), Event: Event(t),
 		Outcome: rapid.SampledFrom([]dems.Outcome{dems.Booked, dems.Held, dems.Released, dems.Left}).Draw(t, "outcome"),
-		Reason:  dems.Reason(rapid.ByteRange(1, byte(dems.ReasonEventRemoved)).Draw(t, "reason")),
+		Reason:  dems.Reason(rapid.ByteRange(1, byte(dems.ReasonUnknownCategory)).Draw(t, "reason")),
+		Party:   Maybe(t, "party", Party),
 	}
 	if effect.Outcome == dems.Held {
 		effect.Expires = Time(t)

@@ -98,7 +98,7 @@ func Command(t *rapid.T) dems.Command {
 				c.To = target(t, c.Event.ID.City)
 			}
 		default:
-			if field.Of(p) == nil {
+			if field.Of(p) == nil && !orderParameter(t, &c, p) {
 				t.Fatalf("draw.Command lacks the parameter %s", p)
 			}
 		}
@@ -116,10 +116,11 @@ func EventView(t *rapid.T) dems.EventView {
 }
 
 func Affected(t *rapid.T) dems.Affected {
+	party := Maybe(t, "party", Party)
 	if rapid.Bool().Draw(t, "rebooked") {
-		return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Rebooked, Event: Event(t)}
+		return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Rebooked, Event: Event(t), Party: party}
 	}
-	return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Cancelled}
+	return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Cancelled, Party: party}
 }
 
 // Maybe returns a value from draw, or the zero value.
@@ -141,14 +142,19 @@ func List[T any](t *rapid.T, what string, draw func(*rapid.T) T) []T {
 }
 
 func Seat(t *rapid.T) dems.Seat {
-	return dems.Seat{Number: rapid.Uint64().Draw(t, "number"), Customer: User(t, dems.Customer)}
+	seat := dems.Seat{Number: rapid.Uint64().Draw(t, "number"), Customer: User(t, dems.Customer)}
+	if own(t) {
+		seat.Category, seat.OrderID = Maybe(t, "category", Category), Maybe(t, "order", OrderID)
+		seat.CheckedIn, seat.Expires = Maybe(t, "checked in", Time), Maybe(t, "expires", Time)
+	}
+	return seat
 }
 
 func Result(t *rapid.T) dems.Result {
 	seats, ofType := List(t, "seats", Seat), Maybe(t, "type", Type)
 	return dems.Result{
 		Code:     rapid.SampledFrom(append(dems.Codes(), dems.OK)).Draw(t, "code"),
-		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Left)).Draw(t, "outcome")),
+		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Undone)).Draw(t, "outcome")),
 		Replayed: rapid.Bool().Draw(t, "replayed"),
 		Sequence: rapid.Uint64().Draw(t, "sequence"),
 		Event:    Maybe(t, "event", EventView),
@@ -167,5 +173,10 @@ func Result(t *rapid.T) dems.Result {
 		Waits:    List(t, "waits", Wait),
 		Released: List(t, "released", SeatEffect),
 		Captions: List(t, "captions", Caption),
+		Party:    Maybe(t, "party", Party),
+		Order:    Maybe(t, "order", func(t *rapid.T) *dems.Order { return new(Order(t)) }),
+		New:      rapid.Bool().Draw(t, "new"),
+		Item:     rapid.Ptr(rapid.IntRange(0, dems.MaxOrderItems-1), true).Draw(t, "item"),
+		Tickets:  List(t, "tickets", Ticket),
 	}
 }

@@ -17,6 +17,8 @@ func ExampleRequest(op dems.Op) dems.Request {
 		NewEventID: "MTLA110519", NewEventType: "conference",
 		OldEventID: "OTWE120519", OldEventType: "tradeshow",
 		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90", Label: "Talks & <more>",
+		OrderID: "Cart:7|a", Items: `[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}]`,
+		HoldSeconds: "120", Ticket: "812", Code: "AEBAGBAFAYDQQCIKBMGA2DQPCA",
 	}
 }
 
@@ -39,12 +41,13 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.StartTime, r.EndTime, r.OfferSeconds = "09:00", "11:30", "300"
 	r.Opens, r.Closes = "2019-01-01T10:00:00Z", "2019-05-10T08:30:00.5Z"
 	r.IfMatch, r.IfNoneMatch = "7", "*"
+	r.Seats, r.Category, r.State = "2", "stalls", "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
 			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
-			field.Number: "1", field.Day: "2019-05-10",
+			field.Number: "1", field.Day: "2019-05-10", field.Quotas: `{"stalls":3,"student":1}`, field.Switch: "true",
 		}[row.Kind]
 	}
 	return r

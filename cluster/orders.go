@@ -1,0 +1,186 @@
+package cluster
+
+import (
+	"math"
+
+	"dems"
+)
+
+// withParty is set in the byte of a hold, an effect or an affected booking that a party follows. Without
+// it they have the bytes of level 2.
+const withParty = 0x80
+
+// byteAndPartyFields are a number below 128 and, unless it is zero, a party.
+func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
+	first := uint8(*value)
+	if *party != (dems.Party{}) {
+		first |= withParty
+	}
+
+	Byte(c, &first)
+	if c.reading {
+		*value = T(first &^ withParty)
+	}
+	if first&withParty != 0 {
+		partyFields(c, party)
+	}
+}
+
+// partyFields are those of a party that is not zero.
+func partyFields(c *Codec, p *dems.Party) {
+	Integer(c, &p.Seats, dems.MaxCapacity)
+	categoryFields(c, &p.Category)
+	orderIDFields(c, &p.OrderID)
+	c.Uint(&p.Ticket)
+	c.Check(*p != dems.Party{}, "an empty party")
+}
+
+// categoryFields are a name, or "". Logs have it without escaping, so it is checked.
+func categoryFields(c *Codec, name *string) {
+	Text(c, name, dems.MaxOwnNameBytes)
+	c.Check(*name == "" || dems.ValidCategory(*name), "a malformed category")
+}
+
+// orderIDFields are an ID, or "". Logs have it without escaping, so it is checked.
+func orderIDFields(c *Codec, id *string) {
+	Text(c, id, dems.MaxOwnNameBytes)
+	c.Check(*id == "" || dems.ValidOrderID(*id), "a malformed ID of an order")
+}
+
+// minItemBytes is the smallest encoding of an item: event, seats and no category.
+const minItemBytes = 10
+
+func itemFields(c *Codec, item *dems.Item) {
+	c.Event(&item.Event)
+	Integer(c, &item.Seats, dems.MaxSeats)
+	categoryFields(c, &item.Category)
+}
+
+// sharedListFields are List for a pointer that is nil if the list is empty.
+func sharedListFields[L ~[]T, T any](c *Codec, shared **L, limit, size int, element func(*Codec, *T)) {
+	var list []T
+	if *shared != nil {
+		list = **shared
+	}
+
+	List(c, &list, limit, size, element)
+	if c.reading && list != nil {
+		*shared = new(L(list))
+	}
+}
+
+// minOrderBytes is the smallest encoding of an order: ID, customer, state, no time and no items.
+const minOrderBytes = 10
+
+// OrderFields are those of an order in results and facts.
+func OrderFields(c *Codec, o *dems.Order) {
+	orderIDFields(c, &o.ID)
+	c.User(&o.Customer)
+	Byte(c, &o.State)
+	c.Check(o.State.Valid(), "unknown state of an order")
+	optionalTimeFields(c, &o.Expires)
+
+	List(c, &o.Items, dems.MaxOrderItems, minItemBytes, func(c *Codec, item *dems.OrderItem) {
+		itemFields(c, &item.Item)
+		List(c, &item.Tickets, dems.MaxSeats, minTicketBytes, ticketFields)
+	})
+}
+
+// minTicketBytes is the smallest encoding of a ticket: number and flags.
+const minTicketBytes = 2
+
+// The flags of a ticket say which of its fields follow.
+const (
+	ticketHasCode byte = 1 << iota
+	ticketHasEvent
+	ticketHasCustomer
+	ticketHasNames
+	ticketHasTime
+	ticketHasBy
+)
+
+func ticketFlags(t *dems.Ticket) (flags byte) {
+	for i, there := range [...]bool{
+		t.Code != dems.TicketCode{}, t.Event != dems.EventKey{}, t.Customer != dems.UserID{},
+		t.Category != "" || t.OrderID != "", !t.CheckedIn.IsZero(), t.By != dems.UserID{},
+	} {
+		if there {
+			flags |= 1 << i
+		}
+	}
+	return flags
+}
+
+func ticketFields(c *Codec, t *dems.Ticket) {
+	flags := ticketFlags(t)
+	c.Uint(&t.Number)
+	Byte(c, &flags)
+
+	if flags&ticketHasCode != 0 {
+		c.Fixed(t.Code[:])
+	}
+	if flags&ticketHasEvent != 0 {
+		c.Event(&t.Event)
+	}
+	if flags&ticketHasCustomer != 0 {
+		c.User(&t.Customer)
+	}
+	if flags&ticketHasNames != 0 {
+		categoryFields(c, &t.Category)
+		orderIDFields(c, &t.OrderID)
+	}
+	if flags&ticketHasTime != 0 {
+		optionalTimeFields(c, &t.CheckedIn)
+	}
+	if flags&ticketHasBy != 0 {
+		c.User(&t.By)
+	}
+	c.Check(!c.reading || flags == ticketFlags(t), "an empty field of a ticket")
+}
+
+// hasTicketing reports whether a view has anything that level 2 lacks, beside its details.
+func hasTicketing(e *dems.EventView) bool { return e.CheckedIn != 0 || e.ByCategory != nil }
+
+// ticketingFields are what level 3 adds to a view.
+func ticketingFields(c *Codec, e *dems.EventView) {
+	Integer(c, &e.CheckedIn, int(e.Booked))
+	sharedListFields(c, &e.ByCategory, dems.MaxCategories, 5, func(c *Codec, view *dems.CategoryView) {
+		categoryFields(c, &view.Name)
+		Integer(c, &view.Booked, dems.MaxCapacity)
+		Integer(c, &view.Held, dems.MaxCapacity)
+		Integer(c, &view.Available, dems.MaxCapacity)
+	})
+}
+
+// isDetailedSeat reports whether a line of a guest list has anything that level 2 lacks.
+func isDetailedSeat(s dems.Seat) bool { return s != dems.Seat{Number: s.Number, Customer: s.Customer} }
+
+func detailedSeatFields(c *Codec, s *dems.Seat) {
+	seatFields(c, s)
+	categoryFields(c, &s.Category)
+	orderIDFields(c, &s.OrderID)
+	optionalTimeFields(c, &s.CheckedIn)
+	optionalTimeFields(c, &s.Expires)
+}
+
+// orderResultFields are the fields of a result that orders and tickets bring.
+func orderResultFields(c *Codec, r *dems.Result, flags uint64) {
+	if flags&hasParty != 0 {
+		partyFields(c, &r.Party)
+	}
+	if flags&hasOrder != 0 {
+		if c.reading {
+			r.Order = new(dems.Order)
+		}
+		OrderFields(c, r.Order)
+	}
+	if flags&hasTickets != 0 {
+		List(c, &r.Tickets, math.MaxInt32, minTicketBytes, ticketFields)
+	}
+	if flags&hasItem != 0 {
+		if c.reading {
+			r.Item = new(int)
+		}
+		Integer(c, r.Item, dems.MaxOrderItems-1)
+	}
+}

@@ -1,0 +1,108 @@
+package dems
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+const (
+	wrongItems = `items is a list of 1 to 20 items with 100 seats at most in all, as in ` +
+		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
+	doubledItem = "An order has each event and category once."
+)
+
+// OrderItems returns the items of a putOrder. The caller must not change them.
+func (c *Command) OrderItems() []Item {
+	if c.Items == nil {
+		return nil
+	}
+	return *c.Items
+}
+
+// itemRequest is an item as a client wrote it.
+type itemRequest struct {
+	EventType string         `json:"eventType"`
+	EventID   string         `json:"eventID"`
+	Seats     jsontext.Value `json:"seats"`
+	Category  string         `json:"category"`
+}
+
+// parseItems parses the JSON list of an order's items. An error about one item names it.
+func (c *Catalogue) parseItems(text string) ([]Item, *Error) {
+	var requests []itemRequest
+	err := json.Unmarshal([]byte(text), &requests, json.RejectUnknownMembers(true))
+	if err != nil || len(requests) == 0 || len(requests) > MaxOrderItems {
+		return nil, newError(MalformedRequest, wrongItems)
+	}
+
+	items := make([]Item, len(requests))
+	for i := range requests {
+		var refusal *Error
+		items[i], refusal = c.parseItem(&requests[i])
+		if refusal != nil {
+			refusal.Item = new(i)
+			return nil, refusal
+		}
+	}
+
+	if at, refusal := c.Cities.checkItems(items); refusal != nil {
+		refusal.Item = new(at)
+		return nil, refusal
+	}
+	return items, nil
+}
+
+func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
+	id, valid := ParseEventID(r.EventID)
+	if !valid || !c.Cities.allow(id.City) {
+		return Item{}, c.Cities.explain(ParamEventID, r.EventID)
+	}
+
+	ofType, known := c.ParseType(r.EventType)
+	if !known {
+		return Item{}, c.Cities.explain(ParamEventType, r.EventType)
+	}
+
+	seats, _ := parseCount(cmp.Or(string(r.Seats), "1")) // checkItems refuses 0
+	return Item{Event: ofType.WithID(id), Seats: seats, Category: foldCategory(r.Category)}, nil
+}
+
+// checkItems returns the first item that an order cannot have, and why. The state machine decides by it.
+func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
+	seats := uint64(0)
+	for i, item := range items {
+		seats += uint64(item.Seats)
+		same := func(other Item) bool { return other.Event == item.Event && other.Category == item.Category }
+
+		switch {
+		case !item.Event.Valid() || item.Event.place != Place{} || !c.allow(item.Event.ID.City):
+			return i, newError(InvalidEventID, "")
+		case item.Seats < 1 || item.Seats > MaxSeats:
+			return i, newError(MalformedRequest, wrongSeats)
+		case item.Category != "" && !ValidCategory(item.Category):
+			return i, newError(MalformedRequest, wrongCategory)
+		case slices.ContainsFunc(items[:i], same):
+			return i, newError(MalformedRequest, doubledItem)
+		case seats > MaxSeats || i >= MaxOrderItems:
+			return i, newError(MalformedRequest, wrongItems)
+		}
+	}
+	return 0, nil
+}
+
+func (c Cities) acceptsItems(items []Item) bool {
+	_, refusal := c.checkItems(items)
+	return len(items) > 0 && refusal == nil
+}
+
+// allow reports whether the cluster has a city. Without cities it accepts every one.
+func (c Cities) allow(city City) bool { return c == nil || c.Has(city) }
+
+// foldCategory returns the name of a category as it is stored.
+func foldCategory(text string) string {
+	return strings.Map(lowerASCII, strings.TrimFunc(text, isBlank))
+}

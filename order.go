@@ -1,0 +1,128 @@
+package dems
+
+import (
+	"strings"
+	"time"
+)
+
+// Party is some seats that one customer has or wants of one event. Below level 3 it is zero, which stands
+// for one seat.
+type Party struct {
+	Seats    uint32 `json:"seats,omitzero"`
+	Category string `json:"category,omitzero"`
+	OrderID  string `json:"orderID,omitzero"`
+	// Ticket is the number of one ticket. Where seats have just been booked it is that of the first, and
+	// the others follow without a gap.
+	Ticket uint64 `json:"ticket,omitzero"`
+}
+
+// Count returns the number of seats.
+func (p Party) Count() uint32 { return max(p.Seats, 1) }
+
+// Item is the seats of one event and category in an order.
+type Item struct {
+	Event    EventKey `json:"event"`
+	Seats    uint32   `json:"seats"`
+	Category string   `json:"category,omitzero"`
+}
+
+// Order is a customer's seats under a name that the shop has chosen.
+type Order struct {
+	ID       string `json:"orderID"`
+	Customer UserID `json:"customer"`
+	// State is Held or Booked. An order that has just ended is Released or Cancelled, and has no items.
+	State   Outcome     `json:"state"`
+	Expires time.Time   `json:"expires,omitzero"` // of a held order: UTC, to the millisecond
+	Items   []OrderItem `json:"items,omitzero"`   // as the last putOrder listed them
+}
+
+// OrderItem is an item with its tickets. Only a booked one has any.
+type OrderItem struct {
+	Item
+	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; they have only Number, Code and CheckedIn
+}
+
+// ValidOrderID reports whether an order can have an ID: 1 to 64 of the characters of an own user ID, and
+// not only dots.
+func ValidOrderID(id string) bool { return validUserName(id) && strings.Trim(id, ".") != "" }
+
+// OrderBody is an order in JSON.
+type OrderBody struct {
+	ID       string     `json:"orderID"`
+	Customer UserID     `json:"customerID"`
+	State    Outcome    `json:"state"`
+	Expires  time.Time  `json:"expires,omitzero"`
+	Items    []ItemBody `json:"items"`
+}
+
+// ItemBody is an item of an order in JSON.
+type ItemBody struct {
+	Type     EventType    `json:"eventType"`
+	ID       EventID      `json:"eventID"`
+	Seats    uint32       `json:"seats"`
+	Category string       `json:"category,omitzero"`
+	Tickets  []TicketBody `json:"tickets,omitzero"`
+	TypeName string       `json:"typeName,omitzero"` // if Type is OwnType
+}
+
+// Item returns the item without its tickets.
+func (b ItemBody) Item() Item {
+	return Item{Event: EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}, Seats: b.Seats, Category: b.Category}
+}
+
+// Body returns the order as clients see it.
+func (o *Order) Body() OrderBody {
+	return OrderBody{
+		ID: o.ID, Customer: o.Customer, State: o.State, Expires: o.Expires, Items: bodies(o.Items, (*OrderItem).body),
+	}
+}
+
+func (i *OrderItem) body() ItemBody {
+	body := ItemBody{
+		Type: i.Event.Type, TypeName: i.Event.TypeName, ID: i.Event.ID, Seats: i.Seats, Category: i.Category,
+	}
+	if len(i.Tickets) > 0 {
+		body.Tickets = bodies(i.Tickets, (*Ticket).Body)
+	}
+	return body
+}
+
+// appendJSON appends the order as a change has it: as its body, but without codes.
+func (o *Order) appendJSON(dst []byte) []byte {
+	dst = append(append(append(dst, `{"orderID":"`...), o.ID...), '"')
+	dst = append(o.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
+	dst = appendWordMember(dst, "state", o.State.String())
+	dst = appendInstantMember(dst, "expires", o.Expires)
+	dst = appendList(appendMemberName(dst, "items"), o.Items, (*OrderItem).appendJSON, nil)
+	return append(dst, '}')
+}
+
+func (i *OrderItem) appendJSON(dst []byte) []byte {
+	return append(appendTickets(i.appendMembers(dst), i.Tickets), '}')
+}
+
+func (i *Item) appendJSON(dst []byte) []byte { return append(i.appendMembers(dst), '}') }
+
+// appendMembers appends the item as a JSON object that is still open.
+func (i *Item) appendMembers(dst []byte) []byte {
+	dst = append(append(append(dst, `{"eventType":"`...), i.Event.TypeString()...), '"')
+	dst = append(i.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	return Party{Seats: i.Seats, Category: i.Category}.appendMembers(dst)
+}
+
+// appendMembers appends the fields that are set as members of a JSON object, each after a comma.
+func (p Party) appendMembers(dst []byte) []byte {
+	if p.Seats != 0 {
+		dst = appendNumberMember(dst, "seats", uint64(p.Seats))
+	}
+	if p.Category != "" {
+		dst = appendWordMember(dst, "category", p.Category)
+	}
+	if p.OrderID != "" {
+		dst = appendWordMember(dst, "orderID", p.OrderID)
+	}
+	if p.Ticket != 0 {
+		dst = appendNumberMember(dst, "ticket", p.Ticket)
+	}
+	return dst
+}

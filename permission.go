@@ -1,0 +1,62 @@
+package dems
+
+// Permission says who may request an operation. The zero Permission allows nobody.
+type Permission uint8
+
+// The permissions.
+const (
+	CustomerOrManager Permission = iota + 1 // the customer that the operation names, any manager, or any shop
+	AnyManager
+	ManagerOfCity // of the event's city
+	ManagerOrShop
+	DoorOfCity   // a door or a manager of the event's city
+	TicketHolder // the customer who has the ticket, any manager, or any shop
+)
+
+var permissionNames = []string{
+	"nobody", "the customer, or any manager or shop", "any manager", "a manager of the event's city",
+	"any manager or shop", "a door or a manager of the event's city", "the ticket's customer, or any manager or shop",
+}
+
+// String returns the permission in words.
+func (p Permission) String() string { return NameOf(permissionNames, p) }
+
+// Permit checks role, city and customer, as far as the command alone decides. It refuses whatever no
+// permission allows.
+func (c *Command) Permit() Code {
+	by := c.By
+	forAll := by.IsManager() || by.IsShop()
+
+	switch c.Op.description().Permission {
+	case CustomerOrManager:
+		if by.IsCustomer() && by != c.Customer {
+			return ForbiddenCustomer
+		}
+		return codeOfRole(forAll || by.IsCustomer())
+	case TicketHolder:
+		return codeOfRole(forAll || by.IsCustomer())
+	case AnyManager:
+		return codeOfRole(by.IsManager())
+	case ManagerOrShop:
+		return codeOfRole(forAll)
+	case ManagerOfCity:
+		return c.codeOfCity(by.IsManager())
+	case DoorOfCity:
+		return c.codeOfCity(by.IsManager() || by.IsDoor())
+	}
+	return ForbiddenRole
+}
+
+func codeOfRole(allowed bool) Code {
+	if !allowed {
+		return ForbiddenRole
+	}
+	return OK
+}
+
+func (c *Command) codeOfCity(hasRole bool) Code {
+	if hasRole && c.By.City != c.Event.ID.City {
+		return ForbiddenCity
+	}
+	return codeOfRole(hasRole)
+}

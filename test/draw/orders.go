@@ -1,0 +1,111 @@
+package draw
+
+import (
+	"fmt"
+	"slices"
+
+	"pgregory.net/rapid"
+
+	"dems"
+)
+
+// Category draws the name of a category.
+func Category(t *rapid.T) string { return eventNames.Draw(t, "category") }
+
+// OrderID draws the ID of an order.
+func OrderID(t *rapid.T) string { return userNames.Filter(dems.ValidOrderID).Draw(t, "order") }
+
+// Categories draws two categories.
+func Categories(t *rapid.T) dems.Categories {
+	seats := rapid.IntRange(0, dems.MaxCapacity)
+	return dems.Categories(fmt.Sprintf("a.1=%d,b_-=%d", seats.Draw(t, "seats"), seats.Draw(t, "seats")))
+}
+
+// Party draws a party that is not zero.
+func Party(t *rapid.T) dems.Party {
+	return dems.Party{
+		Seats: rapid.Uint32Range(1, dems.MaxSeats).Draw(t, "seats"), Category: Maybe(t, "category", Category),
+		OrderID: Maybe(t, "order", OrderID), Ticket: rapid.Uint64().Draw(t, "ticket"),
+	}
+}
+
+// TicketCode draws a code that is not zero.
+func TicketCode(t *rapid.T) dems.TicketCode {
+	code := dems.TicketCode(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "code"))
+	code[0] |= 1
+	return code
+}
+
+// Ticket draws a ticket, of which any field may be missing.
+func Ticket(t *rapid.T) dems.Ticket {
+	ticket := dems.Ticket{
+		Number: rapid.Uint64().Draw(t, "ticket"), Code: Maybe(t, "code", TicketCode), Event: Maybe(t, "event", Event),
+		Category: Maybe(t, "category", Category), OrderID: Maybe(t, "order", OrderID),
+	}
+	if rapid.Bool().Draw(t, "checked in") {
+		ticket.Customer, ticket.CheckedIn, ticket.By = User(t, dems.Customer), Time(t), User(t, dems.Manager)
+	}
+	return ticket
+}
+
+// Items draws the items of an order.
+func Items(t *rapid.T) (items []dems.Item) {
+	for range rapid.IntRange(1, 4).Draw(t, "items") {
+		item := dems.Item{
+			Event: Event(t), Seats: rapid.Uint32Range(1, 25).Draw(t, "seats"), Category: Maybe(t, "category", Category),
+		}
+		if !slices.ContainsFunc(items, func(other dems.Item) bool { return other.Event == item.Event }) {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// Order draws a held or a booked order.
+func Order(t *rapid.T) dems.Order {
+	order := dems.Order{ID: OrderID(t), Customer: User(t, dems.Customer), State: dems.Booked}
+	if rapid.Bool().Draw(t, "held") {
+		order.State, order.Expires = dems.Held, Time(t)
+	}
+
+	for _, item := range Items(t) {
+		order.Items = append(order.Items, dems.OrderItem{Item: item})
+	}
+	if order.State == dems.Booked {
+		order.Items[0].Tickets = []dems.Ticket{{Number: rapid.Uint64Min(1).Draw(t, "ticket"), Code: TicketCode(t)}}
+	}
+	return order
+}
+
+// orderParameter draws a parameter of several seats, orders or tickets, and reports whether it is one.
+func orderParameter(t *rapid.T, c *dems.Command, p dems.Parameter) bool {
+	switch p {
+	case dems.ParamOrderID:
+		c.OrderID = OrderID(t)
+	case dems.ParamItems:
+		c.Items = new(Items(t))
+	case dems.ParamHoldSeconds:
+		c.Seconds = rapid.Uint32Range(0, dems.MaxHoldSeconds).Draw(t, "seconds")
+	case dems.ParamSeats:
+		c.Seats = Maybe(t, "seats", Party).Seats
+	case dems.ParamCategory:
+		c.Category = Maybe(t, "category", Category)
+	case dems.ParamState:
+		c.OnlyHeld = rapid.Bool().Draw(t, "only held")
+	case dems.ParamTicket:
+		c.Ticket = rapid.Uint64Min(1).Draw(t, "ticket")
+	case dems.ParamCode:
+		c.Code = TicketCode(t)
+	default:
+		return false
+	}
+	return true
+}
+
+// addTicketing gives a view the fields of level 3.
+func addTicketing(t *rapid.T, view *dems.EventView) {
+	view.CheckedIn = rapid.Uint32Range(0, view.Booked).Draw(t, "checked in")
+	if rapid.Bool().Draw(t, "by category") {
+		view.ByCategory = &dems.ByCategory{{Name: Category(t), Booked: view.Booked, Available: view.Available()}}
+	}
+}

@@ -1,0 +1,110 @@
+package dems
+
+import (
+	"encoding/base32"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Ticket is one booked seat. Where it is part of something that names its event, its customer or its order,
+// it leaves those out.
+type Ticket struct {
+	Number   uint64     `json:"ticket"` // never reused; Seat.Number is the same
+	Code     TicketCode `json:"code,omitzero"`
+	Event    EventKey   `json:"event,omitzero"`
+	Customer UserID     `json:"customer,omitzero"`
+	Category string     `json:"category,omitzero"`
+	OrderID  string     `json:"orderID,omitzero"`
+
+	CheckedIn time.Time `json:"checkedIn,omitzero"` // UTC, to the millisecond
+	By        UserID    `json:"by,omitzero"`        // who checked it in; only the answers of checkIn have it
+}
+
+// TicketCode is the secret that lets the holder of a ticket in. It belongs in no log. The zero TicketCode
+// is none.
+type TicketCode [16]byte
+
+var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
+
+// forgedCode stands for a text that is no code, so that it is refused as any other unknown code is.
+var forgedCode = TicketCode{15: 1}
+
+// ParseTicketCode parses 26 letters and digits in either case. It ignores spaces and hyphens.
+func ParseTicketCode(text string) (TicketCode, bool) {
+	text = strings.Map(func(r rune) rune {
+		if isBlank(r) || isDash(r) {
+			return -1
+		}
+		return r
+	}, canonical(text))
+
+	decoded, err := ticketCodes.DecodeString(text)
+	if err != nil || len(decoded) != len(TicketCode{}) {
+		return TicketCode{}, false
+	}
+
+	code := TicketCode(decoded)
+	return code, code.String() == text // the last letter has bits to spare
+}
+
+// ScannedCode returns the code for a text that was scanned or typed at the door. For a text that is no
+// code it returns one that no ticket has.
+func ScannedCode(text string) TicketCode {
+	code, valid := ParseTicketCode(text)
+	if !valid || code == (TicketCode{}) {
+		return forgedCode
+	}
+	return code
+}
+
+// String returns the 26 capitals and digits, or "" for no code.
+func (c TicketCode) String() string {
+	if c == (TicketCode{}) {
+		return ""
+	}
+	return ticketCodes.EncodeToString(c[:])
+}
+
+// MarshalText returns the text of String.
+func (c TicketCode) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
+
+// UnmarshalText is the inverse of MarshalText.
+func (c *TicketCode) UnmarshalText(text []byte) error {
+	return unmarshal(c, text, ParseTicketCode, newError(MalformedRequest, "A code has 26 letters and digits."))
+}
+
+// TicketBody is a ticket in JSON.
+type TicketBody struct {
+	Number    uint64     `json:"ticket"`
+	Code      TicketCode `json:"code,omitzero"`
+	Customer  UserID     `json:"customerID,omitzero"`
+	ID        EventID    `json:"eventID,omitzero"`
+	Type      EventType  `json:"eventType,omitzero"`
+	Category  string     `json:"category,omitzero"`
+	OrderID   string     `json:"orderID,omitzero"`
+	CheckedIn time.Time  `json:"checkedIn,omitzero"`
+	By        UserID     `json:"by,omitzero"`
+	TypeName  string     `json:"typeName,omitzero"` // if Type is OwnType
+}
+
+// Body returns the ticket as clients see it.
+func (t *Ticket) Body() TicketBody {
+	return TicketBody{
+		Number: t.Number, Code: t.Code, Customer: t.Customer, ID: t.Event.ID, Type: t.Event.Type,
+		TypeName: t.Event.TypeName, Category: t.Category, OrderID: t.OrderID, CheckedIn: t.CheckedIn, By: t.By,
+	}
+}
+
+// appendTickets appends the member tickets without codes, unless there are none.
+func appendTickets(dst []byte, tickets []Ticket) []byte {
+	if len(tickets) == 0 {
+		return dst
+	}
+	return appendList(appendMemberName(dst, "tickets"), tickets, (*Ticket).appendJSON, nil)
+}
+
+func (t *Ticket) appendJSON(dst []byte) []byte {
+	dst = strconv.AppendUint(append(dst, `{"ticket":`...), t.Number, 10)
+	return append(appendInstantMember(dst, "checkedIn", t.CheckedIn), '}')
+}
