@@ -1,7 +1,6 @@
 package dems_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -110,7 +109,7 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
 			_, isNumber := got.(float64)
-			if p.IsValue() && bytes.Contains(object, []byte(`"`+p.String()+`":`+want)) {
+			if _, isText := got.(string); p.IsValue() && !isText && parsesAlike(request, p, got) {
 				got = want
 			}
 			if p.String() == "" || fmt.Sprint(got) != want || isNumber != p.IsNumber() {
@@ -128,6 +127,16 @@ func TestEveryParameterIsCarried(t *testing.T) {
 			t.Errorf("%s is sent to %s, want %s?%s", op, command.Target(), path, query.Encode())
 		}
 	}
+}
+
+// parsesAlike reports whether a request gives the same command with a JSON value in place of a parameter.
+func parsesAlike(request dems.Request, p dems.Parameter, value any) bool {
+	want, _ := draw.Cities.Parse(request)
+	text, _ := json.Marshal(value)
+	request.Give(p, string(text))
+
+	got, err := draw.Cities.Parse(request)
+	return err == nil && reflect.DeepEqual(got, want)
 }
 
 func extended(t *testing.T, op dems.Op) dems.Command {

@@ -147,7 +147,7 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	case dems.ParamOrderID:
 		orderIDFields(c, &command.OrderID)
 	case dems.ParamItems:
-		sharedListFields(c, &command.Items, dems.MaxOrderItems, minItemBytes, itemFields)
+		commandItemFields(c, command)
 	case dems.ParamTicket:
 		c.Uint(&command.Ticket)
 	case dems.ParamCode:

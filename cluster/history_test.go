@@ -27,14 +27,37 @@ func drawFact(t *rapid.T) cluster.Fact {
 		Effects: draw.List(t, "effects", draw.SeatEffect),
 	}
 	f.Result.Sequence, f.Result.Replayed, f.Result.Released = f.ID.Index, false, nil
+	f.Result.Order, f.Command.Code = nil, dems.TicketCode{}
+	if f.Orders = draw.List(t, "orders", draw.Order); f.Orders != nil {
+		f.Dropped = draw.Maybe(t, "dropped", draw.Items)
+	}
 
 	if rapid.Bool().Draw(t, "repeats") {
 		f.Result.Booking, f.Result.Old, f.Result.Customer = f.Command.Event, f.Command.OldEvent, f.Command.Customer
 	}
 	if f.Command.Op == dems.RemoveEvent {
-		f.Result.Released = f.Effects
+		for i := range f.Effects[:len(f.Effects)/2] {
+			f.Effects[i].Reason = dems.ReasonEventRemoved
+			f.Result.Released = f.Effects[:i+1]
+		}
+		for i := len(f.Effects) / 2; i < len(f.Effects); i++ {
+			f.Effects[i].Reason = dems.ReasonWaitlist
+		}
 	}
 	return f
+}
+
+func TestFactsHaveNoCodes(t *testing.T) {
+	scan := draw.Example(t, dems.CheckIn)
+	order := dems.Order{ID: "a", Items: []dems.OrderItem{{Tickets: []dems.Ticket{{Number: 1, Code: scan.Code}}}}}
+	fact := cluster.Fact{Command: scan, Result: dems.Result{Order: &order}}
+
+	if bytes.Contains(cluster.AppendFact(nil, &fact), scan.Code[:]) {
+		t.Error("the fact has the code")
+	}
+	if record := cluster.AppendCityRecord(nil, &fact); bytes.Contains(record, []byte(scan.Code.String())) {
+		t.Errorf("the record has the code: %s", record)
+	}
 }
 
 func exampleFacts(t testing.TB) []cluster.Fact {
@@ -126,7 +149,8 @@ func TestCityRecords(t *testing.T) {
 		{"[TOR]", head + `"op":"addEvent","by":"TORM0001",` + event + `"capacity":3,"title":"Café \"Zoë\"; 東京",` +
 			`"venue":"<Hall 1>","description":"One line,\nand another.","startTime":"09:00","endTime":"11:30",` +
 			`"opens":"2019-01-01T10:00:00Z","closes":"2019-05-10T08:30:00.5Z","offerSeconds":300,"ifMatch":"7",` +
-			`"ifNoneMatch":"*","date":"2019-05-10","endDate":"2019-05-10","status":"failed","response":{"code":"precondition_failed",` +
+			`"ifNoneMatch":"*","date":"2019-05-10","endDate":"2019-05-10","seatsPerCustomer":1,` +
+			`"categories":{"stalls":3,"student":1},"paid":true,"status":"failed","response":{"code":"precondition_failed",` +
 			`"text":"` + dems.PreconditionFailed.Advice() + `"}}`},
 		{"[MTL TOR]", head + `"op":"expireHold","for":"MTLC0002","customerID":"MTLC0002",` + event +
 			`"status":"completed","response":{"outcome":"released",` +

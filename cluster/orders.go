@@ -56,16 +56,18 @@ func itemFields(c *Codec, item *dems.Item) {
 	categoryFields(c, &item.Category)
 }
 
-// sharedListFields are List for a pointer that is nil if the list is empty.
-func sharedListFields[L ~[]T, T any](c *Codec, shared **L, limit, size int, element func(*Codec, *T)) {
-	var list []T
-	if *shared != nil {
-		list = **shared
+// commandItemFields are a List of items. List itself would move the codec of every command to the heap.
+func commandItemFields(c *Codec, command *dems.Command) {
+	items := command.OrderItems()
+	count := len(items)
+	Integer(c, &count, dems.MaxOrderItems)
+	if c.reading && count > 0 {
+		items = make([]dems.Item, count)
+		command.Items = new(items)
 	}
 
-	List(c, &list, limit, size, element)
-	if c.reading && list != nil {
-		*shared = new(L(list))
+	for i := range items {
+		itemFields(c, &items[i])
 	}
 }
 
@@ -144,12 +146,22 @@ func hasTicketing(e *dems.EventView) bool { return e.CheckedIn != 0 || e.ByCateg
 // ticketingFields are what level 3 adds to a view.
 func ticketingFields(c *Codec, e *dems.EventView) {
 	Integer(c, &e.CheckedIn, int(e.Booked))
-	sharedListFields(c, &e.ByCategory, dems.MaxCategories, 5, func(c *Codec, view *dems.CategoryView) {
-		categoryFields(c, &view.Name)
-		Integer(c, &view.Booked, dems.MaxCapacity)
-		Integer(c, &view.Held, dems.MaxCapacity)
-		Integer(c, &view.Available, dems.MaxCapacity)
-	})
+
+	var views []dems.CategoryView
+	if e.ByCategory != nil {
+		views = *e.ByCategory
+	}
+	List(c, &views, dems.MaxCategories, 5, categoryViewFields)
+	if c.reading && views != nil {
+		e.ByCategory = new(dems.ByCategory(views))
+	}
+}
+
+func categoryViewFields(c *Codec, view *dems.CategoryView) {
+	categoryFields(c, &view.Name)
+	Integer(c, &view.Booked, dems.MaxCapacity)
+	Integer(c, &view.Held, dems.MaxCapacity)
+	Integer(c, &view.Available, dems.MaxCapacity)
 }
 
 // isDetailedSeat reports whether a line of a guest list has anything that level 2 lacks.

@@ -47,7 +47,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
 			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
-			field.Number: "1", field.Day: "2019-05-10", field.Quotas: `{"stalls":3,"student":1}`, field.Switch: "true",
+			field.Number: "1", field.Day: "2019-05-10", field.Quotas: "stalls=3,student=1", field.Switch: "true",
 		}[row.Kind]
 	}
 	return r
