@@ -210,7 +210,11 @@ func (r *Result) appendTicket(dst []byte) []byte {
 	}
 
 	t := &r.Tickets[0]
-	return appendSeat(append(strconv.AppendUint(dst, t.Number, 10), " of "...), t.Event, t.Customer)
+	dst = strconv.AppendUint(dst, t.Number, 10)
+	if !t.Event.Valid() || !t.Customer.Valid() {
+		return append(dst, '.')
+	}
+	return appendSeat(append(dst, " of "...), t.Event, t.Customer)
 }
 
 // appendBooking appends the event and the customer.
