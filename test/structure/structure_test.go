@@ -208,6 +208,7 @@ func TestImportDirections(t *testing.T) {
 			for _, name := range used.imported(t) {
 				target, ours := directoryOf(name)
 				switch {
+				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
 				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."):
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
