@@ -37,8 +37,9 @@ func (n *Node) Damage() {
 	mu := (*sync.RWMutex)(unsafe.Pointer(reflect.ValueOf(n.state).Elem().FieldByName("mu").UnsafeAddr()))
 	mu.Lock()
 	defer mu.Unlock()
-	versions := reflect.ValueOf(inside[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0).FieldByName("membership")
-	*(*uint64)(unsafe.Pointer(versions.Index(1).UnsafeAddr()))++
+	city := reflect.ValueOf(inside[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0)
+	version := city.FieldByName("shelves").Index(0).Elem().FieldByName("membership")
+	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 
 // Confirm asks the voters of the node's configuration about another node's state.

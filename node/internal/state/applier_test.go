@@ -84,8 +84,9 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) damage() {
 	f.State.mu.Lock()
 	defer f.State.mu.Unlock()
-	versions := reflect.ValueOf(f.State.machine).Elem().FieldByName("states").Index(0).FieldByName("membership")
-	*(*uint64)(unsafe.Pointer(versions.Index(1).UnsafeAddr()))++
+	city := reflect.ValueOf(f.State.machine).Elem().FieldByName("states").Index(0)
+	version := city.FieldByName("shelves").Index(0).Elem().FieldByName("membership")
+	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 
 // entry returns a log entry with a front end's registration or, from number 1 on, a batch of its
