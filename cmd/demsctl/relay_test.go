@@ -257,3 +257,27 @@ func TestFollowerOutlastsAnEmptyTokenFile(t *testing.T) {
 		t.Errorf("status %d", status)
 	}
 }
+
+func TestRelayFiltersByOwnTypeAndCustomer(t *testing.T) {
+	getenv := raised(t)
+	wantRun(t, getenv, `type add play
+event add play/TOR:hamlet --date 2031-01-15 --capacity 2
+event add seminar/TOR:hamlet --date 2031-01-15 --capacity 2
+book play/TOR:hamlet --customer TORC:a|b
+book play/TOR:hamlet --customer TORC:A|b
+book seminar/TOR:hamlet --customer TORC:a|b
+event add play/TOR:hamlet --date 2031-01-22`, exitDone, "shell")
+
+	bodies := make(chan string, 10)
+	arguments, _ := relayTo(t, func(_ string, body []byte) int {
+		bodies <- string(body)
+		return http.StatusNoContent
+	})
+	wantRun(t, getenv, "", exitDone, append(arguments, "--type", "plays", "--customer", "TORC:a|b")...)
+
+	if len(bodies) != 2 {
+		t.Fatalf("%d changes are relayed, want the booking and the new date", len(bodies))
+	}
+	wantText(t, <-bodies, `"customerID":"TORC:a|b","eventID":"TOR:hamlet","eventType":"play"`)
+	wantText(t, <-bodies, `"before":{"date":"2031-01-15"},"holders":["TORC:a|b"`)
+}
