@@ -110,7 +110,8 @@ func TestMistakesInTheCatalogueAreNamedAndNotSent(t *testing.T) {
 
 func TestAnswersWithOwnTypesAreRead(t *testing.T) {
 	api, _ := recording(t, `{"eventType":"play","events":[
-		{"eventID":"TOR:hamlet","eventType":"play","date":"2031-01-15"},{"eventID":"TORM100519","eventType":"théâtre"}]}`)
+		{"eventID":"TOR:hamlet","eventType":"play","date":"2031-01-15"},
+		{"eventID":"TORM100519","eventType":"théâtre"}]}`)
 
 	list, err := api.ListEventsOfType(t.Context(), "plays")
 	if err != nil {
@@ -147,7 +148,8 @@ func TestCatalogue(t *testing.T) {
 }
 
 func TestOwnChangesAndLinesAreReadAsWritten(t *testing.T) {
-	hamlet, next, day := ownKey(t, "play/TOR:hamlet"), ownKey(t, "opera/TOR:next"), dems.Date{Year: 31, Month: 1, Day: 15}
+	hamlet, next := ownKey(t, "play/TOR:hamlet"), ownKey(t, "opera/TOR:next")
+	day := dems.Date{Year: 31, Month: 1, Day: 15}
 	customer, details := userID(t, "TORC:Auth0|a"), dems.Details{Venue: "Hall", Date: day, EndDate: day}
 
 	for _, change := range []dems.Change{

@@ -249,8 +249,8 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Kind: body.Kind, Customer: body.Customer, Expires: body.Expires, Offer: body.Offer, Position: body.Position,
 		Label: body.Label,
 		Event: dems.EventView{
-			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held, Waiting: body.Waiting,
-			Revision: body.Revision,
+			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held,
+			Waiting: body.Waiting, Revision: body.Revision,
 		},
 	}
 	if body.Details != (dems.Details{}) {

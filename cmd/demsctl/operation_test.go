@@ -15,8 +15,8 @@ import (
 )
 
 // runExample runs an example in a new cluster with two events and, unless it books, one booking. For
-// holds and waits there is a third event, which is full, and for own IDs there are two plays. It returns what the example has printed and what it has
-// written to user logs.
+// holds and waits there is a third event, which is full, and for own IDs there are two plays. It returns what
+// the example has printed and what it has written to user logs.
 func runExample(t *testing.T, arguments []string) (output, logged string) {
 	t.Helper()
 

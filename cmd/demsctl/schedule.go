@@ -61,7 +61,8 @@ func (p *program) printCalendar(command *cobra.Command) error {
 			continue
 		}
 
-		entries = append(entries, calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)})
+		zone := catalogue.Zone(event.ID.City)
+		entries = append(entries, calendar.Entry{Event: event, Caption: booking.Caption, Zone: zone})
 	}
 
 	var text strings.Builder
