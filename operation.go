@@ -280,6 +280,9 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 		if p == field.LaterParameter {
 			p = r.wrongLaterDetail(command.Event.ID, command.Patch.Details)
 		}
+		if p == ParamTo && command.canMoveTo() { // only its type is unknown
+			return Command{}, c.Cities.explain(ParamEventType, command.To.TypeName)
+		}
 		return Command{}, c.Cities.explain(p, *r.Field(p))
 	}
 

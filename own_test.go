@@ -76,6 +76,7 @@ func TestRequestsOfLevel3(t *testing.T) {
 		"another day":    {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-11") }, dems.MalformedRequest},
 		"early end":      {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamEndDate, "2019-05-09") }, dems.MalformedRequest},
 		"foreign target": {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/MTL:b" }, dems.MalformedRequest},
+		"target's type":  {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "opera/TOR:b" }, dems.InvalidEventType},
 		"target of none": {dems.RemoveEvent, func(r *dems.Request) { r.To = "play/TOR:b" }, dems.MalformedRequest},
 		"cursor target":  {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/TOR:b@2031-01-01" }, dems.MalformedRequest},
 	} {
