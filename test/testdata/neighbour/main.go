@@ -34,7 +34,7 @@ func main() {
 	}
 	fmt.Println("scheduled", len(must(api.GetBookingSchedule(ctx, customer)).Bookings))
 
-	_, err := api.ListBookings(ctx, first, 100, 0)
+	_, err := api.ListBookings(ctx, first, 0, 100)
 	fmt.Println("guests", dems.CodeOf(err), strings.Contains(fmt.Sprint(err), "too old"))
 
 	// The customer has booked a play with this ID.
