@@ -29,13 +29,17 @@ func runBesideOwnEvents(t *testing.T, r release.Release) {
 		`{"op":"holdSeat","eventType":"seminar","eventID":"TORM100531","customerID":"TORC:bob"}`)
 	c.waitBrowsed("TOR:talk")
 
+	refusal := "upgrade_required"
+	if r.Level == 1 { // that client does not know the code, but shows the detail
+		refusal = "internal"
+	}
 	c.expectOutput(buildAgainst(t, r, "neighbour"), `booked
 listed TORM100531 2
 listed TORA100531 0
 browsed TORM100531
 browsed TORA100531
 scheduled 1
-guests upgrade_required true
+guests `+refusal+` true
 cancelled
 removed 2
 TORC0001 rebooked TORA100531
