@@ -266,7 +266,7 @@ func notDEMS(endpoint string, status int, mediaType string) *failure {
 // judgeProblem reads a problem. It returns nil if the answer is not a problem.
 func judgeProblem(answer *http.Response, body []byte) *failure {
 	var problem dems.Problem
-	if err := json.Unmarshal(body, &problem); err != nil || problem.Code == "" {
+	if _, err := decode(body, &problem, newNames); err != nil || problem.Code == "" {
 		return nil
 	}
 	code, known := dems.ParseCode(problem.Code)
@@ -282,7 +282,8 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 	failed := &failure{err: &Error{
 		Code: code, Status: answer.StatusCode, Detail: problem.Detail, Sequence: problem.Sequence,
 		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
-		UnknownCode: unknownCode,
+		UnknownCode: unknownCode, Item: problem.Item,
+		Ticket: problem.Ticket, CheckedIn: problem.CheckedIn, By: problem.By,
 	}}
 	if problem.Detail == "" {
 		failed.err.Detail = code.Advice()

@@ -45,7 +45,17 @@ type changeBody struct {
 	Holders     []dems.UserID      `json:"holders"`
 	Affected    []affectedBody     `json:"affected"`
 	Effects     []effectBody       `json:"effects"`
-	Other       otherMembers       `json:",embed"`
+
+	dems.Party
+	Items       []itemBody  `json:"items"`
+	HoldSeconds uint32      `json:"holdSeconds"`
+	State       heldState   `json:"state"`
+	CheckedIn   time.Time   `json:"checkedIn"`
+	Order       *orderBody  `json:"order"`
+	Orders      []orderBody `json:"orders"`
+	Dropped     []itemBody  `json:"dropped"`
+
+	Other otherMembers `json:",embed"`
 }
 
 // formerBody has the dates, the times and the venue that an event had before a change.
@@ -59,7 +69,8 @@ type affectedBody struct {
 	Outcome  dems.Outcome `json:"outcome"`
 	ID       dems.EventID `json:"eventID"`
 	Type     typeName     `json:"eventType"` // if the removed event had another
-	Other    otherMembers `json:",embed"`
+	dems.Party
+	Other otherMembers `json:",embed"`
 }
 
 type effectBody struct {
@@ -69,7 +80,8 @@ type effectBody struct {
 	Outcome  dems.Outcome `json:"outcome"`
 	Reason   dems.Reason  `json:"reason"`
 	Expires  time.Time    `json:"expires"`
-	Other    otherMembers `json:",embed"`
+	dems.Party
+	Other otherMembers `json:",embed"`
 }
 
 // ParseChange reads a change in JSON, as the feed and webhooks have it. It leaves out what this version does not
@@ -137,6 +149,13 @@ func (b *changeBody) addOtherMembers(unknown *Unknown) {
 			unknown.addMembers(jsontext.Pointer("/effects/"+strconv.Itoa(i)), e.Other)
 		}
 	}
+
+	if b.Order != nil {
+		b.Order.addOtherMembers(unknown, "/order")
+	}
+	addOtherMembersOfAll(unknown, "/orders", b.Orders)
+	addOtherMembersOfAll(unknown, "/items", b.Items)
+	addOtherMembersOfAll(unknown, "/dropped", b.Dropped)
 }
 
 // change returns the members that need no parsing.
@@ -145,12 +164,21 @@ func (b *changeBody) change() dems.Change {
 		ID: b.ID, Outcome: b.Outcome, Revision: b.Revision, Position: b.Position, Expires: b.Expires,
 		Command: dems.Command{
 			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
-			Seconds: b.Seconds, Event: b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
-			Label: b.Label, To: b.To,
+			Seconds: cmp.Or(b.Seconds, b.HoldSeconds),
+			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
+			Label: b.Label, To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
 		},
+		CheckedIn: b.CheckedIn, Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
 	}
 	if b.NewType != "" || b.NewID != (dems.EventID{}) {
 		c.Event = b.NewType.key(b.NewID)
+	}
+
+	if len(b.Items) > 0 {
+		c.Items = new(convert(b.Items, (*itemBody).item))
+	}
+	if b.Order != nil {
+		c.Orders = append(c.Orders, b.Order.order())
 	}
 
 	if b.Before != nil {
@@ -161,7 +189,7 @@ func (b *changeBody) change() dems.Change {
 	}
 
 	for _, a := range b.Affected {
-		affected := dems.Affected{Customer: a.Customer, Outcome: a.Outcome}
+		affected := dems.Affected{Customer: a.Customer, Outcome: a.Outcome, Party: a.Party}
 		if a.Outcome == dems.Rebooked {
 			affected.Event = cmp.Or(a.Type, b.EventType).key(a.ID)
 		}
@@ -170,7 +198,7 @@ func (b *changeBody) change() dems.Change {
 	for _, e := range b.Effects {
 		c.Effects = append(c.Effects, dems.SeatEffect{
 			Customer: e.Customer, Event: e.Type.key(e.ID), Outcome: e.Outcome,
-			Reason: e.Reason, Expires: e.Expires,
+			Reason: e.Reason, Expires: e.Expires, Party: e.Party,
 		})
 	}
 	return c
@@ -232,7 +260,12 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Offer    bool            `json:"offer"`
 		Position uint32          `json:"position"`
 		Op       string          `json:"op"` // follows from the kind
-		Other    otherMembers    `json:",embed"`
+
+		dems.Party
+		Tickets   []ticketBody `json:"tickets"`
+		CheckedIn uint32       `json:"checkedIn"`
+
+		Other otherMembers `json:",embed"`
 	}
 	unknown, err := decode(data, &body, newValues)
 	if err != nil {
@@ -240,6 +273,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 	}
 
 	unknown.addMembers("", body.Other)
+	addOtherMembersOfAll(&unknown, "/tickets", body.Tickets)
 	if body.Kind != "" && body.Kind.Op() == 0 {
 		kind, _ := jsontext.AppendQuote(nil, body.Kind) // the decoder has refused invalid UTF-8
 		unknown.add("/kind", kind)
@@ -247,11 +281,14 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 
 	line := dems.ExportLine{
 		Kind: body.Kind, Customer: body.Customer, Expires: body.Expires, Offer: body.Offer, Position: body.Position,
-		Label: body.Label,
+		Label: body.Label, Party: body.Party,
 		Event: dems.EventView{
 			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held,
-			Waiting: body.Waiting, Revision: body.Revision,
+			Waiting: body.Waiting, Revision: body.Revision, CheckedIn: body.CheckedIn,
 		},
+	}
+	if len(body.Tickets) > 0 {
+		line.Tickets = new(convert(body.Tickets, (*ticketBody).ticket))
 	}
 	if body.Details != (dems.Details{}) {
 		line.Event.Details = new(body.Details)

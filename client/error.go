@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"net/http"
+	"strconv"
 	"time"
 
 	"dems"
@@ -41,6 +42,13 @@ type Error struct {
 	// UnknownCode is the code that a newer front end has sent, if this client does not know it. Code then
 	// follows from Status: it is Refused, or the known code that calls for the same reaction.
 	UnknownCode string
+
+	// Item is the item of an order that was refused, counted from 0; nil where no single one is the cause.
+	Item *int
+	// Ticket, CheckedIn and By say which ticket CheckIn has found checked in, since when, and by whom.
+	Ticket    uint64
+	CheckedIn time.Time
+	By        dems.UserID
 }
 
 // CodeName returns the code as the front end has named it, whether or not this client knows it.
@@ -66,6 +74,9 @@ func codeOfStatus(status int) dems.Code {
 // Error implements error.
 func (e *Error) Error() string {
 	text := e.CodeName() + ": " + e.Detail
+	if e.Item != nil {
+		text += " (items[" + strconv.Itoa(*e.Item) + "])"
+	}
 	if e.Err != nil {
 		text += " (" + e.Err.Error() + ")"
 	}
@@ -74,7 +85,7 @@ func (e *Error) Error() string {
 
 // Unwrap returns the error as the domain knows it, so that dems.CodeOf works, and the cause.
 func (e *Error) Unwrap() []error {
-	unwrapped := []error{&dems.Error{Code: e.Code, Detail: e.Detail}}
+	unwrapped := []error{&dems.Error{Code: e.Code, Detail: e.Detail, Item: e.Item}}
 	if e.Err != nil {
 		unwrapped = append(unwrapped, e.Err)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/field"
 )
 
 // AddEvent makes an event, or changes the capacity of one that exists.
@@ -103,8 +102,7 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 		return nil, explainRefusal(&command, code)
 	}
 	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
-		return nil, &Error{Code: dems.MalformedRequest, Detail: "Details are for addEvent, " +
-			"preconditions for addEvent and removeEvent, and a target for removals; leave them out."}
+		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongExtension}
 	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
@@ -120,41 +118,9 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 
 	var asked members
 	if c.config.UserLog != nil {
-		asked = command.AppendMembers(nil, command.Op.Parameters())
+		asked = command.AppendMembers(nil, command.Op.LoggedParameters())
 	}
 	return record[Result](ctx, c, r, command.Op.String(), id, asked)
-}
-
-const (
-	wrongTarget = "The target of a removal has a type and an ID, and is in the same city. Only rebooking has one."
-	wrongLabel  = "A label is text of at most 200 characters, without line breaks or other control characters."
-)
-
-// explainRefusal returns the error for a command that is not well-formed. It names the wrong parameter.
-func explainRefusal(command *dems.Command, code dems.Code) *Error {
-	switch {
-	case code != dems.MalformedRequest:
-		return refusal(code)
-	case command.Op == dems.AddType:
-		return &Error{Code: code, Detail: wrongLabel}
-	case command.To != dems.EventKey{}:
-		return &Error{Code: code, Detail: wrongTarget}
-	case command.Op == dems.AddEvent && command.Patch != nil:
-		return &Error{Code: code, Detail: explainDetails(&command.Patch.Details, command.Event.ID)}
-	}
-	return refusal(code)
-}
-
-// explainDetails says which detail an event cannot have.
-func explainDetails(details *dems.Details, id dems.EventID) string {
-	if wrong, ok := errors.AsType[*dems.Error](details.Validate()); ok {
-		return wrong.Detail
-	}
-
-	if details.Has(dems.ParamDate) && details.Date != id.Date {
-		return field.Of(dems.ParamDate).Advice()
-	}
-	return field.Of(dems.ParamEndDate).Advice()
 }
 
 // record is fetch for an operation that the user log records.

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"dems"
 )
 
@@ -31,7 +33,7 @@ const (
 // requests and their responses. Each operation adds two JSON lines with the same id: one before it
 // is sent, with the status "sent", and one with its outcome. If a client is killed in between, the
 // second line is missing. Lines are appended whole, so that any number of clients may share a
-// folder. It is safe for concurrent use.
+// folder. It has no code of a ticket. It is safe for concurrent use.
 type UserLog struct {
 	folder string
 	now    func() time.Time
@@ -180,12 +182,37 @@ func (e *logEntry) end(reply *Reply, failed *Error) error {
 		r.Response = map[string]string{"code": failed.CodeName(), "detail": failed.Detail}
 		return e.write()
 	}
-	r.Status, r.Sequence, r.Replayed, r.Response = statusCompleted, reply.Sequence, reply.Replayed,
-		json.RawMessage(reply.Body)
+
+	r.Status, r.Sequence, r.Replayed = statusCompleted, reply.Sequence, reply.Replayed
 	if len(reply.Body) > maxLoggedBytes {
 		r.Response = fmt.Sprintf("%d bytes, too many for this log", len(reply.Body))
+	} else {
+		r.Response = json.RawMessage(withoutCodes(reply.Body))
 	}
 	return e.write()
+}
+
+// withoutCodes returns an answer without the codes of its tickets, which would let a reader of the log in.
+// A category may have the name code, too, but its value is no string.
+func withoutCodes(answer []byte) []byte {
+	var kept bytes.Buffer
+	decoder, encoder := jsontext.NewDecoder(bytes.NewBuffer(answer)), jsontext.NewEncoder(&kept)
+
+	for {
+		token, err := decoder.ReadToken()
+		if err != nil {
+			return kept.Bytes()
+		}
+		token = token.Clone()
+
+		within, read := decoder.StackIndex(decoder.StackDepth())
+		isName := token.Kind() == '"' && within == '{' && read%2 == 1
+		if isName && token.String() == "code" && decoder.PeekKind() == '"' {
+			_ = decoder.SkipValue() // the answer has been read once
+		} else {
+			_ = encoder.WriteToken(token)
+		}
+	}
 }
 
 func failedStatus(failed *Error) string {

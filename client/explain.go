@@ -1,0 +1,96 @@
+package client
+
+import (
+	"errors"
+	"slices"
+
+	"dems"
+	"dems/internal/field"
+)
+
+const (
+	wrongTarget = "The target of a removal has a type and an ID, and is in the same city. Only rebooking has one."
+	wrongLabel  = "A label is text of at most 200 characters, without line breaks or other control characters."
+
+	wrongExtension = "Details are for addEvent, preconditions for addEvent and removeEvent, a target for removals, " +
+		"and seats and a category for booking, holding and waiting; leave them out."
+
+	wrongOrderID     = "The ID of an order has 1 to 64 of A-Z a-z 0-9 . _ - : | and not only dots."
+	wrongItems       = "An order has 1 to 20 items with 100 seats at most in all, and each event and category once."
+	wrongHoldSeconds = "An order is held for at most 3600 seconds."
+	wrongSeats       = "The number of seats is from 1 to 100."
+	wrongCategory    = "A category has 1 to 64 of a-z 0-9 . _ -"
+	wrongTicket      = "The number of the ticket is missing."
+	wrongCode        = "The code of the ticket is missing."
+)
+
+// explainRefusal returns the error for a command that is not well-formed. It names the wrong parameter.
+func explainRefusal(command *dems.Command, code dems.Code) *Error {
+	takes := command.Op.Parameters().Has
+
+	switch {
+	case code != dems.MalformedRequest:
+		return refusal(code)
+	case command.Op == dems.AddType:
+		return &Error{Code: code, Detail: wrongLabel}
+	case command.To != dems.EventKey{}:
+		return &Error{Code: code, Detail: wrongTarget}
+	case command.Op == dems.AddEvent && command.Patch != nil:
+		return &Error{Code: code, Detail: explainDetails(&command.Patch.Details, command.Event.ID)}
+	case takes(dems.ParamOrderID) && !dems.ValidOrderID(command.OrderID):
+		return &Error{Code: code, Detail: wrongOrderID}
+	case takes(dems.ParamHoldSeconds) && command.Seconds > dems.MaxHoldSeconds:
+		return &Error{Code: code, Detail: wrongHoldSeconds}
+	case takes(dems.ParamItems):
+		return explainItems(command.OrderItems())
+	case command.Seats > dems.MaxSeats:
+		return &Error{Code: code, Detail: wrongSeats}
+	case command.Category != "" && !dems.ValidCategory(command.Category):
+		return &Error{Code: code, Detail: wrongCategory}
+	case takes(dems.ParamTicket):
+		return &Error{Code: code, Detail: wrongTicket}
+	case takes(dems.ParamCode):
+		return &Error{Code: code, Detail: wrongCode}
+	}
+	return refusal(code)
+}
+
+// explainItems returns the error for items that an order cannot have. It names one that is wrong by itself,
+// or is there twice.
+func explainItems(items []dems.Item) *Error {
+	for i, item := range items[:min(len(items), dems.MaxOrderItems)] {
+		same := func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category }
+		wrong := &Error{Code: dems.MalformedRequest}
+
+		switch {
+		case !item.Event.ID.Valid():
+			wrong = refusal(dems.InvalidEventID)
+		case !item.Event.ValidType():
+			wrong = refusal(dems.InvalidEventType)
+		case item.Seats < 1 || item.Seats > dems.MaxSeats:
+			wrong.Detail = wrongSeats
+		case item.Category != "" && !dems.ValidCategory(item.Category):
+			wrong.Detail = wrongCategory
+		case slices.ContainsFunc(items[:i], same):
+			wrong.Detail = wrongItems
+		default:
+			continue
+		}
+
+		wrong.Item = &i
+		return wrong
+	}
+	return &Error{Code: dems.MalformedRequest, Detail: wrongItems}
+}
+
+// explainDetails says which detail an event cannot have.
+func explainDetails(details *dems.Details, id dems.EventID) string {
+	if wrong, ok := errors.AsType[*dems.Error](details.Validate()); ok {
+		return wrong.Detail
+	}
+
+	if details.Has(dems.ParamDate) && details.Date != id.Date {
+		return field.Of(dems.ParamDate).Advice()
+	}
+	return field.Of(dems.ParamEndDate).Advice()
+}
