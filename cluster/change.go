@@ -53,6 +53,10 @@ type Change struct {
 	Cluster ID     // Raise
 	Sites   []Site // Raise: the nodes with the addresses that the leader knows
 
+	// Secret is random, and belongs in no log. The codes of tickets are made with that of the Raise to level 3,
+	// and in a restored cluster with that of the Raise that gives it its ID. Lower levels do not encode it.
+	Secret [16]byte
+
 	// A Raise that gives the cluster its ID also says which history the cluster begins without.
 
 	KeepFrom uint64      // sealed segments with a lower number are dropped; 0 drops none
@@ -182,6 +186,9 @@ func ChangeFields(c *Codec, change *Change) {
 		List(c, &change.LostLogs, dems.MaxCities, len(dems.City{}), func(c *Codec, city *dems.City) {
 			c.Fixed(city[:])
 		})
+		if feature.Has(change.Level, feature.Orders) {
+			c.Fixed(change.Secret[:])
+		}
 	case PutNode:
 		c.Node(&change.Node)
 		Text(c, &change.Address, MaxNameBytes)
