@@ -28,7 +28,7 @@ const (
 // eventFields are the members of a request that puts an event.
 type eventFields map[string]any
 
-// raise gives the cluster level 2.
+// raise gives the cluster the highest level.
 func (p *consoleProxy) raise() {
 	p.t.Helper()
 	p.must("", http.MethodPost, "/v1/cluster/upgrade", "")
@@ -137,6 +137,7 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	w.has(1, ".waits li")
 	p.cancel("TORC0001", friday)
 	w.shows("A seat is offered to you.")
+	w.until(`document.querySelector('.news time').dateTime === document.querySelector('.holds time')?.dateTime`)
 	w.shows("1 of 3 outside")
 	w.advance(time.Hour)
 	w.until(`/^(10|9) min \d+ s left$/.test(document.querySelector('.holds time').innerText)`)
@@ -188,7 +189,8 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 	p.put(friday, eventFields{"closes": "2001-01-01T12:00:00Z"})
 	release()
 	w.shows("This seminar is not on sale now")
-	w.shows("with a free seat is on Wed 1 Feb 2034, evening.") // Saturday's is not on sale
+	w.shows("No later “Pottery” can be booked in Toronto.")
+	w.shows("with a free seat is “" + awkwardTitle + "”, on Wed 1 Feb 2034, 19:00.") // Saturday's is not on sale
 }
 
 // testPageNews changes a customer's seats while the page is open, and between two visits.

@@ -68,6 +68,7 @@ func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
 	w.click("Discard mine")
 	w.until(`document.getElementById('seats').value === '50'`)
 
+	w.click(removalStep)
 	w.click("Remove it")
 	p.put(friday, eventFields{"title": "Wanted after all"})
 	w.clickOn("[data-do=confirm]")
@@ -207,6 +208,7 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 	w.shows("TORM0002, for TORC0009, cancelled. Booked from the waiting list: TORC1001.")
 	w.has(20, ".recent li")
 
+	w.click(removalStep)
 	w.shows("1 hold and 201 places on the waiting list will end.")
 	w.clickOn("[data-do=remove]")
 	w.clickOn("[data-do=confirm]")

@@ -11,6 +11,9 @@ import (
 	"testing"
 )
 
+// removalStep is the button that shows what a removal would do.
+const removalStep = "Remove this event…"
+
 func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	p.add("seminar/TORM200533", 500, 130)
 	w := p.open("TORM0001", 1400)
@@ -20,12 +23,16 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.click(event)
 	w.shows("TORM200533")
 	w.lacks("Nobody yet")
-	w.has(0, "[data-do=remove]")
+	w.has(0, "[data-do=removal]")
 	release()
 	w.has(130, ".people li")
 	w.click(event)
 	w.lacks("Nobody yet")
-	w.hasOnScreen("[data-do=remove]")
+	w.lacks("loses the seat")
+	w.has(0, ".panel .main")
+	w.hasOnScreen("[data-do=removal]")
+	w.click(removalStep)
+	w.shows("loses the seat")
 
 	w.doubleClick("[data-do=remove]")
 	w.shows("Remove this seminar with 130 bookings?")
@@ -52,6 +59,7 @@ func testPageEmptyRemoval(_ *testing.T, p *consoleProxy) {
 	w.shows("Nobody yet.")
 
 	release := p.delay("DELETE")
+	w.click(removalStep)
 	w.click("Remove it")
 	w.click("Remove it with 0 bookings")
 	p.add("seminar/TORM200533", 5, 1)
@@ -67,9 +75,11 @@ func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", 1400)
 
 	w.click("Seminar, Sun 15 May, morning, 1 of 5 booked")
+	w.click(removalStep)
 	w.shows("→ Mon 15 May 2034, morning")
 
 	w.click("Seminar, Sat 14 May, morning, 2 of 5 booked, past")
+	w.click(removalStep)
 	w.click("Remove it, move 0, cancel 2")
 	w.click("Remove it with 2 bookings")
 	w.shows("0 bookings moved, 2 cancelled.")
@@ -126,6 +136,8 @@ func testPageManyBookings(t *testing.T, p *consoleProxy) {
 	p.add("seminar/TORM200533", 500, 450)
 	w := p.open("TORM0001", 1400)
 	w.click("Seminar, Fri 20 May, morning, 450 of 500 booked")
+	w.click(removalStep)
+	w.shows("loses the seat")
 
 	var shown, want []string
 	for page := 1; page <= 3; page++ {
@@ -182,6 +194,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen("#seats")
 		w.hasOnScreen(".side h2")
 		w.inspect("event")
+		w.click(removalStep)
 		w.click("Remove it, move 250, cancel 0")
 		w.hasOnScreen("[data-do=confirm]")
 		w.inspect("removal")

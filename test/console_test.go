@@ -97,6 +97,7 @@ func testManager(t *testing.T, c *devCluster, w *window) {
 		c.must(customer, seminar("TORM100133", conformance.Operation{"op": "bookEvent", "customerID": customer}))
 	}
 	w.press("Seminar, Mon 10 Jan, morning, 2 of 2 booked")
+	w.press(removalStep)
 	w.shows("→ Tue 11 Jan, morning")
 	w.shows("→ Tue 11 Jan, afternoon")
 	w.expectUsable("city")

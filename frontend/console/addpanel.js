@@ -1,13 +1,15 @@
 // The panel in which a manager adds an event.
 
 import {lanes} from './calendar.js';
-import {salesWindow} from './captions.js';
+import {nameOf, nounOf, salesWindow} from './captions.js';
+import {isPast, whenInFull} from './dates.js';
 import {Failure, asFailure} from './failure.js';
 import {detailFields, differences, editsIn, membersOf, validate} from './fields.js';
+import {isOwn, ownEventID, patterns, shortEventID} from './ids.js';
 import {focusOn} from './input.js';
 import {html} from './markup.js';
 import {blockedIf, choices, confirmation, loaded} from './parts.js';
-import {count, eventID, firstDate, isPast, keyOf, lastDate, types, whenInFull} from './words.js';
+import {count, firstDate, keyOf, lastDate} from './words.js';
 
 /** @typedef {import('./types.js').EventKey & {capacity: number, details: object}} Draft */
 /** @typedef {{draft: Draft, existing: import('./types.js').Event}} Clash */
@@ -17,6 +19,9 @@ export class AddPanel {
   clash = undefined;
   /** @type {import('./fields.js').Texts} */
   typed = {};
+  eventType = 'seminar';
+  /** name is what is typed as an own ID. Without one, the event gets the short ID of its day and slot. */
+  name = '';
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
@@ -42,7 +47,10 @@ export class AddPanel {
 
   /** @param {HTMLFormElement} form */
   #read(form) {
+    const given = new FormData(form);
     this.typed = editsIn(form, {});
+    this.eventType = String(given.get('eventType'));
+    this.name = String(given.get('name') ?? '').trim();
     this.clash = undefined; // the question was about what the form held before
     validate(form, this.typed);
   }
@@ -55,11 +63,14 @@ export class AddPanel {
     }
 
     const given = new FormData(form);
+    const city = this.view.session.homeCity;
+    const {date, ...undated} = this.typed;
+    const members = membersOf(this.name ? this.typed : undated);
     const draft = {
-      eventType: String(given.get('eventType')),
-      eventID: eventID(this.view.session.homeCity, given.get('date'), given.get('slot')),
+      eventType: this.eventType,
+      eventID: this.name ? ownEventID(city, this.name) : shortEventID(city, date, Number(given.get('slot'))),
       capacity: Number(given.get('capacity')),
-      details: Object.fromEntries(Object.entries(membersOf(this.typed)).filter(([, value]) => value !== null)),
+      details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
     };
     await this.#put(draft);
   }
@@ -95,7 +106,7 @@ export class AddPanel {
     const seats = count(draft.capacity, 'seat');
     this.clash = undefined;
     return this.view.send({
-      what: `Saving ${types[draft.eventType]}, ${whenInFull(draft.eventID)}, with ${seats}`,
+      what: `Saving ${nameOf(this.view.session, {...draft, ...draft.details})}, with ${seats}`,
       method: 'PUT',
       path: `/v1/events/${keyOf(draft)}`,
       headers: isConditional ? precondition : undefined,
@@ -104,23 +115,24 @@ export class AddPanel {
       refused: (failure) => failure.code === 'precondition_failed' && this.view.panel === this && isTaken(),
       done: ({outcome, event}) => {
         if (this.view.panel === this) {
-          this.view.choose(keyOf(draft));
+          this.view.choose(event);
         }
         if (outcome !== 'created') {
           const title = hasDetails(draft) ? 'The event is saved.' : 'The number of seats is changed.';
           return {title, text: `The event was there already. It now has ${seats}.`};
         }
         const sales = salesWindow(event, this.view.session.api.clock.now()) || 'People can book it now.';
-        const text = isPast(draft.eventID) ? 'Its day is in the past.' : sales;
+        const text = isPast(event) ? 'Its day is in the past.' : sales;
         return {title: 'The event is there.', text};
       },
     });
   }
 
   render() {
-    const {boxOffice} = this.view.session;
+    const {boxOffice, hasCatalogue} = this.view.session;
     const isKnown = boxOffice.value !== undefined;
-    const details = isKnown ? boxOffice.value && detailFields(this.typed) : loaded(boxOffice, 'the form', () => false);
+    const fields = detailFields(this.typed, {endsFrom: hasCatalogue ? this.typed.date || this.date : undefined});
+    const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
         <div class="head">
@@ -133,20 +145,42 @@ export class AddPanel {
             <p class="row">
               <input id="date" type="date" name="date" value="${this.date}" min="${firstDate}" max="${lastDate}"
                 required autofocus>
-              <span class="pick" role="radiogroup" aria-label="Time of day">${choices('slot', lanes, this.slot)}</span>
+              <span class="pick" role="radiogroup" aria-label="Time of day" ${this.name && html`hidden`}>
+                ${choices('slot', lanes, this.slot)}
+              </span>
               <span class="small if-invalid">Choose a date in the years 2000 to 2099.</span>
             </p>
           </div>
-          <fieldset><legend>What</legend><span class="pick">${choices('eventType', types, 'seminar')}</span></fieldset>
-          <div>
+          ${this.#typeField()}
+          ${hasCatalogue && nameField()}
+          <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="30" required>
           </div>
           ${details}
-          <p data-key="add"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add it</button></p>
         </div>
+        <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add it</button></p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
+  }
+
+  /** typeField is a row of choices while there are only the three types. */
+  #typeField() {
+    const {types} = this.view.session;
+    if (types.length <= 3) {
+      return html`
+        <fieldset data-key="types">
+          <legend>What</legend>
+          <span class="pick">${choices('eventType', Object.fromEntries(types), this.eventType)}</span>
+        </fieldset>`;
+    }
+
+    const options = types.map(([name, label]) => html`
+      <option data-key="${name}" value="${name}" ${name === this.eventType && html`selected`}>${label}</option>`);
+    return html`
+      <div class="fields" data-key="type list">
+        <div><label class="lab" for="type">What</label><select id="type" name="eventType">${options}</select></div>
+      </div>`;
   }
 
   /** @param {Clash} clash */
@@ -154,13 +188,31 @@ export class AddPanel {
     const name = existing.title ? html`“<bdi>${existing.title}</bdi>”` : 'It';
     const facts = [name, ` has ${count(existing.capacity, 'seat')} and ${count(existing.booked, 'booking')}.`];
     const changes = hasDetails(draft) && differences(existing, {...existing, ...draft.details});
+
+    const {session} = this.view;
+    const noun = nounOf(session, draft);
+    const which = isOwn(draft.eventID) ? `with the ID ${draft.eventID}` : `on ${whenInFull(draft)}`;
+    const beside = session.hasCatalogue && ' To add another event beside it, type a new own ID.';
     return confirmation({
-      title: `There is a ${types[draft.eventType].toLowerCase()} on ${whenInFull(draft.eventID)} already.`,
-      text: [facts, changes && [' This would change:', changes]],
+      title: `There is ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which} already.`,
+      text: [facts, beside, changes && [' This would change:', changes]],
       yes: changes ? 'Change it' : `Change it to ${count(draft.capacity, 'seat')}`,
       blocked: this.view.action.busy,
     });
   }
+}
+
+function nameField() {
+  return html`
+    <div class="fields" data-key="name">
+      <div>
+        <label class="lab" for="name">Own ID, if you want one</label>
+        <input id="name" name="name" pattern="${patterns.eventName}" placeholder="hamlet-0115" autocapitalize="off"
+          title="Up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
+          aria-describedby="naming">
+      </div>
+      <p class="small soft" id="naming">With an own ID, events can run side by side and get a new date.</p>
+    </div>`;
 }
 
 /** @param {Draft} draft */

@@ -1,7 +1,9 @@
 // The details of an event in words: title, venue, times, sales window and counts.
 
+import {daysInFull, when, whenInFull} from './dates.js';
+import {cityOf, isOwn} from './ids.js';
 import {html} from './markup.js';
-import {count, readEvent, types, when} from './words.js';
+import {count} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 /** @typedef {import('./types.js').Details} Details */
@@ -42,7 +44,33 @@ export function duration(seconds) {
  * @param {import('./types.js').EventKey} event
  */
 export function kindOf(session, {eventType, eventID}) {
-  return `${types[eventType]}, ${session.cityName(readEvent(eventID).city)}`;
+  return `${session.typeLabel(eventType)}, ${session.cityName(cityOf(eventID))}`;
+}
+
+/**
+ * nounOf returns the label of an event's type for the middle of a sentence. One with more capitals stays as it is.
+ * @param {import('./session.js').Session} session
+ * @param {{eventType: string}} event
+ */
+export function nounOf(session, {eventType}) {
+  const label = session.typeLabel(eventType);
+  return /.\p{Lu}/u.test(label) ? label : label.toLowerCase();
+}
+
+/**
+ * titleOf returns the title. An own event without one has its ID, since others may have the same time and type.
+ * @param {Captioned} event
+ */
+export function titleOf({eventID, title}) {
+  return title ?? (isOwn(eventID) ? eventID : '');
+}
+
+/**
+ * @param {Details} one
+ * @param {Details} other
+ */
+export function haveSameTitle(one, other) {
+  return (one.title ?? '') === (other.title ?? '');
 }
 
 /**
@@ -51,7 +79,16 @@ export function kindOf(session, {eventType, eventID}) {
  * @param {Captioned} event
  */
 export function labelOf(session, event) {
-  return [event.title, kindOf(session, event), when(event.eventID)].filter(Boolean).join(', ');
+  return [titleOf(event), kindOf(session, event), when(event)].filter(Boolean).join(', ');
+}
+
+/**
+ * nameOf names an event for the managers of its city: Night Sky, Seminar, Mon 10 May 2027, morning.
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
+ */
+export function nameOf(session, event) {
+  return [titleOf(event), session.typeLabel(event.eventType), whenInFull(event)].filter(Boolean).join(', ');
 }
 
 /**
@@ -61,6 +98,14 @@ export function labelOf(session, event) {
 export function timeAndPlace({startTime, endTime, venue}) {
   const times = startTime ? [startTime, endTime].filter(Boolean).join('–') : endTime && `until ${endTime}`;
   return [times, venue].filter(Boolean).join(', ');
+}
+
+/**
+ * appointment returns all that says when and where: Mon 10 May 2027, 19:00–21:00, Harbour Hall.
+ * @param {Captioned} event
+ */
+export function appointment(event) {
+  return [daysInFull(event), timeAndPlace(event)].filter(Boolean).join(', ');
 }
 
 /**

@@ -2,21 +2,22 @@
 
 import {Action} from './action.js';
 import {AddPanel} from './addpanel.js';
-import {calendar} from './calendar.js';
+import {readEvents} from './browse.js';
+import {calendar, wholeDay} from './calendar.js';
+import {dateOf} from './dates.js';
 import {EventPanel} from './eventpanel.js';
-import {focusOn} from './input.js';
+import {catchFocus, focusOn} from './input.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from './parts.js';
 import {either} from './time.js';
-import {canHaveEvents, daysOf, eventOf, monthName, monthOffset, readEvent, today} from './words.js';
-
-/** pageSize is more than a city has events in a month. */
-const pageSize = 1000;
+import {canHaveEvents, daysOf, keyOf, monthName, monthOffset, today} from './words.js';
 
 export class CityView {
   month = today().slice(0, 7);
+  /** day is the date that is listed in place of the month, or empty. */
+  day = '';
   /** @type {AddPanel | EventPanel | undefined} */
   panel = undefined;
   #panelClosed = new AbortController();
@@ -25,8 +26,8 @@ export class CityView {
 
   /** @type {Load<string, import('./types.js').Listed[]>} */
   events = new Load(() => this.month, async (month, signal) => {
-    const query = {city: this.session.homeCity, from: `${month}-01`, until: daysOf(month).at(-1), limit: pageSize};
-    const page = await this.session.api.get('/v1/events', query, signal);
+    const query = {city: this.session.homeCity, from: `${month}-01`, until: daysOf(month).at(-1)};
+    const page = await readEvents(this.session.api, query, signal);
     return page.events;
   });
   /** @type {Load<string, string[]>} */
@@ -58,7 +59,19 @@ export class CityView {
         this.#turnTo(button.value);
         focusOn('.title [data-do=add]');
       },
-      choose: (button) => this.choose(button.value),
+      choose: (button) => {
+        const event = this.events.value?.find((one) => keyOf(one) === button.value);
+        return event && this.choose(event);
+      },
+      wholeDay: (button) => {
+        this.day = button.value;
+        focusOn('[data-key^="day "] h2');
+      },
+      wholeMonth: () => {
+        const opener = `[data-do=wholeDay][value="${this.day}"]`;
+        this.day = '';
+        focusOn(opener);
+      },
       add: (button) => {
         const [date, slot] = button.value.split(' ');
         this.open(new AddPanel(this, date, slot));
@@ -67,6 +80,7 @@ export class CityView {
         const opener = this.chosen ? `.cell [value="${this.chosen}"]` : '.title [data-do=add]';
         this.open(undefined);
         focusOn(opener);
+        catchFocus('.title [data-do=add]');
       },
       retry: () => this.action.retry(),
       dismiss: () => {
@@ -87,6 +101,7 @@ export class CityView {
   /** @param {string} month */
   #turnTo(month) {
     this.month = month;
+    this.day = '';
     if (this.chosen) {
       this.open(undefined);
     }
@@ -94,14 +109,28 @@ export class CityView {
 
   /**
    * choose shows an event in its month.
-   * @param {string} key
+   * @param {import('./types.js').Event} event
    */
-  choose(key) {
-    this.month = readEvent(eventOf(key).eventID).date.slice(0, 7);
-    if (key !== this.chosen) {
-      this.open(new EventPanel(this, key));
+  choose(event) {
+    this.follow(event);
+    if (keyOf(event) !== this.chosen) {
+      this.open(new EventPanel(this, event));
     }
     focusOn('.city .side h2');
+  }
+
+  /**
+   * follow turns to the month of an event, unless what is shown has one of its days.
+   * @param {import('./types.js').Event} event
+   */
+  follow(event) {
+    const [first, last] = [dateOf(event), event.endDate ?? dateOf(event)];
+    if (this.day < first || this.day > last) {
+      this.day = '';
+    }
+    if (this.month < first.slice(0, 7) || this.month > last.slice(0, 7)) {
+      this.month = first.slice(0, 7);
+    }
   }
 
   /**
@@ -137,7 +166,11 @@ export class CityView {
 
   /** @returns {import('./markup.js').Markup} */
   render() {
-    const date = today().startsWith(this.month) ? today() : `${this.month}-01`;
+    const date = this.day || (today().startsWith(this.month) ? today() : `${this.month}-01`);
+    const context = {session: this.session, chosen: this.chosen};
+    const show = (/** @type {import('./types.js').Listed[]} */ events) => {
+      return this.day ? wholeDay(this.day, events, context) : calendar(this.month, events, context);
+    };
     const hint = html`<p class="soft" data-key="hint">Choose an event to see who has booked it, or add one.</p>`;
     return html`
       <div class="title">
@@ -149,7 +182,7 @@ export class CityView {
       </div>
       <div class="two">
         <div class="side">${outcome(this.action)}${this.panel?.render() ?? this.#elsewhere() ?? hint}</div>
-        <div>${loaded(this.events, 'the events', (events) => calendar(this.month, events, this.chosen))}</div>
+        <div>${loaded(this.events, 'the events', show)}</div>
       </div>`;
   }
 

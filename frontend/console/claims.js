@@ -1,10 +1,11 @@
 // A customer's claims to seats that are not booked yet: holds, offers, and places on waiting lists.
 
 import {caption, duration, kindOf} from './captions.js';
+import {daysInFull} from './dates.js';
 import {catchFocus, focusOn} from './input.js';
 import {html} from './markup.js';
 import {blockedIf, confirmation} from './parts.js';
-import {eventOf, keyOf, whenInFull} from './words.js';
+import {eventOf, keyOf} from './words.js';
 
 /** @typedef {import('./types.js').EventKey} EventKey */
 /** @typedef {import('./types.js').Hold} Hold */
@@ -184,7 +185,7 @@ export class Claims {
         <div class="head"><h2>${heading}</h2><span class="soft">${claims.length}</span></div>
         <ul class="claims">${claims.map((claim) => html`
           <li data-key="${keyOf(claim)}">
-            <p><b>${whenInFull(claim.eventID)}</b></p>
+            <p><b>${daysInFull(claim)}</b></p>
             ${caption(claim)}
             <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
             ${rest(claim)}

@@ -96,7 +96,7 @@ class Frame {
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
       ${identity.value && html`
         <a class="me" href="#who" ${current('who')}>
-          ${role ? html`<b>${user}</b> <span class="soft">${role}</span>` : html`<b>Who are you?</b>`}
+          ${role ? html`<b title="${user}">${user}</b> <span class="soft">${role}</span>` : html`<b>Who are you?</b>`}
         </a>`}`;
   }
 }

@@ -1,11 +1,14 @@
 // The form in which a manager changes the seats and details of an event, without overwriting a colleague.
 
+import {nameOf} from './captions.js';
+import {dateOf} from './dates.js';
 import {Failure, asFailure} from './failure.js';
 import {detailFields, differences, editsIn, membersOf, namedIn, textsOf, validate} from './fields.js';
+import {isOwn} from './ids.js';
 import {catchFocus, focusOn} from './input.js';
 import {changed, html} from './markup.js';
 import {blockedIf, note} from './parts.js';
-import {count, whenInFull} from './words.js';
+import {count} from './words.js';
 
 /** @typedef {import('./types.js').Event} Event */
 
@@ -67,12 +70,12 @@ export class Editor {
       return;
     }
 
-    const {type, id, path, view} = this.panel;
+    const {shown, path, view} = this.panel;
     const {base, edits} = this;
     const capacity = Number(new FormData(form).get('capacity'));
     const hasDetails = namedIn(edits).length > 0;
     await view.send({
-      what: `Saving ${type}, ${whenInFull(id)}, with ${count(capacity, 'seat')}`,
+      what: `Saving ${nameOf(view.session, shown)}, with ${count(capacity, 'seat')}`,
       method: 'PUT',
       path,
       headers: base && {'If-Match': `"${base.revision}"`},
@@ -104,6 +107,8 @@ export class Editor {
       return;
     }
 
+    this.view.follow(event);
+
     const form = theForm();
     if (form && this.base && JSON.stringify(this.edits) !== JSON.stringify(sent)) {
       this.base = event;
@@ -125,7 +130,7 @@ export class Editor {
 
     this.overtaken = this.base;
     this.base = answer.event;
-    this.panel.isConfirming = false;
+    this.panel.removal.asked = undefined;
     this.#refill();
     return true;
   }
@@ -161,6 +166,8 @@ export class Editor {
       <button data-key="save" class="${this.base && !this.overtaken && 'main'}" ${blockedIf(this.view.action.busy)}
         >Save</button>`;
     const edit = event.revision && html`<button type="button" class="quiet" data-do="edit">Edit details</button>`;
+    const hasDate = isOwn(event.eventID);
+    const endsFrom = hasDate || this.view.session.hasCatalogue ? texts.date || dateOf(event) : undefined;
 
     return html`
       <form data-submit="save" data-input="type" data-key="editor">
@@ -171,8 +178,8 @@ export class Editor {
           ${!this.showsDetails && [save, edit]}
         </p>
         ${this.showsDetails && html`
-          ${detailFields(texts, true)}
-          <p class="row">${save}<button type="button" class="quiet" data-do="discard">Discard</button></p>`}
+          ${detailFields(texts, {takesFocus: true, hasDate, endsFrom})}
+          <p class="row submit">${save}<button type="button" class="quiet" data-do="discard">Discard</button></p>`}
       </form>
       ${this.overtaken && this.base && this.#question(this.overtaken, this.base)}`;
   }

@@ -1,28 +1,19 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
-import {about, caption, demand, endings} from './captions.js';
+import {about, caption, demand} from './captions.js';
+import {daysInFull} from './dates.js';
 import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
 import {focusOn} from './input.js';
 import {Load, always} from './load.js';
 import {html} from './markup.js';
-import {blockedIf, choices, confirmation, loaded, note, pastTag} from './parts.js';
+import {blockedIf, loaded, note, pastTag} from './parts.js';
 import {Recent} from './recent.js';
+import {Removal} from './removal.js';
 import {Waitlist} from './waitlist.js';
-import {count, eventOf, isPast, types, whenBeside, whenInFull} from './words.js';
+import {count, keyOf} from './words.js';
 
 const pageSize = 200;
-
-/** previewLifetime is for how many milliseconds a preview is kept while nothing that the page can see changes. */
-const previewLifetime = 10_000;
-
-const fates = {
-  rebook: 'Move people to the next free one',
-  cancel: 'Cancel all bookings',
-  refuse: 'Only if nobody has booked',
-};
-
-/** @typedef {import('./types.js').Affected} Affected */
 
 /**
  * @typedef {object} Details
@@ -30,67 +21,55 @@ const fates = {
  * @property {{customerID: string}[]} bookings one page of them
  * @property {string} [next]
  * @property {string[]} cursors where each page up to this one begins, without the first
- * @property {Affected[]} preview what a removal with rebooking would do, for all bookings
- * @property {import('./types.js').Effect[]} released the holds and waits that a removal would end
- * @property {string} basis what was known when the preview was made
  */
 
 export class EventPanel {
   /** @type {string[]} those of the page of bookings that is wanted */
   cursors = [];
-  isConfirming = false;
-  /** @type {number | undefined} that of the event when the removal was asked for */
-  askedRevision = undefined;
 
   editor = new Editor(this);
   waitlist = new Waitlist(this);
   doorList = new DoorList(this);
   recent = new Recent(this);
+  removal = new Removal(this);
 
   /** @type {Load<boolean, Details>} */
-  details = new Load(always, (_, signal, previous) => this.#load(signal, previous));
+  details = new Load(always, (_, signal) => this.#load(signal));
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
     ...this.editor.handlers,
     ...this.waitlist.handlers,
     ...this.doorList.handlers,
+    ...this.removal.handlers,
     page: (button) => {
       const {cursors, next = ''} = this.details.value ?? {cursors: []};
       this.cursors = button.value === 'next' ? [...cursors, next] : cursors.slice(0, -1);
       return this.details.refresh();
     },
-    fate: (input) => {
-      this.fate = input.value;
-      this.isConfirming = false;
-    },
-    remove: () => {
-      this.isConfirming = true;
-      this.askedRevision = this.event?.revision;
-      this.editor.overtaken = undefined;
-    },
     keep: () => {
       const opener = this.editor.overtaken ? '#seats' : '[data-do=remove]';
-      this.isConfirming = false;
+      this.removal.asked = undefined;
       this.editor.overtaken = undefined;
       focusOn(opener);
     },
-    confirm: () => this.editor.overtaken ? this.editor.save() : this.details.value && this.#remove(this.details.value),
+    confirm: () => this.editor.overtaken ? this.editor.save() : this.removal.remove(),
   };
 
   /**
    * @param {import('./city.js').CityView} view
-   * @param {string} key
+   * @param {import('./types.js').Event} chosen
    */
-  constructor(view, key) {
-    const {eventID, eventType} = eventOf(key);
+  constructor(view, chosen) {
     this.view = view;
-    this.key = key;
-    this.id = eventID;
-    this.type = types[eventType];
-    this.path = `/v1/events/${key}`;
-    // People who were at an event do not want a seat at the next one.
-    this.fate = isPast(eventID) ? 'cancel' : 'rebook';
+    this.chosen = chosen;
+    this.key = keyOf(chosen);
+    this.path = `/v1/events/${this.key}`;
+  }
+
+  /** @returns {import('./types.js').Event} the event, or what was known of it when it was chosen */
+  get shown() {
+    return this.event ?? this.chosen;
   }
 
   /** @returns {import('./types.js').Event | undefined} */
@@ -103,55 +82,28 @@ export class EventPanel {
     this.details.watch(800, signal);
     this.waitlist.page.watch(800, signal);
     this.recent.changes.watch(1000, signal);
+    this.removal.watch(signal);
   }
 
   /**
    * @param {AbortSignal} signal
-   * @param {Details} [previous]
    * @returns {Promise<Details>}
    */
-  async #load(signal, previous) {
-    const {cursors, view: {session: {api}, events}} = this;
+  async #load(signal) {
+    const {cursors, view: {session: {api}}} = this;
     const page = await api.get(`${this.path}/bookings`, {limit: pageSize, after: cursors.at(-1)}, signal);
-
-    // A preview names every booking, so it is too long to be asked for each time.
-    const basis = JSON.stringify([page, events.value, Math.floor(Date.now() / previewLifetime)]);
-    if (previous?.basis === basis) {
-      return {...previous, cursors};
-    }
-    const {affected = [], released = []} = await api.get(`${this.path}/removal`, {bookings: 'rebook'}, signal);
-    return {...page, cursors, basis, preview: affected, released};
-  }
-
-  /** @param {Details} details */
-  #remove({preview, released}) {
-    // Consent to remove an empty event does not cover a booking that has come since.
-    const fate = preview.length + released.length === 0 ? 'refuse' : this.fate;
-    this.isConfirming = false;
-    return this.view.send({
-      what: `Removing ${this.type}, ${whenInFull(this.id)}`,
-      method: 'DELETE',
-      path: `${this.path}?bookings=${fate}`,
-      headers: this.askedRevision ? {'If-Match': `"${this.askedRevision}"`} : undefined,
-      done: ({affected = [], released: ended = []}) => {
-        if (this.view.panel === this) {
-          this.view.open(undefined);
-        }
-        const moved = countMoved(affected);
-        const text = `${count(moved, 'booking')} moved, ${affected.length - moved} cancelled.`;
-        return {title: 'The event is removed.', text: ended.length > 0 ? `${text} ${endings(ended)} ended.` : text};
-      },
-    });
+    return {...page, cursors};
   }
 
   render() {
+    const {shown, view} = this;
     const isGone = this.details.failure?.code === 'event_not_found';
     const parts = (/** @type {Details} */ all) => [
       this.#facts(all.event),
       this.editor.render(all.event),
       this.#people(all),
       this.waitlist.render(),
-      this.#removal(all),
+      this.removal.render(),
       this.recent.render(),
     ];
 
@@ -163,10 +115,12 @@ export class EventPanel {
     return html`
       <div class="panel" data-key="event ${this.key}">
         <div class="head">
-          <h2 tabindex="-1">${whenInFull(this.id)}</h2>
+          <h2 tabindex="-1">${daysInFull(shown)}</h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
-        <p class="fact"><b>${this.type} ${pastTag(this.id)}</b> <span class="id">${this.id}</span></p>
+        <p class="fact">
+          <b>${view.session.typeLabel(shown.eventType)} ${pastTag(shown)}</b> <span class="id">${shown.eventID}</span>
+        </p>
         ${content}
       </div>`;
   }
@@ -181,18 +135,21 @@ export class EventPanel {
   }
 
   /** @param {Details} details */
-  #people({event, bookings, next, cursors, preview}) {
-    const moves = new Map(preview.map(({customerID, eventID}) => [customerID, eventID]));
+  #people({event, bookings, next, cursors}) {
+    const fateOf = this.removal.fatesByCustomer();
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
     const rows = bookings.map(({customerID}, index) => html`
       <li data-key="${customerID}">
-        <span class="soft">${first + index}</span><span>${customerID}</span>${this.#fateOf(moves.get(customerID))}
+        <span class="soft">${first + index}</span><span>${customerID}</span>${fateOf?.(customerID)}
       </li>`);
 
     return html`
       <section data-key="people">
-        <div class="head"><h2>Who has booked</h2><span class="soft small">if you remove it</span></div>
+        <div class="head">
+          <h2>Who has booked</h2>
+          ${fateOf && html`<span class="soft small">if you remove it</span>`}
+        </div>
         ${event.booked === 0 ? html`<p class="soft">Nobody yet.</p>` : html`
           <ol class="people" data-key="from ${first}" tabindex="0" aria-label="Who has booked">${rows}</ol>`}
         ${(next || cursors.length > 0) && html`
@@ -204,55 +161,4 @@ export class EventPanel {
         ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}
       </section>`;
   }
-
-  /** @param {string} [target] the event to which rebooking would move a booking */
-  #fateOf(target) {
-    if (this.fate === 'refuse') {
-      return html`<span>keeps the seat</span>`;
-    }
-    if (this.fate === 'rebook' && target) {
-      return html`<span>→ ${whenBeside(target, this.id)}</span>`;
-    }
-    return html`<span class="loses">loses the seat</span>`;
-  }
-
-  /** @param {Details} details */
-  #removal({preview, released}) {
-    const moved = this.fate === 'rebook' ? countMoved(preview) : 0;
-    const cancelled = preview.length - moved;
-    const isRefused = this.fate === 'refuse' && (preview.length > 0 || Boolean(this.event?.held));
-    const isPossible = !isRefused && this.details.state === 'loaded';
-    const words = preview.length > 0 && !isRefused ? `Remove it, move ${moved}, cancel ${cancelled}` : 'Remove it';
-    const effect = preview.length > 0 ? `${moved} will be moved, ${cancelled} cancelled. ` : '';
-    const ends = released.length > 0 ? `${endings(released)} will end. ` : '';
-    const name = [this.event?.title, whenInFull(this.id)].filter(Boolean).join(', ');
-    const question = this.isConfirming && isPossible && confirmation({
-      title: `Remove this ${this.type.toLowerCase()} with ${count(preview.length, 'booking')}?`,
-      text: `${name}. ${effect}${ends}This cannot be undone.`,
-      yes: `Remove it with ${count(preview.length, 'booking')}`,
-      blocked: this.view.action.busy,
-    });
-
-    return html`
-      <section data-key="removal">
-        <div class="head"><h2>Remove this event</h2></div>
-        <fieldset class="opts">
-          <legend class="gone">What to do with the bookings</legend>
-          ${choices('fate', fates, this.fate, 'fate')}
-        </fieldset>
-        ${ends && html`
-          <p class="row" data-key="ends">${isRefused ? 'Bookings and holds prevent the removal.' : ends}</p>`}
-        <p>
-          <button class="${!question && 'main'}" data-do="remove" ${!isPossible && html`disabled`}
-            ${blockedIf(this.view.action.busy)}>${words}</button>
-        </p>
-        ${question}
-        <p class="small soft">Seats may change until you confirm. Then you see what really happened.</p>
-      </section>`;
-  }
-}
-
-/** @param {Affected[]} affected */
-function countMoved(affected) {
-  return affected.filter(({outcome}) => outcome === 'rebooked').length;
 }

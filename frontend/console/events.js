@@ -3,18 +3,19 @@
 import {Action} from './action.js';
 import {caption, kindOf, labelOf, salesAt} from './captions.js';
 import {Claims} from './claims.js';
+import {daysInFull, isPast} from './dates.js';
 import {calendarEntry, download} from './files.js';
+import {cityOf, customerPath, patterns, userID} from './ids.js';
 import {catchFocus, focusOn} from './input.js';
+import {allowance} from './limit.js';
 import {Listing} from './listing.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
 import {News} from './news.js';
+import {NextFree} from './nextfree.js';
 import {blockedIf, loaded, note, outcome, pastTag} from './parts.js';
 import {repeat} from './time.js';
-import {eventOf, isPast, keyOf, monthName, readEvent, today, types, whenBeside, whenInFull} from './words.js';
-
-/** foreignLimit is how many events outside the home city a customer may book in a month. */
-const foreignLimit = 3;
+import {eventOf, keyOf} from './words.js';
 
 /** Another event is offered after refusals with these codes. */
 const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
@@ -22,7 +23,6 @@ const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_c
 /** @typedef {import('./types.js').EventKey} EventKey */
 /** @typedef {import('./types.js').Captioned} Captioned */
 /** @typedef {import('./types.js').Schedule} Schedule */
-/** @typedef {{event: EventKey, code: string, city: string}} Miss An event that cannot be had, and where to look on. */
 
 export class EventsView {
   title = 'Events';
@@ -32,15 +32,11 @@ export class EventsView {
   swapping = undefined;
   /** @type {EventKey | undefined} the booking that is to be given back, once that is confirmed */
   giving = undefined;
-  /** @type {Miss | undefined} */
-  miss = undefined;
   /** askedAt is the key of the row in which the user last asked for something. */
   askedAt = '';
 
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, (customer, signal) => this.#loadSchedule(customer, signal));
-  /** @type {Load<Miss, {next?: EventKey}>} */
-  offer = new Load(() => this.miss, (miss, signal) => this.#findNext(miss, signal));
 
   /** @param {import('./session.js').Session} session */
   constructor(session) {
@@ -49,6 +45,7 @@ export class EventsView {
     this.action = new Action(session.api);
     this.claims = new Claims(this);
     this.news = new News(this);
+    this.nextFree = new NextFree(this);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
@@ -58,7 +55,7 @@ export class EventsView {
       book: (button) => this.#book(eventOf(button.value), button.dataset.from ?? button.value),
       next: (button) => {
         this.askedAt = button.value;
-        this.#offerAnother(eventOf(button.value), 'event_full');
+        this.#offerAnother(this.#captioned(eventOf(button.value)), 'event_full');
       },
       swap: (button) => {
         this.swapping = eventOf(button.value);
@@ -82,7 +79,7 @@ export class EventsView {
       give: () => this.giving && this.#giveBack(this.giving),
       retry: () => this.action.retry(),
       dismiss: () => {
-        this.miss = undefined;
+        this.nextFree.miss = undefined;
         this.action.dismiss();
         focusOn(`.ev button[value="${this.askedAt}"]`);
         catchFocus('.bookings h2');
@@ -99,7 +96,7 @@ export class EventsView {
   start(signal) {
     this.listing.start(signal);
     this.schedule.watch(400, signal);
-    this.offer.watch(1000, signal);
+    this.nextFree.offer.watch(1000, signal);
     this.news.unread.watch(700, signal);
     repeat(500, signal, () => this.#showsTime() && changed());
   }
@@ -116,7 +113,7 @@ export class EventsView {
    */
   async #loadSchedule(customer, signal) {
     /** @type {Schedule} */
-    const schedule = await this.session.api.get(`/v1/customers/${customer}/bookings`, {}, signal);
+    const schedule = await this.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
     return {bookings, holds, waits};
@@ -124,14 +121,16 @@ export class EventsView {
 
   /** @param {EventKey} event */
   #addToCalendar(event) {
-    const about = {customer: this.customer, kind: kindOf(this.session, event), now: this.session.api.clock.now()};
+    const {session, customer} = this;
+    const zone = session.zoneOf(cityOf(event.eventID));
+    const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now()};
     download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(this.#captioned(event), about));
   }
 
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
     // A field that names nobody must not go on booking for the customer before.
-    this.bookingFor = input.reportValidity() ? input.value.toUpperCase() : '';
+    this.bookingFor = input.reportValidity() ? userID(input.value) : '';
     this.dropIntentions();
     this.action.moveOn();
   }
@@ -139,7 +138,7 @@ export class EventsView {
   dropIntentions() {
     this.swapping = undefined;
     this.giving = undefined;
-    this.miss = undefined;
+    this.nextFree.miss = undefined;
     this.claims.leaving = undefined;
   }
 
@@ -149,6 +148,7 @@ export class EventsView {
    */
   async #book(event, row) {
     const {swapping: old, customer} = this;
+    const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
     this.askedAt = row;
     if (old) {
       await this.send(`Swapping to ${this.label(event)}`, 'POST', 'swaps', {
@@ -163,7 +163,7 @@ export class EventsView {
 
     const code = this.action.failure?.code ?? '';
     if (this.action.state === 'refused' && offeredAfter.includes(code) && customer === this.customer) {
-      this.#offerAnother(event, code);
+      this.#offerAnother(wanted, code);
     }
   }
 
@@ -182,11 +182,11 @@ export class EventsView {
    */
   send(doing, method, path, body) {
     const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
-    this.miss = undefined;
+    this.nextFree.miss = undefined;
     return this.action.send({
       what,
       method,
-      path: `/v1/customers/${this.customer}/${path}`,
+      path: `${customerPath(this.customer)}/${path}`,
       body,
       done: async ({wait}) => {
         this.dropIntentions();
@@ -198,40 +198,27 @@ export class EventsView {
   }
 
   /**
-   * @param {EventKey} event
+   * @param {Captioned} event
    * @param {string} code why it cannot be had
    */
   #offerAnother(event, code) {
-    const city = (code === 'monthly_limit' ? this.customer : event.eventID).slice(0, 3);
-    this.miss = {event, code, city};
+    if (code === 'monthly_limit') {
+      this.session.settings.refresh();
+    }
+    this.nextFree.lookBeyond(event, code);
     this.action.moveOn();
-  }
-
-  /**
-   * findNext looks for the next event of the same type that is still to come and has a free seat.
-   * @param {Miss} miss
-   * @param {AbortSignal} signal
-   * @returns {Promise<{next?: EventKey}>}
-   */
-  async #findNext({event, city}, signal) {
-    const {date, slot} = readEvent(event.eventID);
-    const query = {eventType: event.eventType, city, from: isPast(event.eventID) ? today() : date, available: 'true'};
-    /** @type {import('./types.js').EventPage} */
-    const {events} = await this.session.api.get('/v1/events', query, signal);
-    const later = events.filter((one) => one.date > date || readEvent(one.eventID).slot > slot);
-    return {next: later.find((one) => !this.#hasBooked(one) && this.#salesOf(one) === 'open')};
   }
 
   /**
    * salesOf returns whether the user can book an event now. Managers book outside the sales window, too.
    * @param {Captioned} event
    */
-  #salesOf(event) {
+  salesOf(event) {
     return this.session.role === 'manager' ? 'open' : salesAt(event, this.session.api.clock.now());
   }
 
   /** @param {EventKey} event */
-  #hasBooked(event) {
+  hasBooked(event) {
     return this.schedule.value?.bookings.some((booking) => keyOf(booking) === keyOf(event));
   }
 
@@ -241,10 +228,10 @@ export class EventsView {
    * @returns {Captioned}
    */
   #captioned(event) {
-    const {schedule, claims, listing} = this;
+    const {schedule, claims, listing, nextFree} = this;
     const own = [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
-    const known = [...own, ...listing.events.value?.events ?? []];
-    return known.find((one) => keyOf(one) === keyOf(event)) ?? event;
+    const known = [...own, ...listing.events.value?.events ?? [], nextFree.offer.value?.next];
+    return known.find((one) => one && keyOf(one) === keyOf(event)) ?? event;
   }
 
   /** @param {EventKey} event */
@@ -256,9 +243,10 @@ export class EventsView {
   render() {
     const isManager = this.session.role === 'manager';
     const {state, failure} = this.action;
+    const {miss} = this.nextFree;
 
     // A refusal stands under its row. Whatever else needs attention stays on the screen wherever the user scrolls.
-    const refusal = this.miss ? this.#missNote(this.miss) : state === 'refused' && outcome(this.action);
+    const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
     const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
     const listing = this.listing.render((event) => ({
@@ -290,8 +278,9 @@ export class EventsView {
     return html`
       <p class="for">
         <label for="customer">Booking for</label>
-        <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001" maxlength="8"
-          pattern="[A-Za-z]{3}[Cc][0-9]{4}" title="A customer, as in MTLC0001" spellcheck="false" autocomplete="off">
+        <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"
+          pattern="${patterns.customer}" title="A customer, as in MTLC0001 or MTLC:48213" spellcheck="false"
+          autocapitalize="off" autocomplete="off">
         <span class="soft">The log names both of you.</span>
       </p>`;
   }
@@ -313,7 +302,7 @@ export class EventsView {
     if (this.schedule.state === 'loading') {
       return false; // there is no customer, or the seat may be the customer's already
     }
-    if (this.#hasBooked(event)) {
+    if (this.hasBooked(event)) {
       return html`<span class="yours">${this.bookingFor ? 'Booked' : 'Yours'}</span>`;
     }
 
@@ -322,7 +311,7 @@ export class EventsView {
     }
 
     const isHeld = Boolean(this.claims.holdOn(event));
-    const sales = this.#salesOf(event);
+    const sales = this.salesOf(event);
     if (sales !== 'open' && !isHeld) {
       return html`<span class="shut">${sales === 'early' ? 'Not on sale yet' : 'Sales closed'}</span>`;
     }
@@ -335,35 +324,8 @@ export class EventsView {
         aria-label="${words}: ${this.label(event)}">${words}</button>`;
 
     const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
-    const mayWait = !hasSeat && event.revision && isOnSale && !this.swapping && !isPast(event.eventID);
+    const mayWait = !hasSeat && event.revision && isOnSale && !this.swapping && !isPast(event);
     return mayWait ? html`<span class="options">${this.claims.joinButton(event)}${button}</span>` : button;
-  }
-
-  /** @param {Miss} miss */
-  #missNote({event, code, city}) {
-    const type = types[event.eventType].toLowerCase();
-    const cityName = this.session.cityName(city);
-    const title = {
-      event_full: `This ${type} is full.`,
-      event_not_found: `This ${type} is no longer there.`,
-      sales_closed: `This ${type} is not on sale now: its sales have closed, or have not opened yet.`,
-    }[code] ?? `${foreignLimit} events outside ${cityName} in a month are the limit.`;
-    const advice = code === 'monthly_limit' ? 'Swap one of them, or stay at home.' : 'Your bookings are as they were.';
-
-    const next = this.offer.value?.next;
-    const time = next && whenBeside(next.eventID, event.eventID);
-    const search = next ? `The next ${type} in ${cityName} with a free seat is on ${time}.` : {
-      loading: 'Looking for the next free one.',
-      loaded: `No later ${type} in ${cityName} has a free seat.`,
-      failed: 'Could not look for the next free one. Trying again.',
-    }[this.offer.state];
-
-    const buttons = html`
-      ${next && html`
-        <button class="main" data-key="offer" data-do="book" data-from="${this.askedAt}" value="${keyOf(next)}"
-          ${blockedIf(this.action.busy)}>${this.swapping ? 'Swap to' : 'Book'} ${time}</button>`}
-      <button class="quiet" data-do="dismiss" value="${this.askedAt}" autofocus>Leave it</button>`;
-    return note({key: keyOf(event), title, text: `${advice} ${search}`, refused: true, buttons});
   }
 
   #bookings() {
@@ -374,30 +336,13 @@ export class EventsView {
           <span class="soft">${this.schedule.value?.bookings.length}</span>
         </div>
         ${loaded(this.schedule, 'the bookings', ({bookings}) => {
-          const coming = bookings.filter(({eventID}) => !isPast(eventID));
-          const past = bookings.filter(({eventID}) => isPast(eventID));
+          const coming = bookings.filter((booking) => !isPast(booking));
+          const past = bookings.filter(isPast);
           return html`
-            ${this.#allowance([...bookings, ...this.claims.holds])}
+            ${allowance(this.session, this.customer, this.listing.month, [...bookings, ...this.claims.holds])}
             <ul class="tickets">${[...coming, ...past].map((booking) => this.#ticket(booking))}</ul>`;
         })}
       </section>`;
-  }
-
-  /** @param {EventKey[]} seats bookings and holds, which count alike */
-  #allowance(seats) {
-    const home = this.customer.slice(0, 3);
-    const {month} = this.listing;
-    const events = seats.map(({eventID}) => readEvent(eventID));
-    const away = events.filter(({date, city}) => date.startsWith(month) && city !== home).length;
-    const pips = Array.from({length: foreignLimit}, (_, index) => html`<i class="${index < away && 'on'}"></i>`);
-    return html`
-      <div class="away">
-        <span class="pips" aria-hidden="true">${pips}</span>
-        <p class="small">
-          ${away} of ${foreignLimit} outside ${this.session.cityName(home)} in ${monthName(month)}.<br>
-          <span class="soft">At home there is no limit.</span>
-        </p>
-      </div>`;
   }
 
   /** @param {Captioned} booking */
@@ -417,13 +362,13 @@ export class EventsView {
     const buttons = Object.entries({swap: 'Swap', cancel: 'Cancel'}).map(([name, words]) => html`
       <button class="quiet" data-do="${name}" value="${key}" aria-label="${words} ${this.label(booking)}"
         ${blocked}>${words}</button>`);
-    const toCalendar = this.session.hasBoxOffice && !isPast(eventID) && html`
+    const toCalendar = this.session.hasBoxOffice && !isPast(booking) && html`
       <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${this.label(booking)}"
         >Add to calendar</button>`;
 
     return html`
-      <li class="ticket ${isPicked && 'picked'} ${isPast(eventID) && 'past'}" data-key="${key}">
-        <p><b>${whenInFull(eventID)}</b> ${pastTag(eventID)}</p>
+      <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
+        <p><b>${daysInFull(booking)}</b> ${pastTag(booking)}</p>
         ${caption(booking)}
         <p>${kindOf(this.session, booking)} <span class="id">${eventID}</span></p>
         ${question || html`<p class="do">${buttons}${toCalendar}</p>`}

@@ -2,6 +2,7 @@
 
 import {duration, moment} from './captions.js';
 import {html} from './markup.js';
+import {firstDate, lastDate} from './words.js';
 
 /** @typedef {import('./types.js').Details & {capacity?: number}} Values */
 /** @typedef {Record<string, string>} Texts What fields hold, by their names. */
@@ -11,6 +12,8 @@ const fields = {
   capacity: {label: 'Seats', type: 'number'},
   title: {label: 'Title', type: 'text', characters: 200},
   venue: {label: 'Venue', type: 'text', characters: 200},
+  date: {label: 'Date', type: 'date'},
+  endDate: {label: 'Last day', type: 'date'},
   startTime: {label: 'Starts', type: 'time'},
   endTime: {label: 'Ends', type: 'time'},
   description: {label: 'Description', type: 'text', characters: 2000},
@@ -133,11 +136,15 @@ export function differences(before, after) {
 /**
  * detailFields are the fields for everything but the seats.
  * @param {Texts} texts
- * @param {boolean} [takesFocus]
+ * @param {object} form
+ * @param {boolean} [form.takesFocus]
+ * @param {boolean} [form.hasDate] the date can be changed here
+ * @param {string} [form.endsFrom] the earliest last day; without it, there is no such field
  */
-export function detailFields(texts, takesFocus = false) {
+export function detailFields(texts, {takesFocus, hasDate, endsFrom}) {
+  const halves = ['startTime', 'endTime', ...(hasDate ? ['date', 'endDate'] : [])];
   const field = (/** @type {string} */ name, /** @type {unknown} */ attributes = '') => html`
-    <div class="${fields[name].type === 'time' && 'half'}">
+    <div class="${halves.includes(name) && 'half'}" data-key="${name}">
       <label class="lab" for="${name}">${fields[name].label}</label>
       <input id="${name}" name="${name}" type="${fields[name].type}" value="${texts[name]}" ${attributes}>
     </div>`;
@@ -149,6 +156,8 @@ export function detailFields(texts, takesFocus = false) {
     <div class="fields" data-key="fields">
       ${field('title', html`dir="auto" autocomplete="off" ${takesFocus && html`autofocus`}`)}
       ${field('venue', html`dir="auto"`)}
+      ${hasDate && field('date', html`min="${firstDate}" max="${lastDate}" required`)}
+      ${endsFrom && field('endDate', html`min="${endsFrom}" max="${lastDate}"`)}
       ${field('startTime')}
       ${field('endTime')}
       <div>

@@ -1,11 +1,10 @@
 // The files that the page makes for people to keep.
 
-import {readEvent, slots} from './words.js';
+import {dateOf, dayLength, timeOf} from './dates.js';
+import {shiftsOf} from './zones.js';
 
 /** lineBytes is the most that a line of iCalendar may have. */
 const lineBytes = 75;
-
-const dayLength = 86_400_000;
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 
@@ -17,7 +16,7 @@ const dayLength = 86_400_000;
 export function download(name, content) {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(content);
-  link.download = name;
+  link.download = name.replaceAll(':', '_'); // not every file system allows the colon of an own ID
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // the browser reads it later
 }
@@ -46,19 +45,21 @@ function csvCell(text) {
  * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID is that of demsctl schedule --ics, so a calendar
  * that gets both has one entry.
  * @param {Captioned} booking
- * @param {{customer: string, kind: string, now: number}} about kind stands in for a title
+ * @param {{customer: string, kind: string, zone?: string, now: number}} about kind stands in for a title
  */
-export function calendarEntry(booking, {customer, kind, now}) {
-  const {eventType, eventID, title, venue} = booking;
-  const description = `${kind}, in the ${slots[readEvent(eventID).slot]}, booked for ${customer}. ${eventID}`;
+export function calendarEntry(booking, {customer, kind, zone, now}) {
+  const {eventType, eventID, title, venue, startTime} = booking;
+  const slot = !startTime && timeOf(booking) ? `, in the ${timeOf(booking)}` : '';
+  const description = `${kind}${slot}, booked for ${customer}. ${eventID}`;
   const lines = [
     'BEGIN:VCALENDAR',
     'VERSION:2.0',
     'PRODID:-//DEMS//Schedule//EN',
+    ...(zone && startTime ? zoneOf(booking, zone) : []),
     'BEGIN:VEVENT',
     `UID:${eventType}-${eventID}-${customer}@dems`,
     `DTSTAMP:${compact(now)}Z`,
-    ...timesOf(booking),
+    ...timesOf(booking, zone),
     `SUMMARY:${calendarText(title ?? kind)}`,
     ...(venue ? [`LOCATION:${calendarText(venue)}`] : []),
     `DESCRIPTION:${calendarText(description)}`,
@@ -69,22 +70,64 @@ export function calendarEntry(booking, {customer, kind, now}) {
 }
 
 /**
- * timesOf returns start and end without a zone: only the clock at the venue is known. An event without a start fills
- * its day.
+ * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days, and one
+ * of several days without an end fills its last day.
  * @param {Captioned} event
+ * @param {string} [zone] that of the city, if it has one
  */
-function timesOf({eventID, startTime, endTime}) {
-  const at = (/** @type {string} */ time) => Date.parse(`${readEvent(eventID).date}T${time}:00Z`);
+function timesOf(event, zone) {
+  const {startTime, endTime, endDate} = event;
+  const first = dateOf(event);
+  const last = endDate ?? first;
+  const dayAfter = at(last) + dayLength;
   if (!startTime) {
-    const [first, next] = [0, dayLength].map((later) => compact(at('00:00') + later).slice(0, 8));
-    return [`DTSTART;VALUE=DATE:${first}`, `DTEND;VALUE=DATE:${next}`];
+    const [from, until] = [at(first), dayAfter].map((time) => compact(time).slice(0, 8));
+    return [`DTSTART;VALUE=DATE:${from}`, `DTEND;VALUE=DATE:${until}`];
   }
 
-  const start = `DTSTART:${compact(at(startTime))}`;
-  if (!endTime || endTime === startTime) {
-    return [start];
+  const start = at(first, startTime);
+  let end = last > first ? dayAfter : start;
+  if (endTime) {
+    end = at(last, endTime);
   }
-  return [start, `DTEND:${compact(at(endTime) + (endTime < startTime ? dayLength : 0))}`];
+  if (end < start) { // it ends after midnight
+    end += dayLength;
+  }
+
+  const inZone = zone ? `;TZID=${zone}` : '';
+  return [`DTSTART${inZone}:${compact(start)}`, ...(end > start ? [`DTEND${inZone}:${compact(end)}`] : [])];
+}
+
+/**
+ * zoneOf defines a zone for the days of an event, for calendars that do not know it by its name.
+ * @param {Captioned} event
+ * @param {string} zone
+ */
+function zoneOf(event, zone) {
+  const first = dateOf(event);
+  const shifts = shiftsOf(zone, at(first) - 2 * dayLength, at(event.endDate ?? first) + 3 * dayLength);
+  const observances = shifts.flatMap(({time, before, after}) => {
+    const kind = after > before ? 'DAYLIGHT' : 'STANDARD';
+    const offsets = [`TZOFFSETFROM:${offsetText(before)}`, `TZOFFSETTO:${offsetText(after)}`];
+    return [`BEGIN:${kind}`, `DTSTART:${compact(time + before)}`, ...offsets, `END:${kind}`];
+  });
+  return shifts.length > 0 ? ['BEGIN:VTIMEZONE', `TZID:${zone}`, ...observances, 'END:VTIMEZONE'] : [];
+}
+
+/**
+ * offsetText returns milliseconds as in -0500.
+ * @param {number} offset
+ */
+function offsetText(offset) {
+  return (offset < 0 ? '-' : '+') + compact(Math.abs(offset)).slice(9, 13);
+}
+
+/**
+ * at returns what a clock shows, as if that were UTC.
+ * @param {string} date
+ */
+function at(date, time = '00:00') {
+  return Date.parse(`${date}T${time}:00Z`);
 }
 
 /**

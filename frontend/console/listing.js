@@ -1,17 +1,14 @@
 // The events of a month as customers search them.
 
-import {about, caption, demand} from './captions.js';
+import {readEvents} from './browse.js';
+import {about, caption, demand, nounOf} from './captions.js';
+import {firstDayFrom, hasSeveralDays, isPast, slotOf, timeOf, when} from './dates.js';
 import {focusOn} from './input.js';
 import {Load, always} from './load.js';
 import {html} from './markup.js';
 import {loaded, note, pastTag} from './parts.js';
 import {pause} from './time.js';
-import {
-  canHaveEvents, count, day, daysOf, isPast, keyOf, monthName, monthOffset, readEvent, slots, today, types,
-} from './words.js';
-
-/** pageSize is the most that the REST interface allows, and more than three cities have in a month. */
-const pageSize = 1000;
+import {canHaveEvents, count, day, daysOf, defaultTypes, keyOf, monthName, monthOffset, slots, today} from './words.js';
 
 /** typingPause is how many milliseconds after a key the search follows. */
 const typingPause = 200;
@@ -35,7 +32,7 @@ export class Listing {
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
   /** @type {Load<Record<string, string>, EventPage>} */
-  events = new Load(() => this.#query(), (query, signal) => this.#loadPages(query, signal));
+  events = new Load(() => this.#query(), (query, signal) => readEvents(this.session.api, query, signal, this.pages));
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
@@ -91,7 +88,7 @@ export class Listing {
   async #findOpening() {
     const coming = await this.session.api.get('/v1/events', {from: today(), limit: 1});
     if (coming.events.length > 0) {
-      return {month: coming.events[0].date.slice(0, 7)};
+      return {month: firstDayFrom(coming.events[0], today()).slice(0, 7)};
     }
 
     const past = await this.session.api.get('/v1/events', {limit: 1});
@@ -121,25 +118,13 @@ export class Listing {
     return [today(), this.#dates()[0]].sort()[0];
   }
 
-  /**
-   * @param {Record<string, string>} query
-   * @param {AbortSignal} signal
-   */
-  async #loadPages(query, signal) {
-    const {api} = this.session;
-    /** @type {EventPage} */
-    let all = await api.get('/v1/events', {...query, limit: pageSize}, signal);
-    for (let pages = 1; all.next && pages < this.pages; pages++) {
-      const page = await api.get('/v1/events', {...query, limit: pageSize, after: all.next}, signal);
-      all = {events: all.events.concat(page.events), next: page.next};
-    }
-    return all;
-  }
-
   #question() {
     const near = Array.from({length: 19}, (_, index) => monthOffset(this.month, index - 6));
     const months = [...new Set([...near, thisMonth()])].filter(canHaveEvents).sort();
-    const plurals = Object.entries(types).map(([type, name]) => [type, `${name.toLowerCase()}s`]);
+    // Only the plurals of the default labels are known.
+    const plurals = this.session.types.map(([eventType, label]) => {
+      return [eventType, label === defaultTypes[eventType] ? `${nounOf(this.session, {eventType})}s` : label];
+    });
     const hasEarlierDays = this.month === thisMonth() && !today().endsWith('-01') && !this.search;
     const monthSelect = this.#select('month', 'Month', months.map((month) => [month, monthName(month)]));
     return html`
@@ -185,8 +170,10 @@ export class Listing {
    */
   #days({events, next}, extras) {
     // The days after an incomplete list are left out, because they would look empty.
-    const dates = this.#dates().filter((date) => !next || date <= events[events.length - 1].date);
-    const days = dates.map((date) => ({date, all: events.filter((event) => event.date === date)}));
+    const byDay = groupByDay(events, this.#dates()[0]);
+    const last = [...byDay.keys()].at(-1) ?? '';
+    const dates = this.#dates().filter((date) => !next || date <= last);
+    const days = dates.map((date) => ({date, all: byDay.get(date) ?? []}));
     return html`
       <nav class="days" aria-label="Days of ${monthName(this.month)}">${days.map(dayButton)}</nav>
       ${events.length === 0 && this.#nothing()}
@@ -199,7 +186,6 @@ export class Listing {
    * @param {Extras} extras
    */
   #found({events, next}, extras) {
-    const dates = [...new Set(events.map(({date}) => date))];
     const first = this.#searchFrom();
     const from = first === today() ? 'today' : monthName(first.slice(0, 7));
     const number = events.length === 0 ? 'No event' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
@@ -208,7 +194,7 @@ export class Listing {
         <span role="status">${number} with that in title or venue, from ${from} on.</span>
         <button class="quiet" data-do="clear">Clear the search</button>
       </p>
-      ${dates.map((date) => this.#day({date, all: events.filter((event) => event.date === date)}, extras))}
+      ${[...groupByDay(events, first)].map(([date, all]) => this.#day({date, all}, extras))}
       ${next && moreButton}`;
   }
 
@@ -220,7 +206,7 @@ export class Listing {
     return html`
       <section class="day" id="${date}" data-key="${date}">
         <h2>${day(date)}${this.search && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
-        <div>${all.map((event) => this.#row(event, extras))}</div>
+        <div>${all.map((event) => this.#row(event, date, extras))}</div>
       </section>`;
   }
 
@@ -238,20 +224,23 @@ export class Listing {
 
   /**
    * @param {Listed} event
+   * @param {string} date under which it is listed
    * @param {Extras} extras
    */
-  #row(event, extras) {
+  #row(event, date, extras) {
     const {eventID, eventType, city, title, capacity, available} = event;
-    const {slot} = readEvent(eventID);
     const {button, standing, below} = extras(event);
-    const type = title ? types[eventType] : html`<b>${types[eventType]}</b>`;
+    const label = this.session.typeLabel(eventType);
+    const type = title ? label : html`<b>${label}</b>`;
+    const time = timeOf(event);
+    const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
     const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
     return html`
-      <div class="ev ${!available && 'full'} ${isPast(eventID) && 'past'}" data-key="${keyOf(event)}">
+      <div class="ev ${!available && 'full'} ${isPast(event) && 'past'}" data-key="${keyOf(event)}">
         ${caption(event)}
-        <span class="slot">${slotIcon(slot)}${slots[slot]}</span>
+        <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
         <span class="what">
-          <span>${type}, ${this.session.cityName(city)} ${pastTag(eventID)}</span>
+          <span>${type}, ${this.session.cityName(city)} ${pastTag(event)}${days}</span>
           <span class="id">${eventID}</span>
         </span>
         <span class="seats">
@@ -266,10 +255,27 @@ export class Listing {
   }
 }
 
+/**
+ * groupByDay has each event once: one that has begun before the list stands under the list's first day.
+ * @param {Listed[]} events
+ * @param {string} from
+ */
+function groupByDay(events, from) {
+  /** @type {Map<string, Listed[]>} */
+  const days = new Map();
+  for (const event of events) {
+    const date = firstDayFrom(event, from);
+    const all = days.get(date) ?? [];
+    all.push(event);
+    days.set(date, all);
+  }
+  return days;
+}
+
 /** @param {{date: string, all: Listed[]}} day */
 function dayButton({date, all}) {
   const marks = slots.map((_, slot) => {
-    const here = all.filter(({eventID}) => readEvent(eventID).slot === slot);
+    const here = all.filter((event) => slotOf(event) === slot);
     return html`<i class="${here.length === 0 ? 'none' : here.every(({available}) => !available) && 'full'}"></i>`;
   });
   return html`

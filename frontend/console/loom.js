@@ -95,7 +95,9 @@ function row(vote, columns) {
   });
   return html`
     <div role="row" data-key="${vote.key}">
-      <span class="ask" role="cell">${vote.by} ${operations[vote.op] ?? vote.op}</span>
+      <span class="ask" role="cell">
+        <span class="by" title="${vote.by}">${vote.by}</span> ${operations[vote.op] ?? vote.op}
+      </span>
       ${cells}
       <span class="got" role="cell">${vote.answer}</span>
     </div>`;

@@ -1,5 +1,6 @@
 // The nearest months in which a city has events.
 
+import {firstDayFrom} from './dates.js';
 import {canHaveEvents, daysOf, monthOffset} from './words.js';
 
 /**
@@ -15,10 +16,10 @@ export async function nearestMonths({api, homeCity}, month, signal) {
   /** @param {{from?: string, until?: string}} range */
   const firstIn = async (range) => {
     const {events} = await api.get('/v1/events', {...range, city: homeCity, limit: 1}, signal);
-    return events[0]?.date.slice(0, 7);
+    return events[0] && firstDayFrom(events[0], range.from ?? '').slice(0, 7);
   };
 
-  // Events are listed only forwards, so the last earlier one takes a binary search. IDs span 1200 months.
+  // Events are listed only forwards, so the last earlier one takes a binary search. Dates span 1200 months.
   let earlier = await firstIn({until});
   for (let step = 1024; earlier && step >= 1; step /= 2) {
     const from = monthOffset(earlier, step);

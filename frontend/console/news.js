@@ -1,13 +1,15 @@
 // The notices of the customer who is signed in: live, and from the time away.
 
-import {labelOf, moment} from './captions.js';
+import {appointment, kindOf, labelOf, moment, titleOf} from './captions.js';
+import {dateOf} from './dates.js';
 import {Failure, asFailure} from './failure.js';
 import {readChanges} from './feed.js';
+import {cityOf, isOwn} from './ids.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {isOffer, sentences, withChange} from './notices.js';
 import {blockedIf, loaded} from './parts.js';
-import {keyOf, readEvent} from './words.js';
+import {keyOf} from './words.js';
 
 /** mostNotices is how many notices are kept, and how many changes a browser without a cursor looks back. */
 const mostNotices = 100;
@@ -27,8 +29,8 @@ const pagesAtOnce = 20;
 export class News {
   /** @type {Set<string | undefined>} keys of notices and gaps */
   #dismissed = new Set();
-  /** @type {Map<string, string | undefined>} by event; a removed one cannot be asked for its title any more */
-  #titles = new Map();
+  /** @type {Map<string, Captioned>} by key; a removed event cannot be asked for its caption any more */
+  #captions = new Map();
 
   /** @type {Load<string, Unread>} */
   unread = new Load(() => this.#customer(), (customer, signal, previous) => this.#load(customer, signal, previous));
@@ -40,12 +42,12 @@ export class News {
   }
 
   /**
-   * remember notes the titles of events that the customer has.
+   * remember notes the captions of events that the customer has.
    * @param {Captioned[]} events
    */
   remember(events) {
     for (const event of events) {
-      this.#titles.set(keyOf(event), event.title);
+      this.#captions.set(keyOf(event), event);
     }
   }
 
@@ -88,7 +90,7 @@ export class News {
       }
     }
 
-    await this.#findTitles(notices, signal);
+    await this.#findCaptions(notices, signal);
     if (notices.length === 0 && !gap) {
       this.#store(cursor);
     }
@@ -105,18 +107,20 @@ export class News {
   }
 
   /**
-   * findTitles looks up the events of notices, since changes have no titles. A notice does without one if that fails.
+   * findCaptions looks up the events of notices, which changes name by their IDs. A notice does without if that fails.
    * @param {Notice[]} notices
    * @param {AbortSignal} signal
    */
-  async #findTitles(notices, signal) {
+  async #findCaptions(notices, signal) {
     for (const event of notices.flatMap((notice) => [notice.event, notice.target ?? notice.event])) {
-      if (this.#titles.has(keyOf(event))) {
+      if (this.#captions.has(keyOf(event))) {
         continue;
       }
 
-      const {city, date} = readEvent(event.eventID);
-      const query = {eventType: event.eventType, city, from: date, until: date};
+      // Only level 3 finds an event by its ID.
+      const {eventType, eventID} = event;
+      const sameDay = {city: cityOf(eventID), from: dateOf(event), until: dateOf(event), limit: 1000};
+      const query = {eventType, ...(isOwn(eventID) || this.session.hasCatalogue ? {eventID} : sameDay)};
       const page = await this.session.api.get('/v1/events', query, signal).catch(asFailure);
       if (page instanceof Failure) {
         return;
@@ -177,20 +181,32 @@ export class News {
 
   /** @param {Notice} notice */
   #line(notice) {
-    const {key, kind, by, time, event, target} = notice;
+    const {key, kind, by, time, event, expires} = notice;
     const [headline, cause] = sentences[kind](by);
-    const label = (/** @type {Captioned} */ one) => {
-      return labelOf(this.session, {...one, title: this.#titles.get(keyOf(one))});
-    };
+    const moments = isOffer(notice) && expires ?
+      html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
+      html`<time class="small soft" datetime="${time}">Noted ${moment(time)}</time>`;
 
     return html`
       <li data-key="${key}">
         <b>${headline}</b>
-        ${target ? `From ${label(event)} to ${label(target)}` : label(event)}. ${cause}
-        <time class="small soft" datetime="${time}">${moment(time)}</time>
+        ${this.#subject(notice)}. ${cause}
+        ${moments}
         ${isOffer(notice) && this.view.claims.holdOn(event) && html`
           <button class="main" data-do="take" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
             >Book this seat</button>`}
       </li>`;
+  }
+
+  /** @param {Notice} notice */
+  #subject({event, target, former}) {
+    const known = (/** @type {Captioned} */ one) => ({...this.#captions.get(keyOf(one)), ...one});
+    const label = (/** @type {Captioned} */ one) => labelOf(this.session, known(one));
+
+    if (former) {
+      const name = [titleOf(known(event)), kindOf(this.session, event)].filter(Boolean).join(', ');
+      return `${name}. Now: ${appointment(event)}. Before: ${appointment(former)}`;
+    }
+    return target ? `From ${label(event)} to ${label(target)}` : label(event);
   }
 }

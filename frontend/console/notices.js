@@ -1,5 +1,6 @@
 // What a change means for one customer.
 
+import {dateOf} from './dates.js';
 import {eventOf, keyOf} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -12,14 +13,20 @@ import {eventOf, keyOf} from './words.js';
  * @property {string} kind a key of sentences
  * @property {Captioned} event
  * @property {Captioned} [target] where a booking has moved
+ * @property {Captioned} [former] the event before it got another time or place
+ * @property {string} [expires] when a held seat has to be booked
  * @property {string} [by]
  */
 
+/** times are the details that say when an event is, beside its date. */
+const times = /** @type {const} */ (['endDate', 'startTime', 'endTime']);
+
 const dropped = 'You are off the waiting list.';
+const kept = 'You keep your seat.';
 
 /**
  * sentences has a headline and a cause for each kind of notice: an operation of somebody else, the fate of a booking
- * in a removal, or the outcome and reason of an effect.
+ * in a removal, what is new about an event, or the outcome and reason of an effect.
  * @type {Record<string, (by?: string) => [string, string]>}
  */
 export const sentences = {
@@ -32,8 +39,11 @@ export const sentences = {
   'leaveWaitlist': (by) => [dropped, `${by} took you off it.`],
   'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
   'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
+  'new time': () => ['Your event has a new time.', kept],
+  'new place': () => ['Your event has a new place.', kept],
+  'new time and place': () => ['Your event has a new time and place.', kept],
   'booked waitlist': () => ['You have a seat.', 'It was your turn on the waiting list, and it is booked.'],
-  'held waitlist': () => ['A seat is offered to you.', 'It is your turn on the waiting list. Book it in time.'],
+  'held waitlist': () => ['A seat is offered to you.', 'It is your turn on the waiting list.'],
   'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
   'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
   'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
@@ -50,7 +60,7 @@ export function isOffer({kind}) {
 }
 
 /**
- * withChange returns the notices after a change. An offer goes with the next news of its event, and every notice goes
+ * withChange returns the notices after a change. An offer goes with the next news of its seat, and every notice goes
  * once the customer has acted on the event.
  * @param {Notice[]} notices oldest first
  * @param {Change} change
@@ -59,7 +69,8 @@ export function isOffer({kind}) {
 export function withChange(notices, change, customer) {
   const added = noticesOf(change, customer);
   const actedOn = change.by === customer ? eventsOf(change).map(keyOf) : [];
-  const toldOf = added.flatMap(({event, target}) => [event, target ?? event]).map(keyOf);
+  const ofSeats = added.filter(({former}) => !former);
+  const toldOf = ofSeats.flatMap(({event, target}) => [event, target ?? event]).map(keyOf);
 
   const isOutdated = (/** @type {Notice} */ notice) => {
     const key = keyOf(notice.event);
@@ -86,21 +97,52 @@ export function eventsOf(change) {
  * @returns {Notice[]}
  */
 function noticesOf(change, customer) {
-  const {id, time, op, by, affected = [], effects = []} = change;
+  const {id, time, op, by, expires, affected = [], effects = []} = change;
   const isOwn = (/** @type {{customerID?: string}} */ part) => part.customerID === customer;
   const [event, target] = eventsOf(change);
 
-  const asked = isOwn(change) && by !== customer ? [{kind: op, event, target}] : [];
-  const fates = affected.filter(isOwn).map(({outcome, eventID}) => ({
+  const asked = isOwn(change) && by !== customer ? [{kind: op, event, target, expires}] : [];
+  const removed = {...event, ...membersIn(change, ['title', 'date'])};
+  const fates = affected.filter(isOwn).map(({outcome, eventType = event.eventType, eventID}) => ({
     kind: outcome,
-    event,
-    target: eventID ? {eventType: event.eventType, eventID} : undefined,
+    event: removed,
+    target: eventID ? {eventType, eventID} : undefined,
   }));
-  const followed = effects.filter(isOwn).map(({outcome, reason, eventType, eventID}) => ({
-    kind: `${outcome} ${reason}`,
-    event: {eventType, eventID},
+  const followed = effects.filter(isOwn).map((effect) => ({
+    kind: `${effect.outcome} ${effect.reason}`,
+    event: effect.reason === 'event_removed' ? removed : eventOf(keyOf(effect)),
+    expires: effect.expires,
   }));
+  const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
 
-  const known = [...asked, ...fates, ...followed].filter(({kind}) => kind in sentences);
+  const known = [...asked, ...fates, ...moved, ...followed].filter(({kind}) => kind in sentences);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
+}
+
+/**
+ * moveOf returns the notice of a new time or place. The change names only what it sets, and null clears a value.
+ * @param {Change} change
+ * @param {import('./types.js').EventKey} key
+ */
+function moveOf(change, key) {
+  const names = ['date', ...times, 'venue'];
+  const former = {...key, ...change.before};
+  const event = {...key, ...membersIn({...change.before, ...change}, names)};
+
+  const isNew = {
+    time: dateOf(event) !== dateOf(former) || times.some((name) => event[name] !== former[name]),
+    place: event.venue !== former.venue,
+  };
+  const news = Object.entries(isNew).filter(([, is]) => is).map(([word]) => word);
+  return {kind: `new ${news.join(' and ')}`, event, former};
+}
+
+/**
+ * membersIn returns those of some members that have a value.
+ * @param {Record<string, any>} object
+ * @param {string[]} names
+ * @returns {import('./types.js').Details}
+ */
+function membersIn(object, names) {
+  return Object.fromEntries(names.filter((name) => object[name]).map((name) => [name, object[name]]));
 }

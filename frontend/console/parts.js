@@ -1,7 +1,7 @@
 // Markup that views share, above all the states of loads and actions in words.
 
+import {isPast} from './dates.js';
 import {html} from './markup.js';
-import {isPast} from './words.js';
 
 /** @typedef {import('./action.js').Action} Action */
 
@@ -122,9 +122,9 @@ export function choices(name, options, checked, handler) {
 }
 
 /**
- * pastTag marks an event whose day is over.
- * @param {string} eventID
+ * pastTag marks an event whose last day is over.
+ * @param {import('./types.js').Captioned} event
  */
-export function pastTag(eventID) {
-  return isPast(eventID) && html`<small class="tag">past</small>`;
+export function pastTag(event) {
+  return isPast(event) && html`<small class="tag">past</small>`;
 }

@@ -1,13 +1,13 @@
 // The recent changes of an event as its manager sees them.
 
-import {moment} from './captions.js';
+import {appointment, moment, nameOf} from './captions.js';
 import {readChanges} from './feed.js';
 import {namedIn} from './fields.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {eventsOf} from './notices.js';
 import {loaded} from './parts.js';
-import {count, eventOf, keyOf, list, types, whenInFull} from './words.js';
+import {count, eventOf, keyOf, list} from './words.js';
 
 const changesShown = 20;
 
@@ -64,7 +64,8 @@ export class Recent {
     const {changes, cursor, hasMore, isFresh} = await readChanges(view.session.api, query, signal);
 
     const added = changes.slice(-changesShown).reverse().map((change) => {
-      return {id: change.id, time: change.time, text: [deedOf(change, key), ...effectsOf(change, key)].join(' ')};
+      const sentences = [deedOf(view.session, change, key), ...effectsOf(change, key)];
+      return {id: change.id, time: change.time, text: sentences.join(' ')};
     });
     const lines = [...added, ...(isFresh ? [] : previous?.lines ?? [])].slice(0, changesShown);
 
@@ -88,29 +89,29 @@ export class Recent {
 
 /**
  * deedOf says what the operation of a change did to an event.
+ * @param {import('./session.js').Session} session
  * @param {Change} change
  * @param {string} key of the event
  */
-function deedOf(change, key) {
-  const {op, by, customerID, outcome, capacity = 0, affected = []} = change;
+function deedOf(session, change, key) {
+  const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
   const [event, target] = eventsOf(change);
   const isHere = keyOf(event) === key;
   const who = by === customerID ? by : `${by}, for ${customerID},`;
-  const name = (/** @type {import('./types.js').EventKey} */ other) => {
-    return `${types[other.eventType]}, ${whenInFull(other.eventID)}`;
-  };
+  const name = (/** @type {import('./types.js').Captioned} */ other) => nameOf(session, other);
 
   switch (op) {
     case 'addEvent': {
       const details = namedIn(change).join(', ');
       const verb = outcome === 'created' ? 'added' : 'saved';
-      return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}`;
+      const former = before ? ` Before: ${appointment({...event, ...before})}.` : '';
+      return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}${former}`;
     }
     case 'removeEvent': {
-      const moved = affected.filter(({eventID}) => eventID === eventOf(key).eventID).length;
+      const moved = affected.filter((booking) => keyOf({eventType: event.eventType, ...booking}) === key).length;
       return isHere ?
         `${by} removed it with ${count(affected.length, 'booking')}.` :
-        `${by} removed ${name(event)}, which moved ${count(moved, 'booking')} here.`;
+        `${by} removed ${name({...event, title, date})}, which moved ${count(moved, 'booking')} here.`;
     }
     case 'swapEvent':
       return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}.`;

@@ -2,8 +2,9 @@
 // and give them back.
 
 import {asFailure} from './failure.js';
+import {cityOf, shortEventID} from './ids.js';
 import {pause} from './time.js';
-import {eventID, today, types} from './words.js';
+import {defaultTypes, today} from './words.js';
 
 /** @typedef {import('./types.js').EventKey} EventKey */
 
@@ -46,7 +47,7 @@ export class Sample {
     const events = await this.#freeEvents();
     for (let turn = 0; !stopped.aborted && !api.ended.aborted && !document.hidden; turn++) {
       const event = events[turn % events.length];
-      const user = `${event.eventID.slice(0, 3)}C${9000 + turn % 100}`;
+      const user = `${cityOf(event.eventID)}C${9000 + turn % 100}`;
       const path = `/v1/customers/${user}/bookings`;
       const headers = {'Dems-User': user};
 
@@ -77,7 +78,8 @@ export class Sample {
     for (let index = 0; index < 12; index++) {
       const date = new Date(Date.now() + (1 + 2 * index) * 86_400_000).toISOString().slice(0, 10);
       const {city} = cities[index % cities.length];
-      const event = {eventID: eventID(city, date, index % 3), eventType: Object.keys(types)[Math.floor(index / 4)]};
+      const eventType = Object.keys(defaultTypes)[Math.floor(index / 4)];
+      const event = {eventID: shortEventID(city, date, index % 3), eventType};
       const options = {body: {capacity: 12 + 9 * index}, headers: {'Dems-User': `${city}M0001`}};
       await api.ask('PUT', `/v1/events/${event.eventType}/${event.eventID}`, options);
       added.push(event);

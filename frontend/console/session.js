@@ -2,10 +2,15 @@
 
 import {Api} from './api.js';
 import {Failure, asFailure} from './failure.js';
+import {cityOf} from './ids.js';
 import {Load, always} from './load.js';
+import {defaultTypes} from './words.js';
 
-/** citiesInterval is how soon an operator's upgrade, new city or new name shows, in milliseconds. */
-const citiesInterval = 3000;
+/** setupInterval is how soon an upgrade or a change of cities, types or settings shows, in milliseconds. */
+const setupInterval = 3000;
+
+/** defaultLimit is the monthly limit of every cluster below level 3. */
+const defaultLimit = 3;
 
 /**
  * Session is one user at the console. Views are made for a session and dropped with it, and its requests end with it.
@@ -24,17 +29,24 @@ export class Session {
 
     /** @type {Load<boolean, import('./types.js').Identity>} */
     this.identity = new Load(always, () => this.api.get('/v1/identity'));
-    /** @type {Load<true, {cities: {city: string, name: string}[]}>} */
+    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[]}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
     this.boxOffice = new Load(() => this.isKnown || undefined, async (_, __, had) => had || this.#findBoxOffice());
+    /** @type {Load<string, boolean>} the same for level 3 */
+    this.catalogue = new Load(() => this.#anyCity(), async (city, _, had) => had || this.#findCatalogue(city));
+    /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
+    this.namedTypes = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/types'));
+    /** @type {Load<true, {monthlyLimit: number | null}>} */
+    this.settings = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/settings'));
   }
 
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
-    this.registry.watch(citiesInterval, this.#ended.signal);
-    this.boxOffice.watch(citiesInterval, this.#ended.signal);
+    for (const load of [this.registry, this.boxOffice, this.catalogue, this.namedTypes, this.settings]) {
+      load.watch(setupInterval, this.#ended.signal);
+    }
   }
 
   end() {
@@ -59,6 +71,46 @@ export class Session {
   /** @returns {boolean} whether the cluster is known to have details, holds, waiting lists and changes */
   get hasBoxOffice() {
     return this.boxOffice.value === true;
+  }
+
+  /** @returns {string | undefined} a city in which to ask for level 3, once the cluster has level 2 */
+  #anyCity() {
+    return this.hasBoxOffice ? this.registry.value?.cities[0]?.city : undefined;
+  }
+
+  /**
+   * findCatalogue looks for an own ID, which lower levels refuse.
+   * @param {string} city
+   */
+  async #findCatalogue(city) {
+    const answer = await this.api.get('/v1/events', {eventID: `${city}:any`, limit: 1}).catch(asFailure);
+    if (answer instanceof Failure && answer.isOutage) {
+      throw answer;
+    }
+    return !(answer instanceof Failure);
+  }
+
+  /** @returns {boolean} whether the cluster is known to have own IDs, own types, end dates and settings */
+  get hasCatalogue() {
+    return this.catalogue.value === true;
+  }
+
+  /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */
+  get monthlyLimit() {
+    const isFixed = this.boxOffice.value === false || this.catalogue.value === false;
+    return isFixed ? defaultLimit : this.settings.value?.monthlyLimit;
+  }
+
+  /** @returns {[string, string][]} the names and labels of the types, in the cluster's order */
+  get types() {
+    const named = this.namedTypes.value?.types;
+    return named?.map(({eventType}) => [eventType, this.typeLabel(eventType)]) ?? Object.entries(defaultTypes);
+  }
+
+  /** @param {string} name */
+  typeLabel(name) {
+    const label = this.namedTypes.value?.types.find(({eventType}) => eventType === name)?.label;
+    return label || (Object.hasOwn(defaultTypes, name) ? defaultTypes[name] : name);
   }
 
   /** isBelieved reports whether authentication is off. Then everybody may run the cluster, too. */
@@ -98,7 +150,7 @@ export class Session {
   }
 
   get homeCity() {
-    return this.user.slice(0, 3);
+    return cityOf(this.user);
   }
 
   /** cities are the names of the cities by their codes. */
@@ -109,5 +161,13 @@ export class Session {
   /** @param {string} code */
   cityName(code) {
     return this.registry.value?.cities.find(({city}) => city === code)?.name ?? code;
+  }
+
+  /**
+   * zoneOf returns the name of a city's time zone, if it has one.
+   * @param {string} code
+   */
+  zoneOf(code) {
+    return this.registry.value?.cities.find(({city}) => city === code)?.zone;
   }
 }

@@ -22,6 +22,8 @@
  * @property {string} [opens]
  * @property {string} [closes]
  * @property {number} [offerSeconds]
+ * @property {string} [date] of an own ID, from level 3 on; lists have it for short IDs, too
+ * @property {string} [endDate] from level 3 on
  */
 
 /** @typedef {EventKey & Details} Captioned */
@@ -29,11 +31,11 @@
 /** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
 /** @typedef {Event & {date: string}} Listed */
 /** @typedef {{events: Listed[], next?: string}} EventPage */
-/** @typedef {{customerID: string, outcome: string, eventID?: string}} Affected */
+/** @typedef {Partial<Captioned> & {customerID: string, outcome: string}} Affected It has a type if that changes. */
 /** @typedef {Captioned & {expires: string, offer?: boolean}} Hold */
 /** @typedef {Captioned & {position: number}} Wait */
 /** @typedef {{bookings: Captioned[], holds?: Hold[], waits?: Wait[]}} Schedule */
-/** @typedef {EventKey & {customerID: string, outcome: string, reason: string}} Effect */
+/** @typedef {EventKey & {customerID: string, outcome: string, reason: string, expires?: string}} Effect */
 
 /**
  * @typedef {object} Change A line of the change feed. It also has the other parameters of its operation.
@@ -48,6 +50,11 @@
  * @property {string} [oldEventID]
  * @property {string} [newEventType]
  * @property {string} [newEventID]
+ * @property {string} [expires]
+ * @property {string} [title]
+ * @property {string} [date]
+ * @property {Details} [before] the former dates, times and venue, if one of them has changed
+ * @property {string[]} [holders] who has a seat at such a change
  * @property {Affected[]} [affected]
  * @property {Effect[]} [effects]
  */

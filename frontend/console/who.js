@@ -2,6 +2,7 @@
 
 import {Credentials, bearer} from './credentials.js';
 import {asFailure} from './failure.js';
+import {completeUserID, patterns} from './ids.js';
 import {html} from './markup.js';
 import {choices, loaded, note} from './parts.js';
 import {beginSignIn} from './provider.js';
@@ -18,8 +19,8 @@ export class WhoView {
     },
     pick: (form) => {
       const given = new FormData(form);
-      const number = String(given.get('number')).padStart(4, '0');
-      this.enter(new Credentials({'Dems-User': `${given.get('city')}${given.get('role')}${number}`}));
+      const user = completeUserID(`${given.get('city')}${given.get('role')}`, String(given.get('number')));
+      this.enter(new Credentials({'Dems-User': user}));
     },
     token: (form) => this.#useToken(String(new FormData(form).get('token'))),
     signIn: (button) => beginSignIn(this.#signIns()[button.value]).catch((error) => {
@@ -68,7 +69,7 @@ export class WhoView {
   }
 
   #pick() {
-    const {cities, registry} = this.session;
+    const {cities, registry, hasCatalogue} = this.session;
     const roles = {C: 'Book events', M: 'Manage a city'};
     const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
     return loaded(registry, 'the cities', () => html`
@@ -82,9 +83,13 @@ export class WhoView {
           <legend>in</legend><span class="pick wide">${choices('city', cities, city, 'choose')}</span>
         </fieldset>
         <div>
-          <label class="lab" for="number">with the number</label>
-          <input id="number" name="number" inputmode="numeric" pattern="[0-9]{1,4}" maxlength="4" size="6" required
-            value="0001">
+          <label class="lab" for="number">with the number${hasCatalogue && ', or the name'}</label>
+          <input id="number" name="number" pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
+            value="0001" autocapitalize="off" spellcheck="false" aria-describedby="names">
+          <p class="small soft" id="names">
+            Up to four digits.
+            ${hasCatalogue && 'Anything else is an own ID, such as 48213, alice or TORC:7. Letter case counts.'}
+          </p>
         </div>
         <p><button class="main">Go on</button></p>
       </form>`);

@@ -3,30 +3,20 @@
 // @ts-nocheck
 /* eslint-disable */
 
-/** @type {Record<string, string>} */
-export const types = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
+/** @type {Record<string, string>} the labels of the types that every cluster has; Session.types has all */
+export const defaultTypes = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
 export const slots = ['morning', 'afternoon', 'evening'];
 /** @type {Record<string, string>} */
-export const operations = {addEvent: 'sets an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'gives a seat back', swapEvent: 'swaps seats'};
+export const operations = {addEvent: 'sets an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'gives a seat back', swapEvent: 'swaps seats', addType: 'sets a type'};
 
-const slotLetters = 'MAE';
 const dayFormat = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'});
 const monthFormat = new Intl.DateTimeFormat('en-GB', {month: 'long', year: 'numeric', timeZone: 'UTC'});
 const listFormat = new Intl.ListFormat('en-GB');
-
-/** readEvent returns what the ID of an event says: city, date (2027-05-10) and slot (0 to 2). */
-export function readEvent(id) {
-  return {city: id.slice(0, 3), slot: slotLetters.indexOf(id[3]), date: `20${id.slice(8)}-${id.slice(6, 8)}-${id.slice(4, 6)}`};
-}
-
-/** eventID returns the ID of an event in a city, on a date, in a slot. */
-export const eventID = (city, date, slot) => city + slotLetters[slot] + date.slice(8) + date.slice(5, 7) + date.slice(2, 4);
 
 /** keyOf returns what tells an event from all others, as addresses name it. */
 export const keyOf = (event) => `${event.eventType}/${event.eventID}`;
 
 export const day = (date) => dayFormat.format(new Date(date)).replace(',', ''); // Mon 10 May
-export const when = (id) => `${day(readEvent(id).date)}, ${slots[readEvent(id).slot]}`; // Mon 10 May, morning
 export const monthName = (month) => monthFormat.format(new Date(month)); // May 2027
 export const count = (number, word) => `${number.toLocaleString('en')} ${word}${number === 1 ? '' : 's'}`; // 2 seats
 export const list = (words) => listFormat.format(words); // n1, n2 and n3
@@ -46,21 +36,12 @@ export function daysOf(month) {
   return Array.from({length: last}, (_, index) => `${month}-${String(index + 1).padStart(2, '0')}`);
 }
 
-/** The first and the last date that the ID of an event can name. */
+/** The first and the last date that an event can have. */
 export const firstDate = '2000-01-01';
 export const lastDate = '2099-12-31';
 
-/** canHaveEvents reports whether the ID of an event can name a month. */
+/** canHaveEvents reports whether an event can be in a month. */
 export const canHaveEvents = (month) => `${month}-01` >= firstDate && `${month}-01` <= lastDate;
-
-/** isPast reports whether the day of an event is over. */
-export const isPast = (id) => readEvent(id).date < today();
-
-/** whenInFull returns the time of an event with its year: Mon 10 May 2027, morning. */
-export const whenInFull = (id) => when(id).replace(',', ` 20${id.slice(8)},`);
-
-/** whenBeside returns the time of an event, with its year if that is not the year of the other event. */
-export const whenBeside = (id, other) => (id.slice(8) === other.slice(8) ? when(id) : whenInFull(id));
 
 /** eventOf is the reverse of keyOf. */
 export function eventOf(key) {

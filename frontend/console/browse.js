@@ -1,0 +1,60 @@
+// Reading lists of events that may have several pages.
+
+import {keyOf} from './words.js';
+
+/** pageSize is the most that the REST interface allows. */
+const pageSize = 1000;
+
+/** searchPageSize is smaller, because a search mostly ends with one of the first events. */
+const searchPageSize = 100;
+
+/** @typedef {import('./types.js').EventPage} EventPage */
+/** @typedef {import('./types.js').Listed} Listed */
+/** @typedef {Record<string, string | undefined>} Query The parameters of GET /v1/events. */
+
+/**
+ * readEvents returns the first pages of a list as one. An event that has moved meanwhile is there once.
+ * @param {import('./api.js').Api} api
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ * @returns {Promise<EventPage>}
+ */
+export async function readEvents(api, query, signal, pages = Infinity) {
+  /** @type {Map<string, Listed>} */
+  const events = new Map();
+  let next;
+  let read = 0;
+
+  do {
+    /** @type {EventPage} */
+    const page = await api.get('/v1/events', {...query, limit: pageSize, after: next}, signal);
+    for (const event of page.events) {
+      events.delete(keyOf(event));
+      events.set(keyOf(event), event);
+    }
+    next = page.next;
+    read++;
+  } while (next && read < pages);
+  return {events: [...events.values()], next};
+}
+
+/**
+ * findEvent returns the first event of a list that fits.
+ * @param {import('./api.js').Api} api
+ * @param {Query} query
+ * @param {(event: Listed) => boolean} fits
+ * @param {AbortSignal} signal
+ */
+export async function findEvent(api, query, fits, signal) {
+  let next;
+  do {
+    /** @type {EventPage} */
+    const page = await api.get('/v1/events', {...query, limit: searchPageSize, after: next}, signal);
+    const found = page.events.find(fits);
+    if (found) {
+      return found;
+    }
+    next = page.next;
+  } while (next);
+  return undefined;
+}

@@ -1,0 +1,126 @@
+// When an event is, as values and in words. These functions take the event, since only a short ID has a date.
+
+import {readShortID} from './ids.js';
+import {day, slots, today} from './words.js';
+
+/** @typedef {import('./types.js').Captioned} Captioned */
+
+export const dayLength = 86_400_000;
+
+/**
+ * dateOf returns the first day. It is empty for an own event of which only the ID is known.
+ * @param {Captioned} event
+ */
+export function dateOf({eventID, date}) {
+  return date ?? readShortID(eventID)?.date ?? '';
+}
+
+/**
+ * lastDayOf returns the day on which an event ends.
+ * @param {Captioned} event
+ */
+export function lastDayOf(event) {
+  const {startTime = '', endTime = '', endDate} = event;
+  const date = dateOf(event);
+  const endsNextDay = date !== '' && endTime > '00:00' && endTime < startTime;
+  return endDate ?? (endsNextDay ? new Date(Date.parse(date) + dayLength).toISOString().slice(0, 10) : date);
+}
+
+/**
+ * firstDayFrom returns the first day of an event in a list that begins on some day.
+ * @param {Captioned} event
+ * @param {string} from
+ */
+export function firstDayFrom(event, from) {
+  return dateOf(event) < from ? from : dateOf(event);
+}
+
+/**
+ * slotOf returns the part of the day, 0 to 2. A real time counts more than the letter of a short ID.
+ * @param {Captioned} event
+ */
+export function slotOf({eventID, startTime}) {
+  if (startTime) {
+    return ['12:00', '17:00'].filter((begin) => startTime >= begin).length;
+  }
+  return readShortID(eventID)?.slot ?? 0;
+}
+
+/**
+ * startOf returns a text that sorts events by their beginning.
+ * @param {Captioned} event
+ */
+export function startOf(event) {
+  return `${dateOf(event)} ${slotOf(event)} ${event.startTime ?? ''}`;
+}
+
+/**
+ * isPast reports whether the last day of an event is over.
+ * @param {Captioned} event
+ */
+export function isPast(event) {
+  return dateOf(event) !== '' && lastDayOf(event) < today();
+}
+
+/** @param {Captioned} event */
+export function hasSeveralDays(event) {
+  return (event.endDate ?? '') > dateOf(event);
+}
+
+/**
+ * timeOf returns the start time. Without one, a short ID has its slot, and an own one has nothing.
+ * @param {Captioned} event
+ */
+export function timeOf({eventID, startTime}) {
+  const short = readShortID(eventID);
+  return startTime ?? (short ? slots[short.slot] : '');
+}
+
+/**
+ * when returns the time of an event: Mon 10 May, morning; Mon 10 May, 19:30; Mon 10 May to Wed 12 May.
+ * @param {Captioned} event
+ */
+export function when(event) {
+  return phrase(event, day, timeOf(event));
+}
+
+/**
+ * whenInFull is when with the year: Mon 10 May 2027, morning.
+ * @param {Captioned} event
+ */
+export function whenInFull(event) {
+  return phrase(event, dayInFull, timeOf(event));
+}
+
+/**
+ * whenBeside has the year if that is not the year of the other event.
+ * @param {Captioned} event
+ * @param {Captioned} other
+ */
+export function whenBeside(event, other) {
+  return dateOf(event).slice(0, 4) === dateOf(other).slice(0, 4) ? when(event) : whenInFull(event);
+}
+
+/**
+ * daysInFull is whenInFull without the start time, for a place where the caption shows that.
+ * @param {Captioned} event
+ */
+export function daysInFull(event) {
+  return phrase(event, dayInFull, event.startTime ? '' : timeOf(event));
+}
+
+/** @param {string} date */
+function dayInFull(date) {
+  return `${day(date)} ${date.slice(0, 4)}`;
+}
+
+/**
+ * @param {Captioned} event
+ * @param {(date: string) => string} name names a day
+ * @param {string} time
+ */
+function phrase(event, name, time) {
+  const date = dateOf(event);
+  const start = [date && name(date), time].filter(Boolean).join(', ');
+  return hasSeveralDays(event) ? `${start} to ${name(lastDayOf(event))}` : start;
+}

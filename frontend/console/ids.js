@@ -1,0 +1,83 @@
+// What the IDs of users and events say. A short ID (TORC2345, TORM100519) has a fixed form; an own one (TORC:48213,
+// TOR:hamlet-0115) has a name after its colon, which says nothing.
+
+const slotLetters = 'MAE';
+
+const userName = '[A-Za-z0-9._:\\|\\-]{1,64}';
+
+/** patterns are for the pattern attribute of fields. They allow the blanks that come with pasted text. */
+export const patterns = {
+  customer: `\\s*[A-Za-z]{3}[Cc]([0-9]{4}|:${userName})\\s*`,
+  userName: `\\s*([A-Za-z]{3}[CcMm]:|:)?${userName}\\s*`,
+  eventName: '\\s*([A-Za-z]{3}:)?[A-Za-z0-9._\\-]{1,64}\\s*',
+};
+
+/** @param {string} id */
+export function isOwn(id) {
+  return id.includes(':');
+}
+
+/** @param {string} id of a user or an event, short or own */
+export function cityOf(id) {
+  return id.slice(0, 3);
+}
+
+/**
+ * readShortID returns the date (2027-05-10) and the slot (0 to 2) of a short event ID, and nothing for an own one.
+ * @param {string} id
+ */
+export function readShortID(id) {
+  if (isOwn(id)) {
+    return undefined;
+  }
+  return {slot: slotLetters.indexOf(id[3]), date: `20${id.slice(8)}-${id.slice(6, 8)}-${id.slice(4, 6)}`};
+}
+
+/**
+ * @param {string} city
+ * @param {string} date
+ * @param {number} slot
+ */
+export function shortEventID(city, date, slot) {
+  return city + slotLetters[slot] + date.slice(8) + date.slice(5, 7) + date.slice(2, 4);
+}
+
+/**
+ * ownEventID returns the ID for a name that somebody has typed, with or without its city.
+ * @param {string} city
+ * @param {string} typed
+ */
+export function ownEventID(city, typed) {
+  const id = isOwn(typed) ? typed.trim() : `${city}:${typed.trim()}`;
+  return cityOf(id).toUpperCase() + id.slice(3).toLowerCase();
+}
+
+/**
+ * userID returns a typed ID as the cluster writes it. Letter case counts after the colon.
+ * @param {string} typed
+ */
+export function userID(typed) {
+  const id = typed.trim();
+  return id.slice(0, 4).toUpperCase() + id.slice(4);
+}
+
+/**
+ * completeUserID returns the ID for a number of up to four digits, an own name, or a whole ID.
+ * @param {string} prefix city and role, as in TORC
+ * @param {string} typed
+ */
+export function completeUserID(prefix, typed) {
+  const text = typed.trim();
+  if (/^[a-z]{3}[cm](\d{4}|:.+)$/i.test(text)) {
+    return userID(text);
+  }
+  return /^\d{1,4}$/.test(text) ? prefix + text.padStart(4, '0') : `${prefix}:${text.replace(/^:(?=.)/, '')}`;
+}
+
+/**
+ * customerPath returns the address of a customer in the REST interface.
+ * @param {string} id
+ */
+export function customerPath(id) {
+  return `/v1/customers/${encodeURIComponent(id)}`;
+}
