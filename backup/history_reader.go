@@ -110,7 +110,7 @@ func (r *Reader) nextPart() bool {
 	case segmentPart:
 		var number [8]byte
 		copy(number[:], r.read(len(number)))
-		r.part.number, limit = binary.LittleEndian.Uint64(number[:]), cluster.MaxPackedBytes
+		r.part.number, limit = binary.LittleEndian.Uint64(number[:]), cluster.MaxPackedSealedBytes
 	default:
 		if r.level > cluster.MaxLevel {
 			r.skipToChecksum()

@@ -16,9 +16,11 @@ const (
 	// SegmentSpan is the time after which the open segment is sealed however small it is, so a trim
 	// keeps at most this much more than it was asked to.
 	SegmentSpan = 24 * time.Hour
-	// MaxSegmentBytes is the largest segment, uncompressed. It holds the facts of any entry, which
+	// MaxSegmentBytes bounds the open segment. At level 2 no sealed one is larger either.
+	MaxSegmentBytes = 64 << 20
+	// MaxSealedBytes is the largest sealed segment, uncompressed. It holds the facts of any entry, which
 	// can take as much as its results, after a segment that is nearly full.
-	MaxSegmentBytes = 2 * MaxResultsBytes
+	MaxSealedBytes = 2 * MaxResultsBytes
 )
 
 // Segment describes the facts of some successive entries. An entry's facts are in one segment.
@@ -134,7 +136,7 @@ func SegmentFields(c *Codec, s *Segment) {
 	PositionFields(c, &s.Last)
 	PositionFields(c, &s.LastChange)
 	c.Uints(&s.Records, &s.Bytes)
-	c.Check(s.Bytes <= MaxSegmentBytes, "a segment that is too large")
+	c.Check(s.Bytes <= MaxSealedBytes, "a segment that is too large")
 	optionalTimeFields(c, &s.Began)
 	optionalTimeFields(c, &s.Latest)
 	c.Fixed(s.Digest[:])

@@ -2,9 +2,13 @@ package cluster
 
 import "context"
 
-// MaxPackedBytes bounds a compressed segment of the history on the wire and on the disk. The names
-// of the customers of the largest event take about half of that, if they are random.
-const MaxPackedBytes = 128 << 20
+const (
+	// MaxPackedSealedBytes bounds a compressed segment of the history on the wire and on the disk. The names
+	// in the removal of the largest event take about half of that, if they are random.
+	MaxPackedSealedBytes = 128 << 20
+	// MaxPackedBytes is that bound at level 2.
+	MaxPackedBytes = 32 << 20
+)
 
 // SegmentServer is a Replica that serves the sealed segments of the history.
 type SegmentServer interface {

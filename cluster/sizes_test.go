@@ -23,7 +23,7 @@ func TestLargestRemovalFits(t *testing.T) {
 	if size := earlier + dems.MaxCapacity*booking + dems.MaxWaiting*wait; size > cluster.MaxResultsBytes {
 		t.Errorf("its batch has results of %d bytes", size)
 	}
-	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(name); names > cluster.MaxPackedBytes {
+	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(name); names > cluster.MaxPackedSealedBytes {
 		t.Errorf("its names take %d bytes if they cannot be compressed", names)
 	}
 }

@@ -15,7 +15,7 @@ type limits struct {
 	revocations   int
 	// resultBytes is the size of a batch's results beyond which further commands are refused as
 	// unavailable. It keeps replies within what the transport carries. The same bound on the batch's
-	// facts keeps segments below cluster.MaxSegmentBytes.
+	// facts keeps segments below cluster.MaxSealedBytes.
 	resultBytes int
 	// storedResultBytes is the size of the results that all sessions together keep for batches
 	// proposed again. Beyond it, the oldest results are dropped.

@@ -14,4 +14,4 @@ func (r *Replica) Segment(ctx context.Context, number uint64) ([]byte, error) {
 	return segmentRPC.ask(ctx, r, number)
 }
 
-func packedFields(c *cluster.Codec, packed *[]byte) { c.Bytes(packed, cluster.MaxPackedBytes) }
+func packedFields(c *cluster.Codec, packed *[]byte) { c.Bytes(packed, cluster.MaxPackedSealedBytes) }

@@ -41,12 +41,12 @@ func Pack(facts []byte) []byte { return new(Packer).Pack(facts) }
 // Unpack returns the facts of a segment, or ErrDamaged unless they have its size and digest. Whatever
 // packed holds, it expands no further than that size.
 func Unpack(packed []byte, of cluster.Segment) ([]byte, error) {
-	if of.Bytes > cluster.MaxSegmentBytes {
+	if of.Bytes > cluster.MaxSealedBytes {
 		return nil, fmt.Errorf("segment %d: %w: it cannot have %d bytes", of.Number, ErrDamaged, of.Bytes)
 	}
 
 	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true),
-		zstd.WithDecoderMaxMemory(cluster.MaxSegmentBytes))
+		zstd.WithDecoderMaxMemory(cluster.MaxSealedBytes))
 	if err != nil {
 		panic(err) // the options are constant
 	}

@@ -49,7 +49,7 @@ func ReadFile(dataDir string, of cluster.Segment) (packed, facts []byte, err err
 		return nil, nil, err
 	}
 
-	packed = make([]byte, min(info.Size(), cluster.MaxPackedBytes))
+	packed = make([]byte, min(info.Size(), cluster.MaxPackedSealedBytes))
 	if _, err := io.ReadFull(file, packed); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file.Name(), err)
 	}
