@@ -227,17 +227,17 @@ func expectDoorList(t *testing.T, text string, want []string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	plan, err := file.Check(sheet.Options{Cities: dems.DefaultCities()})
+	reading, err := file.Read(sheet.Options{Catalogue: dems.Catalogue{Cities: dems.DefaultCities()}})
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	var got []string
-	for step, err := range plan.Steps() {
-		if err != nil || step.Command.Op != dems.BookEvent || step.Command.Event.ID.String() != "TORM200533" {
-			t.Fatalf("%+v: %v", step, err)
+	for row, err := range reading.Rows() {
+		if err != nil || row.Problems != nil || row.Command.Event.ID.String() != "TORM200533" {
+			t.Fatalf("%+v: %v", row, err)
 		}
-		got = append(got, step.Command.Customer.String())
+		got = append(got, row.Command.Customer.String())
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the door list has %v, want %v", got, want)

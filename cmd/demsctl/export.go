@@ -32,7 +32,8 @@ func (p *program) exportCommand() *cobra.Command {
 		Use:   "export",
 		Short: "Write events or bookings as CSV, xlsx or NDJSON",
 		Long: `Write a table to standard output that import reads back without loss. A manager gets the own city,
-an auditor or an operator all cities. Holds and waiting lists are not included.
+an auditor or an operator all cities. Holds and waiting lists are not included. Events have the columns
+date and endDate if one of them has an own ID or an end date. NDJSON has the own types, too.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
@@ -102,6 +103,16 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 		return err
 	}
 
+	if only.Type == dems.OwnType { // it may be a plural
+		catalogue, err := api.Catalogue(ctx)
+		if err != nil {
+			return err
+		}
+		if resolved, known := catalogue.ParseType(only.TypeName); known {
+			only = resolved.WithID(only.ID)
+		}
+	}
+
 	output := &exportOutput{target: p.stdout, markDue: flags.mark}
 	writer, err := sheet.NewWriter(output, format, kind)
 	if err != nil {
@@ -116,7 +127,7 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 	err = readExported(ctx, api, kind, only, table.write)
 	if err == nil {
 		err = writer.Finish()
-	} else if output.bytes > 0 && format != sheet.XLSX && writer.Finish() == nil {
+	} else if isLong := output.bytes > 0 || writer.HoldsMuch(); isLong && format != sheet.XLSX && writer.Finish() == nil {
 		_, _ = io.WriteString(output, incompleteLine) // the first error says more
 	}
 
@@ -167,24 +178,7 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 // browseAll passes on all events. It serves auditors and operators at level 1.
 func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
 	wait.For(ctx, time.Second) // a page may be that old, and an export must have all that came before it
-
-	wanted := dems.Browse{Limit: dems.MaxPage}
-	for {
-		page, err := api.Browse(ctx, wanted)
-		if err != nil {
-			return err
-		}
-
-		for _, event := range page.Events {
-			if err := each(client.ExportedLine{ExportLine: eventLine(event)}); err != nil {
-				return err
-			}
-		}
-		if page.Next == (dems.EventKey{}) {
-			return nil
-		}
-		wanted.After = page.Next
-	}
+	return browsePages(ctx, api, dems.Browse{}, each)
 }
 
 // exportOutput counts what is written. It writes the byte order mark with the first bytes, so that

@@ -36,6 +36,9 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 	if line.Kind.Op() == 0 {
 		t.kinds[string(line.Kind)] = true
 	}
+	if line.Kind == dems.ExportType && line.Event.Key.ValidType() {
+		return t.Write(line.ExportLine)
+	}
 	if line.Kind != t.kind {
 		return nil
 	}

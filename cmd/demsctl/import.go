@@ -1,18 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"dems"
 	"dems/client"
 	"dems/internal/field"
+	"dems/internal/importer"
 	"dems/internal/sheet"
 )
 
@@ -21,18 +24,11 @@ func (p *program) sheetCommands() []*cobra.Command {
 	return []*cobra.Command{p.importCommand(), p.exportCommand()}
 }
 
-// importFlags are the flags of import.
-type importFlags struct {
-	eventType                  dems.EventType
-	capacity, dateOrder, sheet string
-	dryRun                     bool
-}
-
-// detailColumns lists the columns of details in words, but for startTime.
+// detailColumns lists the columns of details in words, but for those that name the event.
 func detailColumns() string {
 	var names []string
 	for n, detail := range field.Table {
-		if n != field.StartTime {
+		if n != field.StartTime && n != field.Date {
 			names = append(names, detail.Name)
 		}
 	}
@@ -50,31 +46,47 @@ func (p *program) importCommand() *cobra.Command {
 FILE - is standard input. A table with a column customerID holds bookings; any other holds events
 of the manager's own city.
 
-A row names its event by eventID, or by date with slot or startTime, and perhaps city. The other
-columns are eventType, capacity, %s.
-An empty cell keeps the value.
+A row names its event by eventID. Without one, it is the event with its date, startTime or slot,
+title and venue, or else a new one. The other columns are city, eventType, capacity,
+%s.
+An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
 
-The whole file is checked first. If a row cannot be read, nothing is sent: status 2. Rows that the
-rules refuse are listed, and the rest is done: status 1. A table is compared with the present state,
-so the command can be given again. Lines of NDJSON repeat safely only if they have their own keys.
+The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
+command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the
+rest is done: status 1. A table is compared with the present state, so the command can be given
+again. Lines of NDJSON repeat safely only if they have their own keys.
 
 A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
-  demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy`,
+  demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy
+  demsctl --user TORM2345 import programme.csv --column 'description=ignore' --rejects rejects.csv`,
 	}
 
-	var given importFlags
-	flags := command.Flags()
-	flags.TextVar(&given.eventType, "type", given.eventType, "the `type` of rows without one")
-	flags.StringVar(&given.capacity, "capacity", "",
-		"seats of all events if there is no such column, else of new events whose cell is empty")
-	flags.StringVar(&given.dateOrder, "date-order", "", "dmy if 03/04/2031 is in April, mdy if it is in March")
-	flags.StringVar(&given.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
-	flags.BoolVar(&given.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
+	job, flags := &importJob{}, command.Flags()
+	flags.String(sheet.FlagType, "", "the `type` of rows without one")
+	flags.String(sheet.FlagCapacity, "",
+		"seats of all events if there is no such column, else of new events whose cell is empty or 0")
+	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
+	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
+	flags.Var(&job.columns, sheet.FlagColumn, "`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
+	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and make spaces of characters that they cannot have")
+	flags.String(importer.FlagSimilar, "", "update the event that a row is similar to, or add a new one")
+	flags.String(importer.FlagIDs, "", "own gives every new event an own ID; auto, the default, a short one where it is free")
+	flags.Bool(importer.FlagSkipInvalid, false, "leave out the rows that have problems, and import the rest: status 1")
+	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
+	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
+	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		err := p.importFile(command.Context(), arguments[0], given)
+		given := job.givenFlags(command.Flags())
+		job.path, job.commandLine = arguments[0], p.commandLine(command, arguments[0], given)
+
+		options, err := importOptions(given)
+		if err == nil {
+			err = p.importFile(command.Context(), job, options)
+		}
 		if _, answered := errors.AsType[*client.Error](err); !answered && errors.Is(err, context.Canceled) {
 			return &client.Error{Code: dems.Unavailable, Detail: "The import was interrupted; nothing was sent."}
 		}
@@ -83,65 +95,73 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	return command
 }
 
-func (f importFlags) options() (options sheet.Options, err error) {
-	options.Type = f.eventType
+// importJob is the import of one file by one user.
+type importJob struct {
+	path, sheet, rejects string
+	dryRun               bool
+	columns              columnFlags
+	commandLine          []string
 
-	options.DateOrder = sheet.DateOrder(strings.ToLower(f.dateOrder))
-	if f.dateOrder != "" && options.DateOrder != sheet.DayFirst && options.DateOrder != sheet.MonthFirst {
-		return options, fmt.Errorf("--date-order %q: write dmy or mdy", f.dateOrder)
-	}
-
-	if f.capacity != "" {
-		options.Capacity, err = sheet.ParseCapacity(f.capacity)
-	}
-	if err != nil {
-		return options, fmt.Errorf("--capacity %q: %w", f.capacity, err)
-	}
-	return options, nil
+	meter   *meter
+	file    *sheet.File
+	cluster importCluster
+	plan    *importer.Plan
+	report  *importReport
 }
 
-func (p *program) importFile(ctx context.Context, path string, flags importFlags) error {
-	options, err := flags.options()
+func (p *program) importFile(ctx context.Context, j *importJob, options importer.Options) (err error) {
+	j.meter = p.newMeter()
+	defer j.meter.clear()
+
+	j.file, err = p.openTable(ctx, j.path, j.sheet, options.Columns, j.meter)
+	if err != nil {
+		return err
+	}
+	defer j.file.Close()
+
+	if err := cmp.Or(checkLineOptions(j.file, &options), j.checkRejects()); err != nil {
+		return err
+	}
+	j.cluster.api, err = p.connectUser(ctx)
 	if err != nil {
 		return err
 	}
 
-	meter := p.newMeter()
-	defer meter.clear()
-
-	file, err := p.openTable(ctx, path, flags.sheet, meter)
-	if err != nil {
+	if err := j.prepare(ctx, options); err != nil {
 		return err
 	}
-	defer file.Close()
-
-	if file.Format == sheet.NDJSON && (options.Type != 0 || options.Capacity != 0 || options.DateOrder != "") {
-		return errors.New("--type, --capacity and --date-order are for tables, and this is NDJSON: leave them out")
+	for _, note := range j.plan.Notes() {
+		p.note(note)
+	}
+	if j.plan.Blocked() {
+		return errors.Join(j.explain(ctx), j.writeRejects())
 	}
 
-	api, err := p.connectUser(ctx)
-	if err != nil {
-		return err
+	j.report = p.newImportReport(j)
+	if j.dryRun {
+		err = j.preview()
+	} else {
+		err = j.send(ctx)
 	}
+	if err == nil {
+		err = j.writeRejects()
+	}
+	return j.report.finish(err)
+}
 
-	job := &importJob{api: api, file: file, meter: meter, report: p.newImportReport(file, flags.dryRun, meter)}
-	err = job.prepare(ctx, options)
-	if problems, unreadable := errors.AsType[*sheet.Problems](err); unreadable {
-		return fmt.Errorf("%s: %d of %d rows cannot be imported, so nothing was sent:\n%w",
-			sourceName(path), problems.Count, file.Rows, err)
+// checkLineOptions refuses the flags that cannot change what a line of NDJSON does.
+func checkLineOptions(file *sheet.File, o *importer.Options) error {
+	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten
+	if file.Format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
+		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
+			"--similar and --ids, and this is NDJSON: leave them out")
 	}
-	if err != nil {
-		return err
-	}
-
-	if flags.dryRun {
-		return job.report.finish(job.preview())
-	}
-	return job.report.finish(job.send(ctx))
+	return nil
 }
 
 // openTable reads a file, or standard input for "-", and prints its notes.
-func (p *program) openTable(ctx context.Context, path, sheetName string, meter *meter) (*sheet.File, error) {
+func (p *program) openTable(ctx context.Context, path, sheetName string, columns sheet.Mappings,
+	meter *meter) (*sheet.File, error) {
 	var source io.Reader = p.stdin
 	if path != "-" {
 		opened, err := os.Open(path)
@@ -154,7 +174,7 @@ func (p *program) openTable(ctx context.Context, path, sheetName string, meter *
 		meter.show("reading %s", path)
 	}
 
-	file, err := sheet.Open(ctx, source, path, sheetName)
+	file, err := sheet.Open(ctx, source, path, sheetName, columns...)
 	meter.clear()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sourceName(path), err)
@@ -173,60 +193,19 @@ func sourceName(path string) string {
 	return path
 }
 
-// importJob is the import of one file by one user.
-type importJob struct {
-	api    *client.Client
-	file   *sheet.File
-	meter  *meter
-	report *importReport
-
-	plan *sheet.Plan // from prepare on
-	// For a dry run: the events that exist and that rows would change or book.
-	present map[dems.EventKey]dems.EventView
-	// For a dry run: the cluster is at level 1.
-	needsUpgrade bool
-}
-
 // prepare checks the file and compares it with the cluster. It changes nothing.
-func (j *importJob) prepare(ctx context.Context, options sheet.Options) error {
-	registry, err := j.api.Registry(ctx)
-	if err != nil {
+func (j *importJob) prepare(ctx context.Context, options importer.Options) (err error) {
+	options.DryRun, options.KeepCauses, options.Today = j.dryRun, j.rejects != "", time.Now()
+	if err := j.cluster.describe(ctx, &options.Options, j.dryRun); err != nil {
 		return err
-	}
-
-	options.User, options.Cities = j.api.User(), registry.Cities
-	options.CityNamed = cityFinder(registry.Cities)
-
-	j.meter.show("checking %d rows", j.file.Rows)
-	j.plan, err = j.file.Check(options)
-	if err != nil {
-		return err
-	}
-
-	if j.plan.HasEvents() && !options.User.IsManager() {
-		return &client.Error{Code: dems.ForbiddenRole, Detail: "Only managers import events."}
 	}
 
 	j.meter.show("comparing %d rows with the cluster", j.file.Rows)
-	if err := j.compare(ctx); err != nil {
-		return err
+	defer j.meter.clear()
+
+	j.plan, err = importer.Prepare(ctx, j.file, options, j.cluster)
+	if refusal, ok := err.(*dems.Error); ok { // the plan's own, which no client has wrapped
+		return &client.Error{Code: refusal.Code, Detail: refusal.Detail}
 	}
-	return j.plan.CheckCapacities()
-}
-
-// cityFinder returns cityNamed with a memory, because a long table has the same name in every row.
-func cityFinder(cities dems.Cities) func(name string) (dems.City, error) {
-	known := make(map[string]dems.City)
-
-	return func(name string) (dems.City, error) {
-		if city, ok := known[name]; ok {
-			return city, nil
-		}
-
-		city, err := cityNamed(cities, name)
-		if err == nil && len(known) < 4*dems.MaxCities {
-			known[name] = city
-		}
-		return city, err
-	}
+	return err
 }

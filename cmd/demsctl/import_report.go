@@ -5,49 +5,28 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"dems"
 	"dems/internal/field"
+	"dems/internal/importer"
 	"dems/internal/sheet"
+	"dems/internal/sheet/when"
 )
-
-// importCounts says what became of the rows of a file.
-type importCounts struct {
-	Created   int `json:"created"`
-	Updated   int `json:"updated"`
-	Booked    int `json:"booked"`
-	Other     int `json:"other"` // operations of NDJSON that succeeded in another way
-	Unchanged int `json:"unchanged"`
-	Refused   int `json:"refused"`
-}
-
-func (c *importCounts) total() int {
-	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused
-}
-
-func (c *importCounts) done(outcome dems.Outcome) {
-	switch outcome {
-	case dems.Created:
-		c.Created++
-	case dems.Updated:
-		c.Updated++
-	case dems.Booked:
-		c.Booked++
-	default:
-		c.Other++
-	}
-}
 
 // importReport prints rows as they come, and the counts at the end. With -o json all of it is one
 // object. The buffer keeps the first error of the output.
 type importReport struct {
-	importCounts
+	importer.Counts
 	dryRun bool
 	asJSON bool
 	notes  []string
+	types  []dems.NamedType // that were added
+
+	problems *importer.Problems
+	causes   map[int]string // for --rejects, or nil
 
 	output *bufio.Writer
 	meter  *meter
@@ -57,12 +36,12 @@ type importReport struct {
 // reportedRow is a row in JSON.
 type reportedRow struct {
 	sheet.Place
-	Op       dems.Op        `json:"op"`
-	Customer dems.UserID    `json:"customerID,omitzero"`
-	ID       dems.EventID   `json:"eventID,omitzero"`
-	Type     dems.EventType `json:"eventType,omitzero"`
-	Code     string         `json:"code,omitzero"` // of a refusal, as is Detail
-	Detail   string         `json:"detail,omitzero"`
+	Op       dems.Op      `json:"op"`
+	Customer dems.UserID  `json:"customerID,omitzero"`
+	ID       dems.EventID `json:"eventID,omitzero"`
+	Type     string       `json:"eventType,omitzero"`
+	Code     string       `json:"code,omitzero"` // of a refusal, as is Detail
+	Detail   string       `json:"detail,omitzero"`
 
 	// What a dry run would do.
 	Outcome  dems.Outcome `json:"outcome,omitzero"`
@@ -71,20 +50,27 @@ type reportedRow struct {
 	dems.Details
 }
 
-func (p *program) newImportReport(file *sheet.File, dryRun bool, meter *meter) *importReport {
-	return &importReport{
-		dryRun: dryRun, asJSON: p.output == "json", notes: append([]string{}, file.Notes...),
-		output: bufio.NewWriter(p.stdout), meter: meter,
+func (p *program) newImportReport(j *importJob) *importReport {
+	r := &importReport{
+		Counts: j.plan.Skipped(), dryRun: j.dryRun, asJSON: p.output == "json", problems: &j.plan.Problems,
+		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.stdout), meter: j.meter,
 	}
+	if j.rejects != "" {
+		r.causes = j.plan.Causes
+	}
+	return r
 }
 
-func newReportedRow(step *sheet.Step) reportedRow {
+func newReportedRow(step *importer.Step) reportedRow {
 	c := &step.Command
-	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.Type}
+	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString()}
 }
 
-func (r *importReport) refuse(step sheet.Step, code, detail string) error {
+func (r *importReport) refuse(step importer.Step, code, detail string) error {
 	r.Refused++
+	if r.causes != nil {
+		r.causes[step.Index] = code + ": " + detail
+	}
 
 	row := newReportedRow(&step)
 	row.Code, row.Detail = code, detail
@@ -92,21 +78,21 @@ func (r *importReport) refuse(step sheet.Step, code, detail string) error {
 }
 
 // announce prints what a step would do to an event as it is now.
-func (r *importReport) announce(step sheet.Step, present dems.EventView) error {
-	r.done(step.Expected)
+func (r *importReport) announce(step importer.Step) error {
+	r.Done(step.Expected)
 
 	c := &step.Command
+	place := dems.PlaceOf(c.Event.ID, new(c.Patch.Apply(step.Present.Body().Details)))
 	row := newReportedRow(&step)
-	row.Outcome, row.Date = step.Expected, c.Event.ID.Date
+	row.Outcome, row.Date = step.Expected, place.Date
 	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
 
 	verbs := map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
 	text := fmt.Sprintf("would %s %s", cmp.Or(verbs[step.Expected], "send "+c.Op.String()), subject(c))
-	if id := c.Event.ID; id.Valid() {
-		day, _ := time.Parse(time.DateOnly, id.Date.String())
-		text += fmt.Sprintf(" (%s, %s)", day.Format("Monday, 2 January 2006"), id.Slot)
+	if place.Date.Valid() {
+		text += fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
 	}
-	if changes := describeChanges(c, present); changes != "" {
+	if changes := describeChanges(c, step.Present); changes != "" {
 		text += ": " + changes
 	}
 	return r.print(row, text)
@@ -185,14 +171,17 @@ func (r *importReport) finish(failure error) error {
 	if r.asJSON {
 		r.writeJSON(failure == nil)
 	} else {
+		for _, line := range slices.Concat(r.problems.Lines(nil), r.typeLines()) {
+			fmt.Fprintln(r.output, printable(line))
+		}
 		fmt.Fprintln(r.output, r.summary(failure == nil))
 	}
 
 	if err := cmp.Or(failure, outputError(r.output.Flush())); err != nil {
 		return err
 	}
-	if r.Refused > 0 { // they are listed already
-		return &lineError{&verdictError{[]string{fmt.Sprintf("%d rows were refused", r.Refused)}}}
+	if r.Refused+r.Invalid > 0 { // they are listed already
+		return &lineError{&verdictError{[]string{fmt.Sprintf("%d rows were refused", r.Refused+r.Invalid)}}}
 	}
 	return nil
 }
@@ -203,12 +192,31 @@ func (r *importReport) writeJSON(complete bool) {
 	}
 
 	rest, _ := json.Marshal(struct { // numbers and strings always have a JSON form
-		importCounts
-		DryRun   bool     `json:"dryRun"`
-		Complete bool     `json:"complete"`
-		Notes    []string `json:"notes"`
-	}{r.importCounts, r.dryRun, complete, r.notes})
+		importer.Counts
+		DryRun   bool              `json:"dryRun"`
+		Complete bool              `json:"complete"`
+		Notes    []string          `json:"notes"`
+		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
+		Problems []*importer.Group `json:"problems,omitzero"`
+	}{r.Counts, r.dryRun, complete, r.notes, r.types, r.problems.Groups})
 	fmt.Fprintf(r.output, "],%s\n", rest[1:])
+}
+
+// typeLines returns a line that names the added types, if there are any.
+func (r *importReport) typeLines() []string {
+	var names []string
+	for _, added := range r.types {
+		names = append(names, added.Name)
+	}
+	slices.Sort(names)
+
+	switch {
+	case len(names) == 0:
+		return nil
+	case r.dryRun:
+		return []string{"It would add these types: " + strings.Join(names, ", ") + "."}
+	}
+	return []string{"Added these types: " + strings.Join(names, ", ") + "."}
 }
 
 func (r *importReport) summary(complete bool) string {
@@ -219,6 +227,7 @@ func (r *importReport) summary(complete bool) string {
 	}{
 		{r.Created, "created"}, {r.Updated, "updated"}, {r.Booked, "booked"}, {r.Other, "done"},
 		{r.Unchanged, "unchanged"}, {r.Refused, "refused"},
+		{r.Cancelled, "cancelled and skipped"}, {r.Invalid, "invalid and skipped"},
 	} {
 		if part.count > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", part.count, part.word))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/feature"
+	"dems/internal/importer"
 	"dems/internal/sheet"
 )
 
@@ -19,24 +20,26 @@ import (
 // batch bounds how many are on their way.
 type stepQueue struct {
 	mu        sync.Mutex
-	sent      []sheet.Step
-	unchanged int   // steps that were not sent, since the last take
-	err       error // of the plan
+	steps     []importer.Step // that were sent, and between them those that are refused without that
+	unchanged int             // steps that were not sent, since the last take
+	err       error           // of the plan
 }
 
 // commands returns the commands of the steps that change something.
-func (q *stepQueue) commands(plan *sheet.Plan) iter.Seq[dems.Command] {
+func (q *stepQueue) commands(plan *importer.Plan) iter.Seq[dems.Command] {
 	return func(yield func(dems.Command) bool) {
 		for step, err := range plan.Steps() {
 			q.put(step, err)
-			if err != nil || !step.Unchanged && !yield(step.Command) {
+
+			isSent := !step.Unchanged && step.Refusal == nil
+			if err != nil || isSent && !yield(step.Command) {
 				return
 			}
 		}
 	}
 }
 
-func (q *stepQueue) put(step sheet.Step, err error) {
+func (q *stepQueue) put(step importer.Step, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
@@ -46,43 +49,54 @@ func (q *stepQueue) put(step sheet.Step, err error) {
 	case step.Unchanged:
 		q.unchanged++
 	default:
-		q.sent = append(q.sent, step)
+		q.steps = append(q.steps, step)
 	}
 }
 
-// take returns the oldest step without an answer, if there is one, and the number of unchanged steps
-// that the last call has not counted.
-func (q *stepQueue) take() (step sheet.Step, unchanged int, err error) {
+// take returns the oldest step without an answer, if there is one. It reports those before it that were not sent.
+func (q *stepQueue) take(report *importReport) (importer.Step, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	if len(q.sent) > 0 {
-		step, q.sent = q.sent[0], q.sent[1:]
+	report.Unchanged, q.unchanged = report.Unchanged+q.unchanged, 0
+	for len(q.steps) > 0 {
+		step := q.steps[0]
+		q.steps = q.steps[1:]
+		if step.Refusal == nil {
+			return step, nil
+		}
+
+		if err := report.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail); err != nil {
+			return step, err
+		}
 	}
-	unchanged, q.unchanged = q.unchanged, 0
-	return step, unchanged, q.err
+	return importer.Step{}, q.err
 }
 
-// send does the steps through one batch stream. Rows of tables get fresh keys: an old key would replay
-// a booking that was cancelled since.
+// send adds the new types, and does the steps through one batch stream. Rows of tables get fresh keys: an old
+// key would replay a booking that was cancelled since.
 func (j *importJob) send(ctx context.Context) error {
-	var queue stepQueue
+	for _, added := range j.plan.NewTypes() {
+		if _, err := j.cluster.api.AddType(ctx, added.Name, added.Label); err != nil {
+			return j.interrupted(sheet.Place{}, err)
+		}
+		j.report.types = append(j.report.types, added)
+	}
 
-	for answer, err := range j.api.Batch(ctx, queue.commands(j.plan)) {
-		step, unchanged, _ := queue.take()
-		j.report.Unchanged += unchanged
-		if err == nil {
+	var queue stepQueue
+	for answer, err := range j.cluster.api.Batch(ctx, queue.commands(j.plan)) {
+		step, failure := queue.take(j.report)
+		if err = cmp.Or(err, failure); err == nil {
 			err = j.count(step, &answer)
 		}
 		if err != nil {
 			return j.interrupted(step.Place, err)
 		}
 
-		j.meter.update(j.report.total(), j.file.Rows)
+		j.meter.update(j.report.Total(), j.file.Rows)
 	}
 
-	_, unchanged, err := queue.take()
-	j.report.Unchanged += unchanged
+	_, err := queue.take(j.report)
 	if err != nil && ctx.Err() != nil {
 		return j.interrupted(sheet.Place{}, &client.Error{Code: dems.Unavailable, Detail: "Interrupted.", Err: err})
 	}
@@ -90,7 +104,7 @@ func (j *importJob) send(ctx context.Context) error {
 }
 
 // count enters an answer into the report. It returns an error if the outcome is not known.
-func (j *importJob) count(step sheet.Step, answer *client.BatchAnswer) error {
+func (j *importJob) count(step importer.Step, answer *client.BatchAnswer) error {
 	switch refusal := answer.Err; {
 	case refusal == nil && answer.Replayed && step.Command.Key != "":
 		j.report.Unchanged++
@@ -99,7 +113,7 @@ func (j *importJob) count(step sheet.Step, answer *client.BatchAnswer) error {
 			Outcome dems.Outcome `json:"outcome"`
 		}
 		_ = json.Unmarshal(answer.Body, &body) // an outcome of a newer cluster counts as done
-		j.report.done(body.Outcome)
+		j.report.Done(body.Outcome)
 	case refusal.Code == dems.AlreadyBooked && step.Expected == dems.Booked:
 		j.report.Unchanged++
 	case exitStatus(refusal) > exitUsage:
@@ -134,46 +148,21 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 	return &explained
 }
 
-// preview reports the steps without doing them. Seats and monthly limits are judged only by a real run.
+// preview reports the steps without doing them.
 func (j *importJob) preview() error {
-	created := make(map[dems.EventKey]bool)
+	j.report.types = j.plan.NewTypes()
 
 	for step, err := range j.plan.Steps() {
-		if err != nil {
-			return err
-		}
-
-		event := step.Command.Event
-		present, exists := j.present[event]
-		if step.Expected == dems.Created && j.plan.Books(event) {
-			created[event] = true
-		}
-
-		details := step.Command.Patch.Apply(present.Body().Details)
-		refusal := dems.OK
 		switch {
+		case err != nil:
 		case step.Unchanged:
 			j.report.Unchanged++
-			continue
-		case j.needsUpgrade && feature.Has(step.Command.Level(), feature.BoxOffice):
-			refusal = dems.UpgradeRequired
-		case step.Expected == dems.Booked && !j.api.User().IsManager() && step.Command.Customer != j.api.User():
-			refusal = dems.ForbiddenCustomer
-		case step.Expected == dems.Created && !j.manages(event):
-			refusal = dems.ForbiddenCity
-		case step.Expected == dems.Booked && j.manages(event) && !exists && !created[event]:
-			refusal = dems.EventNotFound
-		case details.Validate() != nil: // the row's closes does not fit the event's opens, or the reverse
-			refusal = dems.MalformedRequest
-		case step.Command.Capacity != 0 && step.Command.Capacity < present.Booked+present.Held:
-			refusal = dems.CapacityBelowBooked
+		case step.Refusal != nil:
+			err = j.report.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail)
+		default:
+			err = j.report.announce(step)
 		}
 
-		if refusal != dems.OK {
-			err = j.report.refuse(step, refusal.String(), step.Command.Advice(refusal))
-		} else {
-			err = j.report.announce(step, present)
-		}
 		if err != nil {
 			return err
 		}

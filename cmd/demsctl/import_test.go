@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/importer"
 	"dems/internal/sheet"
 	"dems/node"
 	"dems/test/testcluster"
@@ -84,7 +85,7 @@ row 3: would create seminar/TORM050331 (Wednesday, 5 March 2031, morning): capac
 Dry run, nothing was sent. It would be: 2 created.
 `)
 	stdout, stderr := b.run(exitDone, "import - --type seminar --capacity 8", first)
-	if stdout != "Imported: 2 created.\n" || stderr != "demsctl: ignoring columns: \"price\"\n" {
+	if stdout != "Imported: 2 created.\n" || !strings.HasPrefix(stderr, "demsctl: ignoring columns: \"price\"\n") {
 		t.Errorf("got %q and %q", stdout, stderr)
 	}
 	b.expect(exitDone, "import - --type seminar --capacity 99", first, "Imported: 2 unchanged.\n")
@@ -135,7 +136,7 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	stdout, stderr := b.run(exitRefused, "import - --type seminar -o json", bookings)
 
 	var report struct {
-		importCounts
+		importer.Counts
 		Complete bool
 		Rows     []struct {
 			Row              int
@@ -145,7 +146,7 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 		t.Fatalf("%v in %s", err, stdout)
 	}
-	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1} true [{4 TORC0002 event_full}]}" || stderr != "" {
+	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1 0 0} true [{4 TORC0002 event_full}]}" || stderr != "" {
 		t.Errorf("got %s and %q", got, stderr)
 	}
 

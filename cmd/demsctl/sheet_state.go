@@ -133,7 +133,7 @@ type rawObject map[string]jsontext.Value
 
 // passAsLine passes on an event or a booking of an answer as the line that an export would have.
 func passAsLine(kind dems.ExportKind, event dems.EventKey, object rawObject, each func(client.ExportedLine) error) error {
-	members := map[string]any{"kind": kind, "op": kind.Op(), "eventType": event.Type, "eventID": event.ID}
+	members := map[string]any{"kind": kind, "op": kind.Op(), "eventType": event.TypeString(), "eventID": event.ID}
 	for name, value := range object {
 		members[name] = value
 	}
@@ -150,11 +150,32 @@ func passAsLine(kind dems.ExportKind, event dems.EventKey, object rawObject, eac
 }
 
 func eventLine(event dems.EventBody) dems.ExportLine {
+	if event.ID.IsOwn() {
+		event.Details.Date = event.Date
+	}
+
 	return dems.ExportLine{Kind: dems.ExportEvent, Event: dems.EventView{
 		Key: event.Key(), Capacity: event.Capacity, Booked: event.Booked, Held: event.Held, Details: &event.Details,
 	}}
 }
 
-func bookingLine(event dems.EventKey, customer dems.UserID) dems.ExportLine {
-	return dems.ExportLine{Kind: dems.ExportBooking, Event: dems.EventView{Key: event}, Customer: customer}
+// browsePages passes on the events of all pages. Each page is of its own moment, up to a second ago.
+func browsePages(ctx context.Context, api *client.Client, wanted dems.Browse, each func(client.ExportedLine) error) error {
+	wanted.Limit = dems.MaxPage
+	for {
+		page, err := api.Browse(ctx, wanted)
+		if err != nil {
+			return err
+		}
+
+		for _, event := range page.Events {
+			if err := each(client.ExportedLine{ExportLine: eventLine(event)}); err != nil {
+				return err
+			}
+		}
+		if page.Next == (dems.EventKey{}) {
+			return nil
+		}
+		wanted.After = page.Next
+	}
 }

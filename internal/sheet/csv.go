@@ -21,20 +21,23 @@ var separatorLine = regexp.MustCompile(`(?i)^"?sep=([\t!#-/:-@|^~])"?[,;\t ]*[\r
 
 // findSeparator returns the separator that a file names, or else the one that gives the best header.
 // Counting characters would not do: titles above the header and descriptions have commas, too.
-func findSeparator(sample []byte) byte {
+func findSeparator(sample []byte, mappings Mappings) byte {
 	if named := separatorLine.FindSubmatch(sample); named != nil {
 		return named[1][0]
 	}
 
-	best, most := separators[0], 0
+	best, most, widest := separators[0], 0, 0
 	for _, separator := range []byte(separators) {
 		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator}
 		rows, _ := firstRows(reader) // the reader that follows reports errors
 
 		for _, row := range rows {
-			if known := countKnown(row.cells); known > most {
+			if known := mappings.countKnown(row.cells); known > most {
 				best, most = separator, known
 			}
+		}
+		if at := findForeignHeader(rows); most == 0 && at >= 0 && len(rows[at].cells) > widest {
+			best, widest = separator, len(rows[at].cells)
 		}
 	}
 	return best
@@ -184,16 +187,19 @@ func (r *csvReader) skip(wanted byte) bool {
 	return true
 }
 
-// value returns a cell without the apostrophe that keeps a spreadsheet from computing it.
 func (r *csvReader) value(row line, index int, _ column) (string, error) {
-	text := row.cells[index].trimmed()
-	if rest, guarded := strings.CutPrefix(text, "'"); guarded && needsGuard(rest) {
-		return rest, nil
-	}
-	return text, nil
+	return unguard(row.cells[index].trimmed()), nil
 }
 
-func (r *csvReader) continues(line, int) bool { return false }
+func (r *csvReader) merged(line) []int { return nil }
+
+// unguard returns a text without the apostrophe that keeps a spreadsheet from computing it.
+func unguard(text string) string {
+	if rest, guarded := strings.CutPrefix(text, "'"); guarded && needsGuard(rest) {
+		return rest
+	}
+	return text
+}
 
 // needsGuard reports whether CSV has an apostrophe before a text.
 func needsGuard(text string) bool {

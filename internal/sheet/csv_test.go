@@ -16,6 +16,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/encoding/unicode/utf32"
+
+	"dems/internal/sheet/when"
 )
 
 const (
@@ -97,34 +99,33 @@ func TestTables(t *testing.T) {
 		"event,date,time\nTORM040331,03/04/2031,19:00":     id + "|19:00",
 		"event,opens\nTORM040331,1 March 2031 9:00 AM -05": id + "|2031-03-01T14:00:00Z",
 
-		"":                                            "error: the file is empty",
-		"TORM040331,3":                                `error: no header was found: row 1 has "TORM040331", "3"`,
-		"title,seats\nJazz,3":                         "error: neither a column eventID nor a column date",
-		"event,room,location\n":                       `error: "room" (B) and "location" (C) both give the venue`,
-		"event,seats\nTORM040331,1,200":               `error: row 2, column C, value "200": the row has more cells`,
-		"event,seats\n\nTORM040331,1.200":             `error: row 3, column seats, value "1.200": the point may mark`,
-		"event,seats,title\nTORM040331,1,200,":        `error: value "200": the row has more cells`,
-		"event,title,room\nTORM040331,Jazz, Blues,":   `error: value "Blues": the row has more cells`,
-		"event,capacity,seats\n":                      "error: both give the capacity",
-		"event,seats\nTORM040331,3\nTotal,3":          `error: row 3, column event, value "Total"`,
-		"event,title\nTORM040331,\"a\nTORE040331,b":   "error: the quote that opens this cell is never closed",
-		"event,title\nTORM040331,\"a \"b\"\"":         "error: text follows the closing quote",
-		"event,title\nTORM040331,\"a\nb\"":            `error: row 2, column title, value "a\nb": title is text`,
-		"event\nJazz night":                           "error: if the column has titles, name it title",
-		"event\nTORM310231":                           "error: a day that exists",
-		"event,customer\nTORM040331,TORM0001":         "error: write a customer ID",
-		"event,type\nseminar/TORM040331,conference":   "error: the column event says seminar",
-		"event,date\nTORM040331,2031-03-05":           "error: the event ID has another date",
-		"event,slot\nTORM040331,evening":              "error: the event ID has another slot",
-		"event,city\nTORM040331,OTW":                  "error: the event ID has another city",
-		"event,opens\nTORM040331,2031-03-01 09:00":    "error: write date, time and offset",
-		"date\n2031-03-04":                            "error: the time is missing",
-		"date,time\n2031-03-04,7":                     `error: column time, value "7": write a time of day`,
-		"date,time\n2031-03-04 9:00,10:00":            "error: the column date has another time",
-		"date\n2031-03-04T19:00:00Z":                  "error: this is UTC",
-		"date,slot\n03/04/2031,M":                     "error: 3 April 2031 or 4 March 2031: give --date-order",
-		"date,slot\n13/04/2031,M\n04/14/2031,M":       "error: mixes the orders of day and month: row 2 has dmy",
-		"date,time\n2031-03-04,9:00\n2031-03-04,10am": `error: value "2031-03-04": row 2 is for ` + id,
+		"":                                          "error: the file is empty",
+		"TORM040331,3":                              `error: no header was found: row 1 has "TORM040331", "3"`,
+		"title,seats\nJazz,3":                       "error: neither a column eventID nor a column date",
+		"event,room,location\n":                     `error: "room" (B) and "location" (C) both give the venue`,
+		"event,seats\nTORM040331,1,200":             `error: row 2, column C, value "200": the row has more cells`,
+		"event,seats\n\nTORM040331,1.200":           `error: row 3, column seats, value "1.200": the point may mark`,
+		"event,seats,title\nTORM040331,1,200,":      `error: value "200": the row has more cells`,
+		"event,title,room\nTORM040331,Jazz, Blues,": `error: value "Blues": the row has more cells`,
+		"event,capacity,seats\n":                    "error: both give the capacity",
+		"event,seats\nTORM040331,3\nTotal,3":        `error: row 3, column event, value "Total"`,
+		"event,title\nTORM040331,\"a\nTORE040331,b": "error: the quote that opens this cell is never closed",
+		"event,title\nTORM040331,\"a \"b\"\"":       "error: text follows the closing quote",
+		"event,title\nTORM040331,\"a\nb\"":          `error: row 2, column title, value "a\nb": title is text`,
+		"event\nJazz night":                         "error: if the column has titles, name it title",
+		"event\nTORM310231":                         "error: a day that exists",
+		"event,customer\nTORM040331,TORM0001":       "error: write a customer ID",
+		"event,type\nseminar/TORM040331,conference": "error: the column event says seminar",
+		"event,date\nTORM040331,2031-03-05":         "error: the event ID has another date",
+		"event,slot\nTORM040331,evening":            "error: the event ID has another slot",
+		"event,city\nTORM040331,OTW":                "error: the event ID has another city",
+		"event,opens\nTORM040331,2031-03-01 09:00":  "error: write date, time and offset",
+		"date\n2031-03-04":                          "error: the time is missing",
+		"date,time\n2031-03-04,7":                   `error: column time, value "7": write a time of day`,
+		"date,time\n2031-03-04 9:00,10:00":          "error: the column date has another time",
+		"date\n2031-03-04T19:00:00Z":                "error: this is UTC",
+		"date,slot\n03/04/2031,M":                   "error: 3 April 2031 or 4 March 2031: give --date-order",
+		"date,slot\n13/04/2031,M\n04/14/2031,M":     "error: mixes the orders of day and month: row 2 has dmy",
 
 		"event,title\nTORM040331,Caf\xe9\nTORE040331,Café": "error: line 3 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,Caf\x8e":                  "error: line 2 is neither UTF-8 nor Windows-1252",
@@ -172,7 +173,7 @@ func TestRowThatNamesAnotherOperationIsRefused(t *testing.T) {
 
 func TestDateOrderOverridesTheFile(t *testing.T) {
 	options := testOptions()
-	options.DateOrder = MonthFirst
+	options.DateOrder = when.MonthFirst
 
 	expect(t, "ambiguous", reading([]byte("date,slot\n03/04/2031,M"), "", options), "seminar/TORM040331")
 	expect(t, "impossible", reading([]byte("date,slot\n13/04/2031,M"), "", options), "error: with --date-order mdy")
@@ -196,7 +197,7 @@ func TestLinesOfNDJSON(t *testing.T) {
 		start + `"capacity":3}` + "\n\n[1]\n":  "error: line 3",
 		start + `"capacity":3}` + "\n\nnull\n": "error: line 3",
 	} {
-		expect(t, excerpt(text), reading([]byte(text), "", testOptions()), want)
+		expect(t, Excerpt(text), reading([]byte(text), "", testOptions()), want)
 	}
 }
 
@@ -225,9 +226,6 @@ func TestLimitsOfText(t *testing.T) {
 
 	open := "event\n\"" + strings.Repeat(long[:1023]+"\n", 1025)
 	expect(t, "quote", reading([]byte(open), "", testOptions()), "error: is a quote not closed?")
-
-	bad := "event\n" + strings.Repeat("x\n", maxProblems+7)
-	expect(t, "problems", reading([]byte(bad), "", testOptions()), "error: \nand 7 more")
 }
 
 func TestReadingEndsWithTheContext(t *testing.T) {
@@ -239,8 +237,8 @@ func TestReadingEndsWithTheContext(t *testing.T) {
 	defer file.Close()
 	stop()
 
-	if _, err := file.Check(testOptions()); !errors.Is(err, context.Canceled) {
-		t.Errorf("Check: %v", err)
+	if _, err := file.Read(ownOptions("add-types")); !errors.Is(err, context.Canceled) {
+		t.Errorf("Read: %v", err)
 	}
 	for _, data := range []string{plainTable, string(newBook(t, []any{"event"}).bytes())} {
 		if _, err := Open(ctx, strings.NewReader(data), "", ""); !errors.Is(err, context.Canceled) {
@@ -317,7 +315,7 @@ func FuzzFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		commands, _, _ := commandsOf(data, "file", "", options)
 		for _, command := range commands {
-			if code := options.Cities.CheckParameters(&command); code != 0 {
+			if code := options.Catalogue.Cities.CheckParameters(&command); code != 0 {
 				t.Errorf("%+v is %s", command, code)
 			}
 		}
@@ -347,7 +345,7 @@ func TestOrderOfDayAndMonth(t *testing.T) {
 	}
 
 	options := testOptions()
-	options.DateOrder = MonthFirst
+	options.DateOrder = when.MonthFirst
 	expect(t, "flag", reading([]byte("Date (dd/mm/yyyy),slot\n03/04/2031,M\n03/14/2031,M"), "", options), both)
 }
 

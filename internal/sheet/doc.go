@@ -1,10 +1,11 @@
 // Package sheet reads events and bookings from the files that people keep them in, and writes such
 // files: CSV, TSV, xlsx and NDJSON.
 //
-// It never guesses. A value has one reading, or it is a Problem that names row, column and value.
-// What it leaves out, such as an unknown column, it names in a note.
+// It never guesses. A value has one reading, or it is a Problem that names row, column and value, and
+// perhaps the Flag that would settle it. What it leaves out, such as an unknown column, it names in a note.
 //
-// Open copies the rows into a temporary store, so memory does not grow with the text of a file, and
-// the rows that were checked are the rows that are sent. The package asks no cluster and starts no
-// goroutine.
+// Open copies the cells into a temporary store, so memory does not grow with the text of a file, and
+// the rows that were checked are the rows that are sent. Read gives the cells a meaning, and can be called
+// again with other options. Which event a Row is, package importer decides. The package asks no cluster
+// and starts no goroutine.
 package sheet

@@ -25,42 +25,52 @@ type File struct {
 	// Notes name what was left out or assumed, each once.
 	Notes []string
 
-	stopped func() error // the Err of the context
-	tables  []table
-	records spool
-	encoder *gob.Encoder // writes to records while the file is being read
-	moments moments
+	name     string
+	mappings Mappings     // those that Open was given
+	stopped  func() error // the Err of the context
+	tables   []*table
+	records  spool
+	encoder  *gob.Encoder // writes to records while the file is being read
 	// The text that cells have got from merged cells above them.
 	mergedBytes int
-	// The first date that proves an order, and that order.
-	orderShownAt Place
-	orderShown   DateOrder
 }
 
-// table is a header with the rows below it.
+// table is a header, with what is known of the rows below it.
 type table struct {
-	*header
-	sheet        string
-	decimalComma bool
+	line
+	sheet     string
+	separator byte // 0 in a workbook
+	rows      int
+	width     int       // of the widest row
+	overlong  int       // rows that have cells beyond the header, and no other sign of a shift
+	profiles  []profile // for each cell of the header
 }
 
-func (t table) hasBookings() bool { return t.has(colCustomer) }
-
-// record is a row, reduced to the known columns, or a line of NDJSON.
+// record is a row, or a line of NDJSON.
 type record struct {
 	Table   int
 	Number  int
-	Cells   [columnCount]string
+	Cells   []string
+	Faults  []fault
 	JSON    string
-	Problem *Problem // found while reading
+	Problem *Problem // of the whole row
+	// Beyond is the index of the first cell after the header's last, if that is all that Problem is about.
+	Beyond int
+}
+
+// fault is the reason why a cell has no value. It matters only if its column is read.
+type fault struct {
+	Index int
+	Cause string
 }
 
 // Open reads a file to its end. Its content decides the format; the name only helps with NDJSON. Of a
-// workbook it reads the named sheet, or without a name every visible sheet that has a header.
+// workbook it reads the named sheet, or without a name every visible sheet that has a header. The mappings
+// help to find the header.
 //
-// The error is about the file as a whole. Check finds the problems of rows. When the context ends, so
+// The error is about the file as a whole. Read finds the problems of rows. When the context ends, so
 // do Open and all later passes over the rows.
-func Open(ctx context.Context, source io.Reader, name, sheet string) (*File, error) {
+func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ...Mapping) (*File, error) {
 	var copied spool
 	defer copied.close()
 
@@ -69,7 +79,7 @@ func Open(ctx context.Context, source io.Reader, name, sheet string) (*File, err
 		return nil, err
 	}
 
-	f := &File{stopped: ctx.Err, moments: make(moments)}
+	f := &File{name: name, mappings: mappings, stopped: ctx.Err}
 	buffered := bufio.NewWriterSize(&f.records, 64<<10)
 	f.encoder = gob.NewEncoder(buffered)
 
@@ -147,8 +157,8 @@ func (f *File) readText(decoded text, name string) error {
 		return f.readLines(decoded.open())
 	}
 
-	separator := findSeparator(sample)
-	return f.readTable(&csvReader{source: decoded.open(), separator: separator}, table{decimalComma: separator == ';'})
+	separator := findSeparator(sample, f.mappings)
+	return f.readTable(&csvReader{source: decoded.open(), separator: separator}, &table{separator: separator}, true)
 }
 
 func (f *File) readLines(source io.Reader) error {
@@ -183,14 +193,25 @@ func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) err
 		if at < 0 {
 			return fmt.Errorf("there is no sheet %q; the workbook has %q", wanted, names)
 		}
-		return f.readSheet(book, names[at])
+		return f.readSheet(book, names[at], true)
 	}
+
+	err = f.readSheets(book, names, false)
+	if errors.Is(err, errNoHeader) {
+		err = f.readSheets(book, names, true)
+	}
+	return err
+}
+
+// readSheets reads the visible sheets that have a header. With foreign, its headings may be unknown.
+func (f *File) readSheets(book *workbook, names []string, foreign bool) error {
+	book.cells, book.sharedBytes = 0, 0
 
 	var skipped []error
 	for _, name := range names {
 		err := fmt.Errorf("sheet %q: %w", name, errHidden)
 		if visible, _ := book.file.GetSheetVisible(name); visible {
-			err = f.readSheet(book, name)
+			err = f.readSheet(book, name, foreign)
 		}
 
 		if errors.Is(err, errNoHeader) || errors.Is(err, errHidden) {
@@ -226,11 +247,11 @@ func (f *File) noteSheets(skipped []error) error {
 	return nil
 }
 
-func (f *File) readSheet(book *workbook, name string) error {
+func (f *File) readSheet(book *workbook, name string, foreign bool) error {
 	reader, err := book.openSheet(name)
 	if err == nil {
 		defer reader.close()
-		err = f.readTable(reader, table{sheet: name})
+		err = f.readTable(reader, &table{sheet: name}, foreign)
 	}
 	if err != nil {
 		return fmt.Errorf("sheet %q: %w", name, err)
@@ -242,10 +263,12 @@ func (f *File) readSheet(book *workbook, name string) error {
 	return nil
 }
 
-func (f *File) note(format string, arguments ...any) {
+func (f *File) note(format string, arguments ...any) { addNote(&f.Notes, format, arguments...) }
+
+func addNote(notes *[]string, format string, arguments ...any) {
 	text := fmt.Sprintf(format, arguments...)
-	if !slices.Contains(f.Notes, text) {
-		f.Notes = append(f.Notes, text)
+	if !slices.Contains(*notes, text) {
+		*notes = append(*notes, text)
 	}
 }
 

@@ -17,8 +17,8 @@ type grid interface {
 	// value returns a cell of a row as the text that the parser of its column reads. It is called for
 	// rows in their order.
 	value(row line, index int, as column) (string, error)
-	// continues reports whether a cell is merged with the one above it.
-	continues(row line, index int) bool
+	// merged returns the indexes of the cells that are merged with those above them.
+	merged(row line) []int
 }
 
 // line is a row of a grid.

@@ -44,8 +44,6 @@ const (
 	maxLineBytes = 64 << 10
 	// headerRows is how many rows, without empty ones, are searched for the header.
 	headerRows = 100
-	// maxProblems is how many problems are listed. All are counted.
-	maxProblems = 100
 )
 
 var (

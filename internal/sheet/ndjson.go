@@ -15,18 +15,31 @@ import (
 
 // parseLine returns the command of a line of NDJSON. It refuses what a batch stream would refuse as
 // malformed, so that such a file is not half done.
-func parseLine(text string, options *Options) (dems.Command, *Problem) {
+func (r *Reading) parseLine(text string) (dems.Command, *Problem) {
 	request, err := decodeLine(text)
 	if err != nil {
 		return dems.Command{}, &Problem{Value: text, Cause: err.Error()}
 	}
 
-	request.By = options.User.String()
-	command, err := options.Cities.Parse(request)
-	if err != nil {
-		return dems.Command{}, &Problem{Value: text, Cause: cause(err)}
+	for _, c := range textColumns {
+		row := c.field()
+		if err := checkText(*request.Field(dems.Parameter(row.Parameter)), row); err != nil {
+			return dems.Command{}, &Problem{Value: text, Cause: err.Error(), Kind: kindOf(err)}
+		}
 	}
-	return command, nil
+
+	request.By = r.options.User.String()
+	command, err := r.catalogue.Parse(request)
+	if err == nil {
+		return command, nil
+	}
+
+	problem := &Problem{Value: text, Cause: cause(err)}
+	_, known := r.catalogue.ParseType(request.EventType)
+	if dems.CodeOf(err) == dems.InvalidEventType && !known && typeName(request.EventType) != "" {
+		problem.Value, problem.Cause, problem.Fix = request.EventType, r.unknownType(), r.addTypesFlag()
+	}
+	return dems.Command{}, problem
 }
 
 func decodeLine(text string) (request dems.Request, err error) {
@@ -67,7 +80,7 @@ func decodeLine(text string) (request dems.Request, err error) {
 
 	if len(members) > 0 {
 		unknown := slices.Sorted(maps.Keys(members))
-		return request, fmt.Errorf("%s has no parameter %s", op, excerpt(unknown[0]))
+		return request, fmt.Errorf("%s has no parameter %s", op, Excerpt(unknown[0]))
 	}
 	return request, nil
 }

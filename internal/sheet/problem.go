@@ -2,7 +2,6 @@ package sheet
 
 import (
 	"fmt"
-	"strings"
 	"unicode/utf8"
 )
 
@@ -29,6 +28,15 @@ type Problem struct {
 	Column string `json:"column,omitzero"` // as the header has it; "" if the whole row is concerned
 	Value  string `json:"value,omitzero"`
 	Cause  string `json:"cause"`
+
+	// Kind is the same for problems whose causes differ only in values. Without it, Cause is.
+	Kind string `json:"-"`
+	// Fix is a flag that would settle the problem, or nil.
+	Fix *Flag `json:"-"`
+	// Without is the flag that leaves the column out, or nil. It is advised if more than a share of the rows,
+	// in percent, have such problems.
+	Without   *Flag `json:"-"`
+	Tolerance int   `json:"-"`
 }
 
 func (p *Problem) Error() string {
@@ -37,46 +45,13 @@ func (p *Problem) Error() string {
 		text += ", column " + p.Column
 	}
 	if p.Value != "" {
-		text += ", value " + excerpt(p.Value)
+		text += ", value " + Excerpt(p.Value)
 	}
 	return text + ": " + p.Cause
 }
 
-// Problems are the problems of a file. The zero value has none.
-type Problems struct {
-	First []*Problem // in the order of the file
-	Count int
-}
-
-// Add counts a problem, and lists it if it is among the first hundred.
-func (p *Problems) Add(problem *Problem) {
-	p.Count++
-	if len(p.First) < maxProblems {
-		p.First = append(p.First, problem)
-	}
-}
-
-// Err returns p, or nil if there is no problem.
-func (p *Problems) Err() error {
-	if p.Count == 0 {
-		return nil
-	}
-	return p
-}
-
-func (p *Problems) Error() string {
-	lines := make([]string, len(p.First))
-	for i, problem := range p.First {
-		lines[i] = problem.Error()
-	}
-	if more := p.Count - len(p.First); more > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// excerpt quotes the beginning of a value.
-func excerpt(value string) string {
+// Excerpt quotes the beginning of a value.
+func Excerpt(value string) string {
 	const length = 60
 
 	if utf8.RuneCountInString(value) > length {

@@ -4,81 +4,156 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
-
-	"golang.org/x/text/width"
 
 	"dems"
 	"dems/internal/field"
 	"dems/internal/input"
 )
 
-// Options are what a file need not say itself.
-type Options struct {
-	// User is who imports. A manager's city is that of rows without one.
-	User dems.UserID
-	// Cities are those of the cluster.
-	Cities dems.Cities
-	// CityNamed finds a city by its name.
-	CityNamed func(name string) (dems.City, error)
-	// Type is that of rows without one; 0: there is no default.
-	Type dems.EventType
-	// Capacity is that of all events if a table lacks the column, else of new events with an empty cell.
-	Capacity uint32
-	// DateOrder overrides what the file shows.
-	DateOrder DateOrder
+// Row is what a row of a table, or a line of NDJSON, asks for.
+type Row struct {
+	Place
+	Index int // among the rows of the file, from 0
+
+	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one.
+	Command dems.Command
+
+	// The rest is of tables. What is zero was not said.
+
+	City dems.City
+	Slot dems.Slot // that of a short ID, of a cell, or else of the start time
+	// SlotNamed says that the slot does not just follow from the start time.
+	SlotNamed bool
+	// Details have the date of a short ID, too. An end date that the times imply is in LastDay instead.
+	Details dems.Details
+	LastDay dems.Date
+	Zeros   []dems.Parameter // the details whose cells have the number 0
+
+	// Cancelled says that the row is not wanted. Nothing else of it is read.
+	Cancelled bool
+	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
+	Problems []*Problem
 }
 
-// rowParser makes a command of one record. It keeps the first problem, and goes on with zero values.
+// rowParser makes a row of one record. It goes on after a problem, with zero values.
 type rowParser struct {
-	file    *File
+	reading *Reading
 	options *Options
-	table
-	record  *record
-	problem *Problem
+	*layout
+	record *record
+	row    *Row
+	failed [columnCount]bool
 }
 
-// parse returns the command that a record asks for.
-func (f *File) parse(r *record, options *Options) (command dems.Command, problem *Problem) {
-	switch {
-	case f.Format == NDJSON:
-		command, problem = parseLine(r.JSON, options)
-	case r.Problem != nil:
-		problem = r.Problem
-	default:
-		p := rowParser{file: f, options: options, table: f.tables[r.Table], record: r}
-		command = p.command()
-		problem = p.problem
-	}
-
-	if problem != nil {
-		problem.Place = f.place(r)
-	}
-	return command, problem
+func (r *Reading) newParser(record *record) *rowParser {
+	row := &Row{Place: r.file.place(record)}
+	return &rowParser{reading: r, options: &r.options, layout: r.layouts[record.Table], record: record, row: row}
 }
 
-func (p *rowParser) text(c column) string { return p.record.text(c) }
-
-// text returns a cell that is parsed. Keyboards for Japanese and Chinese type digits in full width.
-func (r *record) text(c column) string {
-	text := input.Trim(r.Cells[c])
-	if utf8.RuneCountInString(text) == len(text) {
-		return text
+func (r *Reading) parse(record *record) *Row {
+	if r.file.Format == NDJSON {
+		row := &Row{Place: r.file.place(record)}
+		command, problem := r.parseLine(record.JSON)
+		if row.Command = command; problem != nil {
+			problem.Place, row.Problems = row.Place, []*Problem{problem}
+		}
+		return row
 	}
-	return width.Fold.String(text)
+
+	p := r.newParser(record)
+	p.row.Command.Op = dems.AddEvent
+	if p.hasBookings() {
+		p.row.Command.Op = dems.BookEvent
+	}
+
+	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
+		problem.Place, p.row.Problems = p.row.Place, []*Problem{problem}
+		return p.row
+	}
+	if p.isCancelled() {
+		return &Row{Place: p.row.Place, Command: p.row.Command, Cancelled: true}
+	}
+
+	p.checkFaults()
+	if p.hasBookings() {
+		p.readBooking()
+	} else {
+		p.readEvent()
+	}
+	return p.row
 }
 
-// check notes an error, if there is one, as the problem of a column.
-func (p *rowParser) check(c column, err error) {
-	if err != nil && p.problem == nil {
-		p.problem = &Problem{Column: p.name(c), Value: p.record.Cells[c], Cause: cause(err)}
+// Blame returns a problem of a row with one of its columns, which is named as --column names it. The row need only
+// have its place.
+func (r *Reading) Blame(at Place, name, value, cause string) *Problem {
+	l := r.layouts[slices.IndexFunc(r.layouts, func(l *layout) bool { return l.sheet == at.Sheet })]
+	found, _ := knownHeading(name)
+
+	problem := &Problem{Place: at, Column: l.name(found.column), Value: value, Cause: cause}
+	if found.column == colEventID && !l.has(colEventID) {
+		problem.Column = l.name(colDate)
 	}
+	return problem
 }
 
-func (p *rowParser) fail(c column, format string, arguments ...any) {
-	p.check(c, fmt.Errorf(format, arguments...))
+// cell returns a cell as the file has it.
+func (p *rowParser) cell(c column) string {
+	if index := p.index[c]; index >= 0 && index < len(p.record.Cells) {
+		return p.record.Cells[index]
+	}
+	return ""
+}
+
+// text returns a cell that is parsed, or "" if it has no value.
+func (p *rowParser) text(c column) string {
+	text := input.Trim(p.cell(c))
+	if text == "" || p.failed[c] || !p.exported && (isPlaceholder(text) || isFiller(text)) {
+		return ""
+	}
+	return plainDigits(text)
+}
+
+// check notes an error, if there is one, as the problem of a column. It returns that problem, so that advice can
+// be added. A cell has one problem at most.
+func (p *rowParser) check(c column, err error) *Problem {
+	if err == nil {
+		return nil
+	}
+
+	problem := &Problem{Place: p.row.Place, Column: p.name(c), Value: p.cell(c), Cause: cause(err), Kind: kindOf(err)}
+	if tolerance, optional := tolerances[c]; optional && p.has(c) {
+		problem.Without, problem.Tolerance = p.ignoring[c], tolerance
+	}
+
+	if !p.failed[c] {
+		p.failed[c] = true
+		p.row.Problems = append(p.row.Problems, problem)
+	}
+	return problem
+}
+
+// tolerances has the columns that a table can do without, each with the percentage of rows that may fail for it
+// before it is better left out.
+var tolerances = map[column]int{
+	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colSeats: 50, colStartTime: 50,
+	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
+	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
+}
+
+func (p *rowParser) fail(c column, format string, arguments ...any) *Problem {
+	problem := p.check(c, fmt.Errorf(format, arguments...))
+	problem.Kind = format
+	return problem
+}
+
+// advise gives a problem the flag that settles it. The column is then no candidate for being left out.
+func (p *Problem) advise(fix *Flag) {
+	if fix != nil {
+		p.Fix, p.Without = fix, nil
+	}
 }
 
 // cause returns an error's text without the code that errors of the domain begin with.
@@ -89,83 +164,156 @@ func cause(err error) string {
 	return err.Error()
 }
 
-func (p *rowParser) command() dems.Command {
-	event := p.writtenEvent()
-
-	if p.hasBookings() {
-		// Beside an ID, a date or a city in a list of bookings may be that of the order.
-		if !event.ID.Valid() {
-			event.ID, _ = p.schedule(event.ID)
+// checkFaults notes the cells that the file itself could not give.
+func (p *rowParser) checkFaults() {
+	for _, fault := range p.record.Faults {
+		if c := slices.Index(p.index[:], fault.Index); c >= 0 {
+			p.check(column(c), errors.New(fault.Cause)).Without = nil
 		}
-		return dems.Command{Op: dems.BookEvent, Event: p.withType(event), Customer: p.customer()}
-	}
-
-	var start dems.TimeOfDay
-	event.ID, start = p.schedule(event.ID)
-	return dems.Command{
-		Op: dems.AddEvent, Event: p.withType(event), Capacity: p.capacity(), Patch: p.patch(event.ID.Date, start),
 	}
 }
 
-// writtenEvent reads the column eventID, which may have a type as well: seminar/TORM100519.
-func (p *rowParser) writtenEvent() (event dems.EventKey) {
-	text := p.text(colEventID)
-	if text == "" {
-		return event
+// checkShift refuses a row with more cells than the header, unless the user has said that these are remarks. That
+// is advised only if several rows have them and show no other sign of a shift.
+func (p *rowParser) checkShift() *Problem {
+	const fewRows = 2
+
+	problem := p.record.Problem
+	if problem == nil || p.record.Beyond == 0 {
+		return problem
 	}
 
-	ok := true
-	if eventType, id, both := strings.Cut(text, "/"); both {
-		event.Type, ok = dems.ParseEventType(eventType)
-		text = id
+	remarks := Mapping{columnLetters(p.record.Beyond), colIgnored}
+	if slices.Contains(p.options.Columns, remarks) {
+		return nil
 	}
-	if ok {
-		event.ID, ok = dems.ParseEventID(text)
+	if p.overlong > fewRows {
+		problem.Kind = "overlong"
+		problem.Fix = &Flag{FlagColumn, remarks.String(),
+			"takes the cells beyond the header for remarks; check that no separator has shifted those rows"}
+	}
+	return problem
+}
+
+// checkOperation refuses a row that names another operation than its table stands for, as a table
+// made from NDJSON or from the changes may. A row that says cancelEvent must not book a seat.
+func (p *rowParser) checkOperation() *Problem {
+	if p.opIndex < 0 || p.opIndex >= len(p.record.Cells) {
+		return nil
 	}
 
+	text, done := p.record.Cells[p.opIndex], p.row.Command.Op
+	if named, known := dems.ParseOp(text); !known || named == done {
+		return nil
+	}
+	return &Problem{Column: p.heading(p.opIndex), Value: text,
+		Cause: fmt.Sprintf("every row of this table is %s; write other operations as NDJSON", done)}
+}
+
+// isCancelled reads the columns that say whether the row is wanted. In the column cancelled, a date or a reason
+// means yes.
+func (p *rowParser) isCancelled() bool {
+	const notedStatuses = 10
+
+	if text := p.text(colCancelled); text != "" {
+		if value, known := parseBoolean(text); value || !known {
+			return true
+		}
+	}
+	if p.text(colActive) != "" && !p.boolean(colActive) && !p.failed[colActive] {
+		return true
+	}
+
+	// A table may have the status of an order beside that of a ticket.
+	for i, meaning := range p.meanings[:min(len(p.meanings), len(p.record.Cells))] {
+		if meaning.column == colStatus && isCancelledStatus(p.record.Cells[i]) {
+			return true
+		}
+	}
+
+	status := p.text(colStatus)
 	switch {
-	case !ok && foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789"):
-		p.fail(colEventID, "this is no event ID, as TORM100531 is; if the column has titles, name it title")
-	case !ok:
-		p.fail(colEventID, "write a city, M, A or E, and a day that exists as ddmmyy, as in TORM100531")
-	default:
-		p.checkCity(colEventID, event.ID.City)
+	case status == "" || beginsWithOne(status, wantedWords):
+	case p.hasBookings():
+		p.fail(colStatus, "it is not known whether this status wants a seat: write confirmed or cancelled; "+
+			"%s books all rows", p.ignoring[colStatus])
+	case p.reading.statuses < notedStatuses:
+		before := len(p.reading.Notes)
+		p.reading.note("rows with the status %s are imported like the others", Excerpt(status))
+		p.reading.statuses += len(p.reading.Notes) - before
 	}
-	return event
+	return false
 }
 
-func (p *rowParser) checkCity(c column, city dems.City) {
-	if !p.options.Cities.Has(city) {
-		p.fail(c, "there is no city %s; the cluster has %s", city, p.options.Cities)
+func (p *rowParser) boolean(c column) bool {
+	value, known := parseBoolean(p.text(c))
+	if !known && p.text(c) != "" {
+		p.fail(c, "write yes or no")
+	}
+	return value
+}
+
+func (p *rowParser) readBooking() {
+	event := p.writtenEvent(p.options.User.City)
+
+	// Beside an ID, a date or a city in a list of bookings may be that of the order.
+	if !event.ID.Valid() && !p.failed[colEventID] {
+		p.row.City = cmp.Or(p.city(), p.options.User.City)
+		p.row.Details.Title, p.row.Details.Venue = p.prose(colTitle), p.prose(colVenue)
+		p.readSchedule(event.ID)
+	}
+	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
+
+	if text := p.text(colSeats); text != "" {
+		seats, err := parseCount(text, 0, dems.MaxCapacity, p.separator == ';')
+		p.check(colSeats, err)
+		if err == nil && seats != 1 {
+			p.fail(colSeats, "a booking is for one seat; write a row with its own customer for each").Without = nil
+		}
 	}
 }
 
-func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
-	text := p.text(colEventType)
-	written, ok := dems.ParseEventType(text)
+func (p *rowParser) readEvent() {
+	named := p.city()
+	event := p.writtenEvent(cmp.Or(named, p.options.User.City))
+	if event.ID.Valid() && named.Valid() && named != event.ID.City {
+		p.fail(colCity, "the event ID has another city, %s", event.ID.City)
+	}
+	p.row.City = cmp.Or(event.ID.City, named, p.options.User.City)
 
+	for _, c := range textColumns {
+		*p.row.Details.Field(dems.Parameter(c.field().Parameter)).(*string) = p.prose(c)
+	}
+	p.readSchedule(event.ID)
+	p.row.Command.Event, p.row.Command.Capacity = p.withType(event), p.capacity()
+	p.readOtherDetails()
+}
+
+// prose reads a text.
+func (p *rowParser) prose(c column) string {
+	text := p.cell(c)
+	if text == "" || p.failed[c] || !p.exported && isPlaceholder(input.Trim(text)) {
+		return ""
+	}
+
+	if restored := restoreWindows1252(text); restored != text {
+		p.reading.note("the characters U+0080 to U+009F are read as those of Windows-1252")
+		text = restored
+	}
+
+	err := checkText(text, c.field())
 	switch {
-	case text != "" && !ok:
-		p.fail(colEventType, "write conference, seminar or tradeshow")
-	case ok && event.Type != 0 && written != event.Type:
-		p.fail(colEventType, "the column %s says %s", p.name(colEventID), event.Type)
+	case err == nil:
+		return text
+	case p.options.Shorten:
+		p.reading.note("texts in the column %s are shortened to fit", Excerpt(p.name(c)))
+		return fitText(text, c.field())
 	}
 
-	event.Type = cmp.Or(event.Type, written, p.options.Type)
-	if event.Type == 0 {
-		p.fail(colEventType, "the type is missing: write conference, seminar or tradeshow, or give --type")
-	}
-	return event
-}
-
-func (p *rowParser) customer() dems.UserID {
-	customer, ok := dems.ParseUserID(p.text(colCustomer))
-	if !ok || !customer.IsCustomer() {
-		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001")
-	}
-
-	p.checkCity(colCustomer, customer.City)
-	return customer
+	problem := p.check(c, err)
+	problem.Cause += "; --shorten makes it fit"
+	problem.advise(&Flag{Name: FlagShorten, Why: "cuts texts that are too long, and makes spaces of forbidden characters"})
+	return text
 }
 
 func (p *rowParser) capacity() uint32 {
@@ -177,62 +325,52 @@ func (p *rowParser) capacity() uint32 {
 		return 0
 	}
 
-	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.decimalComma)
-	p.check(colCapacity, err)
+	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')
+	_, notZero := parseCount(text, 0, 0, p.separator == ';')
+	if notZero != nil {
+		p.check(colCapacity, err)
+	} else if p.options.Capacity == 0 {
+		p.fail(colCapacity, "%v; with --capacity, 0 counts as an empty cell", err).advise(&CapacityFlag)
+	}
 	return capacity
 }
 
-// patch reads the details of an event whose start is read. An empty cell is no part of it, so it keeps
-// the value.
-func (p *rowParser) patch(date dems.Date, start dems.TimeOfDay) *dems.Patch {
-	details := dems.Details{StartTime: start}
-	var numbers []dems.Parameter // 0 is a value, too
-
+// readOtherDetails reads the instants and the numbers. An empty cell stays zero, so it keeps the value.
+func (p *rowParser) readOtherDetails() {
 	for n := range field.Table {
 		row, c := &field.Table[n], colDetails+column(n)
-		if c == colStartTime || p.record.Cells[c] == "" {
+		if row.Kind != field.Instant && row.Kind != field.Number || p.text(c) == "" {
 			continue
 		}
 
 		parameter := dems.Parameter(row.Parameter)
-		switch value := details.Field(parameter).(type) {
-		case *string:
-			*value = p.record.Cells[c]
-		case *dems.TimeOfDay:
-			*value = p.timeOfEvent(c, date)
+		switch value := p.row.Details.Field(parameter).(type) {
 		case *time.Time:
 			*value = p.instant(c)
+			window := dems.Details{Opens: p.row.Details.Opens, Closes: p.row.Details.Closes}
+			if p.check(c, window.Validate()) != nil {
+				*value = time.Time{}
+			}
 		case *uint32:
-			if p.text(c) != "" {
-				*value, numbers = p.number(c, row.Max), append(numbers, parameter)
+			number, err := parseCount(p.text(c), 0, uint32(row.Max), p.separator == ';')
+			p.check(c, err)
+			if *value = number; number == 0 {
+				p.row.Zeros = append(p.row.Zeros, parameter)
 			}
 		}
-		p.check(c, details.Validate()) // the fields before it have passed, or are the problem already
 	}
-	return dems.NewPatch(details, numbers...)
 }
 
-// number reads a detail that is a whole number.
-func (p *rowParser) number(c column, most int) uint32 {
-	number, err := parseCount(p.text(c), 0, uint32(most), p.decimalComma)
-	p.check(c, err)
-	return number
-}
-
-// instant reads a detail with date, time and offset.
-func (p *rowParser) instant(c column) time.Time {
-	text := p.text(c)
-	if text == "" {
-		return time.Time{}
-	}
-	if exact, err := time.Parse(time.RFC3339, text); err == nil && !exact.IsZero() {
-		return exact.Truncate(time.Millisecond)
+func (p *rowParser) city() dems.City {
+	text := p.text(colCity)
+	city, ok := dems.ParseCity(text)
+	if text == "" || ok && p.options.Catalogue.Cities.Has(city) {
+		return city
 	}
 
-	m, err := p.file.moments.parse(text)
-	if err != nil || !m.hasDate() || !m.hasOffset {
-		p.fail(c, "write date, time and offset from UTC, as in 2031-05-10T09:00:00-04:00")
-		return time.Time{}
+	city, err := p.options.CityNamed(text)
+	if err != nil {
+		p.check(colCity, err).Kind = strings.Replace(err.Error(), fmt.Sprintf("%q", text), "", 1)
 	}
-	return day(p.date(c, m)).Add(m.clock - m.offset).Truncate(time.Millisecond)
+	return city
 }

@@ -6,191 +6,371 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/sheet/when"
 )
 
-// schedule reads date, slot, start time and city. It returns the ID that they give, or the written ID
-// if they agree with it, and the start time.
-func (p *rowParser) schedule(written dems.EventID) (dems.EventID, dems.TimeOfDay) {
-	slot, startIsSlot := parseSlot(p.text(colStartTime))
+// point is the start or the end of an event, put together from its cells.
+type point struct {
+	date  dems.Date
+	clock when.Clock
+	inUTC bool
 
-	var start moment
-	if !startIsSlot {
-		start = p.atVenue(colStartTime)
-		if start.hasDate() && p.text(colDate) != "" && !start.hasClock {
-			p.check(colStartTime, errClock)
-		}
-	}
-	dated := p.atVenue(colDate)
-	if dated.hasClock && !dated.hasDate() {
-		p.check(colDate, errDate)
-	}
-
-	id := dems.EventID{City: p.city(), Slot: cmp.Or(p.slot(), slot), Date: p.day(written.Date, dated, start)}
-	clock, timed := p.startClock(dated, start)
-
-	if written.Valid() {
-		p.checkAgreement(written, id)
-		id = written
-	} else {
-		if timed {
-			id.Slot = cmp.Or(id.Slot, slotAt(clock))
-		}
-		id.City = cmp.Or(id.City, p.options.User.City)
-		p.checkComplete(id)
-	}
-
-	if !timed {
-		return id, 0
-	}
-	return id, timeOfDay(clock)
+	dateColumn, clockColumn column // that gave them
 }
 
-// atVenue reads a cell with the date or the time at the venue. An offset other than 0 is the venue's.
-func (p *rowParser) atVenue(c column) moment {
-	text := p.text(c)
-	if text == "" {
-		return moment{}
+// sourced is a moment with the column that has it.
+type sourced struct {
+	column column
+	when.Moment
+}
+
+// readSchedule reads dates, times and slot, and checks that they agree with an ID that the row has.
+func (p *rowParser) readSchedule(id dems.EventID) {
+	dated, timed := p.span(colDate), p.span(colStartTime)
+	endDated, endTimed := p.span(colEndDate), p.span(colEndTime)
+	p.checkKinds(dated, timed, endDated, endTimed)
+
+	start := p.start(id, sourced{colDate, dated.Start}, sourced{colStartTime, timed.Start}, endDated.Start.Clock)
+	end := p.end(start, sourced{colEndTime, endTimed.Start}, sourced{colStartTime, timed.End},
+		sourced{colDate, dated.End}, sourced{colEndDate, endDated.Start})
+	slot := cmp.Or(p.slot(), timed.Slot)
+
+	allDay := p.boolean(colAllDay) || timed.AllDay
+	if allDay {
+		start, end = wholeDays(start, end)
+	}
+	if allDay && !id.Valid() && p.row.Details.Title == "" { // only a slot can say which event it is
+		slot = cmp.Or(slot, dems.Morning)
+	}
+	if !p.exported {
+		p.settleHalves(&start, &end, slot, id)
+	}
+	p.addDuration(start, &end)
+	p.toVenue(&start, &end)
+
+	row := p.row
+	row.Slot, row.SlotNamed = cmp.Or(id.Slot, slot, start.clock.Slot()), id.Slot != 0 || slot != 0
+	row.Details.Date, row.Details.StartTime = cmp.Or(start.date, id.Date), start.clock.TimeOfDay()
+	if !p.hasBookings() {
+		p.setEnd(start, end)
 	}
 
-	m, err := p.file.moments.parse(text)
-	switch {
-	case err != nil && c != colDate && !errors.Is(err, errNoSuchDay):
-		p.check(c, errClock)
+	if id.Slot != 0 && slot != 0 && slot != id.Slot {
+		source := colSlot
+		if p.text(colSlot) == "" {
+			source = colStartTime
+		}
+		p.fail(source, "the event ID has another slot, %s", id.Slot)
+	}
+	if id.Date.Valid() && row.Details.Date != id.Date {
+		p.fail(start.dateColumn, "the event ID has another date, %s", id.Date)
+	}
+	if !id.Valid() {
+		p.checkPlaced()
+	}
+}
+
+// momentText returns a cell with a date or a time. A date may have its month and its year in other columns.
+func (p *rowParser) momentText(c column) string {
+	text := p.text(c)
+	if c != colDate || text == "" {
+		return text
+	}
+
+	isDayAlone := len(text) <= len("31")
+	if month := p.text(colMonth); isDayAlone && month != "" {
+		text += "/" + month
+		if year := p.text(colYear); isNumber(month) && len(year) == len("2031") {
+			return year + "-" + month + "-" + p.text(c)
+		}
+	}
+
+	if year := p.text(colYear); year != "" {
+		if _, err := when.ParseSpan(text, 0); errors.Is(err, when.ErrNoYear) {
+			return text + " " + year
+		}
+	}
+	return text
+}
+
+// span reads a cell with dates or times of the event.
+func (p *rowParser) span(c column) when.Span {
+	text := p.momentText(c)
+	if text == "" {
+		return when.Span{}
+	}
+
+	span, err := p.reading.parseSpan(text, c)
+	isEnd := c == colEndTime || c == colEndDate
+	isOfDate := c == colDate || c == colEndDate || errors.Is(err, when.ErrNoSuchDay)
+	hasDateColumn := p.text(colDate) != ""
+
+	switch clock := span.Start.Clock.Time; {
+	case errors.Is(err, when.ErrNoYear) && (isOfDate || !hasDateColumn):
+		p.check(c, err).advise(p.reading.yearFlag())
+	case err != nil && !isOfDate:
+		p.check(c, when.ErrClock)
 	case err != nil:
 		p.check(c, err)
-	case m.clock%time.Minute != 0:
+	case clock%time.Minute != 0 && !(isEnd && clock%time.Minute >= 59*time.Second): // 23:59:59 is the end of a day
 		p.fail(c, "write hours and minutes, without seconds")
-	case m.clock == 24*time.Hour && c != colEndTime:
+	case clock == when.Day && !isEnd:
 		p.fail(c, "write 00:00 of the next day")
-	case m.hasOffset && m.offset == 0 && (m.clock != 0 || c != colDate): // programs write UTC wherever the venue is
-		p.fail(c, "this is UTC; write the time at the venue, without an offset")
+	default:
+		return span
 	}
-	return m
+	return when.Span{}
 }
 
-// startClock returns the start time. Midnight after a date is how programs write a date alone.
-func (p *rowParser) startClock(dated, start moment) (clock time.Duration, timed bool) {
-	if dated.clock != 0 && start.hasClock && dated.clock != start.clock {
-		p.fail(colStartTime, "the column %s has another time", p.name(colDate))
+// checkKinds refuses a time in place of a date, and a date in place of a time.
+func (p *rowParser) checkKinds(dated, timed, endDated, endTimed when.Span) {
+	if p.text(colDate) != "" && !dated.Start.HasDate() {
+		p.check(colDate, when.ErrDate)
 	}
-	if start.hasClock {
-		return start.clock, true
+	if p.text(colEndDate) != "" && !endDated.Start.HasDate() {
+		p.check(colEndDate, when.ErrDate)
 	}
-	return dated.clock, dated.clock != 0
+	if dated.Start.HasDate() && timed.Start.HasDate() && !timed.Start.Clock.Valid() {
+		p.check(colStartTime, when.ErrClock)
+	}
+	if endTimed.Slot != 0 || endTimed.End != (when.Moment{}) {
+		p.fail(colEndTime, "write a time of day, as in 22:00")
+	}
 }
 
-// day returns the date that the columns date and startTime give. An ID settles the order of its row.
-func (p *rowParser) day(written dems.Date, dated, start moment) (date dems.Date) {
-	for _, source := range []struct {
-		column column
-		moment
-	}{{colDate, dated}, {colStartTime, start}} {
-		if !source.hasDate() {
+// start returns the start that the columns date and startTime give. An ID settles the order of its row.
+func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.Clock) (start point) {
+	start.dateColumn = colDate
+	for _, source := range []sourced{dated, timed} {
+		if !source.HasDate() {
 			continue
 		}
 
-		found := written
-		if !written.Valid() {
-			found = p.date(source.column, source.moment)
-		} else if written != source.dayFirst && written != source.monthFirst {
-			p.fail(source.column, "the event ID has another date, %s", written)
+		found := id.Date
+		if !id.Date.Valid() || !source.MayBe(id.Date) {
+			found = p.date(source, id.Date.Valid())
 		}
-
-		if date.Valid() && found != date {
+		if start.date.Valid() && found.Valid() && found != start.date && !source.IsUTC() {
 			p.fail(source.column, "the column %s has another date", p.name(colDate))
 		}
-		date = found
+		start.date, start.dateColumn = found, source.column
 	}
-	return date
+
+	// Midnight after a date is how programs write a date alone, unless the row or the column shows otherwise.
+	const lastMinute = when.Day - time.Minute
+	endsAtHour := endClock.Time != 0 && endClock.Time < lastMinute
+	isInstant := p.isUTC(dated) && p.reading.dates.timed[colDate]
+	if dated.Clock.Time == 0 && !endsAtHour && !isInstant {
+		dated.Clock = when.Clock{}
+	}
+
+	if dated.Clock.Time != 0 && timed.Clock.Valid() && dated.Clock.Time != timed.Clock.Time {
+		p.fail(colStartTime, "the column %s has another time", p.name(colDate))
+	}
+	if !timed.Clock.Valid() {
+		timed = dated
+	}
+	start.clock, start.clockColumn, start.inUTC = timed.Clock, timed.column, timed.Clock.Valid() && p.isUTC(timed)
+	return start
+}
+
+// end returns the end that some cells give. The first that has a time gives the time.
+func (p *rowParser) end(start point, sources ...sourced) (end point) {
+	for _, source := range sources {
+		if source.HasDate() {
+			found := p.endDate(start.date, source)
+			if end.date.Valid() && found.Valid() && found != end.date {
+				p.fail(source.column, "the column %s has another date", p.name(end.dateColumn))
+			}
+			end.date, end.dateColumn = found, source.column
+		}
+
+		// Beside a date alone, midnight and 23:59 are how programs write an end date alone.
+		atEdge := source.Clock.Time == 0 || source.Clock.Time >= when.Day-time.Minute
+		startsInDateColumn := start.clock.Valid() && start.clockColumn == colDate
+		dateAlone := source.column == colEndDate && atEdge && !startsInDateColumn
+		if source.Clock.Valid() && !end.clock.Valid() && !dateAlone {
+			end.clock, end.clockColumn = source.Clock, source.column
+			end.inUTC = p.isUTC(source) || start.inUTC && !source.HasOffset && source.column == start.clockColumn
+		}
+	}
+	return end
+}
+
+// endDate reads the last day. If it has no year, it may be in the year after that of the option.
+func (p *rowParser) endDate(first dems.Date, source sourced) dems.Date {
+	if first.Valid() && source.MayBe(first) {
+		return first
+	}
+
+	last := p.date(source, false)
+	if last.Valid() && last.Month < first.Month && last.Year == first.Year && p.options.Year != 0 {
+		if _, err := when.ParseSpan(p.text(source.column), 0); errors.Is(err, when.ErrNoYear) {
+			return when.DateOf(when.Midnight(last).AddDate(1, 0, 0))
+		}
+	}
+	return last
 }
 
 // date returns the date of a cell in the order of the file. A heading does not settle the order, since
 // a spreadsheet may rewrite the dates below it. But one mistyped date must not overrule it silently.
-func (p *rowParser) date(c column, m moment) dems.Date {
-	shown, hinted := p.file.orderShown, p.hinted[c]
-	if p.options.DateOrder == "" && shown != "" && hinted != "" && hinted != shown && m.dayFirst != m.monthFirst {
+// With anyOrder the caller refuses either reading.
+func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
+	c, dates, given := source.column, &p.reading.dates, p.options.DateOrder
+
+	contradicts := given == "" && dates.order != "" && p.hinted[c] != "" && p.hinted[c] != dates.order
+	if contradicts && source.DependsOnOrder() {
 		p.fail(c, "the heading says %s, but %s has %s: correct that date, or give --date-order",
-			hinted, p.file.orderShownAt, shown)
+			p.hinted[c], dates.shownAt, dates.order).advise(dates.orderFlag(dates.order, p.text(c), source.Moment))
 	}
 
-	date, err := m.date(cmp.Or(p.options.DateOrder, shown))
+	order := cmp.Or(given, dates.order)
+	if anyOrder || p.exported {
+		order = cmp.Or(order, source.Shows())
+	}
+	if anyOrder {
+		order = cmp.Or(order, when.DayFirst)
+	}
 
+	date, err := source.Date(order)
 	switch {
-	case !errors.Is(err, errDateOrder):
-		p.check(c, err)
-	case p.options.DateOrder != "":
-		p.fail(c, "there is no such day with --date-order %s", p.options.DateOrder)
+	case err == nil:
+	case errors.Is(err, when.ErrNoOrder):
+		dayFirst, _ := source.Date(when.DayFirst)
+		monthFirst, _ := source.Date(when.MonthFirst)
+		p.fail(c, "this may be %s or %s: give --date-order dmy or --date-order mdy", spell(dayFirst), spell(monthFirst)).
+			advise(dates.orderFlag(p.hinted[c], p.text(c), source.Moment))
+	case given != "":
+		p.fail(c, "there is no such day with --date-order %s", given)
 	default:
 		p.fail(c, "the file mixes the orders of day and month: %s has %s; write all dates alike, best as 2031-03-04",
-			p.file.orderShownAt, p.file.orderShown)
+			dates.shownAt, dates.order)
 	}
 	return date
 }
 
 func (p *rowParser) slot() dems.Slot {
 	text := p.text(colSlot)
-	slot, ok := parseSlot(text)
+	slot, ok := when.ParseSlot(text)
 	if !ok && text != "" {
 		p.fail(colSlot, "write morning, afternoon or evening")
 	}
 	return slot
 }
 
-func (p *rowParser) city() dems.City {
-	text := p.text(colCity)
-	city, ok := dems.ParseCity(text)
-	if text == "" || ok && p.options.Cities.Has(city) {
-		return city
+// wholeDays drops the times of an event that lasts all day. Calendars end one at the midnight after it.
+func wholeDays(start, end point) (point, point) {
+	if end.clock.Valid() && end.clock.Time == 0 && end.date.Compare(start.date) > 0 {
+		end.date = addDays(end.date, -1)
 	}
 
-	city, err := p.options.CityNamed(text)
-	p.check(colCity, err)
-	return city
+	start.clock, start.inUTC = when.Clock{}, false
+	end.clock, end.inUTC = when.Clock{}, false
+	return start, end
 }
 
-// checkAgreement refuses a row whose columns contradict its ID. The start time may be in any slot.
-func (p *rowParser) checkAgreement(written, given dems.EventID) {
-	if given.City.Valid() && given.City != written.City {
-		p.fail(colCity, "the event ID has another city, %s", written.City)
-	}
-
-	source := colSlot
-	if p.text(colSlot) == "" {
-		source = colStartTime
-	}
-	if given.Slot != 0 && given.Slot != written.Slot {
-		p.fail(source, "the event ID has another slot, %s", written.Slot)
-	}
+func addDays(date dems.Date, days int) dems.Date {
+	return when.DateOf(when.Midnight(date).AddDate(0, 0, days))
 }
 
-func (p *rowParser) checkComplete(id dems.EventID) {
+// settleHalves reads times such as 7:30 by the slot and by each other. The slot of an ID counts for less, since
+// such an event may start at any time.
+func (p *rowParser) settleHalves(start, end *point, slot dems.Slot, id dems.EventID) {
+	if start.inUTC || end.inUTC {
+		return
+	}
+
+	if start.clock.Notation == when.OneDigit {
+		slot = cmp.Or(slot, id.Slot)
+	}
+	start.clock = start.clock.In(slot)
+
+	if end.date.Valid() && end.date != cmp.Or(start.date, id.Date) {
+		return
+	}
+
+	var err error
+	start.clock, end.clock, err = when.Settle(start.clock, end.clock)
+	p.check(end.clockColumn, err)
+}
+
+// addDuration finds the end of an event that has none from its duration.
+func (p *rowParser) addDuration(start point, end *point) {
+	text := p.text(colDuration)
+	if text == "" || end.clock.Valid() {
+		return
+	}
+
+	length, err := when.ParseDuration(text, p.unit)
+	p.check(colDuration, err)
+
 	switch {
-	case !id.Date.Valid() && p.has(colEventID):
-		p.fail(colEventID, "the cell is empty: write an event ID, as in TORM100531")
-	case !id.Date.Valid():
-		p.fail(colDate, "the date is missing: write one, as in 2031-03-04")
-	case id.Slot == 0 && p.has(colSlot):
-		p.fail(colSlot, "the cell is empty: write morning, afternoon or evening")
-	case id.Slot == 0:
-		p.fail(colStartTime, "the time is missing: write one, as in 19:00, or a slot: morning, afternoon or evening")
+	case length == 0:
+	case start.clock.Valid() && !end.date.Valid():
+		sum := start.clock.Time + length
+		*end = point{
+			clock: when.Clock{Time: sum % when.Day, Notation: when.FullDay}, inUTC: start.inUTC,
+			dateColumn: colDuration, clockColumn: colDuration,
+		}
+		if start.date.Valid() {
+			end.date = addDays(start.date, int(sum/when.Day))
+		}
+	case start.date.Valid() && !end.date.Valid():
+		end.date, end.dateColumn = addDays(start.date, int((length-1)/when.Day)), colDuration
 	}
 }
 
-// timeOfEvent reads a time of an event on a date, other than its start.
-func (p *rowParser) timeOfEvent(c column, date dems.Date) dems.TimeOfDay {
-	end := p.atVenue(c)
-	if !end.hasClock {
-		if end.hasDate() {
-			p.check(c, errClock)
-		}
-		return 0
+// setEnd enters the end into the row. An end date is a detail only where the times do not imply it.
+func (p *rowParser) setEnd(start, end point) {
+	const endOfNight = 6 * time.Hour
+
+	details := &p.row.Details
+	details.EndTime = end.clock.TimeOfDay()
+	first, last := details.Date, end.date
+
+	timed := start.clock.Valid() && end.clock.Valid()
+	overnight := timed && details.EndTime < details.StartTime
+	switch {
+	case !last.Valid():
+	case last.Compare(first) < 0:
+		p.fail(end.dateColumn, "the event ends before it begins, on %s", spell(first))
+	case p.exported || !first.Valid():
+		details.EndDate = last
+	case last == first && overnight && end.clock.Time%when.Day > endOfNight:
+		p.fail(end.clockColumn, "the event ends before it begins, at %s", details.StartTime)
+	case last == first: // many programmes give the night to the day before
+		p.row.LastDay = first
+	case overnight && last == addDays(first, 1):
+		p.row.LastDay = last
+	default:
+		details.EndDate = last
+	}
+}
+
+// checkPlaced refuses a row without an ID that does not say when its event is. One with a title needs no time
+// where it can get an own ID.
+func (p *rowParser) checkPlaced() {
+	if p.failed[colEventID] || p.failed[colDate] || p.failed[colStartTime] || p.failed[colSlot] {
+		return
 	}
 
-	near := func(other dems.Date) bool {
-		return other == date || other.Valid() && day(other).Equal(day(date).AddDate(0, 0, 1))
+	const noTime = "the time is missing: write one, as in 19:00, or a slot: morning, afternoon or evening"
+	row := p.row
+
+	var problem *Problem
+	switch {
+	case !row.Details.Date.Valid() && p.has(colEventID) && !p.has(colDate) && !p.has(colStartTime):
+		problem = p.fail(colEventID, "the cell is empty: write an event ID, as in TORM100531")
+	case !row.Details.Date.Valid():
+		problem = p.fail(colDate, "the date is missing: write one, as in 2031-03-04")
+	case row.Slot != 0 || row.Details.Title != "" && p.options.HasCatalogue():
+		return
+	case p.has(colSlot):
+		problem = p.fail(colSlot, "the cell is empty: write morning, afternoon or evening")
+	case row.Details.Title != "":
+		problem = p.fail(colStartTime, "%s; an event without one %s", noTime, NeedsCatalogue)
+	default:
+		problem = p.fail(colStartTime, noTime)
 	}
-	if end.hasDate() && !near(end.dayFirst) && !near(end.monthFirst) {
-		p.fail(c, "an event ends on its day or in the night after it")
-	}
-	return timeOfDay(end.clock)
+	problem.Without = nil
 }

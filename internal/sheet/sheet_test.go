@@ -2,20 +2,22 @@ package sheet
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"dems"
 )
 
-// testOptions are those of a manager in Toronto who gives --type seminar.
+// testOptions are those of a manager in Toronto who gives --type seminar at level 2.
 func testOptions() Options {
 	user, _ := dems.ParseUserID("TORM0001")
 	cities := dems.DefaultCities()
 
-	return Options{User: user, Cities: cities, Type: dems.Seminar, CityNamed: func(name string) (dems.City, error) {
+	return Options{User: user, Catalogue: dems.Catalogue{Cities: cities}, Level: 2, Type: "seminar", CityNamed: func(name string) (dems.City, error) {
 		for _, city := range cities {
 			if strings.EqualFold(city.Name, name) {
 				return city.City, nil
@@ -25,27 +27,79 @@ func testOptions() Options {
 	}}
 }
 
-// commandsOf returns the commands and the notes of a file.
+// ownOptions are testOptions at level 3, with some flags such as "year=2031".
+func ownOptions(flags ...string) Options {
+	options := testOptions()
+	options.Level, options.Today = 3, time.Date(2030, 6, 1, 0, 0, 0, 0, time.UTC)
+	options.Catalogue.Zones = []dems.CityZone{{City: options.User.City, Zone: dems.DefaultZone}}
+	for _, name := range []string{"conference", "seminar", "tradeshow", "play"} {
+		options.Catalogue.Types = append(options.Catalogue.Types, dems.NamedType{Name: name})
+	}
+
+	for _, flag := range flags {
+		name, value, _ := strings.Cut(flag, "=")
+		if err := options.Set(Flag{Name: name, Value: value}); err != nil {
+			panic(err)
+		}
+	}
+	return options
+}
+
+// commandsOf returns the commands and the notes of a file, or all its problems, each with its flag. A row without
+// an ID has the short one of its slot, and a cancelled row has no command.
 func commandsOf(data []byte, name, sheet string, options Options) ([]dems.Command, []string, error) {
-	file, err := Open(context.Background(), bytes.NewReader(data), name, sheet)
+	file, err := Open(context.Background(), bytes.NewReader(data), name, sheet, options.Columns...)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer file.Close()
 
-	plan, err := file.Check(options)
+	reading, err := file.Read(options)
 	if err != nil {
-		return nil, file.Notes, err
+		return nil, nil, err
 	}
 
 	var commands []dems.Command
-	for step, err := range plan.Steps() {
+	problems := reading.Problems
+	for row, err := range reading.Rows() {
 		if err != nil {
 			return nil, nil, err
 		}
-		commands = append(commands, step.Command)
+
+		problems = append(problems, row.Problems...)
+		if !row.Cancelled {
+			commands = append(commands, commandOf(row))
+		}
 	}
-	return commands, file.Notes, nil
+
+	for _, problem := range problems {
+		err = errors.Join(err, problem)
+		if problem.Fix != nil {
+			err = errors.Join(err, errors.New("fix: "+problem.Fix.String()))
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return commands, append(file.Notes, reading.Notes...), nil
+}
+
+func commandOf(row *Row) dems.Command {
+	command, details := row.Command, row.Details
+	if row.Line != 0 {
+		return command
+	}
+
+	if !command.Event.ID.Valid() {
+		command.Event.ID = dems.EventID{City: row.City, Slot: cmp.Or(row.Slot, dems.Morning), Date: details.Date}
+	}
+	if !command.Event.ID.IsOwn() {
+		details.Date = dems.Date{}
+	}
+	if command.Op == dems.AddEvent {
+		command.Patch = dems.NewPatch(details, row.Zeros...)
+	}
+	return command
 }
 
 // reading returns a line for each row of a file, with the values that are set, then the notes; or the error.
@@ -58,15 +112,18 @@ func reading(data []byte, sheet string, options Options) string {
 	var lines []string
 	for _, command := range commands {
 		values := []string{command.Event.String()}
-		for _, p := range append([]dems.Parameter{dems.ParamCustomerID}, eventColumns[2:]...) {
-			if text := cellText(&command, p); text != "" && text != "0" {
+		for _, p := range append([]dems.Parameter{dems.ParamCustomerID}, datedEventColumns[2:]...) {
+			inID := p == dems.ParamDate && !command.Event.ID.IsOwn()
+			if text := cellText(&command, p); text != "" && text != "0" && !inID {
 				values = append(values, text)
 			}
 		}
 		lines = append(lines, strings.Join(values, "|"))
 	}
 	for _, note := range notes {
-		lines = append(lines, "note: "+note)
+		if !strings.Contains(note, "--column") { // TestSuggestions has these
+			lines = append(lines, "note: "+note)
+		}
 	}
 	return strings.Join(lines, "\n")
 }

@@ -32,13 +32,14 @@ type mark struct {
 type cellKind uint8
 
 const (
-	plainCell      cellKind = iota
-	formattedCell           // a number with a format
-	longCell                // a number without a format, and with more digits than a spreadsheet shows
-	momentCell              // a number with the format of a date or a time
-	booleanCell             // stored as 0 or 1
-	errorCell               // such as #N/A
-	uncomputedCell          // a formula whose result was not saved
+	plainCell       cellKind = iota
+	formattedCell            // a number with a format
+	longCell                 // a number without a format, and with more digits than a spreadsheet shows
+	momentCell               // a number with the format of a date or a time
+	booleanCell              // stored as 0 or 1
+	errorCell                // such as #N/A
+	uncomputedCell           // a formula whose result was not saved
+	zeroFormulaCell          // a formula with the result 0, which may be a placeholder
 )
 
 type span struct{ top, bottom int }
@@ -198,6 +199,8 @@ func (s *surveyor) endCell() {
 	case s.formula && (!s.hasValue || len(s.value) == 0 && s.cellType != "str" && s.cellType != "inlineStr"):
 		kind = uncomputedCell
 	case len(s.value) == 0:
+	case s.formula && string(s.value) == "0" && s.cellType != "b" && s.cellType != "s":
+		kind = zeroFormulaCell
 	case s.cellType == "e":
 		kind = errorCell
 	case s.cellType == "b":

@@ -1,67 +1,53 @@
 package sheet
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
-	"strings"
-
-	"dems"
 )
 
 // tableReader turns the rows below a header into records.
 type tableReader struct {
 	file   *File
 	source grid
-	table
-	above   [columnCount]string // the cells of the last row that had them, for merged cells
-	unnamed map[int]bool        // the columns without a heading that were noted
-	opIndex int                 // of the column op, or -1
+	*table
+	meanings []heading    // of the header's cells, as far as the headings alone show them
+	above    []string     // the cells of the last row, for merged cells
+	unnamed  map[int]bool // the columns without a heading that were noted
 }
 
-// readTable finds the header of a grid and adds the rows below it.
-func (f *File) readTable(source grid, t table) error {
+// readTable finds the header of a grid and adds the rows below it. With foreign, a header will do that
+// has no known heading for the event.
+func (f *File) readTable(source grid, t *table, foreign bool) error {
 	rows, err := firstRows(source)
 	if err != nil {
 		return err
 	}
-	at, err := findHeader(rows)
+
+	at, err := f.mappings.findHeader(rows)
+	if err != nil && foreign && findForeignHeader(rows) >= 0 {
+		at, err = findForeignHeader(rows), nil
+	}
 	if err != nil {
 		return err
+	}
+	if namesEvent(rows[:at]) {
+		f.note("ignoring the rows above the header in row %d", rows[at].number)
 	}
 
-	t.header, err = newHeader(rows[at])
-	if err != nil {
-		return err
-	}
-	f.noteHeader(t.header, rows[:at])
+	t.line, t.profiles = rows[at], make([]profile, len(rows[at].cells))
 	f.tables = append(f.tables, t)
 
-	r := &tableReader{file: f, source: source, table: t, unnamed: make(map[int]bool)}
-	r.opIndex = slices.IndexFunc(t.cells, func(c cell) bool { return foldName(c.text) == "op" })
-
+	r := &tableReader{
+		file: f, source: source, table: t, meanings: f.mappings.meaningsIn(t.cells), unnamed: make(map[int]bool),
+	}
 	for _, row := range rows[at+1:] {
 		if err := r.add(row); err != nil {
 			return err
 		}
 	}
 	return r.addRest()
-}
-
-func (f *File) noteHeader(h *header, above []line) {
-	if len(h.ignored) > 0 {
-		quoted := make([]string, len(h.ignored))
-		for i, name := range h.ignored {
-			quoted[i] = excerpt(name)
-		}
-		f.note("ignoring columns: %s", strings.Join(quoted, ", "))
-	}
-
-	if namesEvent(above) {
-		f.note("ignoring the rows above the header in row %d", h.number)
-	}
 }
 
 func (r *tableReader) addRest() error {
@@ -80,69 +66,76 @@ func (r *tableReader) addRest() error {
 }
 
 func (r *tableReader) add(row line) error {
-	if r.repeatedIn(row) {
+	if repeats(r.line, r.meanings, row) {
 		return nil
 	}
 
-	added := &record{Table: len(r.file.tables) - 1, Number: row.number}
-	added.Problem = cmp.Or(r.checkWidth(row), r.checkOperation(row))
+	added := &record{
+		Table: len(r.file.tables) - 1, Number: row.number, Cells: make([]string, len(row.cells)), Problem: r.checkWidth(row),
+	}
+	if added.Problem != nil && r.findSplit(row) < 0 {
+		added.Beyond = r.findBeyond(row)
+		r.overlong++
+	}
+	r.width = max(r.width, len(row.cells))
 
-	for c, index := range r.index {
+	for i := range row.cells {
+		as := colIgnored
+		if i < len(r.meanings) {
+			as = r.meanings[i].column
+		}
+
 		var err error
-		switch {
-		case index < 0:
-		case r.source.continues(row, index):
-			added.Cells[c] = r.above[c]
-			r.file.mergedBytes += len(r.above[c])
-		case index < len(row.cells):
-			added.Cells[c], err = r.source.value(row, index, column(c))
-		}
-
-		if err != nil && added.Problem == nil {
-			added.Problem = &Problem{Column: r.name(column(c)), Value: added.Cells[c], Cause: err.Error()}
+		added.Cells[i], err = r.source.value(row, i, as)
+		if err != nil {
+			added.Faults = append(added.Faults, fault{i, err.Error()})
 		}
 	}
 
-	if r.file.mergedBytes > maxRepeatedBytes {
-		return errRepeatedText
+	if err := r.fillMerged(row, added); err != nil {
+		return err
 	}
 
-	r.above = added.Cells
-	r.file.observeDates(added)
+	r.rows++
+	for i, text := range added.Cells[:min(len(added.Cells), len(r.profiles))] {
+		r.profiles[i].add(text)
+	}
 	return r.file.add(added)
 }
 
-// checkOperation refuses a row that names another operation than its table stands for, as a table
-// made from NDJSON or from the changes may. A row that says cancelEvent must not book a seat.
-func (r *tableReader) checkOperation(row line) *Problem {
-	if r.opIndex < 0 || r.opIndex >= len(row.cells) {
-		return nil
+// fillMerged gives merged cells the text of the cells above them.
+func (r *tableReader) fillMerged(row line, added *record) error {
+	for _, index := range r.source.merged(row) {
+		if index < 0 || index >= len(r.above) {
+			continue
+		}
+
+		missing := max(0, index+1-len(added.Cells))
+		added.Cells = append(added.Cells, make([]string, missing)...)
+		added.Cells[index] = r.above[index]
+		r.file.mergedBytes += len(r.above[index]) + missing
 	}
 
-	done := dems.AddEvent
-	if r.hasBookings() {
-		done = dems.BookEvent
+	r.above = added.Cells
+	if r.file.mergedBytes > maxRepeatedBytes {
+		return errRepeatedText
 	}
-
-	text := row.cells[r.opIndex].trimmed()
-	if named, known := dems.ParseOp(text); !known || named == done {
-		return nil
-	}
-	return &Problem{Column: r.cells[r.opIndex].trimmed(), Value: text,
-		Cause: fmt.Sprintf("every row of this table is %s; write other operations as NDJSON", done)}
+	return nil
 }
 
 // checkWidth looks at the cells without a heading. In text, a cell beyond the header means that an
 // unquoted separator has shifted the row. Other such cells are remarks.
 func (r *tableReader) checkWidth(row line) *Problem {
 	if r.file.Format == CSV && len(row.cells) > len(r.cells) {
-		if at := r.findSplit(row); at >= 0 {
-			return r.tooWide(row, at)
+		for _, at := range []int{r.findBeyond(row), r.findSplit(row)} {
+			if at >= 0 {
+				return r.tooWide(row, at)
+			}
 		}
 	}
 
 	for i, c := range row.cells {
-		if !filled(c) || i < len(r.cells) && filled(r.cells[i]) {
+		if !filled(c) || r.isNamed(i) {
 			continue
 		}
 
@@ -154,23 +147,31 @@ func (r *tableReader) checkWidth(row line) *Problem {
 	return nil
 }
 
+// isNamed reports whether a column has a heading or a mapping.
+func (r *tableReader) isNamed(index int) bool {
+	return index < len(r.cells) && (filled(r.cells[index]) || r.meanings[index].standing == mapped)
+}
+
 var (
 	leadingDigits = regexp.MustCompile(`^\d{1,3}$`)
 	digitGroup    = regexp.MustCompile(`^\d{3}$`)
 )
 
-// findSplit returns the index of a cell that shows that a row is shifted, or -1. The cells beyond the
-// header may all be empty: some programs end every row with a separator, and so does a shifted row
-// whose last column is empty. Then the signs are the 200 of 1,200 and the space of "Jazz, Blues".
-func (r *tableReader) findSplit(row line) int {
+// findBeyond returns the index of the first cell with a text after the header's last, or -1.
+func (r *tableReader) findBeyond(row line) int {
 	if beyond := slices.IndexFunc(row.cells[len(r.cells):], filled); beyond >= 0 {
 		return len(r.cells) + beyond
 	}
+	return -1
+}
 
-	for _, c := range numberColumns {
-		at := r.index[c]
-		if at >= 0 && !r.decimalComma && leadingDigits.MatchString(row.cells[at].text) &&
-			digitGroup.MatchString(row.cells[at+1].text) {
+// findSplit returns the index of a cell that shows where a row is shifted, or -1. The cells beyond the
+// header may all be empty: some programs end every row with a separator, and so does a shifted row
+// whose last column is empty. Then the signs are the 200 of 1,200 and the space of "Jazz, Blues".
+func (r *tableReader) findSplit(row line) int {
+	for at, meaning := range r.meanings {
+		isNumber := slices.Contains(numberColumns, meaning.column) && r.separator != ';'
+		if isNumber && leadingDigits.MatchString(row.cells[at].text) && digitGroup.MatchString(row.cells[at+1].text) {
 			return at + 1
 		}
 	}
@@ -178,8 +179,8 @@ func (r *tableReader) findSplit(row line) int {
 	if slices.ContainsFunc(r.cells, func(c cell) bool { return c.spaced }) {
 		return -1
 	}
-	for _, c := range textColumns {
-		if at := r.index[c]; at >= 0 && row.cells[at+1].spaced && filled(row.cells[at+1]) {
+	for at, meaning := range r.meanings {
+		if slices.Contains(textColumns, meaning.column) && row.cells[at+1].spaced && filled(row.cells[at+1]) {
 			return at + 1
 		}
 	}
@@ -187,26 +188,7 @@ func (r *tableReader) findSplit(row line) int {
 }
 
 func (r *tableReader) tooWide(row line, at int) *Problem {
-	return &Problem{Column: columnLetters(at), Value: row.cells[at].trimmed(), Cause: fmt.Sprintf(
-		"the row has more cells than the header's %d; put a cell that has the separator in quotes", len(r.cells))}
-}
-
-// observeDates looks for the first date that proves the order of day and month.
-func (f *File) observeDates(r *record) {
-	if f.orderShown != "" {
-		return
-	}
-
-	for _, c := range momentColumns {
-		text := r.text(c)
-		if text == "" {
-			continue
-		}
-
-		m, err := f.moments.parse(text)
-		if err == nil && m.shows() != "" {
-			f.orderShown, f.orderShownAt = m.shows(), f.place(r)
-			return
-		}
-	}
+	cause := fmt.Sprintf("the row has more cells than the header's %d; put a cell that has the separator in quotes",
+		len(r.cells))
+	return &Problem{Column: columnLetters(at), Value: row.cells[at].trimmed(), Cause: cause, Kind: "shifted"}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
@@ -28,6 +29,9 @@ type workbook struct {
 	date1904 bool
 	exact    bool // DEMS wrote it
 	stopped  func() error
+	// Its formulas are to be computed when it is opened. Libraries that cannot compute ask for that, and
+	// store 0 as every result.
+	uncomputed bool
 
 	textSizes []int32 // of the shared texts
 	// Of the sheets that were surveyed:
@@ -163,6 +167,9 @@ func (w *workbook) locateSheets() error {
 	taken := make(map[*zip.File]bool)
 	return w.walk(w.parts["xl/workbook.xml"], func(token xml.Token) error {
 		start, ok := token.(xml.StartElement)
+		if ok && start.Name.Local == "calcPr" {
+			w.uncomputed, _ = strconv.ParseBool(attribute(start, "fullCalcOnLoad"))
+		}
 		if !ok || start.Name.Local != "sheet" {
 			return nil
 		}

@@ -19,7 +19,7 @@ import (
 var awkward = []string{
 	"=1+1", "+", "-", "@", "'", "''", `"`, ",", ";", "|", " ", "\u00a0", "\ufeff", "\uffff", "<script>", "&amp;", "007",
 	"1,200", "3/4", "#N/A", "# ", "TRUE", "_", "_x0041_", "x0042_", "_x005F_", "_xD800_", `Café "Zoë"; 東京`, "😀", "{",
-	"sep=;", "title", "eventID",
+	"sep=;", "title", "eventID", "None", "TBA",
 }
 
 func drawText(t *rapid.T, more ...string) string {
@@ -45,6 +45,16 @@ func drawEvent(t *rapid.T, number int) dems.ExportLine {
 	key := dems.EventKey{Type: rapid.SampledFrom(dems.EventTypes[:]).Draw(t, "type"), ID: dems.EventID{
 		City: dems.City{'T', 'O', 'R'}, Slot: dems.Evening, Date: dems.Date{Year: uint8(number), Month: 3, Day: 4},
 	}}
+	if rapid.IntRange(0, 3).Draw(t, "own") == 0 {
+		details.Date, key.ID = key.ID.Date, dems.EventID{City: key.ID.City, Name: rapid.StringMatching(`[a-z0-9._-]{1,64}`).Draw(t, "name")}
+	}
+	if rapid.IntRange(0, 3).Draw(t, "play") == 0 {
+		key = dems.KeyOf("play", key.ID)
+	}
+	if last := rapid.IntRange(0, 20).Draw(t, "last"); last >= 4 && last <= 6 {
+		details.EndDate = dems.Date{Year: uint8(number), Month: 3, Day: uint8(last)}
+	}
+
 	capacity := rapid.Uint32Range(1, dems.MaxCapacity).Draw(t, "capacity")
 	event := dems.EventView{Key: key, Capacity: capacity, Details: &details}
 	return dems.ExportLine{Kind: dems.ExportEvent, Event: event}
@@ -59,6 +69,7 @@ func exported(t rapid.TB, format Format, kind dems.ExportKind, lines []dems.Expo
 	}
 	defer writer.Close()
 
+	writer.rowsPerSheet = 4
 	if workbook, ok := writer.target.(*workbookWriter); ok {
 		workbook.rowsPerSheet = 4
 	}
@@ -75,7 +86,7 @@ func exported(t rapid.TB, format Format, kind dems.ExportKind, lines []dems.Expo
 }
 
 func expectRoundTrip(t rapid.TB, format Format, kind dems.ExportKind, lines []dems.ExportLine) {
-	commands, _, err := commandsOf(exported(t, format, kind, lines), "export."+string(format), "", testOptions())
+	commands, _, err := commandsOf(exported(t, format, kind, lines), "export."+string(format), "", ownOptions())
 	if err != nil || len(commands) != len(lines) {
 		t.Fatalf("%s: %d of %d rows: %v", format, len(commands), len(lines), err)
 	}
@@ -133,6 +144,11 @@ func TestExportedBookingsKeepTheirOrder(t *testing.T) {
 		customer := dems.UserID{City: event.Key.ID.City, Role: dems.Customer, Number: number}
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportBooking, Event: event, Customer: customer})
 	}
+	for _, name := range []string{"alice", "Alice", "007", "-1", "None", "1E5", "AZaz09._-:|", "TORC2345"} {
+		line := lines[0]
+		line.Customer = dems.UserID{City: line.Customer.City, Role: dems.Customer, Name: name}
+		lines = append(lines, line)
+	}
 
 	for _, format := range []Format{CSV, NDJSON, XLSX} {
 		expectRoundTrip(t, format, dems.ExportBooking, lines)
@@ -160,4 +176,16 @@ func TestNoCellBecomesAFormula(t *testing.T) {
 	if formula != "" || value != "=1+1" || kind != excelize.CellTypeInlineString {
 		t.Errorf("the title has the formula %q, the value %q and the type %d", formula, value, kind)
 	}
+}
+
+func TestColumnsOfDatesComeOnlyWhenNeeded(t *testing.T) {
+	const header = "eventID,eventType,capacity,title,venue,description,startTime,endTime,opens,closes,offerSeconds"
+	short := eventWith(dems.Details{Title: "Jazz"})
+	own := eventWith(dems.Details{Date: dems.Date{Year: 31, Month: 3, Day: 5}})
+	own.Event.Key.ID, _ = dems.ParseEventID("TOR:hamlet")
+
+	expect(t, "short", string(exported(t, CSV, dems.ExportEvent, []dems.ExportLine{short})),
+		header+"\nTORM040331,seminar,3,Jazz,,,,,,,\n")
+	expect(t, "own", string(exported(t, CSV, dems.ExportEvent, []dems.ExportLine{short, own})),
+		header+",date,endDate\nTORM040331,seminar,3,Jazz,,,,,,,,2031-03-04,\nTOR:hamlet,seminar,3,,,,,,,,,2031-03-05,\n")
 }

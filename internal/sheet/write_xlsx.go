@@ -28,11 +28,11 @@ type workbookWriter struct {
 	sheets, row  int
 }
 
-func newWorkbookWriter(target io.Writer, title string, columns []dems.Parameter) (*workbookWriter, error) {
+func newWorkbookWriter(target io.Writer, title string, columns []dems.Parameter, rowsPerSheet int) (*workbookWriter, error) {
 	const textFormat = 49 // with it a cell stays text when somebody edits it
 
 	w := &workbookWriter{
-		target: target, file: excelize.NewFile(), title: title, columns: columns, rowsPerSheet: excelize.TotalRows,
+		target: target, file: excelize.NewFile(), title: title, columns: columns, rowsPerSheet: rowsPerSheet,
 	}
 	w.file.SetZipWriter(func(buffer io.Writer) excelize.ZipWriter { return underscoreArchive{zip.NewWriter(buffer)} })
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/xuri/excelize/v2"
@@ -72,25 +73,45 @@ func (r *sheetReader) next() (line, error) {
 	return row, nil
 }
 
-func (r *sheetReader) continues(row line, index int) bool {
-	return r.survey.continues(row.number, index)
+func (r *sheetReader) merged(row line) (indexes []int) {
+	for index := range r.survey.merged {
+		if r.survey.continues(row.number, index) {
+			indexes = append(indexes, index)
+		}
+	}
+	return indexes
 }
 
 func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	text := row.cells[index].trimmed()
 	kind := r.survey.kind(row.number, index)
 	formatted := kind == formattedCell || kind == momentCell
+	if as == colIgnored && kind == momentCell { // --column may be advised for it
+		as = colDate
+	}
+	isText := slices.Contains(textColumns, as)
+	isID := as == colEventID || as == colCustomer
 
 	switch {
 	case kind == errorCell:
 		return text, errors.New("the formula of this cell has failed")
-	case kind == uncomputedCell:
+	case kind == uncomputedCell, kind == zeroFormulaCell && (r.book.uncomputed || isText || isID):
 		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
 	case kind == momentCell && slices.Contains(numberColumns, as): // 4 March 2031 is not 47911 seats
 		shown, _ := r.shown(row.number, index)
 		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
-	case kind == booleanCell || formatted && slices.Contains(textColumns, as):
+	case kind == booleanCell, formatted && isText, kind == momentCell && as == colDuration:
 		return r.shown(row.number, index)
+	case isID && kind == longCell:
+		return text, errors.New("a spreadsheet keeps only 15 digits of a number; format the column as text and enter it again")
+	case isID && formatted: // 007 has its zeros, but 48,213 has no comma
+		shown, err := r.shown(row.number, index)
+		if kind == formattedCell && strings.TrimLeft(shown, "0") != text {
+			return text, err
+		}
+		return shown, err
+	case !r.book.exact: // a spreadsheet that opens an export in CSV keeps the apostrophe
+		text = unguard(text)
 	}
 
 	if formatted || kind == longCell {

@@ -108,7 +108,8 @@ func TestCellsOfOtherKinds(t *testing.T) {
 
 	table(1200, 7).format("B4", "#,##0,").format("C4", "000").expect("formats", id+"|1200|007")
 	table(3, true).expect("boolean title", id+"|3|TRUE")
-	table(3, " '=1+1 ").expect("apostrophe", id+"|3|'=1+1")
+	table(3, " '+1 night ").expect("an export in CSV, saved as xlsx", id+"|3|+1 night")
+	table(3, "'Tis").expect("apostrophe", id+"|3|'Tis")
 	table(true, "a").expect("boolean seats", `error: sheet "Sheet1", row 4, column seats, value "TRUE"`)
 	table(30.4, "a").format("B4", "0").expect("rounded", `error: value "30.4"`)
 	table(30, "a").format("B4", `[Red]0\ "admitted"`).expect("seats with a unit", id+"|30|a")
@@ -173,8 +174,8 @@ func TestSeveralSheets(t *testing.T) {
 		sheet("Old", []any{"event"}, []any{"TORM040321"})
 	b.must(b.SetSheetVisible("Old", false))
 
-	b.expect("all", `seminar/TORM040331
-seminar/TORM040331|TORC0001
+	b.expect("all", `seminar/TORM040331|TORC0001
+seminar/TORM040331
 note: ignoring sheet "Sheet1": no header was found: row 1 has "Read me", and a row must name the columns, `+
 		`as in eventID, eventType, capacity
 note: ignoring sheet "Old": it is hidden, and is read only if --sheet names it
@@ -215,4 +216,34 @@ func TestArchivesAreRefusedBeforeTheyAreUnpacked(t *testing.T) {
 
 	whole := newBook(t, []any{"event"}).bytes()
 	expect(t, "half", reading(whole[:len(whole)/2], "", testOptions()), "error: damaged or incomplete")
+}
+
+func TestPlaceholdersOfFormulasAreRefused(t *testing.T) {
+	const zero, formula = "<v>0</v></c>", "<f>Z1</f><v>0</v></c>"
+	table := func() book { return newBook(t, []any{"date", "time", "seats"}, []any{"4 Mar 2031", 0, 3}) }
+	inCell := []string{`<c r="B2">` + zero, `<c r="B2">` + formula}
+
+	table().expect("computed", "seminar/TORM040331|3|00:00", inCell...)
+
+	uncomputed := table()
+	uncomputed.must(uncomputed.SetCalcProps(&excelize.CalcPropsOptions{FullCalcOnLoad: new(true)}))
+	uncomputed.expect("as XlsxWriter saves it", "error: column time: the result of the formula was not saved", inCell...)
+
+	newBook(t, []any{"event", "title"}, []any{"TORM040331", 0}).expect("title", "error: was not saved", inCell...)
+}
+
+func TestNumbersAsIDs(t *testing.T) {
+	read := func(b book) string { return reading(b.bytes(), "", ownOptions()) }
+	table := func(customer any) book { return newBook(t, []any{"event", "customer"}, []any{243, customer}) }
+
+	expect(t, "zeros", read(table(7).format("B2", "000")), "seminar/TOR:243|TORC:007")
+	expect(t, "thousands", read(table(48213).format("B2", "#,##0")), "seminar/TOR:243|TORC:48213")
+	expect(t, "rounded", read(table(int64(12345678901234567))), "error: only 15 digits")
+}
+
+func TestSheetWithUnknownHeadings(t *testing.T) {
+	b := newBook(t, []any{"Program"}, []any{"Päivä", "Kello"}, []any{fourthOfMarch, "19:00"}).format("A3", "d.m.yyyy")
+
+	expect(t, "asked", reading(b.bytes(), "", ownOptions()), "error: fix: --column 'Päivä=date'")
+	expect(t, "told", reading(b.bytes(), "", ownOptions("column=Päivä=date", "column=kello=time")), "seminar/TORE040331|19:00")
 }

@@ -1,4 +1,4 @@
-package sheet
+package when
 
 import (
 	"errors"
@@ -12,32 +12,41 @@ import (
 	"dems"
 )
 
-// DateOrder says whether 03/04/2031 begins with the day or with the month.
-type DateOrder string
+// Order says whether 03/04/2031 begins with the day or with the month.
+type Order string
 
 // The orders. The empty one leaves the choice to the file.
 const (
-	DayFirst   DateOrder = "dmy"
-	MonthFirst DateOrder = "mdy"
+	DayFirst   Order = "dmy"
+	MonthFirst Order = "mdy"
 )
 
-// moment is a cell with a date, a time of day, or both.
-type moment struct {
+// Moment is a date, a time of day, or both.
+type Moment struct {
 	// The date if the day comes first, and if the month does. A reading that gives no date is zero.
 	// Both are the same for a spelling that has only one reading.
 	dayFirst, monthFirst dems.Date
 
-	hasClock bool
-	clock    time.Duration
+	Clock Clock
 
-	hasOffset bool
-	offset    time.Duration // east of UTC
+	HasOffset bool
+	Offset    time.Duration // east of UTC
 }
 
-func (m moment) hasDate() bool { return m.dayFirst.Valid() || m.monthFirst.Valid() }
+// HasDate reports whether the moment has a date in either order.
+func (m Moment) HasDate() bool { return m.dayFirst.Valid() || m.monthFirst.Valid() }
 
-// shows returns the order that the date proves, if it proves one.
-func (m moment) shows() DateOrder {
+// MayBe reports whether a date is one of the readings.
+func (m Moment) MayBe(date dems.Date) bool { return date == m.dayFirst || date == m.monthFirst }
+
+// DependsOnOrder reports whether the two orders give different results.
+func (m Moment) DependsOnOrder() bool { return m.dayFirst != m.monthFirst }
+
+// IsUTC reports whether the time was written with the offset 0.
+func (m Moment) IsUTC() bool { return m.HasOffset && m.Offset == 0 }
+
+// Shows returns the order that the date proves, if it proves one.
+func (m Moment) Shows() Order {
 	switch {
 	case m.dayFirst.Valid() == m.monthFirst.Valid():
 		return ""
@@ -47,78 +56,83 @@ func (m moment) shows() DateOrder {
 	return MonthFirst
 }
 
-// date returns the date in an order. Without an order the two readings must be the same.
-func (m moment) date(order DateOrder) (dems.Date, error) {
+// Date returns the date in an order. Without an order the two readings must be the same.
+func (m Moment) Date(order Order) (dems.Date, error) {
 	switch {
 	case m.dayFirst == m.monthFirst || order == DayFirst && m.dayFirst.Valid():
 		return m.dayFirst, nil
 	case order == MonthFirst && m.monthFirst.Valid():
 		return m.monthFirst, nil
-	case order != "" || m.shows() != "":
-		return dems.Date{}, errDateOrder
+	case order != "" || m.Shows() != "":
+		return dems.Date{}, ErrOtherOrder
 	}
-	return dems.Date{}, fmt.Errorf("this may be %s or %s: give --date-order dmy or --date-order mdy",
-		day(m.dayFirst).Format("2 January 2006"), day(m.monthFirst).Format("2 January 2006"))
+	return dems.Date{}, ErrNoOrder
 }
 
-// day returns the beginning of a date in UTC.
-func day(date dems.Date) time.Time {
+// Midnight returns the beginning of a date in UTC.
+func Midnight(date dems.Date) time.Time {
 	return time.Date(2000+int(date.Year), time.Month(date.Month), int(date.Day), 0, 0, 0, 0, time.UTC)
 }
 
-var (
-	errDate      = errors.New("write a date, as in 2031-03-04 or 4 March 2031")
-	errNoSuchDay = errors.New("there is no such day between 2000 and 2099")
-	errDateOrder = errors.New("day and month are in the other order")
-
-	// clockAtEnd splits a cell into date, time of day and offset.
-	clockAtEnd = regexp.MustCompile(`^(.*?)(?:,? at |,? à | - |,? |t|^)` +
-		`(\d{1,2}(?::\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[ap]\.? ?m\.?)?|(?:\.\d\d)? ?[ap]\.?m\.?| ?h ?(?:\d\d)?))` +
-		` ?(z|utc|gmt|(?:utc|gmt)?[+-]\d{1,2}(?::?\d\d)?)?$`)
-	dateTokens = regexp.MustCompile(`\d+(?:st|nd|rd|th|er)?\b|\d+|\pL+|[^ ,./-]`)
-)
-
-// moments remembers parsed cells. A table has the same few dates and times over and over.
-type moments map[string]moment
-
-func (known moments) parse(text string) (moment, error) {
-	const limit = 1 << 16 // more than the days of a century
-
-	if m, ok := known[text]; ok {
-		return m, nil
+// DateOf returns the date of a time, or the zero Date in another century.
+func DateOf(t time.Time) dems.Date {
+	if t.Year() < 2000 || t.Year() > 2099 {
+		return dems.Date{}
 	}
-
-	m, err := parseMoment(text)
-	if err == nil && len(known) < limit {
-		known[text] = m
-	}
-	return m, err
+	return dems.Date{Year: uint8(t.Year() - 2000), Month: uint8(t.Month()), Day: uint8(t.Day())}
 }
 
-// parseMoment parses a date, a time of day, or a date with a time and perhaps an offset.
-func parseMoment(text string) (m moment, err error) {
+// The errors of dates.
+var (
+	ErrDate       = errors.New("write a date, as in 2031-03-04 or 4 March 2031")
+	ErrNoYear     = errors.New("the date has no year: write one, or give --year")
+	ErrNoSuchDay  = errors.New("there is no such day between 2000 and 2099")
+	ErrOtherOrder = errors.New("day and month are in the other order")
+	ErrNoOrder    = errors.New("day and month may be in either order")
+)
+
+var (
+	// clockAtEnd splits a cell into date, time of day and offset.
+	clockAtEnd = regexp.MustCompile(`^(.*?)(?:,? (?:at|à|um|om|ore|alle|a las|@) | [-|] |,? |t|^)` +
+		`(\d{1,2}(?::\d\d(?::\d\d(?:[.,]\d+)?)?(?: ?[ap]\.? ?m\.?| ?h)?|(?:\.\d\d)? ?[ap]\.?m\.?|` +
+		`(?:[.:]\d\d)? ?(?:uhr|uur)| ?[hu] ?(?:\d\d)?)|noon)` +
+		` ?(z|utc|gmt|(?:utc|gmt)?[+-]\d{1,2}(?::?\d\d)?)?$`)
+	dateTokens = regexp.MustCompile(`\d+(?:st|nd|rd|th|er)?\b|\d+|\pL+|[^ ,./()-]`)
+	// unixTime matches the seconds since 1970 from 2001 to 2096.
+	unixTime = regexp.MustCompile(`^[1-3]\d{9}$`)
+	// twoDays matches "10-12 March" and "March 10-12", whose 12 is no year.
+	twoDays = regexp.MustCompile(`(?:^| )\d+\pL* ?- ?\d+\pL*\.? \pL+\.?$|\pL\.? \d+\pL* ?- ?\d\d?\pL*$`)
+)
+
+// Parse parses a date, a time of day, or a date with a time and perhaps an offset. The year completes a date
+// without one; it may be 0.
+func Parse(text string, year int) (m Moment, err error) {
 	if date, ok := dems.ParseDate(text); ok {
-		return moment{dayFirst: date, monthFirst: date}, nil
+		return Moment{dayFirst: date, monthFirst: date}, nil
 	}
 
 	text = simplify(text)
 	if clock, err := parseClock(text); err == nil {
-		return moment{hasClock: true, clock: clock}, nil
+		return Moment{Clock: clock}, nil
+	}
+	if unixTime.MatchString(text) {
+		seconds, _ := strconv.ParseInt(text, 10, 64)
+		return Parse(time.Unix(seconds, 0).UTC().Format(time.RFC3339), year)
 	}
 
 	if parts := clockAtEnd.FindStringSubmatch(text); parts != nil {
-		text, m.hasClock, m.hasOffset = parts[1], true, parts[3] != ""
+		text, m.HasOffset = parts[1], parts[3] != ""
 
-		m.clock, err = parseClock(strings.TrimSpace(parts[2]))
+		m.Clock, err = parseClock(strings.TrimSpace(parts[2]))
 		if err == nil {
-			m.offset, err = parseOffset(parts[3])
+			m.Offset, err = parseOffset(parts[3])
 		}
 		if err != nil || text == "" {
 			return m, err
 		}
 	}
 
-	m.dayFirst, m.monthFirst, err = parseDate(text)
+	m.dayFirst, m.monthFirst, err = parseDate(text, year)
 	return m, err
 }
 
@@ -163,6 +177,10 @@ var (
 	plainSpelling = strings.NewReplacer("é", "e", "û", "u", "ä", "a", "á", "a", "ì", "i", "mrz", "marz", "mrt", "maart")
 )
 
+// fillers are the words in dates that say nothing. Days of the week in two letters are among them, since those
+// differ between the languages.
+var fillers = strings.Fields(`of the le de del den am il el 年 月 日 mo tu we th fr sa su di mi do so ma wo vr za zo`)
+
 // lookUp returns the position, modulo cycle, of the names that begin with a word. It returns -1 if
 // there is none, or if they differ.
 func lookUp(names []string, cycle int, word string) int {
@@ -186,6 +204,15 @@ type dateParts struct {
 	weekday int // -1 if none is named
 }
 
+// lacksYear reports whether the parts are a day and a month.
+func (p dateParts) lacksYear() bool {
+	wanted := 2
+	if p.month != 0 {
+		wanted = 1
+	}
+	return len(p.numbers) == wanted && !slices.ContainsFunc(p.numbers, func(n string) bool { return len(n) > 2 })
+}
+
 func splitDate(text string) (dateParts, bool) {
 	parts := dateParts{weekday: -1}
 	monthAsWeekday := -1 // the "mar" of "mar. 4 févr." is a Tuesday, which only the second name shows
@@ -204,7 +231,7 @@ func splitDate(text string) (dateParts, bool) {
 			parts.month, parts.weekday = month+1, monthAsWeekday
 		case weekday >= 0 && parts.weekday < 0:
 			parts.weekday = weekday
-		case !slices.Contains([]string{"of", "the", "le", "de", "年", "月", "日"}, token):
+		case !slices.Contains(fillers, token):
 			return parts, false
 		}
 	}
@@ -212,13 +239,21 @@ func splitDate(text string) (dateParts, bool) {
 }
 
 // parseDate returns the two readings of a simplified date. A year of two digits comes last.
-func parseDate(text string) (dayFirst, monthFirst dems.Date, err error) {
+func parseDate(text string, year int) (dayFirst, monthFirst dems.Date, err error) {
 	parts, ok := splitDate(text)
 	n, month := parts.numbers, strconv.Itoa(parts.month)
 
+	if parts.lacksYear() && year != 0 {
+		n = append(n, strconv.Itoa(year))
+	}
+
 	switch {
-	case !ok:
-		err = errDate
+	case !ok || twoDays.MatchString(text):
+		err = ErrDate
+	case parts.lacksYear() && year == 0:
+		err = ErrNoYear
+	case parts.month == 0 && len(n) == 0 && parts.weekday >= 0:
+		err = errors.New("a day of the week is no date; write one, as in 2031-03-04")
 	case parts.month != 0 && len(n) == 2 && len(n[0]) == 4:
 		dayFirst = makeDate(n[0], month, n[1])
 		monthFirst = dayFirst
@@ -236,11 +271,11 @@ func parseDate(text string) (dayFirst, monthFirst dems.Date, err error) {
 	case len(text) == 5 && len(n) == 1 && n[0] == text:
 		err = errors.New("this looks like a spreadsheet's number for a day; format the column as dates and save again")
 	default:
-		err = errDate
+		err = ErrDate
 	}
 
 	if err == nil && !dayFirst.Valid() && !monthFirst.Valid() {
-		err = errNoSuchDay
+		err = ErrNoSuchDay
 	}
 	if err != nil || parts.weekday < 0 {
 		return dayFirst, monthFirst, err
@@ -251,7 +286,7 @@ func parseDate(text string) (dayFirst, monthFirst dems.Date, err error) {
 // onWeekday drops the readings that fall on another day of the week.
 func onWeekday(dayFirst, monthFirst dems.Date, weekday time.Weekday) (dems.Date, dems.Date, error) {
 	for _, date := range []*dems.Date{&dayFirst, &monthFirst} {
-		if date.Valid() && day(*date).Weekday() != weekday {
+		if date.Valid() && Midnight(*date).Weekday() != weekday {
 			*date = dems.Date{}
 		}
 	}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// explain returns the error of a file that is not imported: its problems, and the command that settles them.
+func (j *importJob) explain(ctx context.Context) error {
+	problems := &j.plan.Problems
+	lines := []string{fmt.Sprintf("%s: %d of %d rows cannot be imported, so nothing was sent:",
+		sourceName(j.path), problems.Rows, j.file.Rows)}
+	if len(problems.Headers) > 0 {
+		lines[0] = sourceName(j.path) + ": the columns are not clear, so nothing was sent:"
+	}
+	lines = append(lines, problems.Lines(nil)...)
+
+	j.meter.show("looking for the flags that the file needs")
+	advice, err := j.plan.Advise(ctx, j.cluster)
+	if err != nil {
+		return err
+	}
+
+	if further := advice.Left.Lines(problems); len(further) > 0 {
+		lines = append(append(lines, "", "The flags below bring more to light:"), further...)
+	}
+	if len(advice.Flags) == 0 {
+		return errors.New(strings.Join(lines, "\n"))
+	}
+
+	words := j.commandLine
+	lines = append(lines, "", "The file needs these flags:")
+	for _, flag := range advice.Flags {
+		words, lines = append(words, flag.String()), append(lines, fmt.Sprintf("  %s: %s", &flag, flag.Why))
+	}
+
+	outcome := "With them, this imports it:"
+	switch left := advice.Left; {
+	case len(left.Headers) > 0 || left.Rows == j.file.Rows:
+		outcome = "Mend the file, and then give this:"
+	case left.Rows > 0:
+		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", left.Rows)
+	}
+	return errors.New(strings.Join(append(lines, "", outcome, "  "+strings.Join(words, " ")), "\n"))
+}

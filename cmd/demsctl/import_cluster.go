@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"slices"
+
+	"dems"
+	"dems/client"
+	"dems/internal/feature"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+)
+
+// fewEvents is the number of events up to which asking for each is quicker than an export of the city.
+const fewEvents = 32
+
+// importCluster shows a plan the cluster, as far as the user may see it.
+type importCluster struct{ api *client.Client }
+
+// describe enters into options what the cluster has. Levels 1 and 2 are told apart only if exact is set.
+func (c importCluster) describe(ctx context.Context, options *sheet.Options, exact bool) error {
+	registry, err := c.api.Registry(ctx)
+	if err != nil {
+		return err
+	}
+	options.User, options.CityNamed = c.api.User(), cityFinder(registry.Cities)
+	options.Catalogue = dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones}
+
+	types, err := c.api.Types(ctx)
+	if err == nil {
+		options.Catalogue.Types = types.Types
+
+		// The level is shown to operators only, but browsing by ID needs level 3, and a search level 2.
+		_, err = c.api.Browse(ctx, dems.Browse{ID: dems.EventID{City: options.User.City, Name: "any"}, Limit: 1})
+	}
+
+	options.Level = feature.Catalogue.Level()
+	if dems.CodeOf(err) != dems.UpgradeRequired {
+		return err
+	}
+
+	options.Level = feature.BoxOffice.Level()
+	if !exact {
+		return nil
+	}
+
+	_, err = c.api.Browse(ctx, dems.Browse{City: options.User.City, Query: "e", Limit: 1})
+	if dems.CodeOf(err) == dems.UpgradeRequired { // another error leaves it unknown
+		options.Level = 1
+	}
+	return nil
+}
+
+// cityFinder returns cityNamed with a memory, because a long table has the same name in every row.
+func cityFinder(cities dems.Cities) func(name string) (dems.City, error) {
+	known := make(map[string]dems.City)
+
+	return func(name string) (dems.City, error) {
+		if city, ok := known[name]; ok {
+			return city, nil
+		}
+
+		city, err := cityNamed(cities, name)
+		if err == nil && len(known) < 4*dems.MaxCities {
+			known[name] = city
+		}
+		return city, err
+	}
+}
+
+// Read exports the manager's city, unless only a few of its events are wanted. Other cities can only be browsed.
+func (c importCluster) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
+	user := c.api.User()
+	whole := len(query.Events) > fewEvents
+
+	for city, days := range query.Days {
+		if user.IsManager() && user.City == city {
+			whole = true
+			continue
+		}
+
+		wanted := dems.Browse{City: city, From: days.From, Until: days.Until}
+		if err := browsePages(ctx, c.api, wanted, knownOnly(each)); err != nil {
+			return err
+		}
+	}
+
+	if whole {
+		return readState(ctx, c.api, func(event dems.EventKey) bool { return query.Events[event] }, each)
+	}
+	for event, bookings := range query.Events {
+		err := readOneEvent(ctx, c.api, event, bookings, each)
+		if err != nil && dems.CodeOf(err) != dems.EventNotFound {
+			return err
+		}
+	}
+	return nil
+}
+
+// FindBookings asks for each booking that the user cannot list.
+func (c importCluster) FindBookings(ctx context.Context, questions []dems.Command, found func(*dems.Command)) error {
+	for answer, err := range c.api.Batch(ctx, slices.Values(questions)) {
+		if err != nil {
+			return err
+		}
+		if answer.Err == nil {
+			found(&questions[answer.Line-1])
+		}
+	}
+	return nil
+}

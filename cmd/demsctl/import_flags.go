@@ -1,0 +1,87 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"dems/internal/importer"
+	"dems/internal/quote"
+	"dems/internal/sheet"
+)
+
+// columnFlags are the values of --column. It is no list of pflag, since a heading may have commas and spaces.
+type columnFlags []string
+
+func (c *columnFlags) Set(text string) error {
+	*c = append(*c, text)
+	return nil
+}
+
+func (c *columnFlags) String() string { return strings.Join(*c, ",") }
+func (c *columnFlags) Type() string   { return "mapping" }
+
+// givenFlags returns the flags that differ from their defaults, one for each value.
+func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
+	flags.Visit(func(flag *pflag.Flag) {
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if flag.Name == sheet.FlagColumn {
+			values = j.columns
+		}
+
+		for _, value := range values {
+			switch {
+			case value == flag.DefValue || value == "":
+			case flag.Value.Type() == "bool":
+				given = append(given, sheet.Flag{Name: flag.Name})
+			default:
+				given = append(given, sheet.Flag{Name: flag.Name, Value: value})
+			}
+		}
+	})
+	return given
+}
+
+// importOptions passes on the flags that say how to read the file.
+func importOptions(given []sheet.Flag) (options importer.Options, err error) {
+	for _, flag := range given {
+		if !slices.Contains(importer.Flags, flag.Name) {
+			continue
+		}
+		if err := options.Set(flag); err != nil {
+			return options, err
+		}
+	}
+	return options, nil
+}
+
+// commandLine returns the command as it was given, in words that a shell reads back.
+func (p *program) commandLine(command *cobra.Command, path string, given []sheet.Flag) []string {
+	if strings.HasPrefix(path, "-") && path != "-" {
+		path = "./" + path
+	}
+
+	words := []string{command.CommandPath(), quote.Shell(path)}
+	for _, flag := range given {
+		if !p.isFromEnvironment(flag.Name, flag.Value) {
+			words = append(words, flag.String())
+		}
+	}
+	return words
+}
+
+// isFromEnvironment reports whether a flag need not be repeated, because a variable has its value.
+func (p *program) isFromEnvironment(flag, value string) bool {
+	own := "DEMSCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	for _, name := range append([]string{own}, variables[flag]...) {
+		if setting := p.setting(name); setting != "" {
+			return setting == value
+		}
+	}
+	return false
+}

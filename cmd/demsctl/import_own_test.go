@@ -1,0 +1,117 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dems/cluster"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+// festival has what organisers' files have: unknown headings and types, no year, no seats, events that share a slot,
+// a cancelled row, and one that nobody can read.
+const festival = `Who plays;Stage;Date;Time;Type;Cancelled
+Zoë's band;Tent;Tue 4 March;7 - 9pm;Live music;
+'+1 night;Hall;Tue 4 March;7:30 PM;Live music;
+Book fair;Yard;4-6 March;All day;Trade show;
+Old act;Hall;Tue 4 March;10pm;Live music;yes
+Parade;Street;Tue 4 March;ask us;Live music;
+`
+
+func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
+	t.Parallel()
+
+	b, dir := newRealBoxOffice(t), t.TempDir()
+	path, rejects := filepath.Join(dir, "festival-2031.csv"), filepath.Join(dir, "rejects.csv")
+	if err := os.WriteFile(path, []byte(festival), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	_, stderr := b.run(exitUsage, "import "+path+" --rejects "+rejects, "")
+	_, command, _ := strings.Cut(stderr, "all but 1 of its rows:\n  demsctl ")
+	command, _, _ = strings.Cut(command, "\n")
+	want := "import " + path + " --rejects " + rejects +
+		" --column 'Who plays=title' --year 2031 --add-types --capacity 100 --skip-invalid"
+	if command != want {
+		t.Fatalf("got\n%s\nwant the command\n%s", stderr, want)
+	}
+
+	stdout, _ := b.run(exitRefused, command+" --dry-run", "")
+	wantText(t, stdout, "(Tuesday, 4 March 2031, evening): capacity 100, title \"Zoë's band\"")
+	wantText(t, stdout, "It would add these types: livemusic.\n")
+
+	stdout, _ = b.run(exitRefused, command, "")
+	wantText(t, stdout, "Imported: 3 created, 1 cancelled and skipped, 1 invalid and skipped.\n")
+	stdout, _ = b.run(exitRefused, command, "")
+	wantText(t, stdout, "Imported: 3 unchanged, 1 cancelled and skipped, 1 invalid and skipped.\n")
+
+	rejected, err := os.ReadFile(rejects)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantText(t, string(rejected), `Parade;Street;Tue 4 March;ask us;Live music;;"Time: write a time of day`)
+
+	mended := strings.Replace(string(rejected), "ask us", "noon", 1)
+	b.expect(exitDone, "import - --column 'Who plays=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
+
+	_, stderr = b.run(exitUsage, "import "+rejects+" --rejects "+rejects, "")
+	wantText(t, stderr, "that is the file to import")
+}
+
+func TestOwnEventsSurviveExportAndImport(t *testing.T) {
+	t.Parallel()
+
+	const events = "eventID,type,seats,title,date,time,end date\n" +
+		"a-z_0.9,play,5,None at all,2031-03-04,19:00,2031-03-06\n007,plays,5,,2031-03-05,,\nTORM060331,play,5,,,,\n"
+	const bookings = "customer,event\nalice,play/a-z_0.9\nAlice,play/a-z_0.9\nMTLC:AZaz09._-:|,play/007\n"
+
+	b := newRealBoxOffice(t)
+	b.run(exitDone, "import - --add-types", events)
+	b.expect(exitDone, "import -", bookings, "Imported: 3 booked.\n")
+	b.expect(exitDone, "import -", bookings, "Imported: 3 unchanged.\n")
+	b.expect(exitDone, "import -", "event,date\nplay/007,2031-03-05", "Imported: 1 unchanged.\n")
+
+	table, _ := b.run(exitDone, "export events", "")
+	guests, _ := b.run(exitDone, "export bookings", "")
+	wantText(t, table, "TOR:a-z_0.9,play,5,None at all,,,19:00,,,,,2031-03-04,2031-03-06\n")
+	wantText(t, guests, "TORC:alice,TOR:a-z_0.9,play\nTORC:Alice,TOR:a-z_0.9,play\n")
+
+	for format, flags := range map[string]string{"csv": " --add-types", "xlsx": " --add-types", "ndjson": ""} {
+		other := newRealBoxOffice(t)
+		for _, kind := range []string{"events", "bookings"} {
+			exported, _ := b.run(exitDone, "export "+kind+" --format "+format, "")
+			other.run(exitDone, "import -"+flags, exported)
+		}
+
+		other.expect(exitDone, "export events", "", table)
+		other.expect(exitDone, "export bookings", "", guests)
+	}
+
+	b.expect(exitDone, "import -", strings.Replace(table, ",2031-03-05,", ",2031-04-01,", 1), "Imported: 1 updated, 2 unchanged.\n")
+	moved, _ := b.run(exitDone, "export events plays/TOR:007", "")
+	wantText(t, moved, "TOR:007,play,5,,,,,,,,,2031-04-01,\n")
+
+	b.as("MTLC0001").expect(exitDone, "import - --type play",
+		"customer,date,time,city\nMTLC0001,2031-03-04,7pm,Toronto\n", "Imported: 1 booked.\n")
+}
+
+func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
+	t.Parallel()
+
+	atLevel2 := func(config *node.Config) { config.Level = cluster.Level2 }
+	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel2}).FrontEnd().URL)
+	const line, header = "import - --type seminar --capacity 3", "date,time,title,venue,end date\n"
+
+	b.run(exitDone, line, header+"2031-03-04,18:00,Chess club,East,\n")
+	b.run(exitDone, "book seminar/TORE040331 --customer TORC0001", "")
+
+	for _, line := range []string{line + " --dry-run", line} {
+		stdout, _ := b.run(exitRefused, line, header+"2031-03-04,20:00,Film night,West,\n2031-03-05,9:00,Fair,,2031-03-06\n")
+		wantText(t, stdout, `upgrade_required: The slot has seminar/TORE040331 ("Chess club" at 18:00 in "East"), `+
+			"and a second event in it needs level 3")
+		wantText(t, stdout, "upgrade_required: An event of several days needs level 3")
+	}
+}

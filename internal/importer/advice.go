@@ -1,0 +1,120 @@
+package importer
+
+import (
+	"context"
+	"slices"
+
+	"dems/internal/sheet"
+)
+
+// Advice is what a second run needs to import a file.
+type Advice struct {
+	// Flags are to be added to those of the first run. Without any, only a change of the file helps.
+	Flags []sheet.Flag
+	// Left are the problems that remain with these flags.
+	Left *Problems
+}
+
+// Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next, as a year does
+// that for an order of dates, so it plans again with each until no further one helps.
+func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
+	const rounds = 12 // more than there are kinds of flags that depend on each other
+
+	var advised, tried []sheet.Flag
+	plan := p
+
+	for range rounds {
+		flags := plan.nextFlags(tried)
+		if len(flags) == 0 {
+			break
+		}
+		tried = append(tried, flags...)
+
+		next, err := plan.with(ctx, flags, cluster)
+		if err != nil {
+			return nil, err
+		}
+
+		// The file's keys may be those of other events, from another file.
+		if next.retitles <= plan.retitles || !slices.ContainsFunc(flags, plan.isIDFlag) {
+			advised, plan = append(advised, flags...), next
+		}
+	}
+
+	left := &plan.Problems
+	if len(left.Headers) == 0 && left.Rows > 0 && left.Rows+plan.cancelled < p.file.Rows && !p.options.SkipInvalid {
+		advised = append(advised, sheet.Flag{
+			Name: FlagSkipInvalid, Why: "imports the other rows; --rejects FILE writes those that are left out",
+		})
+	}
+	return &Advice{Flags: advised, Left: left}, nil
+}
+
+func (p *Plan) isIDFlag(flag sheet.Flag) bool {
+	return p.reading.IDFlag != nil && flag == *p.reading.IDFlag
+}
+
+// with plans again with more flags.
+func (p *Plan) with(ctx context.Context, flags []sheet.Flag, cluster Cluster) (*Plan, error) {
+	options := p.options
+	options.KeepCauses, options.DryRun = false, false
+
+	for _, flag := range flags {
+		if err := options.Set(flag); err != nil {
+			return nil, err
+		}
+	}
+	return Prepare(ctx, p.file, options, cluster)
+}
+
+// nextFlags returns the flags to try next. What the columns mean comes first, since the rest depends on it.
+func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
+	var ofHeaders, ofRows []sheet.Flag
+	for _, problem := range p.Problems.Headers {
+		if problem.Fix != nil {
+			ofHeaders = append(ofHeaders, *problem.Fix)
+		}
+	}
+	for _, group := range p.Problems.Groups {
+		if group.fix != nil {
+			ofRows = append(ofRows, *group.fix)
+		}
+	}
+
+	for _, candidates := range [][]sheet.Flag{ofHeaders, p.reading.Suggestions, p.hopelessColumns(), ofRows} {
+		var flags []sheet.Flag
+		for _, flag := range candidates {
+			isSame := func(other sheet.Flag) bool {
+				return other.Name == flag.Name && (flag.Name != sheet.FlagColumn || other.Value == flag.Value)
+			}
+			if !slices.ContainsFunc(tried, isSame) && !slices.ContainsFunc(flags, isSame) {
+				flags = append(flags, flag)
+			}
+		}
+
+		if len(flags) > 0 {
+			return flags
+		}
+	}
+	return nil
+}
+
+// hopelessColumns returns the flags that leave out columns for which too many rows fail. A few rows are better mended.
+func (p *Plan) hopelessColumns() (flags []sheet.Flag) {
+	const fewRows = 2
+
+	failures := make(map[sheet.Flag]int)
+	for _, group := range p.Problems.Groups {
+		first := group.Examples[0]
+		if first.Without == nil {
+			continue
+		}
+
+		failures[*first.Without] += group.Count
+		count := failures[*first.Without]
+		if count > fewRows && 100*count > first.Tolerance*p.file.Rows {
+			flags = append(flags, *first.Without)
+		}
+	}
+	return flags
+}

@@ -1,0 +1,56 @@
+package importer
+
+// matchBookings finds the events of the bookings that name none, as they will be after the rows of events.
+func (p *Plan) matchBookings() {
+	var after map[day][]*event
+
+	for _, w := range p.wishes {
+		if w == nil || !w.books() {
+			continue
+		}
+
+		if !w.named {
+			if after == nil {
+				after = p.eventsAfter()
+			}
+			p.findBooked(w, after[w.day])
+		}
+		if w.key.ID.Valid() {
+			p.book(w.key, w.customer)
+		}
+	}
+}
+
+// findBooked gives a booking the event that it fits best. It stays without an ID if it fits none. Where there are no
+// own IDs, that is the event of its slot.
+func (p *Plan) findBooked(w *wish, events []*event) {
+	for _, least := range []fit{exact, covered, completes} {
+		fitting := filter(events, func(e *event) bool { return w.fit(e) >= least })
+		if len(fitting) == 1 {
+			w.key = fitting[0].Key
+			return
+		}
+		if len(fitting) > 1 {
+			p.askForID(w, "fits", fitting)
+			return
+		}
+	}
+
+	if !p.options.HasCatalogue() {
+		w.key = w.shortKey()
+	}
+}
+
+// eventsAfter returns the events by their days, with the changes that rows make to them.
+func (p *Plan) eventsAfter() map[day][]*event {
+	after := make(map[day][]*event)
+	for d, events := range p.days {
+		after[d] = filter(events, func(e *event) bool { return p.claims[e.Key] == nil || p.invalid[p.claims[e.Key].index] })
+	}
+
+	for w := range p.eventWishes() {
+		e := p.eventAfter(w)
+		after[e.day] = append(after[e.day], e)
+	}
+	return after
+}

@@ -1,0 +1,64 @@
+package importer
+
+import (
+	"fmt"
+	"strings"
+
+	"dems/internal/sheet"
+)
+
+// Options say how a file is read, and what becomes of rows that are in doubt.
+type Options struct {
+	sheet.Options
+
+	Similar     Similar
+	OwnIDs      bool // new events get own IDs even where a short one is free
+	SkipInvalid bool // rows with problems are left out, and the rest is imported
+	DryRun      bool // the steps will only be shown, so the plan finds out what only sending them would
+	KeepCauses  bool // the plan keeps the cause of each such row
+}
+
+// Similar says what becomes of a row that is similar to an event. Without it, such a row is a problem.
+type Similar string
+
+// The choices.
+const (
+	Update Similar = "update"
+	Add    Similar = "add"
+)
+
+// The names of the flags, beside those of package sheet.
+const (
+	FlagSimilar     = "similar"
+	FlagIDs         = "ids"
+	FlagSkipInvalid = "skip-invalid"
+)
+
+// Flags has the names of all flags that Set takes.
+var Flags = []string{
+	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
+	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid,
+}
+
+// Set takes a flag. A copy of the options that was made before stays as it is.
+func (o *Options) Set(flag sheet.Flag) error {
+	value := strings.ToLower(flag.Value)
+
+	switch flag.Name {
+	case FlagSimilar:
+		o.Similar = Similar(value)
+		if o.Similar != Update && o.Similar != Add {
+			return fmt.Errorf("--similar %q: write update or add", flag.Value)
+		}
+	case FlagIDs:
+		o.OwnIDs = value == "own"
+		if !o.OwnIDs && value != "auto" {
+			return fmt.Errorf("--ids %q: write own or auto", flag.Value)
+		}
+	case FlagSkipInvalid:
+		o.SkipInvalid = true
+	default:
+		return o.Options.Set(flag)
+	}
+	return nil
+}

@@ -1,0 +1,279 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/internal/sheet"
+)
+
+// Cluster is what a plan needs to know of the present state.
+type Cluster interface {
+	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
+	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
+	// FindBookings answers commands of the operation getBooking, and passes on those that find one.
+	FindBookings(ctx context.Context, questions []dems.Command, found func(*dems.Command)) error
+}
+
+// Query asks for a part of the state.
+type Query struct {
+	// Events are of the manager's city. The value says whether their bookings are wanted, too.
+	Events map[dems.EventKey]bool
+	// Days asks for all events that begin on some days, in any city.
+	Days map[dems.City]Days
+}
+
+// Days are the days from one to another.
+type Days struct{ From, Until dems.Date }
+
+// Plan is a file that was read and compared with a cluster.
+type Plan struct {
+	// Problems are the reasons why rows cannot be imported.
+	Problems Problems
+	// Causes has the causes of those rows by their index, with Options.KeepCauses.
+	Causes map[int]string
+
+	file    *sheet.File
+	reading *sheet.Reading
+	options Options
+	notes   []string
+
+	invalid   []bool          // for each row
+	wishes    []*wish         // for each row; nil unless it is about an event, or books one that it does not name
+	cancelled int             // rows
+	usedTypes map[string]bool // the own types of the rows that are imported
+
+	events   map[dems.EventKey]*event // of the cluster, as far as rows may be about them
+	days     map[day][]*event
+	claims   map[dems.EventKey]*wish // the row that each event is
+	booked   map[dems.EventKey]guests
+	retitles int // rows with an ID whose event has another title
+}
+
+// guests are the customers whom rows book for an event. The value says that the cluster has the booking.
+type guests map[dems.UserID]bool
+
+// Prepare reads every row and compares it with a cluster. The error is none of rows: those are in Problems.
+func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Cluster) (*Plan, error) {
+	reading, err := file.Read(options.Options)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &Plan{
+		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
+		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(map[dems.EventKey]*event),
+		days: make(map[day][]*event), claims: make(map[dems.EventKey]*wish), booked: make(map[dems.EventKey]guests),
+	}
+	p.Problems.Headers = reading.Problems
+	if len(reading.Problems) > 0 {
+		return p, nil
+	}
+	if reading.HasEvents() && !options.User.IsManager() {
+		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers import events.")
+	}
+
+	if err := p.collect(); err != nil {
+		return nil, err
+	}
+	if err := p.readEvents(ctx, cluster); err != nil {
+		return nil, err
+	}
+
+	p.matchEvents()
+	p.checkNewEvents()
+	p.matchBookings()
+	return p, p.readBookings(ctx, cluster)
+}
+
+// Notes name what is left out or assumed, beside the notes of the file.
+func (p *Plan) Notes() []string { return slices.Concat(p.reading.Notes, p.notes) }
+
+func (p *Plan) note(format string, arguments ...any) {
+	const most = 20
+
+	if text := fmt.Sprintf(format, arguments...); len(p.notes) < most && !slices.Contains(p.notes, text) {
+		p.notes = append(p.notes, text)
+	}
+}
+
+// Blocked reports whether nothing may be sent.
+func (p *Plan) Blocked() bool {
+	return len(p.Problems.Headers) > 0 || p.Problems.Rows > 0 && !p.options.SkipInvalid
+}
+
+// collect keeps what is needed of each row to find its event.
+func (p *Plan) collect() error {
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return err
+		}
+
+		command := &row.Command
+		switch {
+		case len(row.Problems) > 0:
+			p.reject(row.Index, row.Problems...)
+		case row.Cancelled:
+			p.cancelled++
+		case p.file.Format == sheet.NDJSON:
+			p.usedTypes[command.Event.TypeName] = true
+		case command.Op == dems.BookEvent && command.Event.ID.Valid():
+			p.book(command.Event, command.Customer)
+		default:
+			p.wishes[row.Index] = newWish(row)
+		}
+	}
+	return nil
+}
+
+// reject leaves a row out.
+func (p *Plan) reject(index int, problems ...*sheet.Problem) {
+	p.invalid[index] = true
+	p.Problems.add(problems)
+
+	if p.options.KeepCauses {
+		var causes []string
+		for _, problem := range problems {
+			causes = append(causes, strings.TrimPrefix(problem.Column+": ", ": ")+problem.Cause)
+		}
+		p.Causes[index] = strings.Join(causes, " | ")
+	}
+}
+
+func (p *Plan) book(key dems.EventKey, customer dems.UserID) {
+	if p.booked[key] == nil {
+		p.booked[key] = make(guests)
+	}
+	p.booked[key][customer] = false
+}
+
+func (p *Plan) manages(city dems.City) bool {
+	return p.options.User.IsManager() && p.options.User.City == city
+}
+
+// canRead reports whether an event can be asked for by its key. At a level that has no such keys it cannot exist.
+func (p *Plan) canRead(key dems.EventKey) bool {
+	isNewType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
+	canExist := key.IsShort() || p.options.HasCatalogue() && !slices.ContainsFunc(p.reading.NewTypes, isNewType)
+	return canExist && p.manages(key.ID.City)
+}
+
+// readEvents asks for the events that rows name, and for those of the days of the other rows. Rows about events of
+// another city are refused, so nothing is asked for them.
+func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
+	query := Query{Events: make(map[dems.EventKey]bool), Days: make(map[dems.City]Days)}
+	days := make(map[day]bool)
+	stems := make(map[dems.EventKey]bool)
+
+	for _, w := range p.wishes {
+		switch {
+		case w == nil || !w.books() && !p.manages(w.city):
+		case w.key.ID.Valid() && p.canRead(w.key):
+			query.Events[w.key] = false
+		case !w.key.ID.Valid():
+			days[w.day], stems[w.ownKey(1)] = true, true
+			query.Days[w.city] = query.Days[w.city].with(w.date)
+		}
+	}
+	if len(query.Events) == 0 && len(query.Days) == 0 {
+		return nil
+	}
+
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
+		if line.Kind != dems.ExportEvent {
+			return nil
+		}
+
+		// An event that a row has once made may have moved to another day, and keeps its ID.
+		e := newEvent(line.Event)
+		_, named := query.Events[e.Key]
+		if (named || days[e.day] || stems[e.Key] || stems[stemOf(e.Key)]) && p.events[e.Key] == nil {
+			p.events[e.Key] = e
+			p.days[e.day] = append(p.days[e.day], e)
+		}
+		return nil
+	})
+}
+
+func (d Days) with(date dems.Date) Days {
+	if !d.From.Valid() || date.Compare(d.From) < 0 {
+		d.From = date
+	}
+	if date.Compare(d.Until) > 0 {
+		d.Until = date
+	}
+	return d
+}
+
+// checkNewEvents refuses the rows whose events are new and lack what a new event needs.
+func (p *Plan) checkNewEvents() {
+	for w := range p.eventWishes() {
+		var problems []*sheet.Problem
+		isNew := p.events[w.key] == nil && p.manages(w.city)
+
+		if isNew && !w.hasCapacity && p.options.Capacity == 0 {
+			problem := p.reading.Blame(w.place, "capacity", "",
+				"the event is new and needs a number of seats: write one, or give --capacity")
+			problem.Fix = &sheet.CapacityFlag
+			problems = append(problems, problem)
+		}
+		if isNew && !w.date.Valid() && p.options.HasCatalogue() {
+			problems = append(problems, p.reading.Blame(w.place, "eventID", w.key.ID.Name,
+				"there is no event with this ID, and a new one needs a date"))
+		}
+
+		if len(problems) > 0 {
+			p.reject(w.index, problems...)
+		} else if p.manages(w.city) {
+			p.usedTypes[w.key.TypeName] = true
+		}
+	}
+}
+
+// readBookings finds out which of the bookings the cluster has.
+func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
+	query := Query{Events: make(map[dems.EventKey]bool)}
+	var questions []dems.Command
+
+	for key, booked := range p.booked {
+		if p.canRead(key) {
+			query.Events[key] = true
+		}
+		if p.manages(key.ID.City) || !p.options.DryRun { // a real run is answered with already_booked
+			continue
+		}
+
+		for customer := range booked {
+			questions = append(questions, dems.Command{Op: dems.GetBooking, Event: key, Customer: customer})
+		}
+	}
+
+	found := func(key dems.EventKey, customer dems.UserID) {
+		if _, wanted := p.booked[key][customer]; wanted {
+			p.booked[key][customer] = true
+		}
+	}
+	if len(questions) > 0 {
+		err := cluster.FindBookings(ctx, questions, func(c *dems.Command) { found(c.Event, c.Customer) })
+		if err != nil {
+			return err
+		}
+	}
+	if len(query.Events) == 0 {
+		return nil
+	}
+
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
+		switch key := line.Event.Key; {
+		case p.booked[key] == nil:
+		case line.Kind == dems.ExportEvent && p.events[key] == nil:
+			p.events[key] = newEvent(line.Event)
+		case line.Kind == dems.ExportBooking:
+			found(key, line.Customer)
+		}
+		return nil
+	})
+}

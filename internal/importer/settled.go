@@ -1,0 +1,66 @@
+package importer
+
+import (
+	"cmp"
+	"slices"
+
+	"dems"
+)
+
+// eventAfter returns the event of a row as the row will leave it, as far as that tells it from others.
+func (p *Plan) eventAfter(w *wish) *event {
+	view, details := dems.EventView{Key: w.key}, dems.Details{}
+	if before := p.events[w.key]; before != nil {
+		view, details = before.EventView, *before.Details
+	}
+
+	details.Date, details.StartTime = cmp.Or(w.date, details.Date), cmp.Or(w.start, details.StartTime)
+	details.Title, details.Venue = cmp.Or(w.shownTitle, details.Title), cmp.Or(w.venue, details.Venue)
+	view.Details = &details
+	return newEvent(view)
+}
+
+// holdIfUnsettled leaves out all rows of a day if importing some would settle the doubts about the others. Those
+// would be skipped now and imported the next time, by a guess that nobody has seen.
+func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
+	inDoubt := slices.IndexFunc(rows, func(w *wish) bool { return p.invalid[w.index] })
+	if inDoubt < 0 || p.staysSettled(d, rows) {
+		return
+	}
+
+	for _, w := range rows {
+		if !p.invalid[w.index] {
+			p.refuse(w, "title", w.shownTitle, "held", "it depends on "+rows[inDoubt].place.String()+
+				" which event this row is; settle that one first, or write IDs in a column eventID")
+		}
+	}
+}
+
+// staysSettled matches the rows of a day with the events as they will be, and reports whether the result is the same.
+func (p *Plan) staysSettled(d day, rows []*wish) bool {
+	next := &Plan{
+		reading: p.reading, options: p.options, invalid: make([]bool, len(rows)), Causes: make(map[int]string),
+		events: make(map[dems.EventKey]*event), claims: make(map[dems.EventKey]*wish),
+	}
+	m := &dayMatcher{Plan: next, events: filter(p.days[d], func(e *event) bool { return p.claims[e.Key] == nil })}
+
+	var again []*wish
+	for i, w := range rows {
+		if !p.invalid[w.index] {
+			m.events = append(m.events, p.eventAfter(w))
+		}
+
+		fresh := *w
+		fresh.index, fresh.key = i, w.key.WithID(dems.EventID{})
+		again = append(again, &fresh)
+	}
+	for _, e := range m.events {
+		next.events[e.Key] = e
+	}
+
+	m.rows = slices.Clone(again)
+	m.matchPresent()
+	return slices.EqualFunc(rows, again, func(w, fresh *wish) bool {
+		return p.invalid[w.index] == next.invalid[fresh.index] && w.key == fresh.key
+	})
+}

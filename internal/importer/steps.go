@@ -1,0 +1,212 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/field"
+	"dems/internal/sheet"
+)
+
+// Step is a row with the command that it asks for.
+type Step struct {
+	sheet.Place
+	Index   int // of the row
+	Command dems.Command
+	// Expected is Created or Updated for a row of events, and Booked for one of bookings. It is 0 for
+	// NDJSON, which is not compared.
+	Expected dems.Outcome
+	// Unchanged says that the cluster is as the row says, or will be after an earlier row.
+	Unchanged bool
+	// Present is the event as it is now, if that is known.
+	Present dems.EventView
+	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse
+	// it, as far as that does not depend on seats, windows and limits.
+	Refusal *dems.Error
+}
+
+// Counts says what became of the rows of a file.
+type Counts struct {
+	Created   int `json:"created"`
+	Updated   int `json:"updated"`
+	Booked    int `json:"booked"`
+	Other     int `json:"other"` // operations of NDJSON that succeeded in another way
+	Unchanged int `json:"unchanged"`
+	Refused   int `json:"refused"`
+	Cancelled int `json:"cancelled"` // the file says so
+	Invalid   int `json:"invalid"`   // left out for their problems
+}
+
+// Total returns the number of rows.
+func (c *Counts) Total() int {
+	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid
+}
+
+// Done counts a row that has succeeded.
+func (c *Counts) Done(outcome dems.Outcome) {
+	switch outcome {
+	case dems.Created:
+		c.Created++
+	case dems.Updated:
+		c.Updated++
+	case dems.Booked:
+		c.Booked++
+	default:
+		c.Other++
+	}
+}
+
+// Skipped returns the counts of the rows that have no step.
+func (p *Plan) Skipped() Counts { return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows} }
+
+// NewTypes returns the types to add before the steps, in their order.
+func (p *Plan) NewTypes() (types []dems.NamedType) {
+	for _, added := range p.reading.NewTypes {
+		if p.usedTypes[added.Name] {
+			types = append(types, added)
+		}
+	}
+	return types
+}
+
+// Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
+// events before bookings. Range over it once.
+func (p *Plan) Steps() iter.Seq2[Step, error] {
+	return func(yield func(Step, error) bool) {
+		rounds := []dems.Op{0} // any
+		if p.reading.HasEvents() && p.reading.HasBookings() {
+			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
+		}
+
+		for _, op := range rounds {
+			for row, err := range p.reading.Rows() {
+				if err != nil {
+					yield(Step{}, err)
+					return
+				}
+
+				inTurn := op == 0 || op == row.Command.Op
+				if inTurn && !row.Cancelled && !p.invalid[row.Index] && !yield(p.step(row), nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (p *Plan) step(row *sheet.Row) Step {
+	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
+	w := p.wishes[row.Index]
+	if w != nil {
+		step.Command.Event = w.key
+	}
+
+	key := step.Command.Event
+	if present := p.events[key]; present != nil {
+		step.Present = present.EventView
+	}
+
+	switch {
+	case p.file.Format == sheet.NDJSON:
+	case row.Command.Op == dems.AddEvent:
+		p.putEvent(&step, row, w)
+	case !key.ID.Valid():
+		step.Expected = dems.Booked
+		step.Refusal = &dems.Error{Code: dems.EventNotFound,
+			Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID.", w.date, w)}
+		return step
+	default:
+		step.Expected, step.Unchanged = dems.Booked, p.booked[key][row.Command.Customer]
+		p.booked[key][row.Command.Customer] = true
+	}
+
+	if !step.Unchanged {
+		step.Refusal = p.foresee(&step, w)
+	}
+	return step
+}
+
+// putEvent completes the step of a row of events.
+func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
+	command, present := &step.Command, p.events[w.key]
+	details, cleared := row.Details, row.Zeros
+	if !w.key.ID.IsOwn() {
+		details.Date = dems.Date{}
+	}
+
+	// An end date that the times imply is stored where it can be, but it is no reason to change an event.
+	laterDay := row.LastDay.Compare(row.Details.Date) > 0
+	hasOther := present != nil && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
+	switch {
+	case laterDay && (hasOther || present == nil && p.options.HasCatalogue()):
+		details.EndDate = row.LastDay
+	case row.LastDay.Valid() && hasOther:
+		cleared = append(cleared, dems.ParamEndDate)
+	}
+	command.Patch = dems.NewPatch(details, cleared...)
+
+	if present == nil {
+		step.Expected = dems.Created
+		command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
+		command.If.Absent = !w.named && p.options.HasCatalogue() // somebody may take the ID meanwhile
+		return
+	}
+
+	after := command.Patch.Apply(*present.Details)
+	step.Expected, step.Unchanged = dems.Updated, command.Capacity == 0 || command.Capacity == present.Capacity
+	for parameter := range dems.ParameterSet(field.Parameters).All() {
+		step.Unchanged = step.Unchanged && after.Text(parameter) == present.Details.Text(parameter)
+	}
+}
+
+// foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand.
+func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
+	command, user := &step.Command, p.options.User
+	key, present := command.Event, p.events[command.Event]
+
+	if feature.Has(command.Level(), feature.Catalogue) && !p.options.HasCatalogue() {
+		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
+	}
+	if !p.options.DryRun {
+		return nil
+	}
+
+	after := command.Patch.Apply(step.Present.Body().Details)
+	after.Date = cmp.Or(after.Date, key.ID.Date)
+	willExist := present != nil || p.claims[key] != nil && !p.invalid[p.claims[key].index]
+
+	var code dems.Code
+	switch {
+	case command.Level() > p.options.Level:
+		code = dems.UpgradeRequired
+	case step.Expected == dems.Booked && !user.IsManager() && command.Customer != user:
+		code = dems.ForbiddenCustomer
+	case step.Expected == dems.Created && !p.manages(key.ID.City):
+		code = dems.ForbiddenCity
+	case step.Expected == dems.Booked && p.manages(key.ID.City) && !willExist:
+		code = dems.EventNotFound
+	case after.Validate() != nil: // the row's closes or endDate does not fit the event's opens or date, or the reverse
+		code = dems.MalformedRequest
+	case command.Capacity != 0 && command.Capacity < step.Present.Booked+step.Present.Held:
+		code = dems.CapacityBelowBooked
+	default:
+		return nil
+	}
+	return &dems.Error{Code: code, Detail: command.Advice(code)}
+}
+
+// explainLevel returns the subject of a sentence that says why a command needs a higher level.
+func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
+	switch {
+	case w != nil && !w.named && p.events[w.shortKey()] != nil && command.Event.ID.IsOwn():
+		return fmt.Sprintf("The slot has %s, and a second event in it", p.events[w.shortKey()])
+	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
+		return "An own ID"
+	case command.Patch.Changes(dems.ParamEndDate):
+		return "An event of several days"
+	}
+	return "This"
+}

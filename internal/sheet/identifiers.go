@@ -1,0 +1,149 @@
+package sheet
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"dems"
+)
+
+var (
+	// A mistyped short ID must not become an own one.
+	likeShortEventID = regexp.MustCompile(`(?i)^[a-z]{3}[mae]\d{4,8}$|^[A-Z]{4}\d{6}$`)
+	likeUserID       = regexp.MustCompile(`(?i)^[a-z]{3}[cm](?:\d{3,5}$|:)`)
+
+	bareEventID = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
+)
+
+func isBareEventID(text string) bool { return bareEventID.MatchString(strings.ToLower(text)) }
+
+// splitEvent returns the parts of the column eventID, which may have a type as well: seminar/TORM100519.
+func (p *rowParser) splitEvent() (eventType, id string) {
+	text := p.text(colEventID)
+	if eventType, id, both := strings.Cut(text, "/"); both {
+		return eventType, id
+	}
+	return "", text
+}
+
+// writtenEvent reads the column eventID. A bare value such as 243 is an own ID in a city.
+func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
+	eventType, text := p.splitEvent()
+	if text == "" && eventType == "" {
+		return event
+	}
+
+	id, valid := dems.ParseEventID(text)
+	mistyped := !valid && (likeShortEventID.MatchString(text) || p.beginsLikeShortID(text))
+	if !valid && !mistyped {
+		id, valid = dems.ParseEventID(city.String() + ":" + text)
+	}
+
+	mayBeTitle := foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
+	written := strings.Contains(text, ":") || !id.IsOwn()
+	switch {
+	case mistyped:
+		p.fail(colEventID, "write a city, M, A or E, and a day that exists as ddmmyy, as in TORM100531").Without = nil
+	case !valid && mayBeTitle:
+		p.fail(colEventID, "this is no event ID, as TORM100531 is; if the column has titles, name it title, or give %s",
+			p.flag(p.index[colEventID], colTitle, ""))
+	case !valid:
+		p.fail(colEventID, "write an event ID: a short one, as in TORM100531, or up to 64 of a-z 0-9 . _ -")
+	case !written && !p.options.HasCatalogue():
+		p.fail(colEventID, "this is no short event ID, as TORM100531 is; an own ID %s", NeedsCatalogue)
+	default:
+		p.checkCity(colEventID, id.City)
+	}
+	if p.failed[colEventID] {
+		return event
+	}
+
+	if eventType != "" {
+		event = p.knownType(colEventID, eventType)
+	}
+	return event.WithID(id)
+}
+
+// beginsLikeShortID reports whether a text is a city of the cluster, a slot and digits, with gaps or slips.
+func (p *rowParser) beginsLikeShortID(text string) bool {
+	const prefix = len("TORM")
+	if len(text) <= prefix {
+		return false
+	}
+
+	city, _ := dems.ParseCity(text[:prefix-1])
+	return p.options.Catalogue.Cities.Has(city) && slotAndDigits.MatchString(text[prefix-1:])
+}
+
+var slotAndDigits = regexp.MustCompile(`^[ -]?[MAEmae][ -]?[\d./Oo-]*\d[\d./Oo-]*$`)
+
+func (p *rowParser) checkCity(c column, city dems.City) {
+	if cities := p.options.Catalogue.Cities; !cities.Has(city) {
+		p.fail(c, "there is no city %s; the cluster has %s", city, cities).Without = nil
+	}
+}
+
+// knownType returns the type that a text in a column names.
+func (p *rowParser) knownType(c column, text string) dems.EventKey {
+	key, known := p.reading.typeOf(text)
+	switch {
+	case known:
+	case typeName(text) == "":
+		p.fail(c, "the name of a type has 2 to 32 letters and digits, as seminar has")
+	case p.hasBookings():
+		p.fail(c, "the cluster has no such type; import the events first")
+	default:
+		problem := p.fail(c, "%s", p.reading.unknownType())
+		problem.Value = text
+		problem.advise(p.reading.addTypesFlag())
+	}
+	return key
+}
+
+// withType completes an event by the column eventType or by the option.
+func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
+	text := p.text(colEventType)
+	if text == "" && event.Type == 0 {
+		text = p.options.Type
+	}
+
+	switch {
+	case text != "":
+		written := p.knownType(colEventType, text)
+		if written.Type != 0 && event.Type != 0 && !written.SameType(event) {
+			p.fail(colEventType, "the column %s says %s", p.name(colEventID), event.TypeString())
+		}
+		return cmp.Or(written, event).WithID(event.ID)
+
+	case event.Type == 0 && !p.failed[colEventID]:
+		problem := p.fail(colEventType, "the type is missing: write one, such as seminar, or give --type")
+		problem.Without = nil
+		if !p.hasBookings() {
+			problem.advise(p.reading.typeFlag())
+		}
+	}
+	return event
+}
+
+// customer reads the column customerID. A bare value such as 243 is an own ID in the user's city.
+func (p *rowParser) customer() dems.UserID {
+	text := p.text(colCustomer)
+	customer, valid := dems.ParseUserID(text)
+
+	bare := !valid && !likeUserID.MatchString(text)
+	if bare {
+		customer, valid = dems.ParseUserID(p.options.User.City.String() + "C:" + text)
+	}
+
+	switch {
+	case !valid || !customer.IsCustomer():
+		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001, "+
+			"or up to 64 of A-Z a-z 0-9 . _ - : |")
+	case bare && !p.options.HasCatalogue():
+		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001; an own ID %s", NeedsCatalogue)
+	default:
+		p.checkCity(colCustomer, customer.City)
+	}
+	return customer
+}

@@ -1,0 +1,224 @@
+package sheet
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"dems/internal/field"
+	"dems/internal/sheet/when"
+)
+
+// layout says where a table has which column.
+type layout struct {
+	*table
+	meanings []heading        // of the header's cells
+	index    [columnCount]int // of the cell; -1 where the table lacks the column
+	opIndex  int              // of the column op, or -1
+	// The header is that of an export, so every value means what it says.
+	exported bool
+	problems []*Problem // of the header
+
+	hinted [columnCount]when.Order // that a heading names, as "Date (dd/mm/yyyy)" does
+	inUTC  [columnCount]bool       // the heading says so
+	unit   time.Duration           // that the heading of the duration names
+
+	ignoring [columnCount]*Flag // the flag that leaves each column out
+}
+
+func newLayout(t *table, options *Options) *layout {
+	l := &layout{table: t, meanings: options.Columns.meaningsIn(t.cells), exported: isExportHeader(t.cells)}
+	l.opIndex = l.headed("op")
+	l.weighHeadings(options)
+
+	for c := range columnCount {
+		l.index[c] = l.choose(c)
+		if l.has(c) {
+			l.readHint(c)
+			l.ignoring[c] = l.flag(l.index[c], colIgnored, "leaves out a column that cannot be read")
+		}
+	}
+	return l
+}
+
+func (l *layout) has(c column) bool { return l.index[c] >= 0 }
+
+func (l *layout) hasBookings() bool { return l.has(colCustomer) }
+
+// headed returns the index of the column with a folded heading, or -1.
+func (l *layout) headed(name string) int {
+	return slices.IndexFunc(l.cells, func(c cell) bool { return foldName(c.text) == name })
+}
+
+// name returns a column's heading as the file has it.
+func (l *layout) name(c column) string {
+	if !l.has(c) {
+		return c.String()
+	}
+	return l.heading(l.index[c])
+}
+
+func (l *layout) heading(index int) string {
+	return cmp.Or(oneLine(l.cells[index].text), columnLetters(index))
+}
+
+// weighHeadings corrects the meanings that headings have by themselves, by their values and their neighbours.
+func (l *layout) weighHeadings(options *Options) {
+	gives := func(columns ...column) bool {
+		return slices.ContainsFunc(l.meanings, func(h heading) bool { return slices.Contains(columns, h.column) })
+	}
+	bookings, dated, titled := gives(colCustomer), gives(colDate, colStartTime), gives(colTitle)
+	fromSched := l.headed("eventkey") >= 0
+
+	for i := range l.meanings {
+		meaning, values, name := &l.meanings[i], &l.profiles[i], foldName(l.cells[i].text)
+		if bookings {
+			*meaning = inBookings(*meaning, name)
+		}
+		if meaning.standing == mapped {
+			continue
+		}
+
+		onlyDates := values.mostly(isDate) && !slices.ContainsFunc(values.samples, isTime)
+		hasNames := values.filled > 0 && !values.mostly(isCode) && !(titled && values.mostly(bareEventID.MatchString))
+
+		switch {
+		case name == "event" && dated && hasNames:
+			*meaning = heading{column: colTitle, standing: usual}
+		case name == "subject" && fromSched: // there it is a keyword
+			meaning.standing = usual
+		case meaning.column == colStartTime && onlyDates:
+			meaning.column, meaning.standing = colDate, usual
+		case meaning.column == colEndTime && onlyDates && !bookings:
+			meaning.column, meaning.standing = colEndDate, usual
+		case meaning.column == colSlot && values.mostly(isTime):
+			*meaning = heading{column: colStartTime, standing: usual}
+		case meaning.column == colSeats && !bookings,
+			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
+			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
+			meaning.column = colIgnored
+		}
+	}
+}
+
+// inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
+// and whether a seat is wanted count there. A name is that of the guest.
+func inBookings(h heading, name string) heading {
+	describesEvent := h.column > colDetails && !slices.Contains([]column{colVenue, colDate, colStartTime}, h.column)
+	isOfGuest := slices.Contains([]string{"name", "nom", "nome", "naam", "nombre"}, name) && h.standing != mapped
+
+	switch {
+	case h.column == colCapacity && (h.standing == mapped || !strings.Contains(name, "capac")):
+		h.column = colSeats
+	case describesEvent, isOfGuest, h.column == colCapacity, h.column == colDuration:
+		h.column = colIgnored
+	}
+	return h
+}
+
+// choose returns the index of the cell that gives a column, or -1. Of two columns for one value, as Venue and
+// Room, the user must choose. But an empty one yields, Day beside Date is the day of the week, and Event or
+// Customer beside an ID is a name.
+func (l *layout) choose(c column) int {
+	var candidates []int
+	for i, meaning := range l.meanings {
+		if meaning.column == c && (meaning.standing != usual || l.profiles[i].fits(c)) {
+			candidates = append(candidates, i)
+		}
+	}
+
+	prefer := func(better func(index int) bool) {
+		if slices.ContainsFunc(candidates, better) {
+			candidates = slices.DeleteFunc(candidates, func(i int) bool { return !better(i) })
+		}
+	}
+	prefer(func(i int) bool { return l.meanings[i].standing == mapped })
+	prefer(func(i int) bool { return l.profiles[i].filled > 0 })
+	if c == colDate {
+		prefer(func(i int) bool { return l.profiles[i].fits(c) })
+	}
+	prefer(func(i int) bool { return l.meanings[i].standing == fixed })
+	if len(candidates) == 0 {
+		return -1
+	}
+
+	slices.SortStableFunc(candidates, func(a, b int) int { return l.meanings[a].rank - l.meanings[b].rank })
+	first := l.meanings[candidates[0]]
+	if c == colDate || c == colEventID || c == colCustomer {
+		prefer(func(i int) bool { return l.meanings[i].rank == first.rank })
+	}
+
+	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
+	isMinor := first.standing == usual || (c == colTitle || c == colVenue) && l.hasBookings()
+	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
+	if len(candidates) > 1 && !isMinor && !allEmpty {
+		l.refuseDoubled(c, candidates)
+	}
+	return candidates[0]
+}
+
+// refuseDoubled names the columns that give the same value, and advises to keep one.
+func (l *layout) refuseDoubled(c column, candidates []int) {
+	kept := candidates[0]
+	if c == colVenue { // the room tells events apart, and the building does not
+		kept = slices.MaxFunc(candidates, func(a, b int) int {
+			return cmp.Or(l.profiles[a].filled-l.profiles[b].filled, len(l.profiles[a].samples)-len(l.profiles[b].samples))
+		})
+	}
+
+	for _, other := range candidates {
+		if other == kept {
+			continue
+		}
+
+		left, right := min(kept, other), max(kept, other)
+		fix := l.flag(other, colIgnored, fmt.Sprintf("takes the %s from %s", c, Excerpt(l.heading(kept))))
+		l.refuse(fix, "the columns %s (%s) and %s (%s) both give the %s: one has %s, the other %s; leave one out with %s",
+			Excerpt(l.heading(left)), columnLetters(left), Excerpt(l.heading(right)), columnLetters(right), c,
+			l.profiles[left].examples(), l.profiles[right].examples(), fix)
+	}
+}
+
+func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
+	place := Place{Sheet: l.sheet, Row: l.number}
+	l.problems = append(l.problems, &Problem{Place: place, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
+}
+
+// flag returns the flag that gives a cell of the header a meaning. It has the letters of a column whose heading
+// is not unique.
+func (l *layout) flag(index int, c column, why string) *Flag {
+	m := Mapping{l.heading(index), c}
+	if !slices.Equal(m.find(l.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) {
+		m.heading = columnLetters(index)
+	}
+	return &Flag{Name: FlagColumn, Value: m.String(), Why: why}
+}
+
+// dateHint matches the hint of a date that ends with the year. Its group matches if the day is first.
+var dateHint = regexp.MustCompile(`^.(?:(d)+[^a-z]*m+|m+[^a-z]*d+)[^a-z]*y`)
+
+// readHint reads what the end of a heading says about the values.
+func (l *layout) readHint(c column) {
+	hint := strings.ToLower(formatHint.FindString(l.cells[l.index[c]].text))
+	word := strings.TrimPrefix(strings.Trim(hint, "()[]_. "), "in ")
+
+	l.inUTC[c] = word == "utc" || word == "gmt"
+	if c == colDuration {
+		l.unit = when.Unit(word)
+	}
+
+	match := dateHint.FindStringSubmatch(hint)
+	switch {
+	case match == nil:
+	case match[1] != "":
+		l.hinted[c] = when.DayFirst
+	default:
+		l.hinted[c] = when.MonthFirst
+	}
+}
+
+// field returns the row of a column that is a field of events.
+func (c column) field() *field.Field { return &field.Table[c-colDetails] }

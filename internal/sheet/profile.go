@@ -1,0 +1,143 @@
+package sheet
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"dems"
+	"dems/internal/input"
+	"dems/internal/sheet/when"
+)
+
+// profile is what the cells of a column are like. It decides between columns that have the same meaning, and
+// shows what a column with an unknown heading may be.
+type profile struct {
+	filled   int      // cells with a value
+	samples  []string // the first different values
+	repeats  bool     // one of the samples came again
+	numbered int      // cells whose value is their position, from 1
+}
+
+const (
+	maxSamples     = 32
+	maxSampleBytes = 256
+)
+
+func (p *profile) add(text string) {
+	if text == "" || isPlaceholder(input.Trim(text)) {
+		return
+	}
+
+	p.filled++
+	if len(p.samples) == maxSamples {
+		return
+	}
+
+	sample := plainDigits(input.Trim(text[:min(len(text), maxSampleBytes)]))
+	if slices.Contains(p.samples, sample) {
+		p.repeats = true
+		return
+	}
+
+	p.samples = append(p.samples, strings.Clone(sample))
+	if sample == strconv.Itoa(p.filled) {
+		p.numbered++
+	}
+}
+
+// mostly reports whether at least half of the samples pass a test. A column without values has none that do.
+func (p *profile) mostly(test func(string) bool) bool {
+	passed := 0
+	for _, sample := range p.samples {
+		if test(sample) {
+			passed++
+		}
+	}
+	return passed > 0 && 2*passed >= len(p.samples)
+}
+
+// fits reports whether the values are like those of a column.
+func (p *profile) fits(c column) bool {
+	switch c {
+	case colDate, colEndDate:
+		return p.mostly(isDate)
+	case colStartTime, colEndTime:
+		return p.mostly(isTime)
+	case colCapacity, colSeats, colYear:
+		return p.mostly(isNumber)
+	case colAllDay, colActive:
+		return p.mostly(isBoolean)
+	case colDuration:
+		return p.mostly(func(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) })
+	}
+	return p.filled > 0
+}
+
+// examples lists the first values.
+func (p *profile) examples() string {
+	var quoted []string
+	for _, sample := range p.samples[:min(len(p.samples), 2)] {
+		quoted = append(quoted, Excerpt(sample))
+	}
+
+	if len(quoted) == 0 {
+		return "empty"
+	}
+	return strings.Join(quoted, ", ")
+}
+
+func isDate(text string) bool {
+	span, err := when.ParseSpan(text, 0)
+	lacksYear := errors.Is(err, when.ErrNoYear) && !isNumber(text)
+	return lacksYear || err == nil && span.Start.HasDate() || dayAndMonth.MatchString(text)
+}
+
+// dayAndMonth matches 04.03., which without its last point would be a time.
+var dayAndMonth = regexp.MustCompile(`^\d\d?\.\d\d?\.$`)
+
+func isTime(text string) bool {
+	const anyYear = 2000
+
+	span, err := when.ParseSpan(text, anyYear)
+	return err == nil && (span.Start.Clock.Valid() || span.AllDay)
+}
+
+func isNumber(text string) bool {
+	number, _ := parseWhole(text, true)
+	return number >= 0
+}
+
+func isBoolean(text string) bool {
+	_, known := parseBoolean(text)
+	return known
+}
+
+// isPhrase reports whether a value may be a title or a venue.
+func isPhrase(text string) bool {
+	isLink := strings.Contains(text, "://") || fileOrAddress.MatchString(text)
+	hasOtherMeaning := isLink || isDate(text) || isTime(text) || isBoolean(text)
+	return strings.ContainsFunc(text, unicode.IsLetter) && !hasOtherMeaning
+}
+
+var fileOrAddress = regexp.MustCompile(`^\S+\.[A-Za-z]{2,4}$`)
+
+// isWrittenEventID reports whether a value is an event ID with its city, or an attempt at a short one.
+func isWrittenEventID(text string) bool {
+	text = text[strings.LastIndexByte(text, '/')+1:]
+	_, valid := dems.ParseEventID(text)
+	return valid || likeShortEventID.MatchString(text)
+}
+
+// isCode reports whether a value is rather a key than a name.
+func isCode(text string) bool {
+	return isWrittenEventID(text) || !strings.Contains(text, " ") && strings.ContainsFunc(text, unicode.IsDigit)
+}
+
+func isCustomerID(text string) bool {
+	id, valid := dems.ParseUserID(text)
+	return valid && id.IsCustomer()
+}

@@ -1,0 +1,93 @@
+package sheet
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"dems"
+	"dems/internal/field"
+)
+
+// typeName returns the name of the type that a cell stands for: its letters and digits, so that "Children's
+// théâtre" is childrenstheatre. It returns "" if that is no name.
+func typeName(text string) string {
+	name := strings.Map(func(r rune) rune {
+		if r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) {
+			return -1
+		}
+		return r
+	}, ligatures.Replace(norm.NFD.String(strings.ToLower(text))))
+
+	key, valid := (&dems.Catalogue{AnyType: true}).ParseType(name[:min(len(name), dems.MaxTypeNameBytes)])
+	if !valid {
+		return ""
+	}
+	return key.TypeString()
+}
+
+var ligatures = strings.NewReplacer("ß", "ss", "œ", "oe", "æ", "ae", "ø", "o", "ł", "l")
+
+// typeOf returns the type that a text names, without an ID.
+func (r *Reading) typeOf(text string) (dems.EventKey, bool) {
+	key, seen := r.types[text]
+	if !seen {
+		key, _ = r.catalogue.ParseType(typeName(text))
+		if len(r.types) < maxRemembered {
+			r.types[text] = key
+		}
+	}
+	return key, key.Type != 0
+}
+
+// addTypes extends the catalogue of the reading by the unknown types among some labels, which are by name. Plays is
+// the type play if the file has both, unless it is an export, whose names are exact.
+func (r *Reading) addTypes(labels map[string]string, exact bool) {
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		_, inCluster := r.options.Catalogue.ParseType(name)
+		_, known := r.catalogue.ParseType(name)
+		if inCluster || known && !exact || len(r.catalogue.Types) >= dems.MaxTypes {
+			continue
+		}
+
+		added := dems.NamedType{Name: name}
+		if labels[name] != name {
+			added.Label = fitText(restoreWindows1252(labels[name]), &field.Table[field.Title])
+		}
+		r.catalogue.Types = append(slices.Clip(r.catalogue.Types), added)
+		r.NewTypes = append(r.NewTypes, added)
+	}
+
+	// A plural that is added after its singular would only relabel it.
+	slices.Reverse(r.NewTypes)
+}
+
+// unknownType returns the cause of a row whose type the cluster does not have.
+func (r *Reading) unknownType() string {
+	switch {
+	case !r.options.HasCatalogue():
+		return "write conference, seminar or tradeshow; another type " + NeedsCatalogue
+	case r.options.AddTypes:
+		return "the cluster has no such type, and no room for more types"
+	}
+	return "the cluster has no such type; --add-types adds it"
+}
+
+func (r *Reading) addTypesFlag() *Flag {
+	if !r.options.HasCatalogue() || r.options.AddTypes {
+		return nil
+	}
+	return &Flag{Name: FlagAddTypes, Why: "adds the types that the cluster does not have; a type cannot be removed"}
+}
+
+// typeFlag returns the advice for rows without a type.
+func (r *Reading) typeFlag() *Flag {
+	flag := &Flag{Name: FlagType, Value: "seminar", Why: "the type of rows without one; choose the name"}
+	if r.options.HasCatalogue() {
+		flag.Value = "event"
+	}
+	return flag
+}
