@@ -21,14 +21,18 @@ import (
 // newerChanges are the members of changes of a later version, and what this one does not know of them.
 var newerChanges = [][2]string{
 	{`"op":"bookEvent","by":"TORC0001","eventID":"TORM100519","eventType":"seminar","outcome":"booked"`, ""},
-	{`"op":"addEvent","title":null,"venue":"Hall","paid":true`, "/paid true"},
-	{`"op":"putOrder","by":"TORS:shop","order":{"items":[1]}`, `/by TORS:shop, /op putOrder, /order {"items":[1]}`},
+	{`"op":"addEvent","title":null,"venue":"Hall","free":true`, "/free true"},
+	{`"op":"putQuote","by":"TORX:shop","quote":{"items":[1]}`, `/by TORX:shop, /op putQuote, /quote {"items":[1]}`},
 	{`"op":"merge","bookings":[1],"affected":7,"capacity":"all"`, "/affected 7, /bookings [1], /capacity all, /op merge"},
 	{`"op":"bookEvent","customerID":"TORC#2345","eventID":"TOR#m100519"`, "/customerID TORC#2345, /eventID TOR#m100519"},
 	{`"op":"bookEvent","eventType":"seminars"`, "/eventType seminars"},
 	{
-		`"op":"expireHold","effects":[{"outcome":"left"},{"outcome":"moved","reason":"lottery","seats":2}]`,
-		"/effects/1/outcome moved, /effects/1/reason lottery, /effects/1/seats 2",
+		`"op":"expireHold","effects":[{"outcome":"left"},{"outcome":"moved","reason":"lottery","rows":2}]`,
+		"/effects/1/outcome moved, /effects/1/reason lottery, /effects/1/rows 2",
+	},
+	{
+		`"op":"putOrder","state":"paid","order":{"sum":9,"items":[1,{"tickets":[{"row":"F"}]}]},"dropped":[{"why":"x"}]`,
+		"/dropped/0/why x, /order/items/0 1, /order/items/1/tickets/0/row F, /order/sum 9, /state paid",
 	},
 }
 
@@ -62,7 +66,7 @@ func TestNewerChangesArePassedOn(t *testing.T) {
 			check(t, nil, change[1], page.Unknown[i].String())
 			check(t, nil, newerChange(i), string(page.Lines[i]))
 		}
-		check(t, nil, "putOrder", page.Changes[2].Name())
+		check(t, nil, "putQuote", page.Changes[2].Name())
 		check(t, nil, "Hall", page.Changes[1].Patch.Details.Venue)
 		check(t, nil, true, page.Changes[5].Event == dems.EventKey{})
 		check(t, nil, dems.Left, page.Changes[6].Effects[0].Outcome)
@@ -124,13 +128,13 @@ func TestUnknownCodeIsJudgedByItsStatus(t *testing.T) {
 			attempts := 0
 			api := clientOf(t, func(*http.Request) (*http.Response, error) {
 				attempts++
-				return jsonAnswer(status, "application/problem+json", `{"code":"in_order","detail":"Ask the shop."}`), nil
+				return jsonAnswer(status, "application/problem+json", `{"code":"on_loan","detail":"Ask the shop."}`), nil
 			}, nil).As(userID(t, "TORM0001"))
 
 			_, err := api.AddEvent(t.Context(), eventKey(t, dems.Seminar, "TORM100519"), 1)
 			failed, _ := errors.AsType[*client.Error](err)
-			check(t, nil, "in_order: Ask the shop.", err.Error())
-			if failed.UnknownCode != "in_order" || dems.CodeOf(err) != want.code || attempts > 1 != want.retried {
+			check(t, nil, "on_loan: Ask the shop.", err.Error())
+			if failed.UnknownCode != "on_loan" || dems.CodeOf(err) != want.code || attempts > 1 != want.retried {
 				t.Errorf("%d: %+v after %d attempts", status, *failed, attempts)
 			}
 		})
@@ -152,8 +156,8 @@ func TestUnknownDenialSettlesNoEarlierAttempt(t *testing.T) {
 func TestBatchPassesOnNewerAnswers(t *testing.T) {
 	api := clientOf(t, func(request *http.Request) (*http.Response, error) {
 		_, _ = io.Copy(io.Discard, request.Body)
-		return jsonAnswer(200, "application/x-ndjson", `{"line":1,"status":201,"body":{"outcome":"checkedIn"}}
-{"line":2,"status":409,"body":{"code":"in_order"}}
+		return jsonAnswer(200, "application/x-ndjson", `{"line":1,"status":201,"body":{"outcome":"lent"}}
+{"line":2,"status":409,"body":{"code":"on_loan"}}
 `), nil
 	}, nil).As(userID(t, "TORM0001"))
 
@@ -170,7 +174,7 @@ func TestBatchPassesOnNewerAnswers(t *testing.T) {
 			got = append(got, answer.Err.CodeName())
 		}
 	}
-	check(t, nil, "[/outcome checkedIn in_order]", fmt.Sprint(got))
+	check(t, nil, "[/outcome lent on_loan]", fmt.Sprint(got))
 }
 
 func TestBrowseGoesOnAfterAnUnknownKey(t *testing.T) {
