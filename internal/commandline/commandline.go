@@ -17,8 +17,8 @@ import (
 )
 
 // Finish completes a tree of commands. A command without Args takes the arguments that its Use
-// names: [NODE] may be absent, and EVENT may be two words. A command that does nothing itself needs
-// one of its own commands. Flags take their values as people write them.
+// names: [NODE] may be absent, EVENT may be two words, and ITEM... any number but none. A command that does
+// nothing itself needs one of its own commands. Flags take their values as people write them.
 func Finish(root *cobra.Command, version string) {
 	root.SilenceErrors, root.SilenceUsage, root.Version = true, true, version
 	root.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
@@ -71,7 +71,10 @@ func checkArguments(command *cobra.Command, given []string) error {
 			most++
 		}
 		if most > len(given) && name[0] != '[' && (name != "EVENT" || len(given) == 0) {
-			return fmt.Errorf("%s is missing: write %s", name, command.UseLine())
+			return fmt.Errorf("%s is missing: write %s", strings.TrimSuffix(name, "..."), command.UseLine())
+		}
+		if strings.HasSuffix(name, "...") {
+			return nil
 		}
 	}
 	switch {
