@@ -44,7 +44,8 @@ func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cur
 // describedMembers are those without which the description of a change would be wrong.
 var describedMembers = []string{
 	"op", "by", "customerID", "eventID", "eventType", "newEventID", "newEventType", "oldEventID", "oldEventType",
-	"outcome", "reason", "affected", "effects", "to", "holders",
+	"outcome", "reason", "affected", "effects", "to", "holders", "orderID", "order", "orders", "state", "items",
+	"dropped",
 }
 
 // canDescribe reports whether a change has nothing unknown but further members. It warns of each of those once.
@@ -52,7 +53,8 @@ func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
 	var names []string
 	for pointer := range unknown {
 		name := path.Base(pointer)
-		if slices.Contains(describedMembers, name) || path.Dir(pointer) == "/holders" {
+		isElement := slices.Contains([]string{"holders", "orders", "items", "dropped"}, path.Base(path.Dir(pointer)))
+		if slices.Contains(describedMembers, name) || isElement {
 			return false
 		}
 		if !c.named[name] {
@@ -85,28 +87,49 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 		fmt.Fprintf(text, "  %s keeps a seat\n", holder)
 	}
 
+	for _, order := range c.Orders {
+		fmt.Fprintf(text, "  %s\n", describeOrder(&order))
+	}
+	for _, item := range c.Dropped {
+		fmt.Fprintf(text, "  dropped %s\n", itemText(item))
+	}
+
 	for _, affected := range c.Affected {
 		fmt.Fprintf(text, "  %s %s", affected.Customer, affected.Outcome)
 		if affected.Outcome == dems.Rebooked {
 			fmt.Fprintf(text, " to %s", affected.Event)
 		}
-		fmt.Fprintln(text)
+		fmt.Fprintln(text, withParty(affected.Party))
 	}
 
 	for _, effect := range c.Effects {
-		fmt.Fprintf(text, "  %s %s %s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
-			until(effect.Expires), effect.Reason)
+		fmt.Fprintf(text, "  %s %s %s%s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
+			until(effect.Expires), withParty(effect.Party), effect.Reason)
 	}
+}
+
+// describeOrder returns an order as a change has left it.
+func describeOrder(order *dems.Order) string {
+	items := make([]string, len(order.Items))
+	for i, item := range order.Items {
+		items[i] = itemText(item.Item)
+	}
+	return fmt.Sprintf("order %s is %s%s%s", order.ID, order.State, until(order.Expires),
+		prefixed(": ", strings.Join(items, " ")))
 }
 
 // changeSubject says what a change did to which event. A customer does not learn that of another's operation.
 func changeSubject(c *dems.Change) string {
-	if c.Event == (dems.EventKey{}) {
+	if c.Event == (dems.EventKey{}) && c.OrderID == "" {
 		return ""
 	}
 
-	subject := c.Event.String()
+	subject, party := c.Event.String(), c.Party
 	switch {
+	case c.Op.Parameters().Has(dems.ParamOrderID), c.Event == dems.EventKey{}:
+		subject, party = "order "+c.OrderID, dems.Party{}
+	case c.Op == dems.CancelTicket, c.Op == dems.CheckIn, c.Op == dems.UndoCheckIn:
+		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)
 	case c.Op == dems.AddType:
 		subject = c.Event.TypeString()
 	case c.Op == dems.SwapEvent:
@@ -121,6 +144,7 @@ func changeSubject(c *dems.Change) string {
 		subject += ": " + c.Outcome.String() + until(c.Expires)
 	}
 
+	subject += withParty(party)
 	if c.Position != 0 {
 		subject += fmt.Sprintf(", position %d", c.Position)
 	}

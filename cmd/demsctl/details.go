@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,9 +26,10 @@ func (p *program) addCommand() *cobra.Command {
   demsctl --user TORM2345 event add seminar/TORE120531 --capacity 80 --title 'Night Sky' --start-time 19:30 --if-absent
   demsctl --user TORM2345 event add seminar/TORM100519 --venue 'Hall 2' --clear opens,closes
   demsctl --user TORM2345 event add play/TOR:lear-0201 --date 2031-02-01 --start-time 19:30 --title Lear --capacity 300
-  demsctl --user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-22`,
+  demsctl --user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-22
+  demsctl --user TORM2345 event add play/TOR:gala --seats-per-customer 6 --categories stalls=300,student=50 --paid`,
 		func(c *dems.Command, arguments []string) error {
-			if err := readEvent(c, arguments); err != nil {
+			if err := readEvent(c, takeSwitch(command.Flags(), arguments)); err != nil {
 				return err
 			}
 			return readAddition(c, command.Flags())
@@ -38,20 +40,63 @@ needed only for a new event. --clear, or an empty value, removes a detail.
 A new event with an own ID, as in TOR:hamlet-0115, needs --date. Another --date postpones it, and
 everybody keeps the seat. An event with a short ID has the date of that ID.
 
+--categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
+
 event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
 
 	flags := command.Flags()
 	flags.String("capacity", "", "seats, from 1 to 1000000")
 	for _, detail := range field.Table {
-		flags.String(detail.Flag(), "", detail.Help)
-		if detail.Kind == field.Text {
-			commandline.KeepQuotes(flags.Lookup(detail.Flag()))
-		}
+		addDetailFlag(flags, &detail)
 	}
 	flags.StringSlice("clear", nil, "`details` to remove, as in venue,closes")
 	flags.Bool("if-absent", false, "only add: refuse if the event exists")
 	addIfRevision(flags)
 	return command
+}
+
+func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
+	switch detail.Kind {
+	case field.Switch:
+		flags.Bool(detail.Flag(), false, detail.Help)
+	case field.Quotas:
+		flags.Var(new(joinedFlag), detail.Flag(), detail.Help)
+	case field.Text:
+		flags.String(detail.Flag(), "", detail.Help)
+		commandline.KeepQuotes(flags.Lookup(detail.Flag()))
+	default:
+		flags.String(detail.Flag(), "", detail.Help)
+	}
+}
+
+// joinedFlag is the value of a flag whose repetitions add up to one list with commas.
+type joinedFlag []string
+
+func (f *joinedFlag) String() string { return strings.Join(*f, ",") }
+
+func (f *joinedFlag) Type() string { return "list" }
+
+func (f *joinedFlag) Set(text string) error {
+	*f = append(*f, text)
+	return nil
+}
+
+// takeSwitch reads --paid false as --paid=false, since the other details are written with a space. It returns the
+// arguments without that word.
+func takeSwitch(flags *pflag.FlagSet, arguments []string) []string {
+	name := field.Of(dems.ParamPaid).Flag()
+	if !flags.Changed(name) {
+		return arguments
+	}
+
+	for i, word := range arguments {
+		others := slices.Delete(slices.Clone(arguments), i, i+1)
+		isTruth := slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(word))
+		if _, err := parseWholeEvent(others...); isTruth && err == nil && flags.Set(name, word) == nil {
+			return others
+		}
+	}
+	return arguments
 }
 
 func addIfRevision(flags *pflag.FlagSet) {
@@ -125,7 +170,7 @@ func readPatch(flags *pflag.FlagSet) (*dems.Patch, error) {
 		if isGiven || cleared[parameter] {
 			named = append(named, parameter)
 		}
-		if text == "" {
+		if text == "" || !isGiven {
 			continue
 		}
 
@@ -175,9 +220,22 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 	case *dems.Date:
 		*value, err = parseDate(text)
 	case *uint32:
-		*value, err = parseNumber(text, detail.Unit, 0, uint64(detail.Max))
+		*value, err = parseNumber(text, detail.Unit, uint64(detail.Min), uint64(detail.Max))
+	case *dems.Categories:
+		*value, err = parseCategories(text)
+	case *bool:
+		*value, err = strconv.ParseBool(text)
 	}
 	return err
+}
+
+func parseCategories(text string) (dems.Categories, error) {
+	categories, valid := dems.ParseCategories(text)
+	if !valid || categories == "" {
+		return "", errors.New("write up to 32 names of a-z 0-9 . _ - once each, with their seats, as in " +
+			"stalls=300,student=50")
+	}
+	return categories, nil
 }
 
 func parseDate(text string) (dems.Date, error) {

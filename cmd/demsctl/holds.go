@@ -11,9 +11,10 @@ import (
 // holdCommands returns the commands of holds and waiting lists.
 func (p *program) holdCommands() []*cobra.Command {
 	var seconds string
-	hold := p.operation(dems.HoldSeat, "hold EVENT", "Keep a seat for a while, until it is booked or released", `
+	hold := p.seatsOperation(dems.HoldSeat, "hold EVENT", "Keep seats for a while, until they are booked or released", `
   demsctl --user MTLC0001 hold conference/MTLA110519
-  demsctl --user TORM2345 hold conference/MTLA110519 --customer MTLC0001 --seconds 120`,
+  demsctl --user TORM2345 hold conference/MTLA110519 --customer MTLC0001 --seconds 120
+  demsctl --user TORC:48214 hold play/TOR:gala --seats 2 --category stalls`,
 		func(c *dems.Command, arguments []string) (err error) {
 			c.Seconds, err = parseSeconds(seconds, 1, dems.MaxHoldSeconds)
 			if err != nil {
@@ -31,10 +32,11 @@ func (p *program) holdCommands() []*cobra.Command {
 }
 
 func (p *program) waitlistCommand() *cobra.Command {
-	join := p.operation(dems.JoinWaitlist, "join EVENT", "Wait for a seat of a full event", `
+	join := p.seatsOperation(dems.JoinWaitlist, "join EVENT", "Wait for a seat of a full event", `
   demsctl --user OTWC0002 waitlist join seminar/TORA100519`, readEvent)
-	join.Long = `Join the waiting list of a full event. A seat that becomes free goes to the first in line: as a
-booking or, if the event has --offer-seconds, as a hold. schedule shows the position.`
+	join.Long = `Join the waiting list of a full event. A seat that becomes free goes to the first in line whose
+request fits: as a booking or, if the event is paid or has --offer-seconds, as a hold. A party gets all
+its seats at once, and keeps its place until then. schedule shows the position.`
 
 	leave := p.operation(dems.LeaveWaitlist, "leave EVENT", "Leave a waiting list", `
   demsctl --user OTWC0001 waitlist leave seminar/TORA100519`, readEvent)

@@ -79,7 +79,7 @@ func (p *program) printLog(ctx context.Context, api *client.Client, city dems.Ci
 // formatRecord returns a record as one line for people, or as it stands where it cannot be read.
 func (p *program) formatRecord(record []byte) string {
 	var r struct {
-		Time, Op, By, CustomerID, EventType, EventID, NewEventType, NewEventID, Status string
+		Time, Op, By, CustomerID, EventType, EventID, NewEventType, NewEventID, OrderID, Status string
 
 		Seq      uint64
 		Response struct{ Code, Text string }
@@ -95,6 +95,7 @@ func (p *program) formatRecord(record []byte) string {
 		who += " for " + r.CustomerID
 	}
 	event := strings.Trim(r.EventType+r.NewEventType+"/"+r.EventID+r.NewEventID, "/")
+	event = cmp.Or(event, r.OrderID)
 	result := strings.TrimSpace(r.Status + " " + r.Response.Code)
 	return printable(fmt.Sprintf("%s %7d  %s %s %s: %s: %s", r.Time, r.Seq, who, r.Op, event, result, r.Response.Text))
 }

@@ -1,6 +1,6 @@
-// Command demsctl is the command line of DEMS: the operations of managers and customers, a look at
-// the cluster and its logs, a load generator, and failure drills. It talks to front ends and, but
-// for drills, to nothing else.
+// Command demsctl is the command line of DEMS: the operations of managers, customers, shops and doors,
+// a look at the cluster and its logs, a load generator, and failure drills. It talks to front ends and,
+// but for drills, to nothing else.
 package main
 
 import (

@@ -17,20 +17,24 @@ import (
 
 // operations returns the commands of the operations. A shell has them as well.
 func (p *program) operations() []*cobra.Command {
-	book := p.operation(dems.BookEvent, "book EVENT", "Book an event", `
+	book := p.seatsOperation(dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001
-  demsctl --user TORC:48213 book play/TOR:hamlet-0115`, readEvent)
+  demsctl --user TORC:48213 book play/TOR:hamlet-0115
+  demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, readEvent)
+	book.Long = `Book seats of an event, once a customer. Without --seats it books all that the customer holds or
+was offered, or else one. booking shows the tickets with their codes. order put books several events
+or categories together.`
 
-	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking of a customer", `
+	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking, with its tickets", `
   demsctl --user MTLC0001 booking TORM100519
   demsctl --user TORM2345 booking seminar/TORM100519 --customer MTLC0001`)
-	cancel := p.bookingOperation(dems.CancelEvent, "cancel EVENT", "Cancel a booking", `
+	cancel := p.bookingOperation(dems.CancelEvent, "cancel EVENT", "Cancel a booking, with all its seats", `
   demsctl --user MTLC0001 cancel TORM100519
   demsctl --user MTLC0001 cancel seminar/TORM100519`)
 
 	var from, to string
-	swap := p.operation(dems.SwapEvent, "swap --from EVENT --to EVENT",
+	swap := p.seatsOperation(dems.SwapEvent, "swap --from EVENT --to EVENT",
 		"Give up a booking for another one, in one step or not at all", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
@@ -45,7 +49,7 @@ func (p *program) operations() []*cobra.Command {
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
 	return append(p.holdCommands(), p.eventCommand(), book, booking, p.scheduleCommand(), cancel, swap,
-		p.typeCommand())
+		p.orderCommand(), p.ticketCommand(), p.checkInCommand(), p.typeCommand())
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
@@ -85,14 +89,19 @@ func (p *program) eventCommand() *cobra.Command {
 }
 
 func (p *program) bookingsCommand() *cobra.Command {
+	var held bool
 	command := p.operation(dems.ListBookings, "bookings EVENT", "List the customers who have booked an event", `
-  demsctl --user TORM2345 event bookings TORM100519 seminar`, func(c *dems.Command, arguments []string) error {
-		c.Limit = dems.MaxPage
+  demsctl --user TORM2345 event bookings TORM100519 seminar
+  demsctl --user TORM2345 event bookings play/TOR:gala --held`, func(c *dems.Command, arguments []string) error {
+		c.Limit, c.OnlyHeld = dems.MaxPage, held
 		return readEvent(c, arguments)
 	})
 
 	command.Long = `List all customers who have booked an event, in the order of their bookings, for managers of
-its city. A long list is read in pages, each as of its own moment. With -o json every page is one line.`
+its city. It has a line for each seat, with its ticket, category, order and check-in, but no code.
+A long list is read in pages, each as of its own moment. With -o json every page is one line.`
+	command.Flags().BoolVar(&held, "held", false, "list the seats that are held or offered instead")
+	p.addTicketsFlag(command)
 	return command
 }
 
@@ -207,7 +216,7 @@ func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Co
 			p.noteReplay(result, err)
 		}
 		if err != nil {
-			return err
+			return nameItem(err, asked.OrderItems())
 		}
 
 		err = p.emitText(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
@@ -252,7 +261,8 @@ func (p *program) noteReplay(result *client.Result, err error) {
 
 // showsEvents reports whether a command is event list or event show.
 func showsEvents(command *cobra.Command) bool {
-	return strings.HasSuffix(command.CommandPath(), " event list") || command.Name() == "show"
+	path := command.CommandPath()
+	return strings.HasSuffix(path, " event list") || strings.HasSuffix(path, " event show")
 }
 
 // browseCommand returns the command by which everybody sees the events that a refused one has named.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +16,8 @@ import (
 )
 
 // runExample runs an example in a new cluster with two events and, unless it books, one booking. For
-// holds and waits there is a third event, which is full, and for own IDs there are two plays. It returns what
-// the example has printed and what it has written to user logs.
+// holds and waits there is a third event, which is full, and for own IDs there are two plays. For orders and
+// tickets there is a gala. It returns what the example has printed and what it has written to user logs.
 func runExample(t *testing.T, arguments []string) (output, logged string) {
 	t.Helper()
 
@@ -35,7 +36,8 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user MTLC0001 hold seminar/TORA100519",
 			"--user OTWC0001 waitlist join seminar/TORA100519")
 	}
-	if strings.Contains(strings.Join(arguments, " "), "TOR:") {
+	needsGala := regexp.MustCompile(`TOR:gala| order | ticket `).MatchString(strings.Join(arguments, " "))
+	if needsGala || strings.Contains(strings.Join(arguments, " "), "TOR:") {
 		setup = append(setup,
 			"--user TORM2345 type add play",
 			"--user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-15 --title Hamlet --capacity 3",
@@ -48,7 +50,15 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
 	}
 
-	output = wantRun(t, getenv, "", exitDone, arguments...)
+	code := ""
+	if needsGala {
+		code = setUpGala(t, getenv)
+	}
+	if at := slices.Index(arguments, exampleCode); at >= 0 {
+		arguments[at] = code
+	}
+
+	output = wantRun(t, getenv, code, exitDone, arguments...)
 
 	folder := os.DirFS(getenv("DEMS_LOG_DIR"))
 	files, _ := fs.Glob(folder, "*.log") // the pattern is valid
@@ -60,6 +70,30 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		logged += string(data)
 	}
 	return output, logged
+}
+
+// exampleCode is the code in the examples, which no cluster has issued.
+const exampleCode = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
+
+// setUpGala adds an event with the booked order cart-7 and the held order cart-8. It returns the code of the
+// first ticket of cart-7, and checks the other two in.
+func setUpGala(t *testing.T, getenv func(string) string) (code string) {
+	t.Helper()
+	do := func(line string) string {
+		return wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
+	}
+
+	do("--user TORM2345 event add play/TOR:gala --date 2031-02-01 --capacity 30 --seats-per-customer 8 " +
+		"--categories stalls=30,student=5")
+	codes := codePattern.FindAllString(do("--user TORC:48213 order put cart-7 play/TOR:gala/stalls=3"), -1)
+	do("--user TORC:48213 order put cart-8 play/TOR:gala/stalls=2 --hold-seconds 600")
+	if len(codes) != 3 {
+		t.Fatalf("the order has the codes %q", codes)
+	}
+
+	do("--user TORD:gate-1 check-in play/TOR:gala " + codes[1])
+	do("--user TORD:gate-1 check-in play/TOR:gala " + codes[2])
+	return codes[0]
 }
 
 // TestEveryOperationHasACommand runs the examples of the commands that the command line and the shell

@@ -94,6 +94,7 @@ func problemDocument(failed *client.Error) []byte {
 		Key   string `json:"idempotencyKey,omitzero"`
 		Cause string `json:"cause,omitzero"`
 	}{Problem: failed.Code.Problem(failed.Status, failed.Detail), Key: failed.Key}
+	problem.Item = failed.Item
 	if failed.Err != nil {
 		problem.Cause = failed.Err.Error()
 	}
@@ -106,10 +107,10 @@ func problemDocument(failed *client.Error) []byte {
 
 // colours are the words that terminals show in colour if they fill a field, by SGR code.
 var colours = map[string]*regexp.Regexp{
-	"32": regexp.MustCompile(`(?m)(^|  )(healthy|readdition|recovery|Passed)(  |$)`),
-	"33": regexp.MustCompile(`(?m)(^|  )(suspected|replacing|accusation|suspicion)(  |$)`),
+	"32": regexp.MustCompile(`(?m)(^|  )(healthy|readdition|recovery|Passed|ADMIT)(  |$)`),
+	"33": regexp.MustCompile(`(?m)(^|  )(suspected|replacing|accusation|suspicion|RESCAN|UNKNOWN)(  |$)`),
 	"31": regexp.MustCompile(
-		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|Not passed)(  |:|$)`),
+		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|Not passed|REFUSE)(  |:|$)`),
 }
 
 // coloured returns a text with its colours, where there are colours.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -106,17 +105,24 @@ func readEvent(c *dems.Command, arguments []string) (err error) {
 // parseCustomer parses the customer that an operation is for. "" is the user, if that is a
 // customer.
 func parseCustomer(text string, user dems.UserID) (customer dems.UserID, err error) {
+	if text == "" && user.IsDoor() {
+		return user, failuref(dems.ForbiddenRole, "A door browses events and checks tickets in, and does nothing else.")
+	}
 	if text == "" && !user.IsCustomer() {
-		return user, errors.New("a manager acts for a customer: name one with --customer, as in --customer MTLC0001")
+		return user, fmt.Errorf("a %s acts for a customer: name one with --customer, as in --customer MTLC0001",
+			roleNames[user.Role])
 	}
 	if text == "" {
 		return user, nil
 	}
 	if err = customer.UnmarshalText([]byte(text)); err == nil && !customer.IsCustomer() {
-		err = dems.Errorf(dems.InvalidUserID, "%s is a manager; --customer is a customer, as in TORC0001.", customer)
+		err = dems.Errorf(dems.InvalidUserID, "%s is a %s; --customer is a customer, as in TORC0001.", customer,
+			roleNames[customer.Role])
 	}
 	return customer, err
 }
+
+var roleNames = map[dems.Role]string{dems.Manager: "manager", dems.Shop: "shop", dems.Door: "door"}
 
 // names returns the names of values.
 func names[T fmt.Stringer](values []T) []string {

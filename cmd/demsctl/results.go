@@ -25,9 +25,11 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 	case dems.AddEvent:
 		fmt.Fprintf(page, "%s: %s\n", outcome, describe(result.Event))
 		writeDetails(page, &result.Event)
+		writeCategories(page, &result.Event)
 	case dems.GetEvent:
 		fmt.Fprintln(page, describe(result.Event))
 		writeDetails(page, &result.Event)
+		writeCategories(page, &result.Event)
 	case dems.RemoveEvent:
 		fmt.Fprintf(page, "Removed: %s\n", describe(result.Event))
 		writeRemoval(page, result, false)
@@ -38,12 +40,13 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
 		}
-		for i, booked := range result.Bookings {
-			fmt.Fprintln(page, unknown.Text(element("bookings", i)+"/customerID", booked.Customer))
-		}
+		p.writeGuests(page, result)
 	case dems.GetBooking:
 		booked := result.Booking
 		fmt.Fprintf(page, "%s has booked %s\n", booked.Customer, booked.Key())
+		for _, ticket := range ticketsOf(&booked) {
+			fmt.Fprintf(page, "  %s\n", ticketCells(&ticket))
+		}
 	case dems.ListEventAvailability:
 		if len(result.Events) > 0 && isTerminal(p.stdout) {
 			new(eventTable).write(page, result.Events, unknown)
@@ -51,18 +54,21 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		fmt.Fprintln(page, oneLine(cmp.Or(result.TypeName, typeTitles[asked.Event.Type]), result.Events, unknown))
 	case dems.BookEvent, dems.CancelEvent:
 		booked := result.Booking
-		fmt.Fprintf(page, "%s: %s for %s\n", outcome, booked.Key(), booked.Customer)
+		fmt.Fprintf(page, "%s: %s for %s%s\n", outcome, booked.Key(), booked.Customer, withParty(booked.Party))
 	case dems.SwapEvent:
-		fmt.Fprintf(page, "Swapped: %s for %s, for %s\n", cmp.Or(result.Old.Key(), asked.OldEvent), event,
-			asked.Customer)
+		fmt.Fprintf(page, "Swapped: %s for %s, for %s%s\n", cmp.Or(result.Old.Key(), asked.OldEvent), event,
+			asked.Customer, withParty(result.New.Party))
 	case dems.GetBookingSchedule:
 		writeSchedule(page, asked.Customer, result)
+		p.writeScheduledTickets(page, result)
 	case dems.HoldSeat:
-		fmt.Fprintf(page, "Held: %s for %s%s\n", event, asked.Customer, until(result.Hold.Expires))
+		fmt.Fprintf(page, "Held: %s for %s%s%s\n", event, asked.Customer, until(result.Hold.Expires),
+			withParty(result.Hold.Party))
 	case dems.ReleaseHold:
-		fmt.Fprintf(page, "Released: %s for %s\n", event, asked.Customer)
+		fmt.Fprintf(page, "Released: %s for %s%s\n", event, asked.Customer, withParty(result.Hold.Party))
 	case dems.JoinWaitlist:
-		fmt.Fprintf(page, "Waiting: %s for %s, position %d\n", event, asked.Customer, result.Wait.Position)
+		fmt.Fprintf(page, "Waiting: %s for %s, position %d%s\n", event, asked.Customer, result.Wait.Position,
+			withParty(result.Wait.Party))
 	case dems.LeaveWaitlist:
 		fmt.Fprintf(page, "Left: the waiting list of %s, for %s\n", event, asked.Customer)
 	case dems.ListWaitlist:
@@ -70,8 +76,17 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 			fmt.Fprintln(page, describe(result.Event))
 		}
 		for i, wait := range result.Waits {
-			fmt.Fprintf(page, "%6d  %s\n", wait.Position, unknown.Text(element("waits", i)+"/customerID", wait.Customer))
+			customer := unknown.Text(element("waits", i)+"/customerID", wait.Customer)
+			fmt.Fprintf(page, "%6d  %s\t%s\n", wait.Position, customer, describeParty(wait.Party))
 		}
+	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
+		writeOrder(page, asked, result)
+	case dems.CancelTicket:
+		fmt.Fprintln(page, "Cancelled:", describeTicket(result))
+	case dems.CheckIn:
+		fmt.Fprintln(page, "Checked in:", describeTicket(result))
+	case dems.UndoCheckIn:
+		fmt.Fprintln(page, "No longer checked in:", describeTicket(result))
 	}
 }
 
@@ -85,8 +100,9 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 	text := result.Unknown.Text
 	for i, affected := range result.Affected {
 		at := element("affected", i)
-		fmt.Fprintf(page, "%s\t%s%s\t%s\n", text(at+"/customerID", affected.Customer), be,
-			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected))
+		fmt.Fprintf(page, "%s\t%s%s\t%s\t%s\n", text(at+"/customerID", affected.Customer), be,
+			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected),
+			describeParty(affected.Party))
 	}
 	for i, ended := range result.Released {
 		what := hold
@@ -95,7 +111,12 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 		}
 
 		at := element("released", i)
-		fmt.Fprintf(page, "%s\t%s\t\n", text(at+"/customerID", ended.Customer), cmp.Or(result.Unknown[at+"/outcome"], what))
+		other := "" // an order's hold on another event ends, too
+		if ended.OrderID != "" && ended.Key() != result.Event.Key() {
+			other = eventText(result.Unknown, at, ended.Key())
+		}
+		fmt.Fprintf(page, "%s\t%s\t%s\t%s\n", text(at+"/customerID", ended.Customer),
+			cmp.Or(result.Unknown[at+"/outcome"], what), other, describeParty(ended.Party))
 	}
 }
 
@@ -114,48 +135,6 @@ func labelled(label string) string {
 		return ""
 	}
 	return ", label " + label
-}
-
-// eventTable prints events a page at a time. It has the columns for holds, waits and titles, and room for
-// long IDs, from the first page on that needs them. Such a page has a new head.
-type eventTable struct {
-	keyWidth int // 0 before the first page
-	wide     bool
-}
-
-// shortKeyWidth is the length of the longest short key.
-const shortKeyWidth = len("conference/TORM100519")
-
-func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
-	before := *t
-	t.keyWidth = max(t.keyWidth, shortKeyWidth)
-
-	keys := make([]string, len(events))
-	for i, event := range events {
-		keys[i] = eventText(unknown, element("events", i), event.Key())
-		t.keyWidth = max(t.keyWidth, len(keys[i]))
-		t.wide = t.wide || event.Held+event.Waiting > 0 || caption(event.Caption()) != ""
-	}
-
-	head := fmt.Sprintf("%-*s  DATE                   CAPACITY   BOOKED  AVAILABLE", t.keyWidth, "EVENT")
-	switch {
-	case *t == before:
-	case len(events) == 0:
-		fmt.Fprintln(page, "There are no such events.")
-	case t.wide:
-		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
-	default:
-		fmt.Fprintln(page, head)
-	}
-
-	for i, event := range events {
-		fmt.Fprintf(page, "%-*s  %-10s %-9s  %9d %8d  %9d", t.keyWidth, keys[i], cmp.Or(event.ID.Date, event.Date),
-			cmp.Or(event.ID.Slot, event.Slot), event.Capacity, event.Booked, event.Available)
-		if t.wide {
-			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
-		}
-		fmt.Fprintln(page)
-	}
 }
 
 // typeTitles are the three types as people head a list of them.
@@ -186,5 +165,24 @@ func describe(event dems.EventBody) string {
 	if event.Waiting > 0 {
 		line += fmt.Sprintf(", waiting %d", event.Waiting)
 	}
+	if event.CheckedIn > 0 {
+		line += fmt.Sprintf(", checked in %d", event.CheckedIn)
+	}
 	return line
+}
+
+// categoriesOf returns the counts of an event's categories.
+func categoriesOf(event *dems.EventBody) dems.ByCategory {
+	if event.ByCategory == nil {
+		return nil
+	}
+	return *event.ByCategory
+}
+
+// writeCategories prints a line for each category of an event.
+func writeCategories(page io.Writer, event *dems.EventBody) {
+	for _, category := range categoriesOf(event) {
+		fmt.Fprintf(page, "  in %s:\tbooked %d, held %d, available %d\n", category.Name, category.Booked, category.Held,
+			category.Available)
+	}
 }

@@ -44,6 +44,8 @@ type program struct {
 	logDir    string
 	caFile    string
 
+	allTickets bool // --tickets of the command that is being done
+
 	roots     *x509.CertPool    // of --ca-file, once clientConfig has read it
 	place     string            // in a script, the line that is being done, as errors begin with it
 	shared    *client.Client    // in a shell, the client of all lines
@@ -94,7 +96,8 @@ and --log-dir from DEMS_LOG_DIR. A flag overrides DEMSCTL_…, and that override
 An endpoint without a scheme is reached by http on loopback, else by https.
 
 EVENT is a type and an ID, as in seminar/TORM100519 or play/TOR:hamlet-0115, or in two words in either
-order. A user is TORC2345 or TORC:48213; there, letter case counts after the colon.
+order. A user is TORC2345 or TORC:48213; there, letter case counts after the colon. A shop is
+TORS:webshop and acts for any --customer. A door is TORD:gate-1.
 
 Exit status: 0 done; 1 the system refused it, or a drill did not pass; 2 wrong usage, or a file, the
 user log or the output cannot be read or written; 3 unavailable or too much at once, nothing was
@@ -299,6 +302,12 @@ func (p *program) complain(command *cobra.Command, err error) {
 	}
 	if ok && failed.Code == dems.ForbiddenRole && showsEvents(command) {
 		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events:", browseCommand(command))
+	}
+	if ok && !failed.CheckedIn.IsZero() {
+		fmt.Fprintln(p.stderr, "demsctl:", describeEarlierScan(failed))
+	}
+	if ok && failed.Code == dems.UnknownCategory {
+		fmt.Fprintln(p.stderr, "demsctl: event list shows the categories under each event")
 	}
 	if ok && failed.Code == dems.HasBookings {
 		fmt.Fprintln(p.stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,8 +18,10 @@ func (p *program) scheduleCommand() *cobra.Command {
 	command := p.operation(dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001
+  demsctl --user MTLC0001 schedule --tickets
   demsctl --user MTLC0001 schedule --ics`, func(*dems.Command, []string) error { return nil })
 	ics := command.Flags().Bool("ics", false, "write the bookings as iCalendar, for calendar programs")
+	p.addTicketsFlag(command)
 
 	table := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -74,10 +77,10 @@ func (p *program) printCalendar(command *cobra.Command) error {
 
 // writeSchedule prints a customer's bookings, then the holds, then the waits.
 func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
-	row := func(at string, event dems.EventKey, state string, c dems.Caption) {
+	row := func(at string, event dems.EventKey, state string, party dems.Party, c dems.Caption) {
 		place := dems.PlaceOf(event.ID, new(c.Details()))
 		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", eventText(result.Unknown, at, event), place.Date, place.Slot, state,
-			caption(c))
+			joinParts(describeParty(party), caption(c)))
 	}
 
 	if len(result.Bookings) == 0 {
@@ -89,7 +92,7 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 		booked = "booked\t"
 	}
 	for i, booking := range result.Bookings {
-		row(element("bookings", i), booking.Key(), booked, booking.Caption)
+		row(element("bookings", i), booking.Key(), booked, booking.Party, booking.Caption)
 	}
 
 	for i, hold := range result.Holds {
@@ -97,9 +100,26 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 		if hold.Offer {
 			state = "offered"
 		}
-		row(element("holds", i), hold.Key(), state+until(hold.Expires)+"\t", hold.Caption)
+		row(element("holds", i), hold.Key(), state+until(hold.Expires)+"\t", hold.Party, hold.Caption)
 	}
 	for i, wait := range result.Waits {
-		row(element("waits", i), wait.Key(), fmt.Sprintf("waiting, position %d\t", wait.Position), wait.Caption)
+		state := fmt.Sprintf("waiting, position %d\t", wait.Position)
+		row(element("waits", i), wait.Key(), state, wait.Party, wait.Caption)
+	}
+}
+
+// writeScheduledTickets prints the tickets of a schedule after an empty line, if they are asked for or needed.
+func (p *program) writeScheduledTickets(page io.Writer, result *client.Result) {
+	if !p.allTickets && !slices.ContainsFunc(result.Bookings, needsTickets) {
+		return
+	}
+
+	gap := "\n"
+	for i, booking := range result.Bookings {
+		event := eventText(result.Unknown, element("bookings", i), booking.Key())
+		for _, ticket := range ticketsOf(&booking) {
+			fmt.Fprintf(page, "%s%s\t%s\n", gap, event, ticketCells(&ticket))
+			gap = ""
+		}
 	}
 }

@@ -23,8 +23,9 @@ func (p *program) shellCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "shell",
 		Short: "Do operations at a prompt, as one user",
-		Long: `Read operations from standard input, a line each, and do them as one user: event,
-book, booking, schedule, cancel, swap, hold, release, waitlist and type, written as on the command line.
+		Long: `Read operations from standard input, a line each, and do them as one user: event, book, booking,
+schedule, cancel, swap, hold, release, waitlist, order, ticket, check-in and type, written as on the
+command line.
 Words may be quoted; # begins a comment. Errors do not end it; exit, quit and the end of the input do.
 
 Where the input is a terminal there is a prompt with history (arrow keys) and completion (tab), and
@@ -101,42 +102,49 @@ func (s *shell) input() (read func() (string, error), restore func(), err error)
 // run does lines until the input ends, exit is read or ctx ends. The error is a *lineError where
 // lines failed.
 func (s *shell) run(ctx context.Context, read func() (string, error)) (first error) {
-	type input struct {
-		line string
-		err  error
-	}
 	scripted := !isTerminal(s.stdin)
 	for number := 1; ; number++ {
 		if scripted {
 			s.place = fmt.Sprintf("line %d: ", number)
 		}
 
-		next := make(chan input, 1)
-		go func() { // reading cannot be interrupted: that ends with the process
-			line, err := read()
-			next <- input{line, err}
-		}()
-		var got input
-		select {
-		case <-ctx.Done():
-			return first
-		case got = <-next:
-		}
-		words := splitWords(got.line)
+		line, err := readUntil(ctx, read)
+		words := splitWords(line)
 		if len(words) > 0 && words[0] == "demsctl" { // as examples have it
 			words = words[1:]
 		}
 		switch {
-		case errors.Is(got.err, io.EOF) || len(words) == 1 && isExit(words[0]):
+		case errors.Is(err, io.EOF) || len(words) == 1 && isExit(words[0]):
 			return first
-		case got.err != nil:
-			return fmt.Errorf("%sthe input cannot be read: %w", s.place, got.err)
+		case err != nil:
+			return fmt.Errorf("%sthe input cannot be read: %w", s.place, err)
 		case len(words) == 0:
 			continue
 		}
 		if err := s.do(ctx, words, s.stdout, s.stderr); err != nil && first == nil {
 			first = &lineError{err}
 		}
+	}
+}
+
+// readUntil returns what read does, or io.EOF once ctx has ended.
+func readUntil(ctx context.Context, read func() (string, error)) (string, error) {
+	type input struct {
+		line string
+		err  error
+	}
+
+	next := make(chan input, 1)
+	go func() { // reading cannot be interrupted: that ends with the process
+		line, err := read()
+		next <- input{line, err}
+	}()
+
+	select {
+	case <-ctx.Done():
+		return "", io.EOF
+	case got := <-next:
+		return got.line, got.err
 	}
 }
 

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	newerOrder = `{"id":"1.0", "time":"2031-05-01T09:00:00Z","op":"putOrder","by":"TORS:shop","outcome":"ordered",` +
+	newerOrder = `{"id":"1.0", "time":"2031-05-01T09:00:00Z","op":"putQuote","by":"TORX:shop","outcome":"ordered",` +
 		`"items":[{"eventID":"TOR#hamlet"}],"effects":[{"customerID":"TORC#alice","reason":"lottery"}]}`
 	newerExport = `{"kind":"order","name":"play"}
-{"kind":"event","op":"addEvent","eventID":"TORM100531","eventType":"seminar","capacity":3,"paid":true,"booked":2}
+{"kind":"event","op":"addEvent","eventID":"TORM100531","eventType":"seminar","capacity":3,"sold":true,"booked":2}
 {"kind":"booking","op":"bookEvent","customerID":"TORC0001","eventID":"TORM100531","eventType":"seminar"}
 {"kind":"booking","op":"bookEvent","customerID":"TORC#alice","eventID":"TOR#hamlet","eventType":"play"}
 {"kind":"booking","op":"bookEvent","customerID":"TORC#bob","eventID":"MTL#lear","eventType":"play"}
@@ -38,7 +38,7 @@ func serveNewer(t *testing.T, answers map[string]string) func(string) string {
 			status, _ := strconv.Atoi(request.Header.Get("Idempotency-Key"))
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(status)
-			io.WriteString(w, `{"code":"too_many_seats","detail":"Take fewer."}`)
+			io.WriteString(w, `{"code":"too_many_rows","detail":"Take fewer."}`)
 			return
 		}
 
@@ -65,7 +65,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		"/v1/cluster":   `{"level":9,"nodes":[{"id":"n1","state":"resting","problems":[{"code":"hot"}],"zone":"a"}]}`,
 
 		"/v1/customers/TORC0001/bookings":        `{"bookings":[` + newerEvent + `]}`,
-		"/v1/events/seminar/TORM100531":          `{"event":{"eventID":"TORM100531","capacity":3,"paid":true}}`,
+		"/v1/events/seminar/TORM100531":          `{"event":{"eventID":"TORM100531","capacity":3,"sold":true}}`,
 		"/v1/events/seminar/TORM100531/bookings": `{"bookings":[{"customerID":"TORC#alice","seats":2}]}`,
 	})
 
@@ -74,7 +74,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		status  int
 		want    []string
 	}{
-		{"changes", 0, []string{"TORS:shop  putOrder       " + newerOrder}},
+		{"changes", 0, []string{"TORX:shop  putQuote       " + newerOrder}},
 		{"changes -o json", 0, []string{newerOrder + "\n"}},
 		{"event list", 0, []string{"play/TOR#hamlet        2031-05-10 evening"}},
 		{"schedule --customer TORC0001", 0, []string{"play/TOR#hamlet", "does not know TOR#hamlet;"}},
@@ -82,9 +82,9 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		{"incidents", 0, []string{"7  key-rotation"}},
 		{"cluster status", 0, []string{"resting", "n1: hot", "Level: 9"}},
 
-		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields paid;"}},
-		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields paid;"}},
-		{"export events -o json", 0, []string{`"eventType":"seminar","op":"addEvent","paid":true}`}},
+		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields sold;"}},
+		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields sold;"}},
+		{"export events -o json", 0, []string{`"eventType":"seminar","op":"addEvent","sold":true}`}},
 		{"export bookings", exitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
 		{"export bookings seminar/TORM100531", exitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
 		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC#alice","eventID":"TOR#hamlet"`}},
@@ -112,7 +112,7 @@ func TestUnknownCodeKeepsItsName(t *testing.T) {
 	for status, want := range map[string]int{"400": exitUsage, "403": exitRefused, "409": exitRefused} {
 		output := wantRun(t, getenv, "", want, "book", "seminar/TORM100531", "--customer", "TORC0001",
 			"--idempotency-key", status)
-		wantText(t, output, "demsctl: too_many_seats: Take fewer.")
+		wantText(t, output, "demsctl: too_many_rows: Take fewer.")
 	}
 }
 

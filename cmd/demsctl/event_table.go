@@ -1,0 +1,82 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+
+	"dems"
+	"dems/client"
+)
+
+// eventTable prints events a page at a time. It has the columns for holds, waits, check-ins and titles, and room
+// for long IDs, from the first page on that needs them. Such a page has a new head. Categories have rows of their own.
+type eventTable struct {
+	keyWidth int // 0 before the first page
+	wide     bool
+	atDoor   bool // it has the column of check-ins
+}
+
+// shortKeyWidth is the length of the longest short key.
+const shortKeyWidth = len("conference/TORM100519")
+
+func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
+	before := *t
+	t.keyWidth = max(t.keyWidth, shortKeyWidth)
+
+	keys := make([]string, len(events))
+	for i, event := range events {
+		keys[i] = eventText(unknown, element("events", i), event.Key())
+		t.keyWidth = max(t.keyWidth, len(keys[i]))
+		t.wide = t.wide || event.Held+event.Waiting > 0 || caption(event.Caption()) != ""
+		t.atDoor = t.atDoor || event.CheckedIn > 0
+
+		for _, category := range categoriesOf(&event) {
+			t.keyWidth = max(t.keyWidth, len("  "+category.Name))
+		}
+	}
+
+	head := fmt.Sprintf("%-*s  DATE                   CAPACITY   BOOKED  AVAILABLE", t.keyWidth, "EVENT")
+	if t.atDoor {
+		head += "  CHECKED IN"
+	}
+	switch {
+	case *t == before:
+	case len(events) == 0:
+		fmt.Fprintln(page, "There are no such events.")
+	case t.wide:
+		fmt.Fprintln(page, head+"     HELD  WAITING  TITLE")
+	default:
+		fmt.Fprintln(page, head)
+	}
+
+	for i, event := range events {
+		fmt.Fprintf(page, "%-*s  %-10s %-9s  %9d %8d  %9d", t.keyWidth, keys[i], cmp.Or(event.ID.Date, event.Date),
+			cmp.Or(event.ID.Slot, event.Slot), event.Capacity, event.Booked, event.Available)
+		if t.atDoor {
+			fmt.Fprintf(page, "  %10d", event.CheckedIn)
+		}
+		if t.wide {
+			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
+		}
+		fmt.Fprintln(page)
+		t.writeCategories(page, &event)
+	}
+}
+
+func (t *eventTable) writeCategories(page io.Writer, event *dems.EventBody) {
+	seats := maps.Collect(event.Categories.All())
+
+	for _, category := range categoriesOf(event) {
+		fmt.Fprintf(page, "%-*s  %20s  %9d %8d  %9d", t.keyWidth, "  "+category.Name, "", seats[category.Name],
+			category.Booked, category.Available)
+		if t.atDoor {
+			fmt.Fprintf(page, "  %10s", "")
+		}
+		if t.wide {
+			fmt.Fprintf(page, " %8d", category.Held)
+		}
+		fmt.Fprintln(page)
+	}
+}

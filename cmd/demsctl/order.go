@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"dems"
+	"dems/client"
+	"dems/internal/input"
+)
+
+func (p *program) orderCommand() *cobra.Command {
+	show := p.operation(dems.GetOrder, "show ORDER", "Show an order, with its tickets and their codes", `
+  demsctl --user TORC:48213 order show cart-7`, readOrderID)
+
+	var ifHeld bool
+	cancel := p.operation(dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
+  demsctl --user TORC:48213 order cancel cart-7
+  demsctl --user TORS:webshop order cancel cart-8 --customer TORC:48213 --if-held`,
+		func(c *dems.Command, arguments []string) error {
+			c.OnlyHeld = ifHeld
+			return readOrderID(c, arguments)
+		})
+	cancel.Flags().BoolVar(&ifHeld, "if-held", false, "refuse if the order is booked, as after a payment that failed late")
+
+	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}
+	command.AddCommand(p.orderPutCommand(), show, cancel)
+	return command
+}
+
+func (p *program) orderPutCommand() *cobra.Command {
+	var command *cobra.Command
+	command = p.operation(dems.PutOrder, "put ORDER ITEM...", "Hold, change, extend, confirm or exchange an order", `
+  demsctl --user TORC:48213 order put cart-9 play/TOR:gala/stalls=2 play/TOR:gala/student=1 --hold-seconds 600
+  demsctl --user TORS:webshop order put cart-8 play/TOR:gala/stalls=2 play/TOR:hamlet-0115 --customer TORC:48213
+  demsctl --user TORC:48213 order put cart-7 play/TOR:gala --seats 3 --category stalls`,
+		func(c *dems.Command, arguments []string) error {
+			if err := readOrderID(c, arguments); err != nil {
+				return err
+			}
+			return readOrder(c, arguments[1:], command.Flags())
+		})
+	command.Long = `State what an order shall be. All of it happens, or nothing. ORDER is your own name for it.
+
+An ITEM is an event, then /CATEGORY if the event has categories, then =SEATS if it is more than one:
+seminar/TORM100519, seminar/TORM100519=2 or play/TOR:gala/stalls=2. Name every item each time, because
+the order loses those that you leave out.
+
+With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
+confirms a held order, and exchanges the seats of a booked one.`
+
+	flags := command.Flags()
+	flags.String("hold-seconds", "", "hold the seats for so many `seconds`, from 1 to 3600, instead of booking them")
+	flags.String("seats", "", "the `seats` of each item that has no =SEATS (default 1)")
+	flags.String("category", "", "the `category` of each item that has no /CATEGORY")
+	return command
+}
+
+// readOrderID parses the first argument.
+func readOrderID(c *dems.Command, arguments []string) error {
+	c.OrderID = arguments[0]
+	if !dems.ValidOrderID(c.OrderID) {
+		return fmt.Errorf("%.80q is not the name of an order: write 1 to 64 of A-Z a-z 0-9 . _ - : | as in cart-7",
+			c.OrderID)
+	}
+	return nil
+}
+
+// readOrder parses the items and the flags of order put.
+func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
+	defaults, err := readParty(flags)
+	if err != nil {
+		return err
+	}
+
+	if seconds, isGiven := given(flags, "hold-seconds"); isGiven { // an empty one must not book
+		c.Seconds, err = parseSeconds(seconds, 1, dems.MaxHoldSeconds)
+		if err != nil {
+			return fmt.Errorf("--hold-seconds %q: %w", seconds, err)
+		}
+	}
+
+	items, err := parseItems(words, defaults)
+	c.Items = &items
+	return err
+}
+
+// parseItems parses items that spaces or commas separate. Words without any slash are one event, as other
+// commands take it.
+func parseItems(words []string, defaults dems.Party) (items []dems.Item, err error) {
+	if slices.Contains(words, "") { // as from a variable that is not set; the order would lose that item
+		return nil, errors.New("an item is empty: write one, as in play/TOR:gala/stalls=2, or leave it out")
+	}
+
+	texts := []string{strings.Join(words, " ")}
+	if strings.Contains(texts[0], "/") {
+		texts = strings.FieldsFunc(texts[0], func(r rune) bool { return r == ',' || input.IsSpace(r) })
+	}
+
+	for _, text := range texts {
+		item, err := parseItem(text, defaults)
+		if err != nil {
+			return nil, fmt.Errorf("the item %.200q: %w", text, err)
+		}
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+// parseItem parses TYPE/ID/CATEGORY=SEATS, of which category and seats may be absent.
+func parseItem(text string, defaults dems.Party) (item dems.Item, err error) {
+	item = dems.Item{Seats: defaults.Count(), Category: defaults.Category}
+
+	text, seats, hasSeats := strings.Cut(text, "=")
+	if hasSeats {
+		item.Seats, err = parseSeats(seats)
+		if err != nil {
+			return item, err
+		}
+	}
+
+	parts := strings.SplitN(text, "/", 3)
+	if len(parts) == 3 {
+		item.Category, err = parseCategory(parts[2])
+		if err != nil {
+			return item, err
+		}
+		parts = parts[:2]
+	}
+
+	item.Event, err = parseWholeEvent(parts...)
+	return item, err
+}
+
+// itemText returns an item as order put takes it.
+func itemText(item dems.Item) string {
+	return fmt.Sprintf("%s%s=%d", item.Event, prefixed("/", item.Category), item.Seats)
+}
+
+// itemError is the refusal of an order because of one item.
+type itemError struct {
+	item    dems.Item
+	refusal *client.Error
+}
+
+func (e *itemError) Error() string {
+	return fmt.Sprintf("%s: %s: %s", e.refusal.CodeName(), itemText(e.item), e.refusal.Detail)
+}
+
+func (e *itemError) Unwrap() error { return e.refusal }
+
+// nameItem returns an error that names the refused item as it was typed. Other errors stay as they are.
+func nameItem(err error, items []dems.Item) error {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok || refusal.Item == nil || *refusal.Item < 0 || *refusal.Item >= len(items) {
+		return err
+	}
+	return &itemError{item: items[*refusal.Item], refusal: refusal}
+}
+
+// writeOrder prints an order: a line for each held item, or for each ticket.
+func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
+	order := cmp.Or(result.Order, new(dems.OrderBody))
+	state := cmp.Or(result.Unknown["/order/state"], order.State.Title(), result.Outcome.Title())
+	fmt.Fprintf(page, "%s: order %s for %s%s\n", state, asked.OrderID, asked.Customer, until(order.Expires))
+
+	for i, item := range order.Items {
+		event := eventText(result.Unknown, "/order"+element("items", i), item.Item().Event)
+		if len(item.Tickets) == 0 {
+			fmt.Fprintf(page, "  %s\t%s\n", event, describeSeats(item.Seats, item.Category))
+		}
+
+		for _, ticket := range item.Tickets {
+			ticket.Category = item.Category
+			fmt.Fprintf(page, "  %s\t%s\n", event, ticketCells(&ticket))
+		}
+	}
+}

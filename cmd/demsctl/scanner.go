@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/internal/input"
+	"dems/internal/wait"
+)
+
+// rescanPause is the time between the calls that ask for the outcome of one scan.
+const rescanPause = 200 * time.Millisecond
+
+// scanner checks in the codes that a hand scanner types.
+type scanner struct {
+	*program
+	api   *client.Client
+	event dems.EventKey
+}
+
+// scanAll checks in each line of standard input, until that or ctx ends.
+func (p *program) scanAll(ctx context.Context, event dems.EventKey) error {
+	api, err := p.connectUser(ctx)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+
+	if isTerminal(p.stdin) {
+		fmt.Fprintf(p.stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
+	}
+
+	s := &scanner{program: p, api: api, event: event}
+	err = s.run(ctx, input.NewLines(p.stdin, maxLineBytes))
+	if _, printed := errors.AsType[*lineError](err); printed && isTerminal(p.stdin) {
+		return nil
+	}
+	return err
+}
+
+// run returns a *lineError if it came to the end and some scan was not admitted.
+func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
+	for {
+		var number int
+		code, err := readUntil(ctx, func() (string, error) {
+			line, at, err := lines.Next()
+			number = at
+			return string(line), err
+		})
+		switch {
+		case errors.Is(err, io.EOF):
+			return first
+		case err != nil:
+			return fmt.Errorf("the input cannot be read: %w", err)
+		}
+
+		s.place = fmt.Sprintf("line %d: ", number)
+		result, err := s.settle(ctx, dems.ScannedCode(code))
+		if stop := s.report(number, result, err); stop != nil {
+			return stop
+		}
+		if err != nil && first == nil {
+			first = &lineError{err}
+		}
+	}
+}
+
+// settle checks a code in. Once an attempt may have been applied, it asks under the same key until the nodes
+// answer or ctx ends: under a new key, the guest's own scan would count against the guest.
+func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Result, error) {
+	command := dems.Command{Op: dems.CheckIn, Event: s.event, Code: code, Key: client.NewKey()}
+
+	result, err := s.api.Do(ctx, command)
+	if !mayBeApplied(err) {
+		return result, err
+	}
+
+	fmt.Fprintf(s.stderr, "demsctl: %swait, the outcome is not known yet; asking again\n", s.place)
+	for wait.For(ctx, rescanPause) {
+		result, err = s.api.Do(ctx, command)
+		if settles(err) {
+			return result, err
+		}
+	}
+
+	return nil, &client.Error{
+		Code: dems.Indeterminate, Key: command.Key, Err: err,
+		Detail: "The ticket may have been checked in; ask again with its code as an argument.",
+	}
+}
+
+func mayBeApplied(err error) bool {
+	return exitStatus(err) == exitIndeterminate || errors.Is(err, dems.NoMajority)
+}
+
+// settles reports whether the answer to a repeated request holds for the earlier ones, too. A token may have
+// expired in between.
+func settles(err error) bool {
+	failed, answered := errors.AsType[*client.Error](err)
+	if !answered {
+		return err == nil
+	}
+	return !mayBeApplied(err) && exitStatus(err) != exitUnavailable && failed.Code != dems.Unauthenticated
+}
+
+// report prints the outcome of a scan. It returns an error if no further scan should be read.
+func (s *scanner) report(number int, result *client.Result, err error) (stop error) {
+	if err == nil {
+		return s.printScan(number, result.Body, "ADMIT", describeTicket(result))
+	}
+
+	failed, answered := errors.AsType[*client.Error](err)
+	if !answered {
+		return err
+	}
+
+	problem := problemDocument(failed)
+	switch {
+	case failed.Code == dems.UnknownTicket, failed.Code == dems.WrongEvent, failed.Code == dems.AlreadyCheckedIn,
+		failed.Code == client.Refused && failed.Sequence != 0:
+		reason := cmp.Or(describeEarlierScan(failed), failed.Detail)
+		return s.printScan(number, problem, "REFUSE", failed.CodeName()+": "+reason)
+	case mayBeApplied(err):
+		return errors.Join(err, s.printScan(number, problem, "UNKNOWN", "the ticket may have been checked in"))
+	case exitStatus(err) == exitUnavailable:
+		return s.printScan(number, problem, "RESCAN", "not checked in: "+failed.Error())
+	}
+	return err
+}
+
+func (s *scanner) printScan(number int, body []byte, verdict, text string) error {
+	return s.emit(body, func(page io.Writer) { fmt.Fprintf(page, "%4d  %-7s  %s\n", number, verdict, text) })
+}
