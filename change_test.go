@@ -151,6 +151,7 @@ func TestExportLinesAreReadBack(t *testing.T) {
 		wait.Kind, wait.Position = dems.ExportWait, 7
 
 		event := dems.ExportLine{Kind: dems.ExportEvent, Event: draw.EventView(t)}
+		event.Event.ByCategory = nil // the lines of bookings and holds have that
 		for _, line := range []dems.ExportLine{event, booking, hold, wait} {
 			text := line.AppendJSON(nil)
 			again, err := client.ParseExportLine(text)

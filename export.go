@@ -95,10 +95,6 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	if e.CheckedIn != 0 {
 		dst = appendNumberMember(dst, "checkedIn", uint64(e.CheckedIn))
 	}
-	if e.ByCategory != nil {
-		object, _ := e.ByCategory.MarshalJSON() // names and numbers always have one
-		dst = append(appendMemberName(dst, "byCategory"), object...)
-	}
 	return appendNumberMember(dst, "revision", e.Revision)
 }
 

@@ -362,6 +362,9 @@ func canonical(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
+	if consistsOf(text, isUpperOrDigit) { // as programs send it
+		return text
+	}
 	return strings.Map(upperASCII, strings.TrimFunc(text, isBlank))
 }
 

@@ -138,7 +138,7 @@ func (c *Command) Extensions() ParameterSet {
 	if c.If.Absent {
 		set = set.With(ParamIfNoneMatch)
 	}
-	if c.To != (EventKey{}) {
+	if c.hasTarget() {
 		set = set.With(ParamTo)
 	}
 	if c.Seats != 0 {
@@ -163,11 +163,14 @@ func (c *Command) Level() uint8 {
 	if extensions&orderExtensions != 0 {
 		level = max(level, feature.Orders.Level())
 	}
-	if c.hasOwnNames() || c.To != (EventKey{}) {
+	if c.hasOwnNames() || c.hasTarget() {
 		level = max(level, feature.Catalogue.Level())
 	}
 	return level
 }
+
+// hasTarget reports whether To is set. Every command is asked several times, and comparing whole keys is slow.
+func (c *Command) hasTarget() bool { return c.To.Type != 0 || c.To.ID.City != City{} }
 
 // hasOwnNames reports whether the command has an own ID or an own type.
 func (c *Command) hasOwnNames() bool {
@@ -195,9 +198,9 @@ func (c *Command) Advice(code Code) string {
 		return "Doors and managers check tickets in for the events of their own city only."
 	case code == AlreadyCheckedIn && c.Op != CheckIn:
 		return "A ticket is checked in, so only a manager can cancel it."
-	case code == EventNotFound && c.To != EventKey{}:
+	case code == EventNotFound && c.hasTarget():
 		return "Either the event or the one in the parameter to does not exist."
-	case code == SameEvent && c.To != EventKey{}:
+	case code == SameEvent && c.hasTarget():
 		return "The parameter to names the event that is removed; name another one."
 	case code == MalformedRequest && c.Patch != nil:
 		return "opens must precede closes; a field that the request leaves out keeps its value."

@@ -50,13 +50,19 @@ func validUserName(name string) bool { return validName(name, isUserNameByte) }
 func validEventName(name string) bool { return validName(name, isEventNameByte) }
 
 func validName(name string, allowed func(byte) bool) bool {
-	for i := range len(name) {
-		if !allowed(name[i]) {
+	return len(name) >= 1 && len(name) <= MaxOwnNameBytes && consistsOf(name, allowed)
+}
+
+func consistsOf(text string, allowed func(byte) bool) bool {
+	for i := range len(text) {
+		if !allowed(text[i]) {
 			return false
 		}
 	}
-	return len(name) >= 1 && len(name) <= MaxOwnNameBytes
+	return true
 }
+
+func isUpperOrDigit(b byte) bool { return 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' }
 
 func isLowerOrDigit(b byte) bool { return 'a' <= b && b <= 'z' || '0' <= b && b <= '9' }
 

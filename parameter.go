@@ -395,7 +395,7 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 	case ParamLabel:
 		return validText(command.Label, MaxTitleCharacters, "")
 	case ParamTo:
-		return command.To == EventKey{} || command.canMoveTo()
+		return !command.hasTarget() || command.canMoveTo()
 	}
 	return c.acceptsOrderValue(command, p)
 }

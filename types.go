@@ -44,6 +44,9 @@ func foldType(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
+	if consistsOf(text, isLowerOrDigit) { // as programs send it
+		return text
+	}
 
 	return strings.Map(func(r rune) rune {
 		if isBlank(r) || isDash(r) || r == '_' {

@@ -41,7 +41,7 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if command.If.Exists {
 		flags |= mustExist
 	}
-	if command.To != (dems.EventKey{}) {
+	if command.Extensions().Has(dems.ParamTo) {
 		flags |= hasTarget
 	}
 	if command.Seats != 0 || command.Category != "" {
@@ -61,7 +61,7 @@ func extensionFields(c *Codec, command *dems.Command) {
 	patchFields(c, &command.Patch)
 	if flags&hasTarget != 0 {
 		c.Event(&command.To)
-		c.Check(command.To != dems.EventKey{}, "an empty target")
+		c.Check(command.Extensions().Has(dems.ParamTo), "an empty target")
 	}
 	if flags&hasSeatCount != 0 {
 		Integer(c, &command.Seats, dems.MaxSeats)
