@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,17 +20,22 @@ const (
 	Manager
 	Auditor  // reads everything
 	Operator // reads everything and changes the cluster
+	Shop     // books for any customer
+	Door     // checks tickets in
 )
+
+// userRoles are the roles that user IDs have. The others have names.
+var userRoles = []Role{Customer, Manager, Shop, Door}
 
 // String returns the role as tokens and answers name it.
 func (r Role) String() string {
-	return [...]string{"nobody", "customer", "manager", "auditor", "operator"}[r]
+	return [...]string{"nobody", "customer", "manager", "auditor", "operator", "shop", "door"}[r]
 }
 
 // Identity says who a caller is.
 type Identity struct {
 	Role    Role
-	User    dems.UserID // of customers and managers
+	User    dems.UserID // of customers, managers, shops and doors
 	Name    string      // of auditors and operators
 	TokenID string      // tells tokens of one subject apart in the audit trail; not secret
 	Issued  time.Time   // in milliseconds; revocations compare it
@@ -38,8 +44,13 @@ type Identity struct {
 
 // UserIdentity returns the identity of a valid user ID, without a token.
 func UserIdentity(user dems.UserID) Identity {
-	if user.IsManager() {
+	switch {
+	case user.IsManager():
 		return Identity{Role: Manager, User: user}
+	case user.IsShop():
+		return Identity{Role: Shop, User: user}
+	case user.IsDoor():
+		return Identity{Role: Door, User: user}
 	}
 	return Identity{Role: Customer, User: user}
 }
@@ -47,7 +58,7 @@ func UserIdentity(user dems.UserID) Identity {
 // Subject returns the name under which everything that was issued to the identity is revoked:
 // MTLC0001, TORC:48213, operator/alice.
 func (i Identity) Subject() string {
-	if i.Role == Customer || i.Role == Manager {
+	if slices.Contains(userRoles, i.Role) {
 		return i.User.String()
 	}
 	return i.Role.String() + "/" + i.Name

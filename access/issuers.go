@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ type entry struct {
 	User     string   `json:"user"`     // the claim with the user ID
 	Prefix   string   `json:"prefix"`   // the beginning of an own ID, which is put before that claim
 	Keys     string   `json:"keys"`     // a file with the issuer's keys, which then needs no network
-	May      []string `json:"may"`      // customer, manager; absent: both
+	May      []string `json:"may"`      // customer, manager, shop, door; absent: see roles
 	Client   string   `json:"client"`   // under which the console signs people in
 	Scope    string   `json:"scope"`    // what the console asks for, separated by spaces; absent: defaultScope
 }
@@ -166,27 +167,36 @@ func (e *entry) issuer() (*issuer, error) {
 		}
 	}
 	if e.Prefix != "" && !beginsOwnID(e.Prefix) {
-		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; write a city, C or M, and a colon, "+
-			"as in TORC:", e.Prefix)
+		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; write a city, C, M, S or D, "+
+			"and a colon, as in TORC:", e.Prefix)
 	}
 	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
-	for _, role := range []Role{Customer, Manager} {
-		if e.May == nil {
-			issuer.roles = append(issuer.roles, role)
-		}
+
+	var err error
+	issuer.roles, err = e.roles()
+	return issuer, err
+}
+
+// roles returns whom the issuer may name. A shop or a door has to be asked for, by may or by the prefix: an
+// entry that was written before these roles existed does not gain them.
+func (e *entry) roles() (roles []Role, _ error) {
+	switch {
+	case e.May == nil && e.Prefix != "":
+		user, _ := dems.ParseUserID(e.Prefix + "x")
+		return []Role{UserIdentity(user).Role}, nil
+	case e.May == nil:
+		return []Role{Customer, Manager}, nil
 	}
+
 	for _, name := range e.May {
-		switch name {
-		case Customer.String():
-			issuer.roles = append(issuer.roles, Customer)
-		case Manager.String():
-			issuer.roles = append(issuer.roles, Manager)
-		default:
-			return nil, fmt.Errorf("may: %q is neither customer nor manager", name)
+		at := slices.IndexFunc(userRoles, func(role Role) bool { return role.String() == name })
+		if at < 0 {
+			return nil, fmt.Errorf("may: %q is neither customer nor manager, shop or door", name)
 		}
+		roles = append(roles, userRoles[at])
 	}
-	return issuer, nil
+	return roles, nil
 }
 
 // beginsOwnID reports whether a prefix decides the city and the role of a user, and leaves room for a name.

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 // ownIDs have every character that a name may have. The first two differ only in case.
 var ownIDs = []string{
 	"TORC:alice", "TORC:Alice", "TORM:alice", "TORC:2345", "TORC2345", "TORC:auth0|abc", "TORC:a:b", "TORC::", "TORC:..",
+	"TORS:alice", "TORD:alice",
 	"MTLC:ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-",
 }
 
@@ -97,6 +99,38 @@ func TestPrefixDecidesCityAndRole(t *testing.T) {
 		_, err := NewVerifier(VerifierConfig{Dir: a.dir, IssuersFile: a.writeIssuers(t, shopWithPrefix(prefix))})
 		if err == nil || !strings.Contains(err.Error(), `issuer "shop": prefix: `) {
 			t.Errorf("%q: %v", prefix, err)
+		}
+	}
+}
+
+func TestShopsAndDoorsHaveToBeAskedFor(t *testing.T) {
+	a := newAuthority(t, nil)
+	issuer := &authority{signer: newShopSigner(t, a)}
+
+	for id, role := range map[string]Role{"TORS:webshop": Shop, "TORD:gate-1": Door} {
+		if identity, err := a.verifier.Verify(sign(t, a.signer, user(t, id), time.Hour)); identity.Role != role {
+			t.Errorf("%s: %+v, %v", id, identity, err)
+		}
+
+		for members, claim := range map[string]string{
+			`"may":["shop","door"]`: id, `"prefix":"` + id[:5] + `"`: id[5:],
+			`"scope":""`: "", `"may":["customer","manager"]`: "",
+		} {
+			file := a.writeIssuers(t, strings.Replace(oneShop, `"may":["customer"]`, members, 1))
+			v, err := NewVerifier(VerifierConfig{Dir: a.dir, IssuersFile: file})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			now := time.Now().Unix()
+			token := issuer.signClaims(t, map[string]any{
+				"iss": "shop", "aud": "dems", "sub": cmp.Or(claim, id), "iat": now, "exp": now + 60,
+			})
+			if claim == "" {
+				wantRefused(t, v, token, "may not name a "+role.String())
+			} else {
+				wantAccepted(t, v, token, id)
+			}
 		}
 	}
 }

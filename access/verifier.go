@@ -174,7 +174,7 @@ func (v *Verifier) load() error {
 	if len(keys) > 0 {
 		v.keys = keys
 	}
-	own := &issuer{user: "sub", roles: []Role{Customer, Manager}}
+	own := &issuer{user: "sub", roles: userRoles}
 	for _, name := range slices.Sorted(maps.Keys(v.keys)) {
 		own.keys = append(own.keys, jose.JSONWebKey{Key: v.keys[name], KeyID: keyID(v.keys[name])})
 	}

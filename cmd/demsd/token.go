@@ -90,7 +90,7 @@ who has it can act as the person it names: give it to nobody else, and keep it o
 		},
 	}
 	set := token.Flags()
-	set.StringVar(&user, "user", "", "a customer or manager, as in TORM2345 or TORC:48213")
+	set.StringVar(&user, "user", "", "a customer, manager, shop or door, as in TORM2345, TORC:48213 or TORS:webshop")
 	set.StringVar(&operator, "operator", "", "the name of somebody who runs the cluster")
 	set.StringVar(&auditor, "auditor", "", "the name of somebody who may read everything, and change nothing")
 	set.DurationVar(&lifetime, "for", 12*time.Hour, "how long it is valid, as in 12h or 30d; at most 90d")
