@@ -17,6 +17,9 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 	command := &f.Command
 	dst = appendRecordHead(dst, f.Op(), command, f.ID.Index)
 	dst = command.AppendMembers(dst, dems.BookEvent.Parameters())
+	if len(f.Orders) > 0 {
+		return appendExpiredOrder(dst, &f.Orders[0])
+	}
 	dst = append(dst, `,"status":"completed","response":{"outcome":"`...)
 
 	if f.Timed == dems.ExpireHold {
@@ -30,6 +33,15 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 	dst = command.Event.AppendText(append(dst, `","text":"Sales of `...))
 	dst = strconv.AppendInt(append(dst, " have closed; "...), int64(len(f.Effects)), 10)
 	return append(dst, " left the waiting list.\"}}\n"...)
+}
+
+// appendExpiredOrder appends the end of the line for the expiry of an order.
+func appendExpiredOrder(dst []byte, order *dems.Order) []byte {
+	dst = append(append(dst, `,"orderID":"`...), order.ID...)
+	dst = append(append(dst, `","status":"completed","response":{"outcome":"`...), dems.Released.String()...)
+	dst = append(append(dst, `","text":"The order `...), order.ID...)
+	dst = order.Customer.AppendText(append(dst, " of "...))
+	return append(dst, " has expired.\"}}\n"...)
 }
 
 // AppendOperationRecord appends the line that city logs have for an operation, which may be a read.
@@ -93,17 +105,32 @@ func appendUser(dst []byte, name string, user dems.UserID) []byte {
 	return append(user.AppendText(append(dst, name...)), '"')
 }
 
-// AppendCities appends the cities whose logs have a record of the fact, each once. They number at
-// most three.
+// AppendCities appends the cities whose logs have a record of the fact, each once. Without orders they
+// number at most three. An order is in the log of each city where it has or loses seats, and a ticket in
+// that of its event.
 func (f *Fact) AppendCities(dst []dems.City) []dems.City {
-	command := &f.Command
+	command, start := &f.Command, len(dst)
 	switch f.Timed {
 	case dems.ExpireHold:
-		return appendDistinct(dst, command.Customer.City, command.Event.ID.City)
+		dst = appendDistinct(dst, start, command.Customer.City, command.Event.ID.City)
 	case dems.CloseSales:
 		return append(dst, command.Event.ID.City)
+	default:
+		dst = AppendOperationCities(dst, command, f.Result.Code)
 	}
-	return AppendOperationCities(dst, command, f.Result.Code)
+
+	for i := range f.Dropped {
+		dst = appendDistinct(dst, start, f.Dropped[i].Event.ID.City)
+	}
+	for i := range f.Effects {
+		if effect := &f.Effects[i]; effect.OrderID != "" {
+			dst = appendDistinct(dst, start, effect.Event.ID.City)
+		}
+	}
+	if command.Op == dems.CancelTicket && f.Result.Code == dems.OK && len(f.Result.Tickets) > 0 {
+		dst = appendDistinct(dst, start, f.Result.Tickets[0].Event.ID.City)
+	}
+	return dst
 }
 
 // InCity reports whether a city's log has a record of the fact.
@@ -116,7 +143,7 @@ func (f *Fact) InCity(city dems.City) bool {
 // user's and those of the events that the command names, each once. A request refused for its syntax
 // is recorded in the user's city only. code is the result's.
 func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Code) []dems.City {
-	home := command.By.City
+	home, start := command.By.City, len(dst)
 	if code >= dems.MalformedRequest && code <= dems.InvalidIdempotencyKey {
 		return append(dst, home)
 	}
@@ -128,12 +155,18 @@ func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Cod
 	if parameters.Has(dems.ParamOldEventID) {
 		old = command.OldEvent.ID.City
 	}
-	return appendDistinct(dst, home, event, old)
+
+	dst = appendDistinct(dst, start, home, event, old)
+	for _, item := range command.OrderItems() {
+		dst = appendDistinct(dst, start, item.Event.ID.City)
+	}
+	return dst
 }
 
-func appendDistinct(dst []dems.City, cities ...dems.City) []dems.City {
-	for i, city := range cities {
-		if !slices.Contains(cities[:i], city) {
+// appendDistinct appends those cities that dst does not have from start on.
+func appendDistinct(dst []dems.City, start int, cities ...dems.City) []dems.City {
+	for _, city := range cities {
+		if !slices.Contains(dst[start:], city) {
 			dst = append(dst, city)
 		}
 	}

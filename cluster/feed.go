@@ -167,7 +167,10 @@ func (f *Fact) Change() (dems.Change, bool) {
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
 		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
+		Orders: f.Orders, Dropped: f.Dropped,
 	}
+	change.Party, change.Code = f.party(), dems.TicketCode{}
+
 	switch op := f.Command.Op; {
 	case f.Timed == dems.ExpireHold:
 		change.Outcome = dems.Released
@@ -185,8 +188,29 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Expires = result.Holds[0].Expires
 	case op == dems.JoinWaitlist && len(result.Waits) > 0:
 		change.Position = result.Waits[0].Position
+	case len(result.Tickets) > 0:
+		ticket := &result.Tickets[0]
+		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
 	}
 	return change, true
+}
+
+// party returns the seats that a successful fact concerns. Its request may have left them to a default or a hold.
+func (f *Fact) party() dems.Party {
+	switch result := &f.Result; {
+	case f.Timed == dems.ExpireHold && len(f.Orders) > 0:
+		return dems.Party{OrderID: f.Orders[0].ID}
+	case f.Timed == dems.ExpireHold && len(f.Effects) > 0:
+		return f.Effects[0].Party
+	case len(result.Tickets) > 0:
+		ticket := &result.Tickets[0]
+		return dems.Party{Seats: 1, Category: ticket.Category, OrderID: ticket.OrderID, Ticket: ticket.Number}
+	case len(result.Holds) > 0:
+		return result.Holds[0].Party
+	case len(result.Waits) > 0:
+		return result.Waits[0].Party
+	}
+	return cmp.Or(f.Result.Party, f.Command.Party)
 }
 
 // HistoryRequestFields are those of a request for the history.

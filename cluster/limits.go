@@ -29,8 +29,8 @@ const (
 	// MaxBatchBytes is how large the CommandBytes of a batch may be together.
 	MaxBatchBytes = MaxEntryBytes - 1<<10
 	// MaxResultsBytes bounds the results of one batch, in bytes. Its last command can remove an event of
-	// dems.MaxCapacity bookings with a full waiting list, which takes 196 MB with the longest IDs.
-	MaxResultsBytes = 256 << 20
+	// dems.MaxCapacity bookings with a full waiting list, which takes 350 MB with the longest names.
+	MaxResultsBytes = 384 << 20
 	// MaxNameBytes is the longest ID, address or version in a registration, in bytes.
 	MaxNameBytes = 255
 	// MaxQueries is how many queries one request to a node carries.

@@ -5,7 +5,7 @@ import "context"
 const (
 	// MaxPackedSealedBytes bounds a compressed segment of the history on the wire and on the disk. The names
 	// in the removal of the largest event take about half of that, if they are random.
-	MaxPackedSealedBytes = 128 << 20
+	MaxPackedSealedBytes = 256 << 20
 	// MaxPackedBytes is that bound at level 2.
 	MaxPackedBytes = 32 << 20
 )

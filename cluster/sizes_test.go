@@ -14,8 +14,9 @@ func TestLargestRemovalFits(t *testing.T) {
 	event := dems.KeyOf(name[:dems.MaxTypeNameBytes], dems.EventID{City: customer.City, Name: name})
 
 	bytesOf := func(result dems.Result) int { return len(cluster.AppendResults(nil, []dems.Result{result})) }
-	moved := dems.Affected{Customer: customer, Outcome: dems.Rebooked, Event: event}
-	left := dems.SeatEffect{Customer: customer, Event: event, Outcome: dems.Left, Reason: dems.ReasonEventRemoved}
+	party := dems.Party{Seats: dems.MaxSeats, Category: name, OrderID: name, Ticket: 1 << 62}
+	moved := dems.Affected{Customer: customer, Outcome: dems.Rebooked, Event: event, Party: party}
+	left := dems.SeatEffect{Customer: customer, Event: event, Outcome: dems.Left, Reason: dems.ReasonEventRemoved, Party: party}
 	booking := bytesOf(dems.Result{Affected: []dems.Affected{moved}}) - bytesOf(dems.Result{})
 	wait := bytesOf(dems.Result{Released: []dems.SeatEffect{left}}) - bytesOf(dems.Result{})
 
@@ -23,7 +24,7 @@ func TestLargestRemovalFits(t *testing.T) {
 	if size := earlier + dems.MaxCapacity*booking + dems.MaxWaiting*wait; size > cluster.MaxResultsBytes {
 		t.Errorf("its batch has results of %d bytes", size)
 	}
-	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(name); names > cluster.MaxPackedSealedBytes {
+	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(customer.Name+party.OrderID); names > cluster.MaxPackedSealedBytes {
 		t.Errorf("its names take %d bytes if they cannot be compressed", names)
 	}
 }

@@ -78,10 +78,18 @@ func (s *cachedSegment) decode(records uint64) error {
 	return nil
 }
 
-// attachedBytes returns the memory to which a change points, apart from text. An element of a list takes up
-// to twelve times as much as its encoding.
+// attachedBytes returns the memory to which a change points, apart from text. An element of a list takes
+// many times as much as its encoding.
 func attachedBytes(change *dems.Change) int {
 	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders)
+	size += bytesOf(change.OrderItems()) + bytesOf(change.Orders) + bytesOf(change.Dropped)
+	for _, order := range change.Orders {
+		size += bytesOf(order.Items)
+		for _, item := range order.Items {
+			size += bytesOf(item.Tickets)
+		}
+	}
+
 	if change.Patch != nil {
 		size += int(unsafe.Sizeof(*change.Patch))
 	}

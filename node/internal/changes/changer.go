@@ -169,12 +169,15 @@ func (c *Changer) lookAt(ctx context.Context, address string) quorum.Sighting {
 }
 
 // Order completes a change and has it appended. A raise gets the addresses of this node's flags.
-// It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID.
+// It also gets a new ID and what the cluster's backup has lacked, which only count if the cluster has no ID,
+// and a new secret for the codes of tickets.
 func (c *Changer) Order(ctx context.Context, change cluster.Change) error {
 	change.Time = c.Clock.Now()
 	var random cluster.ID
 	_, _ = rand.Read(random[:])                                                               // never fails
 	change.Cluster = cmp.Or(c.Peers.Topology().Cluster, c.Folder.Log.LoggedCluster(), random) // one for all raises
+
+	_, _ = rand.Read(change.Secret[:]) // never fails
 
 	change.KeepFrom, change.LostLogs = 0, nil
 	if lacks := c.Folder.Marker.Lacks; lacks != nil {
