@@ -2,8 +2,8 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"dems"
 )
@@ -11,9 +11,12 @@ import (
 // Apply follows a change. The error says which promises the change breaks:
 //
 //   - It comes after the one before, and fits the state.
-//   - Bookings and holds stay within the capacity, and no seat is taken beyond the monthly limit.
-//   - No seat is free while somebody waits, and a freed seat goes to the first in line.
+//   - Seats stay within the capacity and their categories. None is taken beyond what one customer may have,
+//     or beyond the monthly limit.
+//   - No request that waits fits, and a freed seat goes to the first in line whose request does.
 //   - No hold expires and no list closes early, by the time of the change.
+//   - An order is as its change says, and never partly there.
+//   - No ticket gets a former number, is checked in twice, or once it is, is cancelled by others than managers.
 //   - A revision is higher than all former ones of its event.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
 //   - A removal moves bookings only to the events that it may move them to.
@@ -23,7 +26,8 @@ func (l *Ledger) Apply(c *dems.Change) error {
 	if c.ID.Compare(l.position) <= 0 {
 		return fmt.Errorf("the change %s comes after %s", c.ID, l.position)
 	}
-	l.position, l.problems = c.ID, nil
+	l.position = c.ID
+	l.begin(c.By)
 
 	l.operate(c)
 	for i := range c.Effects {
@@ -33,14 +37,12 @@ func (l *Ledger) Apply(c *dems.Change) error {
 		l.drop(c.Event)
 	}
 
-	l.inspect(c.Event)
-	l.inspect(c.OldEvent)
-	for _, affected := range c.Affected {
-		l.inspect(affected.Event)
+	inOrder := len(l.problems)
+	l.inspectOrders(c)
+	for e, before := range l.touched {
+		l.inspect(e, before)
 	}
-	for _, effect := range c.Effects {
-		l.inspect(effect.Event)
-	}
+	slices.Sort(l.problems[inOrder:])
 
 	if len(l.problems) > 0 {
 		first := l.problems[:min(len(l.problems), 3)]
@@ -59,20 +61,24 @@ func (l *Ledger) operate(c *dems.Change) {
 	case dems.AddType:
 		l.putType(c)
 	case dems.BookEvent:
-		l.book(l.event(c.Event), c.Customer)
+		l.bookAlone(l.event(c.Event), c.Customer, c.Party)
 	case dems.CancelEvent:
-		l.cancel(l.event(c.Event), c.Customer)
+		l.cancelAll(l.event(c.Event), c.Customer, c.Count())
 	case dems.SwapEvent:
-		l.cancel(l.event(c.OldEvent), c.Customer)
-		l.book(l.event(c.Event), c.Customer)
+		l.cancelAll(l.event(c.OldEvent), c.Customer, c.Count())
+		l.bookAlone(l.event(c.Event), c.Customer, c.Party)
 	case dems.HoldSeat:
-		l.hold(l.event(c.Event), c.Customer, hold{expires: c.Expires})
+		l.holdAlone(l.event(c.Event), c.Customer, hold{Party: c.Party, expires: c.Expires})
 	case dems.ReleaseHold:
-		l.release(l.event(c.Event), c.Customer)
+		l.release(l.event(c.Event), c.Customer, dems.Party{})
 	case dems.JoinWaitlist:
-		l.join(l.event(c.Event), c.Customer, c.Position)
+		l.join(l.event(c.Event), wait{c.Customer, c.Party}, c.Position)
 	case dems.LeaveWaitlist:
 		l.leave(l.event(c.Event), c.Customer)
+	case dems.PutOrder, dems.CancelOrder:
+		l.putOrder(c)
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+		l.useTicket(l.event(c.Event), c)
 	default:
 		if c.Timed == "" || len(c.Effects) == 0 {
 			l.objectf("it changes nothing")
@@ -80,75 +86,53 @@ func (l *Ledger) operate(c *dems.Change) {
 	}
 }
 
-// affect applies one effect of a change.
-func (l *Ledger) affect(c *dems.Change, effect *dems.SeatEffect) {
-	e, customer := l.event(effect.Event), effect.Customer
-	if problem := l.unjustified(e, c, effect); problem != "" {
-		l.objectf("%s is %s at %s for the reason %s, but %s", customer, effect.Outcome, e.key, effect.Reason, problem)
-	}
-
-	switch effect.Outcome {
-	case dems.Booked:
-		l.leave(e, customer)
-		l.book(e, customer)
-	case dems.Held:
-		l.leave(e, customer)
-		l.hold(e, customer, hold{expires: effect.Expires, offer: true})
-	case dems.Released:
-		l.release(e, customer)
-	default:
-		l.leave(e, customer)
-	}
+// baseline is what an event had before a step.
+type baseline struct {
+	uncategorised int                 // seats without a category
+	seats         map[dems.UserID]int // of the customers whose seats have changed since
 }
 
-// unjustified returns why the reason of an effect is not true, or "" if it is.
-func (l *Ledger) unjustified(e *event, c *dems.Change, effect *dems.SeatEffect) string {
-	customer, reason := effect.Customer, effect.Reason
-	isTurn := reason == dems.ReasonWaitlist || reason == dems.ReasonMonthlyLimit
-	isBarred := l.isAtLimit(e, customer, l.limit.lowest)
-
-	switch {
-	case !e.gives(reason, effect.Outcome):
-		return "that reason has another outcome"
-	case isTurn && len(e.waits) > 0 && e.waits[0] != customer:
-		return fmt.Sprintf("%s is overtaken", e.waits[0])
-	case isTurn && e.free() <= 0:
-		return "no seat is free"
-	case reason == dems.ReasonMonthlyLimit && !isBarred:
-		return "the limit is not reached"
-	case reason == dems.ReasonExpired && c.Time.Before(e.holds[customer].expires):
-		return fmt.Sprintf("the hold ends %v early", e.holds[customer].expires.Sub(c.Time).Round(time.Millisecond))
-	case reason == dems.ReasonSalesClosed && (e.details.Closes.IsZero() || c.Time.Before(e.details.Closes)):
-		return "sales have not closed"
-	case reason == dems.ReasonEventRemoved && (c.Op != dems.RemoveEvent || c.Event != e.key):
-		return "the event stays"
+// inspect checks the seats of an event after a change.
+func (l *Ledger) inspect(e *event, before *baseline) {
+	if l.events[e.key] != e {
+		return
 	}
-	return ""
-}
 
-// gives reports whether a reason can have an outcome at the event.
-func (e *event) gives(reason dems.Reason, outcome dems.Outcome) bool {
-	switch reason {
-	case dems.ReasonWaitlist:
-		if e.details.OfferSeconds > 0 {
-			return outcome == dems.Held
+	if e.free() < 0 {
+		l.objectf("%s has %d bookings and %d holds for %d seats", e.key, e.booked, e.held, e.capacity)
+	}
+	if e.free() > 0 && e.firstThatFits() != nil {
+		l.objectf("%s has %d free seats while %d wait", e.key, e.free(), len(e.waits))
+	}
+
+	for category, taken := range e.taken {
+		if category != "" && taken.all() > e.categories[category] {
+			l.objectf("%s has %d seats taken of %d in %s", e.key, taken.all(), e.categories[category], category)
 		}
-		return outcome == dems.Booked
-	case dems.ReasonExpired:
-		return outcome == dems.Released
-	case dems.ReasonEventRemoved:
-		return outcome == dems.Released || outcome == dems.Left
 	}
-	return outcome == dems.Left
+	if len(e.categories) > 0 && e.taken[""].all() > before.uncategorised {
+		l.objectf("%s has a new seat without a category", e.key)
+	}
+
+	for customer, had := range before.seats {
+		l.inspectCustomer(e, customer, had)
+	}
 }
 
-// inspect checks the seats of an event, if it exists.
-func (l *Ledger) inspect(key dems.EventKey) {
-	switch e := l.events[key]; {
-	case e == nil:
-	case e.free() < 0:
-		l.objectf("%s has %d bookings and %d holds for %d seats", key, len(e.bookings), len(e.holds), e.capacity)
-	case e.free() > 0 && len(e.waits) > 0:
-		l.objectf("%s has %d free seats while %d wait", key, e.free(), len(e.waits))
+// inspectCustomer checks the limits that apply when a customer takes a seat.
+func (l *Ledger) inspectCustomer(e *event, customer dems.UserID, had int) {
+	p := e.places[customer]
+	if p == nil || p.seats <= had {
+		return
+	}
+
+	if p.seats > e.seatsPerCustomer() {
+		l.objectf("%s has %d seats at %s, and may have %d", customer, p.seats, e.key, e.seatsPerCustomer())
+	}
+	if p.waits {
+		l.objectf("%s has a seat at %s, and still waits", customer, e.key)
+	}
+	if had == 0 && customer.City != e.key.ID.City && l.abroad[e.monthOf(customer)] > l.limit.highest {
+		l.objectf("%s exceeds the monthly limit with %s", customer, e.key)
 	}
 }

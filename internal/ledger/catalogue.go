@@ -25,18 +25,19 @@ func (l *Ledger) create(key dems.EventKey) *event {
 	}
 
 	l.events[key] = newEvent(key)
-	return l.events[key]
+	return l.event(key)
 }
 
 func (l *Ledger) put(c *dems.Change) {
-	e, exists := l.events[c.Event]
+	exists := l.events[c.Event] != nil
 	if exists != (c.Outcome == dems.Updated) {
 		l.objectf("%s cannot be %s", c.Event, c.Outcome)
 	}
 	if !exists {
-		e = l.create(c.Event)
+		l.create(c.Event)
 	}
 
+	e := l.event(c.Event)
 	if c.Revision <= l.revisions[c.Event] {
 		l.objectf("%s gets revision %d after %d", c.Event, c.Revision, l.revisions[c.Event])
 	}
@@ -69,9 +70,14 @@ func (l *Ledger) checkNotice(e *event, c *dems.Change, isMoved bool) {
 
 // isSeated reports whether some customers are those with a seat: the booked ones in order, then the held ones.
 func (e *event) isSeated(customers []dems.UserID) bool {
-	seated, booked := e.seated(), len(e.bookings)
+	seated := e.seated()
 	if len(customers) != len(seated) {
 		return false
+	}
+
+	booked := 0
+	for booked < len(seated) && len(e.places[seated[booked]].tickets) > 0 {
+		booked++
 	}
 
 	customers = slices.Clone(customers)
@@ -87,7 +93,11 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 		l.count(e, customer, -1)
 	}
 
-	e.details = details
+	e.details, e.categories = details, make(map[string]int)
+	for name, seats := range details.Categories.All() {
+		e.categories[name] = int(seats)
+	}
+
 	for _, customer := range seated {
 		l.count(e, customer, 1)
 	}
@@ -100,12 +110,28 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 		l.objectf("%s has another title or date", e.key)
 	}
 
-	for _, one := range c.Affected {
-		if len(e.bookings) > 0 && e.bookings[0] != one.Customer {
-			l.objectf("%s is moved before %s, who booked earlier", one.Customer, e.bookings[0])
+	bookings := e.bookings()
+	targets := make(map[dems.UserID]dems.EventKey)
+	for i, one := range c.Affected {
+		if i >= len(bookings) {
+			l.objectf("%s has not booked %s", one.Customer, e.key)
+			continue
 		}
 
-		l.cancel(e, one.Customer)
+		b := bookings[i]
+		if b.customer != one.Customer {
+			l.objectf("%s is moved before %s, who booked earlier", one.Customer, b.customer)
+		} else if !isSame(b.party(), one.Party) {
+			l.objectf("%s has %+v at %s, and is told of %+v", one.Customer, b.party(), e.key, one.Party)
+		}
+		if target, moved := targets[one.Customer]; moved && target != one.Event {
+			l.objectf("the seats of %s do not stay together", one.Customer)
+		}
+		targets[one.Customer] = one.Event
+
+		for _, t := range b.tickets {
+			l.cancel(e, b.customer, t)
+		}
 		if one.Outcome != dems.Rebooked {
 			continue
 		}
@@ -114,7 +140,7 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 		if !e.mayMoveTo(target, c.To) {
 			l.objectf("%s is moved to %s, which is no replacement for %s", one.Customer, target.key, e.key)
 		}
-		l.book(target, one.Customer)
+		l.book(target, one.Customer, one.Party)
 	}
 }
 
@@ -134,8 +160,8 @@ func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
 
 // drop forgets a removed event. Its change has to name everybody who had a place.
 func (l *Ledger) drop(key dems.EventKey) {
-	if e := l.events[key]; e != nil && len(e.present) > 0 {
-		l.objectf("%d customers of %s are not told of its removal", len(e.present), key)
+	if e := l.events[key]; e != nil && len(e.places) > 0 {
+		l.objectf("%d customers of %s are not told of its removal", len(e.places), key)
 	}
 	delete(l.events, key)
 }

@@ -16,15 +16,26 @@ func (l *Ledger) load(line *dems.ExportLine) {
 		l.labels[key.TypeString()] = line.Label
 	case dems.ExportEvent:
 		e := l.create(key)
-		e.capacity, e.details = line.Event.Capacity, line.Event.Body().Details
-		l.revisions[key] = line.Event.Revision
+		e.capacity, l.revisions[key] = line.Event.Capacity, line.Event.Revision
+		l.describe(e, line.Event.Body().Details)
 	case dems.ExportBooking:
-		l.book(l.event(key), line.Customer)
+		for _, t := range ticketsOf(line) {
+			e := l.event(key)
+			e.checkIn(l.issue(e, line.Customer, line.Party, t.Number), t.CheckedIn)
+		}
 	case dems.ExportHold:
-		l.hold(l.event(key), line.Customer, hold{line.Expires, line.Offer})
+		l.hold(l.event(key), line.Customer, hold{line.Party, line.Expires, line.Offer})
 	case dems.ExportWait:
-		l.join(l.event(key), line.Customer, line.Position)
+		l.join(l.event(key), wait{line.Customer, line.Party}, line.Position)
 	}
+}
+
+// ticketsOf returns the tickets of a booking. Below level 3 it has one, whose number is not known.
+func ticketsOf(line *dems.ExportLine) []dems.Ticket {
+	if line.Tickets == nil {
+		return []dems.Ticket{{}}
+	}
+	return *line.Tickets
 }
 
 // Event returns an event as clients see it, and the zero value if it does not exist.
@@ -35,13 +46,26 @@ func (l *Ledger) Event(key dems.EventKey) dems.EventView {
 	}
 
 	view := dems.EventView{
-		Key: key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(len(e.holds)),
-		Waiting: uint32(len(e.waits)), Revision: l.revisions[key],
+		Key: key, Capacity: e.capacity, Booked: uint32(e.booked), Held: uint32(e.held),
+		Waiting: uint32(len(e.waits)), Revision: l.revisions[key], CheckedIn: uint32(e.checkedIn),
 	}
 	if e.details != (dems.Details{}) {
 		view.Details = new(e.details)
 	}
+	if len(e.categories) > 0 {
+		view.ByCategory = new(e.byCategory())
+	}
 	return view
+}
+
+func (e *event) byCategory() (views dems.ByCategory) {
+	for name := range e.details.Categories.All() {
+		views = append(views, dems.CategoryView{
+			Name: name, Booked: uint32(e.taken[name].booked), Held: uint32(e.taken[name].held),
+			Available: uint32(max(0, e.room(name))),
+		})
+	}
+	return views
 }
 
 // lines returns the state as an export. Types, events and holds are in any order.
@@ -56,21 +80,33 @@ func (l *Ledger) lines() []dems.ExportLine {
 
 	for key, e := range l.events {
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: l.Event(key)})
+		lines = e.appendSeats(lines)
+	}
+	return lines
+}
 
-		of := dems.EventView{Key: key}
-		for _, customer := range e.bookings {
-			lines = append(lines, dems.ExportLine{Kind: dems.ExportBooking, Event: of, Customer: customer})
+// appendSeats appends the lines of the event's bookings, holds and waits.
+func (e *event) appendSeats(lines []dems.ExportLine) []dems.ExportLine {
+	add := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
+		line.Event.Key, line.Customer = e.key, customer
+		line.Party = dems.Party{Seats: party.Count(), Category: party.Category, OrderID: party.OrderID}
+		lines = append(lines, line)
+	}
+
+	for _, b := range e.bookings() {
+		var tickets []dems.Ticket
+		for _, t := range b.tickets {
+			tickets = append(tickets, dems.Ticket{Number: t.number, CheckedIn: t.checkedIn})
 		}
-		for customer, h := range e.holds {
-			lines = append(lines, dems.ExportLine{
-				Kind: dems.ExportHold, Event: of, Customer: customer, Expires: h.expires, Offer: h.offer,
-			})
+		add(b.customer, b.party(), dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets})
+	}
+	for customer, p := range e.places {
+		for _, h := range p.holds {
+			add(customer, h.Party, dems.ExportLine{Kind: dems.ExportHold, Expires: h.expires, Offer: h.offer})
 		}
-		for i, customer := range e.waits {
-			lines = append(lines, dems.ExportLine{
-				Kind: dems.ExportWait, Event: of, Customer: customer, Position: uint32(i + 1),
-			})
-		}
+	}
+	for i, w := range e.waits {
+		add(w.customer, w.Party, dems.ExportLine{Kind: dems.ExportWait, Position: uint32(i + 1)})
 	}
 	return lines
 }
@@ -80,7 +116,7 @@ func (l *Ledger) lines() []dems.ExportLine {
 func (l *Ledger) Differences(export []dems.ExportLine) []string {
 	surplus := make(map[string]int)
 	tally(surplus, l.lines(), 1)
-	tally(surplus, export, -1)
+	tally(surplus, l.comparable(export), -1)
 	maps.DeleteFunc(surplus, func(_ string, count int) bool { return count == 0 })
 
 	var differences []string
@@ -92,6 +128,29 @@ func (l *Ledger) Differences(export []dems.ExportLine) []string {
 		}
 	}
 	return differences
+}
+
+// comparable returns an export in the form of lines: every line has its seats, and every booking its
+// tickets. It leaves out the numbers that the ledger does not know, because no change of level 2 has any.
+func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
+	export = slices.Clone(export)
+	for i := range export {
+		line := &export[i]
+		if line.Customer != (dems.UserID{}) {
+			line.Seats = line.Count()
+		}
+		if line.Kind != dems.ExportBooking {
+			continue
+		}
+
+		tickets := slices.Clone(ticketsOf(line))
+		e := l.events[line.Event.Key]
+		if e != nil && line.OrderID == "" && len(tickets) == 1 && e.ticket(line.Customer, 0) != nil {
+			tickets[0].Number = 0
+		}
+		line.Tickets = &tickets
+	}
+	return export
 }
 
 // tally adds a number to the count of each line.

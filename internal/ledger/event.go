@@ -1,0 +1,188 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dems"
+)
+
+type event struct {
+	key        dems.EventKey
+	capacity   uint32
+	details    dems.Details
+	categories map[string]int // their seats, as the details have them
+
+	places map[dems.UserID]*place // of everybody who has booked, holds or waits
+	waits  []wait                 // the first is next
+
+	seatCount
+	taken     map[string]seatCount // by category; "" has the seats without one
+	checkedIn int
+}
+
+type seatCount struct{ booked, held int }
+
+func (c seatCount) all() int { return c.booked + c.held }
+
+// place is what one customer has at one event.
+type place struct {
+	tickets []*ticket // oldest first
+	holds   []hold
+	seats   int // of both
+	waits   bool
+}
+
+type ticket struct {
+	number            uint64 // 0 for one of level 2, until a change names it
+	category, orderID string
+	checkedIn         time.Time
+
+	// Tickets are as old as their first known numbers, and those without one as the ledger's count.
+	firstNumber, count uint64
+}
+
+func (t *ticket) compare(other *ticket) int {
+	return cmp.Or(cmp.Compare(t.firstNumber, other.firstNumber), cmp.Compare(t.count, other.count))
+}
+
+type hold struct {
+	dems.Party
+	expires time.Time
+	offer   bool
+}
+
+type wait struct {
+	customer dems.UserID
+	dems.Party
+}
+
+// booking is the tickets that a customer has in one order and category.
+type booking struct {
+	customer dems.UserID
+	tickets  []*ticket // oldest first
+}
+
+func (b booking) party() dems.Party {
+	return dems.Party{Seats: uint32(len(b.tickets)), Category: b.tickets[0].category, OrderID: b.tickets[0].orderID}
+}
+
+// isSame reports whether two parties have the same seats, whatever their tickets.
+func isSame(a, b dems.Party) bool {
+	return a.Count() == b.Count() && a.Category == b.Category && a.OrderID == b.OrderID
+}
+
+func newEvent(key dems.EventKey) *event {
+	return &event{key: key, places: make(map[dems.UserID]*place), taken: make(map[string]seatCount)}
+}
+
+func (e *event) place() dems.Place { return dems.PlaceOf(e.key.ID, &e.details) }
+
+func (e *event) seatsPerCustomer() int { return max(1, int(e.details.SeatsPerCustomer)) }
+
+func (e *event) free() int { return int(e.capacity) - e.all() }
+
+// offers reports whether a new seat can name a category, or none.
+func (e *event) offers(category string) bool {
+	_, exists := e.categories[category]
+	return exists || category == "" && len(e.categories) == 0
+}
+
+// room returns how many new seats of a category fit.
+func (e *event) room(category string) int {
+	switch {
+	case !e.offers(category):
+		return 0
+	case category == "":
+		return e.free()
+	}
+	return min(e.free(), e.categories[category]-e.taken[category].all())
+}
+
+func (e *event) fits(party dems.Party) bool { return int(party.Count()) <= e.room(party.Category) }
+
+// firstThatFits returns the wait whose turn it is, or nil.
+func (e *event) firstThatFits() *wait {
+	at := slices.IndexFunc(e.waits, func(w wait) bool { return e.fits(w.Party) })
+	if at < 0 {
+		return nil
+	}
+	return &e.waits[at]
+}
+
+// of returns a copy of a customer's place, which is empty if there is none.
+func (e *event) of(customer dems.UserID) place {
+	if p := e.places[customer]; p != nil {
+		return *p
+	}
+	return place{}
+}
+
+// ticket returns the ticket of a customer that has a number, or nil.
+func (e *event) ticket(customer dems.UserID, number uint64) *ticket {
+	for _, t := range e.of(customer).tickets {
+		if t.number == number {
+			return t
+		}
+	}
+	return nil
+}
+
+// holdOf returns where a customer's holds have that of an order and a category, or -1. Outside of orders
+// a customer has one hold at most.
+func (e *event) holdOf(customer dems.UserID, party dems.Party) int {
+	return slices.IndexFunc(e.of(customer).holds, func(h hold) bool {
+		return h.OrderID == party.OrderID && (h.OrderID == "" || h.Category == party.Category)
+	})
+}
+
+// waitOf returns where the list has a customer, or -1.
+func (e *event) waitOf(customer dems.UserID) int {
+	return slices.IndexFunc(e.waits, func(w wait) bool { return w.customer == customer })
+}
+
+// bookings returns all of them, in the order of their oldest tickets.
+func (e *event) bookings() (all []booking) {
+	for customer, p := range e.places {
+		first := len(all)
+		for _, t := range p.tickets {
+			at := slices.IndexFunc(all[first:], func(b booking) bool {
+				return b.tickets[0].orderID == t.orderID && b.tickets[0].category == t.category
+			})
+			if at < 0 {
+				at, all = len(all)-first, append(all, booking{customer: customer})
+			}
+			all[first+at].tickets = append(all[first+at].tickets, t)
+		}
+	}
+
+	slices.SortFunc(all, func(a, b booking) int { return a.tickets[0].compare(b.tickets[0]) })
+	return all
+}
+
+// seated returns the customers who have a seat: the booked ones in order, then the others in any order.
+func (e *event) seated() []dems.UserID {
+	var booked, held []dems.UserID
+	for customer, p := range e.places {
+		if len(p.tickets) > 0 {
+			booked = append(booked, customer)
+		} else if p.seats > 0 {
+			held = append(held, customer)
+		}
+	}
+
+	slices.SortFunc(booked, func(a, b dems.UserID) int { return e.places[a].tickets[0].compare(e.places[b].tickets[0]) })
+	return append(booked, held...)
+}
+
+// checkIn sets when a ticket was checked in. The zero time undoes that.
+func (e *event) checkIn(t *ticket, at time.Time) {
+	if !t.checkedIn.IsZero() {
+		e.checkedIn--
+	}
+	if !at.IsZero() {
+		e.checkedIn++
+	}
+	t.checkedIn = at
+}
