@@ -71,7 +71,8 @@ func TestDrill(t *testing.T) {
 		t.Run(test.scenario, func(t *testing.T) {
 			within := *c
 			within.t, within.members.t = t, t
-			got, r := within.drill(test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7")
+			changesLimit := "--change-limit=" + strconv.FormatBool(test.rounds > 1)
+			got, r := within.drill(test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7", changesLimit)
 			if r == nil {
 				t.Fatal(got)
 			}

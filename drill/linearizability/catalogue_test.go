@@ -12,6 +12,9 @@ import (
 	"dems/test/race"
 )
 
+// theatreSeeds is how many histories of level 3 are played.
+const theatreSeeds = 10
+
 // newTheatre returns an office at level 3 in which most events and customers have own IDs, and some events an
 // own type. All events are in one city.
 func newTheatre(t *testing.T, seed uint64) *office {
@@ -94,7 +97,7 @@ func playTheatre(t *testing.T, seed uint64) []history.Operation {
 // TestCatalogueAgainstStateMachine shows that the model explains the real state machine at level 3.
 func TestCatalogueAgainstStateMachine(t *testing.T) {
 	happened := map[string]int{}
-	for seed := range uint64(max(2, 10/race.Slowdown)) {
+	for seed := range uint64(max(2, theatreSeeds/race.Slowdown)) {
 		operations := playTheatre(t, seed)
 		if got := Check(t.Context(), operations, Options{}); got.Violations != nil || got.Undecided != nil {
 			t.Fatalf("seed %d: %v %v", seed, got.Violations, got.Undecided)
@@ -140,7 +143,8 @@ func TestTitleOfTarget(t *testing.T) {
 // TestSettingsBelongToEveryGroup refuses a booking from 100 to 110 because of the limit, in two groups.
 func TestSettingsBelongToEveryGroup(t *testing.T) {
 	set := func(limit int, call, end time.Duration, outcome history.Outcome) history.Operation {
-		return history.Operation{Settings: &dems.Settings{MonthlyLimit: &limit}, Call: call, Return: end, Outcome: outcome}
+		settings := &dems.Settings{MonthlyLimit: &limit}
+		return history.Operation{Settings: settings, Call: call, Return: end, Outcome: outcome}
 	}
 
 	for name, test := range map[string]struct {

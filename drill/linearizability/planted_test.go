@@ -13,9 +13,12 @@ func TestPlantedBugsOfLevel3(t *testing.T) {
 	for _, bug := range []planted.Bug{planted.FormerMonth, planted.AnyTitle, planted.FixedLimit} {
 		t.Run(string(bug), func(t *testing.T) {
 			defer planted.Plant(bug)()
-			if got := Check(t.Context(), playTheatre(t, 0), Options{}); len(got.Violations) != 1 {
-				t.Errorf("%+v", got)
+			for seed := range uint64(theatreSeeds) {
+				if got := Check(t.Context(), playTheatre(t, seed), Options{}); len(got.Violations) > 0 {
+					return
+				}
 			}
+			t.Errorf("the model explains all of %d histories", theatreSeeds)
 		})
 	}
 }

@@ -42,6 +42,13 @@ func (e *event) monthOf(customer dems.UserID) month {
 	return month{customer, date.Year, date.Month}
 }
 
+// MayBeAtLimit reports whether one of the possible limits keeps a customer from a new seat at an event. If none
+// does, a refusal for that reason is wrong.
+func (l *Ledger) MayBeAtLimit(key dems.EventKey, customer dems.UserID) bool {
+	e := l.events[key]
+	return e != nil && l.isAtLimit(e, customer, l.limit.lowest)
+}
+
 // isAtLimit reports whether a limit keeps a customer from a new seat at an event.
 func (l *Ledger) isAtLimit(e *event, customer dems.UserID, limit int) bool {
 	return customer.City != e.key.ID.City && l.abroad[e.monthOf(customer)] >= limit

@@ -82,6 +82,8 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 		return fmt.Errorf("the sales of %s close early", fact.Command.Event)
 	case code == dems.OK && (op == dems.HoldSeat || op == dems.JoinWaitlist) && now.Before(window.Opens):
 		return fmt.Errorf("the sales of %s open early", fact.Command.Event)
+	case code == dems.MonthlyLimit && !r.ledger.MayBeAtLimit(fact.Command.Event, fact.Command.Customer):
+		return fmt.Errorf("%s is refused %s, and is below the monthly limit", fact.Command.Customer, fact.Command.Event)
 	}
 
 	change, isChange := fact.Change()

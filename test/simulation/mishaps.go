@@ -42,7 +42,7 @@ const (
 	damageStream
 	mistakeStream
 	stopStream
-	limitStream
+	programmeStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

@@ -56,7 +56,7 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 	if s.course() != keptLow {
 		running.Go(func() { o.sell(working) })
 		running.Go(func() { o.consumer.run(working) })
-		running.Go(func() { o.regulate(working) })
+		running.Go(func() { o.runProgramme(working) })
 	}
 
 	o.quit = func() {
@@ -122,10 +122,7 @@ func (o *office) frontEnd(random *rand.Rand) (*frontend.Core, time.Duration) {
 func (o *office) sell(ctx context.Context) {
 	random := o.stream(sellerStream)
 	for sent := 0; wait.For(ctx, upTo(random, 100*time.Millisecond)); sent++ {
-		command := officeCommand(random)
-		if o.history.hasOwnType.Load() && random.IntN(3) == 0 {
-			command = programmeCommand(random)
-		}
+		command := o.anyCommand(random)
 		if command.Op.Mutates() {
 			command.Key = fmt.Sprint("office-", sent)
 		}
@@ -134,6 +131,14 @@ func (o *office) sell(ctx context.Context) {
 		c.frontEnd, c.skew = o.frontEnd(random)
 		c.insist(ctx, &command)
 	}
+}
+
+// anyCommand draws a command of the box office, or of the programme once that has begun.
+func (o *office) anyCommand(random *rand.Rand) dems.Command {
+	if o.history.hasOwnType.Load() && random.IntN(4) == 0 {
+		return programmeCommand(random)
+	}
+	return officeCommand(random)
 }
 
 // officeEvent returns an event of a type that the plain clients do not use. All are in one city and month.

@@ -16,8 +16,10 @@ import (
 
 const (
 	programmeEvents = 4
-	// limitInterval is the longest time between two changes of the monthly limit.
-	limitInterval = 3 * time.Second
+	// rushLines is how many commands follow a change of the monthly limit. They are sent at once, which is cheap.
+	rushLines = 48
+	// rushInterval is the longest pause before the next change.
+	rushInterval = 2 * time.Second
 )
 
 var (
@@ -41,8 +43,8 @@ func programmeEvent(number int) dems.EventKey {
 	return dems.KeyOf("play", id)
 }
 
-// programmeOpening returns commands that add the type and the events of the programme, or reschedule them.
-func programmeOpening(random *rand.Rand) []dems.Command {
+// rush returns commands that add the type, add or reschedule every event of the programme, and then use them.
+func rush(random *rand.Rand) []dems.Command {
 	event := programmeEvent(0)
 	commands := []dems.Command{{
 		Op: dems.AddType, By: managerOf(event), Event: event.WithID(dems.EventID{}),
@@ -51,6 +53,9 @@ func programmeOpening(random *rand.Rand) []dems.Command {
 
 	for number := range programmeEvents {
 		commands = append(commands, programmePut(programmeEvent(number), random))
+	}
+	for len(commands) < rushLines {
+		commands = append(commands, programmeCommand(random))
 	}
 	return commands
 }
@@ -89,7 +94,8 @@ func programmeCommand(random *rand.Rand) dems.Command {
 // programmePut returns an addEvent with a title, a start time and, for an own ID, a date.
 func programmePut(event dems.EventKey, random *rand.Rand) dems.Command {
 	details := dems.Details{
-		Title: []string{"Hamlet", "Hamlet", "Pinocchio"}[random.IntN(3)], StartTime: dems.NewTimeOfDay(random.IntN(24), 0),
+		Title:     []string{"Hamlet", "Hamlet", "Pinocchio"}[random.IntN(3)],
+		StartTime: dems.NewTimeOfDay(random.IntN(24), 0),
 	}
 	if event.ID.IsOwn() {
 		details.Date = dems.Date{Year: 27, Month: uint8(7 + random.IntN(2)), Day: uint8(1 + random.IntN(2))}
@@ -122,19 +128,29 @@ func withOwnIDs(command dems.Command) dems.Command {
 	return command
 }
 
-// regulate has an operator change the monthly limit at any front end, until ctx ends.
-func (o *office) regulate(ctx context.Context) {
-	random := o.stream(limitStream)
-	for wait.For(ctx, upTo(random, limitInterval)) {
+// runProgramme has an operator change the monthly limit at any front end, and sends a rush after each change,
+// until ctx ends. Nobody asks again for what stays unanswered.
+func (o *office) runProgramme(ctx context.Context) {
+	random := o.stream(programmeStream)
+	for round := 0; wait.For(ctx, upTo(random, rushInterval)); round++ {
 		if !o.history.hasCatalogue() {
 			continue
 		}
 
-		core, _ := o.frontEnd(random)
+		core, skew := o.frontEnd(random)
 		settings := dems.Settings{MonthlyLimit: monthlyLimits[random.IntN(len(monthlyLimits))]}
 		o.operate(ctx, "set "+jsonOf(settings), func(ctx context.Context) error {
 			_, err := core.Change(ctx, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
 			return err
 		})
+
+		lines := rush(random)
+		for i := range lines {
+			if lines[i].Op.Mutates() {
+				lines[i].Key = fmt.Sprintf("rush-%d-%d", round, i)
+			}
+			o.history.stamp(&lines[i], skew)
+		}
+		_, _ = o.offer(ctx, core, lines, o.history.acknowledged())
 	}
 }

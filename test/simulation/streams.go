@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend"
 	"dems/internal/wait"
 	"dems/test/faultnet"
 )
@@ -51,22 +52,15 @@ func (s *streamer) run(ctx context.Context) {
 	}
 }
 
-// begin draws the lines of a stream. Some streams are so wordy that they fill a segment. At level 3 most
-// others are about the programme.
+// begin draws the lines of a stream. Some streams are so wordy that they fill a segment.
 func (s *streamer) begin() {
 	isRaised := s.history.isRaised()
 	if isRaised && s.segments > 0 {
 		s.segments--
 		s.lines = filler()
 	}
-	if len(s.lines) == 0 && s.history.hasCatalogue() && s.random.IntN(3) > 0 {
-		s.lines = programmeOpening(s.random)
-		for len(s.lines) < 2*streamLines {
-			s.lines = append(s.lines, programmeCommand(s.random))
-		}
-	}
 	for len(s.lines) < streamLines {
-		if command := officeCommand(s.random); isRaised || command.Level() == 1 {
+		if command := s.anyCommand(s.random); isRaised || command.Level() == 1 {
 			s.lines = append(s.lines, command)
 		}
 	}
@@ -105,22 +99,29 @@ func (s *streamer) send(ctx context.Context) error {
 		}
 	}
 
+	answered, err := s.offer(ctx, core, offered, s.floor)
+	s.lines = s.lines[answered:]
+	return err
+}
+
+// offer gives a front end some lines, records the answers, and returns how many there are. Floor is the highest
+// index of an answer that came before the lines were first offered.
+func (o *office) offer(ctx context.Context, core *frontend.Core, lines []dems.Command, floor uint64) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	replies, err := core.DoSome(ctx, offered)
+	replies, err := core.DoSome(ctx, lines)
 
 	for i, result := range replies.Results {
-		got := answer{command: offered[i], floor: s.floor, at: time.Now()}
+		got := answer{command: lines[i], floor: floor, at: time.Now()}
 		got.reply.Result, got.reply.Sequence = result, replies.Sequence
 		got.reply.Agreeing, got.reply.Asked = replies.Agreeing, replies.Asked
-		s.history.answered(got)
+		o.history.answered(got)
 
 		if result.Replayed {
-			s.logger.Info("a line of a stream is replayed")
+			o.logger.Info("a line of a stream is replayed")
 		}
 	}
-	s.lines = s.lines[len(replies.Results):]
-	return err
+	return len(replies.Results), err
 }
 
 // finish sends the rest of the last stream. Run has to have ended.
