@@ -56,7 +56,7 @@ func level2Contents(expect func(format string, arguments ...any)) {
 	}
 
 	// The table of operations is that of today, so an operation or a refusal that is added without a
-	// new level fails here. One that a later level adds belongs into isOfLevel2.
+	// new level fails here. One that a later level adds belongs into laterRefusals.
 	for _, op := range dems.Ops() {
 		if op.Describe().Level > 2 {
 			continue
@@ -99,16 +99,31 @@ func level2Contents(expect func(format string, arguments ...any)) {
 	expectEntryRefusals(expect)
 }
 
+// laterRefusals has the refusals that level 3 adds to older operations. They are names, so that this file
+// compiles against the releases.
+var laterRefusals = map[string]string{
+	"removeEvent":           "same_event",
+	"previewRemoval":        "same_event upgrade_required",
+	"listEventAvailability": "upgrade_required",
+	"getEvent":              "upgrade_required",
+	"listBookings":          "upgrade_required",
+	"getBooking":            "upgrade_required forbidden_role",
+	"getBookingSchedule":    "upgrade_required forbidden_role",
+	"bookEvent":             "upgrade_required forbidden_role unknown_category too_many_seats already_held malformed_request",
+	"cancelEvent":           "upgrade_required forbidden_role already_checked_in",
+	"swapEvent": "upgrade_required forbidden_role unknown_category too_many_seats already_held malformed_request " +
+		"already_checked_in in_order",
+	"holdSeat":      "forbidden_role unknown_category too_many_seats",
+	"releaseHold":   "forbidden_role",
+	"joinWaitlist":  "forbidden_role unknown_category too_many_seats malformed_request",
+	"leaveWaitlist": "forbidden_role",
+}
+
 // isOfLevel2 reports whether the state machine of level 2 can answer an operation with one of its refusals.
 func isOfLevel2(op dems.Op, code dems.Code) bool {
-	switch code {
-	case dems.MalformedRequest, dems.SameEvent:
-		// No entry can hold a malformed policy, so only front ends refuse it. Targets of removals are of level 3.
-		return !op.Parameters().Has(dems.ParamBookings)
-	case dems.UpgradeRequired: // the other operations get it only for an own ID or type
-		return op.Describe().Level == 2 || op.Parameters()&dems.ExtensionParameters != 0
-	}
-	return true
+	// No entry can hold a malformed policy, so only front ends refuse it.
+	isOfFrontEnds := code == dems.MalformedRequest && op.Parameters().Has(dems.ParamBookings)
+	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
 }
 
 // uncertainty is how far the bounds of a stamp lie apart.
