@@ -54,9 +54,31 @@ func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 	case dems.AddsOrChanges:
 		// A user who may not look may not add either, and gets that refusal from the nodes.
 		reply, err := g.Read(ctx, command.Lookup())
-		return err != nil || reply.Result.Code != dems.OK && reply.Result.Code != dems.ForbiddenRole
+		switch code := reply.Result.Code; {
+		case err != nil:
+		case code == dems.ForbiddenRole, code == dems.ForbiddenCustomer:
+			return false
+		case code == dems.OK:
+			return enlarges(command.OrderItems(), reply.Result.Order)
+		}
 	}
 	return true
+}
+
+// enlarges reports whether some items have more seats than an order. The order is nil for other operations.
+func enlarges(items []dems.Item, order *dems.Order) bool {
+	if order == nil {
+		return false
+	}
+
+	more := 0
+	for _, item := range items {
+		more += int(item.Seats)
+	}
+	for _, item := range order.Items {
+		more -= int(item.Seats)
+	}
+	return more > 0
 }
 
 // removes reports whether a command takes something out of the state.
@@ -73,7 +95,10 @@ func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 	result := &reply.Result
 	switch command.Op {
 	case dems.ReleaseHold:
-		return slices.ContainsFunc(result.Holds, func(h dems.Hold) bool { return h.Event == command.Event })
+		isReleased := func(h dems.Hold) bool { return h.Event == command.Event && h.OrderID == "" }
+		return slices.ContainsFunc(result.Holds, isReleased)
+	case dems.CancelOrder:
+		return result.Order != nil && (!command.OnlyHeld || result.Order.State == dems.Held)
 	case dems.LeaveWaitlist:
 		return slices.ContainsFunc(result.Waits, func(w dems.Wait) bool { return w.Event == command.Event })
 	}

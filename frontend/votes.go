@@ -122,5 +122,10 @@ func inWords(op dems.Op, result *dems.Result) string {
 	case result.Outcome != dems.NoOutcome:
 		return result.Outcome.Title()
 	}
-	return strings.TrimSuffix(result.Text(&dems.Command{Op: op}), ".")
+
+	command := dems.Command{Op: op}
+	if result.Order != nil {
+		command.OrderID, command.Customer = result.Order.ID, result.Order.Customer
+	}
+	return strings.TrimSuffix(result.Text(&command), ".")
 }

@@ -16,6 +16,8 @@ const (
 	// reservedPlaces are for those who run the cluster. While no majority answers, users' requests
 	// wait and take all others.
 	reservedPlaces = 64
+	// placesOfKnown are not for strangers, so that no crowd of them keeps anybody from booking.
+	placesOfKnown = places.MaxInProgress / 2
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
 	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
@@ -44,10 +46,13 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 		return nil
 	}
 	free := reservedPlaces
-	if x.route.may&people == 0 || readers.has(x.who.Role) {
+	switch {
+	case x.stranger.IsValid():
+		free = placesOfKnown
+	case x.route.may&people == 0 || readers.has(x.who.Role):
 		free = 0
 	}
-	tenant := a.places.Take(x.tenantName(), free)
+	tenant := x.takePlace(a.places, free)
 	if tenant == nil {
 		wait.For(ctx, refusalPause)
 		return &dems.Error{Code: dems.RateLimited}
@@ -82,11 +87,22 @@ func (a *admission) release(x *exchange) {
 	}
 }
 
+// takePlace takes a place for a request, but leaves so many free. It returns nil if there is none.
+func (x *exchange) takePlace(among *places.Places, free int) *places.Tenant {
+	if user, valid := dems.ParseUserID(x.by); valid && user.IsShop() {
+		return among.TakeForMany(x.tenantName(), free)
+	}
+	return among.Take(x.tenantName(), free)
+}
+
 // tenantName returns the name under which a request takes a place: that of the caller or, if it is
 // unknown, the address.
 func (x *exchange) tenantName() string {
 	if x.by != "" {
 		return x.by
+	}
+	if x.stranger.IsValid() {
+		return x.stranger.String()
 	}
 	host, _, _ := net.SplitHostPort(x.request.RemoteAddr)
 	return host

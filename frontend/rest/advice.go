@@ -30,6 +30,7 @@ const adviceWithSettings = "The customer has bookings or holds in as many events
 func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
 	advice, found := adviceWithHolds[code]
 	switch {
+	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories): // its advice names holds
 	case code == dems.MonthlyLimit && feature.Has(a.cluster.Standing().Level, feature.Catalogue):
 		return adviceWithSettings
 	case found && feature.Has(a.cluster.Standing().Level, feature.BoxOffice):

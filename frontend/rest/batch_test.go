@@ -227,9 +227,17 @@ func bookLines(count int) io.Reader {
 }
 
 // BenchmarkBatchLine measures what the REST layer spends on a line.
-func BenchmarkBatchLine(b *testing.B) {
+func BenchmarkBatchLine(b *testing.B) { benchmarkLines(b, bookLines(b.N)) }
+
+// BenchmarkOrderLine is BenchmarkBatchLine for an order.
+func BenchmarkOrderLine(b *testing.B) {
+	const line = `{"op":"putOrder","customerID":"MTLC0001","orderID":"order-1041",` + orderItems + "}\n"
+	benchmarkLines(b, io.LimitReader(&repeated{text: strings.Repeat(line, 256)}, int64(b.N*len(line))))
+}
+
+func benchmarkLines(b *testing.B, lines io.Reader) {
 	request := batchCall("").request()
-	request.Body, request.ContentLength = io.NopCloser(bookLines(b.N)), -1
+	request.Body, request.ContentLength = io.NopCloser(lines), -1
 	recorder := httptest.NewRecorder()
 	recorder.Body = nil
 

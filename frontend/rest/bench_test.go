@@ -38,16 +38,27 @@ func (w *quickWriter) WriteHeader(status int)         { w.status = status }
 func (w *quickWriter) Write(data []byte) (int, error) { return len(data), nil }
 
 // BenchmarkBookRequest is one booking straight through the handler, without net/http.
-func BenchmarkBookRequest(b *testing.B) { benchmarkRequest(b, bookBody, http.StatusCreated) }
+func BenchmarkBookRequest(b *testing.B) {
+	benchmarkRequest(b, "bookEvent", bookBody, http.StatusCreated)
+}
+
+// orderItems are four seats over two events.
+const orderItems = `"items":[{"eventType":"seminar","eventID":"TORM100519","seats":2},` +
+	`{"eventType":"seminar","eventID":"TORA100519","seats":2}]`
+
+// BenchmarkOrderRequest is BenchmarkBookRequest for an order.
+func BenchmarkOrderRequest(b *testing.B) {
+	benchmarkRequest(b, "putOrder", "{"+orderItems+"}", http.StatusCreated)
+}
 
 // BenchmarkRefusal is a request that is refused for its event type.
 func BenchmarkRefusal(b *testing.B) {
-	benchmarkRequest(b, `{"eventType":"party","eventID":"TORM100519"}`, http.StatusBadRequest)
+	benchmarkRequest(b, "bookEvent", `{"eventType":"party","eventID":"TORM100519"}`, http.StatusBadRequest)
 }
 
-func benchmarkRequest(b *testing.B, text string, status int) {
+func benchmarkRequest(b *testing.B, name, text string, status int) {
 	h := NewHandler(quickCluster{}, Config{})
-	request := validCalls["bookEvent"].request()
+	request := validCalls[name].request()
 	body := strings.NewReader("")
 	request.Body = io.NopCloser(body)
 	w := &quickWriter{header: make(http.Header)}

@@ -50,9 +50,9 @@ func (f *feeds) register(registry *prometheus.Registry) {
 // routes returns the routes of the change feed and the export.
 func (f *feeds) routes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/v1/changes", may: known, stream: true, serve: f.changes,
+		{method: http.MethodGet, path: "/v1/changes", may: known &^ doors, stream: true, serve: f.changes,
 			parameters: []string{"after", "last", "limit", "wait", "city", "eventType", "eventID", "customerID"}},
-		{method: http.MethodGet, path: "/v1/export", may: managers | readers, stream: true, audited: true,
+		{method: http.MethodGet, path: "/v1/export", may: managers | shops | readers, stream: true, audited: true,
 			parameters: []string{"city"}, serve: f.export},
 	}
 }
@@ -66,7 +66,7 @@ func (f *feeds) enterFeed(ctx context.Context, x *exchange) (*places.Tenant, err
 	if readers.has(x.who.Role) {
 		free = 0
 	}
-	tenant := f.places.Take(x.tenantName(), free)
+	tenant := x.takePlace(f.places, free)
 	if tenant == nil {
 		wait.For(ctx, refusalPause)
 		return nil, dems.Errorf(dems.RateLimited, "A front end serves %d consumers of changes, and %d of one "+

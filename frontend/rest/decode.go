@@ -32,16 +32,26 @@ type number struct{ text string }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (n *number) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	value, err := d.ReadValue()
-	if err == nil && value.Kind() != '0' {
+	raw, err := d.ReadValue()
+	if err == nil && raw.Kind() != '0' {
 		err = errors.New("not a number")
 	}
-	n.text = string(value)
+	n.text = string(raw)
+	return err
+}
+
+// value is a JSON list, object, true or false as the client wrote it. The domain reads it.
+type value struct{ text string }
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (v *value) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	raw, err := d.ReadValue()
+	v.text = api.ValueText(raw.Kind(), string(raw))
 	return err
 }
 
 // detail is a field that may be left out, which keeps its value, or null, which clears it.
-type detail[T string | number] struct {
+type detail[T string | number | value] struct {
 	value T
 	given bool
 }
@@ -62,11 +72,13 @@ func (f *detail[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 }
 
 func (f *detail[T]) content() (text string, given bool) {
-	switch value := any(f.value).(type) {
+	switch content := any(f.value).(type) {
 	case string:
-		text = value
+		text = content
 	case number:
-		text = value.text
+		text = content.text
+	case value:
+		text = content.text
 	}
 	return text, f.given
 }
@@ -111,6 +123,10 @@ func decodeBody(data []byte, target any) error {
 
 // wanted returns what a field of a type takes.
 func wanted(field reflect.Type) string {
+	if field == reflect.TypeFor[value]() { // only items cannot be null
+		return "a JSON array"
+	}
+
 	switch field.Kind() {
 	case reflect.Pointer:
 		return wanted(field.Elem())

@@ -38,7 +38,7 @@ func fieldsOf(r *route) (fields []bodyField) {
 		_, nullable := reflect.New(field.Type).Interface().(clearable)
 		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
 			field.Type == reflect.TypeFor[detail[number]]()
-		fields = append(fields, bodyField{name, isNumber, kind == reflect.Slice, nullable})
+		fields = append(fields, bodyField{name, isNumber, kind == reflect.Slice || field.Type == reflect.TypeFor[value](), nullable})
 	}
 	return fields
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"time"
@@ -27,11 +28,12 @@ type exchange struct {
 	variables map[string]string // of its path
 	token     string            // "" while authentication is off; must not get into any log
 	who       access.Identity
-	by        string     // the subject of who or, while authentication is off, the header Dems-User, unchecked
-	body      any        // nil where the route takes no body
-	query     url.Values // of the parameters that the route has
-	failure   error      // why the request failed, for the audit trail; may be nil
-	asked     []any      // what a change asks for beyond its path, as keys and values for the audit trail
+	by        string       // the subject of who or, while authentication is off, the header Dems-User, unchecked
+	stranger  netip.Prefix // the address of a request that publicAccess covers
+	body      any          // nil where the route takes no body
+	query     url.Values   // of the parameters that the route has
+	failure   error        // why the request failed, for the audit trail; may be nil
+	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
 }
 
 // read reads and checks the body and the query.

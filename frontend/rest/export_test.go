@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"dems"
 	"dems/frontend/rest/internal/api"
 )
 
@@ -15,4 +16,10 @@ func Send(t *testing.T, h *Handler, method, target, user, body string, headers .
 		c.contentType = api.LinesType
 	}
 	return send(t, h, c)
+}
+
+// ValidCall returns a well-formed request for an operation, as in "GET /v1/types", and its body.
+func ValidCall(op dems.Op) (request, body string) {
+	c := validCalls[op.String()]
+	return c.method + " " + c.target, c.body
 }

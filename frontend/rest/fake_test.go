@@ -222,6 +222,9 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Type, result.TypeName = command.Event.Type, command.Event.TypeName
 	case dems.BookEvent:
 		result.Outcome, result.Booking, result.Customer = dems.Booked, command.Event, command.Customer
+		if command.Seats != 0 {
+			result.Party = dems.Party{Seats: command.Seats, Category: command.Category, Ticket: 812}
+		}
 	case dems.GetBookingSchedule:
 		result.Customer = command.Customer
 	case dems.CancelEvent:
@@ -244,6 +247,18 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Outcome, result.Waits = dems.Waiting, waits
 	case dems.LeaveWaitlist:
 		result.Outcome, result.Waits = dems.Left, waits
+	case dems.PutOrder:
+		result.Outcome, result.Order, result.New = dems.Booked, bookedOrder(&command), true
+	case dems.GetOrder:
+		result.Order = bookedOrder(&command)
+	case dems.CancelOrder:
+		result.Outcome = dems.Released
+		result.Order = &dems.Order{ID: command.OrderID, Customer: command.Customer, State: dems.Released}
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+		result.Outcome = map[dems.Op]dems.Outcome{
+			dems.CancelTicket: dems.Cancelled, dems.CheckIn: dems.CheckedIn, dems.UndoCheckIn: dems.Undone,
+		}[command.Op]
+		result.Tickets = []dems.Ticket{{Number: 812, Event: seminar, Customer: montrealer}}
 	case dems.AddType:
 		result.Outcome, result.Label = dems.Created, command.Label
 		result.Type, result.TypeName = command.Event.Type, command.Event.TypeName
@@ -251,6 +266,19 @@ func agreed(command dems.Command) frontend.Reply {
 		result.Event, result.Waits = event, waits
 	}
 	return frontend.Reply{Result: result, Sequence: 812, Agreeing: 2, Asked: 3}
+}
+
+// bookedOrder returns the order that a command asks for, with a ticket for each seat.
+func bookedOrder(command *dems.Command) *dems.Order {
+	order := &dems.Order{ID: command.OrderID, Customer: command.Customer, State: dems.Booked}
+	for _, item := range command.OrderItems() {
+		tickets := make([]dems.Ticket, item.Seats)
+		for i := range tickets {
+			tickets[i] = dems.Ticket{Number: uint64(812 + i), Code: dems.TicketCode{byte(i), 7}}
+		}
+		order.Items = append(order.Items, dems.OrderItem{Item: item, Tickets: tickets})
+	}
+	return order
 }
 
 // restTime is the time in tests.
@@ -358,8 +386,16 @@ var validCalls = map[string]call{
 	"listWaitlist":  {method: "GET", target: "/v1/events/seminar/TORM100519/waits?limit=2&after=16", user: "TORM2345"},
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
-	"getChanges":  {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
-	"export":      {method: "GET", target: "/v1/export"},
+	"getChanges": {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
+	"export":     {method: "GET", target: "/v1/export"},
+	"putOrder": {method: "PUT", target: "/v1/customers/MTLC0001/orders/order-1041", user: "MTLC0001",
+		body: `{"holdSeconds":600,"items":[{"eventType":"seminar","eventID":"TORM100519"}]}`},
+	"getOrder":     {method: "GET", target: "/v1/customers/MTLC0001/orders/order-1041", user: "MTLC0001"},
+	"cancelOrder":  {method: "DELETE", target: "/v1/customers/MTLC0001/orders/order-1041?state=held", user: "MTLC0001"},
+	"cancelTicket": {method: "DELETE", target: "/v1/tickets/812", user: "MTLC0001"},
+	"checkIn": {method: "POST", target: "/v1/events/seminar/TORM100519/check-ins", user: "TORD:gate-1",
+		body: `{"code":"MFRGGZDFMZTWQ2LKNNWG23TPOA"}`},
+	"undoCheckIn": {method: "DELETE", target: "/v1/events/seminar/TORM100519/check-ins/812", user: "TORD:gate-1"},
 	"addType":     {method: "PUT", target: "/v1/types/seminar", user: "TORM2345", body: `{"label":"Theatre"}`},
 	"getTypes":    {method: "GET", target: "/v1/types"},
 	"getSettings": {method: "GET", target: "/v1/settings"},

@@ -39,6 +39,7 @@ type Handler struct {
 	// These see every request.
 	origins       *originPolicy
 	authenticator *authenticator
+	public        *publicAccess
 	admission     *admission
 	adviser       *adviser
 
@@ -85,7 +86,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		origins: &originPolicy{
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
 		},
-		authenticator: callers, admission: admitted, adviser: advice,
+		authenticator: callers, public: newPublicAccess(&config), admission: admitted, adviser: advice,
 
 		operations: &operations{cluster: c.Cluster, catalogue: names, adviser: advice},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
@@ -156,10 +157,8 @@ func (h *Handler) dispatch(x *exchange) error {
 	if x.route.method == http.MethodGet {
 		x.header.Set("Cache-Control", "no-store")
 	}
-	if x.route.may != everybody {
-		if err := h.authenticator.identify(x); err != nil {
-			return err
-		}
+	if err := h.identify(x); err != nil {
+		return err
 	}
 	if x.route.console {
 		x.request.URL.RawQuery = ""
@@ -186,6 +185,17 @@ func (h *Handler) dispatch(x *exchange) error {
 		return h.operations.operate(ctx, x)
 	}
 	return x.route.serve(ctx, x)
+}
+
+// identify finds out who asks, unless the route is open to the caller anyway.
+func (h *Handler) identify(x *exchange) error {
+	switch {
+	case x.route.may == everybody:
+		return nil
+	case h.public.covers(x):
+		return h.public.enter(x)
+	}
+	return h.authenticator.identify(x)
 }
 
 // findRoute finds the route of a request and the variables in its path.
@@ -262,7 +272,7 @@ func (h *Handler) fail(x *exchange, err error) {
 		h.config.Logger.Error("request failed", "method", x.request.Method, "path", x.request.URL.Path, "error", err)
 		failure = &dems.Error{Code: dems.Internal}
 	}
-	x.problem(failure.Code, h.adviser.DetailOf(failure), 0)
+	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
 }
 
 // finish writes the response, also after a panic, and counts it. The request's place is free only
@@ -280,7 +290,7 @@ func (h *Handler) finish(x *exchange) {
 			panic(http.ErrAbortHandler) // what was sent must not look whole
 		}
 		clear(x.header)
-		x.problem(dems.Internal, "", 0)
+		x.problem("", &dems.Result{Code: dems.Internal})
 	}
 	if !x.begun {
 		x.header.Set("Content-Length", strconv.Itoa(len(x.output)))

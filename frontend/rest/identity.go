@@ -92,7 +92,7 @@ func (a *authenticator) verify(x *exchange) (err error) {
 // identityBody is the answer of GET /v1/identity.
 type identityBody struct {
 	Authentication string    `json:"authentication"` // token or off
-	User           string    `json:"user,omitzero"`  // of customers and managers
+	User           string    `json:"user,omitzero"`  // of all but auditors and operators
 	Name           string    `json:"name,omitzero"`  // of auditors and operators
 	Role           string    `json:"role,omitzero"`
 	Expires        time.Time `json:"expires,omitzero"`
@@ -126,7 +126,7 @@ func (r roles) has(role access.Role) bool { return r&(1<<role) != 0 }
 // String lists the roles, as in auditor or operator.
 func (r roles) String() string {
 	var names []string
-	for role := access.Customer; role <= access.Operator; role++ {
+	for role := access.Customer; role <= access.Door; role++ {
 		if r.has(role) {
 			names = append(names, role.String())
 		}

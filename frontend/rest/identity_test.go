@@ -22,6 +22,8 @@ import (
 var tokens = map[string]access.Identity{
 	"customer-token": userIdentity("MTLC0001"),
 	"manager-token":  userIdentity("TORM2345"),
+	"shop-token":     userIdentity("TORS:webshop"),
+	"door-token":     userIdentity("TORD:gate-1"),
 	"auditor-token":  {Role: access.Auditor, Name: "backup", Expires: restTime},
 	"operator-token": {Role: access.Operator, Name: "alice", Expires: restTime},
 }
@@ -49,23 +51,25 @@ func (c call) bearing(token string) call {
 	return c.with(func(c *call) { c.user, c.headers = "", append(c.headers, "Authorization", "Bearer "+token) })
 }
 
-// roleTable says for each operation whether requests without a token, customers, managers, auditors
-// and operators may use it.
+// roleTable says for each operation whether requests without a token, customers, managers, auditors,
+// operators, shops and doors get past the front end. TestRolesOfOperations has what the nodes decide.
 var roleTable = map[string]string{
-	"live": "✓✓✓✓✓", "ready": "✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓", "getIdentity": "✓✓✓✓✓",
-	"getRegistry": "-✓✓✓✓", "browseEvents": "-✓✓✓✓",
-	"addEvent": "-✓✓--", "removeEvent": "-✓✓--", "getEvent": "-✓✓--", "listEventAvailability": "-✓✓--", // fsm restricts them further
-	"bookEvent": "-✓✓--", "getBookingSchedule": "-✓✓--", "cancelEvent": "-✓✓--", "swapEvent": "-✓✓--",
-	"listBookings": "-✓✓--", "previewRemoval": "-✓✓--", "getBooking": "-✓✓--",
-	"holdSeat": "-✓✓--", "releaseHold": "-✓✓--", "joinWaitlist": "-✓✓--", "leaveWaitlist": "-✓✓--",
-	"listWaitlist": "-✓✓--", "batch": "-✓✓--",
-	"getChanges": "-✓✓✓✓", "export": "--✓✓✓", "trimHistory": "----✓",
-	"addType": "-✓✓--", "getTypes": "-✓✓✓✓", "getSettings": "-✓✓✓✓", "putSettings": "----✓",
-	"getCityLog": "--✓✓✓",
-	"getCluster": "---✓✓", "watchVotes": "---✓✓", "getIncidents": "---✓✓", "metrics": "---✓✓", "saveSnapshot": "---✓✓",
-	"upgradeCluster": "----✓", "putNode": "----✓", "removeNode": "----✓", "putCity": "----✓",
-	"getRevocations": "----✓", "revoke": "----✓",
-	"transferLeadership": "----✓", "replaceNode": "----✓", "injectFault": "----✓", "endFaults": "----✓",
+	"live": "✓✓✓✓✓✓✓", "ready": "✓✓✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓✓✓", "getIdentity": "✓✓✓✓✓✓✓",
+	"getRegistry": "-✓✓✓✓✓✓", "browseEvents": "-✓✓✓✓✓✓",
+	"addEvent": "-✓✓--✓✓", "removeEvent": "-✓✓--✓✓", "getEvent": "-✓✓--✓✓", "listEventAvailability": "-✓✓--✓✓", // fsm restricts them further
+	"bookEvent": "-✓✓--✓✓", "getBookingSchedule": "-✓✓--✓✓", "cancelEvent": "-✓✓--✓✓", "swapEvent": "-✓✓--✓✓",
+	"listBookings": "-✓✓--✓✓", "previewRemoval": "-✓✓--✓✓", "getBooking": "-✓✓--✓✓",
+	"holdSeat": "-✓✓--✓✓", "releaseHold": "-✓✓--✓✓", "joinWaitlist": "-✓✓--✓✓", "leaveWaitlist": "-✓✓--✓✓",
+	"listWaitlist": "-✓✓--✓✓", "batch": "-✓✓--✓✓",
+	"getChanges": "-✓✓✓✓✓-", "export": "--✓✓✓✓-", "trimHistory": "----✓--",
+	"addType": "-✓✓--✓✓", "getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
+	"getCityLog": "--✓✓✓--",
+	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
+	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
+	"getRevocations": "----✓--", "revoke": "----✓--",
+	"transferLeadership": "----✓--", "replaceNode": "----✓--", "injectFault": "----✓--", "endFaults": "----✓--",
+	"putOrder": "-✓✓--✓✓", "getOrder": "-✓✓--✓✓", "cancelOrder": "-✓✓--✓✓",
+	"cancelTicket": "-✓✓--✓✓", "checkIn": "-✓✓--✓✓", "undoCheckIn": "-✓✓--✓✓",
 }
 
 // TestRoles sends every request without a token and with one of every role. Forbidden requests
@@ -75,10 +79,10 @@ func TestRoles(t *testing.T) {
 	h := newRESTTest(fake, withTokens)
 	walk(t, func(name string, _ *route, _ object) {
 		row := []rune(roleTable[name])
-		if len(row) != 5 {
+		if len(row) != 7 {
 			t.Fatalf("%s is not in the table", name)
 		}
-		for i, token := range []string{"", "customer-token", "manager-token", "auditor-token", "operator-token"} {
+		for i, token := range []string{"", "customer-token", "manager-token", "auditor-token", "operator-token", "shop-token", "door-token"} {
 			called, c := len(fake.seen()), validCalls[name].bearing(token)
 			if token == "" {
 				c = validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // has no effect

@@ -207,8 +207,8 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 	}
 	for _, field := range fieldsOf(r) {
 		start := strings.Index(valid.body, `"`+field.name+`":`)
-		if start < 0 {
-			continue // no valid body has all fields
+		if start < 0 || field.name == "items" {
+			continue // no valid body has all fields, and TestBadItems has the items
 		}
 		end := start + strings.IndexAny(valid.body[start:], ",}")
 		put := func(text string) string { return valid.body[:start] + text + valid.body[end:] }
@@ -241,6 +241,10 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		add(field.name+" as a number", put(`"`+field.name+`":3`), dems.MalformedRequest)
+		if field.name == "code" { // any other text is an unknown ticket
+			add("code empty", put(`"code":""`), dems.MalformedRequest)
+			continue
+		}
 		if field.name == "label" {
 			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
 				add("label "+value, put(`"label":"`+value+`"`), dems.MalformedRequest)
@@ -302,8 +306,9 @@ func TestBadInput(t *testing.T) {
 func TestBadVariables(t *testing.T) {
 	codes := map[string]dems.Code{
 		"customerID": dems.InvalidUserID, "eventID": dems.InvalidEventID, "eventType": dems.InvalidEventType, "city": dems.NotFound, "id": dems.NotFound,
+		"ticket": dems.MalformedRequest,
 	}
-	values := map[string]string{"customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "city": "TOR", "id": "n2"}
+	values := map[string]string{"customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "city": "TOR", "id": "n2", "ticket": "812"}
 	bad := []string{" ", "x", "TORM", "a/b", "%", "%2F", "é", "\xff", "TORM310219", "TORM290219", "NYCM100519", "TORX100519", "TORM0001",
 		"TORC001", "NYCC0001", "party", "seminarss", "seminar\x00", ".", "..", "?", "#", ";", "NYC", "TORO", "tor,mtl", strings.Repeat("x", 8000)}
 	fake := new(restFake)

@@ -56,13 +56,21 @@ func describeRoute(r *route) openapi.Route {
 		return described
 	}
 
-	for role := access.Customer; role <= access.Operator; role++ {
-		refusedByNodes := r.op.ForManagers() && role != access.Manager
-		if r.may.has(role) && !refusedByNodes {
+	for role := access.Customer; role <= access.Door; role++ {
+		if r.may.has(role) && !isRefusedByNodes(r.op, role) {
 			described.Roles = append(described.Roles, role.String())
 		}
 	}
 	return described
+}
+
+// isRefusedByNodes reports whether an operation is not for a role. The zero Op is for all.
+func isRefusedByNodes(op dems.Op, role access.Role) bool {
+	letters := map[access.Role]dems.Role{
+		access.Customer: dems.Customer, access.Manager: dems.Manager, access.Shop: dems.Shop, access.Door: dems.Door,
+	}
+	command := dems.Command{Op: op, By: dems.UserID{Role: letters[role]}}
+	return op != 0 && command.Permit() == dems.ForbiddenRole
 }
 
 func hasBody(r *route) bool { return r.body != nil || r.path == "/v1/batch" }

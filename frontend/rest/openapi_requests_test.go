@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"dems"
 )
 
 // parametersOf returns the documented parameters of a route.
@@ -122,7 +120,7 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 
 		for token, who := range tokens {
 			response, _ := send(t, h, c.bearing(token))
-			refusedByNodes := who.User.IsCustomer() && slices.Contains(r.op.Refusals(), dems.ForbiddenRole)
+			refusedByNodes := isRefusedByNodes(r.op, who.Role)
 			served := response.StatusCode < 300 && !refusedByNodes
 
 			if served != (open || strings.Contains(string(security), `"`+who.Role.String()+`"`)) {

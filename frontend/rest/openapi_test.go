@@ -109,7 +109,16 @@ func violations(schema, value any, at string) (found []string) {
 			if fields, isObject := value.(object); isObject {
 				found = append(found, objectViolations(keyword, rule, rules, fields, at)...)
 			}
+		case "maxProperties":
+			if fields, _ := value.(object); float64(len(fields)) > rule.(float64) {
+				report("has %d members, %s %v", len(fields), keyword, rule)
+			}
 		case "additionalProperties": // only requests are closed
+			if fields, _ := value.(object); rule != false {
+				for name, member := range fields {
+					found = append(found, violations(rule, member, at+"."+name)...)
+				}
+			}
 		default:
 			report("the test does not know the keyword %s", keyword)
 		}

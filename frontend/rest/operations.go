@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,9 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 )
+
+// usualOrderBytes is the memory reserved for the answer with an order. One with four tickets fits.
+const usualOrderBytes = 640
 
 // operations serves the routes that a dems.Op describes.
 type operations struct {
@@ -63,7 +67,9 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.header.Set("Idempotency-Replayed", "true")
 	}
 	if result.Code != dems.OK {
-		x.problem(result.Code, o.adviser.AdviceFor(command, result.Code), reply.Sequence)
+		refusal := *result
+		refusal.Sequence = reply.Sequence // a read has none
+		x.problem(o.adviser.AdviceFor(command, result.Code), &refusal)
 		return nil
 	}
 	if api.IsReleasedClient(x.request) {
@@ -72,11 +78,18 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		}
 	}
 	if api.Created(command.Op, result) {
-		x.header.Set("Location", locationOf(command))
+		x.header.Set("Location", locationOf(command, result))
 		x.status = http.StatusCreated
 	}
 	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
 		x.header.Set("ETag", dems.ETag(result.Event.Revision))
+	}
+
+	if result.Order != nil {
+		x.header.Set("Cache-Control", "no-store") // it has codes; the other answers with codes are those to GET
+		x.header.Set("Content-Type", jsonType)
+		x.output = api.AppendOrderBody(slices.Grow(x.output, usualOrderBytes), result)
+		return nil
 	}
 
 	body := api.ResultBody(command.Op, result)
@@ -84,13 +97,16 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 	return x.encode(body)
 }
 
-// locationOf returns the address that shows what a command has made.
-func locationOf(command *dems.Command) string {
-	if command.Op == dems.AddType {
+// locationOf returns the address of what a command has made.
+func locationOf(command *dems.Command, result *dems.Result) string {
+	lookup := command.Lookup()
+	switch {
+	case command.Op == dems.AddType:
 		return typesPath
+	case command.Op == dems.CheckIn && len(result.Tickets) > 0:
+		lookup.Op, lookup.Ticket = dems.UndoCheckIn, result.Tickets[0].Number
 	}
 
-	lookup := command.Lookup()
 	return strings.ReplaceAll(lookup.Target(), "|", "%7C") // the only character of an ID that a URL cannot have
 }
 

@@ -9,6 +9,7 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/feature"
 )
 
 // overview serves what people may read about the cluster. It changes nothing.
@@ -18,6 +19,7 @@ type overview struct {
 }
 
 type reporter interface {
+	standingTeller
 	Registry(ctx context.Context) (cluster.Registry, error)
 	Status(ctx context.Context) cluster.Status
 	Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error)
@@ -40,10 +42,16 @@ func (o *overview) registry(ctx context.Context, x *exchange) error {
 	for i, city := range registry.Cities {
 		cities[i] = shownCity{NamedCity: city, Zone: state.Zone(city.City)}
 	}
+
+	var level cluster.Level // the answers of lower levels stay as they were
+	if !state.isFixed {
+		level = max(o.cluster.Standing().Level, cluster.Level(feature.Catalogue.Level()))
+	}
 	return x.encode(struct {
 		Cities []shownCity `json:"cities"` // in place of those of the registry
 		cluster.Registry
-	}{cities, registry})
+		Level cluster.Level `json:"level,omitzero"`
+	}{cities, registry, level})
 }
 
 // status serves what this front end knows of the nodes.

@@ -15,7 +15,7 @@ import (
 func operationRoute(op dems.Op) route {
 	described := op.Describe()
 
-	// The nodes tell customers from managers, after the syntax, and record the refusal in the city log.
+	// The nodes tell the roles of users apart, after the syntax, and record the refusal in the city log.
 	r := route{method: described.Method, path: described.Path, may: people, op: op, large: described.Large}
 
 	places := op.Places()
@@ -51,10 +51,14 @@ func fieldType(p dems.Parameter) reflect.Type {
 	switch {
 	case isDetail && p.IsNumber():
 		return reflect.TypeFor[detail[number]]()
+	case isDetail && p.IsValue():
+		return reflect.TypeFor[detail[value]]()
 	case isDetail:
 		return reflect.TypeFor[detail[string]]()
 	case p.IsNumber():
 		return reflect.TypeFor[number]()
+	case p.IsValue():
+		return reflect.TypeFor[value]()
 	}
 	return reflect.TypeFor[string]()
 }
@@ -87,13 +91,15 @@ func (x *exchange) operation() dems.Request {
 func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 	index := 0
 	for p := range set.All() {
-		switch value := reflect.ValueOf(body).Elem().Field(index).Addr().Interface().(type) {
+		switch member := reflect.ValueOf(body).Elem().Field(index).Addr().Interface().(type) {
 		case *string:
-			*request.Field(p) = *value
+			*request.Field(p) = *member
 		case *number:
-			*request.Field(p) = value.text
+			*request.Field(p) = member.text
+		case *value:
+			*request.Field(p) = member.text
 		case clearable:
-			if text, given := value.content(); given {
+			if text, given := member.content(); given {
 				request.Give(p, text)
 			}
 		}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 
 		got := commandOf(t, c)
 		want.Time = got.Time
-		if got != want {
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s %s arrives as %+v, want %+v", c.method, c.target, got, want)
 		}
 	}

@@ -46,7 +46,7 @@ func TestProblem(t *testing.T) {
 			`"detail":"a \"b\" \\ \n é\ufffd","code":"malformed_request"}`},
 	} {
 		x := &exchange{response: response{header: make(http.Header)}}
-		if x.problem(test.code, test.detail, test.sequence); strings.ReplaceAll(string(x.output), "\ufffd", `\ufffd`) != test.want {
+		if x.problem(test.detail, &dems.Result{Code: test.code, Sequence: test.sequence}); strings.ReplaceAll(string(x.output), "\ufffd", `\ufffd`) != test.want {
 			t.Errorf("got  %s\nwant %s", x.output, test.want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestProblem(t *testing.T) {
 func TestProblemOfEveryCode(t *testing.T) {
 	for _, code := range dems.Codes() {
 		x := &exchange{response: response{header: make(http.Header)}}
-		x.problem(code, "", 1)
+		x.problem("", &dems.Result{Code: code, Sequence: 1})
 		var problem dems.Problem
 		if err := json.Unmarshal(x.output, &problem); err != nil {
 			t.Errorf("%s: %v", code, err)

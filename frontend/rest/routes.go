@@ -18,8 +18,10 @@ const (
 	managers  roles = 1 << access.Manager
 	auditors  roles = 1 << access.Auditor
 	operators roles = 1 << access.Operator
+	shops     roles = 1 << access.Shop
+	doors     roles = 1 << access.Door
 
-	people    = customers | managers
+	people    = customers | managers | shops | doors // who have a user ID
 	readers   = auditors | operators
 	known     = people | readers
 	everybody = known | 1<<access.Nobody
@@ -35,6 +37,7 @@ type route struct {
 	body        func() any // returns a new struct to read the body into; nil: the route takes none
 	mayLackBody bool       // a request without a body counts as one with an empty object
 	audited     bool       // changes the cluster, or exports what it holds
+	public      bool       // served without a token where Config.PublicEvents
 	drill       bool       // served only where Config.EnableFaults
 	large       bool       // needs a slot, because the answer can be large
 	console     bool       // a file of the console; any query is allowed, for the browser
@@ -66,7 +69,7 @@ func (h *Handler) routeTable() []route {
 // otherRoutes returns the routes that no dems.Op describes.
 func (h *Handler) otherRoutes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/v1/events", may: known, serve: h.browser.browse,
+		{method: http.MethodGet, path: "/v1/events", may: known, public: true, serve: h.browser.browse,
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},

@@ -24,7 +24,7 @@ type catalogueRoutes struct {
 
 func (c *catalogueRoutes) routes() []route {
 	return []route{
-		{method: http.MethodGet, path: typesPath, may: known, serve: c.types},
+		{method: http.MethodGet, path: typesPath, may: known, public: true, serve: c.types},
 		{method: http.MethodGet, path: settingsPath, may: known, serve: c.settings},
 		{method: http.MethodPut, path: settingsPath, may: operators, audited: true, body: bodyOf[settingsBody],
 			serve: c.putSettings},

@@ -156,7 +156,7 @@ func (q *queue) takeTurnsLocked() {
 	asked := map[dems.UserID]int{}
 	var turns [][]*request
 	for _, r := range q.requests {
-		by := r.commands[0].By
+		by := turnOf(&r.commands[0])
 		turn := asked[by]
 		if asked[by]++; turn == len(turns) {
 			turns = append(turns, nil)
@@ -164,6 +164,14 @@ func (q *queue) takeTurnsLocked() {
 		turns[turn] = append(turns[turn], r)
 	}
 	q.requests = slices.Concat(turns...)
+}
+
+// turnOf returns whose turn a command takes. A shop stands for all its customers, so each has its own.
+func turnOf(command *dems.Command) dems.UserID {
+	if command.By.IsShop() && command.Customer != (dems.UserID{}) {
+		return command.Customer
+	}
+	return command.By
 }
 
 func (q *queue) length() int {

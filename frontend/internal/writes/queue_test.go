@@ -110,3 +110,21 @@ func TestRechecksAreTakenAlone(t *testing.T) {
 	}
 	equal(t, []int{2, 1, 1, 1, 1, 1}, sizes)
 }
+
+func TestCustomersOfAShopTakeTheirOwnTurns(t *testing.T) {
+	toronto := dems.City{'T', 'O', 'R'}
+	shop, manager := dems.UserID{City: toronto, Role: dems.Shop, Name: "web"}, dems.UserID{City: toronto, Role: dems.Manager}
+
+	q := queue{filled: wait.NewSignal()}
+	for number := range uint16(10) {
+		customer := dems.UserID{City: toronto, Role: dems.Customer, Number: number}
+		q.add(requestOf(dems.Command{Op: dems.BookEvent, By: manager, Customer: customer}))
+		q.add(requestOf(dems.Command{Op: dems.BookEvent, By: shop, Customer: customer}))
+	}
+
+	for i, r := range q.take(11)[1:] {
+		if by := r.commands[0].By; by != shop {
+			t.Errorf("request %d is of %s", i+1, by)
+		}
+	}
+}

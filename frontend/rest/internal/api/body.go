@@ -18,6 +18,15 @@ const (
 	LinesType = "application/x-ndjson"
 )
 
+// ValueText returns what a dems.Request has for the JSON of a parameter that IsValue. A string or a number
+// becomes a text that no parser accepts: the parsers also read what people type into tables, such as 1 for true.
+func ValueText(kind jsontext.Kind, raw string) string {
+	if kind == '[' || kind == '{' || kind == 't' || kind == 'f' {
+		return raw
+	}
+	return "?"
+}
+
 // ResultBody returns a value with the JSON of dems.Result.Body.
 func ResultBody(op dems.Op, result *dems.Result) any {
 	if op != dems.ListEventAvailability {

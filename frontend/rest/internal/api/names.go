@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/go-json-experiment/json"
+
 	"dems"
 )
 
@@ -118,6 +120,14 @@ func citiesOf(request *dems.Request) (cities []dems.City) {
 	values := []string{request.By}
 	for p := range op.Parameters().All() {
 		values = append(values, *request.Field(p))
+	}
+
+	var items []struct {
+		EventID string `json:"eventID"`
+	}
+	_ = json.Unmarshal([]byte(request.Items), &items) // Parse refuses a malformed list
+	for _, item := range items {
+		values = append(values, item.EventID)
 	}
 
 	for _, value := range values {

@@ -9,10 +9,12 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"dems"
+	"dems/internal/feature"
 )
 
-// The Go clients of versions 0.1.0 and 0.2.0 fail on a whole answer if it has an own ID, an own type or the
-// operation addType. What has none of these is called short here.
+// The Go clients of versions 0.1.0 and 0.2.0 fail on a whole answer if it has an own ID, an own type, or an
+// operation or a reason of level 3. They skip the members seats and orderID, so they would take several seats for
+// one. What has none of these is called short here.
 
 // IsReleasedClient reports whether a request is from such a client. Later ones add their version to their name.
 func IsReleasedClient(request *http.Request) bool {
@@ -22,8 +24,8 @@ func IsReleasedClient(request *http.Request) bool {
 
 // ClientTooOld returns the refusal of an answer that has to be whole, and is not short.
 func ClientTooOld() error {
-	return dems.Errorf(dems.UpgradeRequired, "This client is too old for the answer, which has own IDs or types; "+
-		"use the Go client or demsctl of version 0.3.0 or later.")
+	return dems.Errorf(dems.UpgradeRequired, "This client is too old for the answer, which has own IDs, own types, "+
+		"orders or several seats of one customer; use the Go client or demsctl of version 0.3.0 or later.")
 }
 
 // Shorten leaves out of a result what a released client cannot parse. The counts of events stay as they are. It
@@ -64,7 +66,19 @@ func without[T any](list []T, isLeftOut func(T) bool) []T {
 
 func isOwnAffected(a dems.Affected) bool { return a.Customer.IsOwn() || !a.Event.IsShort() }
 
-func isOwnEffect(e dems.SeatEffect) bool { return e.Customer.IsOwn() || !e.Event.IsShort() }
+func isOwnEffect(e dems.SeatEffect) bool {
+	return e.Customer.IsOwn() || !e.Event.IsShort() || e.Reason > dems.ReasonEventRemoved
+}
+
+// isOneSeat reports whether a party is what every booking was before level 3.
+func isOneSeat(party dems.Party) bool { return party.Count() == 1 && party.OrderID == "" }
+
+// hasOnlySingleSeats reports whether isOneSeat holds for all that a change touches.
+func hasOnlySingleSeats(c *dems.Change) bool {
+	affectsMore := slices.ContainsFunc(c.Affected, func(a dems.Affected) bool { return !isOneSeat(a.Party) })
+	servesMore := slices.ContainsFunc(c.Effects, func(e dems.SeatEffect) bool { return !isOneSeat(e.Party) })
+	return isOneSeat(c.Party) && len(c.Orders) == 0 && !affectsMore && !servesMore
+}
 
 // IsShortChange reports whether a released client reads a change rightly.
 func IsShortChange(c *dems.Change) bool {
@@ -76,7 +90,8 @@ func IsShortChange(c *dems.Change) bool {
 	changesType := slices.ContainsFunc(c.Affected, func(a dems.Affected) bool {
 		return a.Outcome == dems.Rebooked && !a.Event.SameType(c.Event)
 	})
-	return c.Op != dems.AddType && !ownUser && !ownEvent && !ownOthers && !changesType
+	laterOp := feature.Has(c.Op.Describe().Level, feature.Catalogue)
+	return !laterOp && !ownUser && !ownEvent && !ownOthers && !changesType && hasOnlySingleSeats(c)
 }
 
 // IsShortExport reports whether a released client can parse some whole lines of an export.
@@ -87,11 +102,12 @@ func IsShortExport(lines []byte) bool {
 			Customer string          `json:"customerID"`
 			Event    string          `json:"eventID"`
 			Type     dems.EventType  `json:"eventType"` // it reads only the three
+			dems.Party
 		}
 
 		err := json.Unmarshal(text, &line)
 		hasOwnID := strings.Contains(line.Customer, ":") || strings.Contains(line.Event, ":")
-		if err != nil || hasOwnID || line.Kind == dems.ExportType {
+		if err != nil || hasOwnID || line.Kind == dems.ExportType || !isOneSeat(line.Party) {
 			return false
 		}
 	}

@@ -24,6 +24,9 @@ var statuses = map[dems.Code]int{
 	dems.NotBooked:             http.StatusNotFound,
 	dems.NotHeld:               http.StatusNotFound,
 	dems.NotWaiting:            http.StatusNotFound,
+	dems.OrderNotFound:         http.StatusNotFound,
+	dems.UnknownTicket:         http.StatusNotFound,
+	dems.NotCheckedIn:          http.StatusNotFound,
 	dems.NotFound:              http.StatusNotFound,
 	dems.MethodNotAllowed:      http.StatusMethodNotAllowed,
 	dems.PayloadTooLarge:       http.StatusRequestEntityTooLarge,
@@ -45,6 +48,11 @@ var statuses = map[dems.Code]int{
 	dems.SeatsAvailable:        http.StatusConflict,
 	dems.WaitlistFull:          http.StatusConflict,
 	dems.TooManyTypes:          http.StatusConflict,
+	dems.TooManySeats:          http.StatusConflict,
+	dems.UnknownCategory:       http.StatusConflict,
+	dems.InOrder:               http.StatusConflict,
+	dems.WrongEvent:            http.StatusConflict,
+	dems.AlreadyCheckedIn:      http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,
 	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
@@ -61,9 +69,14 @@ func StatusOf(code dems.Code) int { return cmp.Or(statuses[code], http.StatusInt
 // Created reports whether a successful operation has made something new.
 func Created(op dems.Op, result *dems.Result) bool {
 	if MayUpdate(op) {
-		return result.Outcome == dems.Created
+		return result.Outcome == dems.Created || result.New
 	}
-	return op.Describe().Effect == dems.Adds
+	return AlwaysCreates(op)
+}
+
+// AlwaysCreates reports whether every success of an operation makes something new.
+func AlwaysCreates(op dems.Op) bool {
+	return op == dems.CheckIn || op.Describe().Effect == dems.Adds && !MayUpdate(op)
 }
 
 // MayUpdate reports whether an operation that makes something new updates it if it exists.

@@ -165,11 +165,13 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 		return d.unknown(m)
 	case m.kind == 'n' && field.Of(p) != nil:
 	case m.kind == '0' && p == dems.ParamIfMatch: // a revision, as events show it
+	case p.IsValue():
+		m.text = api.ValueText(m.kind, m.text)
 	case m.kind != '0' && p.IsNumber():
 		return wrongKind(m, "a JSON number")
 	case m.kind != '"' && !p.IsNumber():
 		return wrongKind(m, "a JSON string")
-	case p == dems.ParamLabel: // an empty one is the same as none
+	case op.Places().Body.Has(p): // as in a body, an empty label or category is the same as none
 	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
 		m.text = "," // not the same as none, so it becomes a value that no parser accepts
 	case p == dems.ParamIfMatch:

@@ -52,12 +52,15 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 		a.text(`,"replayed":true`)
 	}
 
+	isBooking := command.Op == dems.BookEvent || command.Op == dems.CancelEvent
 	a.text(`,"body":`)
 	switch {
 	case result.Code != dems.OK:
-		a.problemBody(result.Code, a.advise(command, result.Code), sequence)
-	case command.Op == dems.BookEvent || command.Op == dems.CancelEvent:
+		a.problemBody(result, a.advise(command, result.Code), sequence)
+	case isBooking && len(result.Tickets) == 0:
 		a.bookingBody(result)
+	case result.Order != nil:
+		a.output = api.AppendOrderBody(a.output, result)
 	default:
 		a.value(api.ResultBody(command.Op, result))
 	}
@@ -74,10 +77,10 @@ func (a *answerEncoder) page(number int, reply *frontend.Reply, limit int) {
 }
 
 // problem adds an answer of the front end itself.
-func (a *answerEncoder) problem(number int, code dems.Code, detail string) {
-	a.begin(number, api.StatusOf(code))
+func (a *answerEncoder) problem(number int, failure *dems.Error, detail string) {
+	a.begin(number, api.StatusOf(failure.Code))
 	a.text(`,"body":`)
-	a.problemBody(code, detail, 0)
+	a.problemBody(&dems.Result{Code: failure.Code, Item: failure.Item}, detail, 0)
 	a.text("}\n")
 }
 
@@ -112,11 +115,33 @@ func (a *answerEncoder) bookingBody(result *dems.Result) {
 		a.text(`","eventType":"`)
 		a.text(result.Booking.TypeString())
 	}
-	a.text(`"}}`)
+	a.text(`"`)
+	a.party(&result.Party)
+	a.text("}}")
+}
+
+// party adds the members of a party that are set.
+func (a *answerEncoder) party(party *dems.Party) {
+	if party.Seats != 0 {
+		a.number(`,"seats":`, uint64(party.Seats))
+	}
+	a.output = api.AppendWord(a.output, `,"category":"`, party.Category)
+	a.output = api.AppendWord(a.output, `,"orderID":"`, party.OrderID)
+	if party.Ticket != 0 {
+		a.number(`,"ticket":`, party.Ticket)
+	}
 }
 
 // problemBody adds the JSON of a problem.
-func (a *answerEncoder) problemBody(code dems.Code, detail string, sequence uint64) {
+func (a *answerEncoder) problemBody(refusal *dems.Result, detail string, sequence uint64) {
+	code := refusal.Code
+	if refusal.Item != nil || len(refusal.Tickets) > 0 {
+		problem := code.Problem(api.StatusOf(code), detail).With(refusal)
+		problem.Sequence = sequence
+		a.value(&problem)
+		return
+	}
+
 	isUsual := detail == code.Advice()
 	if known := a.problems[code]; isUsual && known != nil {
 		a.output = append(a.output, known...)

@@ -214,7 +214,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 	if endsStream(failure) { // for the metrics and the audit trail
 		e.stream.outcome.Code, e.stream.outcome.Failure = failure.Code, err
 	}
-	e.answers.problem(number, failure.Code, cmp.Or(e.stream.config.Adviser.DetailOf(failure), failure.Code.Advice()))
+	e.answers.problem(number, failure, cmp.Or(e.stream.config.Adviser.DetailOf(failure), failure.Code.Advice()))
 }
 
 // send moves the answers to the outbox.

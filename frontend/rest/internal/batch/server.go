@@ -22,6 +22,8 @@ const (
 	MaxStreams = 64
 	// MaxStreamsOfOne is how many of them may be of one identity.
 	MaxStreamsOfOne = 8
+	// MaxStreamsOfShop replaces it for a shop, which stands for all its customers.
+	MaxStreamsOfShop = MaxStreams - MaxStreamsOfOne
 	// MaxLineBytes is the longest line of a batch, in bytes, without its end.
 	MaxLineBytes = api.MaxBodyBytes
 	// MaxAnswerBytes is how many bytes of answers may wait for the client. Then the stream stops
@@ -105,10 +107,14 @@ func (b *Server) Enter(user dems.UserID) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if b.open == MaxStreams || b.of[user] == MaxStreamsOfOne {
+	most := MaxStreamsOfOne
+	if user.IsShop() {
+		most = MaxStreamsOfShop
+	}
+	if b.open == MaxStreams || b.of[user] == most {
 		return dems.Errorf(dems.RateLimited,
 			"A front end serves %d batch streams at once, %d of one user; end one, or send this one again later.",
-			MaxStreams, MaxStreamsOfOne)
+			MaxStreams, most)
 	}
 	b.open++
 	b.of[user]++

@@ -4,9 +4,16 @@ import (
 	"fmt"
 	"strings"
 
+	"dems"
 	"dems/internal/feature"
 	"dems/internal/field"
 )
+
+// quotas is the schema of an event's categories, but for its type.
+var quotas = object{
+	{"maxProperties", dems.MaxCategories},
+	{"additionalProperties", object{{"type", "integer"}, {"minimum", 0}, {"maximum", dems.MaxCapacity}}},
+}
 
 // requestField returns the schema of an event's field in a request, but for its type.
 func requestField(f *field.Field) object {
@@ -29,7 +36,9 @@ func requestField(f *field.Field) object {
 	case field.Day:
 		schema = object{{"format", "date"}}
 	case field.Number:
-		schema = object{{"minimum", 0}, {"maximum", f.Max}}
+		schema = object{{"minimum", f.Min}, {"maximum", f.Max}}
+	case field.Quotas:
+		schema = quotas
 	}
 
 	if f.Level() > feature.BoxOffice.Level() { // the body's own description names that level
@@ -52,6 +61,10 @@ func answerField(f *field.Field) object {
 		return object{{"type", "string"}, {"format", "date"}}
 	case field.Number:
 		return object{{"type", "integer"}, {"minimum", 1}, {"maximum", f.Max}}
+	case field.Quotas:
+		return object{{"type", "object"}}.merge(quotas)
+	case field.Switch:
+		return object{{"type", "boolean"}}
 	}
 	return object{{"type", "string"}}
 }

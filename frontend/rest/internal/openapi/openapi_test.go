@@ -28,7 +28,8 @@ const testSource = `{
       "responses": {"200": {"description": "All.", "schema": "Things"}}
     }
   },
-  "values": {"eventID": {"request": {}}, "eventType": {"request": {}}, "seconds": {"request": {"maximum": 3600}}},
+  "values": {"eventID": {"request": {}}, "eventType": {"request": {}}, "seconds": {"request": {"maximum": 3600}},
+    "seats": {"request": {}}, "category": {"request": {}}},
   "problems": {"409": "Refused."},
   "components": {
     "schemas": {"Things": {"properties": {"$derive": "changeParameters"}}},

@@ -66,7 +66,7 @@ func successes(op dems.Op) []string {
 	switch {
 	case api.MayUpdate(op):
 		return []string{"200", "201"}
-	case op.Describe().Effect == dems.Adds:
+	case api.AlwaysCreates(op):
 		return []string{"201"}
 	}
 	return []string{"200"}

@@ -20,6 +20,9 @@ var derivations = map[string]func(g *generator) object{
 	"eventFields":      func(g *generator) object { return g.fields(" Left out of lists without pages.") },
 	"exportedFields":   func(g *generator) object { return g.fields("") },
 	"captionFields":    (*generator).captionFields,
+	"partyFields":      (*generator).partyFields,
+
+	"captionAndPartyFields": func(g *generator) object { return g.partyFields().merge(g.captionFields()) },
 }
 
 // schemas returns the named schemas. The source may give that of a body its description and its place.
@@ -105,7 +108,7 @@ func (g *generator) changeParameters() object {
 	var all dems.ParameterSet
 	for _, op := range dems.Ops() {
 		if op.Mutates() {
-			all |= op.Parameters()
+			all |= op.LoggedParameters()
 		}
 	}
 
@@ -120,20 +123,42 @@ func (g *generator) changeParameters() object {
 	return properties
 }
 
+// partyFields returns the properties that say which seats a customer has or wants.
+func (g *generator) partyFields() object {
+	var properties object
+	for _, p := range []dems.Parameter{dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID, dems.ParamTicket} {
+		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Answer))
+	}
+	return properties
+}
+
 // typed adds the type of a parameter to its schema, unless that is a reference.
 func typed(p dems.Parameter, schema object) object {
 	if schema.get("$ref") != nil {
 		return schema
 	}
 
-	var kind any = "string"
-	if p.IsNumber() {
-		kind = "integer"
-	}
+	var kind any = typeOf(p)
 	if field.Of(p) != nil {
 		kind = []any{kind, "null"}
 	}
 	return object{{"type", kind}}.merge(schema)
+}
+
+// typeOf returns the JSON type of a parameter.
+func typeOf(p dems.Parameter) string {
+	f := field.Of(p)
+	switch {
+	case p.IsNumber():
+		return "integer"
+	case f != nil && f.Kind == field.Quotas:
+		return "object"
+	case f != nil && f.Kind == field.Switch:
+		return "boolean"
+	case p.IsValue():
+		return "array"
+	}
+	return "string"
 }
 
 // changeNames lists what the op of a change can be. It is a text and not an enum, so that generated

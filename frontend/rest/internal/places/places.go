@@ -19,6 +19,9 @@ const (
 	// MaxServedOfOne is how many of an identity's requests are served at once. More wait, so that
 	// those of others are not behind them.
 	MaxServedOfOne = 8
+	// MaxOfMany replaces MaxOfOne for an identity that stands for many people. It leaves others as many places as
+	// one of them may have. All of its requests are served at once.
+	MaxOfMany = MaxInProgress - MaxOfOne
 	// maxLargeOfOne is how many of them may be of one identity. More wait.
 	maxLargeOfOne = 4
 	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
@@ -44,8 +47,8 @@ type share struct {
 // Tenant is an identity with requests in progress.
 type Tenant struct {
 	name    string
-	served  chan struct{} // holds one for each request that is served, up to MaxServedOfOne
-	large   chan struct{} // holds one for each slot that is taken, up to maxLargeOfOne
+	served  chan struct{} // holds one for each request that is served
+	large   chan struct{} // holds one for each slot that is taken
 	waiting atomic.Int32  // for one of them or for a slot
 
 	Watchers atomic.Int32 // of /v1/votes
@@ -54,15 +57,27 @@ type Tenant struct {
 // Take takes a place for a request whose body has arrived, but leaves so many free. It returns nil
 // if there is none.
 func (p *Places) Take(name string, free int) *Tenant {
+	return p.take(name, free, limits{inProgress: MaxOfOne, served: MaxServedOfOne, large: maxLargeOfOne})
+}
+
+// TakeForMany is Take for an identity that stands for many people, as a shop does for its customers.
+func (p *Places) TakeForMany(name string, free int) *Tenant {
+	return p.take(name, free, limits{inProgress: MaxOfMany, served: MaxOfMany, large: MaxOfMany})
+}
+
+// limits are those of one tenant.
+type limits struct{ inProgress, served, large int }
+
+func (p *Places) take(name string, free int, most limits) *Tenant {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	of := p.of[name]
 	if of.tenant == nil {
 		of.tenant = &Tenant{
-			name: name, served: make(chan struct{}, MaxServedOfOne), large: make(chan struct{}, maxLargeOfOne),
+			name: name, served: make(chan struct{}, most.served), large: make(chan struct{}, most.large),
 		}
 	}
-	if p.taken >= MaxInProgress-free || of.taken == MaxOfOne {
+	if p.taken >= MaxInProgress-free || of.taken >= most.inProgress {
 		return nil
 	}
 	p.taken++

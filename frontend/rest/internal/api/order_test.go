@@ -1,0 +1,41 @@
+package api
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+)
+
+func TestOrderBodyIsThatOfTheLibrary(t *testing.T) {
+	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
+	short, _ := dems.ParseEventID("TORM100531")
+	items := []dems.OrderItem{
+		{Item: dems.Item{Event: dems.KeyOf("seminar", short), Seats: 100}},
+		{
+			Item:    dems.Item{Event: dems.KeyOf("play", dems.EventID{City: toronto, Name: "a"}), Seats: 2, Category: "box"},
+			Tickets: []dems.Ticket{{Number: 1}, {Number: 1 << 60, Code: dems.TicketCode{0xff, 15: 7}, CheckedIn: at}},
+		},
+	}
+
+	customer := dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}
+	for _, result := range []dems.Result{
+		{Order: &dems.Order{ID: "A:1", Customer: customer, State: dems.Booked, Items: items}},
+		{Outcome: dems.Held, Order: &dems.Order{ID: "b", Customer: customer, State: dems.Held, Expires: at, Items: items[:1]}},
+		{Outcome: dems.Released, Order: &dems.Order{ID: "c", Customer: customer, State: dems.Released}},
+	} {
+		text := AppendOrderBody(nil, &result)
+		library, err := json.Marshal(result.Body(dems.PutOrder))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got, want any // the library puts an own type last
+		if json.Unmarshal(text, &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got  %s\nwant %s", text, library)
+		}
+	}
+}

@@ -1,0 +1,235 @@
+package rest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const (
+	show     = "/v1/events/seminar/TORM100531"
+	showItem = `{"eventType":"seminar","eventID":"TORM100531","seats":2,"category":"stalls"}`
+	annOrder = "/v1/customers/TORC:ann/orders/A|1"
+)
+
+// newBoxOffice returns a site with the event show, which has five seats in two categories.
+func newBoxOffice(t *testing.T) site {
+	s := newSite(t, 3)
+	s.expect(201, "PUT "+show, `{"capacity":5,"seatsPerCustomer":4,"categories":{"Stalls":4,"box":2}}`,
+		`"categories":{"box":2,"stalls":4}`, `"stalls":{"booked":0,"held":0,"available":4}`)
+	return s
+}
+
+type ticket struct {
+	Ticket uint64
+	Code   string
+}
+
+// buy books an order of one item, and returns its tickets.
+func (s site) buy(order, item string) []ticket {
+	s.t.Helper()
+	response, text := s.send("PUT "+order, `{"items":[`+item+`]}`)
+
+	var body struct {
+		Order struct{ Items []struct{ Tickets []ticket } }
+	}
+	if err := json.Unmarshal([]byte(text), &body); err != nil || len(body.Order.Items) != 1 {
+		s.t.Fatalf("%s: %s (%v)", order, text, err)
+	}
+	if control := response.Header.Get("Cache-Control"); control != "no-store" {
+		s.t.Errorf("an answer with codes has Cache-Control %q", control)
+	}
+	return body.Order.Items[0].Tickets
+}
+
+func TestLifeOfAnOrder(t *testing.T) {
+	s := newBoxOffice(t)
+	shop, held := s.as("TORS:web"), `{"items":[`+showItem+`],"holdSeconds":600}`
+
+	response, _ := shop.send("PUT "+annOrder, held)
+	location := response.Header.Get("Location")
+	if response.StatusCode != 201 || location != "/v1/customers/TORC:ann/orders/A%7C1" {
+		t.Fatalf("%d at %s", response.StatusCode, location)
+	}
+	shop.expect(200, "PUT "+location, held, `"outcome":"held"`, `"expires"`, "!tickets")
+	s.expect(200, "GET "+show+"/bookings?state=held", "", `"orderID":"A|1"`, `"expires"`, `"held":2`)
+	shop.expect(404, "GET /v1/customers/TORC:ann/orders/a|1", "", "order_not_found")
+
+	tickets := shop.buy(location, showItem)
+	shop.expect(409, "DELETE "+location+"?state=held", "", "already_booked")
+	shop.expect(409, "POST /v1/customers/TORC:ann/swaps",
+		`{"oldEventType":"seminar","oldEventID":"TORM100531","newEventType":"seminar","newEventID":"TORA100531"}`, "in_order")
+	s.as("TORC:ann").expect(200, "GET /v1/customers/TORC:ann/bookings", "", `"seats":2`, tickets[1].Code)
+	s.as("TORC:ann").expect(200, "GET /v1/customers/TORC:ann/bookings/TORM100531", "", tickets[1].Code)
+
+	first := fmt.Sprint("DELETE /v1/tickets/", tickets[0].Ticket)
+	s.as("TORC:bob").expect(404, first, "", "unknown_ticket")
+	s.as("TORC:ann").expect(200, first, "", `"outcome":"cancelled"`)
+	shop.expect(200, "GET "+location, "", `"seats":1`, tickets[1].Code, "!"+tickets[0].Code)
+	shop.expect(200, "DELETE "+location, "", `"state":"cancelled","items":[]`)
+	s.expect(200, "GET /v1/changes", "", `"op":"cancelOrder"`, `"dropped"`)
+}
+
+func TestRefusalNamesTheItem(t *testing.T) {
+	s := newBoxOffice(t)
+	for _, test := range []struct {
+		second string
+		status int
+		code   string
+	}{
+		{`{"eventType":"seminar","eventID":"TORA100531"}`, 404, "event_not_found"},
+		{`{"eventType":"seminar","eventID":"TORM100531"}`, 409, "unknown_category"},
+		{`{"eventType":"seminar","eventID":"NYCM100531"}`, 400, "invalid_event_id"},
+		{`{"eventType":"opera","eventID":"TORM100531"}`, 400, "invalid_event_type"},
+		{`{"eventType":"seminar","eventID":"TORA100531","seats":0}`, 400, "malformed_request"},
+		{showItem, 400, "malformed_request"},
+	} {
+		items := `"items":[` + showItem + "," + test.second + "]"
+		s.expect(test.status, "PUT "+annOrder, "{"+items+"}", test.code, `"item":1`)
+
+		line := `{"op":"putOrder","customerID":"TORC:ann","orderID":"a",` + items + "}"
+		if answer := s.expectBatch(fmt.Sprint(test.status), line); !strings.Contains(answer, `"item":1`) {
+			t.Errorf("%s: %s", line, answer)
+		}
+	}
+
+	s.expect(404, "PUT "+annOrder, `{"items":[{"eventType":"seminar","eventID":"TORA100531"}]}`, `"item":0`)
+	s.expect(200, "GET "+show, "", `"booked":0,"available":5`)
+}
+
+func TestBadItems(t *testing.T) {
+	s := newBoxOffice(t)
+	for _, items := range []string{
+		"null", "[]", "{}", "true", "1", `"x"`, `"[]"`, "[null,1]", showItem, `[{"surprise":1}]`,
+		`[{"eventType":"seminar","eventID":"TORM100531","seats":1,"seats":2}]`,
+		"[" + strings.Repeat(showItem+",", 20) + showItem + "]",
+	} {
+		s.expect(400, "PUT "+annOrder, `{"items":`+items+"}", "malformed_request")
+		s.expectBatch("400", `{"op":"putOrder","customerID":"TORC:ann","orderID":"a","items":`+items+"}")
+	}
+
+	s.expect(400, "PUT "+annOrder, "{}", "items is a list")
+	s.expect(400, "PUT "+annOrder, `{"items":[`+showItem+`],"holdSeconds":0}`, "holdSeconds")
+	s.expect(400, "PUT /v1/customers/TORC:ann/orders/...", `{"items":[`+showItem+`]}`, "orderID")
+}
+
+func TestFieldsForOrdersHaveTheirJSONTypes(t *testing.T) {
+	s := newBoxOffice(t)
+	const line = `{"op":"addEvent","eventType":"seminar","eventID":"TORM100531",%s}`
+	for _, field := range []string{
+		`"paid":1`, `"paid":"true"`, `"paid":{}`, `"categories":"box=2"`, `"categories":true`, `"categories":[]`,
+		`"categories":{"box":-1}`, `"seatsPerCustomer":0`, `"seatsPerCustomer":101`,
+	} {
+		s.expect(400, "PUT "+show, "{"+field+"}", "malformed_request")
+		s.expectBatch("400", fmt.Sprintf(line, field))
+	}
+
+	s.expect(200, "PUT "+show, `{"paid":true}`, `"paid":true`, "byCategory")
+	s.expect(200, "PUT "+show, `{"paid":null,"categories":null}`, "!paid", "!ategor")
+	s.expectBatch("200", fmt.Sprintf(line, `"paid":true,"categories":{"box":1}`))
+	s.expect(200, "GET /v1/events", "", `"paid":true`, `"byCategory":{"box"`)
+	s.expectBatch("200", fmt.Sprintf(line, `"paid":false,"categories":{}`))
+	s.expect(200, "GET "+show, "", "!paid", "!ategor")
+}
+
+func TestOrderFindsNewTypesAndCities(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver"}`)
+	s.as("VANM0001").expectBatch("201 201 201",
+		`{"op":"addType","eventType":"play"}`,
+		`{"op":"addEvent","eventType":"play","eventID":"VANM100531","capacity":5}`,
+		`{"op":"putOrder","customerID":"TORC:ann","orderID":"a","items":[{"eventType":"plays","eventID":"VANM100531"}]}`)
+	s.through(s.cluster).expect(201, "PUT /v1/customers/TORC:bob/orders/b",
+		`{"items":[{"eventType":"play","eventID":"VANM100531"}]}`, `"eventType":"play"`)
+}
+
+func TestSeveralSeats(t *testing.T) {
+	s := newBoxOffice(t)
+	const party = `{"eventType":"seminar","eventID":"TORM100531","seats":%d,"category":"stalls"}`
+	s.expect(409, "POST /v1/customers/TORC0001/bookings", fmt.Sprintf(party, 5), "too_many_seats")
+	s.expect(201, "POST /v1/customers/TORC0001/holds", fmt.Sprintf(party, 3), `"seats":3,"category":"stalls"`)
+	s.expect(201, "POST /v1/customers/TORC0002/waits", fmt.Sprintf(party, 2), `"seats":2`)
+	s.expect(200, "GET "+show+"/waits", "", `"seats":2,"category":"stalls"`)
+	s.expect(409, "PUT "+show, `{"categories":{"stalls":2}}`, "capacity_below_booked", "category")
+
+	answer := s.expectBatch("201", `{"op":"bookEvent","customerID":"TORC0001","eventType":"seminar","eventID":"TORM100531"}`)
+	if !strings.Contains(answer, `"seats":3,"category":"stalls","ticket":`) {
+		t.Errorf("the hold became %s", answer)
+	}
+	s.expect(200, "GET "+show+"/removal", "", `"seats":3`, `"seats":2`)
+	s.expect(200, "GET /v1/export", "", `"tickets":[{"ticket":`, `"byCategory"`)
+}
+
+func TestCheckIn(t *testing.T) {
+	s := newBoxOffice(t)
+	s.expect(201, "PUT /v1/events/seminar/TORA100531", `{"capacity":1}`)
+	tickets, door := s.buy(annOrder, showItem), s.as("TORD:gate-1")
+	scan := `{"code":"` + strings.ToLower(tickets[0].Code) + `"}`
+
+	door.expect(409, "POST /v1/events/seminar/TORA100531/check-ins", scan, "wrong_event", "!TORC:ann")
+	door.expect(404, "POST "+show+"/check-ins", `{"code":"https://example.org"}`, "unknown_ticket")
+	s.as("MTLD:gate-1").expect(403, "POST "+show+"/check-ins", scan, "forbidden_city")
+
+	response, body := door.send("POST "+show+"/check-ins", scan)
+	location := response.Header.Get("Location")
+	if response.StatusCode != 201 || location != fmt.Sprint(show, "/check-ins/", tickets[0].Ticket) {
+		t.Fatalf("%d at %s: %s", response.StatusCode, location, body)
+	}
+
+	s.as("TORD:gate-2").expect(409, "POST "+show+"/check-ins", scan, "already_checked_in", `"by":"TORD:gate-1"`, `"checkedIn":"2`)
+	again := door.expectBatch("409", `{"op":"checkIn","eventType":"seminar","eventID":"TORM100531",`+scan[1:])
+	if !strings.Contains(again, `"by":"TORD:gate-1"`) {
+		t.Errorf("a second scan in a batch gets %s", again)
+	}
+	door.expect(200, "GET /v1/events", "", `"checkedIn":1`)
+
+	for _, target := range []string{"/v1/changes", "/v1/export", show + "/bookings", "/v1/logs/TOR", "/metrics"} {
+		_, text := s.send("GET "+target, "")
+		if regexp.MustCompile("(?i)" + tickets[0].Code + "|" + tickets[1].Code).MatchString(text) {
+			t.Errorf("%s has a code: %s", target, text)
+		}
+	}
+
+	door.expect(200, "DELETE "+location, "", `"outcome":"undone"`)
+	door.expect(404, "DELETE "+location, "", "not_checked_in")
+}
+
+func TestOrdersBelowTheirLevel(t *testing.T) {
+	s := newSite(t, 2)
+	s.expect(201, "PUT "+show, `{"capacity":2}`)
+	for request, body := range map[string]string{
+		"PUT /v1/customers/TORC0001/orders/a":  `{"items":[` + showItem + `]}`,
+		"GET /v1/customers/TORC0001/orders/a":  "",
+		"POST /v1/customers/TORC0001/bookings": showItem,
+		"PUT " + show:                          `{"paid":true}`,
+		"GET " + show + "/bookings?state=held": "",
+		"POST " + show + "/check-ins":          `{"code":"A"}`,
+		"DELETE /v1/tickets/1":                 "",
+	} {
+		s.expect(409, request, body, "upgrade_required")
+	}
+}
+
+// A released client skips the members seats and orderID, so it would rebuild another state.
+func TestReleasedClientIsNotMisledBySeveralSeats(t *testing.T) {
+	for name, change := range map[string]func(s site){
+		"a party": func(s site) { s.expect(201, "POST /v1/customers/TORC0002/bookings", showItem) },
+		"an order": func(s site) {
+			s.buy("/v1/customers/TORC0002/orders/a", `{"eventType":"seminar","eventID":"TORM100531","category":"box"}`)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newBoxOffice(t)
+			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM100531","category":"box"}`)
+			s.released().expect(200, "GET /v1/changes", "", "TORC0001")
+			s.released().expect(200, "GET /v1/export", "", "TORC0001")
+
+			change(s)
+			s.released().expect(409, "GET /v1/changes", "", tooOld)
+			s.released().expect(409, "GET /v1/export", "", tooOld)
+			s.released().expect(200, "GET "+show+"/bookings", "", "TORC0002")
+		})
+	}
+}
