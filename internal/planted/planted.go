@@ -63,6 +63,18 @@ const (
 	AnyTitle Bug = "any-title"
 	// FixedLimit makes nodes apply the default monthly limit, whatever the settings say.
 	FixedLimit Bug = "fixed-limit"
+	// OversoldCategory makes nodes leave out the held seats when they count those of a category.
+	OversoldCategory Bug = "oversold-category"
+	// PartialOrder makes nodes release only the first item of a held order that expires.
+	PartialOrder Bug = "partial-order"
+	// BlockedLine makes nodes stop serving a waiting list at the first party that does not fit.
+	BlockedLine Bug = "blocked-line"
+	// SmallestFirst makes nodes serve the smallest waiting party that fits, not the first one.
+	SmallestFirst Bug = "smallest-first"
+	// SecondScan makes nodes accept a ticket again if another user has checked it in.
+	SecondScan Bug = "second-scan"
+	// SilentTakeover makes nodes leave out of a change that an order has taken a hold over.
+	SilentTakeover Bug = "silent-takeover"
 )
 
 // Bugs returns all of them.
@@ -72,5 +84,6 @@ func Bugs() []Bug {
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
 		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry, StuckTransfer,
 		FormerMonth, AnyTitle, FixedLimit,
+		OversoldCategory, PartialOrder, BlockedLine, SmallestFirst, SecondScan, SilentTakeover,
 	}
 }
