@@ -29,9 +29,7 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 	types, err := c.api.Types(ctx)
 	if err == nil {
 		options.Catalogue.Types = types.Types
-
-		// The level is shown to operators only, but browsing by ID needs level 3, and a search level 2.
-		_, err = c.api.Browse(ctx, dems.Browse{ID: dems.EventID{City: options.User.City, Name: "any"}, Limit: 1})
+		err = c.tryOwnID(ctx)
 	}
 
 	options.Level = feature.Catalogue.Level()
@@ -44,11 +42,39 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 		return nil
 	}
 
+	// A search needs level 2.
 	_, err = c.api.Browse(ctx, dems.Browse{City: options.User.City, Query: "e", Limit: 1})
 	if dems.CodeOf(err) == dems.UpgradeRequired { // another error leaves it unknown
 		options.Level = 1
 	}
 	return nil
+}
+
+// tryOwnID returns the error UpgradeRequired below level 3. The level itself is shown to operators only.
+func (c importCluster) tryOwnID(ctx context.Context) error {
+	user := c.api.User()
+	id := dems.EventID{City: user.City, Name: "any"}
+
+	_, err := c.api.Browse(ctx, dems.Browse{ID: id, Limit: 1})
+	if dems.CodeOf(err) != dems.UpgradeRequired {
+		return err
+	}
+
+	// A page may be a second old, so it can miss a raise. An operation cannot.
+	customer := user
+	if user.IsManager() {
+		customer = dems.UserID{City: user.City, Role: dems.Customer}
+	}
+	event := dems.EventKey{Type: dems.Seminar, ID: id}
+	_, again := c.api.Do(ctx, dems.Command{Op: dems.GetBooking, Customer: customer, Event: event})
+
+	switch code := dems.CodeOf(again); {
+	case again == nil || code == dems.NotBooked || code == dems.EventNotFound:
+		return nil
+	case exitStatus(again) > exitUsage:
+		return again
+	}
+	return err
 }
 
 // cityFinder returns cityNamed with a memory, because a long table has the same name in every row.

@@ -114,4 +114,6 @@ func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
 			"and a second event in it needs level 3")
 		wantText(t, stdout, "upgrade_required: An event of several days needs level 3")
 	}
+
+	b.raised().expect(exitDone, line, header+"2031-03-04,20:00,Film night,West,\n", "Imported: 1 created.\n")
 }

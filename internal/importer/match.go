@@ -278,12 +278,11 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 
 	switch {
 	case m.options.Similar != Update:
-		cause := fmt.Sprintf("this row (%s) is similar to %s, which has %d seats taken: "+
-			"--similar update changes that event, --similar add makes a new one", w, e, e.Booked+e.Held)
+		choices := "--similar update changes that event, --similar add makes a new one"
 		if inOtherSlot {
-			cause = fmt.Sprintf("this row (%s) is similar to %s, which has %d seats taken: %s, "+
-				"but --similar add makes a new one", w, e, e.Booked+e.Held, cannotMove)
+			choices = cannotMove + ", but --similar add makes a new one"
 		}
+		cause := fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e, e.Booked+e.Held, choices)
 
 		problem := m.refuse(w, "title", w.shownTitle, "similar", cause)
 		surelyMoved := len(events) == 1 && !contested && !inOtherSlot && w.title == e.title

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"strings"
 
@@ -166,7 +167,9 @@ func (p *Plan) canRead(key dems.EventKey) bool {
 func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 	query := Query{Events: make(map[dems.EventKey]bool), Days: make(map[dems.City]Days)}
 	days := make(map[day]bool)
-	stems := make(map[dems.EventKey]bool)
+
+	// The keys that rows would make, as hashes to save memory. A collision only keeps one event more.
+	seed, stems := maphash.MakeSeed(), make(map[uint64]bool)
 
 	for _, w := range p.wishes {
 		switch {
@@ -174,7 +177,7 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		case w.key.ID.Valid() && p.canRead(w.key):
 			query.Events[w.key] = false
 		case !w.key.ID.Valid():
-			days[w.day], stems[w.ownKey(1)] = true, true
+			days[w.day], stems[maphash.Comparable(seed, w.ownKey(1))] = true, true
 			query.Days[w.city] = query.Days[w.city].with(w.date)
 		}
 	}
@@ -190,7 +193,8 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		// An event that a row has once made may have moved to another day, and keeps its ID.
 		e := newEvent(line.Event)
 		_, named := query.Events[e.Key]
-		if (named || days[e.day] || stems[e.Key] || stems[stemOf(e.Key)]) && p.events[e.Key] == nil {
+		mayMatter := named || days[e.day] || stems[maphash.Comparable(seed, stemOf(e.Key))]
+		if mayMatter && p.events[e.Key] == nil {
 			p.events[e.Key] = e
 			p.days[e.day] = append(p.days[e.day], e)
 		}

@@ -16,6 +16,11 @@ var (
 	bareEventID = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
 )
 
+// wholeWithPoint matches a whole number as programs write it once its column has an empty cell: 243.0.
+var wholeWithPoint = regexp.MustCompile(`^(\d+)\.0$`)
+
+func bareName(text string) string { return wholeWithPoint.ReplaceAllString(text, "$1") }
+
 func isBareEventID(text string) bool { return bareEventID.MatchString(strings.ToLower(text)) }
 
 // splitEvent returns the parts of the column eventID, which may have a type as well: seminar/TORM100519.
@@ -37,7 +42,7 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 	id, valid := dems.ParseEventID(text)
 	mistyped := !valid && (likeShortEventID.MatchString(text) || p.beginsLikeShortID(text))
 	if !valid && !mistyped {
-		id, valid = dems.ParseEventID(city.String() + ":" + text)
+		id, valid = dems.ParseEventID(city.String() + ":" + bareName(text))
 	}
 
 	mayBeTitle := foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
@@ -119,9 +124,7 @@ func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 	case event.Type == 0 && !p.failed[colEventID]:
 		problem := p.fail(colEventType, "the type is missing: write one, such as seminar, or give --type")
 		problem.Without = nil
-		if !p.hasBookings() {
-			problem.advise(p.reading.typeFlag())
-		}
+		problem.advise(p.reading.typeFlag(p.hasBookings()))
 	}
 	return event
 }
@@ -133,7 +136,7 @@ func (p *rowParser) customer() dems.UserID {
 
 	bare := !valid && !likeUserID.MatchString(text)
 	if bare {
-		customer, valid = dems.ParseUserID(p.options.User.City.String() + "C:" + text)
+		customer, valid = dems.ParseUserID(p.options.User.City.String() + "C:" + bareName(text))
 	}
 
 	switch {

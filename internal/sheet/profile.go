@@ -65,8 +65,8 @@ func (p *profile) fits(c column) bool {
 	switch c {
 	case colDate, colEndDate:
 		return p.mostly(isDate)
-	case colStartTime, colEndTime:
-		return p.mostly(isTime)
+	case colStartTime, colEndTime: // beside times there may be dates alone, of events that last all day
+		return p.mostly(func(text string) bool { return isTime(text) || isDate(text) })
 	case colCapacity, colSeats, colYear:
 		return p.mostly(isNumber)
 	case colAllDay, colActive:

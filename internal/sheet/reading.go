@@ -276,6 +276,10 @@ func (r *Reading) parseSpan(text string, c column) (when.Span, error) {
 		text = strings.Replace(text, ".", "/", 1)
 	}
 
+	if (c == colStartTime || c == colEndTime) && fourDigits.MatchString(text) { // elsewhere 1930 is a year
+		text = text[:2] + "h" + text[2:]
+	}
+
 	parsed, seen := r.spans[text]
 	if !seen {
 		parsed.Span, parsed.err = when.ParseSpan(text, r.options.Year)
@@ -286,4 +290,7 @@ func (r *Reading) parseSpan(text string, c column) (when.Span, error) {
 	return parsed.Span, parsed.err
 }
 
-var shortDate = regexp.MustCompile(`^\d\d?\.\d\d?\.?$`)
+var (
+	shortDate  = regexp.MustCompile(`^\d\d?\.\d\d?\.?$`)
+	fourDigits = regexp.MustCompile(`^\d{4}$`)
+)

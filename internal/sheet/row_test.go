@@ -78,7 +78,7 @@ func TestColumnsAreMapped(t *testing.T) {
 func TestSuggestions(t *testing.T) {
 	for text, want := range map[string]string{
 		"Link,Artists,date,time\nhttps://example.org,Jazz,2031-03-04,9:00":      "[Artists=title]",
-		"title,date,Klockan,Slut,Max\nJazz,2031-03-04,9:00,10:00,30":         "[Slut=endTime Klockan=startTime Max=capacity]",
+		"title,date,Klockan,Slut,Max\nJazz,2031-03-04,9:00,10:00,30":            "[Slut=endTime Klockan=startTime Max=capacity]",
 		"title,date,time,library,location\nJazz,2031-03-04,9:00,Annex,None":     "[library=venue]",
 		"event,seats,remark\nTORM040331,3,ask Zoë":                              "[]",
 		"title,date,time,LastUpdated,Price\nJazz,2031-03-04,9:00,2030-01-01,£5": "[]",
@@ -105,11 +105,14 @@ func TestStartsAndEnds(t *testing.T) {
 	const morning, evening = "seminar/TORM040331", "seminar/TORE040331"
 
 	expectRows(t, map[string]string{
-		"start,end\n2031-03-04 9:00,2031-03-05 17:00":               morning + "|09:00|17:00|2031-03-05",
-		"date,time,End Date\n2031-03-04,9:00,2031-03-05":            morning + "|09:00|2031-03-05",
-		"date,title\n4-6 March 2031,Fair":                           morning + "|Fair|2031-03-06",
-		"date,time,duration\n2031-03-04,22:00,3 hours":              evening + "|22:00|01:00",
-		"date,time,Duration (h)\n2031-03-04,9:00,26":                morning + "|09:00|11:00|2031-03-05",
+		"start,end\n2031-03-04 9:00,2031-03-05 17:00":    morning + "|09:00|17:00|2031-03-05",
+		"date,time,End Date\n2031-03-04,9:00,2031-03-05": morning + "|09:00|2031-03-05",
+		"date,title\n4-6 March 2031,Fair":                morning + "|Fair|2031-03-06",
+		"date,time,duration\n2031-03-04,22:00,3 hours":   evening + "|22:00|01:00",
+		"date,time,Duration (h)\n2031-03-04,9:00,26":     morning + "|09:00|11:00|2031-03-05",
+		"date,time,end time\n2031-03-04,0930,1700":       morning + "|09:30|17:00",
+		"title,start,end\nFair,2031-03-04,2031-03-06\nJazz,2031-03-04 19:00,2031-03-04 20:00\nRun,2031-03-05,2031-03-05": morning +
+			"|Fair|2031-03-06\n" + evening + "|Jazz|19:00|20:00\nseminar/TORM050331|Run",
 		"date,time\n2031-03-04,All Day":                             morning,
 		"date,time,title,venue\n2031-03-04,TBA,Jazz,NULL":           morning + "|Jazz",
 		"date,slot,time\n2031-03-04,evening,7:30":                   evening + "|19:30",
@@ -159,7 +162,8 @@ func TestIDsAndTypes(t *testing.T) {
 	expectRows(t, map[string]string{
 		"event,customer\nplay/tor:Hamlet,243\n243,auth0|Ab\n243,mtlc:Ab": "play/TOR:hamlet|TORC:243\n" +
 			"seminar/TOR:243|TORC:auth0|Ab\nseminar/TOR:243|MTLC:Ab",
-		"eventID,city\n243,Ottawa": "seminar/OTW:243",
+		"event,customer\n243.0,48213.0": "seminar/TOR:243|TORC:48213",
+		"eventID,city\n243,Ottawa":      "seminar/OTW:243",
 
 		"event\nTORM310231":                "error: a day that exists",
 		"event\nTORM04031":                 "error: a day that exists",

@@ -23,7 +23,8 @@ var (
 
 	// likeRecord matches the headings of columns about the row itself, or about something else than the event.
 	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|scrap|publi|remind|regist|deadline|cancel|door|` +
-		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|url|link|image|type|categor|price|town|^city|ville|addres`)
+		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|` +
+		`url|link|image|type|categor|price|town|^city|ville|addres`)
 )
 
 // unread returns the indexes of the columns with values that nothing is known about.

@@ -83,10 +83,10 @@ func (r *Reading) addTypesFlag() *Flag {
 	return &Flag{Name: FlagAddTypes, Why: "adds the types that the cluster does not have; a type cannot be removed"}
 }
 
-// typeFlag returns the advice for rows without a type.
-func (r *Reading) typeFlag() *Flag {
+// typeFlag returns the advice for rows without a type. That for bookings must exist.
+func (r *Reading) typeFlag(bookings bool) *Flag {
 	flag := &Flag{Name: FlagType, Value: "seminar", Why: "the type of rows without one; choose the name"}
-	if r.options.HasCatalogue() {
+	if r.options.HasCatalogue() && !bookings {
 		flag.Value = "event"
 	}
 	return flag

@@ -70,9 +70,6 @@ func exported(t rapid.TB, format Format, kind dems.ExportKind, lines []dems.Expo
 	defer writer.Close()
 
 	writer.rowsPerSheet = 4
-	if workbook, ok := writer.target.(*workbookWriter); ok {
-		workbook.rowsPerSheet = 4
-	}
 	for _, line := range lines {
 		if err := writer.Write(line); err != nil {
 			t.Fatal(err)
