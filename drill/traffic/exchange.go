@@ -15,7 +15,8 @@ import (
 // attempt is the outcome of one request.
 type attempt struct {
 	outcome history.Outcome
-	result  dems.Result // the answer, as the state machine gave it
+	result  dems.Result // the answer, as the state machine gave it, but without codes
+	codes   codes       // of its tickets
 	err     error       // why there is no answer
 	problem string      // why the answer, or the error, is impossible; "" if it is not
 }
@@ -28,8 +29,9 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 	}
 	got := attempt{outcome: history.Answered, result: resultOf(c, &answer.ResultBody)}
 	if !fits(c, &got.result) || !sameBody(got.result.Body(c.Op), answer.ResultBody) {
-		got.problem = "impossible answer " + string(answer.Body)
+		got.problem = "impossible answer " + withoutCodes(string(answer.Body))
 	}
+	got.codes = takeCodes(&got.result)
 	got.result.Sequence, got.result.Replayed = answer.Sequence, answer.Replayed
 	return got
 }
@@ -49,7 +51,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	view := func(e dems.EventBody) dems.EventView {
 		v := dems.EventView{
 			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked,
-			Held: e.Held, Waiting: e.Waiting, Revision: e.Revision,
+			Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
 		}
 		if e.Details != (dems.Details{}) {
 			v.Details = &e.Details
@@ -72,6 +74,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	}
 	addAffected(&r, c, body)
 	addPlaces(&r, c, body)
+	addTickets(&r, body)
 	return r
 }
 
@@ -82,7 +85,9 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 		if one.Type == 0 && one.ID != (dems.EventID{}) {
 			target = c.Event.WithID(one.ID) // the booking stays within its type
 		}
-		r.Affected = append(r.Affected, dems.Affected{Customer: one.Customer, Outcome: one.Outcome, Event: target})
+		r.Affected = append(r.Affected, dems.Affected{
+			Customer: one.Customer, Outcome: one.Outcome, Event: target, Party: one.Party,
+		})
 
 		caption := dems.EventCaption{Event: target, Caption: dems.Caption{Title: one.Title, Date: one.Date}}
 		if caption.Caption != (dems.Caption{}) && !slices.Contains(r.Captions, caption) {
@@ -106,19 +111,24 @@ func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	for _, h := range append(slices.Clip(body.Holds), body.Hold) {
 		if h != (dems.HoldBody{}) {
 			event := captioned(h.Key(), h.Caption)
-			r.Holds = append(r.Holds, dems.Hold{Customer: h.Customer, Event: event, Expires: h.Expires, Offer: h.Offer})
+			r.Holds = append(r.Holds, dems.Hold{
+				Customer: h.Customer, Event: event, Expires: h.Expires, Offer: h.Offer, Party: h.Party,
+			})
 		}
 	}
 	for _, w := range append(slices.Clip(body.Waits), body.Wait) {
 		if w != (dems.WaitBody{}) {
 			event := captioned(cmp.Or(w.Key(), c.Event), w.Caption)
-			r.Waits = append(r.Waits, dems.Wait{Customer: w.Customer, Event: event, Position: w.Position})
+			r.Waits = append(r.Waits, dems.Wait{
+				Customer: w.Customer, Event: event, Position: w.Position, Party: w.Party,
+			})
 		}
 	}
 
 	for _, e := range body.Released {
 		r.Released = append(r.Released, dems.SeatEffect{
 			Customer: e.Customer, Event: e.Key(), Outcome: e.Outcome, Reason: e.Reason, Expires: e.Expires,
+			Party: e.Party,
 		})
 	}
 }
@@ -135,6 +145,10 @@ func fits(c *dems.Command, r *dems.Result) bool {
 	isWait := len(r.Waits) == 1 && r.Waits[0].Event == c.Event && r.Waits[0].Customer == c.Customer
 
 	switch c.Op {
+	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
+		return fitsOrder(c, r)
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+		return fitsTicket(c, r)
 	case dems.HoldSeat:
 		return isHold && r.Outcome == dems.Held
 	case dems.ReleaseHold:
@@ -170,19 +184,25 @@ var refusals = []dems.Code{
 	dems.AmbiguousEventType, dems.SameEvent,
 }
 
+// isRefusal reports whether the rules of any level refuse with a code.
+func isRefusal(code dems.Code) bool {
+	return slices.Contains(refusals, code) || slices.Contains(officeRefusals, code) ||
+		slices.Contains(orderRefusals, code)
+}
+
 // attemptOf returns the outcome that an error of the client means.
 func attemptOf(c *dems.Command, err error) attempt {
-	got := attempt{outcome: history.Unknown, err: err}
+	got := attempt{outcome: history.Unknown, err: errors.New(withoutCodes(err.Error()))}
 	failure, ok := errors.AsType[*client.Error](err)
 	switch {
-	case ok && (slices.Contains(refusals, failure.Code) || slices.Contains(officeRefusals, failure.Code)):
-		return attempt{outcome: history.Answered, result: dems.Result{Code: failure.Code, Sequence: failure.Sequence}}
+	case ok && isRefusal(failure.Code):
+		return refusalOf(c, failure)
 	case ok && (failure.Code == dems.Unavailable || failure.Code == dems.RateLimited):
 		got.outcome = history.Failed
 	case !ok || failure.Code != dems.Indeterminate && failure.Code != dems.NoMajority:
 		// The front end failed inside, its answer cannot be read, or it refuses a request that
 		// nothing is wrong with.
-		got.problem = err.Error()
+		got.problem = got.err.Error()
 	}
 	if !c.Op.Mutates() {
 		got.outcome = history.Failed // a read has no effect that could matter

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -54,7 +55,7 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 			t.found(oversold, k, "%s has %d bookings for %d seats", view.Key, view.Booked, view.Capacity)
 		case taken > view.Capacity:
 			t.found(oversold, k, "%s has %d bookings and holds for %d seats", view.Key, taken, view.Capacity)
-		case taken < view.Capacity && view.Waiting > 0:
+		case taken < view.Capacity && view.Waiting > 0 && fitsAnybody(&view):
 			t.found(impossible, k, "%s has a free seat while %d wait", view.Key, view.Waiting)
 		}
 		if seen[view.Key] {
@@ -76,6 +77,12 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 	case r.Code != dems.OK && r.Code != dems.EventFull:
 		t.found(impossible, k, "answered %s", r.Code)
 	}
+}
+
+// fitsAnybody reports whether any free seat of an event is enough for anybody who waits.
+func fitsAnybody(view *dems.EventView) bool {
+	details := cmp.Or(view.Details, &dems.Details{})
+	return details.SeatsPerCustomer <= 1 && details.Categories == ""
 }
 
 // conclude adds what follows from the last state of a group to the findings, once.

@@ -1,13 +1,16 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"dems"
+	"dems/client"
 	"dems/drill/history"
 	"dems/internal/wait"
 )
@@ -60,6 +63,8 @@ type worker struct {
 	random  *rand.Rand
 	keys    int
 	backoff backoff
+
+	frontEnd *client.Client // in place of Config.API, if it is set
 }
 
 // task is one operation with all its attempts. One goroutine at a time uses it.
@@ -67,6 +72,9 @@ type task struct {
 	*history.Pending
 	group      *group
 	impossible int // answers so far
+
+	code  dems.TicketCode // of a checkIn; the history has the number of the ticket in its place
+	codes codes           // of the answer
 }
 
 // perform asks for an operation until its outcome is known. Else it is left to its group.
@@ -75,7 +83,10 @@ func (w *worker) perform(u until, g *group, command dems.Command) *task {
 		w.keys++
 		command.Key = fmt.Sprintf("%s-%d-%d", w.prefix, w.number, w.keys)
 	}
-	k := &task{Pending: w.Recorder.Begin(g.number, w.number, command), group: g}
+
+	k := &task{group: g, code: command.Code}
+	command.Code = dems.TicketCode{}
+	k.Pending = w.Recorder.Begin(g.number, w.number, command)
 	if k.Number >= w.MaxOperations {
 		w.full(ErrFull)
 	}
@@ -108,22 +119,29 @@ func (w *worker) pursue(u until, k *task) {
 	}
 }
 
+// send makes one attempt at an operation.
+func (w *worker) send(ctx context.Context, k *task) attempt {
+	command := k.Command
+	command.Code = k.code
+	return exchange(ctx, cmp.Or(w.frontEnd, w.API), &command)
+}
+
 func (w *worker) ask(ctx context.Context, k *task) {
-	got := exchange(ctx, w.API, &k.Command)
+	got := w.send(ctx, k)
 	if got.problem != "" {
 		k.impossible++
 		w.found(impossible, k, "%s", got.problem)
 	}
 	if got.outcome == history.Answered {
 		w.inspect(k, &got.result)
-		got.result = k.group.cut(got.result)
+		got.result, k.codes = k.group.cut(got.result), got.codes
 	}
 	k.Settle(got.outcome, got.result, got.err)
 }
 
 // repeat sends an answered operation again under its key. The answer must be the same.
 func (w *worker) repeat(ctx context.Context, k *task) {
-	got := exchange(ctx, w.API, &k.Command)
+	got := w.send(ctx, k)
 	again, first := k.group.cut(got.result), k.Result
 	again.Replayed, first.Replayed = false, false
 	if first.Code != dems.OK { // a refusal is not always ordered by the log
@@ -133,6 +151,8 @@ func (w *worker) repeat(ctx context.Context, k *task) {
 		w.found(impossible, k, "asked again: %s", got.problem)
 	} else if got.outcome == history.Answered && history.JSON(again) != history.JSON(first) {
 		w.found(doubled, k, "asked again under its key, it was answered %s", history.JSON(got.result))
+	} else if got.outcome == history.Answered && !maps.Equal(got.codes, k.codes) {
+		w.found(doubled, k, "asked again under its key, its tickets had other codes")
 	}
 }
 
