@@ -30,11 +30,16 @@ time; nothing is asked again, and neither a refusal nor a failure counts as an o
 With --batch each connection is one stream through /v1/batch, with thousands of operations on
 their way, and there is one connection unless --connections says otherwise.
 
+With --mix orders each operation books an order of four seats, two of each event of a pair, or
+cancels one. --events 2 puts them all on one pair. With --shop one shop sends all operations for its
+customers. Both need level 3.
+
 The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
   demsctl bench --mix read --duration 10s -o json
   demsctl bench --batch --duration 10s
   demsctl bench --ids own --customers 1000000
+  demsctl bench --mix orders --events 2 --shop
   demsctl bench --events 1 --operations 100000
   demsctl bench --connections 1 --rate 20      # latency of an idle system`,
 	}
@@ -47,12 +52,13 @@ The exit status is 0 if at least one operation was done.`,
 	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long operations are done before any is counted")
 	flags.Float64Var(&config.Rate, "rate", 0, "operations that begin in a second; 0: as many as possible")
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
-		"book, read (schedules and single events) or mixed (half and half)")
+		"book, read (schedules and single events), mixed (half and half) or orders (of four seats)")
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
 	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
 	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
 		"IDs of the events and customers: short, or own, which needs level 3")
 	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
+	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop, and not as the customers")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
 	acceptLegacyBenchFlags(command, &config)
@@ -120,6 +126,9 @@ func writeReport(page io.Writer, report *load.Report) {
 	over := fmt.Sprintf("%d connections", report.Connections)
 	if report.Batch {
 		over += " with a batch stream each"
+	}
+	if report.Shop {
+		over += ", as one shop"
 	}
 	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %s\n", report.Operations, report.Seconds,
 		report.PerSecond, over)

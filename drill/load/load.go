@@ -30,6 +30,8 @@ const (
 	Book  Mix = "book"  // bookings; where every customer has booked an event, cancellations, and so on in turns
 	Read  Mix = "read"  // schedules and single events, half and half
 	Mixed Mix = "mixed" // half of each
+	// Orders is as Book, with orders of four seats, two of each event of a pair. It needs level 3.
+	Orders Mix = "orders"
 )
 
 // IDs says which kind of ID the events and customers of a load have.
@@ -71,6 +73,7 @@ type Config struct {
 	// waiting for answers. Unlike a single request, a stream that breaks is sent again.
 	Batch bool
 	IDs   IDs
+	Shop  bool // one shop sends all operations, also those of streams; that needs level 3
 }
 
 // Defaults is a load for front ends that are still to be named.
@@ -114,7 +117,9 @@ func (c Config) Validate() error {
 			fmt.Sprintf("customers: 1 to %d, with own IDs to %d", maxCustomers, maxOwnCustomers)},
 		{c.Duration > 0 && c.Warmup >= 0, "duration: above zero; warmup: not below"},
 		{c.Rate >= 0 && c.Rate <= 1e6, "rate: 0 to 1000000 a second"},
-		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed, "mix: book, read or mixed"},
+		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed || c.Mix == Orders,
+			"mix: book, read or mixed; from level 3 on also orders"},
+		{c.Mix != Orders || c.Events%2 == 0, "events: an even number, because each order is for a pair of them"},
 		{!c.Batch || !c.WithoutKeys, "batch: every line has a key"},
 	} {
 		if !rule.holds {

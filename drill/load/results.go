@@ -21,7 +21,8 @@ type Report struct {
 	Events      int     `json:"events"`
 	Customers   int     `json:"customers"` // of each city
 	IDs         IDs     `json:"ids"`
-	Keys        bool    `json:"keys"` // changes had idempotency keys
+	Shop        bool    `json:"shop,omitempty"` // one shop sent all operations
+	Keys        bool    `json:"keys"`           // changes had idempotency keys
 	Seed        uint64  `json:"seed"`
 
 	Seconds float64 `json:"seconds"` // from the end of the warm-up to the last answer
@@ -114,7 +115,7 @@ func (r *results) progress() Progress {
 func (l *load) report(cpu time.Duration) *Report {
 	report := &Report{
 		Mix: l.Mix, Connections: l.Connections, Rate: l.Rate, Events: len(l.events), Customers: l.Customers,
-		Batch: l.Batch, Keys: !l.WithoutKeys, Seed: l.Seed, IDs: cmp.Or(l.IDs, ShortIDs),
+		Batch: l.Batch, Shop: l.Shop, Keys: !l.WithoutKeys, Seed: l.Seed, IDs: cmp.Or(l.IDs, ShortIDs),
 		Kinds: []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
 		Seconds: max(0, l.last.Sub(l.counted).Seconds()),
 	}

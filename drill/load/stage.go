@@ -23,7 +23,9 @@ const (
 
 type stage struct {
 	customers uint64
+	shop      dems.UserID
 	events    []*event
+	pairs     []pair         // of all events, where there are orders
 	seeded    []dems.Command // bookings made beforehand, for reads; never cancelled
 }
 
@@ -32,7 +34,7 @@ type stage struct {
 // begins with another customer.
 type event struct {
 	key     dems.EventKey
-	patch   *dems.Patch   // has the date of an own ID
+	patch   *dems.Patch   // has the date of an own ID, and the seats that an order needs
 	first   uint64        // number of its first customer
 	seeded  uint64        // customers who have booked it beforehand
 	turns   atomic.Uint64 // of the others, so far
@@ -49,19 +51,36 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 	}
 
 	run := strings.ToLower(client.NewKey()[:8]) // no other load has these own IDs
+	next := calendar.Event
+	if config.Mix == Orders {
+		next = inPairs(next)
+	}
 	for i := range uint64(config.Events) {
-		key, free := calendar.Event()
+		key, free := next()
 		if !free {
 			return s, fmt.Errorf("load: there are free dates for %d events only", i)
 		}
 
 		e := &event{key: key, first: i * customerStride % s.customers}
+		var details dems.Details
+		if config.Mix == Orders {
+			details.SeatsPerCustomer = seatsOfItem
+		}
 		if config.IDs == OwnIDs {
-			e.patch = dems.NewPatch(dems.Details{Date: key.ID.Date})
+			details.Date = key.ID.Date
 			e.key.ID = dems.EventID{City: key.ID.City, Name: fmt.Sprintf("bench-%s-%d", run, i)}
+		}
+		if details != (dems.Details{}) {
+			e.patch = dems.NewPatch(details)
 		}
 		s.events = append(s.events, e)
 	}
+
+	s.shop = dems.UserID{City: s.events[0].key.ID.City, Role: dems.Shop, Name: "bench"}
+	if config.Mix == Orders {
+		s.pairs = pairUp(s.events, run)
+	}
+
 	err = parallel(ctx, s.events, func(ctx context.Context, e *event) error {
 		// Nobody gives up: an event that is made after the stage was cleared would stay.
 		add := dems.Command{Op: dems.AddEvent, Event: e.key, Capacity: dems.MaxCapacity, Patch: e.patch}
@@ -72,7 +91,8 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 		}
 		return err
 	})
-	if err == nil && config.Mix != Book {
+	hasReads := config.Mix == Read || config.Mix == Mixed
+	if err == nil && hasReads {
 		err = s.seed(ctx, api)
 	}
 	if err != nil {
@@ -144,6 +164,9 @@ func (s *stage) command(op dems.Op, event *event, before uint64) dems.Command {
 }
 
 func (s *stage) choose(mix Mix, random *rand.Rand) dems.Command {
+	if mix == Orders {
+		return s.order(&s.pairs[random.IntN(len(s.pairs))])
+	}
 	if mix == Read || mix == Mixed && random.IntN(2) == 0 {
 		read := s.seeded[random.IntN(len(s.seeded))]
 		read.Op = dems.GetBookingSchedule

@@ -36,6 +36,9 @@ func (l *load) stream(ctx context.Context, number int) {
 	// Each stream has its own manager, because front ends limit the streams of one.
 	user := manager(l.events[0].key)
 	user.Number = uint16(number % maxCustomers)
+	if l.Shop {
+		user = l.shop
+	}
 	random := rand.New(rand.NewPCG(l.Seed, uint64(number)+1))
 
 	for {

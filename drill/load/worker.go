@@ -54,6 +54,10 @@ func (w *worker) run(ctx context.Context) {
 			return
 		}
 		command := w.choose(w.Mix, w.random)
+		if w.Shop {
+			command.By = w.shop
+		}
+
 		code := w.do(ctx, &command)
 		if ctx.Err() != nil {
 			return // interrupted, which says nothing about the front end
@@ -94,7 +98,7 @@ func (l *load) start(ctx context.Context) (time.Time, bool) {
 }
 
 // do asks for an operation once. Without an answer, the code is what a client would conclude. An
-// answer that neither names the event nor has a known code is Internal.
+// answer that neither names the event or the order nor has a known code is Internal.
 func (w *worker) do(ctx context.Context, c *dems.Command) dems.Code {
 	request, err := w.request(c)
 	if err != nil {
@@ -115,7 +119,7 @@ func (w *worker) do(ctx context.Context, c *dems.Command) dems.Code {
 		w.conn.Close()
 		w.conn = nil
 	}
-	if answer.StatusCode/100 == 2 && bytes.Contains(body, []byte(c.Event.ID.String())) {
+	if answer.StatusCode/100 == 2 && bytes.Contains(body, []byte(cmp.Or(c.OrderID, c.Event.ID.String()))) {
 		return dems.OK
 	}
 	_, rest, _ := bytes.Cut(body, []byte(`"code":"`))
@@ -137,6 +141,10 @@ func (w *worker) request(c *dems.Command) (*http.Request, error) {
 		method, to = http.MethodDelete, fmt.Sprintf("%s/%s?eventType=%s", to, c.Event.ID, c.Event.Type)
 	case dems.GetEvent:
 		to = front + "/v1/events/" + c.Event.String()
+	case dems.PutOrder:
+		method, to, body = http.MethodPut, front+c.Target(), orderBody(c)
+	case dems.CancelOrder:
+		method, to = http.MethodDelete, front+c.Target()
 	}
 	request, err := http.NewRequest(method, to, strings.NewReader(body))
 	if err != nil {

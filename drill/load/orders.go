@@ -1,0 +1,76 @@
+package load
+
+import (
+	"fmt"
+	"slices"
+
+	"dems"
+)
+
+// seatsOfItem is how many seats an order has of each of its two events.
+const seatsOfItem = 2
+
+// pair is two events of one city, and the order that each of its customers makes of them. They order and cancel
+// in turns, as they would book the first event.
+type pair struct {
+	first   *event
+	orderID string
+	items   []dems.Item
+}
+
+// inPairs reorders the events that next returns, so that each two are in one city. The orders of home customers
+// then meet no monthly limit.
+func inPairs(next func() (dems.EventKey, bool)) func() (dems.EventKey, bool) {
+	single := make(map[dems.City]dems.EventKey)
+	var ready []dems.EventKey
+
+	return func() (dems.EventKey, bool) {
+		for len(ready) == 0 {
+			key, free := next()
+			if !free {
+				return key, false
+			}
+
+			if other, has := single[key.ID.City]; has {
+				ready = []dems.EventKey{other, key}
+				delete(single, key.ID.City)
+			} else {
+				single[key.ID.City] = key
+			}
+		}
+
+		key := ready[0]
+		ready = ready[1:]
+		return key, true
+	}
+}
+
+// pairUp returns the pairs of an even number of events. No other run has their order IDs.
+func pairUp(events []*event, run string) (pairs []pair) {
+	for two := range slices.Chunk(events, 2) {
+		pairs = append(pairs, pair{
+			first: two[0], orderID: fmt.Sprintf("bench-%s-%d", run, len(pairs)),
+			items: []dems.Item{{Event: two[0].key, Seats: seatsOfItem}, {Event: two[1].key, Seats: seatsOfItem}},
+		})
+	}
+	return pairs
+}
+
+// order returns the next operation on a pair. No more customers take part than it has seats for.
+func (s *stage) order(p *pair) dems.Command {
+	turn, available := p.first.turns.Add(1)-1, min(s.customers, dems.MaxCapacity/seatsOfItem)
+
+	command := s.command(dems.PutOrder, p.first, turn%available)
+	command.Event, command.OrderID, command.Items = dems.EventKey{}, p.orderID, &p.items
+	if turn/available%2 == 1 {
+		command.Op, command.Items = dems.CancelOrder, nil
+	}
+	return command
+}
+
+// orderBody returns the body of a putOrder.
+func orderBody(c *dems.Command) string {
+	members := c.AppendMembers(make([]byte, 0, 256), c.Op.Places().Body)
+	members[0] = '{' // in place of a comma
+	return string(append(members, '}'))
+}
