@@ -38,7 +38,8 @@ type Config struct {
 	Doing   func(string)  // called with what the drill does next; nil: it is not
 	Round   func(report.Round)
 	RootCAs *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
-	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats.
+	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats; from
+	// level 3 on 200,000 customers, and four customers for each seat.
 	Customers, Seats int
 	// ChangeLimit lets the drill change the cluster's monthly limit before each round. It puts the limit back at
 	// the end. That needs level 3.
@@ -74,9 +75,9 @@ func (c Config) Validate() error {
 	check(c.Timeout >= 0, "timeout: above zero")
 	check(!c.ChangeLimit || c.Scenario != OnSale, "%s does not change the monthly limit", OnSale)
 
-	customers, seats := cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
-	check(seats > 0 && customers/2 >= seats && customers <= dems.MaxWaiting, "%d customers for %d seats: a sale "+
-		"needs a seat, two customers for each, and at most %d customers", customers, seats, dems.MaxWaiting)
+	// The level is not known yet, and a sale of orders can have every size that the other one can.
+	_, _, err := c.saleSize(true)
+	check(err == nil, "%v", err)
 	return errors.Join(wrong...)
 }
 
@@ -89,7 +90,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Scenario == OnSale {
 		c.Clients = cmp.Or(c.Clients, saleClients)
-		c.Customers, c.Seats = cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
 	}
 	c.Seed = cmp.Or(c.Seed, traffic.NewSeed())
 	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)

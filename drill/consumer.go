@@ -49,6 +49,14 @@ type told struct {
 	expires  time.Time
 }
 
+func toldBy(change *dems.Change) told {
+	t := told{change.ID.Index, change.Outcome, change.Position, change.Expires}
+	if change.Op == dems.PutOrder && len(change.Orders) > 0 {
+		t.expires = change.Orders[0].Expires
+	}
+	return t
+}
+
 // newConsumer begins with an export, because the cluster may have had events before.
 func newConsumer(ctx context.Context, feeds []feed, each func(*dems.Change)) (*consumer, error) {
 	c := &consumer{
@@ -113,7 +121,7 @@ func (c *consumer) take(change *dems.Change) {
 		return
 	}
 	if change.Key != "" {
-		c.keyed[change.By.String()+change.Key] = told{change.ID.Index, change.Outcome, change.Position, change.Expires}
+		c.keyed[change.By.String()+change.Key] = toldBy(change)
 	}
 
 	if err := c.ledger.Apply(change); err != nil {
@@ -173,6 +181,8 @@ func (t told) matches(o *history.Operation) bool {
 	switch {
 	case t.index != r.Sequence || t.outcome != r.Outcome:
 		return false
+	case o.Command.Op == dems.PutOrder:
+		return r.Order != nil && r.Order.Expires.Equal(t.expires)
 	case r.Outcome == dems.Held:
 		return len(r.Holds) == 1 && r.Holds[0].Expires.Equal(t.expires)
 	case r.Outcome == dems.Waiting:
@@ -181,8 +191,8 @@ func (t told) matches(o *history.Operation) bool {
 	return true
 }
 
-// openFeeds returns a client for each endpoint. It asks that one first.
-func openFeeds(config client.Config) (feeds []feed, closeAll func(), err error) {
+// connectEach returns a client for each endpoint. It asks that one first.
+func connectEach(config client.Config) (_ []*client.Client, closeAll func(), err error) {
 	var clients []*client.Client
 	closeAll = func() {
 		for _, one := range clients {
@@ -198,9 +208,9 @@ func openFeeds(config client.Config) (feeds []feed, closeAll func(), err error) 
 			closeAll()
 			return nil, nil, err
 		}
-		clients, feeds = append(clients, one), append(feeds, one)
+		clients = append(clients, one)
 	}
-	return feeds, closeAll, nil
+	return clients, closeAll, nil
 }
 
 // follow starts the consumer, if the cluster has changes. Stop ends it and waits for it.

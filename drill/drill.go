@@ -51,14 +51,15 @@ type drill struct {
 	recorder  *history.Recorder
 	random    *rand.Rand
 	watch     *watch
-	feeds     []feed // one for each front end
+	frontEnds []*client.Client // one for each endpoint, which it asks first
+	feeds     []feed           // the same
 
 	settingsAPI  settingsAPI
 	settings     *dems.Settings // as the drill found them; nil below level 3
 	limitChanges uint64         // so far
 
 	load     load
-	sale     *traffic.Sale                // the load, if it is a sale
+	sale     sale                         // the load, if it is a sale
 	consumer *consumer                    // nil at level 1
 	unfollow func()                       // stops the consumer
 	removals map[cluster.NodeID]int       // within the last hour
@@ -94,14 +95,17 @@ func Run(ctx context.Context, config Config) (*report.Report, error) {
 	}
 	defer front.Close()
 
-	feeds, closeFeeds, err := openFeeds(connection)
+	frontEnds, closeAll, err := connectEach(connection)
 	if err != nil {
 		return nil, err
 	}
-	defer closeFeeds()
+	defer closeAll()
 
 	d := newDrill(config, front)
-	d.feeds = feeds
+	d.frontEnds = frontEnds
+	for _, one := range frontEnds {
+		d.feeds = append(d.feeds, one)
+	}
 	return d.run(ctx)
 }
 

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,14 +18,23 @@ import (
 // OnSale is a scenario with a load of its own, so All does not have it.
 const OnSale = "on-sale"
 
-const aboutSale = "has many customers want the seats of one event, of whom a third let their holds expire, while " +
-	"the leader is killed and then a node answers wrongly. Every seat is sold once, and the waiting list is served " +
-	"in its order. It needs level 2."
+const aboutSale = "has many customers want few seats, while the leader is killed and then a node answers wrongly. " +
+	"From level 3 on, one shop sells two events with three categories in orders of 1 to 6 seats, of which a third " +
+	"are abandoned. Nothing is oversold, and no order is partly there. Then two doors scan every ticket, at the " +
+	"first two endpoints, and it passes once. At level 2, customers hold single seats of one event and wait for them."
 
-// The size of a sale, unless the configuration has another.
+// The size of a sale at level 2, unless the configuration has another.
 const (
 	DefaultCustomers = 20_000
 	DefaultSeats     = 1_000
+)
+
+// The size of a sale of orders.
+const (
+	orderCustomers     = 200_000 // by default
+	customersForSeat   = 4       // unless the configuration has both numbers
+	mostOrderCustomers = 400_000 // with mostOrderSeats, they fit into a history
+	mostOrderSeats     = 100_000
 )
 
 // saleClients is how many clients a sale has, unless the configuration says otherwise. A crowd asks at once.
@@ -33,22 +43,53 @@ const saleClients = 256
 // saleScenarios returns the failures that strike during a sale.
 func saleScenarios() []scenario { return slices.Concat(chosen("leader-kill"), chosen("wrong-results")) }
 
-// prepareSale prepares the load of a sale, whose shop follows the drill's consumer.
+// sale is a load that sells out, and whose shop follows the drill's consumer.
+type sale interface {
+	load
+	Follow(change *dems.Change)
+	Figures() report.Sale
+	IsOver() bool
+}
+
+// saleSize returns the size of a sale of orders, or of one of single seats.
+func (c Config) saleSize(ofOrders bool) (customers, seats int, err error) {
+	customers, seats = cmp.Or(c.Customers, DefaultCustomers), cmp.Or(c.Seats, DefaultSeats)
+	mostCustomers, mostSeats := dems.MaxWaiting, dems.MaxWaiting/2
+	if ofOrders {
+		customers = cmp.Or(c.Customers, c.Seats*customersForSeat, orderCustomers)
+		seats = cmp.Or(c.Seats, max(1, customers/customersForSeat))
+		mostCustomers, mostSeats = mostOrderCustomers, mostOrderSeats
+	}
+
+	if seats < 1 || seats > mostSeats || customers/2 < seats || customers > mostCustomers {
+		err = fmt.Errorf("%d customers for %d seats: a sale needs 1 to %d seats, two customers for each, and at most "+
+			"%d customers", customers, seats, mostSeats, mostCustomers)
+	}
+	return customers, seats, err
+}
+
+// prepareSale prepares the sale that the cluster's level allows.
 func (d *drill) prepareSale(ctx context.Context, config traffic.Config) (load, error) {
 	if !feature.Has(d.level(), feature.BoxOffice) {
 		return nil, fmt.Errorf("%s needs level 2: %s", OnSale, dems.UpgradeRequired.Advice())
 	}
 
-	sale, err := traffic.PrepareSale(ctx, config, d.Customers, d.Seats)
+	ofOrders := feature.Has(d.level(), feature.Orders)
+	customers, seats, err := d.saleSize(ofOrders)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("drill: at level %d, %w", d.level(), err)
 	}
 
-	d.sale, d.judge = sale, judgeSale
-	return sale, nil
+	if ofOrders {
+		d.sale, err = traffic.PrepareOrderSale(ctx, config, customers, seats, d.frontEnds)
+	} else {
+		d.sale, err = traffic.PrepareSale(ctx, config, customers, seats)
+	}
+	d.judge = judgeSale
+	return d.sale, err
 }
 
-// awaitSoldOut waits until every customer has come and every seat is sold, as long as the sale makes progress.
+// awaitSoldOut waits until the sale is over, as long as it makes progress.
 func (d *drill) awaitSoldOut(ctx context.Context) error {
 	if d.sale == nil {
 		return nil
@@ -59,9 +100,9 @@ func (d *drill) awaitSoldOut(ctx context.Context) error {
 	for progress := time.Now(); wait.For(ctx, retryInterval); {
 		now := d.sale.Figures()
 		switch {
-		case now.Arrived == now.Customers && now.Sold >= now.Seats:
+		case d.sale.IsOver():
 			return nil
-		case now.Arrived > before.Arrived || now.Sold > before.Sold:
+		case now.Arrived > before.Arrived || now.Sold > before.Sold || now.Scans > before.Scans:
 			before, progress = now, time.Now()
 		case time.Since(progress) > 2*effectTimeout:
 			return fmt.Errorf("the sale has stopped at %d of %d seats, with %d of %d customers", now.Sold, now.Seats,

@@ -49,8 +49,10 @@ func (p *program) drillCommand() *cobra.Command {
 		"clients, each with one request at a time; unless given, 256 for on-sale")
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
-	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers, "on-sale: customers who want a seat")
-	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats, "on-sale: seats of the event")
+	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
+		"on-sale: customers; from level 3 on and unless given, four for each seat")
+	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
+		"on-sale: seats in all; from level 3 on and unless given, a quarter of --customers, or else 50000")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
 		"change the cluster's monthly limit before each round, and put it back at the end; needs level 3")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
@@ -70,6 +72,12 @@ func (p *program) drillCommand() *cobra.Command {
 		}
 		if config.Customers == 0 || config.Seats == 0 {
 			return errors.New("--customers and --seats: write 1 or more")
+		}
+		if !flags.Changed("customers") { // the default depends on the cluster's level
+			config.Customers = 0
+		}
+		if !flags.Changed("seats") {
+			config.Seats = 0
 		}
 		if config.Clients == 0 {
 			return errors.New("--clients 0: a drill needs clients")

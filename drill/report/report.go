@@ -41,7 +41,7 @@ type Report struct {
 	Sale       *Sale          `json:"sale,omitzero"`   // of the scenario on-sale
 }
 
-// Sale is how the seats of one event were sold, as its changes show it.
+// Sale is how the seats of a sale were sold, as its changes show it.
 type Sale struct {
 	Customers  int     `json:"customers"`
 	Seats      int     `json:"seats"`
@@ -51,10 +51,24 @@ type Sale struct {
 	Expired    int     `json:"expired"` // holds and offers
 	Sold       int     `json:"sold"`
 	LastSoldAt float64 `json:"lastSoldAt"` // seconds
+
+	// A sale of orders, from level 3 on, has these, too. Its Expired counts orders and offers.
+	Events    int `json:"events,omitzero"`
+	Orders    int `json:"orders,omitzero"` // that were held
+	Confirmed int `json:"confirmed,omitzero"`
+	Released  int `json:"released,omitzero"`
+	Scans     int `json:"scans,omitzero"`    // as the doors count them
+	Admitted  int `json:"admitted,omitzero"` // tickets
 }
 
-// String returns the figures in a sentence.
+// String returns the figures in words.
 func (s *Sale) String() string {
+	if s.Events > 0 {
+		return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined a waiting list, "+
+			"and %d got an offer. %d orders were held, %d confirmed and %d released; %d orders and offers expired. "+
+			"Of %d scans, %d passed.", s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers,
+			s.Orders, s.Confirmed, s.Released, s.Expired, s.Scans, s.Admitted)
+	}
 	return fmt.Sprintf("%d of %d seats were sold after %.0f s. %d customers asked, %d joined the waiting list, "+
 		"%d got an offer, and %d holds expired.",
 		s.Sold, s.Seats, s.LastSoldAt, s.Arrived, s.Joined, s.Offers, s.Expired)

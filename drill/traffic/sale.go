@@ -19,6 +19,8 @@ const (
 	// arrivalTime is the least time over which the customers arrive, so that failures strike meanwhile.
 	arrivalTime     = 4 * time.Second
 	customersOfCity = 10_000
+
+	soldOnce = "seats not sold once" // the name of an invariant
 )
 
 // Sale is the load of a drill in which many customers want the seats of one event. Each asks for a
@@ -31,7 +33,6 @@ type Sale struct {
 	traffic   *Traffic
 	group     *group
 	event     dems.EventKey
-	details   dems.Details
 	seats     uint32
 	undecided map[dems.UserID]bool // they never book
 	due       chan dems.UserID     // those whose hold is to be booked; each has at most one
@@ -41,8 +42,7 @@ type Sale struct {
 	last    dems.EventView // as Settle has read it
 }
 
-// PrepareSale chooses a free date and the customers. At level 3 they and the event have own IDs. It changes
-// no more than Prepare does.
+// PrepareSale chooses a free date and the customers. It changes no more than Prepare does.
 func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sale, error) {
 	t, err := Prepare(ctx, config)
 	if err != nil {
@@ -50,16 +50,12 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 	}
 
 	cities := t.calendar.cities
-	if most := len(cities) * customersOfCity; customers > most && config.Settings == nil {
+	if most := len(cities) * customersOfCity; customers > most {
 		return nil, fmt.Errorf("the cluster's cities have %d customers, and the sale needs %d", most, customers)
 	}
 	event, free := t.calendar.Event()
 	if !free {
 		return nil, errNoRoom
-	}
-
-	if staysHome(config.Settings) {
-		cities = dems.Cities{{City: event.ID.City}}
 	}
 
 	crowd := make([]dems.UserID, customers)
@@ -69,14 +65,8 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 	}
 
 	g := t.newGroup([]dems.EventKey{event}, crowd)
-	details := dems.Details{Title: "On sale", OfferSeconds: saleSeconds}
-	if config.Settings != nil {
-		t.makeOwn(g)
-		details.Date = event.ID.Date
-	}
-
 	s := &Sale{
-		traffic: t, group: g, event: g.events[0], details: details, seats: uint32(seats),
+		traffic: t, group: g, event: g.events[0], seats: uint32(seats),
 		undecided: make(map[dems.UserID]bool), due: make(chan dems.UserID, customers),
 		figures: report.Sale{Customers: customers, Seats: seats},
 	}
@@ -87,16 +77,12 @@ func PrepareSale(ctx context.Context, config Config, customers, seats int) (*Sal
 	return s, nil
 }
 
-// staysHome reports whether the settings keep customers from every seat outside their home city.
-func staysHome(settings *dems.Settings) bool {
-	return settings != nil && settings.MonthlyLimit != nil && *settings.MonthlyLimit == 0
-}
-
 // Run opens the sale, and has the clients work until ctx ends.
 func (s *Sale) Run(ctx context.Context) error {
 	var err error
 	ended := s.traffic.run(ctx, func(u until) {
-		if err = s.open(u); err != nil {
+		details := dems.Details{Title: "On sale", OfferSeconds: saleSeconds}
+		if err = s.traffic.openSale(u, s.group, s.event, s.seats, details); err != nil {
 			return
 		}
 
@@ -114,10 +100,11 @@ func (s *Sale) Run(ctx context.Context) error {
 	return errors.Join(ended, err)
 }
 
-func (s *Sale) open(u until) error {
-	k := s.traffic.workers[0].perform(u, s.group, dems.Command{
-		Op: dems.AddEvent, By: manager(s.event.ID.City, 1), Event: s.event, Capacity: s.seats,
-		Patch: dems.NewPatch(s.details),
+// openSale makes an event of a sale.
+func (t *Traffic) openSale(u until, g *group, event dems.EventKey, seats uint32, details dems.Details) error {
+	k := t.workers[0].perform(u, g, dems.Command{
+		Op: dems.AddEvent, By: manager(event.ID.City, 1), Event: event, Capacity: seats,
+		Patch: dems.NewPatch(details),
 		If:    dems.Precondition{Absent: true},
 	})
 	if k.Result.Outcome != dems.Created {
@@ -241,6 +228,12 @@ func (s *Sale) Figures() report.Sale {
 	return s.figures
 }
 
+// IsOver reports whether all customers have come and all seats are sold.
+func (s *Sale) IsOver() bool {
+	f := s.Figures()
+	return f.Arrived == f.Customers && f.Sold >= f.Seats
+}
+
 // Settle asks again for what is unknown, and reads the event.
 func (s *Sale) Settle(ctx context.Context) error {
 	u, w := until{ctx, ctx}, s.traffic.workers[0]
@@ -267,7 +260,7 @@ func (s *Sale) Notes() []string { return s.traffic.Notes() }
 
 // Findings returns what the direct checks have found. It is complete after Settle.
 func (s *Sale) Findings() []report.Invariant {
-	sold := report.Invariant{Name: "seats not sold once", Meaning: "Every seat of the sale is booked once: the " +
+	sold := report.Invariant{Name: soldOnce, Meaning: "Every seat of the sale is booked once: the " +
 		"event, the acknowledged bookings and the changes all have that number."}
 
 	acknowledged := 0

@@ -1,0 +1,275 @@
+package traffic
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"dems"
+	"dems/drill/history"
+	"dems/drill/report"
+)
+
+// audit checks a sale of orders. It keeps three accounts, from the answers to the shop, from the changes and from an
+// export, and counts the seats of each itself. It never gets a code. It is safe for concurrent use.
+type audit struct {
+	stock stock
+
+	mu                        sync.Mutex
+	asked                     map[string][]dems.Item // by order ID
+	answers, changes, exports *account
+	isExported                bool
+	counted                   map[dems.EventKey]int // booked seats, as the exported events say
+	oversold, partial, door   report.Invariant      // so far
+}
+
+// account is the orders of a sale as one source tells of them.
+type account struct {
+	source   string
+	orders   map[string]*dems.Order // held and booked ones, by ID
+	taken    map[block]int
+	checkIns map[uint64]int // by ticket
+}
+
+func newAudit(stock stock) *audit {
+	newAccount := func(source string) *account {
+		return &account{source, make(map[string]*dems.Order), make(map[block]int), make(map[uint64]int)}
+	}
+
+	return &audit{
+		stock: stock, asked: make(map[string][]dems.Item), counted: make(map[dems.EventKey]int),
+		answers: newAccount("the answers"), changes: newAccount("the changes"), exports: newAccount("the export"),
+		partial: report.Invariant{Name: "orders partly there", Meaning: "In the answers, the changes and the export, " +
+			"an order has all the seats that the shop asked for, and a booked one has a ticket for each."},
+		door: report.Invariant{Name: "tickets not admitted once", Meaning: "Of two scans of a ticket at the same " +
+			"moment one passes, and the other learns of it. The changes and the export have that one check-in."},
+	}
+}
+
+// expect notes what the shop is about to order.
+func (a *audit) expect(id string, items []dems.Item) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.asked[id] = items
+}
+
+// see checks an order in any answer.
+func (a *audit) see(order *dems.Order) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.checkWhole(a.answers, order)
+}
+
+// confirm takes an order that the shop was told is booked. A held one would not count: the shop does not learn
+// when it ends.
+func (a *audit) confirm(order *dems.Order) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.enter(a.answers, order)
+}
+
+// follow takes the next change of the sale.
+func (a *audit) follow(c *dems.Change) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	for i := range c.Orders {
+		a.checkWhole(a.changes, &c.Orders[i])
+		a.enter(a.changes, &c.Orders[i])
+	}
+	if c.Op == dems.CheckIn {
+		a.changes.checkIns[c.Ticket]++
+	}
+}
+
+// export takes the lines of the sale's events.
+func (a *audit) export(lines []dems.ExportLine) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isExported = true
+
+	orders := make(map[string]*dems.Order)
+	for _, line := range lines {
+		item := dems.OrderItem{Item: dems.Item{Event: line.Event.Key, Seats: line.Count(), Category: line.Category}}
+		isOffer := line.Kind == dems.ExportHold && line.OrderID == ""
+
+		switch {
+		case line.Kind == dems.ExportEvent:
+			a.counted[line.Event.Key] = int(line.Event.Booked)
+		case isOffer:
+			a.take(a.exports, item.Item)
+		case line.Kind == dems.ExportHold || line.Kind == dems.ExportBooking:
+			if orders[line.OrderID] == nil {
+				orders[line.OrderID] = &dems.Order{ID: line.OrderID, Customer: line.Customer, State: dems.Held}
+			}
+
+			order := orders[line.OrderID]
+			if line.Kind == dems.ExportBooking {
+				order.State = dems.Booked
+			}
+			if line.Tickets != nil {
+				item.Tickets = *line.Tickets
+			}
+			order.Items = append(order.Items, item)
+		}
+
+		for _, ticket := range item.Tickets {
+			if !ticket.CheckedIn.IsZero() {
+				a.exports.checkIns[ticket.Number]++
+			}
+		}
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(orders)) {
+		a.checkWhole(a.exports, orders[id])
+		a.enter(a.exports, orders[id])
+	}
+}
+
+// scan takes the answers that the doors have got for a ticket.
+func (a *audit) scan(ticket uint64, answers []dems.Result) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	var passes, refusals []dems.Ticket
+	for _, answer := range answers {
+		switch answer.Code {
+		case dems.OK:
+			passes = append(passes, answer.Tickets...)
+		case dems.AlreadyCheckedIn:
+			refusals = append(refusals, answer.Tickets...)
+		}
+	}
+	a.answers.checkIns[ticket] += len(passes)
+
+	switch {
+	case len(answers) < doors: // the drill reports operations without an answer
+	case len(passes) != 1 || len(refusals) != doors-1:
+		a.door.Break("ticket %d passed %d times; the doors were answered %s", ticket, len(passes), history.JSON(answers))
+	case refusals[0].By != passes[0].By || !refusals[0].CheckedIn.Equal(passes[0].CheckedIn):
+		a.door.Break("the doors disagree on who admitted ticket %d, or when: %s", ticket, history.JSON(answers))
+	}
+}
+
+func isOpen(order *dems.Order) bool { return order.State == dems.Held || order.State == dems.Booked }
+
+// checkWhole compares an order with what the shop has asked for.
+func (a *audit) checkWhole(in *account, order *dems.Order) {
+	var asked []dems.Item
+	if isOpen(order) {
+		asked = a.asked[order.ID]
+	}
+
+	isWhole := len(order.Items) == len(asked)
+	for _, wanted := range asked {
+		tickets := 0
+		if order.State == dems.Booked {
+			tickets = int(wanted.Seats)
+		}
+
+		matches := func(item dems.OrderItem) bool { return item.Item == wanted && len(item.Tickets) == tickets }
+		isWhole = isWhole && slices.ContainsFunc(order.Items, matches)
+	}
+
+	if !isWhole {
+		a.partial.Break("the shop asked for %s, and by %s it has %s", history.JSON(asked), in.source, history.JSON(order))
+	}
+}
+
+// enter puts an order in the place of the one with its ID.
+func (a *audit) enter(in *account, order *dems.Order) {
+	if before := in.orders[order.ID]; before != nil {
+		for _, item := range before.Items {
+			in.taken[block{event: item.Event}] -= int(item.Seats)
+			in.taken[block{item.Event, item.Category}] -= int(item.Seats)
+		}
+		delete(in.orders, order.ID)
+	}
+
+	if isOpen(order) {
+		in.orders[order.ID] = order
+		for _, item := range order.Items {
+			a.take(in, item.Item)
+		}
+	}
+}
+
+// take counts seats against their event and their category.
+func (a *audit) take(in *account, item dems.Item) {
+	for _, b := range []block{{event: item.Event}, {item.Event, item.Category}} {
+		in.taken[b] += int(item.Seats)
+		if in.taken[b] > a.stock[b] {
+			a.oversold.Break("by %s, %d seats of %s are taken, which has %d", in.source, in.taken[b], b, a.stock[b])
+		}
+	}
+}
+
+// seat is what a ticket is for.
+type seat struct {
+	block
+	order    string
+	customer dems.UserID
+}
+
+// sold returns the seats of the booked orders by their tickets. A ticket that two seats have breaks the invariant.
+func (in *account) sold(once *report.Invariant) map[uint64]seat {
+	seats := make(map[uint64]seat)
+	for _, order := range in.orders {
+		for _, item := range order.Items {
+			for _, ticket := range item.Tickets {
+				if other, isSold := seats[ticket.Number]; isSold {
+					once.Break("by %s, ticket %d is in %s and in %s", in.source, ticket.Number, other.order, order.ID)
+				}
+				seats[ticket.Number] = seat{block{item.Event, item.Category}, order.ID, order.Customer}
+			}
+		}
+	}
+	return seats
+}
+
+// findings compares the accounts, and adds all that the audit has found to the traffic's findings. In a sale that
+// is over, every seat has to be sold.
+func (a *audit) findings(found []report.Invariant, isOver bool) []report.Invariant {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	once := report.Invariant{Name: soldOnce, Meaning: "Every seat of the sale is booked once: the answers, the " +
+		"changes and the export have the same tickets in the same orders, and the events have that number."}
+	door := a.door
+	others := []*account{a.changes}
+	if a.isExported {
+		others = append(others, a.exports)
+	}
+
+	told := a.answers.sold(&once)
+	for _, other := range others {
+		has := other.sold(&once)
+		for _, number := range slices.Sorted(maps.Keys(told)) {
+			if has[number] != told[number] {
+				found[lost].Break("the shop has ticket %d in %s, unlike %s", number, told[number].order, other.source)
+			}
+			if passes := a.answers.checkIns[number]; other.checkIns[number] != passes {
+				door.Break("ticket %d passed %d times, but by %s %d times", number, passes, other.source,
+					other.checkIns[number])
+			}
+		}
+		for _, number := range slices.Sorted(maps.Keys(has)) {
+			if _, isTold := told[number]; !isTold {
+				once.Break("by %s, %s has ticket %d, which the shop never got", other.source, has[number].order, number)
+			}
+		}
+	}
+
+	for event, booked := range a.counted {
+		all := block{event: event}
+		sold := a.answers.taken[all]
+		isShort := isOver && sold < a.stock[all]
+		if booked != sold || isShort {
+			once.Break("of %d seats %s has %d booked, and %d were acknowledged", a.stock[all], event, booked, sold)
+		}
+	}
+
+	found[oversold].Broken += a.oversold.Broken
+	found[oversold].Examples = slices.Concat(found[oversold].Examples, a.oversold.Examples)
+	return append(found, once, a.partial, door)
+}
