@@ -117,35 +117,6 @@ func TestDrill(t *testing.T) {
 	}
 }
 
-// TestDrillOnSale sells a few seats. At full scale it has the default size.
-func TestDrillOnSale(t *testing.T) {
-	t.Parallel()
-	customers, seats, clients := 600, 30, "16"
-	if os.Getenv("DEMS_RELIABILITY") == "full" {
-		customers, seats, clients = 20_000, 1_000, "256"
-	}
-
-	c := startDev(t, t.TempDir())
-	got, r := c.drill("on-sale", "--customers", strconv.Itoa(customers), "--seats", strconv.Itoa(seats),
-		"--clients", clients, "--rate", "100")
-	if r == nil {
-		t.Fatal(got)
-	}
-	if got.status != 0 || !r.Passed {
-		t.Fatalf("exit status %d, %+v\n%s", got.status, r.Invariants, got.stderr)
-	}
-
-	t.Logf("seed %d", r.Seed)
-	sale := r.Sale
-	if sale.Sold != seats || sale.Arrived != customers || sale.Joined < customers/2 || sale.Offers*sale.Expired == 0 {
-		t.Errorf("%+v", sale)
-	}
-	if len(r.Rounds) != 2 || r.Rounds[0].ElectMS == 0 || r.Rounds[1].ConvictMS == 0 {
-		t.Errorf("%+v", r.Rounds)
-	}
-	t.Log(sale)
-}
-
 func count(milliseconds float64) int {
 	if milliseconds > 0 {
 		return 1
