@@ -118,11 +118,37 @@ func (a *attributes) caption() dems.Caption {
 	return a.details.Caption()
 }
 
+// paidOfferSeconds is how long the offers of a paid event last, unless it says otherwise: a day.
+const paidOfferSeconds = 24 * 60 * 60
+
+// offerSeconds returns how long a freed seat is held for the first in line. With 0 it is booked.
 func (a *attributes) offerSeconds() uint32 {
-	if a.details == nil {
+	switch {
+	case a.details == nil:
 		return 0
+	case a.details.Paid && a.details.OfferSeconds == 0:
+		return paidOfferSeconds
 	}
 	return a.details.OfferSeconds
+}
+
+// barsPayer reports whether a user may not book, swap or cancel, because the event is paid for at a shop.
+func (a *attributes) barsPayer(user dems.UserID) bool {
+	return a.details != nil && a.details.Paid && user.IsCustomer()
+}
+
+func (a *attributes) seatsPerCustomer() uint32 {
+	if a.details == nil {
+		return 1
+	}
+	return max(a.details.SeatsPerCustomer, 1)
+}
+
+func (a *attributes) categories() dems.Categories {
+	if a.details == nil {
+		return ""
+	}
+	return a.details.Categories
 }
 
 // opens returns when sales open, in Unix milliseconds, if that is set.
@@ -199,7 +225,7 @@ func (e *event) detailsHash() hash {
 func (e *event) view() dems.EventView {
 	return dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: e.booked(), Held: e.held(), Waiting: e.waiting(),
-		Revision: e.revision, Details: e.shown(),
+		Revision: e.revision, Details: e.shown(), CheckedIn: uint32(e.checkIns.Len()), ByCategory: e.byCategory(),
 	}
 }
 

@@ -1,61 +1,124 @@
 package fsm
 
-import "dems/fsm/internal/packed"
+import (
+	"slices"
 
-// booking returns the number of the customer's booking of an event. The receiver and the event may be nil.
-func (c *customer) booking(e *event) (uint64, bool) {
+	"dems/fsm/internal/packed"
+)
+
+// A booked seat is a ticket, and the number of the booking is the ticket's.
+
+// hasBooked reports whether the customer has a ticket of an event. The receiver and the event may be nil.
+func (c *customer) hasBooked(e *event) bool {
 	if c == nil || e == nil {
-		return 0, false
+		return false
 	}
 
-	number, found := c.bookings.Get(e.seatKey(c.id))
-	return number.Value(), found
+	for range seatsUnder(&c.bookings, e.seatKey(c.id)) {
+		return true
+	}
+	return false
 }
 
-// book adds a booking that the rules allow. It returns the event, which may be a copy.
-func (m *Machine) book(state *cityState, e *event, customer uint32) *event {
-	m.lastBooking++
-	number := m.lastBooking
-
-	e = m.openEvent(state, e)
-	e.bookings.Set(number, seatOf(customer))
-	m.closeEvent(state, e)
-
-	c, home := m.openCustomer(customer)
-	if c.bookings.Set(e.seatKey(c.id), packed.NewUint48(number)) {
-		m.fail("%s booked %s twice", c.id, e.key)
+// ticketsOf returns the customer's tickets of an event, oldest first. The receiver and the event may be nil.
+func (c *customer) ticketsOf(e *event) (tickets []uint64) {
+	if c == nil || e == nil {
+		return nil
 	}
+
+	for _, number := range seatsUnder(&c.bookings, e.seatKey(c.id)) {
+		tickets = append(tickets, number.Value())
+	}
+	slices.Sort(tickets)
+	return tickets
+}
+
+// bookedLots returns the customer's bookings of an event, in the order of their oldest tickets. The
+// receiver and the event may be nil.
+func (c *customer) bookedLots(e *event) (lots []lot) {
+	tickets := c.ticketsOf(e)
+	for i, number := range tickets {
+		booking, _ := e.bookings.Get(number)
+		if at := slices.IndexFunc(lots, func(l lot) bool { return l.seat == booking }); at >= 0 {
+			lots[at].tickets = append(lots[at].tickets, number)
+		} else {
+			lots = append(lots, lot{event: e, seat: booking, tickets: tickets[i : i+1 : i+1]})
+		}
+	}
+	return lots
+}
+
+func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) hash {
+	return s.withParty(seatHash(bookingSeed, e, number, c), e, booking, 1)
+}
+
+// book adds seats that the rules allow. It returns the number of the first ticket; the others follow it.
+func (m *Machine) book(e *event, booking seat, seats uint32) (first uint64) {
+	state := m.city(e.key.ID.City)
+	e = m.openEvent(state, e)
+	c, home := m.openCustomer(m.customerOf(booking))
+
+	first = m.lastBooking + 1
+	for range seats {
+		m.lastBooking++
+		number := m.lastBooking
+
+		e.bookings.Set(number, booking)
+		m.tickets.add(number, e)
+		if !addSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)) {
+			m.fail("%s has too many tickets of %s", c.id, e.key)
+		}
+
+		state.sum.add(m.bookingHash(e, number, booking, c))
+		home.add(seatHash(indexSeed, e, number, c))
+	}
+
+	e.count(booking.category, int(seats), 0)
 	c.planted.add(c.id, e)
 	m.closeCustomer(c, home)
-
-	state.sum.add(seatHash(bookingSeed, e, number, c))
-	home.add(seatHash(indexSeed, e, number, c))
-	return e
-}
-
-// unbook removes a booking from the event and the customer. The seat goes to the first in line,
-// so a command does this last.
-func (m *Machine) unbook(state *cityState, e *event, number uint64, customer uint32) {
-	e = m.openEvent(state, e)
-	removed, found := e.bookings.Delete(number)
-	if !found || removed != seatOf(customer) {
-		m.fail("booking %d of %s is not that of %s", number, e.key, m.customers.at(customer).id)
-	}
 	m.closeEvent(state, e)
-
-	m.forgetBooking(state, e, number, customer)
-	m.settle(state, e)
+	return first
 }
 
-// forgetBooking removes a booking from everything but its event.
-func (m *Machine) forgetBooking(state *cityState, e *event, number uint64, customer uint32) {
-	c, home := m.openCustomer(customer)
-	removed, _ := c.bookings.Delete(e.seatKey(c.id))
-	if removed.Value() != number {
-		m.fail("%s does not hold booking %d of %s", c.id, number, e.key)
+// unbook removes the tickets of a lot from the event and the customer.
+func (m *Machine) unbook(l *lot) {
+	state := m.city(l.event.key.ID.City)
+	e := m.openEvent(state, l.event)
+	m.forgetTickets(state, e, l)
+
+	for _, number := range l.tickets {
+		if removed, found := e.bookings.Delete(number); !found || removed != l.seat {
+			m.fail("booking %d of %s is not that of %s", number, e.key, m.userOf(l.seat))
+		}
+		if scan, found := e.checkIns.Delete(number); found {
+			state.sum.remove(scan.hash(e, number))
+		}
+	}
+
+	e.count(l.category, -len(l.tickets), 0)
+	m.closeEvent(state, e)
+}
+
+// forgetTickets removes the tickets of a lot from everything but its event.
+func (m *Machine) forgetTickets(state *cityState, e *event, l *lot) {
+	c, home := m.openCustomer(m.customerOf(l.seat))
+	for _, number := range l.tickets {
+		m.tickets.remove(number)
+		if !removeSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)) {
+			m.fail("%s does not hold booking %d of %s", c.id, number, e.key)
+		}
+
+		state.sum.remove(m.bookingHash(e, number, l.seat, c))
+		home.remove(seatHash(indexSeed, e, number, c))
 	}
 	m.closeCustomer(c, home)
+}
 
-	state.sum.remove(seatHash(bookingSeed, e, number, c))
-	home.remove(seatHash(indexSeed, e, number, c))
+// vacate removes the tickets or the hold of a lot. Whoever calls it then serves the waiting list.
+func (m *Machine) vacate(l *lot) {
+	if l.isHeld() {
+		m.unhold(l.event, l.hold)
+	} else {
+		m.unbook(l)
+	}
 }

@@ -19,8 +19,8 @@ func (m *Machine) checkBoxOffice() error {
 	for _, c := range m.customers.All() {
 		holds -= c.holds().Len()
 		waits -= c.waits().Len()
-		if c.ownHolds() > dems.MaxHolds {
-			return broken("%s has %d holds", c.id, c.ownHolds())
+		if m.ownHolds(c) > dems.MaxHolds {
+			return broken("%s has %d holds", c.id, m.ownHolds(c))
 		}
 	}
 
@@ -45,23 +45,27 @@ func (m *Machine) checkClaims(e *event) error {
 		return broken("%s has revision %d", e.key, e.revision)
 	case e.booked()+e.held() > e.capacity:
 		return broken("%s has %d bookings, %d holds and a capacity of %d", e.key, e.booked(), e.held(), e.capacity)
-	case e.waiting() > 0 && !e.full() || e.waits.Len() > m.limits.waiting:
-		return broken("%s has %d free seats, and %d are waiting", e.key, e.free(), e.waiting())
 	}
 
 	for number, h := range e.holds.All() {
-		c := m.customers.at(h.customer)
-		indexed, _ := c.hold(e)
-		if indexed != h || h.number != number || number > m.lastClaim || c.seated(e) != dems.AlreadyHeld {
+		c, err := m.checkSeat(e, h.seat, true)
+		if err != nil {
+			return err
+		}
+
+		_, isIndexed := findSeat(c.holds(), e.seatKey(c.id), h)
+		isAlone := c.seatsOf(e) == int(h.seats)
+		isPossible := h.seats > 0 && (h.inOrder && !h.offer || !h.inOrder && isAlone)
+		if !isIndexed || !isPossible || h.number != number || number > m.lastClaim {
 			return broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
 	}
-	for number, wait := range e.waits.All() {
-		c := m.customers.at(wait.customer.Value())
+	for number, w := range e.waits.All() {
+		c := m.customers.at(w.customer.Value())
 		indexed, _ := c.wait(e)
 		if indexed != number || number > m.lastClaim || c.seated(e) != dems.OK {
 			return broken("wait %d for %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}
 	}
-	return nil
+	return m.checkLine(e)
 }

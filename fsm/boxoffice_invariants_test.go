@@ -34,7 +34,7 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 		invariants, digests bool // which of the two checks find it
 	}{
 		"a free seat":        {func(_ *Machine, e *event) { e.capacity++ }, true, true},
-		"a seat given twice": {func(_ *Machine, e *event) { e.holds.Set(9, hold{customer: 2}) }, true, true},
+		"a seat given twice": {func(_ *Machine, e *event) { e.holds.Set(9, hold{seat: seatOf(2), seats: 1}) }, true, true},
 		"no revision":        {func(_ *Machine, e *event) { e.revision = 0 }, true, true},
 		"a future revision":  {func(_ *Machine, e *event) { e.revision++ }, true, true},
 		"another title":      {func(_ *Machine, e *event) { e.details.Title = "Rock" }, false, true},

@@ -230,8 +230,14 @@ func (m *Machine) check(command *dems.Command) dems.Code {
 		return code
 	}
 
-	for _, key := range [...]*dems.EventKey{&command.Event, &command.OldEvent, &command.To} {
-		if key.Type == dems.OwnType && m.catalogue.find(typeOf(*key)) == nil {
+	isUnknown := func(key *dems.EventKey) bool {
+		return key.Type == dems.OwnType && m.catalogue.find(typeOf(*key)) == nil
+	}
+	if isUnknown(&command.Event) || isUnknown(&command.OldEvent) || isUnknown(&command.To) {
+		return dems.InvalidEventType
+	}
+	for _, wanted := range command.OrderItems() {
+		if isUnknown(&wanted.Event) {
 			return dems.InvalidEventType
 		}
 	}

@@ -38,7 +38,7 @@ type customer struct {
 	tag        uint64 // see userTag
 	generation uint64
 	version    uint64                    // index of the last entry that touched it
-	bookings   packed.Map[packed.Uint48] // seatKey → booking number
+	bookings   packed.Map[packed.Uint48] // seatKey → number of the ticket
 	claims     *claims                   // nil if there are none, as most customers have
 }
 
@@ -203,6 +203,9 @@ func (m *Machine) closeCustomer(c *customer, home *sum) {
 		m.idle = append(m.idle, c.number)
 	}
 }
+
+// touchCustomer notes that what a customer sees has changed.
+func (m *Machine) touchCustomer(number uint32) { m.closeCustomer(m.openCustomer(number)) }
 
 // forgetIdle forgets the customers with own IDs that the entry has left with nothing. It comes last, so
 // a number stands for the same customer throughout an entry.

@@ -99,7 +99,7 @@ func TestOperationWithoutPermissionIsForNobody(t *testing.T) {
 		command := book("TORC0001", "seminar", "TORM100519")
 		command.Op, command.By = dems.Op(len(dems.Ops())+1), user(by)
 
-		if code := permit(&command); code != dems.ForbiddenRole {
+		if code := command.Permit(); code != dems.ForbiddenRole {
 			t.Errorf("%s gets %s", by, code)
 		}
 	}

@@ -78,6 +78,10 @@ const (
 	typeSeed
 	shelfSeed
 	departureSeed
+	partySeed
+	orderSeed
+	checkInSeed
+	codeKeysSeed
 )
 
 // seedFor returns the seed for a record of bytes that belongs to something with a number. The
@@ -183,7 +187,11 @@ func (s *state) sums() (cities []sum, common sum) {
 	for group := range s.customers.departures {
 		common.add(s.customers.departureHash(uint64(group)))
 	}
+	for _, o := range s.orders.All() {
+		common.add(s.orderHash(o))
+	}
 
+	common.add(s.codes.hash())
 	common.addSum(s.catalogue.recompute())
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
@@ -203,13 +211,16 @@ func (s *state) eventSum(stored *event) (total sum) {
 	total.add(e.detailsHash())
 
 	for number, booking := range e.bookings.All() {
-		total.add(seatHash(bookingSeed, &e, number, s.customers.at(booking.customer.Value())))
+		total.add(s.bookingHash(&e, number, booking, s.customers.at(s.customerOf(booking))))
+	}
+	for number, scan := range e.checkIns.All() {
+		total.add(scan.hash(&e, number))
 	}
 	for _, h := range e.holds.All() {
-		total.add(h.hash(holdSeed, &e, s.customers.at(h.customer)))
+		total.add(s.holdHash(holdSeed, &e, h, s.customers.at(s.customerOf(h.seat))))
 	}
-	for number, wait := range e.waits.All() {
-		total.add(seatHash(waitSeed, &e, number, s.customers.at(wait.customer.Value())))
+	for number, w := range e.waits.All() {
+		total.add(s.waitHash(&e, number, w, s.customers.at(w.customer.Value())))
 	}
 	return total
 }
@@ -224,7 +235,7 @@ func (s *state) customerSum(stored *customer) (total sum) {
 		total.add(seatHash(indexSeed, s.eventOf(seatKey), number.Value(), &c))
 	}
 	for seatKey, h := range c.holds().All() {
-		total.add(h.hash(holdIndexSeed, s.eventOf(seatKey), &c))
+		total.add(s.holdHash(holdIndexSeed, s.eventOf(seatKey), h, &c))
 	}
 	for seatKey, number := range c.waits().All() {
 		total.add(seatHash(waitIndexSeed, s.eventOf(seatKey), number.Value(), &c))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"slices"
 
 	"dems"
 	"dems/fsm/internal/packed"
@@ -32,19 +33,21 @@ type event struct {
 	version    uint64 // index of the last entry that touched it
 	captioned  uint64 // index of the last entry that changed what schedules show of it
 	attributes
-	bookings packed.Map[seat] // by booking number
-	holds    packed.Map[hold] // by number
-	waits    packed.Map[seat] // by number
+	bookings packed.Map[seat]    // by the number of the ticket
+	checkIns packed.Map[checkIn] // likewise
+	holds    packed.Map[hold]    // by number
+	waits    packed.Map[wait]    // by number
+
+	// The rest follows from those.
+
+	heldSeats uint32
+	quotas    []quota // by name
+	line      line
 }
-
-// seat is a booking or a wait as its event has it. Two more bytes would fit into its entry.
-type seat struct{ customer packed.Uint32 }
-
-func seatOf(customer uint32) seat { return seat{packed.NewUint32(customer)} }
 
 func (e *event) booked() uint32 { return uint32(e.bookings.Len()) }
 
-func (e *event) held() uint32 { return uint32(e.holds.Len()) }
+func (e *event) held() uint32 { return e.heldSeats }
 
 func (e *event) waiting() uint32 { return uint32(e.waits.Len()) }
 
@@ -52,16 +55,23 @@ func (e *event) free() uint32 { return e.capacity - e.booked() - e.held() }
 
 func (e *event) full() bool { return e.booked()+e.held() >= e.capacity }
 
-// holders returns the numbers of the customers who have a seat: first the booked ones, then the held.
-func (e *event) holders() iter.Seq[uint32] {
+// holdersOf returns the numbers of the customers who have a seat of an event, each once: first those who
+// have booked, then those who hold.
+func (s *state) holdersOf(e *event) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
+		var seen packed.Map[struct{}]
+		visit := func(of seat) bool {
+			customer := s.customerOf(of)
+			return seen.Set(uint64(customer), struct{}{}) || yield(customer)
+		}
+
 		for _, booking := range e.bookings.All() {
-			if !yield(booking.customer.Value()) {
+			if !visit(booking) {
 				return
 			}
 		}
 		for _, h := range e.holds.All() {
-			if !yield(h.customer) {
+			if !visit(h.seat) {
 				return
 			}
 		}
@@ -116,16 +126,13 @@ func (m *Machine) dropDetails(state *cityState, e *event) {
 	}
 }
 
-// dropEvent removes an event with its bookings, holds and waits.
+// dropEvent removes an event with its check-ins and waits. Its tickets and holds are forgotten already.
 func (m *Machine) dropEvent(state *cityState, dropped *event) {
-	for number, booking := range dropped.bookings.All() {
-		m.forgetBooking(state, dropped, number, booking.customer.Value())
+	for number, scan := range dropped.checkIns.All() {
+		state.sum.remove(scan.hash(dropped, number))
 	}
-	for _, h := range dropped.holds.All() {
-		m.forgetHold(state, dropped, h)
-	}
-	for number, wait := range dropped.waits.All() {
-		m.forgetWait(state, dropped, number, wait.customer.Value())
+	for number, w := range dropped.waits.All() {
+		m.forgetWait(state, dropped, number, w)
 	}
 
 	state.sum.remove(dropped.hash())
@@ -146,9 +153,18 @@ func (m *Machine) touchMembership(state *cityState, key dems.EventKey) *shelf {
 	return opened
 }
 
+// current returns an event as it is now. A command may have replaced it with a copy since it found it.
+func (m *Machine) current(e *event) *event {
+	if e.generation == m.pictures {
+		return e
+	}
+	return m.events.at(e.number)
+}
+
 // openEvent returns the event to change: the event itself, or a copy if a snapshot or a picture
 // shares it.
 func (m *Machine) openEvent(state *cityState, e *event) *event {
+	e = m.current(e)
 	state.sum.remove(e.hash())
 	m.timers.removeList(e)
 	if e.generation == m.pictures {
@@ -156,8 +172,9 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	}
 
 	opened := new(*e)
-	opened.generation = m.pictures
+	opened.generation, opened.quotas = m.pictures, slices.Clone(e.quotas)
 	opened.bookings.Share()
+	opened.checkIns.Share()
 	opened.holds.Share()
 	opened.waits.Share()
 	m.events.Replace(e.number, opened)

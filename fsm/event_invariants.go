@@ -31,12 +31,14 @@ func (m *Machine) checkEvents() (bookings int, err error) {
 
 func (m *Machine) checkEvent(number uint32, e *event) error {
 	ofType := m.catalogue.find(typeOf(e.key))
-	needsCatalogue := !e.key.IsShort() || e.values().EndDate != dems.Date{}
+	values := e.values()
+	needsCatalogue := !e.key.IsShort() || values.EndDate != dems.Date{}
+	needsOrders := values.SeatsPerCustomer != 0 || values.Categories != "" || values.Paid
 
 	switch {
 	case !m.cities.Has(e.key.ID.City) || ofType == nil:
 		return broken("%s is of an unknown city or type", e.key)
-	case needsCatalogue && !feature.Has(m.Level(), feature.Catalogue):
+	case needsCatalogue && !feature.Has(m.Level(), feature.Catalogue), needsOrders && !feature.Has(m.Level(), feature.Orders):
 		return broken("%s cannot exist at level %d", e.key, m.Level())
 	case e.check(e.key.ID) != dems.OK:
 		return broken("%s has a capacity of %d, or impossible details", e.key, e.capacity)
@@ -49,12 +51,17 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 	}
 
 	for number, booking := range e.bookings.All() {
-		c := m.customers.at(booking.customer.Value())
-		if held, found := c.booking(e); !found || held != number {
+		c, err := m.checkSeat(e, booking, false)
+		if err != nil {
+			return err
+		}
+
+		if _, found := findSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)); !found {
 			return broken("booking %d of %s is not in the index of %s", number, e.key, c.id)
 		}
-		if number == 0 || number > m.lastBooking {
-			return broken("booking %d of %s has an impossible number", number, e.key)
+		low, isIndexed := m.tickets.events.Get(number)
+		if number == 0 || number > m.lastBooking || !isIndexed || low != uint16(e.number) {
+			return broken("booking %d of %s has an impossible number, or is not found by it", number, e.key)
 		}
 	}
 	return nil
@@ -136,7 +143,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 // exceedsLimit reports whether the customer is beyond the default limit in some month.
 func (c *customer) exceedsLimit() bool {
 	exceeds := func(seatKey uint64) bool {
-		return seatKey&foreignSeat != 0 && c.foreignEvents(int(seatKey>>monthShift)) > dems.MaxForeignBookingsPerMonth
+		return seatKey&foreignSeat != 0 && !c.hasAtMost(dems.MaxForeignBookingsPerMonth, int(seatKey>>monthShift))
 	}
 
 	for seatKey := range c.bookings.All() {

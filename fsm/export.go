@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // Export returns the events of a city in chronological order, or those of all cities for the zero
@@ -37,26 +38,31 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		return false
 	}
 
-	put := func(customer uint32, line dems.ExportLine) bool {
-		line.Event.Key, line.Customer = e.key, s.customers.at(customer).id
+	put := func(of seat, seats uint32, line dems.ExportLine) bool {
+		line.Event.Key, line.Customer, line.Party = e.key, s.userOf(of), s.party(e, of, seats)
 		return yield(line)
 	}
 
-	for _, booking := range e.bookings.All() {
-		if !put(booking.customer.Value(), dems.ExportLine{Kind: dems.ExportBooking}) {
+	for _, l := range s.lots(e) {
+		line := dems.ExportLine{Kind: dems.ExportBooking}
+		if feature.Has(s.Level(), feature.Orders) {
+			line.Tickets = new(l.ticketViews())
+		}
+		if !put(l.seat, l.size(), line) {
 			return false
 		}
 	}
 	for _, h := range e.holds.All() {
-		if !put(h.customer, dems.ExportLine{Kind: dems.ExportHold, Expires: instant(h.expires), Offer: h.offer}) {
+		line := dems.ExportLine{Kind: dems.ExportHold, Expires: instant(h.expires), Offer: h.offer}
+		if !put(h.seat, uint32(h.seats), line) {
 			return false
 		}
 	}
 
 	position := uint32(0)
-	for _, wait := range e.waits.All() {
+	for _, w := range e.waits.All() {
 		position++
-		if !put(wait.customer.Value(), dems.ExportLine{Kind: dems.ExportWait, Position: position}) {
+		if !put(w.seat(), uint32(w.seats), dems.ExportLine{Kind: dems.ExportWait, Position: position}) {
 			return false
 		}
 	}

@@ -129,6 +129,37 @@ func shelfFields(c *cluster.Codec, city *dems.City, s *shelf) {
 	c.Uint(&s.membership)
 }
 
+// partyFields follow each booking, hold and wait from level 3 on.
+func partyFields(c *cluster.Codec, p *dems.Party) {
+	cluster.Integer(c, &p.Seats, dems.MaxSeats)
+	cluster.Text(c, &p.Category, dems.MaxOwnNameBytes)
+	cluster.Text(c, &p.OrderID, dems.MaxOwnNameBytes)
+}
+
+func checkInFields(c *cluster.Codec, key *dems.EventKey, number *uint64, scan *checkIn) {
+	c.Event(key)
+	c.Uints(number, &scan.time)
+	c.User(&scan.by)
+}
+
+// orderRecord is an order with names in place of numbers. Its items have no seats.
+type orderRecord struct {
+	customer       dems.UserID
+	id             string
+	began, expires uint64
+	items          []dems.Item
+}
+
+func orderFields(c *cluster.Codec, o *orderRecord) {
+	c.User(&o.customer)
+	cluster.Text(c, &o.id, dems.MaxOwnNameBytes)
+	c.Uints(&o.began, &o.expires)
+	cluster.List(c, &o.items, dems.MaxOrderItems, 9, func(c *cluster.Codec, i *dems.Item) {
+		c.Event(&i.Event)
+		cluster.Text(c, &i.Category, dems.MaxOwnNameBytes)
+	})
+}
+
 func memberHash(member *cluster.Member) hash { return hashFields(memberSeed, member, memberFields) }
 func (s *status) hash() hash                 { return hashFields(statusSeed, s, statusFields) }
 func (v *verdict) hash() hash                { return hashFields(verdictSeed, v, verdictFields) }

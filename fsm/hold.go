@@ -1,28 +1,36 @@
 package fsm
 
 import (
+	"cmp"
+	"slices"
+
 	"dems"
 	"dems/internal/planted"
 )
 
-// hold keeps a seat for a customer. The event and the customer both have it.
+// hold keeps seats of one category for a customer. The event and the customer both have it. A held order
+// has one for each item. A hold outside orders is the only seats that its customer has of the event.
 type hold struct {
-	number   uint64
-	expires  uint64 // Unix milliseconds of confirmed time
-	customer uint32
-	offer    bool // it came from the waiting list
+	number  uint64
+	expires uint64 // Unix milliseconds of confirmed time
+	seat
+	seats uint8
+	offer bool // it came from the waiting list
 }
 
-func (h hold) hash(seed uint64, e *event, c *customer) hash {
+func (s *state) holdHash(seed uint64, e *event, h hold, c *customer) hash {
 	offer := uint64(0)
 	if h.offer {
 		offer = 1
 	}
-	return hashOf(seed, e.tag, h.number, h.expires, c.tag, offer)
+	return s.withParty(hashOf(seed, e.tag, h.number, h.expires, c.tag, offer), e, h.seat, uint32(h.seats))
 }
 
-func (h hold) view(user dems.UserID, e *event) dems.Hold {
-	return dems.Hold{Customer: user, Event: e.key, Expires: instant(h.expires), Offer: h.offer}
+func (s *state) holdView(e *event, h hold) dems.Hold {
+	return dems.Hold{
+		Customer: s.userOf(h.seat), Event: e.key, Expires: instant(h.expires), Offer: h.offer,
+		Party: s.party(e, h.seat, uint32(h.seats)),
+	}
 }
 
 func (h hold) timer(e *event) timer {
@@ -33,109 +41,109 @@ func (h hold) timer(e *event) timer {
 	return timer{time: due, hold: h.number, event: e.number}
 }
 
-// hold returns the customer's hold of an event. The receiver and the event may be nil.
-func (c *customer) hold(e *event) (hold, bool) {
+// holdsOf returns the customer's holds of an event, oldest first. The receiver and the event may be nil.
+func (c *customer) holdsOf(e *event) (holds []hold) {
+	if c == nil || c.claims == nil || e == nil {
+		return nil
+	}
+
+	for _, h := range seatsUnder(&c.claims.holds, e.seatKey(c.id)) {
+		holds = append(holds, h)
+	}
+	slices.SortFunc(holds, func(a, b hold) int { return cmp.Compare(a.number, b.number) })
+	return holds
+}
+
+// plainHold returns the customer's hold or offer of an event that is in no order. The receiver and the event
+// may be nil.
+func (c *customer) plainHold(e *event) (hold, bool) {
 	if c == nil || c.claims == nil || e == nil {
 		return hold{}, false
 	}
-	return c.claims.holds.Get(e.seatKey(c.id))
+
+	h, found := c.claims.holds.Get(e.seatKey(c.id)) // it is alone, so it has the first key
+	return h, found && !h.inOrder
 }
 
-// ownHolds returns the number of the customer's holds that are no offers. The receiver may be nil.
-func (c *customer) ownHolds() (count int) {
-	for _, h := range c.holds().All() {
-		if !h.offer {
+// ownHolds returns how many holds count towards a customer's limit: no offers, and each order once. The
+// customer may be nil.
+func (s *state) ownHolds(c *customer) (count int) {
+	for seatKey, h := range c.holds().All() {
+		o := s.orderOf(h.seat)
+		isFurtherItem := o != nil && slices.Index(o.items, item{s.eventOf(seatKey).number, h.category}) > 0
+		if !h.offer && !isFurtherItem {
 			count++
 		}
 	}
 	return count
 }
 
-// operateHoldSeat checks in this order: existence, already booked, already held, window, capacity,
-// monthly limit, number of holds.
-func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) dems.Code {
-	state, e := m.find(command.Event)
-	if e == nil {
-		return dems.EventNotFound
-	}
+// inSeconds returns when a hold ends that begins now. It counts from the latest time that it may be, so the
+// hold never ends early.
+func (s *state) inSeconds(seconds uint32) uint64 { return s.now.atMost + 1000*uint64(seconds) }
 
-	c := m.customer(command.Customer)
-	if code := c.seated(e); code != dems.OK {
-		return code
-	}
-	if code := m.seatable(command, e, c, nil); code != dems.OK {
-		return code
-	}
-	if c.ownHolds() >= dems.MaxHolds {
-		return dems.TooManyHolds
-	}
-
-	h := m.newHold(m.enrol(command.Customer, c), command.Seconds, false)
-	m.hold(state, e, h)
-	result.Outcome, result.Holds = dems.Held, []dems.Hold{h.view(command.Customer, e)}
-	return dems.OK
-}
-
-func (m *Machine) operateReleaseHold(command *dems.Command, result *dems.Result) dems.Code {
-	state, e := m.find(command.Event)
-	h, held := m.customer(command.Customer).hold(e)
-	if !held {
-		return dems.NotHeld
-	}
-
-	m.settle(state, m.unhold(state, e, h))
-	result.Outcome, result.Holds = dems.Released, []dems.Hold{h.view(command.Customer, e)}
-	return dems.OK
-}
-
-// newHold returns a hold that begins now. It counts from the latest time that it may be, so it never
-// ends early.
-func (m *Machine) newHold(customer, seconds uint32, offer bool) hold {
+func (m *Machine) newHold(of seat, seats uint32, expires uint64) hold {
 	m.lastClaim++
-	return hold{number: m.lastClaim, expires: m.now.atMost + 1000*uint64(seconds), customer: customer, offer: offer}
+	return hold{number: m.lastClaim, expires: expires, seat: of, seats: uint8(seats)}
 }
 
-// hold adds a hold that the rules allow. It returns the event, which may be a copy.
-func (m *Machine) hold(state *cityState, e *event, h hold) *event {
+// hold adds a hold that the rules allow.
+func (m *Machine) hold(e *event, h hold) {
+	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	e.holds.Set(h.number, h)
+	e.count(h.category, 0, int(h.seats))
 	m.closeEvent(state, e)
 	m.timers.ends.Set(h.timer(e))
 
-	c, home := m.openCustomer(h.customer)
-	if c.openClaims().holds.Set(e.seatKey(c.id), h) {
-		m.fail("%s holds %s twice", c.id, e.key)
+	c, home := m.openCustomer(m.customerOf(h.seat))
+	if !addSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
+		m.fail("%s has too many holds of %s", c.id, e.key)
 	}
 	m.closeCustomer(c, home)
 
-	state.sum.add(h.hash(holdSeed, e, c))
-	home.add(h.hash(holdIndexSeed, e, c))
-	return e
+	state.sum.add(m.holdHash(holdSeed, e, h, c))
+	home.add(m.holdHash(holdIndexSeed, e, h, c))
 }
 
-// unhold removes a hold. It returns the event, which may be a copy.
-func (m *Machine) unhold(state *cityState, e *event, h hold) *event {
+// unhold removes a hold.
+func (m *Machine) unhold(e *event, h hold) {
+	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
-	removed, _ := e.holds.Delete(h.number)
-	if removed != h {
-		m.fail("hold %d of %s is not that of %s", h.number, e.key, m.customers.at(h.customer).id)
+	if removed, _ := e.holds.Delete(h.number); removed != h {
+		m.fail("hold %d of %s is not that of %s", h.number, e.key, m.userOf(h.seat))
 	}
+	e.count(h.category, 0, -int(h.seats))
 	m.closeEvent(state, e)
 	m.forgetHold(state, e, h)
-	return e
 }
 
 // forgetHold removes a hold from everything but its event.
 func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	m.timers.ends.Delete(h.timer(e))
 
-	c, home := m.openCustomer(h.customer)
-	removed, _ := c.openClaims().holds.Delete(e.seatKey(c.id))
-	if removed != h {
+	c, home := m.openCustomer(m.customerOf(h.seat))
+	if !removeSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
 		m.fail("%s does not have hold %d of %s", c.id, h.number, e.key)
 	}
 	m.closeCustomer(c, home)
 
-	state.sum.remove(h.hash(holdSeed, e, c))
-	home.remove(h.hash(holdIndexSeed, e, c))
+	state.sum.remove(m.holdHash(holdSeed, e, h, c))
+	home.remove(m.holdHash(holdIndexSeed, e, h, c))
+}
+
+// endingWith returns the lots that end together with a hold: those of its order, or itself.
+func (s *state) endingWith(e *event, h hold) []lot {
+	if o := s.orderOf(h.seat); o != nil {
+		return s.lotsOf(o)
+	}
+	return []lot{h.lot(e)}
+}
+
+// release returns the effect of ending the hold of a lot.
+func (s *state) release(l *lot, reason dems.Reason) dems.SeatEffect {
+	return dems.SeatEffect{
+		Customer: s.userOf(l.seat), Event: l.event.key, Outcome: dems.Released, Reason: reason,
+		Party: s.party(l.event, l.seat, l.size()),
+	}
 }

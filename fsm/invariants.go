@@ -26,6 +26,9 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkBoxOffice(); err != nil {
 		return err
 	}
+	if err := m.checkOrders(booked); err != nil {
+		return err
+	}
 	if err := m.checkHistory(); err != nil {
 		return err
 	}

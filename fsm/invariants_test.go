@@ -53,7 +53,7 @@ var damages = map[string]func(m *Machine){
 			e := m.addEvent(state, key("seminar", id))
 			m.setAttributes(state, e, attributes{capacity: 1})
 			m.closeEvent(state, e)
-			m.book(state, e, c.number)
+			m.book(e, seatOf(c.number), 1)
 		}
 	},
 	"sessions out of order": func(m *Machine) { slices.Reverse(m.sessions.open) },

@@ -15,15 +15,36 @@ const (
 
 // precedes reports whether a queue is to lose a key before another one.
 func (r ranking) precedes(a, b *keyQueue) bool {
+	weightA, weightB := r.measure(a)*b.shares(), r.measure(b)*a.shares()
+
 	switch {
-	case r == mostKeys && a.count != b.count:
-		return a.count > b.count
-	case r == mostBytes && a.bytes != b.bytes:
-		return a.bytes > b.bytes
+	case weightA != weightB:
+		return weightA > weightB
 	case a.since != b.since:
 		return a.since < b.since
 	}
 	return a.owner.Compare(b.owner) < 0
+}
+
+// measure returns how much a queue has of what the ranking counts.
+func (r ranking) measure(q *keyQueue) int64 {
+	switch r {
+	case mostKeys:
+		return int64(q.count)
+	case mostBytes:
+		return int64(q.bytes)
+	}
+	return 0
+}
+
+// shopShares is how many users' shares of a full table a shop has. It stands for all its customers.
+const shopShares = 1000
+
+func (q *keyQueue) shares() int64 {
+	if q.owner.IsShop() {
+		return shopShares
+	}
+	return 1
 }
 
 // keyHeap is the queues in the order of a ranking, for container/heap.

@@ -45,8 +45,8 @@ func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 }
 
 // keyTable is the idempotency keys. A full table forgets the oldest key of the user who has most, so
-// nobody loses a key for other people's traffic while below an equal share. Keys of level 1 have no
-// known owner and count as one user's.
+// nobody loses a key for other people's traffic while below an equal share. A shop has many shares.
+// Keys of level 1 have no known owner and count as one user's.
 type keyTable struct {
 	queues     packed.Table[keyQueue] // one for each owner; none is empty
 	count      int

@@ -22,16 +22,20 @@ type Machine struct {
 	pictures   uint64 // number of snapshots and pictures taken; an event with a lower one is shared with one of them
 	failure    error  // the first broken invariant; the machine accepts nothing after it
 	timers     timers
+	tickets    ticketIndex
 
 	// The rest belongs to the entry that is being applied.
 
-	effects   []dems.SeatEffect // since the last fact
-	before    *dems.Details     // for the next fact
-	holders   []dems.UserID     // for the next fact
-	idle      []uint32          // customers with own IDs that were left with nothing
-	timedWork int               // how many more holds and waits may end because their time is over
-	writer    cluster.Codec     // see writerOf
-	encoded   []byte            // memory for the last request that had a key
+	effects       []dems.SeatEffect // since the last fact
+	before        *dems.Details     // for the next fact
+	holders       []dems.UserID     // for the next fact
+	changedOrders []dems.Order      // for the next fact
+	dropped       []dems.Item       // for the next fact
+	request       seatRequest       // see newRequest
+	idle          []uint32          // customers with own IDs that were left with nothing
+	timedWork     int               // how many more holds and waits may end because their time is over
+	writer        cluster.Codec     // see writerOf
+	encoded       []byte            // memory for the last request that had a key
 }
 
 // Applied is the effect of one entry. The caller must not change Results, which the machine keeps.
@@ -161,7 +165,7 @@ func (m *Machine) finish(applied Applied) (Applied, error) {
 		return Applied{}, m.failure
 	}
 
-	m.effects = nil // it may be long, and has names
+	m.effects, m.request = nil, seatRequest{} // they have names, and events that may be gone
 	m.forgetIdle()
 	m.sealIfFull(&applied)
 	for i := range m.states {

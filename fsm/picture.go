@@ -10,7 +10,7 @@ import (
 // Picture is the events at one index. It shares memory with the machine, copy on write. Its methods
 // only read and may run concurrently with everything.
 type Picture struct {
-	machine Machine // which has nothing but the level, the catalogue, events, and the IDs of customers
+	machine Machine // which has nothing but the level, the catalogue, events, orders, and the IDs of customers
 	last    dems.Position
 }
 
@@ -19,18 +19,19 @@ type Picture struct {
 func (m *Machine) Picture() *Picture {
 	p := &Picture{last: m.history.LastChange(), machine: Machine{state: state{
 		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
-		customers: customerTable{Table: m.customers.Table}, catalogue: m.catalogue.copy(),
-		topology: m.topology, history: cluster.History{Raised: m.history.Raised},
+		customers: customerTable{Table: m.customers.Table}, orders: orderTable{Table: m.orders.Table},
+		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
 	}}}
 	m.share()
 	return p
 }
 
-// share makes the machine copy what it changes of the events, and of the table of customers.
+// share makes the machine copy what it changes of the events, and of the tables of customers and orders.
 func (m *Machine) share() {
 	m.pictures++
 	m.events.Share()
 	m.customers.Share()
+	m.orders.Share()
 }
 
 // Index returns the log index at which the picture was taken.

@@ -42,7 +42,7 @@ func packageSource(t *testing.T) (*token.FileSet, []*ast.File) {
 func TestImports(t *testing.T) {
 	allowed := []string{
 		"bytes", "cmp", "container/heap", "crypto/sha256", "encoding/binary", "errors", "fmt", "hash/crc32", "io",
-		"iter", "math/bits", "slices", "strconv",
+		"iter", "math/bits", "slices", "strconv", "crypto/aes", "crypto/cipher",
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/planted",                        // nothing, in this build

@@ -3,14 +3,14 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
-	"dems/fsm/internal/packed"
 	"dems/internal/feature"
 )
 
 // Query answers a read without changing the state. The version of the answer is the index of the
 // last entry that touched what the answer depends on:
 //
-//   - a schedule: the last entry that touched a booking, a hold or a wait of the customer, the caption
+//   - a schedule, a booking, an order: the last entry that touched a ticket, a hold, a wait or an order of the
+//     customer; for a schedule also the caption
 //     of one of their events, or an event that it waits for; 0 if none did. For an own ID with none
 //     of these, the last entry that forgot a customer of its group
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
@@ -22,6 +22,8 @@ import (
 //   - a refusal that does not depend on the state (syntax, role, another customer): 0
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
+//   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
+//     the raise to level 3
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 func (m *Machine) Query(q *cluster.Query) cluster.Answer {
@@ -48,7 +50,7 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		result.Code = dems.UpgradeRequired
 	}
 	if result.Code == dems.OK {
-		if result.Code = permit(&q.Command); result.Code == dems.OK {
+		if result.Code = q.Command.Permit(); result.Code == dems.OK {
 			version = m.read(&q.Command, &result)
 		}
 	}
@@ -72,14 +74,16 @@ func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 		result.Events = m.list(typeOf(command.Event))
 		return m.catalogue.find(typeOf(command.Event)).version
 	case dems.GetBookingSchedule:
-		return m.readSchedule(command.Customer, result)
+		return max(m.readSchedule(command.Customer, result), m.codes.version)
+	case dems.GetOrder:
+		return max(m.readOrder(command, result), m.codes.version)
 	case dems.GetBooking:
 		c := m.customer(command.Customer)
 		e, code := m.findBooked(c, command.Event)
 		if result.Code = code; code == dems.OK {
-			result.Booking, result.Customer = e.key, command.Customer
+			result.Booking, result.Customer, result.Tickets = e.key, command.Customer, m.shownTickets(c, e)
 		}
-		return m.customerVersion(command.Customer, c)
+		return max(m.customerVersion(command.Customer, c), m.codes.version)
 	case dems.GetEvent, dems.ListBookings, dems.ListWaitlist, dems.PreviewRemoval:
 		return m.readEvent(command, result)
 	}
@@ -94,45 +98,20 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 		return state.membership(typeOf(command.Event))
 	}
 	if command.Op == dems.PreviewRemoval {
-		result.Code = m.previewRemoval(command, e, result)
+		_, result.Code = m.previewRemoval(command, e, result)
 		return max(m.catalogue.lastTouched(), m.catalogue.version, m.now.version)
 	}
 	result.Event = e.view()
-	switch command.Op {
-	case dems.ListBookings:
-		result.Seats, result.Next = m.pageOf(&e.bookings, command.After, command.Limit)
-	case dems.ListWaitlist:
-		result.Waits, result.Next = m.waitlist(e, command.After, command.Limit)
+	switch after := command.After; {
+	case command.Op == dems.ListWaitlist:
+		result.Waits, result.Next = pageOf(m.waiters(e, after), after, command.Limit)
+		return max(e.version, m.codes.version)
+	case command.Op == dems.ListBookings && command.OnlyHeld:
+		result.Seats, result.Next = pageOf(m.heldGuests(e, after), after, command.Limit)
+	case command.Op == dems.ListBookings:
+		result.Seats, result.Next = pageOf(m.guests(e, after), after, command.Limit)
 	}
 	return e.version
-}
-
-// pageOf returns a page of bookings or waits and, if there are more, the number of its last one.
-func (m *Machine) pageOf(list *packed.Map[seat], after uint64, limit int) (page []dems.Seat, next uint64) {
-	for number, s := range list.From(after) {
-		switch {
-		case number == after:
-		case len(page) == limit:
-			return page, page[limit-1].Number
-		default:
-			page = append(page, dems.Seat{Number: number, Customer: m.customers.at(s.customer.Value()).id})
-		}
-	}
-	return page, 0
-}
-
-// waitlist is pageOf for the waiting list of an event, with positions.
-func (m *Machine) waitlist(e *event, after uint64, limit int) (waits []dems.Wait, next uint64) {
-	page, next := m.pageOf(&e.waits, after, limit)
-	if len(page) == 0 {
-		return nil, 0
-	}
-
-	first := e.inLine(page[0].Number)
-	for i, seat := range page {
-		waits = append(waits, dems.Wait{Customer: seat.Customer, Event: e.key, Position: first + uint32(i)})
-	}
-	return waits, next
 }
 
 // list returns every city's events of a type in chronological order.

@@ -56,6 +56,8 @@ type snapshotReader struct {
 	lastOwner    dems.UserID // of a key
 	lastShelf    position
 	nextGroup    uint64 // of departures
+	lastOrder    *order
+	indexed      bool
 
 	resultReader cluster.Codec // for checkResult
 	result       dems.Result
@@ -82,6 +84,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		segmentBlock: takeInto(&m.history.Sealed, 1<<31-1, cluster.SegmentFields),
 
 		catalogueBlock: in.takeCatalogue, shelfBlock: in.takeShelf, departureBlock: in.takeDeparture,
+		codeKeysBlock: in.takeCodeKeys, checkInBlock: in.takeCheckIn, orderBlock: in.takeOrder,
 	}
 	return in
 }

@@ -59,9 +59,18 @@ func (in *snapshotReader) takeBooking(c *cluster.Codec) error {
 	in.bookings--
 
 	holder := in.customer(user)
-	e.bookings.Set(number, seatOf(holder.number))
-	if holder.bookings.Set(e.seatKey(user), packed.NewUint48(number)) {
-		return bad("%s booked %s twice", user, e.key)
+	booking, seats, err := in.takeParty(c, e, holder)
+	if err != nil {
+		return err
+	}
+
+	e.bookings.Set(number, booking)
+	e.count(booking.category, 1, 0)
+	if seats != 1 || !m.tickets.add(number, e) {
+		return bad("booking %d of %s is not one seat, or exists twice", number, e.key)
+	}
+	if !addSeat(&holder.bookings, e.seatKey(user), packed.NewUint48(number)) {
+		return bad("%s has too many tickets of %s", user, e.key)
 	}
 	return nil
 }
@@ -115,16 +124,30 @@ func (in *snapshotReader) nextEvent(key dems.EventKey, again bool) (*event, erro
 	return nil, bad("a record of an event that does not exist, or is out of order")
 }
 
-// index builds what the state is searched by, after its last record. The hash of the whole snapshot is as
-// secret as its sessions.
+// index builds what the state is searched by, once its events are whole: before the first order, or at the
+// end. The hash of the snapshot so far is as secret as its sessions.
 func (in *snapshotReader) index() error {
+	if in.indexed {
+		return nil
+	}
+	in.indexed = true
+
 	m := in.machine
 	m.events.seed = in.hasher.Sum64()
 	m.customers.reseed(m.events.seed)
+	m.orders.reseed(m.events.seed)
 
 	for number, e := range m.events.All() {
 		if e.check(e.key.ID) != dems.OK {
 			return bad("%s has a capacity of %d, or impossible details", e.key, e.capacity)
+		}
+
+		named := e.quotas
+		e.quotas, _ = e.quotasFor(e.categories())
+		for _, q := range named {
+			if e.quota(q.number).name != q.name {
+				return bad("%s lacks the category %q, or has too many seats of it", e.key, q.name)
+			}
 		}
 
 		on := m.openShelf(m.city(e.key.ID.City), typeOf(e.key))

@@ -58,9 +58,16 @@ func (in *snapshotReader) takeHold(c *cluster.Codec) error {
 	}
 
 	holder := in.customer(user)
-	h.customer = holder.number
+	h.seat, h.seats, err = in.takeParty(c, e, holder)
+	if err != nil {
+		return err
+	}
+
 	e.holds.Set(h.number, h)
-	holder.openClaims().holds.Set(e.seatKey(user), h)
+	e.count(h.category, 0, int(h.seats))
+	if !addSeat(&holder.openClaims().holds, e.seatKey(user), h) {
+		return bad("%s has too many holds of %s", user, key)
+	}
 	return nil
 }
 
@@ -78,7 +85,17 @@ func (in *snapshotReader) takeWait(c *cluster.Codec) error {
 	}
 
 	waiter := in.customer(user)
-	e.waits.Set(number, seatOf(waiter.number))
+	wanted, seats, err := in.takeParty(c, e, waiter)
+	if err != nil {
+		return err
+	}
+	if wanted.inOrder {
+		return bad("a wait for %s in an order", key)
+	}
+
+	w := wait{wanted.owner, demand{wanted.category, seats}}
+	e.waits.Set(number, w)
+	e.line.add(number, w.demand)
 	waiter.openClaims().waits.Set(e.seatKey(user), packed.NewUint48(number))
 	return nil
 }

@@ -6,13 +6,13 @@ import (
 )
 
 // The rules are checked in this order, and the first that fails gives the answer: syntax
-// (check), role, city, customer, precondition, existence, duplicate, sales window, capacity,
-// monthly limit.
+// (check), role, city, customer, precondition, existence, paid, category, duplicate, sales window,
+// seats per customer, capacity, monthly limit.
 
 // operate executes an operation whose syntax was checked. It fills result in; a refusal has only a
-// code.
+// code, and perhaps the item or the ticket that it concerns.
 func (m *Machine) operate(command *dems.Command, result *dems.Result) {
-	if result.Code = permit(command); result.Code != dems.OK {
+	if result.Code = command.Permit(); result.Code != dems.OK {
 		return
 	}
 	switch command.Op {
@@ -36,34 +36,19 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateLeaveWaitlist(command, result)
 	case dems.AddType:
 		result.Code = m.operateAddType(command, result)
+	case dems.PutOrder:
+		result.Code = m.operatePutOrder(command, result)
+	case dems.CancelOrder:
+		result.Code = m.operateCancelOrder(command, result)
+	case dems.CancelTicket:
+		result.Code = m.operateCancelTicket(command, result)
+	case dems.CheckIn:
+		result.Code = m.operateCheckIn(command, result)
+	case dems.UndoCheckIn:
+		result.Code = m.operateUndoCheckIn(command, result)
 	default:
 		m.read(command, result)
 	}
-}
-
-// permit checks role, city and customer. It refuses whatever no permission allows.
-func permit(command *dems.Command) dems.Code {
-	by := command.By
-
-	switch command.Op.Describe().Permission {
-	case dems.CustomerOrManager:
-		if by.IsManager() || by == command.Customer {
-			return dems.OK
-		}
-		return dems.ForbiddenCustomer
-	case dems.AnyManager:
-		if by.IsManager() {
-			return dems.OK
-		}
-	case dems.ManagerOfCity:
-		if by.IsManager() && by.City == command.Event.ID.City {
-			return dems.OK
-		}
-		if by.IsManager() {
-			return dems.ForbiddenCity
-		}
-	}
-	return dems.ForbiddenRole
 }
 
 // meets reports whether an event meets a precondition. The receiver is nil if there is no event.
@@ -80,22 +65,25 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		return dems.PreconditionFailed
 	}
 
-	var next attributes
-	if e != nil {
-		next = e.attributes
+	former := e
+	if e == nil {
+		former = &event{}
 	}
-	next = next.with(command)
+
+	next := former.with(command)
 	if code := next.check(command.Event.ID); code != dems.OK {
 		return code
 	}
 
+	quotas, haveRoom := former.quotasFor(next.categories())
 	switch {
 	case e == nil:
 		e, result.Outcome = m.addEvent(state, command.Event), dems.Created
-	case next.capacity < e.booked()+e.held():
+	case next.capacity < e.booked()+e.held() || !haveRoom:
 		return dems.CapacityBelowBooked
 	default:
 		m.announce(e, &next)
+		m.dismissUnfit(e, &next, quotas)
 		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
 
@@ -103,10 +91,12 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		m.lastRevision++
 		next.revision = m.lastRevision
 	}
+	e.quotas = quotas
 	m.setAttributes(state, e, next)
 	m.closeEvent(state, e)
 
-	result.Event = m.settle(state, e).view()
+	m.settle(e)
+	result.Event = e.view()
 	return dems.OK
 }
 
@@ -119,128 +109,7 @@ func (m *Machine) announce(e *event, next *attributes) {
 	}
 
 	m.before = new(before)
-	for number := range e.holders() {
+	for number := range m.holdersOf(e) {
 		m.holders = append(m.holders, m.customers.at(number).id)
 	}
-}
-
-func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) dems.Code {
-	if code := m.bookFor(command, m.customer(command.Customer), nil); code != dems.OK {
-		return code
-	}
-	result.Outcome, result.Booking, result.Customer = dems.Booked, command.Event, command.Customer
-	return dems.OK
-}
-
-// bookFor books the event of a command if the rules allow it, as if the booking of except were
-// cancelled. A live hold becomes the booking, whatever the window, the capacity and the limit.
-func (m *Machine) bookFor(command *dems.Command, c *customer, except *event) dems.Code {
-	state, e := m.find(command.Event)
-	if e == nil {
-		return dems.EventNotFound
-	}
-
-	switch c.seated(e) {
-	case dems.AlreadyBooked:
-		return dems.AlreadyBooked
-
-	case dems.AlreadyHeld:
-		h, _ := c.hold(e)
-		e = m.unhold(state, e, h)
-
-	default:
-		if code := m.seatable(command, e, c, except); code != dems.OK {
-			return code
-		}
-	}
-
-	m.book(state, e, m.enrol(command.Customer, c))
-	return dems.OK
-}
-
-// seated returns AlreadyBooked or AlreadyHeld if the customer has a seat of an event, and OK
-// otherwise. The receiver may be nil.
-func (c *customer) seated(e *event) dems.Code {
-	if _, booked := c.booking(e); booked {
-		return dems.AlreadyBooked
-	}
-	if _, held := c.hold(e); held {
-		return dems.AlreadyHeld
-	}
-	return dems.OK
-}
-
-// seatable checks sales window, capacity and monthly limit, as if the booking of except were
-// cancelled. The window does not bind managers.
-func (m *Machine) seatable(command *dems.Command, e *event, c *customer, except *event) dems.Code {
-	switch {
-	case !command.By.IsManager() && !e.onSale(m.now.atLeast):
-		return dems.SalesClosed
-	case e.full():
-		return dems.EventFull
-	case !m.withinLimit(command.Customer, c, e, except):
-		return dems.MonthlyLimit
-	}
-	return dems.OK
-}
-
-func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result) dems.Code {
-	c := m.customer(command.Customer)
-	e, code := m.findBooked(c, command.Event)
-	if code != dems.OK {
-		return code
-	}
-
-	number, _ := c.booking(e)
-	m.unbook(m.city(e.key.ID.City), e, number, c.number)
-	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
-	return dems.OK
-}
-
-// findBooked returns an event that a customer has booked. Without a type it is the one with that event
-// ID. The customer may be nil.
-func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code dems.Code) {
-	state := m.city(key.ID.City)
-	shelves := state.shelves
-	if key.Type != 0 {
-		shelves = []*shelf{state.shelf(typeOf(key))}
-	}
-
-	for _, on := range shelves {
-		e := m.findOn(on, key.ID)
-		if _, booked := c.booking(e); !booked {
-			continue
-		}
-		if found != nil {
-			return nil, dems.AmbiguousEventType
-		}
-		found = e
-	}
-
-	if found == nil {
-		return nil, dems.NotBooked
-	}
-	return found, dems.OK
-}
-
-// operateSwapEvent checks in this order: not booked, same event, existence, duplicate, sales window,
-// capacity, monthly limit.
-func (m *Machine) operateSwapEvent(command *dems.Command, result *dems.Result) dems.Code {
-	user, c := command.Customer, m.customer(command.Customer)
-	state, old := m.find(command.OldEvent)
-	number, held := c.booking(old)
-	switch {
-	case !held:
-		return dems.NotBooked
-	case command.Event == command.OldEvent:
-		return dems.SameEvent
-	}
-
-	if code := m.bookFor(command, c, old); code != dems.OK {
-		return code
-	}
-
-	m.unbook(state, old, number, c.number)
-	result.Outcome, result.Booking, result.Old, result.Customer = dems.Swapped, command.Event, command.OldEvent, user
-	return dems.OK
 }

@@ -12,8 +12,8 @@ import (
 //
 //	month of the event (11) · whether it is foreign (1) · number of the event (28) · seat (8)
 //
-// So the events that the monthly limit counts lie side by side. The last part leaves room for several
-// seats of one event, and is 0 for the first.
+// So the events that the monthly limit counts lie side by side. The last part tells the tickets or holds
+// of one event apart. It is the lowest that is free, and says nothing about their order.
 const (
 	seatBits    = 8
 	eventBits   = 28 // the events would take 100 GB before they ran out of numbers
@@ -21,7 +21,7 @@ const (
 	monthShift  = eventBits + seatBits + 1
 )
 
-// seatKey returns the key under which a user has a seat of the event.
+// seatKey returns the first key under which a user has a seat of the event.
 func (e *event) seatKey(user dems.UserID) uint64 {
 	key := uint64(e.place.month())<<monthShift | uint64(e.number)<<seatBits
 	if e.key.IsForeign(user) {
@@ -35,9 +35,73 @@ func (s *state) eventOf(seatKey uint64) *event {
 	return s.events.at(uint32(seatKey >> seatBits % (1 << eventBits)))
 }
 
-// withinLimit reports whether the monthly limit allows a user a seat of an event, as if the booking of
-// except were cancelled. c is the user's customer. Both c and except may be nil.
-func (s *state) withinLimit(user dems.UserID, c *customer, e, except *event) bool {
+// seatsUnder returns what a customer's list has of the event with a first key.
+func seatsUnder[V any](list *packed.Map[V], first uint64) iter.Seq2[uint64, V] {
+	return list.Between(first, first+1<<seatBits)
+}
+
+// addSeat adds a value under the event with a first key, and reports whether there was room.
+func addSeat[V any](list *packed.Map[V], first uint64, value V) bool {
+	free := first
+	for key := range seatsUnder(list, first) {
+		if key != free {
+			break
+		}
+		free++
+	}
+
+	if free == first+1<<seatBits {
+		return false
+	}
+	list.Set(free, value)
+	return true
+}
+
+// findSeat returns the key of a value under the event with a first key.
+func findSeat[V comparable](list *packed.Map[V], first uint64, value V) (uint64, bool) {
+	for key, other := range seatsUnder(list, first) {
+		if other == value {
+			return key, true
+		}
+	}
+	return 0, false
+}
+
+// removeSeat undoes addSeat, and reports whether the list had the value.
+func removeSeat[V comparable](list *packed.Map[V], first uint64, value V) bool {
+	key, found := findSeat(list, first, value)
+	if found {
+		list.Delete(key)
+	}
+	return found
+}
+
+// seatsOf returns how many seats of an event the customer has booked and holds. The receiver may be nil.
+func (c *customer) seatsOf(e *event) (seats int) {
+	if c == nil {
+		return 0
+	}
+
+	first := e.seatKey(c.id)
+	for range seatsUnder(&c.bookings, first) {
+		seats++
+	}
+	if c.claims != nil {
+		for _, h := range seatsUnder(&c.claims.holds, first) {
+			seats += int(h.seats)
+		}
+	}
+	return seats
+}
+
+// countsWith reports whether a user's monthly limit counts the event where it counts another, foreign one.
+func (e *event) countsWith(other *event, user dems.UserID) bool {
+	return e.key.IsForeign(user) && e.place.month() == other.place.month()
+}
+
+// withinLimit reports whether the monthly limit allows a user a seat of an event, in a step after which
+// the user has so many more foreign events in its month. c is the user's customer, or nil.
+func (s *state) withinLimit(user dems.UserID, c *customer, e *event, more int) bool {
 	limit, limited := s.catalogue.monthlyLimit()
 	if planted.Has(planted.FixedLimit) {
 		limit, limited = dems.MaxForeignBookingsPerMonth, true
@@ -47,59 +111,84 @@ func (s *state) withinLimit(user dems.UserID, c *customer, e, except *event) boo
 	case !limited || !e.key.IsForeign(user):
 		return true
 	case c == nil:
-		return limit > 0
+		return more <= limit
 	case c.planted.reached(e, limit):
 		return false
 	}
-
-	count := c.foreignEvents(e.place.month())
-	if except != nil && except.key.IsForeign(user) && except.place.month() == e.place.month() {
-		count--
-	}
-	return count < limit
+	return c.hasAtMost(limit-more, e.place.month())
 }
 
-// foreignEvents counts the foreign events that a customer has booked or holds in a month.
-func (c *customer) foreignEvents(month int) int {
+// hasAtMost reports whether a customer has booked or holds at most so many foreign events in a month.
+func (c *customer) hasAtMost(events, month int) bool {
 	first := uint64(month)<<monthShift | foreignSeat
-	count := c.bookings.Rank(first+foreignSeat) - c.bookings.Rank(first)
-	return count + c.holds().Rank(first+foreignSeat) - c.holds().Rank(first)
+	end := first + foreignSeat
+
+	// Each event has at least one entry, so few entries need no closer look.
+	entries := c.bookings.Rank(end) - c.bookings.Rank(first) + c.holds().Rank(end) - c.holds().Rank(first)
+	if entries <= events {
+		return true
+	}
+
+	for range eventKeys(&c.bookings, first, end) {
+		events--
+	}
+	for key := range eventKeys(c.holds(), first, end) {
+		if c.bookings.Rank(key) == c.bookings.Rank(key+1<<seatBits) {
+			events--
+		}
+	}
+	return events >= 0
+}
+
+// eventKeys returns the first key of each event that a customer's list has in a range of keys.
+func eventKeys[V any](list *packed.Map[V], from, until uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		next := from
+		for key := range list.Between(from, until) {
+			if key < next {
+				continue
+			}
+
+			first := key >> seatBits << seatBits
+			if !yield(first) {
+				return
+			}
+			next = first + 1<<seatBits
+		}
+	}
 }
 
 // changeMonth gives the bookings, holds and waits of an event the seat keys of its new month.
 func (m *Machine) changeMonth(former, e *event) {
-	for number := range e.customers() {
+	move := func(number uint32) {
 		c, home := m.openCustomer(number)
 		from, to := former.seatKey(c.id), e.seatKey(c.id)
 
-		moveKey(&c.bookings, from, to)
+		moveSeats(&c.bookings, from, to)
 		if c.claims != nil {
-			moveKey(&c.claims.holds, from, to)
-			moveKey(&c.claims.waits, from, to)
+			moveSeats(&c.claims.holds, from, to)
+			moveSeats(&c.claims.waits, from, to)
 		}
 		c.planted.moved(c.id, former)
 		m.closeCustomer(c, home)
 	}
-}
 
-func moveKey[V any](list *packed.Map[V], from, to uint64) {
-	if value, found := list.Delete(from); found {
-		list.Set(to, value)
+	for number := range m.holdersOf(e) {
+		move(number)
+	}
+	for _, w := range e.waits.All() {
+		move(w.customer.Value())
 	}
 }
 
-// customers returns the numbers of the event's holders, and then of those who wait.
-func (e *event) customers() iter.Seq[uint32] {
-	return func(yield func(uint32) bool) {
-		for number := range e.holders() {
-			if !yield(number) {
-				return
-			}
-		}
-		for _, wait := range e.waits.All() {
-			if !yield(wait.customer.Value()) {
-				return
-			}
-		}
+func moveSeats[V any](list *packed.Map[V], from, to uint64) {
+	keys := make([]uint64, 0, dems.MaxSeats)
+	for key := range seatsUnder(list, from) {
+		keys = append(keys, key)
+	}
+
+	for _, key := range keys {
+		value, _ := list.Delete(key)
+		list.Set(key-from+to, value)
 	}
 }

@@ -28,6 +28,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	s := &Snapshot{m.state}
 	s.states, s.catalogue = slices.Clone(m.states), m.catalogue.copy()
 	s.customers = customerTable{Table: m.customers.Table, departures: slices.Clone(m.customers.departures)}
+	s.orders = orderTable{Table: m.orders.Table}
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
 	s.cluster.statuses, s.cluster.verdicts = slices.Clone(m.cluster.statuses), slices.Clone(m.cluster.verdicts)
@@ -90,13 +91,16 @@ const (
 	catalogueBlock // this and the following are of level 3
 	shelfBlock
 	departureBlock
+	codeKeysBlock
+	checkInBlock
+	orderBlock
 	blockKindCount
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// WriteTo writes the snapshot. It holds one block in memory, and 16 bytes for each customer. Equal states
-// give equal bytes. It does not compare Recompute with Digest; callers that pass a snapshot on do so
+// WriteTo writes the snapshot. It holds one block in memory, 16 bytes for each customer and 8 for each order.
+// Equal states give equal bytes. It does not compare Recompute with Digest; callers that pass a snapshot on do so
 // first.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	block := cluster.NewWriter(make([]byte, 0, blockBytes+blockBytes/4))
@@ -121,6 +125,9 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	}
 	if feature.Has(s.Level(), feature.Catalogue) {
 		out.writeLevel3(m)
+	}
+	if feature.Has(s.Level(), feature.Orders) {
+		out.writeOrders(m)
 	}
 	out.closeBlock()
 	digest := s.Digest()
@@ -162,6 +169,13 @@ func (o *snapshotWriter) record(kind blockKind, put func(*cluster.Codec)) {
 	put(&o.block)
 }
 
+// addParty adds a party to the last record. Below level 3 there is none.
+func (o *snapshotWriter) addParty(party dems.Party) {
+	if party.Seats > 0 {
+		partyFields(&o.block, &party)
+	}
+}
+
 func (o *snapshotWriter) closeBlock() {
 	data := o.block.Data()
 	if len(data) == 0 {
@@ -191,8 +205,9 @@ func (o *snapshotWriter) writeEvents(m *state) {
 		bookings, last := uint64(e.booked()), uint64(0)
 		o.record(eventBlock, func(c *cluster.Codec) { eventFields(c, e, &bookings) })
 		for number, booking := range e.bookings.All() {
-			step, user := number-last, m.customers.at(booking.customer.Value()).id
+			step, user := number-last, m.userOf(booking)
 			o.record(eventBlock, func(c *cluster.Codec) { bookingFields(c, &step, &user) })
+			o.addParty(m.party(e, booking, 1))
 			last = number
 		}
 	}
@@ -256,13 +271,15 @@ func (o *snapshotWriter) writeLevel2(m *state) {
 	}
 	for _, e := range m.allEvents() {
 		for _, h := range e.holds.All() {
-			o.record(holdBlock, func(c *cluster.Codec) { holdFields(c, &e.key, &h, &m.customers.at(h.customer).id) })
+			o.record(holdBlock, func(c *cluster.Codec) { holdFields(c, &e.key, &h, new(m.userOf(h.seat))) })
+			o.addParty(m.party(e, h.seat, uint32(h.seats)))
 		}
 	}
 	for _, e := range m.allEvents() {
-		for number, wait := range e.waits.All() {
-			user := m.customers.at(wait.customer.Value()).id
+		for number, w := range e.waits.All() {
+			user := m.userOf(w.seat())
 			o.record(waitBlock, func(c *cluster.Codec) { waitFields(c, &e.key, &number, &user) })
+			o.addParty(m.party(e, w.seat(), uint32(w.seats)))
 		}
 	}
 }
@@ -286,6 +303,28 @@ func (o *snapshotWriter) writeLevel3(m *state) {
 		if index != 0 {
 			o.record(departureBlock, func(c *cluster.Codec) { c.Uints(new(uint64(group)), &index) })
 		}
+	}
+}
+
+func (o *snapshotWriter) writeOrders(m *state) {
+	o.record(codeKeysBlock, func(c *cluster.Codec) { codeKeysFields(c, &m.codes) })
+
+	for _, e := range m.allEvents() {
+		for number, scan := range e.checkIns.All() {
+			o.record(checkInBlock, func(c *cluster.Codec) { checkInFields(c, &e.key, &number, &scan) })
+		}
+	}
+
+	var items []dems.Item
+	for _, next := range m.ordersInOrder() {
+		items = items[:0]
+		for _, i := range next.items {
+			e := m.events.at(i.event)
+			items = append(items, dems.Item{Event: e.key, Category: e.quota(i.category).name})
+		}
+
+		record := orderRecord{m.customers.at(next.customer).id, next.id, next.began, next.expires, items}
+		o.record(orderBlock, func(c *cluster.Codec) { orderFields(c, &record) })
 	}
 }
 

@@ -19,6 +19,8 @@ type state struct {
 	states      []cityState // one for each of the cities, in their order
 	events      eventTable
 	customers   customerTable
+	orders      orderTable
+	codes       codeKeys
 	catalogue   catalogue
 	registry    registry
 	sessions    sessionTable

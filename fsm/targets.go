@@ -1,19 +1,23 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"dems"
+
+	"github.com/tidwall/btree"
 )
 
 // targets are the events to which the bookings of a removed event can move, with the seats that are left.
-// Seats are only taken during a removal, so each event of the series is looked at once. Beyond that, a
-// customer passes over no more events and months than it has seats.
+// Seats are only taken during a removal, so an event that has no room for a shape is never tried for it
+// again. Beyond that, a customer passes over no more events and months than it has seats.
 type targets struct {
 	state   *state
 	removed *event
-	months  []targetMonth // in order; none is empty
-	taken   []*event      // those that got a booking
+	found   []*target // in order
+	shapes  btree.Map[string, *candidates]
+	taken   []*event // those that got a booking
 
 	// The series is the list from which more targets come.
 
@@ -21,11 +25,22 @@ type targets struct {
 	next  listing // where it goes on
 }
 
-type targetMonth []target
-
 type target struct {
 	event *event
-	left  uint32 // not 0
+	left  uint32
+
+	// leftIn has the seats that are left in the categories of the removed event, by their numbers there. It is 0
+	// for those that this event does not sell.
+	leftIn [dems.MaxCategories + 1]uint32
+}
+
+// shape is how many seats a customer has in each category of the removed event.
+type shape [dems.MaxCategories + 1]uint8
+
+// candidates are the targets that had room for one shape when they were last tried.
+type candidates struct {
+	targets []*target // in order
+	seen    int       // how many of those found were tried
 }
 
 // targetsAtOnce is how many events extend looks at.
@@ -65,12 +80,14 @@ func (t *targets) add(e *event) {
 		return
 	}
 
-	last := len(t.months) - 1
-	if last < 0 || t.months[last][0].event.place.month() != e.place.month() {
-		t.months = append(t.months, nil)
-		last++
+	added := &target{event: e, left: e.free()}
+	if e.sells(noCategory) {
+		added.leftIn[noCategory] = added.left
 	}
-	t.months[last] = append(t.months[last], target{e, e.free()})
+	for _, q := range t.removed.quotas {
+		added.leftIn[q.number] = e.freeIn(e.categoryNamed(q.name))
+	}
+	t.found = append(t.found, added)
 }
 
 // extend looks at more events of the series, and reports whether there were any.
@@ -97,47 +114,94 @@ func (t *targets) extend() bool {
 	return looked > 0
 }
 
-// take takes a seat of the first target that a customer can book, and returns that event, or nil.
-func (t *targets) take(c *customer) *event {
+// take takes seats for all the lots of a customer in the first target where it can book them, and returns
+// that event, or nil.
+func (t *targets) take(c *customer, lots []lot) *event {
 	if limit, limited := t.state.catalogue.monthlyLimit(); limited && limit == 0 && t.removed.key.IsForeign(c.id) {
 		return nil // in every month
 	}
 
-	// The last month may still grow, so the search goes on within it after an extension.
-	for month, at := 0, 0; ; {
-		hasNext := month < len(t.months) && at < len(t.months[month])
+	var wanted shape
+	seats := uint32(0)
+	for i := range lots {
+		wanted[lots[i].category] += uint8(lots[i].size())
+		seats += lots[i].size()
+	}
+
+	list := t.candidatesFor(&wanted)
+	for at := 0; at < len(list.targets) || t.addCandidate(list); {
+		next := list.targets[at]
 		switch {
-		case !hasNext && month+1 < len(t.months):
-			month, at = month+1, 0
-		case !hasNext:
-			if !t.extend() {
-				return nil
-			}
-		case !t.state.withinLimit(c.id, c, t.months[month][at].event, t.removed):
-			at = len(t.months[month])
-		case c.seated(t.months[month][at].event) != dems.OK:
+		case !next.hasRoom(&wanted, seats):
+			copy(list.targets[1:], list.targets[:at]) // those before it are few, and those after it may be many
+			list.targets = list.targets[1:]
+		case !t.withinLimit(c, next.event):
+			at = list.afterMonthOf(next.event)
+		case c.seated(next.event) != dems.OK:
 			at++
 		default:
-			return t.takeAt(month, at)
+			return t.takeOf(next, &wanted, seats)
 		}
 	}
+	return nil
 }
 
-func (t *targets) takeAt(month, at int) *event {
-	events := t.months[month]
-	e := events[at].event
-	if events[at].left == e.free() {
-		t.taken = append(t.taken, e)
+func (t *targets) candidatesFor(wanted *shape) *candidates {
+	name := string(wanted[:])
+	list, found := t.shapes.Get(name)
+	if !found {
+		list = new(candidates)
+		t.shapes.Set(name, list)
+	}
+	return list
+}
+
+// addCandidate adds the next target to a list, and reports whether there was one.
+func (t *targets) addCandidate(list *candidates) bool {
+	for list.seen == len(t.found) {
+		if !t.extend() {
+			return false
+		}
 	}
 
-	events[at].left--
-	switch {
-	case events[at].left > 0:
-	case len(events) == 1:
-		t.months = slices.Delete(t.months, month, month+1)
-	default:
-		copy(events[1:], events[:at]) // those before it are few, and those after it may be many
-		t.months[month] = events[1:]
+	list.targets = append(list.targets, t.found[list.seen])
+	list.seen++
+	return true
+}
+
+// afterMonthOf returns the place of the first candidate in a later month than an event.
+func (l *candidates) afterMonthOf(e *event) int {
+	at, _ := slices.BinarySearchFunc(l.targets, e.place.month()+1, func(t *target, month int) int {
+		return cmp.Compare(t.event.place.month(), month)
+	})
+	return at
+}
+
+// withinLimit reports whether the monthly limit allows a customer an event instead of the removed one.
+func (t *targets) withinLimit(c *customer, e *event) bool {
+	if t.removed.countsWith(e, c.id) {
+		return t.state.withinLimit(c.id, c, e, 0)
 	}
-	return e
+	return t.state.withinLimit(c.id, c, e, 1)
+}
+
+func (t *target) hasRoom(wanted *shape, seats uint32) bool {
+	for c, count := range wanted {
+		if uint32(count) > t.leftIn[c] {
+			return false
+		}
+	}
+	return seats <= min(t.left, t.event.seatsPerCustomer())
+}
+
+func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) *event {
+	if chosen.left == chosen.event.free() {
+		t.taken = append(t.taken, chosen.event)
+	}
+
+	chosen.left -= seats
+	for c, count := range wanted {
+		chosen.leftIn[c] -= uint32(count)
+	}
+	return chosen.event
 }

@@ -159,11 +159,10 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	if e == nil {
 		return false
 	}
-	state := m.city(e.key.ID.City)
 
 	if due.hold == 0 {
 		fact.Timed = dems.CloseSales
-		m.closeList(state, e)
+		m.closeList(e)
 		return len(m.effects) > 0
 	}
 
@@ -172,11 +171,17 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 		return false
 	}
 
+	lots := m.endingWith(e, h)
+	fact.Timed, fact.Command.Customer, fact.Command.Event = dems.ExpireHold, m.userOf(h.seat), lots[0].event.key
+	for i := range lots {
+		m.effects = append(m.effects, m.release(&lots[i], dems.ReasonExpired))
+	}
+	m.drop(lots)
+
 	// A list that closed before the hold expired has ended already. Any other is served.
-	fact.Timed, fact.Command.Customer = dems.ExpireHold, m.customers.at(h.customer).id
-	e = m.unhold(state, e, h)
-	m.effect(h.customer, e, dems.Released, dems.ReasonExpired)
-	m.serve(state, e)
+	for i := range lots {
+		m.serve(lots[i].event)
+	}
 	m.timedWork -= len(m.effects)
 	return true
 }

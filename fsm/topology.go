@@ -70,6 +70,9 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 	switch change.Kind {
 	case cluster.Raise:
 		done, refused = m.raise(change)
+		if refused == "" {
+			m.completeCodeKey(change)
+		}
 	case cluster.PutNode:
 		done, refused = m.putNode(change.Node, change.Address)
 	case cluster.RemoveNode:
@@ -150,6 +153,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level) {
 	}
 	if feature.Begins(from, to, feature.Catalogue) {
 		m.beginCatalogue()
+	}
+	if feature.Begins(from, to, feature.Orders) {
+		m.awaitCodeKey(1)
 	}
 }
 

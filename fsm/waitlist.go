@@ -1,22 +1,48 @@
 package fsm
 
 import (
+	"slices"
+
 	"dems"
 	"dems/fsm/internal/packed"
-	"dems/internal/planted"
 )
 
-// A waiting list is in the order of the numbers of its waits. No event has both a free seat and a
-// list: whatever frees a seat ends with settle or serve. Serving frees no seat, so it never spreads to
-// another event.
+// A waiting list is in the order of the numbers of its waits. No wait ever fits: whatever frees a seat
+// ends with settle or serve. Serving frees no seat, so it never spreads to another event. Nobody waits
+// for an event of which they have a seat.
+
+// wait is a party on a waiting list, as its event has it.
+type wait struct {
+	customer packed.Uint32
+	demand
+}
+
+// seat returns the seat that the party waits for.
+func (w wait) seat() seat { return seat{owner: w.customer, category: w.category} }
+
+func (s *state) waitHash(e *event, number uint64, w wait, c *customer) hash {
+	return s.withParty(seatHash(waitSeed, e, number, c), e, w.seat(), uint32(w.seats))
+}
+
+func (s *state) waitView(e *event, w wait, position uint32) dems.Wait {
+	return dems.Wait{
+		Customer: s.userOf(w.seat()), Event: e.key, Position: position, Party: s.party(e, w.seat(), uint32(w.seats)),
+	}
+}
+
+// waitEffect returns an effect on a party that has waited.
+func (s *state) waitEffect(e *event, w wait, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
+	view := s.waitView(e, w, 0)
+	return dems.SeatEffect{Customer: view.Customer, Event: e.key, Outcome: outcome, Reason: reason, Party: view.Party}
+}
 
 // wait returns the number of the customer's wait for an event. The receiver and the event may be nil.
 func (c *customer) wait(e *event) (uint64, bool) {
-	if c == nil || e == nil {
+	if c == nil || c.claims == nil || e == nil {
 		return 0, false
 	}
 
-	number, found := c.waits().Get(e.seatKey(c.id))
+	number, found := c.claims.waits.Get(e.seatKey(c.id))
 	return number.Value(), found
 }
 
@@ -24,24 +50,29 @@ func (c *customer) wait(e *event) (uint64, bool) {
 func (e *event) inLine(number uint64) uint32 { return uint32(e.waits.Rank(number) + 1) }
 
 func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result) dems.Code {
-	state, e := m.find(command.Event)
+	_, e := m.find(command.Event)
 	if e == nil {
 		return dems.EventNotFound
 	}
 
 	user, c := command.Customer, m.customer(command.Customer)
-	if code := m.joinable(e, user, c); code != dems.OK {
+	wanted := demand{category: e.categoryNamed(command.Category), seats: uint8(command.Count())}
+	if code := m.joinable(e, wanted, user, c); code != dems.OK {
 		return code
 	}
 
-	e = m.wait(state, e, m.enrol(user, c))
-	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{{Customer: user, Event: e.key, Position: e.waiting()}}
+	w, position := wait{packed.NewUint32(m.enrol(user, c)), wanted}, e.waiting()+1
+	m.wait(e, w)
+	result.Outcome, result.Waits = dems.Waiting, []dems.Wait{m.waitView(e, w, position)}
 	return dems.OK
 }
 
-// joinable checks in this order: already booked, held or waiting, window, free seats, monthly limit,
-// length of the list. The window binds managers, too: a list ends with it.
-func (m *Machine) joinable(e *event, user dems.UserID, c *customer) dems.Code {
+// joinable checks in this order: category, already booked, held or waiting, window, seats per customer,
+// free seats, monthly limit, length of the list. The window binds managers, too: a list ends with it.
+func (m *Machine) joinable(e *event, wanted demand, user dems.UserID, c *customer) dems.Code {
+	if !e.sells(wanted.category) {
+		return dems.UnknownCategory
+	}
 	if code := c.seated(e); code != dems.OK {
 		return code
 	}
@@ -52,9 +83,11 @@ func (m *Machine) joinable(e *event, user dems.UserID, c *customer) dems.Code {
 		return dems.AlreadyWaiting
 	case !e.onSale(m.now.atLeast):
 		return dems.SalesClosed
-	case !e.full():
+	case uint32(wanted.seats) > e.seatsPerCustomer():
+		return dems.TooManySeats
+	case e.fits(wanted.category, uint32(wanted.seats)):
 		return dems.SeatsAvailable
-	case !m.withinLimit(user, c, e, nil):
+	case !m.withinLimit(user, c, e, 1):
 		return dems.MonthlyLimit
 	case e.waits.Len() >= m.limits.waiting:
 		return dems.WaitlistFull
@@ -63,119 +96,153 @@ func (m *Machine) joinable(e *event, user dems.UserID, c *customer) dems.Code {
 }
 
 func (m *Machine) operateLeaveWaitlist(command *dems.Command, result *dems.Result) dems.Code {
-	user, c := command.Customer, m.customer(command.Customer)
-	state, e := m.find(command.Event)
-	number, waiting := c.wait(e)
+	_, e := m.find(command.Event)
+	number, waiting := m.customer(command.Customer).wait(e)
 	if !waiting {
 		return dems.NotWaiting
 	}
 
-	m.unwait(state, e, number, c.number)
-	result.Outcome, result.Waits = dems.Left, []dems.Wait{{Customer: user, Event: e.key}}
+	result.Outcome, result.Waits = dems.Left, []dems.Wait{m.waitView(e, m.unwait(e, number), 0)}
 	return dems.OK
 }
 
-// settle ends a command that may have freed seats of an event or closed its sales. It returns the
-// event, which may be a copy.
-func (m *Machine) settle(state *cityState, e *event) *event {
-	if closes, set := e.closes(); set && closes <= m.now.atLeast {
-		e = m.closeList(state, e)
+// endWait ends the wait of a customer who takes seats of the event in another way, if there is one.
+func (m *Machine) endWait(e *event, customer uint32) {
+	if number, waiting := m.customers.at(customer).wait(e); waiting {
+		m.dismiss(e, number, dems.ReasonOrder)
 	}
-	return m.serve(state, e)
 }
 
-// serve gives the free seats of an event to the first in line. It returns the event, which may be a
-// copy.
-func (m *Machine) serve(state *cityState, e *event) *event {
-	for e.waits.Len() > 0 && !e.full() {
-		number, next := e.waits.At(0)
-		if planted.Has(planted.Overtaken) {
-			number, next = e.waits.At(e.waits.Len() - 1)
-		}
+// dismiss ends a wait without a seat, and notes that for the next fact.
+func (m *Machine) dismiss(e *event, number uint64, reason dems.Reason) {
+	m.effects = append(m.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
+}
 
-		customer := next.customer.Value()
-		e = m.unwait(state, e, number, customer)
-		c := m.customers.at(customer)
-
+// dismissUnfit ends the waits that could never be served once the event has other attributes.
+func (m *Machine) dismissUnfit(e *event, next *attributes, quotas []quota) {
+	changed := event{attributes: *next, quotas: quotas}
+	reasonFor := func(d demand) dems.Reason {
 		switch {
-		case !m.withinLimit(c.id, c, e, nil):
-			m.effect(customer, e, dems.Left, dems.ReasonMonthlyLimit)
+		case !changed.sells(changed.categoryNamed(e.quota(d.category).name)):
+			return dems.ReasonUnknownCategory
+		case uint32(d.seats) > changed.seatsPerCustomer():
+			return dems.ReasonTooManySeats
+		}
+		return 0
+	}
 
-		case e.offerSeconds() == 0:
-			e = m.book(state, e, customer)
-			m.effect(customer, e, dems.Booked, dems.ReasonWaitlist)
-
-		default:
-			offer := m.newHold(customer, e.offerSeconds(), true)
-			e = m.hold(state, e, offer)
-			m.effect(customer, e, dems.Held, dems.ReasonWaitlist).Expires = instant(offer.expires)
+	var unfit []uint64
+	for i := range e.line {
+		if q := &e.line[i]; reasonFor(q.demand) != 0 {
+			for number := range q.numbers.All() {
+				unfit = append(unfit, number)
+			}
 		}
 	}
-	return e
+
+	slices.Sort(unfit)
+	for _, number := range unfit {
+		w, _ := m.current(e).waits.Get(number)
+		m.dismiss(e, number, reasonFor(w.demand))
+	}
+}
+
+// settle ends a command that may have freed seats of an event or closed its sales.
+func (m *Machine) settle(e *event) {
+	if closes, set := e.closes(); set && closes <= m.now.atLeast {
+		m.closeList(e)
+	}
+	m.serve(e)
+}
+
+// serve gives the free seats of an event to the first in line who fit.
+func (m *Machine) serve(e *event) {
+	for m.failure == nil {
+		e = m.current(e)
+		number := e.firstThatFits()
+		if number == 0 {
+			return
+		}
+		m.effects = append(m.effects, m.seatParty(e, m.unwait(e, number)))
+	}
+}
+
+// seatParty books or offers the seats that a party has waited for, unless the monthly limit bars it.
+func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
+	c, seats := m.customers.at(w.customer.Value()), uint32(w.seats)
+	if !m.withinLimit(c.id, c, e, 1) {
+		return m.waitEffect(e, w, dems.Left, dems.ReasonMonthlyLimit)
+	}
+
+	effect := m.waitEffect(e, w, dems.Booked, dems.ReasonWaitlist)
+	if e.offerSeconds() == 0 {
+		effect.Party = m.bookedParty(e, w.seat(), seats, m.book(e, w.seat(), seats))
+		return effect
+	}
+
+	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
+	offer.offer = true
+	m.hold(e, offer)
+	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
+	return effect
 }
 
 // closeList ends the waits of an event, as far as the work of one entry goes. It takes them from the
-// end, so nobody is overtaken if a seat is freed before the rest has ended. It returns the event, which
-// may be a copy.
-func (m *Machine) closeList(state *cityState, e *event) *event {
-	count := min(e.waits.Len(), m.timedWork)
+// end, so nobody is overtaken if a seat is freed before the rest has ended.
+func (m *Machine) closeList(e *event) {
+	waiting := m.current(e).waits.Len()
+	count := min(waiting, max(m.timedWork, 0))
 	m.timedWork -= count
 
-	first := e.waits.Len() - count
 	for range count {
-		number, wait := e.waits.At(first)
-		e = m.unwait(state, e, number, wait.customer.Value())
-		m.effect(wait.customer.Value(), e, dems.Left, dems.ReasonSalesClosed)
+		number, _ := m.current(e).waits.At(waiting - count)
+		m.dismiss(e, number, dems.ReasonSalesClosed)
 	}
-	return e
 }
 
-// effect notes an effect for the next fact, and returns it.
-func (m *Machine) effect(customer uint32, e *event, outcome dems.Outcome, reason dems.Reason) *dems.SeatEffect {
-	user := m.customers.at(customer).id
-	m.effects = append(m.effects, dems.SeatEffect{Customer: user, Event: e.key, Outcome: outcome, Reason: reason})
-	return &m.effects[len(m.effects)-1]
-}
-
-// wait adds a wait that the rules allow. It returns the event, which may be a copy.
-func (m *Machine) wait(state *cityState, e *event, customer uint32) *event {
+// wait adds a wait that the rules allow.
+func (m *Machine) wait(e *event, w wait) {
 	m.lastClaim++
 	number := m.lastClaim
 
+	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
-	e.waits.Set(number, seatOf(customer))
+	e.waits.Set(number, w)
+	e.line.add(number, w.demand)
 	m.closeEvent(state, e)
 
-	c, home := m.openCustomer(customer)
+	c, home := m.openCustomer(w.customer.Value())
 	c.openClaims().waits.Set(e.seatKey(c.id), packed.NewUint48(number))
 	m.closeCustomer(c, home)
 
-	state.sum.add(seatHash(waitSeed, e, number, c))
+	state.sum.add(m.waitHash(e, number, w, c))
 	home.add(seatHash(waitIndexSeed, e, number, c))
-	return e
 }
 
-// unwait removes a wait. It returns the event, which may be a copy.
-func (m *Machine) unwait(state *cityState, e *event, number uint64, customer uint32) *event {
+// unwait removes a wait, and returns it.
+func (m *Machine) unwait(e *event, number uint64) wait {
+	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
-	removed, found := e.waits.Delete(number)
-	if !found || removed != seatOf(customer) {
-		m.fail("wait %d for %s is not that of %s", number, e.key, m.customers.at(customer).id)
+	w, found := e.waits.Delete(number)
+	if !found {
+		m.fail("%s has no wait %d", e.key, number)
 	}
+	e.line.remove(number, w.demand)
 	m.closeEvent(state, e)
-	m.forgetWait(state, e, number, customer)
-	return e
+
+	m.forgetWait(state, e, number, w)
+	return w
 }
 
 // forgetWait removes a wait from everything but its event.
-func (m *Machine) forgetWait(state *cityState, e *event, number uint64, customer uint32) {
-	c, home := m.openCustomer(customer)
+func (m *Machine) forgetWait(state *cityState, e *event, number uint64, w wait) {
+	c, home := m.openCustomer(w.customer.Value())
 	removed, _ := c.openClaims().waits.Delete(e.seatKey(c.id))
 	if removed.Value() != number {
 		m.fail("%s does not have wait %d for %s", c.id, number, e.key)
 	}
 	m.closeCustomer(c, home)
 
-	state.sum.remove(seatHash(waitSeed, e, number, c))
+	state.sum.remove(m.waitHash(e, number, w, c))
 	home.remove(seatHash(waitIndexSeed, e, number, c))
 }

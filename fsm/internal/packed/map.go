@@ -98,7 +98,12 @@ func (m *Map[V]) All() iter.Seq2[uint64, V] { return m.From(0) }
 
 // From is All without the keys below a key.
 func (m *Map[V]) From(key uint64) iter.Seq2[uint64, V] {
-	return func(yield func(uint64, V) bool) { m.root.ascend(key, yield) }
+	return m.Between(key, Max48+1)
+}
+
+// Between is From without the keys from until on.
+func (m *Map[V]) Between(from, until uint64) iter.Seq2[uint64, V] {
+	return func(yield func(uint64, V) bool) { m.root.ascend(from, until, yield) }
 }
 
 // Set adds an entry or replaces its value, and reports whether it has replaced one.
@@ -155,10 +160,10 @@ func (b *branch[V]) search(key uint64) int {
 	return at
 }
 
-func (n *node[V]) ascend(from uint64, yield func(uint64, V) bool) bool {
+func (n *node[V]) ascend(from, until uint64, yield func(uint64, V) bool) bool {
 	if b := n.branch; b != nil {
 		for at := b.search(from); at < len(b.children); at++ {
-			if !b.children[at].ascend(from, yield) {
+			if !b.children[at].ascend(from, until, yield) {
 				return false
 			}
 		}
@@ -166,7 +171,7 @@ func (n *node[V]) ascend(from uint64, yield func(uint64, V) bool) bool {
 	}
 
 	for at, _ := n.search(from); at < len(n.entries); at++ {
-		if !yield(n.entries[at].key(), n.entries[at].value) {
+		if key := n.entries[at].key(); key >= until || !yield(key, n.entries[at].value) {
 			return false
 		}
 	}

@@ -39,6 +39,9 @@ func (t *Table[T]) Share() { t.shared = true }
 // Len returns the number of values.
 func (t *Table[T]) Len() int { return t.count }
 
+// End returns a number that is above all in use.
+func (t *Table[T]) End() int { return len(t.books) * bookWidth }
+
 // Get returns the value with a number, or nil.
 func (t *Table[T]) Get(number uint32) *T {
 	at := int(number / bookWidth)

@@ -1,0 +1,125 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+
+	"github.com/zeebo/xxh3"
+)
+
+// category is the number that an event gives one of its categories, for as long as it has it. Like those
+// of events, the numbers are not part of the state.
+type category uint8
+
+const (
+	noCategory      category = 0
+	unknownCategory category = 255 // a name that the event lacks
+)
+
+// quota is a category of an event. It follows from the event's details and seats.
+type quota struct {
+	name                string
+	tag                 uint64 // stands for the name in the digest
+	seats, booked, held uint32
+	number              category
+}
+
+func (q quota) taken() uint32 { return q.booked + q.held }
+
+// quota returns a category of the event, or the zero quota if it has none with that number.
+func (e *event) quota(c category) quota {
+	for i := range e.quotas {
+		if e.quotas[i].number == c {
+			return e.quotas[i]
+		}
+	}
+	return quota{}
+}
+
+// categoryNamed returns noCategory for "", and unknownCategory for a name that the event lacks.
+func (e *event) categoryNamed(name string) category {
+	if name == "" {
+		return noCategory
+	}
+
+	for i := range e.quotas {
+		if e.quotas[i].name == name {
+			return e.quotas[i].number
+		}
+	}
+	return unknownCategory
+}
+
+// sells reports whether a new seat can have a category. Where an event has categories, it needs one.
+func (e *event) sells(c category) bool {
+	return c != unknownCategory && (c != noCategory || len(e.quotas) == 0)
+}
+
+// freeIn returns how many seats a category has left, whatever the capacity.
+func (e *event) freeIn(c category) uint32 {
+	if c == noCategory {
+		return dems.MaxCapacity
+	}
+
+	q := e.quota(c)
+	return q.seats - q.taken()
+}
+
+// fits reports whether both the event and the category have some free seats.
+func (e *event) fits(c category, seats uint32) bool { return seats <= min(e.free(), e.freeIn(c)) }
+
+// count adds to the seats that an open event has booked and held of a category.
+func (e *event) count(c category, booked, held int) {
+	e.heldSeats += uint32(held)
+	for i := range e.quotas {
+		if q := &e.quotas[i]; q.number == c {
+			q.booked, q.held = q.booked+uint32(booked), q.held+uint32(held)
+		}
+	}
+}
+
+// quotasFor returns the quotas that the event would have with other categories. Those that stay keep
+// their numbers. ok is false if some seats that are taken would not fit into them.
+func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) {
+	for name, seats := range categories.All() {
+		q := e.quota(e.categoryNamed(name))
+		q.name, q.tag, q.seats = name, xxh3.HashString(name), seats
+		quotas = append(quotas, q)
+	}
+
+	for _, former := range e.quotas {
+		at := slices.IndexFunc(quotas, func(q quota) bool { return q.number == former.number })
+		if former.taken() > 0 && (at < 0 || quotas[at].seats < former.taken()) {
+			return nil, false
+		}
+	}
+
+	for i := range quotas {
+		if quotas[i].number == noCategory {
+			quotas[i].number = unusedCategory(quotas)
+		}
+	}
+	return quotas, true
+}
+
+func unusedCategory(quotas []quota) category {
+	number := noCategory + 1
+	for slices.ContainsFunc(quotas, func(q quota) bool { return q.number == number }) {
+		number++
+	}
+	return number
+}
+
+// byCategory returns the categories as views have them, or nil if there are none.
+func (e *event) byCategory() *dems.ByCategory {
+	if len(e.quotas) == 0 {
+		return nil
+	}
+
+	views := make(dems.ByCategory, len(e.quotas))
+	for i, q := range e.quotas {
+		views[i] = dems.CategoryView{Name: q.name, Booked: q.booked, Held: q.held, Available: min(e.free(), q.seats-q.taken())}
+	}
+	return &views
+}

@@ -1,0 +1,134 @@
+package fsm
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+
+	"github.com/zeebo/xxh3"
+)
+
+// The code of a ticket is one block of AES: its number and codeMark, encrypted with a secret key. So it
+// takes no memory, names its ticket, and a guess is right once in 2^64 times.
+const codeMark = "DEMScode"
+
+// codeKeys are the keys of all tickets. They are empty below level 3. A restored cluster has a further key
+// for the numbers after its backup, which the former cluster may have used as well.
+type codeKeys struct {
+	version uint64    // index of the last entry that changed them
+	keys    []codeKey // by first; shared with snapshots, so never changed in place
+}
+
+// codeKey is the key of the tickets from a number on, up to the next key's. The last key is pending until
+// a raise brings its secret, and meanwhile its tickets have no code.
+type codeKey struct {
+	first  uint64
+	secret [16]byte
+	block  cipher.Block // follows from the secret; nil if the key is pending
+}
+
+func newCodeKey(first uint64, secret [16]byte) codeKey {
+	key := codeKey{first: first, secret: secret}
+	if secret != [16]byte{} {
+		key.block, _ = aes.NewCipher(secret[:]) // it fails only for another length
+	}
+	return key
+}
+
+func (k *codeKeys) isPending() bool { return len(k.keys) > 0 && k.keys[len(k.keys)-1].block == nil }
+
+// keyOf returns the key of a ticket.
+func (k *codeKeys) keyOf(number uint64) *codeKey {
+	for i := len(k.keys) - 1; i >= 0; i-- {
+		if k.keys[i].first <= number {
+			return &k.keys[i]
+		}
+	}
+	return &codeKey{}
+}
+
+// fillIn gives some tickets their codes.
+func (k *codeKeys) fillIn(tickets []dems.Ticket) {
+	for i := range tickets {
+		t := &tickets[i]
+		if block := k.keyOf(t.Number).block; block != nil {
+			binary.BigEndian.PutUint64(t.Code[:], t.Number)
+			copy(t.Code[8:], codeMark)
+			block.Encrypt(t.Code[:], t.Code[:])
+		}
+	}
+}
+
+// ticketOf returns the number that has a code, or 0 if none has. The ticket need not exist.
+func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
+	var plain dems.TicketCode
+	for i := range k.keys {
+		key := &k.keys[i]
+		if key.block == nil {
+			continue
+		}
+
+		key.block.Decrypt(plain[:], code[:])
+		number := binary.BigEndian.Uint64(plain[:])
+		if string(plain[8:]) == codeMark && k.keyOf(number) == key {
+			return number
+		}
+	}
+	return 0
+}
+
+func codeKeysFields(c *cluster.Codec, k *codeKeys) {
+	c.Uint(&k.version)
+	cluster.List(c, &k.keys, 1<<31-1, 17, func(c *cluster.Codec, key *codeKey) {
+		c.Uint(&key.first)
+		c.Fixed(key.secret[:])
+		if c.Reading() {
+			*key = newCodeKey(key.first, key.secret)
+		}
+	})
+}
+
+// hash is zero below level 3. Digests are public, and their own hash could be reversed, so the secrets go
+// through SHA-256 first.
+func (k *codeKeys) hash() hash {
+	if len(k.keys) == 0 {
+		return hash{}
+	}
+
+	hidden := sha256.Sum256(cluster.Append(nil, k, codeKeysFields))
+	return xxh3.Hash128Seed(hidden[:], codeKeysSeed)
+}
+
+// putCodeKey adds the key of the tickets from its first on. It replaces a key that has no ticket left.
+func (m *Machine) putCodeKey(key codeKey) {
+	earlier := slices.DeleteFunc(slices.Clone(m.codes.keys), func(k codeKey) bool { return k.first >= key.first })
+
+	m.common.remove(m.codes.hash())
+	m.codes = codeKeys{version: m.index, keys: append(earlier, key)}
+	m.common.add(m.codes.hash())
+}
+
+// awaitCodeKey ends the present key, if there is one: tickets from a number on get the next.
+func (m *Machine) awaitCodeKey(first uint64) {
+	if !m.codes.isPending() {
+		m.putCodeKey(codeKey{first: first})
+	}
+}
+
+// completeCodeKey gives a pending key the secret of a raise. With the cluster's ID in it, two clusters
+// never have the same key, whatever their leaders draw.
+func (m *Machine) completeCodeKey(raise *cluster.Change) {
+	hasSecret := feature.Has(raise.Level, feature.Orders)
+	if !m.codes.isPending() || !hasSecret {
+		return
+	}
+
+	derived := sha256.Sum256(slices.Concat(raise.Secret[:], raise.Cluster[:]))
+	m.putCodeKey(newCodeKey(m.codes.keys[len(m.codes.keys)-1].first, [16]byte(derived[:])))
+}

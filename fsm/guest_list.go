@@ -1,0 +1,71 @@
+package fsm
+
+import (
+	"iter"
+
+	"dems"
+)
+
+// pageOf returns the first elements of a list that have a number above after. If there are more, it also
+// returns the number of its last one.
+func pageOf[T any](list iter.Seq2[uint64, T], after uint64, limit int) (page []T, next uint64) {
+	for number, element := range list {
+		switch {
+		case number <= after:
+		case len(page) == limit:
+			return page, next
+		default:
+			page, next = append(page, element), number
+		}
+	}
+	return page, 0
+}
+
+// guests returns the booked seats of an event, from a number on.
+func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
+	return func(yield func(uint64, dems.Seat) bool) {
+		for number, booking := range e.bookings.From(from) {
+			guest := s.guest(e, booking)
+			guest.Number, guest.CheckedIn = number, e.checkedInAt(number)
+			if !yield(number, guest) {
+				return
+			}
+		}
+	}
+}
+
+// heldSeatsApart is how many numbers a hold has for its seats in a list. It is above dems.MaxSeats.
+const heldSeatsApart = 128
+
+// heldGuests is guests for the held seats. It begins with the whole hold that the number belongs to.
+func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
+	return func(yield func(uint64, dems.Seat) bool) {
+		for number, h := range e.holds.From(from / heldSeatsApart) {
+			guest := s.guest(e, h.seat)
+			for i := range uint64(h.seats) {
+				guest.Number, guest.Expires = number*heldSeatsApart+i, instant(h.expires)
+				if !yield(guest.Number, guest) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *state) guest(e *event, of seat) dems.Seat {
+	party := s.party(e, of, 1)
+	return dems.Seat{Customer: s.userOf(of), Category: party.Category, OrderID: party.OrderID}
+}
+
+// waiters returns the waiting list of an event, from a number on.
+func (s *state) waiters(e *event, from uint64) iter.Seq2[uint64, dems.Wait] {
+	return func(yield func(uint64, dems.Wait) bool) {
+		position := e.inLine(from)
+		for number, w := range e.waits.From(from) {
+			if !yield(number, s.waitView(e, w, position)) {
+				return
+			}
+			position++
+		}
+	}
+}

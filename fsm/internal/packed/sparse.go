@@ -1,0 +1,101 @@
+package packed
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// Sparse maps numbers of at most Max48 to 16 bits. Where most numbers are in use, an entry takes three
+// bytes. It cannot be shared.
+type Sparse struct {
+	runs  Map[*run] // by number / runLength; none is empty
+	count int
+
+	// Numbers mostly come in order, so the run of the last Set needs no search.
+
+	recent    *run
+	recentKey uint64
+}
+
+const runLength = 64
+
+// run has the values of the numbers that are present among runLength, in their order.
+type run struct {
+	present uint64
+	values  []uint16
+}
+
+// place returns the bit of a number, and where its value is or belongs.
+func (r *run) place(number uint64) (bit uint64, at int) {
+	bit = 1 << (number % runLength)
+	return bit, bits.OnesCount64(r.present & (bit - 1))
+}
+
+// Len returns the number of entries.
+func (s *Sparse) Len() int { return s.count }
+
+// Get returns the value of a number.
+func (s *Sparse) Get(number uint64) (value uint16, found bool) {
+	r, found := s.runs.Get(number / runLength)
+	if !found {
+		return 0, false
+	}
+
+	bit, at := r.place(number)
+	if r.present&bit == 0 {
+		return 0, false
+	}
+	return r.values[at], true
+}
+
+// Set adds an entry or replaces its value, and reports whether it has replaced one.
+func (s *Sparse) Set(number uint64, value uint16) (replaced bool) {
+	r := s.open(number / runLength)
+	bit, at := r.place(number)
+	if r.present&bit != 0 {
+		r.values[at] = value
+		return true
+	}
+
+	r.present, r.values = r.present|bit, slices.Insert(r.values, at, value)
+	s.count++
+	return false
+}
+
+// open returns a run, which may be new.
+func (s *Sparse) open(key uint64) *run {
+	if s.recent != nil && s.recentKey == key {
+		return s.recent
+	}
+
+	r, found := s.runs.Get(key)
+	if !found {
+		r = new(run)
+		s.runs.Set(key, r)
+	}
+	s.recent, s.recentKey = r, key
+	return r
+}
+
+// Delete removes an entry, if there is one.
+func (s *Sparse) Delete(number uint64) {
+	r, found := s.runs.Get(number / runLength)
+	if !found {
+		return
+	}
+
+	bit, at := r.place(number)
+	if r.present&bit == 0 {
+		return
+	}
+	r.present, r.values = r.present&^bit, slices.Delete(r.values, at, at+1)
+	s.count--
+
+	switch {
+	case r.present == 0:
+		s.runs.Delete(number / runLength)
+		s.recent = nil
+	case 4*len(r.values) < cap(r.values) && cap(r.values) > 8:
+		r.values = slices.Clone(r.values)
+	}
+}

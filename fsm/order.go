@@ -1,0 +1,251 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"dems"
+	"dems/fsm/internal/packed"
+
+	"github.com/zeebo/xxh3"
+)
+
+// orderTable gives each order a small number, by which its seats name it. Like those of events, the numbers
+// are not part of the state.
+type orderTable struct {
+	packed.Table[order]
+
+	// Copies do not have the rest.
+
+	byID packed.Index
+	seed uint64 // of its hashes; see secret
+}
+
+// order is a name for some seats of a customer, all booked or all held. The events have the seats. An order
+// is never changed in place, because snapshots and pictures share it.
+type order struct {
+	id       string
+	tag      uint64 // stands for the customer and the ID in the digest
+	customer uint32
+	number   uint32
+	items    []item // each has a seat
+
+	began, expires uint64 // Unix milliseconds of confirmed time; 0 if it is booked
+}
+
+// item is an event and a category of which an order has seats.
+type item struct {
+	event    uint32
+	category category
+}
+
+func orderTag(c *customer, id string) uint64 { return xxh3.HashStringSeed(id, c.tag) }
+
+func (o *order) isHeld() bool { return o.expires != 0 }
+
+func (o *order) seat(c category) seat {
+	return seat{owner: packed.NewUint32(o.number), category: c, inOrder: true}
+}
+
+// at returns the order with a number. Only damage makes a number that no order has. The audit of the state
+// finds that, and until then it is an order without an ID.
+func (t *orderTable) at(number uint32) *order {
+	if o := t.Get(number); o != nil {
+		return o
+	}
+	return &order{}
+}
+
+func (t *orderTable) hashOf(customer uint32, id string) uint64 {
+	return packed.Hash(t.seed, uint64(customer), id)
+}
+
+// find returns an order of a customer, or nil. The customer may be nil.
+func (t *orderTable) find(c *customer, id string) *order {
+	if c == nil {
+		return nil
+	}
+
+	for number := range t.byID.Candidates(t.hashOf(c.number, id)) {
+		if o := t.at(number); o.customer == c.number && o.id == id {
+			return o
+		}
+	}
+	return nil
+}
+
+// add gives an order that does not exist its number. The seed counts if it is the first.
+func (t *orderTable) add(o *order, seed uint64) {
+	if t.Len() == 0 {
+		t.seed = seed
+	}
+
+	o.number = t.Add(o)
+	t.byID.Add(t.hashOf(o.customer, o.id), o.number)
+}
+
+// reseed builds the index anew.
+func (t *orderTable) reseed(seed uint64) {
+	t.byID, t.seed = packed.Index{}, seed
+	for number, o := range t.All() {
+		t.byID.Add(t.hashOf(o.customer, o.id), number)
+	}
+}
+
+// ordersInOrder returns the orders in an order that all nodes share.
+func (s *state) ordersInOrder() []*order {
+	all := make([]*order, 0, s.orders.Len())
+	for _, o := range s.orders.All() {
+		all = append(all, o)
+	}
+
+	slices.SortFunc(all, s.compareOrders)
+	return all
+}
+
+func (s *state) compareOrders(a, b *order) int {
+	if a.tag != b.tag {
+		return cmp.Compare(a.tag, b.tag)
+	}
+	return cmp.Or(s.customers.at(a.customer).id.Compare(s.customers.at(b.customer).id), cmp.Compare(a.id, b.id))
+}
+
+// orderHash needs the events and the categories of the items, so an order changes before those go.
+func (s *state) orderHash(o *order) hash {
+	h := hashOf(orderSeed, orderTag(s.customers.at(o.customer), o.id), o.began, o.expires)
+	for _, i := range o.items {
+		e := s.events.at(i.event)
+		h = hashOf(orderSeed, h.Hi, h.Lo, e.tag, e.quota(i.category).tag)
+	}
+	return h
+}
+
+// setOrder adds an order, or replaces the former one, which may be nil. An order without items is gone.
+func (m *Machine) setOrder(former, next *order) {
+	if former == nil {
+		m.orders.add(next, secret(m.sessions.open))
+	} else {
+		m.common.remove(m.orderHash(former))
+		next.number = former.number
+		m.orders.Replace(next.number, next)
+	}
+
+	if len(next.items) > 0 {
+		m.common.add(m.orderHash(next))
+		return
+	}
+	m.orders.byID.Remove(m.orders.hashOf(next.customer, next.id), next.number)
+	m.orders.Remove(next.number)
+}
+
+// replaceItem puts other items, or none, in the place of the one that a lot belongs to.
+func (m *Machine) replaceItem(l *lot, others ...item) {
+	o := m.orderOf(l.seat)
+	at := slices.Index(o.items, item{l.event.number, l.category})
+	if at < 0 {
+		m.fail("order %q has no item of %s", o.id, l.event.key)
+		return
+	}
+
+	next := new(*o)
+	next.items = slices.Concat(o.items[:at], others, o.items[at+1:])
+	m.setOrder(o, next)
+}
+
+// lotsOf returns the seats of an order, one lot for each item. The order may be nil.
+func (s *state) lotsOf(o *order) []lot {
+	if o == nil {
+		return nil
+	}
+
+	lots := make([]lot, len(o.items))
+	for at, i := range o.items {
+		lots[at] = s.lotOf(o, i)
+	}
+	return lots
+}
+
+func (s *state) lotOf(o *order, i item) lot {
+	c, e := s.customers.at(o.customer), s.events.at(i.event)
+	l := lot{event: e, seat: o.seat(i.category)}
+
+	if o.isHeld() {
+		for _, h := range seatsUnder(c.holds(), e.seatKey(c.id)) {
+			if h.seat == l.seat {
+				l.hold = h
+			}
+		}
+		return l
+	}
+
+	l.tickets = slices.DeleteFunc(c.ticketsOf(e), func(number uint64) bool {
+		booking, _ := e.bookings.Get(number)
+		return booking != l.seat
+	})
+	return l
+}
+
+// orderView returns an order with its lots as changes show it: without codes.
+func (s *state) orderView(o *order, lots []lot) dems.Order {
+	view := dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked}
+	if o.isHeld() {
+		view.State, view.Expires = dems.Held, instant(o.expires)
+	}
+
+	view.Items = make([]dems.OrderItem, len(lots))
+	for i := range lots {
+		l := &lots[i]
+		view.Items[i].Item = l.item(l.size())
+		view.Items[i].Tickets = l.ticketViews()
+	}
+	return view
+}
+
+// shownOrder is orderView for those who may see the codes.
+func (s *state) shownOrder(o *order, lots []lot) *dems.Order {
+	view := s.orderView(o, lots)
+	for _, i := range view.Items {
+		s.codes.fillIn(i.Tickets)
+	}
+	return &view
+}
+
+// endedOrder returns the view of an order that has lost its last seat.
+func (s *state) endedOrder(o *order) dems.Order {
+	view := dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Cancelled}
+	if o.isHeld() {
+		view.State = dems.Released
+	}
+	return view
+}
+
+// drop removes some lots of a customer for good. It notes for the next fact what their orders have lost,
+// and what is left of them.
+func (m *Machine) drop(lots []lot) {
+	var touched []*order // as they were
+	for i := range lots {
+		l := &lots[i]
+		m.vacate(l)
+
+		o := m.orderOf(l.seat)
+		if o == nil {
+			continue
+		}
+		if !slices.ContainsFunc(touched, func(other *order) bool { return other.number == o.number }) {
+			touched = append(touched, o)
+		}
+
+		m.dropped = append(m.dropped, l.item(l.size()))
+		if rest := m.lotOf(o, item{l.event.number, l.category}); rest.size() == 0 {
+			m.replaceItem(l)
+		}
+	}
+
+	for _, former := range touched {
+		if o := m.orders.Get(former.number); o != nil {
+			m.changedOrders = append(m.changedOrders, m.orderView(o, m.lotsOf(o)))
+		} else {
+			m.changedOrders = append(m.changedOrders, m.endedOrder(former))
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/internal/feature"
+)
+
+// checkOrders checks the orders, the keys of codes, and what each event has for categories and tickets.
+func (m *Machine) checkOrders(bookings int) error {
+	if err := m.checkCodeKeys(); err != nil {
+		return err
+	}
+	if m.tickets.events.Len() != bookings || m.orders.byID.Len() != m.orders.Len() {
+		return broken("%d tickets and %d orders, and %d and %d in their indexes",
+			bookings, m.orders.Len(), m.tickets.events.Len(), m.orders.byID.Len())
+	}
+
+	for number, o := range m.orders.All() {
+		if err := m.checkOrder(number, o); err != nil {
+			return err
+		}
+	}
+
+	for _, e := range m.events.All() {
+		if err := m.checkQuotas(e); err != nil {
+			return err
+		}
+		for number, scan := range e.checkIns.All() {
+			if _, isTicket := e.bookings.Get(number); !isTicket || !isUser(scan.by, m.cities) {
+				return broken("%s has an impossible check-in of %d", e.key, number)
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Machine) checkCodeKeys() error {
+	keys := m.codes.keys
+	if (len(keys) > 0) != feature.Has(m.Level(), feature.Orders) || m.codes.version > m.index {
+		return broken("%d keys of codes at level %d, of version %d", len(keys), m.Level(), m.codes.version)
+	}
+
+	for i, key := range keys {
+		isInOrder := i == 0 && key.first == 1 || i > 0 && keys[i-1].first < key.first
+		mayBePending := i == len(keys)-1
+		if !isInOrder || key.first > m.lastBooking+1 || key.block == nil && !mayBePending {
+			return broken("key %d of codes is impossible", i)
+		}
+	}
+	return nil
+}
+
+func (m *Machine) checkOrder(number uint32, o *order) error {
+	c := m.customers.Get(o.customer)
+	switch {
+	case c == nil || o.number != number || o.tag != orderTag(c, o.id) || m.orders.find(c, o.id) != o:
+		return broken("order %q is not found, or has another number or tag", o.id)
+	case !dems.ValidOrderID(o.id) || len(o.items) == 0 || len(o.items) > dems.MaxOrderItems:
+		return broken("order %q of %s has %d items, or an impossible ID", o.id, c.id, len(o.items))
+	case !o.isHeld() && o.began != 0:
+		return broken("order %q of %s is booked, and held since %d", o.id, c.id, o.began)
+	}
+
+	seats := uint32(0)
+	for at, l := range m.lotsOf(o) {
+		seats += l.size()
+		isDoubled := slices.Index(o.items, o.items[at]) != at
+		if l.size() == 0 || l.hold.expires != o.expires || isDoubled || seats > dems.MaxSeats {
+			return broken("item %d of order %q of %s is impossible", at, o.id, c.id)
+		}
+	}
+	return nil
+}
+
+// checkSeat checks the owner of a ticket or a hold, and returns its customer.
+func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
+	c := m.customers.at(m.customerOf(of))
+	if o := m.orderOf(of); o != nil && (o.isHeld() != held || !slices.Contains(o.items, item{e.number, of.category})) {
+		return nil, broken("a seat of %s is not in order %q of %s", e.key, o.id, c.id)
+	}
+
+	most := 1
+	if feature.Has(m.Level(), feature.Orders) {
+		most = dems.MaxSeats
+	}
+	if seats := c.seatsOf(e); seats > most {
+		return nil, broken("%s has %d seats of %s", c.id, seats, e.key)
+	}
+	return c, nil
+}
+
+// checkQuotas counts the seats of an event's categories anew.
+func (m *Machine) checkQuotas(e *event) error {
+	want, ok := e.quotasFor(e.categories())
+	if !ok || !slices.Equal(want, e.quotas) {
+		return broken("the categories of %s are not those of its details, or are overbooked", e.key)
+	}
+
+	counted := event{quotas: want}
+	for i := range want {
+		want[i].booked, want[i].held = 0, 0
+	}
+
+	isKnown := true
+	count := func(c category, booked, held int) {
+		counted.count(c, booked, held)
+		isKnown = isKnown && e.quota(c).number == c
+	}
+	for _, booking := range e.bookings.All() {
+		count(booking.category, 1, 0)
+	}
+	for _, h := range e.holds.All() {
+		count(h.category, 0, int(h.seats))
+	}
+
+	if !isKnown || counted.heldSeats != e.heldSeats || !slices.Equal(counted.quotas, e.quotas) {
+		return broken("the seats of %s are miscounted, or of unknown categories", e.key)
+	}
+	return nil
+}
+
+// checkLine checks that the line of an event has its waits, and that none of them fits or never can.
+func (m *Machine) checkLine(e *event) error {
+	waits := 0
+	for i := range e.line {
+		q := &e.line[i]
+		seats := uint32(q.seats)
+		isSold := e.sells(q.category) && e.quota(q.category).number == q.category
+
+		switch {
+		case q.numbers.Len() == 0 || q.numbers.Rank(q.head+1) != 1 || e.line.search(q.demand) != i:
+			return broken("the line of %s is out of order", e.key)
+		case !isSold || seats == 0 || seats > e.seatsPerCustomer():
+			return broken("somebody waits for %d seats that %s does not sell", seats, e.key)
+		case e.fits(q.category, seats):
+			return broken("%s has %d free seats, and somebody is waiting for %d", e.key, e.free(), seats)
+		}
+
+		for number := range q.numbers.All() {
+			if w, found := e.waits.Get(number); !found || w.demand != q.demand {
+				return broken("the line of %s has wait %d, and its list has not", e.key, number)
+			}
+		}
+		waits += q.numbers.Len()
+	}
+
+	if waits != e.waits.Len() || waits > m.limits.waiting {
+		return broken("%d are waiting for %s, and %d are in its line", e.waits.Len(), e.key, waits)
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+)
+
+// seatRequest is a change of one customer's seats: what it gives up, and what it wants instead. Whatever takes
+// a seat is one: a booking, a hold, a swap, an order. It is judged on the state that it would leave, before
+// anything changes.
+type seatRequest struct {
+	command  *dems.Command
+	customer *customer // nil if the state has none yet
+	freed    []lot
+	wanted   []want
+	tallies  []tally // one for each of their events
+}
+
+// want is seats of one event and category.
+type want struct {
+	event    *event
+	category category
+	seats    uint32
+	kept     uint32 // those that the customer has already; they cannot be refused
+}
+
+// tally counts the customer's seats of one event, before and after the request.
+type tally struct {
+	event         *event
+	before, after int
+}
+
+// newRequest returns an empty request for the customer of a command, until the next call.
+func (m *Machine) newRequest(command *dems.Command, c *customer) *seatRequest {
+	r := &m.request
+	*r = seatRequest{command: command, customer: c, freed: r.freed[:0], wanted: r.wanted[:0], tallies: r.tallies[:0]}
+	return r
+}
+
+func (r *seatRequest) tally(e *event) *tally {
+	for i := range r.tallies {
+		if r.tallies[i].event == e {
+			return &r.tallies[i]
+		}
+	}
+
+	seats := r.customer.seatsOf(e)
+	r.tallies = append(r.tallies, tally{event: e, before: seats, after: seats})
+	return &r.tallies[len(r.tallies)-1]
+}
+
+// free adds seats that the customer gives up, or keeps in another form.
+func (r *seatRequest) free(l lot) {
+	r.freed = append(r.freed, l)
+	r.tally(l.event).after -= int(l.size())
+}
+
+// freedIn returns how many seats of an event and a category are freed.
+func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
+	for i := range r.freed {
+		if l := &r.freed[i]; l.event == e && l.category == c {
+			seats += l.size()
+		}
+	}
+	return seats
+}
+
+// want adds seats that the customer wants.
+func (r *seatRequest) want(w want) {
+	r.wanted = append(r.wanted, w)
+	r.tally(w.event).after += int(w.kept)
+}
+
+// successor returns the place of the want with the event and the category of a lot, or -1.
+func (r *seatRequest) successor(l *lot) int {
+	return slices.IndexFunc(r.wanted, func(w want) bool { return w.event == l.event && w.category == l.category })
+}
+
+// kept returns how many seats of a freed lot the customer keeps.
+func (r *seatRequest) kept(l *lot) uint32 {
+	if at := r.successor(l); at >= 0 {
+		return r.wanted[at].kept
+	}
+	return 0
+}
+
+// unsold returns the place of the first want with new seats of a category that its event does not sell, or -1.
+func (r *seatRequest) unsold() int {
+	return slices.IndexFunc(r.wanted, func(w want) bool { return w.seats > w.kept && !w.event.sells(w.category) })
+}
+
+// seatChecks are the refusals of new seats, in the order of their checks.
+var seatChecks = []dems.Code{dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.MonthlyLimit}
+
+// judge returns the earliest of the seatChecks that a want fails, and the first want that fails it. Kept
+// seats count from the beginning, and new ones are added in the order of their wants.
+func (s *state) judge(r *seatRequest) (refusal dems.Code, at int) {
+	for i := range r.wanted {
+		code := s.addWant(r, &r.wanted[i])
+		if code == dems.OK {
+			continue
+		}
+
+		if refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal) {
+			refusal, at = code, i
+		}
+	}
+	return refusal, at
+}
+
+// addWant counts the new seats of a want, and checks them. The window does not bind managers.
+func (s *state) addWant(r *seatRequest, w *want) dems.Code {
+	if w.seats == w.kept {
+		return dems.OK
+	}
+
+	e, t := w.event, r.tally(w.event)
+	t.after += int(w.seats - w.kept)
+	fitsEvent := t.after-t.before <= int(e.free())
+	fitsCategory := w.seats <= e.freeIn(w.category)+r.freedIn(e, w.category)
+
+	switch {
+	case !r.command.By.IsManager() && !e.onSale(s.now.atLeast):
+		return dems.SalesClosed
+	case t.after > int(e.seatsPerCustomer()):
+		return dems.TooManySeats
+	case !fitsEvent || !fitsCategory:
+		return dems.EventFull
+	case !s.withinLimit(r.command.Customer, r.customer, e, r.moreEventsLike(e)):
+		return dems.MonthlyLimit
+	}
+	return dems.OK
+}
+
+// moreEventsLike returns by how much the request changes the number of events that the monthly limit
+// counts together with one.
+func (r *seatRequest) moreEventsLike(e *event) (more int) {
+	for _, t := range r.tallies {
+		if t.event.countsWith(e, r.command.Customer) {
+			more += min(t.after, 1) - min(t.before, 1)
+		}
+	}
+	return more
+}
+
+// settleFreed ends a request that was carried out: the seats that it has not kept go to those who wait.
+func (m *Machine) settleFreed(r *seatRequest) {
+	for i := range r.freed {
+		if l := &r.freed[i]; r.kept(l) < l.size() {
+			m.settle(l.event)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package fsm
+
+import (
+	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+)
+
+// Seats name their categories and orders before the records that describe those. So the first seat makes
+// each of them, and index and takeOrder complete it.
+
+// takeParty reads what level 3 adds to a booking, a hold or a wait of a customer.
+func (in *snapshotReader) takeParty(c *cluster.Codec, e *event, holder *customer) (of seat, seats uint8, err error) {
+	of = seatOf(holder.number)
+	if !feature.Has(in.level, feature.Orders) {
+		return of, 1, nil
+	}
+
+	var party dems.Party
+	partyFields(c, &party)
+	if party.OrderID != "" {
+		of = in.order(holder, party.OrderID).seat(noCategory)
+	}
+
+	of.category = e.categoryNamed(party.Category)
+	if of.category == unknownCategory && len(e.quotas) < dems.MaxCategories {
+		of.category = unusedCategory(e.quotas)
+		e.quotas = append(e.quotas, quota{name: party.Category, number: of.category})
+	}
+
+	if party.Seats == 0 || of.category == unknownCategory {
+		return seat{}, 0, bad("a party of %s without seats, or a category too many", e.key)
+	}
+	return of, uint8(party.Seats), nil
+}
+
+// order returns an order to change.
+func (in *snapshotReader) order(holder *customer, id string) *order {
+	o := in.machine.orders.find(holder, id)
+	if o == nil {
+		o = &order{id: id, tag: orderTag(holder, id), customer: holder.number}
+		in.machine.orders.add(o, in.machine.customers.seed)
+	}
+	return o
+}
+
+func (in *snapshotReader) takeCodeKeys(c *cluster.Codec) error {
+	m := in.machine
+	if m.codes.version != 0 {
+		return bad("more than one list of the keys of codes")
+	}
+
+	codeKeysFields(c, &m.codes)
+	if m.codes.version == 0 {
+		return bad("keys of codes without a version")
+	}
+	return nil
+}
+
+func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
+	key, number, scan := dems.EventKey{}, uint64(0), checkIn{}
+	checkInFields(c, &key, &number, &scan)
+
+	e, err := in.nextEvent(key, true)
+	if err != nil {
+		return err
+	}
+
+	if _, isTicket := e.bookings.Get(number); !isTicket || number <= e.checkIns.Last() {
+		return bad("a check-in of no ticket of %s, or one out of order", key)
+	}
+	e.checkIns.Set(number, scan)
+	return nil
+}
+
+func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
+	if err := in.index(); err != nil {
+		return err
+	}
+
+	var read orderRecord
+	orderFields(c, &read)
+
+	m := in.machine
+	o := m.orders.find(m.customer(read.customer), read.id)
+	if o == nil || in.lastOrder != nil && m.compareOrders(in.lastOrder, o) >= 0 {
+		return bad("an order without seats, or one out of order")
+	}
+	o.began, o.expires, in.lastOrder = read.began, read.expires, o
+
+	for _, i := range read.items {
+		if !i.Event.Valid() || !m.cities.Has(i.Event.ID.City) {
+			return bad("an order with an invalid event")
+		}
+
+		_, e := m.find(i.Event)
+		if e == nil {
+			return bad("an order of %s, which does not exist", i.Event)
+		}
+		o.items = append(o.items, item{e.number, e.categoryNamed(i.Category)})
+	}
+	return nil
+}
