@@ -33,7 +33,39 @@ func exampleStates(t *testing.T) []*harness {
 		}
 		states = append(states, h)
 	}
+	return append(states, exampleOrderStates(t)...)
+}
+
+// exampleOrderStates returns machines in which the order of draw.Example is missing, is booked, and has its
+// ticket checked in.
+func exampleOrderStates(t *testing.T) (states []*harness) {
+	order := draw.Example(t, dems.PutOrder)
+	order.Seconds = 0
+
+	for steps := range 3 {
+		h := catalogueHarness(t)
+		h.machine.lastBooking = draw.Example(t, dems.CancelTicket).Ticket - 1
+		h.want(dems.OK, put(show, 2, dems.Details{SeatsPerCustomer: 2, Categories: "stalls=2"}))
+		if steps > 0 {
+			h.want(dems.OK, order)
+		}
+		if steps > 1 {
+			h.want(dems.OK, h.example(dems.CheckIn))
+		}
+		states = append(states, h)
+	}
 	return states
+}
+
+// example is draw.Example with the code that its ticket has in this machine.
+func (h *harness) example(op dems.Op) dems.Command {
+	command := draw.Example(h.t, op)
+	if op == dems.CheckIn {
+		tickets := []dems.Ticket{{Number: draw.Example(h.t, dems.CancelTicket).Ticket}}
+		h.machine.codes.fillIn(tickets)
+		command.Code = tickets[0].Code
+	}
+	return command
 }
 
 // size returns the number of events, bookings, holds and waits.
@@ -51,7 +83,7 @@ func TestEveryOperationDoesWhatItsDescriptionSays(t *testing.T) {
 		t.Run(op.String(), func(t *testing.T) {
 			succeeded := false
 			for _, h := range exampleStates(t) {
-				succeeded = checkExample(t, h, draw.Example(t, op)) || succeeded
+				succeeded = checkExample(t, h, h.example(op)) || succeeded
 			}
 			if !succeeded {
 				t.Error("it never succeeds: it needs a case in operate or read, or a step in exampleStates")
@@ -78,7 +110,7 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 		dems.Adds:          (growth > 0 || held) && foundAfter,
 		dems.AddsOrChanges: (growth > 0) != foundBefore && foundAfter,
 		dems.Changes:       growth == 0 && result.Outcome != dems.NoOutcome,
-		dems.Removes:       growth < 0 && foundBefore,
+		dems.Removes:       growth < 0 && (foundBefore || described.Lookup == 0),
 	}
 	if !holds[described.Effect] {
 		t.Errorf("Effect or Lookup is wrong: the state grows by %d; found before: %t, after: %t",

@@ -283,3 +283,54 @@ func TestHashScatters(t *testing.T) {
 		}
 	}
 }
+
+func TestSparseAgainstAMap(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var sparse Sparse
+	want := map[uint64]uint16{}
+
+	// The first half mostly adds, and the second only removes.
+	const steps, numbers = 40_000, 700
+	for step := range steps {
+		number := Max48 - random.Uint64N(numbers)
+		_, had := want[number]
+		if step < steps/2 && random.IntN(4) > 0 {
+			want[number] = uint16(step)
+			if sparse.Set(number, uint16(step)) != had {
+				t.Fatalf("step %d: Set does not say whether it has replaced a value", step)
+			}
+		} else {
+			delete(want, number)
+			sparse.Delete(number)
+		}
+
+		asked := Max48 - random.Uint64N(numbers)
+		value, found := sparse.Get(asked)
+		if wanted, has := want[asked]; value != wanted || found != has || sparse.Len() != len(want) {
+			t.Fatalf("step %d: %d has %d, want %d; %d entries, want %d", step, asked, value, wanted, sparse.Len(), len(want))
+		}
+	}
+
+	if sparse.runs.Len() != 0 {
+		t.Errorf("%d runs are left", sparse.runs.Len())
+	}
+}
+
+func TestMapBetween(t *testing.T) {
+	var m Map[int]
+	for key := range uint64(500) {
+		m.Set(2*key, 0)
+	}
+
+	for from := range uint64(1003) {
+		var keys []uint64
+		for key := range m.Between(from, from+5) {
+			keys = append(keys, key)
+		}
+
+		want := m.Rank(from+5) - m.Rank(from)
+		if len(keys) != want || want > 0 && keys[0] != from+from%2 {
+			t.Fatalf("from %d: %v", from, keys)
+		}
+	}
+}

@@ -1,0 +1,297 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"dems"
+)
+
+func TestOrderHoldsChangesConfirmsAndExchanges(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{Categories: "box=2,stalls=9"}), s.event("MTL:b", 3, dems.Details{}))
+	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "ann/o"))
+
+	for i, step := range []struct {
+		seconds     uint32
+		items, want string
+		dropped     string
+	}{
+		{60, "a*2/box MTL:b*1", "o held a*2/box b*1", ""},
+		{90, "MTL:b*3 a*1/box", "o held b*3 a*1/box", ", dropped a*1/box"},
+		{0, "MTL:b*3 a*2/box", "o booked b*3#1#2#3 a*2/box#4#5", ""},
+		{0, "MTL:b*3 a*2/box", "o booked b*3#1#2#3 a*2/box#4#5", ""},
+		{0, "a*2/stalls MTL:b*1", "o booked a*2/stalls#6#7 b*1#1", ", dropped b*2, dropped a*2/box"},
+	} {
+		result := s.ok(s.order("ann/o", step.seconds, step.items))
+		s.wantOrder(result, step.want)
+		s.wantFact(step.want + step.dropped)
+
+		read, _ := s.query(dems.OK, s.by("ann", s.about(dems.GetOrder, "ann/o")))
+		s.wantText(*read.Order, fmt.Sprint(*result.Order))
+		if result.New != (i == 0) || result.Outcome != result.Order.State || result.Order.Expires.IsZero() != (step.seconds == 0) {
+			t.Errorf("step %d gives %+v with %+v", i, result, *result.Order)
+		}
+	}
+
+	s.refuseItem(dems.AlreadyBooked, noItem, s.order("ann/o", 60, "MTL:b*1"))
+	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "bob/o"))
+	s.query(dems.ForbiddenCustomer, s.by("bob", s.about(dems.GetOrder, "ann/o")))
+}
+
+func TestOrderIsAllOrNothing(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 4, dems.Details{Categories: "box=2,stalls=3", SeatsPerCustomer: 5}), s.event("b", 1, dems.Details{}),
+		s.event("closed", 9, dems.Details{}), s.order("ann/o", 0, "b*1"))
+	s.close("closed")
+
+	for _, c := range []struct {
+		items string
+		code  dems.Code
+		at    int
+	}{
+		{"a*1/pit none*1", dems.EventNotFound, 1},
+		{"b*2 a*1", dems.UnknownCategory, 1},
+		{"a*1/box b*1/box", dems.UnknownCategory, 1},
+		{"b*2 closed*1", dems.SalesClosed, 1},
+		{"a*3/box a*3/stalls", dems.TooManySeats, 1},
+		{"a*2/box a*3/stalls", dems.EventFull, 1},
+		{"a*1/stalls a*3/box", dems.EventFull, 1},
+		{"b*2 a*3/box", dems.EventFull, 0},
+	} {
+		s.refuseItem(c.code, c.at, s.order("ann/o", 0, c.items))
+	}
+
+	s.step(dems.EventFull, s.order("bob/o", 60, "a*1/box b*1"))
+	if s.machine.customer(s.user("bob")) != nil {
+		t.Error("a refusal has left a customer")
+	}
+
+	unknown := s.order("ann/o", 0, "b*1")
+	(*unknown.Items)[0].Event = key("play", "TOR:b")
+	s.step(dems.InvalidEventType, unknown)
+}
+
+func TestOrderIsJudgedOnTheStateThatItWouldLeave(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 2, dems.Details{Categories: "box=2,stalls=2", SeatsPerCustomer: 2}), s.order("ann/o", 0, "a*2/box"),
+		s.seats(dems.JoinWaitlist, "bob", "a*1/box"))
+
+	s.ok(s.order("ann/o", 0, "a*1/stalls a*1/box"))
+	s.wantFact("o booked a*1/stalls#3 a*1/box#1, dropped a*1/box")
+}
+
+func TestSeatsThatAnOrderHasCannotBeRefused(t *testing.T) {
+	s := newTill(t)
+	const order = "MTLC:ann/o"
+	s.ok(s.event("a", 3, dems.Details{}), s.event("MTL:b", 9, dems.Details{}), s.order(order, 60, "a*3"))
+	s.ok(s.event("a", 0, dems.Details{SeatsPerCustomer: 1, Categories: "box=0"}))
+	s.close("a")
+	s.change(limitChange(new(0)))
+
+	s.ok(s.order(order, 600, "a*3"), s.order(order, 0, "a*3 MTL:b*1"))
+	s.wantOrder(s.ok(s.order(order, 0, "a*2")), "o booked a*2#1#2")
+	s.refuseItem(dems.UnknownCategory, 0, s.order(order, 0, "a*3"))
+}
+
+func TestCancelOrder(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 3, dems.Details{}), s.order("ann/o1", 60, "a*1"), s.order("ann/o2", 0, "a*2"),
+		s.seats(dems.JoinWaitlist, "bob", "a*3"))
+	onlyHeld := func(order string) dems.Command {
+		command := s.about(dems.CancelOrder, order)
+		command.OnlyHeld = true
+		return command
+	}
+
+	s.step(dems.AlreadyBooked, onlyHeld("ann/o2"))
+	released := s.ok(onlyHeld("ann/o1"))
+	s.wantText(fmt.Sprint(released.Outcome, " ", s.orderText(released.Order)), "released o1 released")
+	s.step(dems.OrderNotFound, onlyHeld("ann/o1"))
+
+	s.wantText(s.ok(s.about(dems.CancelOrder, "ann/o2")).Outcome, "cancelled")
+	s.wantFact("o2 cancelled, dropped a*2, bob booked a*3#3 waitlist")
+	if s.machine.customer(s.user("ann")) != nil || s.machine.orders.Len() != 0 {
+		t.Error("the customer or its orders are kept without a seat")
+	}
+}
+
+func TestHeldOrderExpiresAsAWhole(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 2, dems.Details{}), s.event("b", 1, dems.Details{}), s.order("ann/o", 30, "a*2 b*1"),
+		s.order("ann/o", 60, "b*1 a*2"), s.seats(dems.JoinWaitlist, "bob", "a*2"))
+	s.machine.limits.timedWork = 1
+
+	s.tick(time.Minute - time.Millisecond)
+	s.wantFact("")
+	s.tick(time.Millisecond)
+	s.wantFact("o released, dropped b*1, dropped a*2, ann released b*1@o expired, ann released a*2@o expired, " +
+		"bob booked a*2#1 waitlist")
+	if facts := factsOf(t, s.last.Facts); len(facts) != 1 || facts[0].Command.Event != s.item("b").Event {
+		t.Errorf("the facts are %+v", facts)
+	}
+
+	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "ann/o"))
+	s.refuseItem(dems.EventFull, 1, s.order("ann/o", 0, "b*1 a*2"))
+	s.wantText(s.ok(s.order("ann/o", 0, "b*1")).New, "true")
+}
+
+func TestCustomerHoldsAnOrderForAnHour(t *testing.T) {
+	s := newTill(t)
+	began := s.now
+	s.ok(s.event("a", 2, dems.Details{}), s.order("ann/o", 3000, "a*1"))
+	s.tick(40 * time.Minute)
+
+	for _, step := range []struct {
+		by      string
+		seconds uint32
+		want    time.Duration
+	}{
+		{"ann", 900, 55 * time.Minute},
+		{"ann", 3600, time.Hour},
+		{tillShop, 1800, 70 * time.Minute},
+		{"ann", 3600, 70 * time.Minute},
+		{tillManager, 3600, 100 * time.Minute},
+		{"ann", 60, 41 * time.Minute},
+	} {
+		result := s.ok(s.by(step.by, s.order("ann/o", step.seconds, "a*1")))
+		s.wantText(result.Order.Expires.Sub(began), step.want.String())
+	}
+}
+
+func TestHeldOrderIsOneOfTenHolds(t *testing.T) {
+	s := newTill(t)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		s.ok(s.event(name, 20, dems.Details{}))
+	}
+	for i := range dems.MaxHolds - 1 {
+		s.ok(s.order(fmt.Sprint("ann/o", i), 60, "a*1 b*1"))
+	}
+	s.ok(s.seats(dems.HoldSeat, "ann", "c"))
+
+	s.step(dems.TooManyHolds, s.seats(dems.HoldSeat, "ann", "d"))
+	s.refuseItem(dems.TooManyHolds, noItem, s.order("ann/new", 60, "d*1"))
+	s.ok(s.order("ann/o0", 60, "a*1 d*1"), s.order("ann/booked", 0, "d*1"), s.order("ann/new", 60, "d*1 c*1"))
+}
+
+func TestItemTakesOverHoldsOffersAndWaits(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 2, dems.Details{}), s.event("b", 1, dems.Details{OfferSeconds: 60}), s.event("c", 1, dems.Details{}))
+	s.ok(s.seats(dems.HoldSeat, "ann", "a*2"), s.seats(dems.JoinWaitlist, "bob", "a"),
+		s.seats(dems.JoinWaitlist, "ann", "b*2"), s.event("b", 2, dems.Details{}), s.seats(dems.JoinWaitlist, "ann", "c*2"))
+	s.close("b")
+
+	s.refuseItem(dems.EventFull, 1, s.order("ann/o", 60, "b*2 a*3"))
+	s.ok(s.order("ann/o", 60, "c*1 a*1 b*2"))
+	s.wantFact("o held c*1 a*1 b*2, ann left c*2 order, ann released a*2 order, ann released b*2 order, " +
+		"bob booked a*1#1 waitlist")
+}
+
+func TestRemovalMovesACustomersSeatsTogether(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 20, dems.Details{}), s.seats(dems.BookEvent, "old", "a"),
+		s.event("a", 0, dems.Details{Categories: "box=9,stalls=9"}),
+		s.event("b", 20, dems.Details{Categories: "box=9,stalls=9", SeatsPerCustomer: 2}),
+		s.event("c", 20, dems.Details{Categories: "stalls=9"}),
+		s.event("d", 6, dems.Details{Categories: "aisle=1,box=2,stalls=9"}),
+		s.event("e", 1, dems.Details{}), s.event("MTL:x", 9, dems.Details{}))
+	s.ok(s.order("ann/o1", 0, "a*1/box MTL:x*1"), s.seats(dems.BookEvent, "bob", "a*2/box"),
+		s.order("ann/o2", 0, "a*1/stalls a*1/box"), s.order("cat/o", 0, "a*3/box MTL:x*1"), s.order("dan/o", 0, "a*1/box"),
+		s.order("ann/o1", 0, "a*1/box a*1/stalls MTL:x*1"), s.order("dan/o", 0, "a*2/box a*1/stalls"))
+	old := s.code("ann", 2)
+	s.ok(s.scan("a", old))
+
+	preview := s.removal("a", dems.Rebook)
+	preview.Op = dems.PreviewRemoval
+	previewed, _ := s.query(dems.OK, preview)
+	s.wantText(s.partyText(previewed.Affected[1].Event, previewed.Affected[1].Party), "d*1/box@o1")
+
+	s.ok(s.removal("a", dems.Rebook))
+	s.wantFact("old rebooked e*1#16, ann rebooked d*1/box@o1#17, bob rebooked b*2/box#18, ann rebooked d*1/stalls@o2#20, " +
+		"ann rebooked d*1/box@o2#21, cat cancelled *3/box@o, dan cancelled *2/box@o, ann rebooked d*1/stalls@o1#22, " +
+		"dan cancelled *1/stalls@o")
+
+	for order, want := range map[string]string{"ann/o1": "o1 booked d*1/box#17 d*1/stalls#22 x*1#3", "cat/o": "o booked x*1#11"} {
+		read, _ := s.query(dems.OK, s.about(dems.GetOrder, order))
+		s.wantOrder(read, want)
+	}
+	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "dan/o"))
+	s.step(dems.UnknownTicket, s.scan("d", old))
+}
+
+func TestRemovalReleasesHeldOrders(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 4, dems.Details{Categories: "box=9,stalls=9"}), s.event("MTL:x", 2, dems.Details{}))
+	s.ok(s.order("ann/o", 60, "MTL:x*2 a*1/box a*1/stalls"), s.seats(dems.HoldSeat, "bob", "a*2/box"),
+		s.seats(dems.JoinWaitlist, "cat", "MTL:x*2"), s.seats(dems.JoinWaitlist, "dan", "a*3/box"))
+	s.step(dems.HasBookings, s.removal("a", dems.Refuse))
+
+	s.machine.limits.removedLots = 4
+	s.want(dems.HasBookings, s.removal("a", dems.CancelBookings))
+	s.machine.limits.removedLots = 5
+
+	s.wantText(len(s.ok(s.removal("a", dems.CancelBookings)).Released), "5")
+	s.wantFact("ann released x*2@o event_removed, ann released a*1/box@o event_removed, " +
+		"ann released a*1/stalls@o event_removed, bob released a*2/box event_removed, dan left a*3/box event_removed, " +
+		"cat booked x*2#1 waitlist")
+	s.query(dems.OrderNotFound, s.about(dems.GetOrder, "ann/o"))
+}
+
+func TestLargestOrders(t *testing.T) {
+	s := newTill(t)
+	items := ""
+	for i := range dems.MaxOrderItems {
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 200, dems.Details{SeatsPerCustomer: dems.MaxSeats}))
+		items += fmt.Sprintf("e%d*5 ", i)
+	}
+	s.ok(s.order("ann/o", 60, items), s.order("ann/o", 0, items), s.order("ann/o", 0, "e0*100"), s.order("ann/o", 0, "e1*100"))
+
+	for i := range dems.MaxSeats {
+		s.want(dems.OK, s.order(fmt.Sprint("ann/o", i), 0, "e2*1"))
+	}
+	s.step(dems.TooManySeats, s.order("ann/more", 0, "e2*1"))
+	s.ok(s.seats(dems.CancelEvent, "ann", "e2"))
+	s.wantText(len(factsOf(t, s.last.Facts)[0].Orders), "100")
+}
+
+func TestDamagedOrdersAreFound(t *testing.T) {
+	ticket := func(e *event, change func(*seat)) {
+		booking, _ := e.bookings.Get(1)
+		change(&booking)
+		e.bookings.Set(1, booking)
+	}
+
+	for name, c := range map[string]struct {
+		damage          func(*Machine, *event, *order)
+		digest, invalid bool
+	}{
+		"an order's ID":         {func(_ *Machine, _ *event, o *order) { o.id = "p" }, true, true},
+		"an order's state":      {func(_ *Machine, _ *event, o *order) { o.expires = 1 }, true, true},
+		"a lost item":           {func(_ *Machine, _ *event, o *order) { o.items = o.items[1:] }, true, true},
+		"items in other order":  {func(_ *Machine, _ *event, o *order) { o.items = []item{o.items[1], o.items[0]} }, true, false},
+		"a ticket's category":   {func(_ *Machine, e *event, _ *order) { ticket(e, func(s *seat) { s.category++ }) }, true, true},
+		"a ticket's order":      {func(_ *Machine, e *event, _ *order) { ticket(e, func(s *seat) { s.inOrder = false }) }, true, false},
+		"a lost check-in":       {func(_ *Machine, e *event, _ *order) { e.checkIns.Delete(1) }, true, false},
+		"a check-in of nothing": {func(_ *Machine, e *event, _ *order) { e.checkIns.Set(9, checkIn{}) }, true, true},
+		"a category's count":    {func(_ *Machine, e *event, _ *order) { e.quotas[1].booked-- }, false, true},
+		"a category's seats":    {func(_ *Machine, e *event, _ *order) { e.quotas[1].seats++ }, false, true},
+		"a lost line":           {func(_ *Machine, e *event, _ *order) { e.line = nil }, false, true},
+		"a lost ticket number":  {func(m *Machine, _ *event, _ *order) { m.tickets.remove(1) }, false, true},
+		"the key of codes":      {func(m *Machine, _ *event, _ *order) { m.codes.keys[0].secret[0]++ }, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTill(t)
+			s.do(s.event("a", 3, dems.Details{Categories: "box=2,stalls=2"}), s.order("ann/o", 0, "a*2/box a*1/stalls"),
+				s.seats(dems.JoinWaitlist, "bob", "a*2/box"))
+			s.want(dems.OK, s.scan("a", s.code("ann", 1)))
+
+			m := s.machine
+			_, e := m.find(s.item("a").Event)
+			c.damage(m, e, m.orders.at(0))
+			if digest, invalid := m.Recompute() != m.Digest(), m.CheckInvariants() != nil; digest != c.digest || invalid != c.invalid {
+				t.Errorf("the digest shows it: %t; the invariants do: %t", digest, invalid)
+			}
+		})
+	}
+}

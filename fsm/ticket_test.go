@@ -1,0 +1,262 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+)
+
+func TestBookingsFromBeforeLevel3AreTickets(t *testing.T) {
+	s := till{boxOfficeHarness(t)}
+	s.do(put(show, 1, dems.Details{}), own(dems.BookEvent, "TORC0001", show), own(dems.JoinWaitlist, "TORC0002", show))
+	list := dems.Command{Op: dems.ListWaitlist, By: user(tillManager), Event: key("seminar", "TORM100519"), Limit: 9}
+	reads := []dems.Command{own(dems.GetBookingSchedule, "TORC0001", show), own(dems.GetBooking, "TORC0001", show), list}
+
+	var before []string
+	for _, read := range reads {
+		result, _ := s.query(dems.OK, read)
+		before = append(before, fmt.Sprint(result))
+	}
+
+	s.change(raiseToCatalogue())
+	for i, read := range reads {
+		if result, version := s.query(dems.OK, read); fmt.Sprint(result) == before[i] || version != s.index {
+			t.Errorf("after the raise at %d, %s has version %d: %+v", s.index, read.Op, version, result)
+		}
+	}
+
+	s.ok(dems.Command{Op: dems.CheckIn, By: user(tillDoor), Event: list.Event, Code: s.code("TORC0001", 1)})
+	s.ok(s.ticket(dems.CancelTicket, tillManager, 1))
+	s.wantEffects(s.effects(), "TORC0002 booked waitlist")
+}
+
+func TestScheduleHasEachEventOnceWithItsTickets(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{Categories: "box=9,stalls=9"}), s.event("b", 9, dems.Details{}))
+	ordered := s.ok(s.order("ann/o1", 0, "b*1 a*2/box"))
+	s.ok(s.order("ann/o2", 0, "a*1/stalls"), s.order("ann/o3", 60, "a*1/stalls a*2/box"))
+
+	schedule, _ := s.schedule("ann")
+	var parts []string
+	for _, t := range schedule.Tickets {
+		parts = append(parts, s.partyText(t.Event, dems.Party{Seats: 1, Category: t.Category, OrderID: t.OrderID, Ticket: t.Number}))
+	}
+	for _, h := range schedule.Holds {
+		parts = append(parts, s.partyText(h.Event, h.Party))
+	}
+	s.wantText(parts, "[a*1/box@o1#2 a*1/box@o1#3 a*1/stalls@o2#4 b*1@o1#1 a*1/stalls@o3 a*2/box@o3]")
+	s.wantText(fmt.Sprint(len(schedule.Bookings), len(schedule.Captions)), "2 2")
+
+	booking, _ := s.query(dems.OK, s.seats(dems.GetBooking, "ann", "b"))
+	if code := ordered.Order.Items[0].Tickets[0].Code; code != s.code("ann", 1) || code != booking.Tickets[0].Code {
+		t.Error("order, schedule and booking have different codes")
+	}
+}
+
+func TestGuestListHasALineASeat(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{Categories: "box=9"}), s.order("ann/o", 0, "a*2/box"),
+		s.seats(dems.BookEvent, "bob", "a/box"), s.order("cat/p", 60, "a*3/box"), s.seats(dems.HoldSeat, "dan", "a/box"))
+	s.ok(s.scan("a", s.code("ann", 2)))
+
+	for held, want := range map[bool]string{
+		false: "ann box o #1, ann box o #2!, bob box  #3",
+		true:  "cat box p 1m0s, cat box p 1m0s, cat box p 1m0s, dan box  10m0s",
+	} {
+		for limit := 1; limit <= 4; limit++ {
+			list := dems.Command{Op: dems.ListBookings, By: user(tillManager), Event: s.item("a").Event, Limit: limit, OnlyHeld: held}
+
+			var lines []string
+			for more := true; more; more = list.After != 0 {
+				page, _ := s.query(dems.OK, list)
+				for _, guest := range page.Seats {
+					last := s.ticketsText([]dems.Ticket{{Number: guest.Number, CheckedIn: guest.CheckedIn}})
+					if held {
+						last = guest.Expires.Sub(s.now).String()
+					}
+					lines = append(lines, fmt.Sprint(guest.Customer.Name, " ", guest.Category, " ", guest.OrderID, " ", last))
+				}
+				list.After = page.Next
+			}
+			s.wantText(strings.Join(lines, ", "), want)
+		}
+	}
+}
+
+func TestChangedOrderKeepsCheckedInAndOldestTickets(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{}), s.event("b", 9, dems.Details{}), s.order("ann/o", 0, "a*5"))
+	s.ok(s.scan("a", s.code("ann", 5)), s.scan("a", s.code("ann", 3)))
+
+	s.wantOrder(s.ok(s.order("ann/o", 0, "a*3")), "o booked a*3#1#3!#5!")
+	s.refuseItem(dems.AlreadyCheckedIn, 1, s.order("ann/o", 0, "b*1 a*1"))
+	s.refuseItem(dems.AlreadyCheckedIn, noItem, s.order("ann/o", 0, "b*1"))
+	s.wantOrder(s.ok(s.by(tillManager, s.order("ann/o", 0, "a*1"))), "o booked a*1#3!")
+	s.wantText(s.view("a").CheckedIn, "1")
+}
+
+func TestOnlyAManagerCancelsATicketThatIsCheckedIn(t *testing.T) {
+	for name, end := range map[string]func(till) dems.Command{
+		"ticket": func(s till) dems.Command { return s.ticket(dems.CancelTicket, "ann", 1) },
+		"event":  func(s till) dems.Command { return s.seats(dems.CancelEvent, "ann", "a") },
+		"swap":   func(s till) dems.Command { return s.swap("ann", "a", "c") },
+		"order":  func(s till) dems.Command { return s.about(dems.CancelOrder, "ann/o") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTill(t)
+			s.do(s.event("a", 9, dems.Details{}), s.event("b", 9, dems.Details{}), s.event("c", 9, dems.Details{}),
+				s.seats(dems.BookEvent, "ann", "a*2"), s.order("ann/o", 0, "b*1"))
+			s.ok(s.scan("a", s.code("ann", 1)), s.scan("b", s.code("ann", 3)))
+
+			s.step(dems.AlreadyCheckedIn, s.by("ann", end(s)))
+			s.step(dems.AlreadyCheckedIn, s.by(tillShop, end(s)))
+			s.ok(s.by("MTLM0001", end(s)))
+			s.wantText(s.view("a").CheckedIn+s.view("b").CheckedIn+s.view("c").CheckedIn, "1")
+		})
+	}
+}
+
+func TestCancelTicket(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{}), s.order("ann/o", 0, "a*2"))
+	s.step(dems.UnknownTicket, s.ticket(dems.CancelTicket, "bob", 1))
+	s.step(dems.UnknownTicket, s.ticket(dems.CancelTicket, tillShop, 1<<63))
+	s.step(dems.ForbiddenRole, s.ticket(dems.CancelTicket, tillDoor, 1))
+
+	cancelled := s.ok(s.ticket(dems.CancelTicket, "ann", 1)).Tickets[0]
+	if cancelled != (dems.Ticket{Number: 1, Event: s.item("a").Event, Customer: s.user("ann"), OrderID: "o"}) {
+		t.Errorf("the answer is %+v", cancelled)
+	}
+	s.step(dems.UnknownTicket, s.ticket(dems.CancelTicket, "ann", 1))
+
+	s.ok(s.ticket(dems.CancelTicket, tillShop, 2))
+	s.wantFact("o cancelled, dropped a*1")
+	s.wantOrder(s.ok(s.order("ann/o", 0, "a*1")), "o booked a*1#3")
+}
+
+// TestTicketIsFoundAmongManyEvents has two events whose numbers end with the same 16 bits.
+func TestTicketIsFoundAmongManyEvents(t *testing.T) {
+	var m Machine
+	for number := range uint32(1<<16 + 2) {
+		e := &event{number: number}
+		m.events.Add(e)
+		if number%(1<<16) == 1 {
+			e.bookings.Set(uint64(number), seat{})
+			m.tickets.add(uint64(number), e)
+		}
+	}
+
+	for _, number := range []uint32{1, 1<<16 + 1} {
+		if l, found := m.findTicket(uint64(number)); !found || l.event.number != number {
+			t.Errorf("ticket %d is not found", number)
+		}
+	}
+}
+
+func TestTicketIsCheckedInOnce(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{}), s.event("b", 9, dems.Details{}), s.order("ann/o", 0, "a*2"))
+	code, cancelled := s.code("ann", 1), s.code("ann", 2)
+	s.ok(s.ticket(dems.CancelTicket, "ann", 2))
+
+	forged := code
+	forged[3] ^= 1
+	s.step(dems.UnknownTicket, s.scan("a", forged))
+	s.step(dems.UnknownTicket, s.scan("a", cancelled))
+	s.step(dems.EventNotFound, s.scan("none", code))
+	s.wantText(s.step(dems.WrongEvent, s.scan("b", code)).Tickets, "[]")
+	s.step(dems.ForbiddenCity, s.by("MTLD:gate", s.scan("a", code)))
+	s.step(dems.ForbiddenRole, s.by(tillShop, s.scan("a", code)))
+
+	_, before := s.schedule("ann")
+	second := s.by(tillManager, s.scan("a", code))
+	second.Time = s.now.Add(time.Second)
+	results := s.do(s.scan("a", code), second)
+
+	want := dems.Ticket{
+		Number: 1, Event: s.item("a").Event, Customer: s.user("ann"), OrderID: "o", CheckedIn: s.now, By: user(tillDoor),
+	}
+	s.wantText(fmt.Sprint(results[0].Outcome, " ", results[1].Code), "checkedIn already_checked_in")
+	if _, after := s.schedule("ann"); results[0].Tickets[0] != want || results[1].Tickets[0] != want || after <= before {
+		t.Errorf("the scans give %+v, and the schedule goes from version %d to %d", results, before, after)
+	}
+	s.wantExport("ann booking a*1@o#1!")
+
+	undo := s.ticket(dems.UndoCheckIn, tillDoor, 1)
+	undo.Event = s.item("b").Event
+	s.step(dems.NotCheckedIn, undo)
+	undo.Event = s.item("a").Event
+	s.wantText(s.ok(undo).Outcome, "undone")
+	s.step(dems.NotCheckedIn, undo)
+	s.wantText(s.view("a").CheckedIn, "0")
+	s.ok(s.scan("a", code))
+}
+
+func TestCodesAreInNoFactOrExport(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{}), s.order("ann/o", 0, "a*2"))
+	code := s.code("ann", 1)
+	s.do(s.scan("a", code), s.scan("a", code), s.order("ann/o", 0, "a*3"), s.ticket(dems.CancelTicket, "ann", 2))
+
+	if bytes.Contains(s.machine.History().Tail, code[:]) {
+		t.Error("the history has a code")
+	}
+	for line := range s.machine.Picture().Export(dems.City{}) {
+		if line.Tickets != nil && (*line.Tickets)[0].Code != (dems.TicketCode{}) {
+			t.Error("the export has a code")
+		}
+	}
+}
+
+func TestCodesDependOnTheSecret(t *testing.T) {
+	codeWith := func(secret byte) dems.TicketCode {
+		s, raise := till{newHarness(t)}, raiseToCatalogue()
+		raise.Secret[15] = secret
+		s.change(raise)
+		s.ok(s.event("a", 9, dems.Details{}), s.order("ann/o", 0, "a*1"))
+		return s.code("ann", 1)
+	}
+
+	// Tickets are printed, so their codes must never change.
+	s := newTill(t)
+	s.wantText(codeWith(1), "ETGRN6CWD7XWE4D6QTKT57WWL4")
+	if codeWith(2) == codeWith(1) {
+		t.Error("two secrets give one code")
+	}
+}
+
+func TestRestoredClusterKeepsOldCodesAndNeverRepeatsLaterOnes(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 9, dems.Details{}), s.order("ann/o", 0, "a*1"))
+	kept := s.code("ann", 1)
+	s.ok(s.event("a", 0, dems.Details{Date: dems.Date{Year: 32, Month: 1, Day: 1}}))
+
+	former := till{new(*s.harness)}
+	former.restart()
+	former.ok(former.order("bob/o", 0, "a*1"))
+	lost := former.code("bob", 2)
+
+	s.restore()
+	s.ok(s.order("cat/o", 0, "a*1"))
+	s.restore()
+	if early := s.code("cat", 2); early != (dems.TicketCode{}) {
+		t.Errorf("before its raise the restored cluster issues %s", early)
+	}
+	s.step(dems.UnknownTicket, s.scan("a", lost))
+
+	raise := raiseToCatalogue()
+	raise.Cluster, raise.Secret = cluster.ID{2}, [16]byte{7}
+	s.change(raise)
+	_, version := s.query(dems.OK, s.about(dems.GetOrder, "cat/o"))
+	if version != s.index || s.code("ann", 1) != kept {
+		t.Errorf("after the raise at %d the order has version %d, or an old ticket another code", s.index, version)
+	}
+
+	s.step(dems.UnknownTicket, s.scan("a", lost))
+	s.ok(s.scan("a", kept), s.scan("a", s.code("cat", 2)))
+}
