@@ -105,12 +105,13 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 		return false
 	}
 
+	losesTicket := command.Op == dems.CancelTicket && growth == -1 // it has no lookup, as Removes would need
 	holds := map[dems.Effect]bool{
 		dems.Reads:         growth == 0 && result.Outcome == dems.NoOutcome,
 		dems.Adds:          (growth > 0 || held) && foundAfter,
 		dems.AddsOrChanges: (growth > 0) != foundBefore && foundAfter,
-		dems.Changes:       growth == 0 && result.Outcome != dems.NoOutcome,
-		dems.Removes:       growth < 0 && (foundBefore || described.Lookup == 0),
+		dems.Changes:       (growth == 0 || losesTicket) && result.Outcome != dems.NoOutcome,
+		dems.Removes:       growth < 0 && foundBefore,
 	}
 	if !holds[described.Effect] {
 		t.Errorf("Effect or Lookup is wrong: the state grows by %d; found before: %t, after: %t",
