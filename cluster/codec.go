@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -187,10 +188,20 @@ func List[T any](c *Codec, list *[]T, limit, size int, element func(*Codec, *T))
 			*list = make([]T, count)
 		}
 	}
+
+	start := len(c.data)
 	for i := range *list {
+		if i == sampledElements && !c.reading {
+			sampled := len(c.data) - start
+			c.data = slices.Grow(c.data, (sampled/sampledElements+4)*(count-i))
+		}
 		element(c, &(*list)[i])
 	}
 }
+
+// sampledElements is after how many elements a writer makes room for the rest of a list, and a little more.
+// Appending alone would copy a long list five times over.
+const sampledElements = 1024
 
 // Append appends the binary form of a value, given the function for its fields.
 func Append[T any](dst []byte, value *T, fields func(*Codec, *T)) []byte {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"dems"
 )
@@ -36,7 +37,11 @@ func AppendEntry(dst []byte, entry *Entry) []byte {
 }
 
 // DecodeEntry is the inverse of AppendEntry. The entry shares no memory with data.
-func DecodeEntry(data []byte) (Entry, error) {
+func DecodeEntry(data []byte) (Entry, error) { return DecodeEntryInto(nil, data) }
+
+// DecodeEntryInto is DecodeEntry that puts the commands of a batch into some memory, if they fit. It must
+// be zero up to its capacity. Fresh memory for every batch costs a node a tenth of its time.
+func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
 	data, stamp, err := unstamp(data)
 	if err != nil {
 		return Entry{}, fmt.Errorf("stamp of an entry: %w", err)
@@ -52,7 +57,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(data[len(data)-4:]) {
 		return Entry{}, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
 	}
-	c, entry := NewReader(body[1:]), Entry{Time: stamp}
+	c, entry := NewReader(body[1:]), Entry{Time: stamp, Batch: Batch{Commands: commands[:0]}}
 	if entryFields(c, &entry); c.Finish() != nil {
 		return Entry{}, fmt.Errorf("entry: %w", c.Err())
 	}
@@ -92,8 +97,18 @@ func entryFields(c *Codec, entry *Entry) {
 func batchFields(c *Codec, batch *Batch) {
 	c.Uints(&batch.Session, &batch.Number)
 	c.Check(batch.Session != 0 && batch.Number != 0, "batch without a session or a number")
-	List(c, &batch.Commands, MaxStreamCommands, minCommandBytes, CommandFields)
-	c.Check(len(batch.Commands) > 0, "empty batch")
+
+	count := len(batch.Commands)
+	Integer(c, &count, MaxStreamCommands)
+	c.Check(count > 0, "empty batch")
+	c.Check(!c.reading || count <= len(c.data)/minCommandBytes, "truncated")
+	if c.reading && c.err == nil {
+		batch.Commands = slices.Grow(batch.Commands, count)[:count]
+	}
+
+	for i := range batch.Commands {
+		CommandFields(c, &batch.Commands[i])
+	}
 }
 
 // CommandFields are the common fields of all commands, then the parameters of the operation. The

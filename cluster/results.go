@@ -73,7 +73,7 @@ const (
 
 func flagsOf(r *dems.Result) (flags uint64) {
 	for i, there := range [...]bool{
-		r.Replayed, r.Event != dems.EventView{}, r.Booking != dems.EventKey{}, r.Old != dems.EventKey{},
+		r.Replayed, isView(&r.Event), isKey(&r.Booking), isKey(&r.Old),
 		r.Customer != dems.UserID{}, len(r.Affected) > 0, len(r.Events) > 0, len(r.Bookings) > 0,
 		len(r.Seats) > 0, anyView(r, isExtendedView), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
 		len(r.Captions) > 0, r.Label != "", r.Party != dems.Party{}, r.Order != nil, r.New, len(r.Tickets) > 0,
@@ -84,6 +84,13 @@ func flagsOf(r *dems.Result) (flags uint64) {
 		}
 	}
 	return flags
+}
+
+// isKey and isView report whether a value is not zero. Every result is asked, and == is slow for these.
+func isKey(k *dems.EventKey) bool { return k.Type != 0 || k.TypeName != "" || k.ID != dems.EventID{} }
+
+func isView(e *dems.EventView) bool {
+	return isKey(&e.Key) || e.Capacity != 0 || e.Booked != 0 || isExtendedView(e) || hasTicketing(e)
 }
 
 func anyView(r *dems.Result, has func(*dems.EventView) bool) bool {

@@ -32,7 +32,7 @@ func (m *Machine) applyBatch(b *cluster.Batch, entry []byte, applied *Applied) {
 // execute executes the commands of a batch in their order. The results name the entry.
 func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied *Applied) {
 	applied.Commands = len(commands)
-	results := cluster.NewWriter(make([]byte, 0, resultBytes*len(commands)))
+	results := cluster.NewWriter(m.results[:0])
 	count := uint64(len(commands))
 	results.Uint(&count)
 
@@ -69,11 +69,15 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 
 	m.expireKeys()
 	results.Fixed(entry[:])
-	applied.Results = bytes.Clone(results.Data())
+	applied.Results = results.Data()
+	if cap(applied.Results) <= reusedResultBytes {
+		m.results, applied.Results = applied.Results, bytes.Clone(applied.Results)
+	}
 }
 
-// resultBytes is the memory reserved for the result of each command, in bytes. Most fit.
-const resultBytes = 64
+// reusedResultBytes is the most memory that the machine keeps for writing results. It is enough for a full
+// batch of orders.
+const reusedResultBytes = 1 << 20
 
 // admit advances the clock to a command, and returns the refusal that leaves no other trace, or OK.
 // size is that of the batch's results or facts so far.

@@ -35,6 +35,8 @@ type Machine struct {
 	idle          []uint32          // customers with own IDs that were left with nothing
 	timedWork     int               // how many more holds and waits may end because their time is over
 	writer        cluster.Codec     // see writerOf
+	commands      []dems.Command    // zero memory for the next batch
+	results       []byte            // memory for the results of the next batch
 	encoded       []byte            // memory for the last request that had a key
 }
 
@@ -107,8 +109,9 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 	if err := m.expect(index); err != nil {
 		return Applied{}, err
 	}
-	entry, err := cluster.DecodeEntry(data)
+	entry, err := cluster.DecodeEntryInto(m.commands, data)
 	if err != nil {
+		m.commands = nil // it may have some
 		return Applied{}, fmt.Errorf("index %d: %w", index, err)
 	}
 	if entry.Kind == cluster.RestoreEntry && entry.Backup != m.BackupID() {
@@ -128,6 +131,8 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 	switch entry.Kind {
 	case cluster.BatchEntry:
 		m.applyBatch(&entry.Batch, cluster.Unstamped(data), &applied)
+		m.commands = entry.Batch.Commands
+		clear(m.commands)
 	case cluster.TimeEntry:
 		applied.Refused = m.applyTime(&applied)
 	case cluster.VerdictEntry:
