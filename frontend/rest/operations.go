@@ -13,8 +13,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// usualOrderBytes is the memory reserved for the answer with an order. One with four tickets fits.
-const usualOrderBytes = 640
+// usualAnswerBytes is the memory reserved for a frequent answer. An order with four tickets fits.
+const usualAnswerBytes = 512
 
 // operations serves the routes that a dems.Op describes.
 type operations struct {
@@ -87,8 +87,10 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 
 	if result.Order != nil {
 		x.header.Set("Cache-Control", "no-store") // it has codes; the other answers with codes are those to GET
+	}
+	if api.IsFrequent(command.Op, result) {
 		x.header.Set("Content-Type", jsonType)
-		x.output = api.AppendOrderBody(slices.Grow(x.output, usualOrderBytes), result)
+		x.output = api.AppendFrequent(slices.Grow(x.output, usualAnswerBytes), result)
 		return nil
 	}
 

@@ -94,7 +94,7 @@ Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"bookings":[{"customerID":"MTLC0001"}],"next":"17"}`},
+{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"bookings":[{"customerID":"MTLC0001","ticket":17}],"next":"17"}`},
 		{"nobody has booked", "listBookings", dems.Result{Event: event}, `200
 Cache-Control: no-store
 Content-Type: application/json

@@ -52,15 +52,12 @@ func (a *answerEncoder) result(number int, command *dems.Command, replies *front
 		a.text(`,"replayed":true`)
 	}
 
-	isBooking := command.Op == dems.BookEvent || command.Op == dems.CancelEvent
 	a.text(`,"body":`)
 	switch {
 	case result.Code != dems.OK:
 		a.problemBody(result, a.advise(command, result.Code), sequence)
-	case isBooking && len(result.Tickets) == 0:
-		a.bookingBody(result)
-	case result.Order != nil:
-		a.output = api.AppendOrderBody(a.output, result)
+	case api.IsFrequent(command.Op, result):
+		a.output = api.AppendFrequent(a.output, result)
 	default:
 		a.value(api.ResultBody(command.Op, result))
 	}
@@ -99,36 +96,6 @@ func (a *answerEncoder) describe(sequence uint64, agreeing, asked int) {
 		a.number(`,"votes":"`, uint64(agreeing))
 		a.number("/", uint64(asked))
 		a.text(`"`)
-	}
-}
-
-// bookingBody adds the JSON of Result.Body for a booking or a cancellation, which most lines are.
-// It takes a tenth of the library's time.
-func (a *answerEncoder) bookingBody(result *dems.Result) {
-	a.text(`{"outcome":"`)
-	a.text(result.Outcome.String())
-	a.text(`","booking":{"customerID":"`)
-	a.output = result.Customer.AppendText(a.output)
-	a.text(`","eventID":"`)
-	a.output = result.Booking.ID.AppendText(a.output)
-	if result.Booking.Type != 0 { // see api.Shorten
-		a.text(`","eventType":"`)
-		a.text(result.Booking.TypeString())
-	}
-	a.text(`"`)
-	a.party(&result.Party)
-	a.text("}}")
-}
-
-// party adds the members of a party that are set.
-func (a *answerEncoder) party(party *dems.Party) {
-	if party.Seats != 0 {
-		a.number(`,"seats":`, uint64(party.Seats))
-	}
-	a.output = api.AppendWord(a.output, `,"category":"`, party.Category)
-	a.output = api.AppendWord(a.output, `,"orderID":"`, party.OrderID)
-	if party.Ticket != 0 {
-		a.number(`,"ticket":`, party.Ticket)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"dems"
 )
 
-func TestOrderBodyIsThatOfTheLibrary(t *testing.T) {
+func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
 	short, _ := dems.ParseEventID("TORM100531")
 	items := []dems.OrderItem{
@@ -26,11 +26,22 @@ func TestOrderBodyIsThatOfTheLibrary(t *testing.T) {
 		{Order: &dems.Order{ID: "A:1", Customer: customer, State: dems.Booked, Items: items}},
 		{Outcome: dems.Held, Order: &dems.Order{ID: "b", Customer: customer, State: dems.Held, Expires: at, Items: items[:1]}},
 		{Outcome: dems.Released, Order: &dems.Order{ID: "c", Customer: customer, State: dems.Released}},
+		{Outcome: dems.Booked, Customer: customer, Booking: items[0].Event},
+		{Outcome: dems.Cancelled, Customer: customer, Booking: dems.EventKey{ID: short}},
+		{
+			Outcome: dems.Booked, Customer: customer, Booking: items[1].Event,
+			Party: dems.Party{Seats: 2, Category: "box", OrderID: "a", Ticket: 812},
+		},
 	} {
-		text := AppendOrderBody(nil, &result)
-		library, err := json.Marshal(result.Body(dems.PutOrder))
-		if err != nil {
-			t.Fatal(err)
+		op := dems.BookEvent
+		if result.Order != nil {
+			op = dems.PutOrder
+		}
+
+		text := AppendFrequent(nil, &result)
+		library, err := json.Marshal(result.Body(op))
+		if err != nil || !IsFrequent(op, &result) {
+			t.Fatalf("%s is not frequent (%v)", text, err)
 		}
 
 		var got, want any // the library puts an own type last

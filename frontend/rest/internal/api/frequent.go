@@ -1,0 +1,110 @@
+package api
+
+import (
+	"encoding/base32"
+	"strconv"
+	"time"
+
+	"dems"
+)
+
+// ticketCodes writes what dems.TicketCode.String returns, without allocating.
+var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
+
+// IsFrequent reports whether AppendFrequent writes the answer to a successful operation: that is a booking, a
+// cancellation or an order, which most answers are.
+func IsFrequent(op dems.Op, result *dems.Result) bool {
+	isBooking := op == dems.BookEvent || op == dems.CancelEvent
+	return result.Order != nil || isBooking && len(result.Tickets) == 0
+}
+
+// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. No text in it needs escaping.
+func AppendFrequent(dst []byte, result *dems.Result) []byte {
+	dst = append(dst, '{')
+	if result.Outcome != dems.NoOutcome {
+		dst = append(appendWord(dst, `"outcome":"`, result.Outcome.String()), ',')
+	}
+
+	if result.Order != nil {
+		return append(appendOrder(dst, result.Order), '}')
+	}
+	return append(appendBooking(dst, result), '}')
+}
+
+func appendBooking(dst []byte, result *dems.Result) []byte {
+	dst = append(result.Customer.AppendText(append(dst, `"booking":{"customerID":"`...)), '"')
+	dst = append(result.Booking.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	dst = appendWord(dst, `,"eventType":"`, result.Booking.TypeString()) // Shorten may have left it out
+
+	party := &result.Party
+	dst = appendNumber(dst, `,"seats":`, uint64(party.Seats))
+	dst = appendWord(dst, `,"category":"`, party.Category)
+	dst = appendWord(dst, `,"orderID":"`, party.OrderID)
+	return append(appendNumber(dst, `,"ticket":`, party.Ticket), '}')
+}
+
+func appendOrder(dst []byte, order *dems.Order) []byte {
+	dst = appendWord(dst, `"order":{"orderID":"`, order.ID)
+	dst = append(order.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
+	dst = appendWord(dst, `,"state":"`, order.State.String())
+	dst = appendInstant(dst, `,"expires":"`, order.Expires)
+
+	dst = append(dst, `,"items":[`...)
+	for i := range order.Items {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendItem(dst, &order.Items[i])
+	}
+	return append(dst, "]}"...)
+}
+
+func appendItem(dst []byte, item *dems.OrderItem) []byte {
+	dst = appendWord(dst, `{"eventType":"`, item.Event.TypeString())
+	dst = append(item.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
+	dst = strconv.AppendUint(append(dst, `,"seats":`...), uint64(item.Seats), 10)
+	dst = appendWord(dst, `,"category":"`, item.Category)
+	if len(item.Tickets) == 0 {
+		return append(dst, '}')
+	}
+
+	dst = append(dst, `,"tickets":[`...)
+	for i := range item.Tickets {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendTicket(dst, &item.Tickets[i])
+	}
+	return append(dst, "]}"...)
+}
+
+func appendTicket(dst []byte, ticket *dems.Ticket) []byte {
+	dst = strconv.AppendUint(append(dst, `{"ticket":`...), ticket.Number, 10)
+	if ticket.Code != (dems.TicketCode{}) {
+		dst = append(ticketCodes.AppendEncode(append(dst, `,"code":"`...), ticket.Code[:]), '"')
+	}
+	return append(appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn), '}')
+}
+
+// appendWord appends a member whose value needs no escaping, unless that is empty. The text before the value ends
+// with its opening quote.
+func appendWord(dst []byte, before, word string) []byte {
+	if word == "" {
+		return dst
+	}
+	return append(append(append(dst, before...), word...), '"')
+}
+
+func appendNumber(dst []byte, before string, number uint64) []byte {
+	if number == 0 {
+		return dst
+	}
+	return strconv.AppendUint(append(dst, before...), number, 10)
+}
+
+func appendInstant(dst []byte, before string, instant time.Time) []byte {
+	if instant.IsZero() {
+		return dst
+	}
+	return append(instant.AppendFormat(append(dst, before...), time.RFC3339Nano), '"')
+}
