@@ -55,7 +55,7 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []lot, result 
 	w := want{event: e, category: e.categoryNamed(command.Category), seats: command.Seats}
 	for _, l := range old {
 		r.free(l)
-		w.seats = l.size()
+		w.seats += l.size()
 	}
 	if h, held := c.plainHold(e); held {
 		r.free(h.lot(e))
