@@ -21,6 +21,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(snapshotBytes(f, New(dems.DefaultCities()).Snapshot()))
 	f.Add(snapshotBytes(f, boxOfficeMachine(f).Snapshot()))
 	f.Add(snapshotBytes(f, catalogueMachine(f).Snapshot()))
+	f.Add(snapshotBytes(f, orderMachine(f).Snapshot()))
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte(snapshotMagic))
 	for _, at := range []int{20, 60, 100, 200, 300, 500, len(whole) - 40} {
@@ -116,6 +117,24 @@ func FuzzApplyAtLevel3(f *testing.F) {
 		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, catalogueMachine(t), data) })
+}
+
+// FuzzApplyOrders is FuzzApply for a machine with orders, categories and a check-in.
+func FuzzApplyOrders(f *testing.F) {
+	var s till
+	tickets := []dems.Ticket{{Number: 1}}
+	orderMachine(f).codes.fillIn(tickets)
+
+	for _, command := range []dems.Command{
+		s.order("ann/o", 0, "a*1/box a*1/pit"), s.order("ann/p", 0, "a*1/box"), s.order("bob/o", 9, "b*1 a*1/pit"),
+		s.about(dems.CancelOrder, "ann/p"), s.ticket(dems.CancelTicket, tillManager, 2), s.scan("a", tickets[0].Code),
+		s.seats(dems.BookEvent, "cat", "a*1/pit"), s.removal("a", dems.Rebook), s.removal("b", dems.Rebook),
+		s.event("a", 9, dems.Details{Categories: "box=4,pit=1", SeatsPerCustomer: 1}),
+	} {
+		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k")}}
+		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, orderMachine(t), data) })
 }
 
 func tryEntry(t *testing.T, m *Machine, data []byte) {

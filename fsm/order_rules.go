@@ -165,18 +165,23 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 		}
 	}
 
-	wasBooked := former != nil && !former.isHeld()
 	for _, w := range r.wanted {
-		switch {
-		case next.isHeld():
+		if next.isHeld() {
 			m.hold(w.event, m.newHold(next.seat(w.category), w.seats, next.expires))
-		case !wasBooked:
-			m.book(w.event, next.seat(w.category), w.seats)
-		case w.seats > w.kept:
-			m.book(w.event, next.seat(w.category), w.seats-w.kept)
+		} else if lacking := w.seats - r.keptTickets(w); lacking > 0 {
+			m.book(w.event, next.seat(w.category), lacking)
 		}
 	}
 	return next
+}
+
+// keptTickets returns how many of the kept seats of a want are tickets already, and not held.
+func (r *seatRequest) keptTickets(w want) uint32 {
+	isBooked := func(l lot) bool { return l.event == w.event && l.category == w.category && !l.isHeld() }
+	if !slices.ContainsFunc(r.freed, isBooked) {
+		return 0
+	}
+	return w.kept
 }
 
 // shrink gives up what an order does not keep of a lot, and notes that for the next fact.

@@ -188,6 +188,15 @@ func TestItemTakesOverHoldsOffersAndWaits(t *testing.T) {
 		"bob booked a*1#1 waitlist")
 }
 
+func TestBookedOrderBooksTheHoldThatItTakesOver(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("a", 2, dems.Details{}), s.event("b", 3, dems.Details{}), s.order("ann/o", 0, "a*1"),
+		s.seats(dems.HoldSeat, "ann", "b*2"))
+
+	s.ok(s.order("ann/o", 0, "a*1 b*3"))
+	s.wantFact("o booked a*1#1 b*3#2#3#4, ann released b*2 order")
+}
+
 func TestRemovalMovesACustomersSeatsTogether(t *testing.T) {
 	s := newTill(t)
 	s.ok(s.event("a", 20, dems.Details{}), s.seats(dems.BookEvent, "old", "a"),
@@ -249,6 +258,19 @@ func TestLargestOrders(t *testing.T) {
 	s.step(dems.TooManySeats, s.order("ann/more", 0, "e2*1"))
 	s.ok(s.seats(dems.CancelEvent, "ann", "e2"))
 	s.wantText(len(factsOf(t, s.last.Facts)[0].Orders), "100")
+}
+
+// orderMachine returns a machine with every kind of record that orders bring, and two keys of codes.
+func orderMachine(t testing.TB) *Machine {
+	s := newTill(t)
+	s.do(s.event("a", 5, dems.Details{Categories: "box=3,pit=3"}), s.event("b", 3, dems.Details{}),
+		s.order("ann/o", 0, "a*2/box b*1"))
+	s.restore()
+	s.change(raiseToCatalogue())
+
+	s.do(s.order("ann/p", 60, "a*1/box a*1/pit"), s.seats(dems.HoldSeat, "bob", "b*2"),
+		s.seats(dems.JoinWaitlist, "cat", "a*2/pit"), s.scan("a", s.code("ann", 2)))
+	return s.machine
 }
 
 func TestDamagedOrdersAreFound(t *testing.T) {

@@ -222,7 +222,12 @@ func TestDamageAtLevel3IsFound(t *testing.T) {
 
 // TestRestoreRefusesAnyChangedByteAtLevel3 changes each byte and makes the checksums right again.
 func TestRestoreRefusesAnyChangedByteAtLevel3(t *testing.T) {
-	whole := snapshotBytes(t, catalogueMachine(t).Snapshot())
+	t.Run("catalogue", func(t *testing.T) { refusesAnyChangedByte(t, catalogueMachine(t)) })
+	t.Run("orders", func(t *testing.T) { refusesAnyChangedByte(t, orderMachine(t)) })
+}
+
+func refusesAnyChangedByte(t *testing.T, m *Machine) {
+	whole := snapshotBytes(t, m.Snapshot())
 	for at := range len(whole) - 16 {
 		data := bytes.Clone(whole)
 		data[at] ^= 1 << (at % 8)
