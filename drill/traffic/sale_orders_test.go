@@ -50,7 +50,7 @@ func newOrderSale(t *testing.T, w *wire, customers, seats, clients int) *OrderSa
 
 // runOrderSale runs a sale until it is over, or for so long, and settles it. It stands in for the consumer of the
 // changes, and for the leader that ends holds.
-func runOrderSale(t *testing.T, s *OrderSale, limit time.Duration) {
+func runOrderSale(t *testing.T, w *wire, s *OrderSale, limit time.Duration) {
 	t.Helper()
 	ctx, stop := context.WithTimeout(t.Context(), limit)
 	ended := make(chan error)
@@ -69,10 +69,9 @@ func runOrderSale(t *testing.T, s *OrderSale, limit time.Duration) {
 	}
 
 	for !s.IsOver() && wait.For(ctx, 500*time.Millisecond) {
-		// The refusal is in the log, so the cluster learns the time.
-		_, _ = s.traffic.API.As(s.shop).Do(t.Context(), dems.Command{
-			Op: dems.LeaveWaitlist, Customer: s.group.programme.customer(s.shop.City, 1<<20), Event: s.group.events[0],
-		})
+		if err := w.cluster.EndDue(); err != nil {
+			t.Error(err)
+		}
 		follow()
 	}
 	stop()
@@ -121,7 +120,7 @@ func TestOrderSale(t *testing.T) {
 			return forward(request)
 		}
 		s := newOrderSale(t, w, customers, seats, 8)
-		runOrderSale(t, s, time.Minute)
+		runOrderSale(t, w, s, time.Minute)
 
 		if found := broken(s.Findings()); len(found) > 0 || !s.IsOver() || len(s.Notes()) > 0 {
 			t.Errorf("found %q, notes %q", found, s.Notes())
@@ -146,8 +145,9 @@ func TestOrderSale(t *testing.T) {
 func TestSmallestOrderSales(t *testing.T) {
 	for seats := 1; seats <= 3; seats++ {
 		synctest.Test(t, func(t *testing.T) {
-			s := newOrderSale(t, newWire(t), 2*seats, seats, 2)
-			runOrderSale(t, s, time.Minute)
+			w := newWire(t)
+			s := newOrderSale(t, w, 2*seats, seats, 2)
+			runOrderSale(t, w, s, time.Minute)
 
 			if found := broken(s.Findings()); len(found) > 0 || s.Figures().Admitted != seats {
 				t.Errorf("%+v, found %q", s.Figures(), found)
@@ -158,8 +158,9 @@ func TestSmallestOrderSales(t *testing.T) {
 
 func TestInterruptedOrderSaleFindsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newOrderSale(t, newWire(t), 200, 100, 8)
-		runOrderSale(t, s, 1400*time.Millisecond)
+		w := newWire(t)
+		s := newOrderSale(t, w, 200, 100, 8)
+		runOrderSale(t, w, s, 1400*time.Millisecond)
 
 		if found := broken(s.Findings()); len(found) > 0 || s.IsOver() || s.Figures().Sold == 0 {
 			t.Errorf("%+v, found %q", s.Figures(), found)
@@ -264,7 +265,7 @@ func TestOrderSaleFindsWrongClusters(t *testing.T) {
 				w := newWire(t)
 				w.planted = test.planted
 				s := newOrderSale(t, w, 80, 40, 4)
-				runOrderSale(t, s, 20*time.Second)
+				runOrderSale(t, w, s, 20*time.Second)
 				expectBroken(t, s.Findings(), test.found)
 			})
 		})
@@ -279,7 +280,7 @@ func TestNoCodeIsKept(t *testing.T) {
 			return rewritten(forward(request), `"state":"booked"`, `"state":"held"`)
 		}
 		s := newOrderSale(t, w, 20, 10, 4)
-		runOrderSale(t, s, time.Minute)
+		runOrderSale(t, w, s, time.Minute)
 		expectBroken(t, s.Findings(), `^impossible answers: .*"code":"…"`)
 
 		var kept strings.Builder

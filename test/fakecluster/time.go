@@ -1,0 +1,17 @@
+package fakecluster
+
+import (
+	"time"
+
+	"dems/cluster"
+)
+
+// EndDue ends the holds and sales that are due by now, as a leader does by itself. It needs level 2.
+func (c *Cluster) EndDue() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	now := time.Now().UTC().Truncate(time.Millisecond)
+	_, err := c.applyLocked(cluster.Entry{Kind: cluster.TimeEntry, Time: cluster.Time{AtLeast: now, AtMost: now}})
+	return err
+}
