@@ -5,6 +5,7 @@ package test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -216,12 +217,22 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 }
 
 // testPageTitlesAtLevel2 fills the target that a manager has agreed to, where no target can be named.
-func testPageTitlesAtLevel2(_ *testing.T, p *consoleProxy) {
+func testPageTitlesAtLevel2(t *testing.T, p *consoleProxy) {
 	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=2", "")
 	p.add(friday, 5, 1)
 	p.put(friday, eventFields{"title": "Hamlet"})
 	p.put(saturday, eventFields{"title": "Hamlet", "capacity": 1})
 	p.put("seminar/TORM220533", eventFields{"title": "Peter Pan", "capacity": 5})
+
+	// The page learns the level without a request that is refused.
+	p.on("GET /v1/(events|types|settings|registry)\\?", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		answer := httptest.NewRecorder()
+		frontEnd.ServeHTTP(answer, r)
+		if answer.Code >= 400 && r.Context().Err() == nil {
+			t.Errorf("%s: %s", r.URL, answer.Body)
+		}
+		answerWith(answer.Code, "application/json", answer.Body.String())(w, r, nil)
+	})
 
 	w := p.open("TORM0001", 1400)
 	w.clickOn(fmt.Sprintf("[value=%q]", friday))

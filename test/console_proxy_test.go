@@ -249,6 +249,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"theatre's customer", testPageOwnCustomer},
 		{"theatre's manager", testPageOwnManager},
 		{"titles at level 2", testPageTitlesAtLevel2},
+		{"orders", testPageOrders},
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},
 		{"cut backup", testPageCutBackup},

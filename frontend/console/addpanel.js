@@ -131,7 +131,8 @@ export class AddPanel {
   render() {
     const {boxOffice, hasCatalogue} = this.view.session;
     const isKnown = boxOffice.value !== undefined;
-    const fields = detailFields(this.typed, {endsFrom: hasCatalogue ? this.typed.date || this.date : undefined});
+    const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
+    const fields = detailFields(this.typed, {endsFrom, hasTerms: hasCatalogue});
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
@@ -186,7 +187,8 @@ export class AddPanel {
   /** @param {Clash} clash */
   #question({draft, existing}) {
     const name = existing.title ? html`“<bdi>${existing.title}</bdi>”` : 'It';
-    const facts = [name, ` has ${count(existing.capacity, 'seat')} and ${count(existing.booked, 'booking')}.`];
+    const booked = count(existing.booked, (existing.seatsPerCustomer ?? 1) > 1 ? 'booked seat' : 'booking');
+    const facts = [name, ` has ${count(existing.capacity, 'seat')} and ${booked}.`];
     const changes = hasDetails(draft) && differences(existing, {...existing, ...draft.details});
 
     const {session} = this.view;

@@ -3,6 +3,7 @@
 import {daysInFull, when, whenInFull} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
 import {html} from './markup.js';
+import {merged, tally} from './seats.js';
 import {count} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -179,12 +180,15 @@ export function about(details, now) {
 }
 
 /**
- * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list.
+ * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list. A held order is
+ * one hold, and ends with all of its items.
  * @param {import('./types.js').Effect[]} released
  */
 export function endings(released) {
-  const holds = released.filter(({outcome}) => outcome === 'released').length;
-  const waits = released.length - holds;
-  const parts = [holds && count(holds, 'hold'), waits && `${count(waits, 'place')} on the waiting list`];
+  const held = released.filter(({outcome}) => outcome === 'released');
+  const holds = merged(held, ({customerID, orderID = ''}) => `${customerID} ${orderID}`);
+  const waits = released.filter(({outcome}) => outcome === 'left').length;
+
+  const parts = [holds.length > 0 && tally(holds, 'hold'), waits && `${count(waits, 'place')} on the waiting list`];
   return parts.filter(Boolean).join(' and ');
 }

@@ -1,16 +1,20 @@
-// A customer's claims to seats that are not booked yet: holds, offers, and places on waiting lists.
+// A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
 
 import {caption, duration, kindOf} from './captions.js';
 import {daysInFull} from './dates.js';
 import {catchFocus, focusOn} from './input.js';
 import {html} from './markup.js';
 import {blockedIf, confirmation} from './parts.js';
+import {groupBy, partyOf} from './seats.js';
 import {eventOf, keyOf} from './words.js';
 
 /** @typedef {import('./types.js').EventKey} EventKey */
 /** @typedef {import('./types.js').Hold} Hold */
 /** @typedef {import('./types.js').Wait} Wait */
 /** @typedef {'row' | 'ticket'} Place Where a button stands. */
+
+const main = html`class="main"`;
+const quiet = html`class="quiet"`;
 
 /** Claims is the part of the customer's view that joins and leaves lists, and books and releases holds. */
 export class Claims {
@@ -19,7 +23,11 @@ export class Claims {
 
   /** @type {import('./types.js').Handlers} */
   handlers = {
-    join: (button) => this.#join(eventOf(button.value)),
+    join: (button) => {
+      const event = eventOf(button.value);
+      this.view.askedAt = button.value;
+      return this.view.asksForSeats(event) || this.join(event);
+    },
     leave: (button) => {
       this.view.dropIntentions();
       this.leaving = {key: button.value, place: button.dataset.place};
@@ -27,6 +35,8 @@ export class Claims {
     confirm: () => this.leaving && this.#leave(this.leaving),
     take: (button) => this.#sendFromSide('Booking', 'POST', 'bookings', eventOf(button.value)),
     release: (button) => this.#sendFromSide('Releasing', 'DELETE', `holds/${button.value}`, eventOf(button.value)),
+    takeOrder: (button) => this.#bookOrder(button.value),
+    releaseOrder: (button) => this.#sendOrder('Releasing', button.value, 'DELETE', '?state=held'),
   };
 
   /** @param {import('./events.js').EventsView} view */
@@ -63,10 +73,37 @@ export class Claims {
     }
   }
 
-  /** @param {EventKey} event */
-  #join(event) {
-    this.view.askedAt = keyOf(event);
-    return this.view.send(`Joining the waiting list of ${this.view.label(event)}`, 'POST', 'waits', event);
+  /**
+   * @param {EventKey} event
+   * @param {import('./types.js').Party} [party] if there was a choice
+   */
+  async join(event, party) {
+    const body = {eventType: event.eventType, eventID: event.eventID, ...party};
+    await this.view.send(`Joining the waiting list of ${this.view.label(event, party)}`, 'POST', 'waits', body);
+    catchFocus(`.ev button[value="${keyOf(event)}"]`);
+  }
+
+  /**
+   * bookOrder confirms a held order with the items that the page shows.
+   * @param {string} id
+   */
+  #bookOrder(id) {
+    const held = this.holds.filter(({orderID}) => orderID === id);
+    const items = held.map(({eventType, eventID, seats, category}) => ({eventType, eventID, seats, category}));
+    return this.#sendOrder('Booking', id, 'PUT', '', {items});
+  }
+
+  /**
+   * @param {string} doing
+   * @param {string} id of the order
+   * @param {string} method
+   * @param {string} query
+   * @param {object} [body]
+   */
+  async #sendOrder(doing, id, method, query, body) {
+    this.view.askedAt = '';
+    await this.view.send(`${doing} order ${id}`, method, `orders/${encodeURIComponent(id)}${query}`, body);
+    catchFocus('.bookings h2');
   }
 
   /** @param {{key: string, place: Place}} leaving */
@@ -103,7 +140,7 @@ export class Claims {
    * @param {Place} place
    */
   leaveButton(event, place) {
-    const style = place === 'ticket' && html`class="quiet"`;
+    const style = place === 'ticket' && quiet;
     return this.#button('leave', 'Leave the waiting list', event, html`${style} data-place="${place}"`);
   }
 
@@ -157,42 +194,76 @@ export class Claims {
     return html`<time role="timer" datetime="${expires}">${words}</time>`;
   }
 
+  /** renderHolds has an entry for each hold, and one for all the items of an order. */
   renderHolds() {
-    return this.#section('holds', 'Held seats', this.holds, (hold) => html`
-      <p class="claim">${hold.offer ? 'Offered from the waiting list' : 'Held'}: ${this.#timeLeft(hold)}</p>
-      <p class="row">
-        ${this.#button('take', 'Book it', hold, html`class="main"`)}
-        ${this.#button('release', 'Release it', hold, html`class="quiet"`)}
-      </p>`);
+    const entries = groupBy(this.holds, entryKey).map((holds) => {
+      const [first] = holds;
+      const kind = first.orderID ? `Order ${first.orderID} is held` : 'Held';
+      return html`
+        <li data-key="${entryKey(first)}">
+          ${holds.map((hold) => this.#item(hold))}
+          <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.#timeLeft(first)}</p>
+          ${this.#holdButtons(holds)}
+        </li>`;
+    });
+    return section('holds', 'Held seats', entries);
+  }
+
+  /** @param {Hold[]} holds one, or those of an order */
+  #holdButtons(holds) {
+    const [hold] = holds;
+    const {orderID} = hold;
+    const ofOrder = (/** @type {string} */ name, /** @type {string} */ verb, /** @type {string} */ style) => html`
+      <button class="${style}" data-do="${name}" value="${orderID}" ${blockedIf(this.view.action.busy)}
+        aria-label="${verb} the order ${orderID}">${verb} the order</button>`;
+
+    const take = orderID ? ofOrder('takeOrder', 'Book', 'main') : this.#button('take', 'Book it', hold, main);
+    const release = orderID ?
+      ofOrder('releaseOrder', 'Release', 'quiet') :
+      this.#button('release', 'Release it', hold, quiet);
+
+    const needsShop = holds.some((one) => this.view.needsShop(one));
+    return html`<p class="row">${needsShop ? html`<span>Pay at the shop to book.</span>` : take}${release}</p>`;
   }
 
   renderWaits() {
-    return this.#section('waits', 'Waiting lists', this.waits, (wait) => html`
-      <p class="claim">${placeOf(wait)}</p>
-      ${this.question(wait, 'ticket') || html`<p class="do">${this.leaveButton(wait, 'ticket')}</p>`}`);
+    return section('waits', 'Waiting lists', this.waits.map((wait) => html`
+      <li data-key="${keyOf(wait)}">
+        ${this.#item(wait)}
+        <p class="claim">${placeOf(wait)}</p>
+        ${this.question(wait, 'ticket') || html`<p class="do">${this.leaveButton(wait, 'ticket')}</p>`}
+      </li>`));
   }
 
-  /**
-   * @template {import('./types.js').Captioned} T
-   * @param {string} name
-   * @param {string} heading
-   * @param {T[]} claims
-   * @param {(claim: T) => unknown} rest
-   */
-  #section(name, heading, claims, rest) {
-    return claims.length > 0 && html`
-      <section class="${name}" data-key="${name}">
-        <div class="head"><h2>${heading}</h2><span class="soft">${claims.length}</span></div>
-        <ul class="claims">${claims.map((claim) => html`
-          <li data-key="${keyOf(claim)}">
-            <p><b>${daysInFull(claim)}</b></p>
-            ${caption(claim)}
-            <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
-            ${rest(claim)}
-          </li>`)}
-        </ul>
-      </section>`;
+  /** @param {Hold | Wait} claim */
+  #item(claim) {
+    const party = partyOf({seats: claim.seats, category: claim.category});
+    return html`
+      <div class="item">
+        <p><b>${daysInFull(claim)}</b></p>
+        ${caption(claim)}
+        <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
+        ${party && html`<p>${party}</p>`}
+      </div>`;
   }
+}
+
+/**
+ * @param {string} name
+ * @param {string} heading
+ * @param {unknown[]} entries
+ */
+function section(name, heading, entries) {
+  return entries.length > 0 && html`
+    <section class="${name}" data-key="${name}">
+      <div class="head"><h2>${heading}</h2><span class="soft">${entries.length}</span></div>
+      <ul class="claims">${entries}</ul>
+    </section>`;
+}
+
+/** @param {Hold} hold */
+function entryKey(hold) {
+  return hold.orderID ? `order ${hold.orderID}` : keyOf(hold);
 }
 
 /** @param {Wait} wait */

@@ -6,9 +6,9 @@
 // serve the page under any path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
 //
 // Details, holds, waiting lists and changes are offered only at level 2: where Session.hasBoxOffice is true, or an
-// event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs, own types, end dates and the
-// target of a removal are offered where Session.hasCatalogue is true. Only ids.js takes an ID apart; dates.js says
-// when an event is.
+// event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs, own types, end dates, the
+// target of a removal and the terms of sale are offered where Session.hasCatalogue is true. Only ids.js takes an ID
+// apart; dates.js says when an event is; seats.js counts seats. Only bookings.js reads the code of a ticket.
 package console
 
 import (

@@ -84,7 +84,9 @@ class Frame {
   /** home returns the name of the default view. */
   #home() {
     const {role, seesCluster} = this.session;
-    return {customer: 'events', manager: 'city'}[role] ?? (seesCluster ? 'cluster' : 'who');
+    /** @type {Record<string, string>} */
+    const homes = {customer: 'events', shop: 'events', door: 'events', manager: 'city'};
+    return homes[role] ?? (seesCluster ? 'cluster' : 'who');
   }
 
   #header() {

@@ -4,12 +4,13 @@ import {doorList, download} from './files.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
 import {blockedIf, note} from './parts.js';
-import {count} from './words.js';
+import {byCustomer, tally} from './seats.js';
 
 /** pageSize is the most that the REST interface allows. */
 const pageSize = 1000;
 
-/** @typedef {{event: import('./types.js').Event, customers: string[]}} Guests */
+/** @typedef {import('./types.js').Guest} Guest */
+/** @typedef {{event: import('./types.js').Event, parties: Guest[]}} Guests One for each customer, order, category. */
 
 /** DoorList saves a file only when it has every page: a list that is cut would turn people away. */
 export class DoorList {
@@ -34,8 +35,8 @@ export class DoorList {
     await loading;
 
     if (this.guests.value) {
-      const {event, customers} = this.guests.value;
-      download(`door-${event.eventType}-${event.eventID}.csv`, doorList(event, customers));
+      const {event, parties} = this.guests.value;
+      download(`door-${event.eventType}-${event.eventID}.csv`, doorList(event, parties));
     }
   }
 
@@ -45,25 +46,23 @@ export class DoorList {
    */
   async #load(signal) {
     const {path, view: {session: {api}}} = this.panel;
-    /** @type {Set<string>} */
-    const customers = new Set();
+    /** @type {Guest[][]} */
+    const pages = [];
 
     /** @type {any} */
     let page = {};
     do {
       page = await api.get(`${path}/bookings`, {limit: pageSize, after: page.next}, signal);
-      for (const {customerID} of page.bookings) {
-        customers.delete(customerID); // a customer who has cancelled and booked again meanwhile counts once
-        customers.add(customerID);
-      }
+      pages.push(page.bookings);
     } while (page.next);
-    return {event: page.event, customers: [...customers]};
+    return {event: page.event, parties: partiesOf(pages.flat())};
   }
 
   render() {
     const {state, value, failure} = this.guests;
     const isLoading = this.presses > 0 && state === 'loading';
-    const status = isLoading ? 'Loading the list.' : value && `Saved with ${count(value.customers.length, 'booking')}.`;
+    const saved = value && `Saved with ${tally(byCustomer(value.parties), 'booking')}.`;
+    const status = isLoading ? 'Loading the list.' : saved;
 
     return html`
       <p class="row" data-key="door">
@@ -77,4 +76,27 @@ export class DoorList {
         refused: true,
       })}`;
   }
+}
+
+/**
+ * partiesOf adds up the seats of a guest list. Those of a booking without an order follow each other. If it comes
+ * again, the customer has cancelled and booked anew while the pages were read, and only the new one counts.
+ * @param {Guest[]} seats
+ */
+function partiesOf(seats) {
+  /** @type {Map<string, Guest>} */
+  const parties = new Map();
+  let last = '';
+
+  for (const {customerID, orderID, category, ticket} of seats) {
+    const key = orderID ? `${customerID} ${orderID} ${category ?? ''}` : customerID;
+    const goesOn = orderID || (ticket && key === last);
+    if (!goesOn) {
+      parties.delete(key);
+    }
+
+    parties.set(key, {customerID, orderID, category, seats: (parties.get(key)?.seats ?? 0) + 1});
+    last = key;
+  }
+  return [...parties.values()];
 }

@@ -178,7 +178,7 @@ export class Editor {
           ${!this.showsDetails && [save, edit]}
         </p>
         ${this.showsDetails && html`
-          ${detailFields(texts, {takesFocus: true, hasDate, endsFrom})}
+          ${detailFields(texts, {takesFocus: true, hasDate, endsFrom, hasTerms: this.view.session.hasCatalogue})}
           <p class="row submit">${save}<button type="button" class="quiet" data-do="discard">Discard</button></p>`}
       </form>
       ${this.overtaken && this.base && this.#question(this.overtaken, this.base)}`;

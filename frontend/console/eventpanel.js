@@ -10,6 +10,7 @@ import {html} from './markup.js';
 import {blockedIf, loaded, note, pastTag} from './parts.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
+import {partyOf} from './seats.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from './words.js';
 
@@ -18,7 +19,7 @@ const pageSize = 200;
 /**
  * @typedef {object} Details
  * @property {import('./types.js').Event} event
- * @property {{customerID: string}[]} bookings one page of them
+ * @property {import('./types.js').Guest[]} bookings one page of them, with a line for each seat
  * @property {string} [next]
  * @property {string[]} cursors where each page up to this one begins, without the first
  */
@@ -128,10 +129,20 @@ export class EventPanel {
   /** @param {import('./types.js').Event} event */
   #facts(event) {
     const seats = `${event.booked.toLocaleString('en')} of ${count(event.capacity, 'seat')} booked`;
+    const inside = event.checkedIn && `${event.checkedIn.toLocaleString('en')} checked in`;
+    const categories = Object.entries(event.byCategory ?? {}).map(([name, counts]) => {
+      const taken = `${counts.booked.toLocaleString('en')} of ${event.categories?.[name].toLocaleString('en')} booked`;
+      return html`<li data-key="${name}">${name}: ${[taken, demand(counts)].filter(Boolean).join(', ')}</li>`;
+    });
+
+    const {seatsPerCustomer = 1, paid} = event;
+    const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats a customer. `, paid && 'Paid.'];
     return html`
       ${caption(event)}
       ${about(event, this.view.session.api.clock.now())}
-      <p data-key="seats">${[seats, demand(event)].filter(Boolean).join(', ')}</p>`;
+      <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
+      ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
+      ${terms.some(Boolean) && html`<p class="small soft" data-key="terms">${terms}</p>`}`;
   }
 
   /** @param {Details} details */
@@ -139,10 +150,14 @@ export class EventPanel {
     const fateOf = this.removal.fatesByCustomer();
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
-    const rows = bookings.map(({customerID}, index) => html`
-      <li data-key="${customerID}">
-        <span class="soft">${first + index}</span><span>${customerID}</span>${fateOf?.(customerID)}
-      </li>`);
+    const rows = bookings.map(({customerID, ticket, category, orderID, checkedIn}, index) => {
+      const facts = [partyOf({category, orderID}), checkedIn && 'checked in'].filter(Boolean).join(', ');
+      return html`
+        <li data-key="${ticket ?? customerID}">
+          <span class="soft">${first + index}</span>
+          <span>${customerID}${facts && html`<span class="party soft">${facts}</span>`}</span>${fateOf?.(customerID)}
+        </li>`;
+    });
 
     return html`
       <section data-key="people">

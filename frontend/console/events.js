@@ -1,32 +1,36 @@
-// The customer's view: booking, swapping and cancelling. Managers use it for anybody.
+// The customer's view: booking, swapping and cancelling. Managers and shops use it for anybody.
 
 import {Action} from './action.js';
-import {caption, kindOf, labelOf, salesAt} from './captions.js';
+import {bookingsOf} from './bookings.js';
+import {kindOf, labelOf, salesAt} from './captions.js';
+import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
-import {daysInFull, isPast} from './dates.js';
+import {isPast} from './dates.js';
 import {calendarEntry, download} from './files.js';
 import {cityOf, customerPath, patterns, userID} from './ids.js';
 import {catchFocus, focusOn} from './input.js';
-import {allowance} from './limit.js';
 import {Listing} from './listing.js';
 import {Load} from './load.js';
 import {changed, html} from './markup.js';
 import {News} from './news.js';
 import {NextFree} from './nextfree.js';
-import {blockedIf, loaded, note, outcome, pastTag} from './parts.js';
+import {PaidEvents} from './paid.js';
+import {blockedIf, outcome} from './parts.js';
+import {fits, partyOf, roomsOf} from './seats.js';
 import {repeat} from './time.js';
-import {eventOf, keyOf} from './words.js';
+import {count, eventOf, keyOf} from './words.js';
 
 /** Another event is offered after refusals with these codes. */
 const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
 
 /** @typedef {import('./types.js').EventKey} EventKey */
 /** @typedef {import('./types.js').Captioned} Captioned */
-/** @typedef {import('./types.js').Schedule} Schedule */
+/** @typedef {import('./types.js').Event} Event */
+/** @typedef {import('./types.js').Schedule & {paid: string[]}} Schedule With the keys of its paid events. */
 
 export class EventsView {
   title = 'Events';
-  /** bookingFor is the customer that a manager has named. */
+  /** bookingFor is the customer that a manager or a shop has named. */
   bookingFor = '';
   /** @type {EventKey | undefined} the booking that is to be given for another one */
   swapping = undefined;
@@ -46,13 +50,20 @@ export class EventsView {
     this.claims = new Claims(this);
     this.news = new News(this);
     this.nextFree = new NextFree(this);
+    this.chooser = new Chooser(this);
+    this.paid = new PaidEvents(session.api);
 
     /** @type {import('./types.js').Handlers} */
     this.handlers = {
       ...this.listing.handlers,
       ...this.claims.handlers,
+      ...this.chooser.handlers,
       customer: (input) => this.#bookFor(input),
-      book: (button) => this.#book(eventOf(button.value), button.dataset.from ?? button.value),
+      book: (button) => {
+        const event = eventOf(button.value);
+        this.askedAt = button.dataset.from ?? button.value;
+        return this.asksForSeats(event) || this.book(event);
+      },
       next: (button) => {
         this.askedAt = button.value;
         this.#offerAnother(this.#captioned(eventOf(button.value)), 'event_full');
@@ -61,11 +72,13 @@ export class EventsView {
         this.swapping = eventOf(button.value);
         this.giving = undefined;
         this.claims.leaving = undefined;
+        this.chooser.close();
       },
       cancel: (button) => {
         this.giving = eventOf(button.value);
         this.swapping = undefined;
         this.claims.leaving = undefined;
+        this.chooser.close();
       },
       keep: () => {
         this.claims.stay();
@@ -80,6 +93,7 @@ export class EventsView {
       retry: () => this.action.retry(),
       dismiss: () => {
         this.nextFree.miss = undefined;
+        this.chooser.close();
         this.action.dismiss();
         focusOn(`.ev button[value="${this.askedAt}"]`);
         catchFocus('.bookings h2');
@@ -90,6 +104,11 @@ export class EventsView {
   /** @returns {string} */
   get customer() {
     return this.session.role === 'customer' ? this.session.user : this.bookingFor;
+  }
+
+  /** @returns {number} the seats that an event has to have room for: all of a swap, or else one */
+  get seatsWanted() {
+    return (this.swapping && this.bookingOf(this.swapping)?.seats) ?? 1;
   }
 
   /** @param {AbortSignal} signal */
@@ -112,11 +131,14 @@ export class EventsView {
    * @returns {Promise<Schedule>}
    */
   async #loadSchedule(customer, signal) {
-    /** @type {Schedule} */
+    /** @type {import('./types.js').Schedule} */
     const schedule = await this.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
-    return {bookings, holds, waits};
+
+    const mayBePaid = [...bookings, ...holds].filter(({seats}) => seats && !this.session.actsForOthers); // level 3
+    const paid = await this.paid.among(mayBePaid, this.listing.events.value?.events ?? [], signal);
+    return {bookings, holds, waits, paid};
   }
 
   /** @param {EventKey} event */
@@ -140,30 +162,53 @@ export class EventsView {
     this.giving = undefined;
     this.nextFree.miss = undefined;
     this.claims.leaving = undefined;
+    this.chooser.close();
+  }
+
+  /**
+   * asksForSeats opens the choice of seats, and reports whether the event has one. A hold has made that choice.
+   * @param {EventKey} key
+   */
+  asksForSeats(key) {
+    const event = this.listed(key);
+    if (!event || this.claims.holdOn(event) || !this.chooser.isNeeded(event)) {
+      this.chooser.close();
+      return false;
+    }
+
+    this.nextFree.miss = undefined;
+    this.action.moveOn();
+    this.chooser.open(event);
+    return true;
   }
 
   /**
    * @param {EventKey} event
-   * @param {string} row
+   * @param {import('./types.js').Party} [party] if there was a choice
    */
-  async #book(event, row) {
+  async book(event, party) {
     const {swapping: old, customer} = this;
+    const {eventType, eventID} = event;
     const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
-    this.askedAt = row;
     if (old) {
-      await this.send(`Swapping to ${this.label(event)}`, 'POST', 'swaps', {
-        newEventID: event.eventID,
-        newEventType: event.eventType,
+      await this.send(`Swapping to ${this.label(event, party)}`, 'POST', 'swaps', {
+        newEventID: eventID,
+        newEventType: eventType,
         oldEventID: old.eventID,
         oldEventType: old.eventType,
+        category: party?.category,
       });
     } else {
-      await this.send(`Booking ${this.label(event)}`, 'POST', 'bookings', event);
+      await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', {eventType, eventID, ...party});
     }
 
     const code = this.action.failure?.code ?? '';
-    if (this.action.state === 'refused' && offeredAfter.includes(code) && customer === this.customer) {
+    const mayChooseAgain = party && code === 'event_full';
+    const isMissed = this.action.state === 'refused' && offeredAfter.includes(code) && !mayChooseAgain;
+    if (isMissed && customer === this.customer) {
       this.#offerAnother(wanted, code);
+    } else if (party) {
+      catchFocus('.bookings h2');
     }
   }
 
@@ -205,6 +250,7 @@ export class EventsView {
     if (code === 'monthly_limit') {
       this.session.settings.refresh();
     }
+    this.chooser.close();
     this.nextFree.lookBeyond(event, code);
     this.action.moveOn();
   }
@@ -217,9 +263,37 @@ export class EventsView {
     return this.session.role === 'manager' ? 'open' : salesAt(event, this.session.api.clock.now());
   }
 
+  /**
+   * needsShop reports whether an event is paid, and the user may therefore neither book nor change its seats.
+   * @param {Captioned} event
+   */
+  needsShop(event) {
+    const isPaid = event.paid || this.schedule.value?.paid.includes(keyOf(event));
+    return Boolean(isPaid) && !this.session.actsForOthers;
+  }
+
+  /**
+   * mayWaitFor reports whether the waiting list of an event takes the customer, for seats that are not free.
+   * @param {Event} event
+   */
+  mayWaitFor(event) {
+    const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
+    return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
+  }
+
   /** @param {EventKey} event */
-  hasBooked(event) {
-    return this.schedule.value?.bookings.some((booking) => keyOf(booking) === keyOf(event));
+  bookingOf(event) {
+    return this.schedule.value?.bookings.find((booking) => keyOf(booking) === keyOf(event));
+  }
+
+  /**
+   * listed returns an event with its counts, if the page shows or proposes it.
+   * @param {EventKey} event
+   * @returns {Event | undefined}
+   */
+  listed(event) {
+    const known = [...this.listing.events.value?.events ?? [], this.nextFree.offer.value?.next];
+    return known.find((one) => one && keyOf(one) === keyOf(event));
   }
 
   /**
@@ -228,50 +302,59 @@ export class EventsView {
    * @returns {Captioned}
    */
   #captioned(event) {
-    const {schedule, claims, listing, nextFree} = this;
+    const {schedule, claims} = this;
     const own = [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
-    const known = [...own, ...listing.events.value?.events ?? [], nextFree.offer.value?.next];
-    return known.find((one) => one && keyOf(one) === keyOf(event)) ?? event;
+    return own.find((one) => keyOf(one) === keyOf(event)) ?? this.listed(event) ?? event;
   }
 
-  /** @param {EventKey} event */
-  label(event) {
+  /**
+   * @param {EventKey} event
+   * @param {import('./types.js').Party} [party] some of its seats
+   */
+  label(event, party = {}) {
     const isBare = Object.keys(event).every((name) => name === 'eventType' || name === 'eventID');
-    return labelOf(this.session, isBare ? this.#captioned(event) : event);
+    return [labelOf(this.session, isBare ? this.#captioned(event) : event), partyOf(party)].filter(Boolean).join(', ');
   }
 
   render() {
-    const isManager = this.session.role === 'manager';
+    const {actsForOthers} = this.session;
     const {state, failure} = this.action;
     const {miss} = this.nextFree;
 
     // A refusal stands under its row. Whatever else needs attention stays on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
+    const answer = [this.chooser.render(), refusal];
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
     const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
     const listing = this.listing.render((event) => ({
       button: this.#rowButton(event),
       standing: this.claims.standing(event),
-      below: [this.claims.question(event, 'row'), keyOf(event) === this.askedAt && refusal],
+      below: [this.claims.question(event, 'row'), keyOf(event) === this.askedAt && answer],
     }));
 
     return html`
       <h1 class="gone">Events</h1>
       ${this.news.render()}
-      ${isManager && this.#customerField()}
+      ${actsForOthers && this.#customerField()}
       ${this.swapping && this.#swapBar(this.swapping)}
       <div class="two">
         <div class="side">
           ${this.claims.renderHolds()}
-          ${this.customer ? this.#bookings() : !isManager && html`<p><a href="#who">Say who you are</a> to book.</p>`}
+          ${this.customer ? bookingsOf(this) : !actsForOthers && this.#cannotBook()}
           ${this.claims.renderWaits()}
         </div>
         <div class="${this.session.hasBoxOffice && 'box-office'}">${listing}</div>
       </div>
       <div class="outcome">
-        ${!hasRow && refusal}
+        ${!hasRow && answer}
         <div class="${isEvident && 'gone'}">${state !== 'refused' && outcome(this.action)}</div>
       </div>`;
+  }
+
+  #cannotBook() {
+    return this.session.role === 'door' ?
+      html`<p>A door sees the events here. It checks tickets in with <code>demsctl check-in</code>.</p>` :
+      html`<p><a href="#who">Say who you are</a> to book.</p>`;
   }
 
   #customerField() {
@@ -287,11 +370,14 @@ export class EventsView {
 
   /** @param {EventKey} booking */
   #swapBar(booking) {
+    const kept = this.seatsWanted > 1 ?
+      `The ${this.seatsWanted} seats move together, and are kept until the new ones are there.` :
+      'The seat is kept until the new one is there.';
     return html`
       <div class="swapbar" data-key="swap">
         <p>
           <b>Swapping ${this.label(booking)}.</b>
-          Choose what you want instead. The seat is kept until the new one is there.
+          Choose what you want instead. ${kept}
         </p>
         <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
       </div>`;
@@ -302,7 +388,7 @@ export class EventsView {
     if (this.schedule.state === 'loading') {
       return false; // there is no customer, or the seat may be the customer's already
     }
-    if (this.hasBooked(event)) {
+    if (this.bookingOf(event)) {
       return html`<span class="yours">${this.bookingFor ? 'Booked' : 'Yours'}</span>`;
     }
 
@@ -310,68 +396,47 @@ export class EventsView {
       return html`<span class="options">${this.claims.leaveButton(event, 'row')}</span>`;
     }
 
-    const isHeld = Boolean(this.claims.holdOn(event));
-    const sales = this.salesOf(event);
-    if (sales !== 'open' && !isHeld) {
-      return html`<span class="shut">${sales === 'early' ? 'Not on sale yet' : 'Sales closed'}</span>`;
+    const hold = this.claims.holdOn(event);
+    const obstacle = this.#obstacle(event, hold);
+    if (obstacle) {
+      return shut(obstacle);
     }
 
-    const hasSeat = isHeld || event.available > 0;
+    const hasSeat = Boolean(hold) || fits(event, this.seatsWanted);
+    if (hasSeat && this.needsShop(event)) {
+      const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
+      const join = mayNotFit && this.mayWaitFor(event) && this.claims.joinButton(event);
+      return html`<span class="options">${shut('Sold by the shop')}${join}</span>`;
+    }
+
     const take = this.swapping ? 'Swap to this' : 'Book';
     const words = hasSeat ? take : 'Next free';
     const button = html`
       <button data-do="${hasSeat ? 'book' : 'next'}" value="${keyOf(event)}" ${blockedIf(this.action.busy)}
         aria-label="${words}: ${this.label(event)}">${words}</button>`;
 
-    const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
-    const mayWait = !hasSeat && event.revision && isOnSale && !this.swapping && !isPast(event);
+    const mayWait = !hasSeat && this.mayWaitFor(event);
     return mayWait ? html`<span class="options">${this.claims.joinButton(event)}${button}</span>` : button;
   }
 
-  #bookings() {
-    return html`
-      <section class="bookings" data-key="bookings">
-        <div class="head">
-          <h2 tabindex="-1">${this.bookingFor ? `Bookings of ${this.bookingFor}` : 'Your bookings'}</h2>
-          <span class="soft">${this.schedule.value?.bookings.length}</span>
-        </div>
-        ${loaded(this.schedule, 'the bookings', ({bookings}) => {
-          const coming = bookings.filter((booking) => !isPast(booking));
-          const past = bookings.filter(isPast);
-          return html`
-            ${allowance(this.session, this.customer, this.listing.month, [...bookings, ...this.claims.holds])}
-            <ul class="tickets">${[...coming, ...past].map((booking) => this.#ticket(booking))}</ul>`;
-        })}
-      </section>`;
+  /**
+   * obstacle says why the row of an event offers nothing, if that is so.
+   * @param {Event} event
+   * @param {import('./types.js').Hold} [hold]
+   */
+  #obstacle(event, hold) {
+    const {seatsPerCustomer = 1} = event;
+    if (hold?.orderID) {
+      return 'In an order';
+    }
+    if (this.seatsWanted > seatsPerCustomer) {
+      return `At most ${count(seatsPerCustomer, 'seat')} each`;
+    }
+    return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[this.salesOf(event)];
   }
+}
 
-  /** @param {Captioned} booking */
-  #ticket(booking) {
-    const {eventID} = booking;
-    const key = keyOf(booking);
-    const blocked = blockedIf(this.action.busy);
-    const isPicked = this.swapping && keyOf(this.swapping) === key;
-    const question = this.giving && keyOf(this.giving) === key && note({
-      key: 'give',
-      title: 'Give this seat back?',
-      text: 'Somebody else can have it at once.',
-      buttons: html`
-        <button class="main" data-do="give" ${blocked}>Give it back</button>
-        <button class="quiet" data-do="keep" autofocus ${blocked}>Keep it</button>`,
-    });
-    const buttons = Object.entries({swap: 'Swap', cancel: 'Cancel'}).map(([name, words]) => html`
-      <button class="quiet" data-do="${name}" value="${key}" aria-label="${words} ${this.label(booking)}"
-        ${blocked}>${words}</button>`);
-    const toCalendar = this.session.hasBoxOffice && !isPast(booking) && html`
-      <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${this.label(booking)}"
-        >Add to calendar</button>`;
-
-    return html`
-      <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
-        <p><b>${daysInFull(booking)}</b> ${pastTag(booking)}</p>
-        ${caption(booking)}
-        <p>${kindOf(this.session, booking)} <span class="id">${eventID}</span></p>
-        ${question || html`<p class="do">${buttons}${toCalendar}</p>`}
-      </li>`;
-  }
+/** @param {string} reason stands in place of a button */
+function shut(reason) {
+  return html`<span class="shut">${reason}</span>`;
 }

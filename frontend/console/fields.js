@@ -20,7 +20,18 @@ const fields = {
   opens: {label: 'Sales open', type: 'datetime-local'},
   closes: {label: 'Sales close', type: 'datetime-local'},
   offerSeconds: {label: 'Seconds to accept an offer', type: 'number'},
+  seatsPerCustomer: {label: 'Seats for one customer', type: 'number'},
+  categories: {label: 'Categories', type: 'categories'},
+  paid: {label: 'Who books', type: 'paid'},
 };
+
+const bookers = {'': 'Anybody', 'true': 'Only shops and managers (paid)'};
+
+/** paidOffer is for how many seconds a paid event offers a seat, unless it says otherwise. */
+const paidOffer = 86_400;
+
+const mostCategories = 32;
+const mostSeats = 1_000_000;
 
 /**
  * textsOf returns what the fields hold for an event. They show less than it may have, such as the seconds of a time,
@@ -29,10 +40,24 @@ const fields = {
  * @returns {Texts}
  */
 export function textsOf(event) {
-  return Object.fromEntries(Object.entries(fields).map(([name, {type}]) => {
-    const value = event[name] ?? '';
-    return [name, value && type === 'datetime-local' ? localTime(value) : String(value).replace(/\r\n?/g, '\n')];
-  }));
+  return Object.fromEntries(Object.keys(fields).map((name) => [name, textOf(name, event[name] ?? '')]));
+}
+
+/**
+ * @param {string} name
+ * @param {any} value
+ */
+function textOf(name, value) {
+  switch (fields[name].type) {
+    case 'datetime-local':
+      return value && localTime(value);
+    case 'categories':
+      return Object.entries(value || {}).map((category) => category.join('=')).sort().join(', ');
+    case 'paid':
+      return value ? 'true' : '';
+    default:
+      return String(value).replace(/\r\n?/g, '\n');
+  }
 }
 
 /** @param {string} time */
@@ -57,7 +82,7 @@ export function editsIn(form, event) {
 /**
  * membersOf returns texts as members of a request. An empty field clears its value.
  * @param {Texts} texts
- * @returns {Record<string, string | number | null>}
+ * @returns {Record<string, any>}
  */
 export function membersOf(texts) {
   return Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, valueOf(name, text)]));
@@ -77,9 +102,44 @@ function valueOf(name, text) {
       return Number(text);
     case 'datetime-local':
       return new Date(text).toISOString();
+    case 'categories':
+      return Object.fromEntries(categoriesIn(text));
+    case 'paid':
+      return true;
     default:
       return name === 'description' ? text : text.replaceAll('\t', ' ').trim(); // a pasted cell may bring a tab
   }
+}
+
+/**
+ * categoriesIn returns the names and seats in a text such as "stalls=300, Student: 50". A part that cannot be read has
+ * no name.
+ * @param {string} text
+ * @returns {[string, number][]}
+ */
+function categoriesIn(text) {
+  return text.split(/[,;]/).filter((part) => part.trim()).map((part) => {
+    const [, name = '', seats] = /^\s*([\w.-]{1,64})(?:\s*[=:]\s*|\s+)(\d+)\s*$/.exec(part) ?? [];
+    return [name.toLowerCase(), Number(seats)];
+  });
+}
+
+/**
+ * categoriesProblem says what is wrong with the text of the categories, if anything is.
+ * @param {string} text
+ */
+function categoriesProblem(text) {
+  const categories = categoriesIn(text);
+  const names = new Set(categories.map(([name]) => name));
+  if (names.has('')) {
+    return 'Write stalls=300, student=50. A name has up to 64 letters a to z, digits, dots, hyphens and underscores.';
+  }
+  if (names.size < categories.length) {
+    return 'A category is there twice.';
+  }
+
+  const isTooMuch = names.size > mostCategories || categories.some(([, seats]) => seats > mostSeats);
+  return isTooMuch ? `The most is ${mostCategories} categories of ${mostSeats.toLocaleString('en')} seats.` : '';
 }
 
 /**
@@ -94,6 +154,7 @@ export function validate(form, edits) {
     const length = [...field(name)?.value ?? ''].length;
     field(name)?.setCustomValidity(length > characters ? `This has ${length} characters; ${characters} fit.` : '');
   }
+  field('categories')?.setCustomValidity(categoriesProblem(field('categories')?.value ?? ''));
 
   // The fields hide seconds, so a window that is not edited may only look empty.
   const [opens, closes] = [field('opens'), field('closes')];
@@ -119,11 +180,11 @@ export function namedIn(members) {
  */
 export function differences(before, after) {
   const meaning = (/** @type {string} */ name, /** @type {any} */ value) => {
-    return value && fields[name].type === 'datetime-local' ? Date.parse(value) : value || '';
+    return value && fields[name].type === 'datetime-local' ? Date.parse(value) : textOf(name, value || '');
   };
   const names = Object.keys(fields).filter((name) => meaning(name, before[name]) !== meaning(name, after[name]));
   const shown = (/** @type {string} */ name, /** @type {any} */ value) => {
-    const text = value && fields[name].type === 'datetime-local' ? moment(value) : value;
+    const text = wordsFor(name, value);
     return text ? html`“<bdi>${text}</bdi>”` : 'nothing';
   };
 
@@ -134,14 +195,26 @@ export function differences(before, after) {
 }
 
 /**
+ * @param {string} name
+ * @param {any} value
+ */
+function wordsFor(name, value) {
+  if (fields[name].type === 'paid') {
+    return bookers[value ? 'true' : ''];
+  }
+  return value && (fields[name].type === 'datetime-local' ? moment(value) : textOf(name, value));
+}
+
+/**
  * detailFields are the fields for everything but the seats.
  * @param {Texts} texts
  * @param {object} form
  * @param {boolean} [form.takesFocus]
  * @param {boolean} [form.hasDate] the date can be changed here
  * @param {string} [form.endsFrom] the earliest last day; without it, there is no such field
+ * @param {boolean} [form.hasTerms] the cluster knows several seats, categories and paid events
  */
-export function detailFields(texts, {takesFocus, hasDate, endsFrom}) {
+export function detailFields(texts, {takesFocus, hasDate, endsFrom, hasTerms}) {
   const halves = ['startTime', 'endTime', ...(hasDate ? ['date', 'endDate'] : [])];
   const field = (/** @type {string} */ name, /** @type {unknown} */ attributes = '') => html`
     <div class="${halves.includes(name) && 'half'}" data-key="${name}">
@@ -149,7 +222,7 @@ export function detailFields(texts, {takesFocus, hasDate, endsFrom}) {
       <input id="${name}" name="${name}" type="${fields[name].type}" value="${texts[name]}" ${attributes}>
     </div>`;
   const instant = html`min="1970-01-02T00:00" max="9999-12-30T00:00" aria-describedby="zone"`;
-  const seconds = Number(texts.offerSeconds);
+  const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
 
   // The parser drops the line break at the start of a textarea, so one in the description stays.
   return html`
@@ -173,5 +246,24 @@ export function detailFields(texts, {takesFocus, hasDate, endsFrom}) {
       <p class="small soft" id="offer">
         A freed seat is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked at once'} for the first in line.
       </p>
+      ${hasTerms && [field('seatsPerCustomer', html`min="1" max="100" placeholder="1"`), termFields(texts)]}
+    </div>`;
+}
+
+/** @param {Texts} texts */
+function termFields({categories, paid = ''}) {
+  const options = Object.entries(bookers).map(([value, words]) => html`
+    <option value="${value}" ${value === paid && html`selected`}>${words}</option>`);
+
+  return html`
+    <div data-key="categories">
+      <label class="lab" for="categories">${fields.categories.label}</label>
+      <input id="categories" name="categories" value="${categories}" autocapitalize="off" spellcheck="false"
+        autocomplete="off" aria-describedby="quotas">
+    </div>
+    <p class="small soft" id="quotas">Names with their seats, as in stalls=300, student=50.</p>
+    <div data-key="paid">
+      <label class="lab" for="paid">${fields.paid.label}</label>
+      <select id="paid" name="paid">${options}</select>
     </div>`;
 }

@@ -1,6 +1,7 @@
 // The files that the page makes for people to keep.
 
 import {dateOf, dayLength, timeOf} from './dates.js';
+import {partyOf} from './seats.js';
 import {shiftsOf} from './zones.js';
 
 /** lineBytes is the most that a line of iCalendar may have. */
@@ -24,11 +25,16 @@ export function download(name, content) {
 /**
  * doorList returns the bookings of an event as CSV that demsctl import reads. The BOM makes Excel read UTF-8.
  * @param {Captioned} event
- * @param {string[]} customers
+ * @param {import('./types.js').Guest[]} parties
  */
-export function doorList({eventID, eventType, title = ''}, customers) {
-  const rows = customers.map((customer) => [customer, eventID, eventType, title]);
-  const lines = [['customerID', 'eventID', 'eventType', 'title'], ...rows].map((row) => row.map(csvCell).join(','));
+export function doorList({eventID, eventType, title = ''}, parties) {
+  const hasParties = parties.some((party) => partyOf(party));
+  const head = ['customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : [])];
+  const rows = parties.map(({customerID, seats = 1, category = '', orderID = ''}) => {
+    return [customerID, eventID, eventType, title, String(seats), category, orderID].slice(0, head.length);
+  });
+
+  const lines = [head, ...rows].map((row) => row.map(csvCell).join(','));
   return new Blob([`\ufeff${lines.join('\r\n')}\r\n`], {type: 'text/csv;charset=utf-8'});
 }
 

@@ -3,12 +3,15 @@
 
 const slotLetters = 'MAE';
 
+/** @type {Record<string, string>} by the letter of an ID */
+const roles = {C: 'customer', M: 'manager', S: 'shop', D: 'door'};
+
 const userName = '[A-Za-z0-9._:\\|\\-]{1,64}';
 
 /** patterns are for the pattern attribute of fields. They allow the blanks that come with pasted text. */
 export const patterns = {
   customer: `\\s*[A-Za-z]{3}[Cc]([0-9]{4}|:${userName})\\s*`,
-  userName: `\\s*([A-Za-z]{3}[CcMm]:|:)?${userName}\\s*`,
+  userName: `\\s*([A-Za-z]{3}[CcMmSsDd]:|:)?${userName}\\s*`,
   eventName: '\\s*([A-Za-z]{3}:)?[A-Za-z0-9._\\-]{1,64}\\s*',
 };
 
@@ -20,6 +23,11 @@ export function isOwn(id) {
 /** @param {string} id of a user or an event, short or own */
 export function cityOf(id) {
   return id.slice(0, 3);
+}
+
+/** @param {string} id of a user */
+export function roleOf(id) {
+  return roles[id[3]] ?? 'customer';
 }
 
 /**
@@ -68,7 +76,7 @@ export function userID(typed) {
  */
 export function completeUserID(prefix, typed) {
   const text = typed.trim();
-  if (/^[a-z]{3}[cm](\d{4}|:.+)$/i.test(text)) {
+  if (/^[a-z]{3}([cm]\d{4}|[cmsd]:.+)$/i.test(text)) {
     return userID(text);
   }
   return /^\d{1,4}$/.test(text) ? prefix + text.padStart(4, '0') : `${prefix}:${text.replace(/^:(?=.)/, '')}`;

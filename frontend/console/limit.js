@@ -3,7 +3,7 @@
 import {dateOf} from './dates.js';
 import {cityOf} from './ids.js';
 import {html} from './markup.js';
-import {count, monthName} from './words.js';
+import {count, keyOf, monthName} from './words.js';
 
 /** mostPips is the largest limit that is drawn as one square an event. */
 const mostPips = 6;
@@ -13,7 +13,7 @@ const mostPips = 6;
  * @param {import('./session.js').Session} session
  * @param {string} customer
  * @param {string} month
- * @param {import('./types.js').Captioned[]} seats bookings and holds, which count alike
+ * @param {import('./types.js').Captioned[]} seats bookings and holds, which count alike: once for each event
  */
 export function allowance(session, customer, month, seats) {
   const limit = session.monthlyLimit;
@@ -27,7 +27,7 @@ export function allowance(session, customer, month, seats) {
   }
 
   const isAway = (/** @type {import('./types.js').Captioned} */ seat) => cityOf(seat.eventID) !== cityOf(customer);
-  const used = seats.filter((seat) => isAway(seat) && dateOf(seat).startsWith(month)).length;
+  const used = new Set(seats.filter((seat) => isAway(seat) && dateOf(seat).startsWith(month)).map(keyOf)).size;
   const meter = limit > mostPips ?
     html`<progress max="${limit}" value="${used}"></progress>` :
     Array.from({length: limit}, (_, index) => html`<i class="${index < used && 'on'}"></i>`);

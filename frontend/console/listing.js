@@ -7,6 +7,7 @@ import {focusOn} from './input.js';
 import {Load, always} from './load.js';
 import {html} from './markup.js';
 import {loaded, note, pastTag} from './parts.js';
+import {freeIn} from './seats.js';
 import {pause} from './time.js';
 import {canHaveEvents, count, day, daysOf, defaultTypes, keyOf, monthName, monthOffset, slots, today} from './words.js';
 
@@ -228,7 +229,8 @@ export class Listing {
    * @param {Extras} extras
    */
   #row(event, date, extras) {
-    const {eventID, eventType, city, title, capacity, available} = event;
+    const {eventID, eventType, city, title, capacity} = event;
+    const available = freeIn(event);
     const {button, standing, below} = extras(event);
     const label = this.session.typeLabel(eventType);
     const type = title ? label : html`<b>${label}</b>`;
@@ -276,7 +278,7 @@ function groupByDay(events, from) {
 function dayButton({date, all}) {
   const marks = slots.map((_, slot) => {
     const here = all.filter((event) => slotOf(event) === slot);
-    return html`<i class="${here.length === 0 ? 'none' : here.every(({available}) => !available) && 'full'}"></i>`;
+    return html`<i class="${here.length === 0 ? 'none' : here.every((event) => !freeIn(event)) && 'full'}"></i>`;
   });
   return html`
     <button data-key="${date}" data-do="day" value="${date}" aria-label="${day(date)}, ${count(all.length, 'event')}"

@@ -22,7 +22,8 @@ const secondsShown = 60;
  * @returns {Meter}
  */
 export function measure(metrics, now, previous) {
-  const ofClients = metrics.split('\n').filter((line) => !/route="(?!\/v1\/(events|customers|batch))/.test(line));
+  const otherRoute = /route="(?!\/v1\/(events|customers|tickets|batch))/;
+  const ofClients = metrics.split('\n').filter((line) => !otherRoute.test(line));
   const total = (/** @type {string} */ name, labels = '') => ofClients
     .filter((line) => line.startsWith(`dems_frontend_${name}{`) && line.includes(labels))
     .reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' '))), 0);

@@ -181,8 +181,10 @@ export class News {
 
   /** @param {Notice} notice */
   #line(notice) {
-    const {key, kind, by, time, event, expires} = notice;
-    const [headline, cause] = sentences[kind](by);
+    const {key, kind, time, event, expires} = notice;
+    const [headline, cause] = sentences[kind](notice);
+    const hold = isOffer(notice) && this.view.claims.holdOn(event);
+    const isBookable = hold && !hold.orderID && !this.view.needsShop(hold);
     const moments = isOffer(notice) && expires ?
       html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
       html`<time class="small soft" datetime="${time}">Noted ${moment(time)}</time>`;
@@ -192,9 +194,9 @@ export class News {
         <b>${headline}</b>
         ${this.#subject(notice)}. ${cause}
         ${moments}
-        ${isOffer(notice) && this.view.claims.holdOn(event) && html`
+        ${isBookable && html`
           <button class="main" data-do="take" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
-            >Book this seat</button>`}
+            >Book ${(hold.seats ?? 1) > 1 ? 'these seats' : 'this seat'}</button>`}
       </li>`;
   }
 

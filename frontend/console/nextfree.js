@@ -8,6 +8,7 @@ import {limitRefusal} from './limit.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {blockedIf, note} from './parts.js';
+import {fits} from './seats.js';
 import {keyOf, today} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -36,7 +37,7 @@ export class NextFree {
   }
 
   /**
-   * find looks for the next event of the same type that is still to come and has a free seat.
+   * find looks for the next event of the same type that is still to come, and that the user can book here.
    * @param {Miss} miss
    * @param {AbortSignal} signal
    * @returns {Promise<{next?: Listed}>}
@@ -45,7 +46,8 @@ export class NextFree {
     const {view} = this;
     const query = {eventType: event.eventType, city, from: firstDayFrom(event, today()), available: 'true'};
     const isOpen = (/** @type {Listed} */ one) => {
-      return keyOf(one) !== keyOf(event) && !view.hasBooked(one) && view.salesOf(one) === 'open';
+      const isNew = keyOf(one) !== keyOf(event) && !view.bookingOf(one) && !view.claims.holdOn(one)?.orderID;
+      return isNew && view.salesOf(one) === 'open' && fits(one, view.seatsWanted) && !view.needsShop(one);
     };
 
     // The same title may run in another room at the same time.
@@ -78,10 +80,10 @@ export class NextFree {
 
   /** @param {Miss} miss */
   #refusal({event, code}) {
-    const {session, customer} = this.view;
+    const {session, customer, seatsWanted} = this.view;
     const type = nounOf(session, event);
     const title = {
-      event_full: `This ${type} is full.`,
+      event_full: seatsWanted > 1 ? `This ${type} has no room for ${seatsWanted} seats.` : `This ${type} is full.`,
       event_not_found: `This ${type} is no longer there.`,
       sales_closed: `This ${type} is not on sale now: its sales have closed, or have not opened yet.`,
     }[code];
@@ -94,9 +96,10 @@ export class NextFree {
     const where = `in ${this.view.session.cityName(city)}`;
     const next = this.offer.value?.next;
     if (!next) {
+      const isPlain = !event.paid && this.view.seatsWanted === 1;
       return {
         loading: 'Looking for the next free one.',
-        loaded: `No later ${type} ${where} has a free seat.`,
+        loaded: `No later ${type} ${where} ${isPlain ? 'has a free seat' : 'can be booked here'}.`,
         failed: 'Could not look for the next free one. Trying again.',
       }[this.offer.state];
     }

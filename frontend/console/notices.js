@@ -1,6 +1,7 @@
 // What a change means for one customer.
 
 import {dateOf} from './dates.js';
+import {aSeat, byCustomer, merged} from './seats.js';
 import {eventOf, keyOf} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -16,6 +17,8 @@ import {eventOf, keyOf} from './words.js';
  * @property {Captioned} [former] the event before it got another time or place
  * @property {string} [expires] when a held seat has to be booked
  * @property {string} [by]
+ * @property {number} [seats]
+ * @property {string} [orderID]
  */
 
 /** times are the details that say when an event is, beside its date. */
@@ -27,36 +30,61 @@ const kept = 'You keep your seat.';
 /**
  * sentences has a headline and a cause for each kind of notice: an operation of somebody else, the fate of a booking
  * in a removal, what is new about an event, or the outcome and reason of an effect.
- * @type {Record<string, (by?: string) => [string, string]>}
+ * @type {Record<string, (notice: Notice) => [string, string]>}
  */
 export const sentences = {
-  'bookEvent': (by) => ['A seat was booked for you.', `${by} booked it.`],
-  'cancelEvent': (by) => ['Your booking was cancelled.', `${by} cancelled it.`],
-  'swapEvent': (by) => ['Your booking was moved.', `${by} moved it.`],
-  'holdSeat': (by) => ['A seat is held for you.', `${by} asked for it.`],
-  'releaseHold': (by) => ['Your hold was released.', `${by} released it.`],
-  'joinWaitlist': (by) => ['You are on a waiting list.', `${by} put you on it.`],
-  'leaveWaitlist': (by) => [dropped, `${by} took you off it.`],
+  'bookEvent': ({by, seats}) => [`${subject(seats, 'was', 'were')} booked for you.`, `${by} booked it.`],
+  'cancelEvent': ({by}) => ['Your booking was cancelled.', `${by} cancelled it.`],
+  'swapEvent': ({by}) => ['Your booking was moved.', `${by} moved it.`],
+  'holdSeat': ({by, seats}) => [`${subject(seats, 'is', 'are')} held for you.`, `${by} asked for it.`],
+  'releaseHold': ({by}) => ['Your hold was released.', `${by} released it.`],
+  'joinWaitlist': ({by}) => ['You are on a waiting list.', `${by} put you on it.`],
+  'leaveWaitlist': ({by}) => [dropped, `${by} took you off it.`],
+  'order held': ({by, seats, orderID}) => {
+    return [`${subject(seats, 'is', 'are')} held for you.`, `${by} holds order ${orderID}.`];
+  },
+  'order booked': ({by, seats, orderID}) => [`You have ${aSeat(seats)}.`, `${by} booked order ${orderID}.`],
+  'order changed': ({by, orderID}) => ['An event was taken out of your order.', `${by} changed order ${orderID}.`],
+  'order released': ({by, orderID}) => ['Your hold was released.', `${by} released order ${orderID}.`],
+  'order cancelled': ({by, orderID}) => ['Your order was cancelled.', `${by} cancelled order ${orderID}.`],
+  'cancelTicket': ({by}) => ['One of your tickets was cancelled.', `${by} cancelled it.`],
   'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
   'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
   'new time': () => ['Your event has a new time.', kept],
   'new place': () => ['Your event has a new place.', kept],
   'new time and place': () => ['Your event has a new time and place.', kept],
-  'booked waitlist': () => ['You have a seat.', 'It was your turn on the waiting list, and it is booked.'],
-  'held waitlist': () => ['A seat is offered to you.', 'It is your turn on the waiting list.'],
+  'booked waitlist': ({seats}) => {
+    return [`You have ${aSeat(seats)}.`, 'It was your turn on the waiting list, and it is booked.'];
+  },
+  'held waitlist': ({seats}) => {
+    return [`${subject(seats, 'is', 'are')} offered to you.`, 'It is your turn on the waiting list.'];
+  },
   'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
   'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
+  'released with order': () => ['Your hold has ended.', 'Another event of its order was removed.'],
   'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
   'left sales_closed': () => [dropped, 'Sales have closed.'],
   'left event_removed': () => [dropped, 'The event was removed.'],
+  'left too_many_seats': () => [dropped, 'You waited for more seats than one customer may have now.'],
+  'left unknown_category': () => [dropped, 'The categories of the event have changed.'],
 };
+
+/**
+ * subject begins a sentence about seats: A seat is, 2 seats are.
+ * @param {number | undefined} seats
+ * @param {string} singular
+ * @param {string} plural
+ */
+function subject(seats, singular, plural) {
+  return (seats ?? 1) === 1 ? `A seat ${singular}` : `${seats} seats ${plural}`;
+}
 
 /**
  * isOffer reports whether a notice tells of a held seat.
  * @param {Notice} notice
  */
 export function isOffer({kind}) {
-  return kind === 'held waitlist' || kind === 'holdSeat';
+  return ['held waitlist', 'holdSeat', 'order held'].includes(kind);
 }
 
 /**
@@ -80,7 +108,7 @@ export function withChange(notices, change, customer) {
 }
 
 /**
- * eventsOf returns the event of an operation, or the old and the new one of a swap.
+ * eventsOf returns the event of an operation, the old and the new one of a swap, or those of an order.
  * @param {Change} change
  * @returns {import('./types.js').EventKey[]}
  */
@@ -88,7 +116,15 @@ export function eventsOf(change) {
   if (change.op === 'swapEvent') {
     return [`${change.oldEventType}/${change.oldEventID}`, `${change.newEventType}/${change.newEventID}`].map(eventOf);
   }
+  if (isOfOrder(change)) {
+    return [...change.order?.items ?? [], ...change.dropped ?? []].map(keyOf).map(eventOf);
+  }
   return [eventOf(keyOf(change))];
+}
+
+/** @param {Change} change */
+function isOfOrder({op}) {
+  return op === 'putOrder' || op === 'cancelOrder';
 }
 
 /**
@@ -97,26 +133,50 @@ export function eventsOf(change) {
  * @returns {Notice[]}
  */
 function noticesOf(change, customer) {
-  const {id, time, op, by, expires, affected = [], effects = []} = change;
+  const {id, time, op, by, expires, seats, affected = [], effects = []} = change;
   const isOwn = (/** @type {{customerID?: string}} */ part) => part.customerID === customer;
   const [event, target] = eventsOf(change);
 
-  const asked = isOwn(change) && by !== customer ? [{kind: op, event, target, expires}] : [];
+  const deeds = isOfOrder(change) ? orderNews(change) : [{kind: op, event, target, expires, seats}];
+  const asked = isOwn(change) && by !== customer ? deeds : [];
   const removed = {...event, ...membersIn(change, ['title', 'date'])};
-  const fates = affected.filter(isOwn).map(({outcome, eventType = event.eventType, eventID}) => ({
+  const fates = byCustomer(affected.filter(isOwn)).map(({outcome, eventType = event.eventType, eventID}) => ({
     kind: outcome,
     event: removed,
     target: eventID ? {eventType, eventID} : undefined,
   }));
-  const followed = effects.filter(isOwn).map((effect) => ({
-    kind: `${effect.outcome} ${effect.reason}`,
-    event: effect.reason === 'event_removed' ? removed : eventOf(keyOf(effect)),
-    expires: effect.expires,
-  }));
+  const ownEffects = merged(effects.filter(isOwn), (effect) => `${keyOf(effect)} ${effect.outcome} ${effect.reason}`);
+  const followed = ownEffects.map((effect) => effectNews(effect, removed));
   const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
 
   const known = [...asked, ...fates, ...moved, ...followed].filter(({kind}) => kind in sentences);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
+}
+
+/**
+ * orderNews returns a notice for each event that an order has, and for each that it no longer has.
+ * @param {Change} change
+ */
+function orderNews({op, outcome, orderID, order, dropped: lost = []}) {
+  const items = merged(order?.items ?? [], keyOf);
+  const gone = merged(lost, keyOf).filter((item) => !items.some((other) => keyOf(other) === keyOf(item)));
+  const news = (/** @type {string | undefined} */ fate) => (/** @type {import('./types.js').Item} */ item) => {
+    return {kind: `order ${fate}`, event: eventOf(keyOf(item)), seats: item.seats, orderID, expires: order?.expires};
+  };
+  return [...items.map(news(outcome)), ...gone.map(news(op === 'putOrder' ? 'changed' : outcome))];
+}
+
+/**
+ * @param {import('./types.js').Effect} effect
+ * @param {Captioned} removed the event of the change, in case that is a removal
+ */
+function effectNews(effect, removed) {
+  const {outcome, reason, expires, seats} = effect;
+  const notice = {kind: `${outcome} ${reason}`, event: eventOf(keyOf(effect)), expires, seats};
+  if (reason !== 'event_removed') {
+    return notice;
+  }
+  return keyOf(effect) === keyOf(removed) ? {...notice, event: removed} : {...notice, kind: 'released with order'};
 }
 
 /**

@@ -7,6 +7,7 @@ import {Load} from './load.js';
 import {html} from './markup.js';
 import {eventsOf} from './notices.js';
 import {loaded} from './parts.js';
+import {aSeat, byCustomer, partyOf, seatsIn, tally} from './seats.js';
 import {count, eventOf, keyOf, list} from './words.js';
 
 const changesShown = 20;
@@ -14,14 +15,17 @@ const changesShown = 20;
 /** namesShown is how many customers with the same fate are named. More are counted. */
 const namesShown = 3;
 
-/** @type {Record<string, string>} by operation */
+/** @type {Record<string, (change: Change) => string>} by operation */
 const deeds = {
-  bookEvent: 'booked',
-  cancelEvent: 'cancelled',
-  holdSeat: 'held a seat',
-  releaseHold: 'released a seat',
-  joinWaitlist: 'joined the waiting list',
-  leaveWaitlist: 'left the waiting list',
+  bookEvent: (change) => `booked${aside(change)}`,
+  cancelEvent: (change) => `cancelled${aside(change)}`,
+  holdSeat: ({seats, category}) => `held ${aSeat(seats)}${aside({category})}`,
+  releaseHold: ({seats, category}) => `released ${aSeat(seats)}${aside({category})}`,
+  joinWaitlist: (change) => `joined the waiting list${aside(change)}`,
+  leaveWaitlist: () => 'left the waiting list',
+  cancelTicket: ({ticket}) => `cancelled ticket ${ticket}`,
+  checkIn: ({ticket}) => `checked in ticket ${ticket}`,
+  undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
 };
 
 /** @type {Record<string, string>} by the outcome and reason of an effect */
@@ -33,6 +37,10 @@ const fates = {
   'left monthly_limit': 'Off the waiting list for the monthly limit',
   'left sales_closed': 'Off the waiting list as sales closed',
   'left event_removed': 'Off the waiting list',
+  'released order': 'Hold taken over by the order',
+  'left order': 'No longer waiting',
+  'left too_many_seats': 'Off the waiting list for too many seats',
+  'left unknown_category': 'Off the waiting list as the categories changed',
 };
 
 /** @typedef {import('./types.js').Change} Change */
@@ -95,9 +103,13 @@ export class Recent {
  */
 function deedOf(session, change, key) {
   const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
+  const who = by === customerID ? by : `${by}, for ${customerID},`;
+  if (op === 'putOrder' || op === 'cancelOrder') {
+    return orderDeed(who, change, key);
+  }
+
   const [event, target] = eventsOf(change);
   const isHere = keyOf(event) === key;
-  const who = by === customerID ? by : `${by}, for ${customerID},`;
   const name = (/** @type {import('./types.js').Captioned} */ other) => nameOf(session, other);
 
   switch (op) {
@@ -108,18 +120,45 @@ function deedOf(session, change, key) {
       return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}${former}`;
     }
     case 'removeEvent': {
-      const moved = affected.filter((booking) => keyOf({eventType: event.eventType, ...booking}) === key).length;
+      const bookings = byCustomer(affected);
+      const moved = bookings.filter((booking) => keyOf({eventType: event.eventType, ...booking}) === key);
+      const arrivals = moved.length > 0 ? `, which moved ${tally(moved, 'booking')} here` : '';
       return isHere ?
-        `${by} removed it with ${count(affected.length, 'booking')}.` :
-        `${by} removed ${name({...event, title, date})}, which moved ${count(moved, 'booking')} here.`;
+        `${by} removed it with ${tally(bookings, 'booking')}.` :
+        `${by} removed ${name({...event, title, date})}${arrivals}.`;
     }
     case 'swapEvent':
-      return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}.`;
+      return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}${aside(change)}.`;
     case 'closeSales':
       return 'Sales closed.';
     default:
-      return isHere && op in deeds ? `${who} ${deeds[op]}.` : '';
+      return isHere && op in deeds ? `${who} ${deeds[op](change)}.` : '';
   }
+}
+
+/**
+ * orderDeed says what an order has of an event after a change, and what it has given up.
+ * @param {string | undefined} who
+ * @param {Change} change
+ * @param {string} key of the event
+ */
+function orderDeed(who, {op, outcome, orderID, order, dropped = []}, key) {
+  const [has, lost] = [order?.items ?? [], dropped].map((items) => seatsIn(items.filter((one) => keyOf(one) === key)));
+  if (op === 'cancelOrder') {
+    return `${who} ${outcome} order ${orderID} with ${aSeat(lost)} here.`;
+  }
+
+  const givenUp = lost > 0 ? `, and gave up ${aSeat(lost)}` : '';
+  return `${who} ${outcome} order ${orderID} with ${has > 0 ? aSeat(has) : 'no seat'} here${givenUp}.`;
+}
+
+/**
+ * aside names seats in brackets, unless they are one plain seat.
+ * @param {import('./types.js').Party} party
+ */
+function aside(party) {
+  const words = partyOf(party);
+  return words && ` (${words})`;
 }
 
 /**
@@ -130,8 +169,9 @@ function deedOf(session, change, key) {
 function effectsOf({effects = []}, key) {
   const here = effects.filter((effect) => keyOf(effect) === key);
   return Object.entries(fates).flatMap(([kind, words]) => {
-    const names = here.filter(({outcome, reason}) => `${outcome} ${reason}` === kind).map(({customerID}) => customerID);
-    const who = names.length > namesShown ? count(names.length, 'customer') : list(names);
+    const parties = byCustomer(here.filter(({outcome, reason}) => `${outcome} ${reason}` === kind));
+    const names = parties.map(({customerID, seats}) => customerID + aside({seats}));
+    const who = names.length > namesShown ? tally(parties, 'customer') : list(names);
     return names.length > 0 ? [`${words}: ${who}.`] : [];
   });
 }

@@ -6,8 +6,9 @@ import {focusOn} from './input.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {blockedIf, choices, confirmation, loaded} from './parts.js';
+import {byCustomer, groupBy, seatsIn, tally} from './seats.js';
 import {Targets} from './targets.js';
-import {count, keyOf, list} from './words.js';
+import {keyOf, list} from './words.js';
 
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
@@ -24,8 +25,8 @@ const fates = {
 /**
  * @typedef {object} Plan What a removal with rebooking would do.
  * @property {Event} [to] the one target; without it the cluster chooses
- * @property {Affected[]} affected all bookings
- * @property {{event: Event, bookings: number}[]} moves where they would go
+ * @property {Affected[]} affected all bookings, one for each customer
+ * @property {{event: Event, bookings: Affected[]}[]} moves where they would go
  * @property {import('./types.js').Effect[]} released the holds and waits that would end
  * @property {string} [basis] what was known when the plan was made
  */
@@ -118,7 +119,7 @@ export class Removal {
 
     const plan = await this.#preview(chosen ?? undefined, signal);
     const keepsTitle = plan.moves.length > 0 && plan.moves.every(({event}) => haveSameTitle(event, shown));
-    const proposal = chosen === undefined && !keepsTitle && await this.targets.propose(plan.affected.length, signal);
+    const proposal = chosen === undefined && !keepsTitle && await this.targets.propose(seatsIn(plan.affected), signal);
     return {...(proposal ? await this.#preview(proposal, signal) : plan), basis};
   }
 
@@ -132,17 +133,12 @@ export class Removal {
     const {path, view: {session: {api}}} = this.panel;
     const query = {bookings: 'rebook', to: to && keyOf(to)};
     /** @type {Partial<Plan>} */
-    const {affected = [], released = []} = await api.get(`${path}/removal`, query, signal);
-
-    /** @type {Map<string, number>} */
-    const counts = new Map();
-    for (const key of affected.filter(isMoved).map((booking) => this.#targetOf(booking))) {
-      counts.set(key, (counts.get(key) ?? 0) + 1);
-    }
+    const {affected: parties = [], released = []} = await api.get(`${path}/removal`, query, signal);
+    const affected = byCustomer(parties);
 
     const moves = [];
-    for (const [key, bookings] of counts) {
-      const {event} = await api.get(`/v1/events/${key}`, {}, signal);
+    for (const bookings of groupBy(affected.filter(isMoved), (booking) => this.#targetOf(booking))) {
+      const {event} = await api.get(`/v1/events/${this.#targetOf(bookings[0])}`, {}, signal);
       moves.push({event, bookings});
     }
     return {to, affected, moves, released};
@@ -177,7 +173,7 @@ export class Removal {
         if (panel.view.panel === panel) {
           panel.view.open(undefined);
         }
-        return {title: 'The event is removed.', text: report(affected, released)};
+        return {title: 'The event is removed.', text: report(byCustomer(affected), released)};
       },
     });
   }
@@ -248,21 +244,25 @@ export class Removal {
   /** @param {Plan} plan */
   #consequences({affected, moves, released}) {
     const {shown, event, details, view} = this.panel;
-    const moved = this.fate === 'rebook' ? affected.filter(isMoved).length : 0;
-    const cancelled = affected.length - moved;
+    const isKept = (/** @type {Affected} */ booking) => this.fate === 'rebook' && isMoved(booking);
+    const moved = affected.filter(isKept);
+    const cancelled = affected.filter((booking) => !isKept(booking));
     const isRefused = this.fate === 'refuse' && (affected.length > 0 || Boolean(event?.held));
     const isPossible = !isRefused && details.state === 'loaded' && this.plan.state === 'loaded';
-    const words = affected.length > 0 && !isRefused ? `Remove it, move ${moved}, cancel ${cancelled}` : 'Remove it';
+    const inNumbers = `Remove it, move ${moved.length}, cancel ${cancelled.length}`;
+    const words = affected.length > 0 && !isRefused ? inNumbers : 'Remove it';
 
-    const effect = affected.length > 0 ? `${moved} will be moved, ${cancelled} cancelled. ` : '';
-    const ends = released.length > 0 ? `${endings(released)} will end. ` : '';
-    const targets = moved > 0 && moves.map((move) => this.#move(move));
+    const effect = affected.length > 0 ? `${tally(moved)} will be moved, ${tally(cancelled)} cancelled. ` : '';
+    const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
+    const others = endsOthers ? 'Held orders end with their seats of other events. ' : '';
+    const ends = released.length > 0 ? `${endings(released)} will end. ${others}` : '';
+    const targets = moved.length > 0 && moves.map((move) => this.#move(move));
     const name = [shown.title, whenInFull(shown)].filter(Boolean).join(', ');
     const again = this.asked?.isRepeated && 'Seats have changed, so people would get another title. Look again. ';
     const question = this.asked && isPossible && confirmation({
-      title: `Remove this ${nounOf(view.session, shown)} with ${count(affected.length, 'booking')}?`,
+      title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
       text: [again, `${name}. ${effect}`, targets, `${ends}This cannot be undone.`],
-      yes: `Remove it with ${count(affected.length, 'booking')}`,
+      yes: `Remove it with ${tally(affected, 'booking')}`,
       blocked: view.action.busy,
     });
 
@@ -277,10 +277,10 @@ export class Removal {
       <p class="small soft">Seats may change until you confirm. Then you see what really happened.</p>`;
   }
 
-  /** @param {{event: Event, bookings: number}} move */
+  /** @param {{event: Event, bookings: Affected[]}} move */
   #move({event, bookings}) {
     const tag = !haveSameTitle(event, this.panel.shown) && html`<small class="tag">another title</small>`;
-    return html`<span class="move">${bookings.toLocaleString('en')} to ${this.#name(event)} ${tag}</span>`;
+    return html`<span class="move">${tally(bookings)} to ${this.#name(event)} ${tag}</span>`;
   }
 }
 
@@ -303,7 +303,7 @@ function report(affected, released) {
   const moved = affected.filter(isMoved);
   const titles = new Set(moved.flatMap(({title}) => title ? [`“${title}”`] : []));
   const sentences = [
-    `${count(moved.length, 'booking')} moved, ${affected.length - moved.length} cancelled.`,
+    `${tally(moved, 'booking')} moved, ${tally(affected.filter((booking) => !isMoved(booking)))} cancelled.`,
     titles.size > 0 && `People now have seats for ${list([...titles])}.`,
     released.length > 0 && `${endings(released)} ended.`,
   ];

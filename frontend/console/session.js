@@ -2,7 +2,7 @@
 
 import {Api} from './api.js';
 import {Failure, asFailure} from './failure.js';
-import {cityOf} from './ids.js';
+import {cityOf, roleOf} from './ids.js';
 import {Load, always} from './load.js';
 import {defaultTypes} from './words.js';
 
@@ -29,12 +29,12 @@ export class Session {
 
     /** @type {Load<boolean, import('./types.js').Identity>} */
     this.identity = new Load(always, () => this.api.get('/v1/identity'));
-    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[]}>} */
+    /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
-    this.boxOffice = new Load(() => this.isKnown || undefined, async (_, __, had) => had || this.#findBoxOffice());
-    /** @type {Load<string, boolean>} the same for level 3 */
-    this.catalogue = new Load(() => this.#anyCity(), async (city, _, had) => had || this.#findCatalogue(city));
+    this.boxOffice = new Load(() => this.isKnown || undefined, async (_, __, had) => {
+      return had || this.hasCatalogue || this.#findBoxOffice();
+    });
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
     this.namedTypes = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/types'));
     /** @type {Load<true, {monthlyLimit: number | null}>} */
@@ -44,7 +44,7 @@ export class Session {
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
-    for (const load of [this.registry, this.boxOffice, this.catalogue, this.namedTypes, this.settings]) {
+    for (const load of [this.registry, this.boxOffice, this.namedTypes, this.settings]) {
       load.watch(setupInterval, this.#ended.signal);
     }
   }
@@ -54,7 +54,7 @@ export class Session {
     this.credentials.forget();
   }
 
-  /** findBoxOffice asks in ways that every role may: only auditors and operators can read the level itself. */
+  /** findBoxOffice asks in ways that every role may: the registry names the level only from level 3 on. */
   async #findBoxOffice() {
     const {events} = await this.api.get('/v1/events', {limit: 1});
     if (events.length > 0) {
@@ -70,34 +70,17 @@ export class Session {
 
   /** @returns {boolean} whether the cluster is known to have details, holds, waiting lists and changes */
   get hasBoxOffice() {
-    return this.boxOffice.value === true;
+    return this.boxOffice.value === true || this.hasCatalogue;
   }
 
-  /** @returns {string | undefined} a city in which to ask for level 3, once the cluster has level 2 */
-  #anyCity() {
-    return this.hasBoxOffice ? this.registry.value?.cities[0]?.city : undefined;
-  }
-
-  /**
-   * findCatalogue looks for an own ID, which lower levels refuse.
-   * @param {string} city
-   */
-  async #findCatalogue(city) {
-    const answer = await this.api.get('/v1/events', {eventID: `${city}:any`, limit: 1}).catch(asFailure);
-    if (answer instanceof Failure && answer.isOutage) {
-      throw answer;
-    }
-    return !(answer instanceof Failure);
-  }
-
-  /** @returns {boolean} whether the cluster is known to have own IDs, own types, end dates and settings */
+  /** @returns {boolean} whether the cluster is known to have level 3: own IDs and types, settings, and orders */
   get hasCatalogue() {
-    return this.catalogue.value === true;
+    return (this.registry.value?.level ?? 0) >= 3;
   }
 
   /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */
   get monthlyLimit() {
-    const isFixed = this.boxOffice.value === false || this.catalogue.value === false;
+    const isFixed = this.registry.value !== undefined && !this.hasCatalogue;
     return isFixed ? defaultLimit : this.settings.value?.monthlyLimit;
   }
 
@@ -118,18 +101,23 @@ export class Session {
     return this.identity.value?.authentication === 'off';
   }
 
-  /** user is the ID of a customer or manager, or the name of an auditor or operator. */
+  /** user is the ID of a customer, manager, shop or door, or the name of an auditor or operator. */
   get user() {
     const identity = this.identity.value;
     return (this.isBelieved ? this.credentials.headers['Dems-User'] : identity?.user ?? identity?.name) ?? '';
   }
 
-  /** role is customer, manager, auditor, operator or, for nobody, empty. */
+  /** role is customer, manager, shop, door, auditor, operator or, for nobody, empty. */
   get role() {
     if (this.isBelieved && this.user) {
-      return this.user[3] === 'M' ? 'manager' : 'customer';
+      return roleOf(this.user);
     }
     return this.identity.value?.role ?? '';
+  }
+
+  /** @returns {boolean} whether the user may act for any customer */
+  get actsForOthers() {
+    return this.role === 'manager' || this.role === 'shop';
   }
 
   /** @returns {boolean} whether the user may see events */

@@ -41,13 +41,13 @@ export class Targets {
 
   /**
    * propose returns a later event with the same title: the first that has room for everybody, or else the roomiest.
-   * @param {number} bookings
+   * @param {number} seats
    * @param {AbortSignal} signal
    * @returns {Promise<Event | undefined>}
    */
-  async propose(bookings, signal) {
+  async propose(seats, signal) {
     const later = (await this.#repeats(signal)).filter((event) => startOf(event) >= startOf(this.panel.shown));
-    return later.find(({available}) => available >= bookings) ?? later.sort((a, b) => b.available - a.available)[0];
+    return later.find(({available}) => available >= seats) ?? later.sort((a, b) => b.available - a.available)[0];
   }
 
   /**

@@ -23,19 +23,31 @@
  * @property {string} [closes]
  * @property {number} [offerSeconds]
  * @property {string} [date] of an own ID, from level 3 on; lists have it for short IDs, too
- * @property {string} [endDate] from level 3 on
+ * @property {string} [endDate] from level 3 on, as are the rest
+ * @property {number} [seatsPerCustomer]
+ * @property {Record<string, number>} [categories]
+ * @property {boolean} [paid]
  */
 
 /** @typedef {EventKey & Details} Captioned */
-/** @typedef {{capacity: number, booked: number, available: number, held?: number, waiting?: number}} Seats */
+/** @typedef {{seats?: number, category?: string, orderID?: string}} Party Some seats of one customer and event. */
+/** @typedef {{booked: number, available: number, held?: number}} Counts They count seats. */
+/**
+ * @typedef {Counts & {capacity: number, waiting?: number, checkedIn?: number, byCategory?: Record<string, Counts>}}
+ * Seats
+ */
 /** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
 /** @typedef {Event & {date: string}} Listed */
 /** @typedef {{events: Listed[], next?: string}} EventPage */
-/** @typedef {Partial<Captioned> & {customerID: string, outcome: string}} Affected It has a type if that changes. */
-/** @typedef {Captioned & {expires: string, offer?: boolean}} Hold */
-/** @typedef {Captioned & {position: number}} Wait */
-/** @typedef {{bookings: Captioned[], holds?: Hold[], waits?: Wait[]}} Schedule */
-/** @typedef {EventKey & {customerID: string, outcome: string, reason: string, expires?: string}} Effect */
+/** @typedef {Partial<Captioned> & Party & {customerID: string, outcome: string}} Affected With a type if it is new. */
+/** @typedef {Party & {ticket: number, code: string, checkedIn?: string}} Ticket */
+/** @typedef {Party & {customerID: string, ticket?: number, checkedIn?: string}} Guest One seat of a guest list. */
+/** @typedef {Captioned & Party & {tickets?: Ticket[]}} Booking All booked seats of an event. */
+/** @typedef {Captioned & Party & {expires: string, offer?: boolean}} Hold One for each order and category. */
+/** @typedef {Captioned & Party & {position: number}} Wait */
+/** @typedef {{bookings: Booking[], holds?: Hold[], waits?: Wait[]}} Schedule */
+/** @typedef {EventKey & Party & {customerID: string, outcome: string, reason: string, expires?: string}} Effect */
+/** @typedef {EventKey & Party} Item */
 
 /**
  * @typedef {object} Change A line of the change feed. It also has the other parameters of its operation.
@@ -57,6 +69,12 @@
  * @property {string[]} [holders] who has a seat at such a change
  * @property {Affected[]} [affected]
  * @property {Effect[]} [effects]
+ * @property {number} [seats]
+ * @property {string} [category]
+ * @property {string} [orderID]
+ * @property {number} [ticket]
+ * @property {{items: Item[], expires?: string}} [order] as it is afterwards
+ * @property {Item[]} [dropped] the seats that orders have lost
  */
 
 /**
@@ -73,7 +91,7 @@
  * @typedef {object} Identity
  * @property {'off' | 'token'} authentication
  * @property {string} [role]
- * @property {string} [user] of customers and managers
+ * @property {string} [user] of customers, managers, shops and doors
  * @property {string} [name] of auditors and operators
  * @property {string} [expires]
  * @property {boolean} [faults]

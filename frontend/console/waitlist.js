@@ -3,10 +3,12 @@
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {blockedIf, loaded} from './parts.js';
+import {partyOf} from './seats.js';
 
 const pageSize = 200;
 
-/** @typedef {{waits: {customerID: string, position: number}[], next?: string, cursors: string[]}} Page */
+/** @typedef {import('./types.js').Party & {customerID: string, position: number}} Wait */
+/** @typedef {{waits: Wait[], next?: string, cursors: string[]}} Page */
 
 export class Waitlist {
   /** @type {string[]} where each page up to the wanted one begins, without the first */
@@ -61,8 +63,11 @@ export class Waitlist {
     const range = [waits[0], waits.at(-1)].map((wait) => wait?.position.toLocaleString('en')).join(' to ');
     return html`
       <ol class="line" data-key="page ${cursors.length}" tabindex="0" aria-label="Waiting list">
-        ${waits.map(({customerID, position}) => html`
-          <li data-key="${customerID}"><span class="soft">${position}</span><span>${customerID}</span></li>`)}
+        ${waits.map((wait) => html`
+          <li data-key="${wait.customerID}">
+            <span class="soft">${wait.position}</span>
+            <span>${wait.customerID}${partyOf(wait) && html`<span class="party soft">${partyOf(wait)}</span>`}</span>
+          </li>`)}
       </ol>
       ${(next || cursors.length > 0) && html`
         <p class="row pages" data-key="pages">

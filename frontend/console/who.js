@@ -89,6 +89,7 @@ export class WhoView {
           <p class="small soft" id="names">
             Up to four digits.
             ${hasCatalogue && 'Anything else is an own ID, such as 48213, alice or TORC:7. Letter case counts.'}
+            ${hasCatalogue && 'To be a shop or a door, type its whole ID: TORS:webshop or TORD:gate-1.'}
           </p>
         </div>
         <p><button class="main">Go on</button></p>

@@ -1,0 +1,104 @@
+// Counting seats, and naming them. Below level 3 nothing has a number of seats, which stands for one.
+
+import {count} from './words.js';
+
+/** @typedef {import('./types.js').Event} Event */
+/** @typedef {import('./types.js').Party} Party */
+
+/** @param {Party[]} parties */
+export function seatsIn(parties) {
+  return parties.reduce((sum, {seats = 1}) => sum + seats, 0);
+}
+
+/**
+ * partyOf says what is special about some seats: 2 seats, stalls, order 1042. One plain seat needs no words.
+ * @param {Party} party
+ */
+export function partyOf({seats = 1, category, orderID}) {
+  return [seats > 1 && count(seats, 'seat'), category, orderID && `order ${orderID}`].filter(Boolean).join(', ');
+}
+
+/**
+ * aSeat returns "a seat", or their number.
+ * @param {number} [seats]
+ */
+export function aSeat(seats = 1) {
+  return seats === 1 ? 'a seat' : count(seats, 'seat');
+}
+
+/**
+ * groupBy returns the lists of those values that have the same key, in the order of their first ones.
+ * @template T
+ * @param {T[]} values
+ * @param {(value: T) => string} keyFor
+ * @returns {T[][]}
+ */
+export function groupBy(values, keyFor) {
+  /** @type {Map<string, T[]>} */
+  const groups = new Map();
+  for (const value of values) {
+    const group = groups.get(keyFor(value)) ?? [];
+    group.push(value);
+    groups.set(keyFor(value), group);
+  }
+  return [...groups.values()];
+}
+
+/**
+ * merged adds up the seats of parties that have the same key. Otherwise each sum is like the first of its parties.
+ * @template {Party} T
+ * @param {T[]} parties
+ * @param {(party: T) => string} keyFor
+ * @returns {T[]}
+ */
+export function merged(parties, keyFor) {
+  return groupBy(parties, keyFor).map((group) => ({...group[0], seats: seatsIn(group)}));
+}
+
+/**
+ * byCustomer returns one booking for each customer, where the cluster lists each order and category by itself. In a
+ * removal, all seats of a customer have the same fate.
+ * @template {Party & {customerID: string}} T
+ * @param {T[]} parties
+ */
+export function byCustomer(parties) {
+  return merged(parties, ({customerID}) => customerID);
+}
+
+/**
+ * tally counts bookings, and their seats if those are more: 3 bookings (7 seats). Without a word it begins with the
+ * bare number.
+ * @param {Party[]} bookings
+ * @param {string} [word]
+ */
+export function tally(bookings, word) {
+  const number = word ? count(bookings.length, word) : bookings.length.toLocaleString('en');
+  const seats = seatsIn(bookings);
+  return seats > bookings.length ? `${number} (${count(seats, 'seat')})` : number;
+}
+
+/**
+ * freeIn returns how many seats of an event can be had: none beyond what its categories have left.
+ * @param {Event} event
+ */
+export function freeIn(event) {
+  return Math.min(event.available, roomsOf(event).reduce((sum, free) => sum + free, 0));
+}
+
+/**
+ * roomsOf returns the free seats of each category, or those of an event that has none.
+ * @param {Event} event
+ */
+export function roomsOf({available, byCategory = {}}) {
+  const rooms = Object.values(byCategory).map((category) => category.available);
+  return rooms.length > 0 ? rooms : [available];
+}
+
+/**
+ * fits reports whether one customer can book a number of seats of an event together.
+ * @param {Event} event
+ * @param {number} seats
+ */
+export function fits(event, seats) {
+  return seats <= (event.seatsPerCustomer ?? 1) && roomsOf(event).some((free) => free >= seats);
+}
