@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestCheckoutExample imports the example programme and sells its event with two seats.
+// TestCheckoutExample imports the examples, and sells the event with two seats and the paid one.
 func TestCheckoutExample(t *testing.T) {
 	t.Parallel()
 
@@ -27,6 +27,9 @@ func TestCheckoutExample(t *testing.T) {
 		return append([]string{checkout, "-endpoint", c.url, "-event", event, "-order", order, "-customer", customer},
 			more...)
 	}
+	buyGala := func(order, customer, category, seats string) []string {
+		return buy(order, customer, "-event", "conference/TOR:gala", "-category", category, "-seats", seats)
+	}
 	const sold = `^held until \S+\npaid\nbooked\nticket sent for change \d+\.\d+\n$`
 
 	for _, step := range []struct {
@@ -40,7 +43,13 @@ func TestCheckoutExample(t *testing.T) {
 		{buy("2", "TORC0002", "-decline"), 1, `^held until \S+\nthe card was declined\n$`},
 		{buy("3", "MTLC0003"), 0, sold}, // the released seat
 		{buy("4", "TORC0004"), 1, `^no seat: event_full`},
-		{manager("export", "bookings", event), 0, `^customerID,eventID,eventType\nTORC0001,\S+\nMTLC0003,\S+\n$`},
+		{manager("export", "bookings", event), 0, `^customerID,eventID,eventType\S*\nTORC0001,\S+\nMTLC0003,\S+\n$`},
+
+		{manager("import", "../examples/gala.csv"), 0, `^Imported: 1 created\.\n$`},
+		{buyGala("1042", "TORC:alice", "stalls", "2"), 0, `^held until \S+\npaid\nbooked\n(ticket sent for .+\n){2}$`},
+		{buyGala("1043", "TORC:bob", "stalls", "3"), 1, `^no seat: event_full`},
+		{buyGala("1044", "TORC:bob", "balcony", "0"), 1, `^-seats is from 1 to 100\n$`},
+		{buy("5", "TORC:bob", "-event", "conference/TOR:gala", "-category", "balcony", "-shop", "TORC:bob"), 1, `forbidden_role`},
 	} {
 		got := runProgram(t, step.command[0], step.command[1:]...)
 		if got.status != step.status || !regexp.MustCompile(step.output).MatchString(got.stdout+got.stderr) {
