@@ -44,6 +44,7 @@ type dev struct {
 	level                   string // of the logs
 	foundingLevel           int
 	cityLogBytes            int64
+	admission               frontEndFlags // only those of addAdmissionFlags
 	stdout, stderr          io.Writer
 }
 
@@ -77,11 +78,13 @@ another process uses that folder. It never starts a removed node.`,
 	set.StringVar(&d.listen, "listen", defaultListen,
 		"HOST:PORT to serve REST on; further front ends take the next ports; port 0 takes free ones")
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the folder that keeps the cluster's data")
-	set.BoolVar(&d.auth, "auth", false, "demand tokens of clients; pki/tokens.key in --data-dir signs them")
+	set.BoolVar(&d.auth, "auth", false,
+		"demand tokens of clients, as --issuers does; pki/tokens.key in --data-dir signs them")
 	set.IntVar(&d.nodes, "nodes", 3, "how many nodes found the cluster, 1 to 9; the same for every start with one folder")
 	set.IntVar(&d.frontEnds, "frontends", 1, "how many front ends, 1 to 9; kill one, and clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored folder has its own")
+	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.foundingLevel)
 	addCityLogSizeFlag(command, &d.cityLogBytes)
 	return command
@@ -204,6 +207,12 @@ func (d *dev) check() error {
 	}
 	if err := checkLevel(d.foundingLevel); err != nil {
 		return err
+	}
+	if err := d.admission.checkOrigins(); err != nil {
+		return err
+	}
+	if d.admission.issuers != "" {
+		d.auth = true // without tokens, issuers would mean nothing
 	}
 	if d.dataDir == "" {
 		return errors.New("--data-dir is required")
@@ -448,7 +457,7 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 		if !d.auth {
 			args = append(args, "--no-authentication")
 		}
-		return args
+		return append(args, d.admission.admissionArgs()...)
 	}
 	return process{name: d.frontEndID(i), dir: dir, args: args}
 }

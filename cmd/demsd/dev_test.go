@@ -239,3 +239,31 @@ func TestMismatchNamesOnlyWhatDiffers(t *testing.T) {
 	d.nodes, d.cities, d.citiesGiven = 3, "VAN=Vancouver", true
 	check("--cities", "demsctl city add", "nodes")
 }
+
+func TestFrontEndsOfDevAdmitWhomItsFlagsName(t *testing.T) {
+	d := newTestDev(t)
+	d.admission.issuers, d.admission.serving.PublicEvents = "issuers.json", true
+	d.admission.serving.Origins = []string{"http://localhost:3000/", "https://shop.example.org"}
+	if err := d.check(); err != nil {
+		t.Fatal(err)
+	}
+
+	args := d.frontEndProcess(0, defaultListen, new(layout)).args()
+	command := newFrontEndCommand()
+	if err := command.ParseFlags(args[slices.Index(args, "--enable-faults"):]); err != nil {
+		t.Fatal(err)
+	}
+	for flag, want := range map[string]string{
+		"issuers": "issuers.json", "public-events": "true", "no-authentication": "false",
+		"cors-origins": "[http://localhost:3000,https://shop.example.org]",
+	} {
+		if got := command.Flag(flag).Value.String(); got != want {
+			t.Errorf("--%s is %s, want %s", flag, got, want)
+		}
+	}
+
+	d.admission.serving.Origins = []string{"shop.example.org/cart"}
+	if err := d.check(); err == nil || !strings.Contains(err.Error(), "--cors-origins") {
+		t.Errorf("a malformed origin: %v", err)
+	}
+}

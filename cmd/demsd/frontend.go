@@ -50,8 +50,7 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 	set.StringSliceVar(&flags.nodes, "nodes", nil,
 		"the cluster's nodes as HOST:PORT,…, for first contact; the front end follows later changes (required)")
 	set.StringVar(&flags.pkiDir, "pki-dir", defaultPKIDir, "the folder with the cluster's certificates and tokens*.pub")
-	set.StringVar(&flags.issuers, "issuers", "",
-		"a JSON file with the identity providers whose tokens count, too (default: none)")
+	flags.addAdmissionFlags(command)
 	set.StringVar(&flags.issuersCAFile, "issuers-ca-file", "",
 		"a PEM file with CA certificates to trust for identity providers, besides the system's")
 	set.StringVar(&flags.tlsCert, "tls-cert", "",
@@ -59,8 +58,6 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 	set.StringVar(&flags.tlsKey, "tls-key", "", "the key of --tls-cert, a PEM file")
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"listen on any address without TLS: behind a proxy that has it, or inside a container")
-	set.StringSliceVar(&flags.serving.Origins, "cors-origins", nil,
-		"web pages that may use this front end besides its own, as in https://desk.example.org")
 	set.StringVar(&flags.url, "url", "",
 		"the URL that clients reach this front end by (default: http:// or https:// and the listening address)")
 	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
@@ -71,6 +68,41 @@ and --tls-key, or --plain-http where a proxy in front does that.`,
 		"for drills: serve /v1/faults, by which operators can make nodes misbehave that have the flag, too")
 	set.DurationVar(&flags.serving.Deadline, "deadline", 10*time.Second, "how long a request may wait for a majority")
 	return command
+}
+
+// addAdmissionFlags adds the flags that say whom a front end serves. dev has them, too.
+func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
+	set := command.Flags()
+	set.StringVar(&f.issuers, "issuers", "",
+		"a JSON file with the identity providers whose tokens count, too (default: none)")
+	set.StringSliceVar(&f.serving.Origins, "cors-origins", nil,
+		"web pages that may use this front end besides its own, as in https://desk.example.org")
+	set.BoolVar(&f.serving.PublicEvents, "public-events", false,
+		"let anybody browse events and types without a token, at a bounded rate for each address")
+}
+
+// admissionArgs returns those flags as the arguments of another process.
+func (f *frontEndFlags) admissionArgs() (args []string) {
+	if f.issuers != "" {
+		args = append(args, "--issuers", f.issuers)
+	}
+	for _, origin := range f.serving.Origins {
+		args = append(args, "--cors-origins", origin)
+	}
+	if f.serving.PublicEvents {
+		args = append(args, "--public-events")
+	}
+	return args
+}
+
+func (f *frontEndFlags) checkOrigins() error {
+	for i, origin := range f.serving.Origins {
+		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // as a browser's address bar has it
+	}
+	if err := f.serving.Validate(); err != nil {
+		return fmt.Errorf("--cors-origins: %w", err)
+	}
+	return nil
 }
 
 func (f *frontEndFlags) check() error {
@@ -91,11 +123,8 @@ func (f *frontEndFlags) check() error {
 	if f.serving.Deadline <= 0 {
 		return errors.New("--deadline: use a positive duration, for example 10s")
 	}
-	for i, origin := range f.serving.Origins {
-		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // as a browser's address bar has it
-	}
-	if err := f.serving.Validate(); err != nil {
-		return fmt.Errorf("--cors-origins: %w", err)
+	if err := f.checkOrigins(); err != nil {
+		return err
 	}
 	near, err := isLoopback(f.listen)
 	switch {
