@@ -66,7 +66,7 @@ func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
 		s.do(describing(hamlet, 0, dems.Details{Date: dems.Date{Year: 31, Month: 1, Day: 22}}), removing(hamlet, talk))
 
 		const before, caption = `"before":{"date":"2031-01-15"},"holders":`, `"title":"Hamlet","date":"2031-01-22",`
-		const moved = `"outcome":"rebooked","eventID":"TORM010231","eventType":"seminar"}`
+		const moved = `"outcome":"rebooked","eventID":"TORM010231","eventType":"seminar","seats":1,"ticket":3}`
 		whole := []string{before + `["MTLC:Ann","TORC:auth0|a:b","MTLC:ann"]`, `"to":"seminar/TORM010231"`}
 		for _, filter := range []string{"", "&eventType=play", "&eventID=tor:HAMLET", "&customerID=TORC:auth0%7Ca:b"} {
 			s.expectLines(auditor, later+filter, whole...)

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -179,7 +180,8 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 		before := s.export()
 		s.change(raiseTo(cluster.Level3))
 		s.expectLevel(cluster.Level3)
-		if after := s.export(); after != before || !strings.Contains(before, "TORM100530") {
+		added := regexp.MustCompile(`,"seats":1,"tickets":\[\{"ticket":\d+\}\]`)
+		if after := s.export(); added.ReplaceAllString(after, "") != before || !strings.Contains(before, "TORM100530") {
 			t.Errorf("the export was\n%s\nand after the raise is\n%s", before, after)
 		}
 

@@ -1,0 +1,202 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/node/storage"
+)
+
+var (
+	webshop = dems.UserID{City: dems.City{'O', 'T', 'W'}, Role: dems.Shop, Name: "web"}
+	gate    = dems.UserID{City: event.ID.City, Role: dems.Door, Name: "gate-1"}
+)
+
+func ordering(id string, seconds uint32, events ...dems.EventKey) dems.Command {
+	var items []dems.Item
+	for _, key := range events {
+		items = append(items, dems.Item{Event: key, Seats: 1})
+	}
+	return dems.Command{
+		Op: dems.PutOrder, By: webshop, Customer: visitor(id), Party: dems.Party{OrderID: id}, Seconds: seconds,
+		Items: &items, Key: fmt.Sprint(id, seconds),
+	}
+}
+
+// sell books an order with a seat of the event, and returns its ticket.
+func (s *site) sell(id string) dems.Ticket {
+	s.t.Helper()
+	s.booked++
+	return s.do(ordering(id, 0, event)).Order.Items[0].Tickets[0]
+}
+
+func (s *site) scan(ticket dems.Ticket, want dems.Code) {
+	s.t.Helper()
+	reply, err := ask(s.core, dems.Command{Op: dems.CheckIn, By: gate, Event: event, Code: ticket.Code})
+	if err != nil || reply.Result.Code != want {
+		s.t.Errorf("ticket %d: %v, %v; want %v", ticket.Number, reply.Result.Code, err, want)
+	}
+}
+
+func TestCodesSurviveARestoreAndAreNotIssuedAgain(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		used, unused := s.sell("used"), s.sell("unused")
+		s.scan(used, dems.OK)
+		saved, booked := s.save(), s.booked
+
+		s.book(s.core) // as restore does, so that the next ticket has the same number everywhere
+		issued := []dems.Ticket{s.sell("later")}
+		for range 2 {
+			s.booked = booked
+			s = s.restore(saved, 1)
+			s.scan(used, dems.AlreadyCheckedIn)
+			s.scan(unused, dems.OK)
+
+			again := s.sell("later")
+			for _, former := range issued {
+				if former.Number != again.Number || former.Code == again.Code {
+					s.t.Errorf("ticket %d has the code of the former %d, or another number", again.Number, former.Number)
+				}
+				s.scan(former, dems.UnknownTicket)
+			}
+
+			s.restartAll()
+			s.scan(again, dems.OK)
+			issued = append(issued, again)
+		}
+	})
+}
+
+func TestEachClusterHasItsOwnCodes(t *testing.T) {
+	t.Parallel()
+	for _, level := range []cluster.Level{cluster.Level2, cluster.Level3} { // raised, or founded
+		var tickets [2]dems.Ticket
+		for i := range tickets {
+			synctest.Test(t, func(t *testing.T) {
+				s := start(t, 1, func(config *node.Config) { config.Level = level })
+				s.change(raiseTo(cluster.Level3))
+				tickets[i] = s.sell("first")
+			})
+		}
+
+		if tickets[0].Number != tickets[1].Number || tickets[0].Code == tickets[1].Code {
+			t.Errorf("from level %d: %+v", level, tickets)
+		}
+	}
+}
+
+func TestReleasedBookingsBecomeTickets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startReleased(t, cluster.Level2)
+		s.change(raiseTo(cluster.Level3))
+
+		customer, _ := dems.ParseUserID("MTLC0005")
+		reply, err := ask(s.core, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
+		if err != nil || len(reply.Result.Tickets) != 1 {
+			t.Fatalf("%+v, %v", reply.Result, err)
+		}
+
+		s.restartAll()
+		ticket := reply.Result.Tickets[0]
+		s.do(dems.Command{Op: dems.CheckIn, By: director, Event: ticket.Event, Code: ticket.Code})
+	})
+}
+
+// cityLogsHave waits until the logs of some cities have a text once on every node, and the others not at all.
+func (s *site) cityLogsHave(text string, cities ...string) {
+	s.t.Helper()
+	s.Eventually(fmt.Sprint(cities, " have ", text), func(ctx context.Context) error {
+		for _, id := range s.IDs() {
+			for _, named := range dems.DefaultCities() {
+				records, err := s.ReadCityLog(ctx, id, named.City)
+				want := strings.Count(fmt.Sprint(cities), named.City.String())
+				if got := bytes.Count(records, []byte(text)); err != nil || got != want {
+					return fmt.Errorf("the log of %s on %s has it %d times: %v", named.City, id, got, err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func TestOrdersAreInTheLogsOfTheirCities(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		away := event
+		away.ID.City = toronto
+		s.do(dems.Command{Op: dems.AddEvent, By: director, Event: away, Capacity: 5})
+
+		s.do(ordering("both", 0, event, away))
+		s.do(dems.Command{Op: dems.CancelTicket, By: webshop, Party: dems.Party{Ticket: 2}})
+		s.do(dems.Command{Op: dems.CancelOrder, By: webshop, Customer: visitor("both"), Party: dems.Party{OrderID: "both"}})
+		s.do(ordering("brief", 1, event, away))
+		s.do(ordering("long", 600, event, away))
+		time.Sleep(2 * time.Second)
+		s.do(dems.Command{Op: dems.RemoveEvent, By: director, Event: away})
+
+		s.cityLogsHave("Booked order both", "MTL", "OTW", "TOR")
+		s.cityLogsHave("Cancelled ticket 2", "OTW", "TOR")
+		s.cityLogsHave("Cancelled order both", "MTL", "OTW")
+		s.cityLogsHave(`"orderID":"brief","status":"completed","response":{"outcome":"released"`, "MTL", "TOR")
+		s.cityLogsHave(`"op":"removeEvent"`, "MTL", "TOR")
+	})
+}
+
+// TestNoLogHasACode books, reads and scans while a node lies, so that there is evidence, too.
+func TestNoLogHasACode(t *testing.T) {
+	run(t, 3, nil, func(s *site) {
+		s.must(s.Node("n2").Inject(s.t.Context(), cluster.Fault{Kind: cluster.WrongResults}))
+		ticket, customer := s.sell("a"), visitor("a")
+		for _, op := range []dems.Op{dems.GetOrder, dems.GetBookingSchedule, dems.GetBooking} {
+			read := dems.Command{Op: op, By: customer, Customer: customer, Event: event, Party: dems.Party{OrderID: "a"}}
+			reply, err := ask(s.core, read)
+			if err != nil || !bytes.Contains(cluster.AppendResult(nil, &reply.Result), ticket.Code[:]) {
+				s.t.Fatalf("%s has no code: %v, %v", op, reply.Result.Code, err)
+			}
+		}
+		s.scan(ticket, dems.OK)
+		s.scan(ticket, dems.AlreadyCheckedIn)
+
+		s.awaitNode("n2", "is replaced", func(n cluster.NodeView) bool {
+			return n.Incarnation > 1 && n.State == cluster.Healthy
+		})
+		s.cityLogsHave("Checked in ticket 1", "MTL")
+		incidents, err := s.core.Incidents(s.t.Context(), 0)
+		s.must(err)
+
+		texts := map[string]string{
+			"the servers' logs": s.logged(), "the incidents": fmt.Sprintf("%+v", incidents),
+			"the history": string(s.Node("n1").History().Tail),
+		}
+		files, err := filepath.Glob(filepath.Join(s.Dir("n*"), storage.CityLogFolder, "*"))
+		s.must(err)
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			s.must(err)
+			texts[file] = string(text)
+		}
+
+		if all := fmt.Sprint(texts); !strings.Contains(all, `"op":"getOrder"`) {
+			s.t.Errorf("no log of reads is among %v", files)
+		}
+		code := ticket.Code.String()
+		for name, text := range texts {
+			for _, form := range []string{code, strings.ToLower(code), string(ticket.Code[:]), hex.EncodeToString(ticket.Code[:])} {
+				if strings.Contains(text, form) {
+					s.t.Errorf("%s: there is the code, as %q", name, form)
+				}
+			}
+		}
+	})
+}
