@@ -54,8 +54,8 @@ func (m *Machine) checkClaims(e *event) error {
 		}
 
 		_, isIndexed := findSeat(c.holds(), e.seatKey(c.id), h)
-		isAlone := c.seatsOf(e) == int(h.seats)
-		isPossible := h.seats > 0 && (h.inOrder && !h.offer || !h.inOrder && isAlone)
+		isItem, isAlone := h.inOrder && !h.offer, !h.inOrder && c.seatsOf(e) == int(h.seats)
+		isPossible := h.seats > 0 && (isItem || isAlone)
 		if !isIndexed || !isPossible || h.number != number || number > m.lastClaim {
 			return broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}

@@ -53,7 +53,10 @@ func (e *event) categoryNamed(name string) category {
 
 // sells reports whether a new seat can have a category. Where an event has categories, it needs one.
 func (e *event) sells(c category) bool {
-	return c != unknownCategory && (c != noCategory || len(e.quotas) == 0)
+	if c == noCategory {
+		return len(e.quotas) == 0
+	}
+	return c != unknownCategory
 }
 
 // freeIn returns how many seats a category has left, whatever the capacity.
@@ -90,7 +93,8 @@ func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) 
 
 	for _, former := range e.quotas {
 		at := slices.IndexFunc(quotas, func(q quota) bool { return q.number == former.number })
-		if former.taken() > 0 && (at < 0 || quotas[at].seats < former.taken()) {
+		hasRoom := at >= 0 && quotas[at].seats >= former.taken()
+		if former.taken() > 0 && !hasRoom {
 			return nil, false
 		}
 	}
@@ -119,7 +123,8 @@ func (e *event) byCategory() *dems.ByCategory {
 
 	views := make(dems.ByCategory, len(e.quotas))
 	for i, q := range e.quotas {
-		views[i] = dems.CategoryView{Name: q.name, Booked: q.booked, Held: q.held, Available: min(e.free(), q.seats-q.taken())}
+		available := min(e.free(), q.seats-q.taken())
+		views[i] = dems.CategoryView{Name: q.name, Booked: q.booked, Held: q.held, Available: available}
 	}
 	return &views
 }

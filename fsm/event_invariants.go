@@ -38,7 +38,8 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 	switch {
 	case !m.cities.Has(e.key.ID.City) || ofType == nil:
 		return broken("%s is of an unknown city or type", e.key)
-	case needsCatalogue && !feature.Has(m.Level(), feature.Catalogue), needsOrders && !feature.Has(m.Level(), feature.Orders):
+	case needsCatalogue && !feature.Has(m.Level(), feature.Catalogue),
+		needsOrders && !feature.Has(m.Level(), feature.Orders):
 		return broken("%s cannot exist at level %d", e.key, m.Level())
 	case e.check(e.key.ID) != dems.OK:
 		return broken("%s has a capacity of %d, or impossible details", e.key, e.capacity)

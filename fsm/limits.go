@@ -28,8 +28,11 @@ type limits struct {
 	expiredKeys int
 	// timedWork is how many holds and waits one entry ends because their time is over, counting the
 	// waits that it serves. It takes some milliseconds.
-	timedWork    int
-	waiting      int // customers on one waiting list
+	timedWork int
+	waiting   int // customers on one waiting list
+	// removedLots is how many bookings, holds and waits one removal may name, so that its result and its fact
+	// can be stored. Only the other items of held orders can make it more than an event has.
+	removedLots  int
 	segmentBytes int // at which the open segment is sealed
 }
 
@@ -46,6 +49,7 @@ func defaultLimits() limits {
 		expiredKeys:       2048,
 		timedWork:         4096,
 		waiting:           dems.MaxWaiting,
+		removedLots:       dems.MaxCapacity + dems.MaxWaiting,
 		segmentBytes:      cluster.SegmentBytes,
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 )
 
-// shop returns a machine at level 3 with some large events of one title, and what writes its commands.
+// shop returns a machine at level 3 with some large events of one title, its workload, and the events.
 func shop(b *testing.B, events int) (*Machine, *workload, []dems.EventKey) {
 	m, w := New(dems.DefaultCities()), newWorkload(false)
 	w.level3 = true

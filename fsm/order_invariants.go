@@ -43,9 +43,13 @@ func (m *Machine) checkCodeKeys() error {
 	}
 
 	for i, key := range keys {
-		isInOrder := i == 0 && key.first == 1 || i > 0 && keys[i-1].first < key.first
-		mayBePending := i == len(keys)-1
-		if !isInOrder || key.first > m.lastBooking+1 || key.block == nil && !mayBePending {
+		isInOrder := key.first == 1
+		if i > 0 {
+			isInOrder = keys[i-1].first < key.first
+		}
+
+		isLeftPending := key.block == nil && i < len(keys)-1
+		if !isInOrder || key.first > m.lastBooking+1 || isLeftPending {
 			return broken("key %d of codes is impossible", i)
 		}
 	}
@@ -77,8 +81,10 @@ func (m *Machine) checkOrder(number uint32, o *order) error {
 // checkSeat checks the owner of a ticket or a hold, and returns its customer.
 func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
 	c := m.customers.at(m.customerOf(of))
-	if o := m.orderOf(of); o != nil && (o.isHeld() != held || !slices.Contains(o.items, item{e.number, of.category})) {
-		return nil, broken("a seat of %s is not in order %q of %s", e.key, o.id, c.id)
+	if o := m.orderOf(of); o != nil {
+		if o.isHeld() != held || !slices.Contains(o.items, item{e.number, of.category}) {
+			return nil, broken("a seat of %s is not in order %q of %s", e.key, o.id, c.id)
+		}
 	}
 
 	most := 1

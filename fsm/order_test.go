@@ -236,6 +236,10 @@ func TestRemovalReleasesHeldOrders(t *testing.T) {
 		s.seats(dems.JoinWaitlist, "cat", "MTL:x*2"), s.seats(dems.JoinWaitlist, "dan", "a*3/box"))
 	s.step(dems.HasBookings, s.removal("a", dems.Refuse))
 
+	s.machine.limits.removedLots = 4
+	s.want(dems.HasBookings, s.removal("a", dems.CancelBookings))
+	s.machine.limits.removedLots = 5
+
 	s.wantText(len(s.ok(s.removal("a", dems.CancelBookings)).Released), "5")
 	s.wantFact("ann released x*2@o event_removed, ann released a*1/box@o event_removed, " +
 		"ann released a*1/stalls@o event_removed, bob released a*2/box event_removed, dan left a*3/box event_removed, " +

@@ -15,10 +15,6 @@ type removal struct {
 	held    []lot    // the holds of the event, with the other items of their orders
 }
 
-// maxRemovedLots is how many bookings, holds and waits one removal may name, so that its result and its fact
-// can be stored. Only the other items of held orders can make it more than an event has.
-const maxRemovedLots = dems.MaxCapacity + dems.MaxWaiting
-
 func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result) dems.Code {
 	state, removed := m.find(command.Event)
 	if !removed.meets(command.If) {
@@ -94,7 +90,7 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 	}
 
 	plan := removal{booked: m.lots(removed), held: m.heldWith(removed)}
-	if len(plan.booked)+len(plan.held)+removed.waits.Len() > maxRemovedLots {
+	if len(plan.booked)+len(plan.held)+removed.waits.Len() > m.limits.removedLots {
 		return removal{}, dems.HasBookings
 	}
 	plan.targets = m.chooseTargets(plan.booked, later)

@@ -83,8 +83,11 @@ func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
 
 	m := in.machine
 	o := m.orders.find(m.customer(read.customer), read.id)
-	if o == nil || in.lastOrder != nil && m.compareOrders(in.lastOrder, o) >= 0 {
-		return bad("an order without seats, or one out of order")
+	switch {
+	case o == nil:
+		return bad("an order without seats")
+	case in.lastOrder != nil && m.compareOrders(in.lastOrder, o) >= 0:
+		return bad("order %q is out of order", o.id)
 	}
 	o.began, o.expires, in.lastOrder = read.began, read.expires, o
 

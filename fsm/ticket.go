@@ -91,7 +91,8 @@ func (s *state) answerWith(result *dems.Result, l *lot, scan *checkIn) {
 // others do not exist.
 func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result) dems.Code {
 	l, found := m.findTicket(command.Ticket)
-	if !found || command.By.IsCustomer() && command.By != m.userOf(l.seat) {
+	isHidden := found && command.By.IsCustomer() && command.By != m.userOf(l.seat)
+	if !found || isHidden {
 		return dems.UnknownTicket
 	}
 
