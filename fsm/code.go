@@ -105,7 +105,7 @@ func (k *codeKeys) hash() hash {
 	return xxh3.Hash128Seed(hidden[:], codeKeysSeed)
 }
 
-// putCodeKey adds the key of the tickets from its first on. It replaces a key that has no ticket left.
+// putCodeKey adds the key of the tickets from its first on. It replaces a key that no ticket has had.
 func (m *Machine) putCodeKey(key codeKey) {
 	earlier := slices.DeleteFunc(slices.Clone(m.codes.keys), func(k codeKey) bool { return k.first >= key.first })
 
