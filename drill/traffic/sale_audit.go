@@ -57,7 +57,7 @@ func (a *audit) expect(id string, items []dems.Item) {
 func (a *audit) see(order *dems.Order) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.checkWhole(a.answers, order)
+	a.checkWholeLocked(a.answers, order)
 }
 
 // confirm takes an order that the shop was told is booked. A held one would not count: the shop does not learn
@@ -65,7 +65,7 @@ func (a *audit) see(order *dems.Order) {
 func (a *audit) confirm(order *dems.Order) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.enter(a.answers, order)
+	a.enterLocked(a.answers, order)
 }
 
 // follow takes the next change of the sale.
@@ -74,8 +74,8 @@ func (a *audit) follow(c *dems.Change) {
 	defer a.mu.Unlock()
 
 	for i := range c.Orders {
-		a.checkWhole(a.changes, &c.Orders[i])
-		a.enter(a.changes, &c.Orders[i])
+		a.checkWholeLocked(a.changes, &c.Orders[i])
+		a.enterLocked(a.changes, &c.Orders[i])
 	}
 	if c.Op == dems.CheckIn {
 		a.changes.checkIns[c.Ticket]++
@@ -97,7 +97,7 @@ func (a *audit) export(lines []dems.ExportLine) {
 		case line.Kind == dems.ExportEvent:
 			a.counted[line.Event.Key] = int(line.Event.Booked)
 		case isOffer:
-			a.take(a.exports, item.Item)
+			a.takeLocked(a.exports, item.Item)
 		case line.Kind == dems.ExportHold || line.Kind == dems.ExportBooking:
 			if orders[line.OrderID] == nil {
 				orders[line.OrderID] = &dems.Order{ID: line.OrderID, Customer: line.Customer, State: dems.Held}
@@ -121,8 +121,8 @@ func (a *audit) export(lines []dems.ExportLine) {
 	}
 
 	for _, id := range slices.Sorted(maps.Keys(orders)) {
-		a.checkWhole(a.exports, orders[id])
-		a.enter(a.exports, orders[id])
+		a.checkWholeLocked(a.exports, orders[id])
+		a.enterLocked(a.exports, orders[id])
 	}
 }
 
@@ -153,8 +153,8 @@ func (a *audit) scan(ticket uint64, answers []dems.Result) {
 
 func isOpen(order *dems.Order) bool { return order.State == dems.Held || order.State == dems.Booked }
 
-// checkWhole compares an order with what the shop has asked for.
-func (a *audit) checkWhole(in *account, order *dems.Order) {
+// checkWholeLocked compares an order with what the shop has asked for.
+func (a *audit) checkWholeLocked(in *account, order *dems.Order) {
 	var asked []dems.Item
 	if isOpen(order) {
 		asked = a.asked[order.ID]
@@ -176,8 +176,8 @@ func (a *audit) checkWhole(in *account, order *dems.Order) {
 	}
 }
 
-// enter puts an order in the place of the one with its ID.
-func (a *audit) enter(in *account, order *dems.Order) {
+// enterLocked puts an order in the place of the one with its ID.
+func (a *audit) enterLocked(in *account, order *dems.Order) {
 	if before := in.orders[order.ID]; before != nil {
 		for _, item := range before.Items {
 			in.taken[block{event: item.Event}] -= int(item.Seats)
@@ -189,13 +189,13 @@ func (a *audit) enter(in *account, order *dems.Order) {
 	if isOpen(order) {
 		in.orders[order.ID] = order
 		for _, item := range order.Items {
-			a.take(in, item.Item)
+			a.takeLocked(in, item.Item)
 		}
 	}
 }
 
-// take counts seats against their event and their category.
-func (a *audit) take(in *account, item dems.Item) {
+// takeLocked counts seats against their event and their category.
+func (a *audit) takeLocked(in *account, item dems.Item) {
 	for _, b := range []block{{event: item.Event}, {item.Event, item.Category}} {
 		in.taken[b] += int(item.Seats)
 		if in.taken[b] > a.stock[b] {

@@ -6,7 +6,6 @@ import (
 
 	"dems"
 	"dems/drill/history"
-	"dems/drill/report"
 )
 
 // doors is how many doors scan each ticket.
@@ -49,15 +48,18 @@ func (s *OrderSale) admit(u until) {
 		}
 		scanning.Wait()
 
-		s.count(func(f *report.Sale) {
-			s.scans = append(s.scans, one)
-			f.Scans += doors
-		})
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.scans = append(s.scans, one)
+		s.figures.Scans += doors
 	})
 }
 
-// tickets returns those that the shop was given, with their events and codes. No order may be under way.
+// tickets returns those that the shop was given, with their events and codes.
 func (s *OrderSale) tickets() (tickets []dems.Ticket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	for _, k := range s.confirmations {
 		if k.Result.Order == nil {
 			continue

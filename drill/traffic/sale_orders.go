@@ -370,15 +370,7 @@ func (s *OrderSale) Settle(ctx context.Context) error {
 	for _, k := range s.group.take() {
 		s.traffic.workers[0].pursue(until{ctx, ctx}, k)
 	}
-
-	for _, k := range s.confirmations {
-		if k.Outcome == history.Answered && k.Result.Order != nil {
-			s.audit.confirm(k.Result.Order)
-		}
-	}
-	for _, one := range s.scans {
-		s.audit.scan(one.ticket, one.answers())
-	}
+	s.auditAnswers()
 
 	var lines []dems.ExportLine
 	_, err := s.traffic.API.As(s.shop).Export(ctx, func(line dems.ExportLine) error {
@@ -396,6 +388,21 @@ func (s *OrderSale) Settle(ctx context.Context) error {
 		return fmt.Errorf("traffic: %d operations are still unknown", unknown)
 	}
 	return nil
+}
+
+// auditAnswers gives the audit what the shop and the doors were told.
+func (s *OrderSale) auditAnswers() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, k := range s.confirmations {
+		if k.Outcome == history.Answered && k.Result.Order != nil {
+			s.audit.confirm(k.Result.Order)
+		}
+	}
+	for _, one := range s.scans {
+		s.audit.scan(one.ticket, one.answers())
+	}
 }
 
 // Clear removes the events.
