@@ -50,12 +50,12 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 
 	before := len(h.Tail)
 	f.ID.Index, f.Effects, f.Before, f.Holders = m.index, m.effects, m.before, m.holders
-	f.Orders, f.Dropped = m.changedOrders, m.dropped
+	f.Orders, f.Dropped = withoutCodes(m.changedOrders), m.dropped
 	f.Captioned = f.Result.Outcome == dems.Removed && feature.Has(m.Level(), feature.Catalogue)
 	c := m.writerOf(h.Tail)
 	cluster.FactFields(c, f)
 	h.Tail, m.effects, m.before, m.holders = c.Data(), m.effects[:0], nil, nil
-	m.changedOrders, m.dropped = nil, nil
+	m.changedOrders, m.dropped = m.changedOrders[:0], m.dropped[:0]
 
 	m.common.addSum(tailSum(h.Tail, before))
 	applied.Facts = slices.Clip(h.Tail[before-len(applied.Facts):])

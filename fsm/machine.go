@@ -170,7 +170,8 @@ func (m *Machine) finish(applied Applied) (Applied, error) {
 		return Applied{}, m.failure
 	}
 
-	m.effects, m.request = nil, seatRequest{} // they have names, and events that may be gone
+	// These may be long, and have names and events that are gone.
+	m.effects, m.changedOrders, m.dropped, m.request = nil, nil, nil, seatRequest{}
 	m.forgetIdle()
 	m.sealIfFull(&applied)
 	for i := range m.states {

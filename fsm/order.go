@@ -185,29 +185,41 @@ func (s *state) lotOf(o *order, i item) lot {
 	return l
 }
 
-// orderView returns an order with its lots as changes show it: without codes.
-func (s *state) orderView(o *order, lots []lot) dems.Order {
+// orderView returns an order without codes.
+func (s *state) orderView(o *order) dems.Order {
 	view := dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked}
 	if o.isHeld() {
 		view.State, view.Expires = dems.Held, instant(o.expires)
 	}
 
-	view.Items = make([]dems.OrderItem, len(lots))
-	for i := range lots {
-		l := &lots[i]
-		view.Items[i].Item = l.item(l.size())
-		view.Items[i].Tickets = l.ticketViews()
+	view.Items = make([]dems.OrderItem, len(o.items))
+	for at, i := range o.items {
+		l := s.lotOf(o, i)
+		view.Items[at] = dems.OrderItem{Item: l.item(l.size()), Tickets: l.ticketViews()}
 	}
 	return view
 }
 
 // shownOrder is orderView for those who may see the codes.
-func (s *state) shownOrder(o *order, lots []lot) *dems.Order {
-	view := s.orderView(o, lots)
+func (s *state) shownOrder(o *order) *dems.Order {
+	view := s.orderView(o)
 	for _, i := range view.Items {
 		s.codes.fillIn(i.Tickets)
 	}
 	return &view
+}
+
+// withoutCodes clears the codes of some orders, and returns them. A fact shares its order with the
+// result, which has been encoded by then.
+func withoutCodes(orders []dems.Order) []dems.Order {
+	for _, o := range orders {
+		for _, i := range o.Items {
+			for at := range i.Tickets {
+				i.Tickets[at].Code = dems.TicketCode{}
+			}
+		}
+	}
+	return orders
 }
 
 // endedOrder returns the view of an order that has lost its last seat.
@@ -243,7 +255,7 @@ func (m *Machine) drop(lots []lot) {
 
 	for _, former := range touched {
 		if o := m.orders.Get(former.number); o != nil {
-			m.changedOrders = append(m.changedOrders, m.orderView(o, m.lotsOf(o)))
+			m.changedOrders = append(m.changedOrders, m.orderView(o))
 		} else {
 			m.changedOrders = append(m.changedOrders, m.endedOrder(former))
 		}

@@ -26,12 +26,10 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 		return code
 	}
 
-	o := m.carryOut(r, former)
-	lots := m.lotsOf(o)
-	m.changedOrders = append(m.changedOrders, m.orderView(o, lots))
+	result.Order, result.New = m.shownOrder(m.carryOut(r, former)), former == nil
+	m.changedOrders = append(m.changedOrders, *result.Order)
 	m.settleFreed(r)
 
-	result.Order, result.New = m.shownOrder(o, lots), former == nil
 	result.Outcome = result.Order.State
 	return dems.OK
 }
@@ -243,7 +241,7 @@ func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result)
 func (m *Machine) readOrder(command *dems.Command, result *dems.Result) uint64 {
 	c := m.customer(command.Customer)
 	if o := m.orders.find(c, command.OrderID); o != nil {
-		result.Order = m.shownOrder(o, m.lotsOf(o))
+		result.Order = m.shownOrder(o)
 	} else {
 		result.Code = dems.OrderNotFound
 	}

@@ -206,6 +206,15 @@ func TestCodesAreInNoFactOrExport(t *testing.T) {
 	if bytes.Contains(s.machine.History().Tail, code[:]) {
 		t.Error("the history has a code")
 	}
+	for _, fact := range factsOf(t, s.machine.History().Tail) {
+		for _, o := range fact.Orders {
+			for _, ticket := range o.Items[0].Tickets {
+				if ticket.Code != (dems.TicketCode{}) {
+					t.Errorf("the fact at %v has the code of ticket %d", fact.ID, ticket.Number)
+				}
+			}
+		}
+	}
 	for line := range s.machine.Picture().Export(dems.City{}) {
 		if line.Tickets != nil && (*line.Tickets)[0].Code != (dems.TicketCode{}) {
 			t.Error("the export has a code")
