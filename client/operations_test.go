@@ -37,7 +37,7 @@ func TestEveryOperation(t *testing.T) {
 	shown, err := s.GetBooking(ctx, customer, dems.EventKey{ID: seminar.ID})
 	check(t, err, booked.Booking, shown.Booking)
 	bookings, err := s.ListBookings(ctx, seminar, 0, 1)
-	check(t, err, []dems.BookingBody{{Customer: customer}}, bookings.Bookings)
+	check(t, err, []dems.BookingBody{{Customer: customer, Party: dems.Party{Ticket: 1}}}, bookings.Bookings)
 	preview, err := s.PreviewRemoval(ctx, seminar, dems.Rebook)
 	check(t, err, []dems.AffectedBody{{Customer: customer, Outcome: dems.Rebooked, ID: later.ID}}, preview.Affected)
 	listed, err := s.ListEventAvailability(ctx, dems.Seminar)

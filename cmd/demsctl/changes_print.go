@@ -126,7 +126,7 @@ func changeSubject(c *dems.Change) string {
 
 	subject, party := c.Event.String(), c.Party
 	switch {
-	case c.Op.Parameters().Has(dems.ParamOrderID), c.Event == dems.EventKey{}:
+	case c.OrderID != "" && (c.Timed != "" || c.Op.Parameters().Has(dems.ParamOrderID)):
 		subject, party = "order "+c.OrderID, dems.Party{}
 	case c.Op == dems.CancelTicket, c.Op == dems.CheckIn, c.Op == dems.UndoCheckIn:
 		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)

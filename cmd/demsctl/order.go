@@ -22,7 +22,7 @@ func (p *program) orderCommand() *cobra.Command {
 
 	var ifHeld bool
 	cancel := p.operation(dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
-  demsctl --user TORC:48213 order cancel cart-7
+  demsctl --user TORC:48213 order cancel cart-8
   demsctl --user TORS:webshop order cancel cart-8 --customer TORC:48213 --if-held`,
 		func(c *dems.Command, arguments []string) error {
 			c.OnlyHeld = ifHeld
