@@ -168,7 +168,8 @@ func (b *changeBody) change() dems.Change {
 			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
 			Label: b.Label, To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
 		},
-		CheckedIn: b.CheckedIn, Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
+		CheckedIn: b.CheckedIn,
+		Orders:    convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
 	}
 	if b.NewType != "" || b.NewID != (dems.EventID{}) {
 		c.Event = b.NewType.key(b.NewID)

@@ -109,7 +109,7 @@ type FaultsEnded struct {
 type IdentityView struct {
 	Reply
 	Authentication string      `json:"authentication"` // token, or off
-	User           dems.UserID `json:"user,omitzero"`  // a customer or manager
+	User           dems.UserID `json:"user,omitzero"`  // a customer, manager, shop or door
 	Name           string      `json:"name,omitempty"` // of an auditor or operator
 	Role           string      `json:"role,omitempty"` // "" for nobody
 	Expires        time.Time   `json:"expires,omitzero"`

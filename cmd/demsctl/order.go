@@ -28,7 +28,8 @@ func (p *program) orderCommand() *cobra.Command {
 			c.OnlyHeld = ifHeld
 			return readOrderID(c, arguments)
 		})
-	cancel.Flags().BoolVar(&ifHeld, "if-held", false, "refuse if the order is booked, as after a payment that failed late")
+	cancel.Flags().BoolVar(&ifHeld, "if-held", false,
+		"refuse if the order is booked, as after a payment that failed late")
 
 	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}
 	command.AddCommand(p.orderPutCommand(), show, cancel)

@@ -86,14 +86,16 @@ func needsTickets(booking dems.BookingBody) bool {
 // writeGuests prints a page of a guest list or of the holds, a line for each seat.
 func (p *program) writeGuests(page io.Writer, result *client.Result) {
 	event := &result.Event
-	isTicketed := event.SeatsPerCustomer > 1 || event.CheckedIn > 0 || slices.ContainsFunc(result.Bookings, needsTickets)
+	isTicketed := event.SeatsPerCustomer > 1 || event.CheckedIn > 0 ||
+		slices.ContainsFunc(result.Bookings, needsTickets)
 
 	for i, seat := range result.Bookings {
 		fmt.Fprint(page, result.Unknown.Text(element("bookings", i)+"/customerID", seat.Customer))
 
 		switch {
 		case !seat.Expires.IsZero():
-			fmt.Fprintf(page, "\theld%s\t%s", until(seat.Expires), joinParts(seat.Category, prefixed("order ", seat.OrderID)))
+			fmt.Fprintf(page, "\theld%s\t%s", until(seat.Expires),
+				joinParts(seat.Category, prefixed("order ", seat.OrderID)))
 		case seat.Ticket != 0 && (isTicketed || p.allTickets):
 			fmt.Fprint(page, "\t", ticketCells(&dems.TicketBody{
 				Number: seat.Ticket, Category: seat.Category, OrderID: seat.OrderID, CheckedIn: seat.CheckedIn,
