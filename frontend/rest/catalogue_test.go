@@ -99,7 +99,7 @@ func TestStreamUsesTheTypesThatItAdds(t *testing.T) {
 		`{"op":"listEventAvailability","eventType":"opera"}`)
 
 	for _, part := range []string{
-		`"type":{"eventType":"play"}`, `{"customerID":"TORC:Ann","eventID":"TOR:a","eventType":"play"}`,
+		`"type":{"eventType":"play"}`, `{"customerID":"TORC:Ann","eventID":"TOR:a","eventType":"play",`,
 		`"body":{"eventType":"opera","events":[{`,
 	} {
 		if !strings.Contains(answers, part) {

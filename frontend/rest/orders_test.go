@@ -59,6 +59,7 @@ func TestLifeOfAnOrder(t *testing.T) {
 
 	tickets := shop.buy(location, showItem)
 	shop.expect(409, "DELETE "+location+"?state=held", "", "already_booked")
+	s.expect(201, "PUT /v1/events/seminar/TORA100531", `{"capacity":1}`)
 	shop.expect(409, "POST /v1/customers/TORC:ann/swaps",
 		`{"oldEventType":"seminar","oldEventID":"TORM100531","newEventType":"seminar","newEventID":"TORA100531"}`, "in_order")
 	s.as("TORC:ann").expect(200, "GET /v1/customers/TORC:ann/bookings", "", `"seats":2`, tickets[1].Code)
@@ -159,7 +160,7 @@ func TestSeveralSeats(t *testing.T) {
 		t.Errorf("the hold became %s", answer)
 	}
 	s.expect(200, "GET "+show+"/removal", "", `"seats":3`, `"seats":2`)
-	s.expect(200, "GET /v1/export", "", `"tickets":[{"ticket":`, `"byCategory"`)
+	s.expect(200, "GET /v1/export", "", `"seats":3,"category":"stalls","tickets":[{"ticket":`)
 }
 
 func TestCheckIn(t *testing.T) {
