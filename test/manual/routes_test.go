@@ -152,6 +152,9 @@ func (a api) value(given schema) string {
 func (r route) roles() string {
 	// OpenAPI cannot express this restriction.
 	op, isOperation := dems.ParseOp(r.OperationID)
+	if op.Describe().Permission == dems.DoorOfCity {
+		return "door or manager of the event's city"
+	}
 	if isOperation && op.ForOwnCity() {
 		return "manager of the event's city"
 	}
