@@ -184,6 +184,7 @@ reliability: ## the tests behind docs/internals/testing.md, at full scale, with 
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
 	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test
+	DEMS_RELIABILITY=full go test -count=1 -timeout 30m -v $(TESTFLAGS) ./test/lifecycle ./test/feed
 
 .PHONY: replay
 replay: ## play one seed of the simulation with its whole trace: make replay SEED=7

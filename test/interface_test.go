@@ -229,6 +229,9 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		if folder := path.Dir(name); folder != "client" && folder != "frontend/rest" {
 			p.addTags(file, folder)
 		}
+		if path.Dir(name) == "internal/importer" { // demsctl prints its structs
+			p.addTags(file, "cmd/demsctl")
+		}
 		return nil
 	}))
 }
