@@ -65,7 +65,7 @@ const (
 	FixedLimit Bug = "fixed-limit"
 	// OversoldCategory makes nodes leave out the held seats when they count those of a category.
 	OversoldCategory Bug = "oversold-category"
-	// PartialOrder makes nodes release only the first item of a held order that expires.
+	// PartialOrder makes nodes end only one item of a held order that expires, or whose event is removed.
 	PartialOrder Bug = "partial-order"
 	// BlockedLine makes nodes stop serving a waiting list at the first party that does not fit.
 	BlockedLine Bug = "blocked-line"
@@ -75,6 +75,8 @@ const (
 	SecondScan Bug = "second-scan"
 	// SilentTakeover makes nodes leave out of a change that an order has taken a hold over.
 	SilentTakeover Bug = "silent-takeover"
+	// ForgetfulExport makes nodes leave out of exports when tickets were checked in.
+	ForgetfulExport Bug = "forgetful-export"
 )
 
 // Bugs returns all of them.
@@ -84,6 +86,6 @@ func Bugs() []Bug {
 		LateIsWrong, Gullible, Blind, Hasty, Impatient, OldIncarnation, Unproven, Stranded, Unforgiving,
 		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry, StuckTransfer,
 		FormerMonth, AnyTitle, FixedLimit,
-		OversoldCategory, PartialOrder, BlockedLine, SmallestFirst, SecondScan, SilentTakeover,
+		OversoldCategory, PartialOrder, BlockedLine, SmallestFirst, SecondScan, SilentTakeover, ForgetfulExport,
 	}
 }
