@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -66,6 +67,9 @@ func (e *event) freeIn(c category) uint32 {
 	}
 
 	q := e.quota(c)
+	if planted.Has(planted.OversoldCategory) {
+		return q.seats - q.booked
+	}
 	return q.seats - q.taken()
 }
 

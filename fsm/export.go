@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"iter"
+	"time"
 
 	"dems"
 	"dems/internal/feature"
+	"dems/internal/planted"
 )
 
 // Export returns the events of a city in chronological order, or those of all cities for the zero
@@ -47,6 +49,9 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		line := dems.ExportLine{Kind: dems.ExportBooking}
 		if feature.Has(s.Level(), feature.Orders) {
 			line.Tickets = new(l.ticketViews())
+			if planted.Has(planted.ForgetfulExport) {
+				(*line.Tickets)[0].CheckedIn = time.Time{}
+			}
 		}
 		if !put(l.seat, l.size(), line) {
 			return false

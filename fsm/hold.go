@@ -134,7 +134,7 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 
 // endingWith returns the lots that end together with a hold: those of its order, or itself.
 func (s *state) endingWith(e *event, h hold) []lot {
-	if o := s.orderOf(h.seat); o != nil {
+	if o := s.orderOf(h.seat); o != nil && !planted.Has(planted.PartialOrder) {
 		return s.lotsOf(o)
 	}
 	return []lot{h.lot(e)}

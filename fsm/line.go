@@ -62,6 +62,10 @@ func (e *event) firstThatFits() (first uint64) {
 		return 0
 	}
 
+	if planted.Has(planted.BlockedLine) || planted.Has(planted.SmallestFirst) {
+		return e.plantedFirst()
+	}
+
 	for i := range e.line {
 		q := &e.line[i]
 		next, isBetter := q.head, first == 0 || q.head < first
@@ -71,6 +75,21 @@ func (e *event) firstThatFits() (first uint64) {
 
 		if isBetter && e.fits(q.category, uint32(q.seats)) {
 			first = next
+		}
+	}
+	return first
+}
+
+// plantedFirst is firstThatFits with the bug blocked-line or smallest-first.
+func (e *event) plantedFirst() (first uint64) {
+	var fewest uint8
+	for number, w := range e.waits.All() {
+		fits := e.fits(w.category, uint32(w.seats))
+		if fits && (first == 0 || w.seats < fewest) {
+			first, fewest = number, w.seats
+		}
+		if planted.Has(planted.BlockedLine) {
+			break
 		}
 	}
 	return first

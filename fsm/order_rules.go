@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/planted"
 )
 
 // noItem is the place of a refusal that concerns an order as a whole, or an item that it leaves out.
@@ -151,7 +152,9 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 	for _, w := range r.wanted {
 		if h, held := m.customers.at(customer).plainHold(w.event); held {
 			takenOver := h.lot(w.event)
-			m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))
+			if !planted.Has(planted.SilentTakeover) {
+				m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))
+			}
 			m.vacate(&takenOver)
 		}
 		m.endWait(w.event, customer)

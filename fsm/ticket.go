@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/planted"
 )
 
 // ticketIndex finds the event of a ticket. It is not part of the state: it follows from the events. To
@@ -123,7 +124,11 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 		return dems.WrongEvent
 	}
 
-	if earlier, found := e.checkIns.Get(number); found {
+	earlier, found := e.checkIns.Get(number)
+	if planted.Has(planted.SecondScan) {
+		found = found && earlier.by == command.By
+	}
+	if found {
 		m.answerWith(result, &l, &earlier)
 		return dems.AlreadyCheckedIn
 	}
