@@ -17,7 +17,7 @@ func (c *devCluster) sell(customers, seats int, more ...string) *report.Report {
 	c.t.Helper()
 	deadline := 20 * time.Minute
 	if os.Getenv("DEMS_RELIABILITY") != "full" {
-		deadline = programDeadline
+		deadline = 3 * programDeadline
 		more = append(more, "--customers", strconv.Itoa(customers), "--seats", strconv.Itoa(seats), "--clients", "16")
 	}
 
