@@ -12,7 +12,8 @@ import (
 // operation without an answer fits where it changes something.
 func (s state) take(o *input) (state, bool) {
 	if o.Settings != nil {
-		next := state{events: s.events, settings: settingsOf(o.Settings)}
+		next := s
+		next.settings = settingsOf(o.Settings)
 		return next, o.Outcome == history.Answered || !next.equal(s)
 	}
 
@@ -25,29 +26,108 @@ func (s state) take(o *input) (state, bool) {
 		return state{}, false
 	case isRemoval && !next.namesTargets(&o.Result):
 		return state{}, false
+	case s.settings.isNamed && len(result.Tickets) != len(o.Result.Tickets):
+		return state{}, false
 	case isRemoval || o.Command.Op == dems.ReleaseHold: // the answer shows what has ended
-		_, fits := s.learn(&o.Result)
-		return next, fits
+		if _, fits := s.learn(&o.Result); !fits {
+			return state{}, false
+		}
+		return next.learnTickets(&o.Command, &o.Result)
 	}
-	return next.learn(&o.Result)
+
+	next, fits := next.learn(&o.Result)
+	if !fits {
+		return state{}, false
+	}
+	return next.learnTickets(&o.Command, &o.Result)
 }
 
-// sameAnswer compares what the rules predict of two results: not sequences, replays, revisions and
-// the ends of holds. The captions of a removal are left to namesTargets.
-func sameAnswer(a, b *dems.Result) bool {
+// sameAnswer compares what the rules predict of an answer with the answer: not sequences, replays, revisions,
+// the ends of holds, the numbers of tickets and the times of check-ins. The captions of a removal are left to
+// namesTargets. Below level 3 an answer has no parties and no tickets. The Go client does not see that an order
+// is new.
+func sameAnswer(rules, answer *dems.Result) bool {
+	a, b := rules, answer
 	sameListed := func(a, b dems.EventView) bool { return sameView(a, b, false) }
-	sameHold := func(a, b dems.Hold) bool {
-		return a.Customer == b.Customer && a.Event == b.Event && a.Offer == b.Offer
-	}
-
 	sameCaptions := a.Outcome == dems.Removed || sameElements(a.Captions, b.Captions, compareCaptions)
+	sameItem := (a.Item == nil) == (b.Item == nil) && (a.Item == nil || *a.Item == *b.Item)
 
 	return a.Code == b.Code && a.Outcome == b.Outcome && sameView(a.Event, b.Event, true) && a.Booking == b.Booking &&
 		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type && a.TypeName == b.TypeName &&
-		slices.Equal(a.Affected, b.Affected) &&
-		slices.EqualFunc(a.Events, b.Events, sameListed) && slices.Equal(a.Bookings, b.Bookings) &&
-		slices.EqualFunc(a.Holds, b.Holds, sameHold) && slices.Equal(a.Waits, b.Waits) &&
-		sameElements(a.Released, b.Released, compareEffects) && sameCaptions
+		slices.EqualFunc(a.Events, b.Events, sameListed) && slices.Equal(a.Bookings, b.Bookings) && sameCaptions &&
+		(a.New || !b.New) && sameItem && sameOrder(a.Order, b.Order) && sameTickets(a, b) && sameSeats(a, b)
+}
+
+// sameSeats compares all parts of two results that have a party.
+func sameSeats(a, b *dems.Result) bool {
+	sameAffected := func(a, b dems.Affected) bool {
+		a.Party, b.Party = predicted(a.Party), predicted(b.Party)
+		return a == b
+	}
+	sameWait := func(a, b dems.Wait) bool {
+		a.Party, b.Party = predicted(a.Party), predicted(b.Party)
+		return a == b
+	}
+
+	return predicted(a.Party) == predicted(b.Party) && slices.EqualFunc(a.Affected, b.Affected, sameAffected) &&
+		slices.EqualFunc(a.Waits, b.Waits, sameWait) && sameHolds(a.Holds, b.Holds) &&
+		sameElements(predictedEffects(a.Released), predictedEffects(b.Released), compareEffects)
+}
+
+// predicted returns what the rules predict of a party.
+func predicted(p dems.Party) dems.Party {
+	p.Seats, p.Ticket = p.Count(), 0
+	return p
+}
+
+func predictedEffects(effects []dems.SeatEffect) []dems.SeatEffect {
+	effects = slices.Clone(effects)
+	for i := range effects {
+		effects[i].Party = predicted(effects[i].Party)
+	}
+	return effects
+}
+
+// sameHolds compares holds that are listed by event, and in any order within one.
+func sameHolds(a, b []dems.Hold) bool {
+	sameEvent := func(a, b dems.Hold) bool { return a.Event == b.Event }
+	isMissing := func(wanted dems.Hold) bool {
+		return !slices.ContainsFunc(b, func(h dems.Hold) bool {
+			return h.Customer == wanted.Customer && h.Event == wanted.Event && h.Offer == wanted.Offer &&
+				predicted(h.Party) == predicted(wanted.Party)
+		})
+	}
+	return slices.EqualFunc(a, b, sameEvent) && !slices.ContainsFunc(a, isMissing)
+}
+
+func sameOrder(a, b *dems.Order) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+
+	sameItem := func(a, b dems.OrderItem) bool {
+		return a.Item == b.Item && slices.EqualFunc(a.Tickets, b.Tickets, sameTicket)
+	}
+	return a.ID == b.ID && a.Customer == b.Customer && a.State == b.State &&
+		slices.EqualFunc(a.Items, b.Items, sameItem) && (b.State == dems.Held) != b.Expires.IsZero()
+}
+
+// sameTickets compares the tickets of two results. Of the one that a refusal names, clients see only the scan.
+func sameTickets(rules, answer *dems.Result) bool {
+	if rules.Code != dems.OK {
+		return slices.EqualFunc(rules.Tickets, answer.Tickets, func(a, b dems.Ticket) bool {
+			return a.Number == b.Number && a.By == b.By && !b.CheckedIn.IsZero()
+		})
+	}
+
+	mayLackTickets := len(rules.Bookings) > 0 && len(answer.Tickets) == 0
+	return mayLackTickets || slices.EqualFunc(rules.Tickets, answer.Tickets, sameTicket)
+}
+
+func sameTicket(rules, answer dems.Ticket) bool {
+	a, b := rules, answer
+	return (a.Number == 0 || a.Number == b.Number) && b.Number != 0 && a.Event == b.Event && a.Customer == b.Customer &&
+		a.Category == b.Category && a.OrderID == b.OrderID && a.By == b.By && a.CheckedIn.IsZero() == b.CheckedIn.IsZero()
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {
@@ -56,8 +136,10 @@ func sameView(a, b dems.EventView, withDescription bool) bool {
 		first.Description = second.Description
 	}
 
-	a.Revision, a.Details = b.Revision, b.Details
-	return a == b && first == second
+	sameCategories := a.ByCategory == b.ByCategory ||
+		a.ByCategory != nil && b.ByCategory != nil && slices.Equal(*a.ByCategory, *b.ByCategory)
+	a.Revision, a.Details, a.ByCategory = b.Revision, b.Details, b.ByCategory
+	return a == b && first == second && sameCategories
 }
 
 // sameElements compares lists whose order is not promised.
@@ -69,46 +151,10 @@ func sameElements[T comparable](a, b []T, compare func(T, T) int) bool {
 }
 
 func compareEffects(a, b dems.SeatEffect) int {
-	return cmp.Or(compareUsers(a.Customer, b.Customer), cmp.Compare(a.Outcome, b.Outcome))
+	return cmp.Or(
+		seatOf(a.Customer, a.Party).compare(seatOf(b.Customer, b.Party)), cmp.Compare(a.Outcome, b.Outcome),
+		a.Event.Compare(b.Event),
+	)
 }
 
 func compareCaptions(a, b dems.EventCaption) int { return a.Event.Compare(b.Event) }
-
-// learn returns the state with the revisions and the ends of holds that an answer shows. It reports
-// false if they contradict earlier answers or the rules. The answer's events and holds exist.
-func (s state) learn(answer *dems.Result) (next state, fits bool) {
-	next, fits = s.learnRevision(answer.Event)
-	for i := 0; fits && i < len(answer.Events); i++ {
-		next, fits = next.learnRevision(answer.Events[i])
-	}
-	for i := 0; fits && i < len(answer.Holds); i++ {
-		next, fits = next.learnEnd(answer.Holds[i])
-	}
-	return next, fits
-}
-
-func (s state) learnRevision(view dems.EventView) (state, bool) {
-	e := s.find(view.Key)
-	switch {
-	case e == nil || !e.revised && view.Revision == e.revision:
-		return s, true
-	case e.revision != 0 && (!e.revised || view.Revision <= e.revision): // at level 1 every revision is 0
-		return s, false
-	}
-
-	known := *e
-	known.revision, known.revised = view.Revision, false
-	return s.with(known), true
-}
-
-func (s state) learnEnd(shown dems.Hold) (state, bool) {
-	e := s.find(shown.Event)
-	at, _ := e.holdAt(shown.Customer)
-	h, end := e.holds[at], instantOf(shown.Expires)
-	if h.shown || end < h.due {
-		return s, end == h.due
-	}
-
-	h.due, h.shown = end, true
-	return s.with(e.withHold(h)), true
-}

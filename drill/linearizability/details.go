@@ -36,6 +36,9 @@ func patched(e *event, patch *dems.Patch) *dems.Details {
 	replace(&d.OfferSeconds, given.OfferSeconds, set.Has(dems.ParamOfferSeconds))
 	replace(&d.Date, given.Date, patch.Changes(dems.ParamDate) && e.isOwn())
 	replace(&d.EndDate, given.EndDate, patch.Changes(dems.ParamEndDate))
+	replace(&d.SeatsPerCustomer, given.SeatsPerCustomer, patch.Changes(dems.ParamSeatsPerCustomer))
+	replace(&d.Categories, given.Categories, patch.Changes(dems.ParamCategories))
+	replace(&d.Paid, given.Paid, patch.Changes(dems.ParamPaid))
 
 	if d == (dems.Details{}) {
 		return nil
@@ -79,3 +82,19 @@ func (e *event) hasClosed(now time.Time) bool {
 func (e *event) isOnSale(now time.Time) bool {
 	return e.details == nil || !now.Before(e.details.Opens) && !e.hasClosed(now)
 }
+
+func (e *event) isPaid() bool { return e.details != nil && e.details.Paid }
+
+// needsPayment reports whether a user may not book, swap and cancel because the event is paid.
+func (e *event) needsPayment(by dems.UserID) bool { return e.isPaid() && by.Role == dems.Customer }
+
+// offerSeconds returns how long an offer lasts, or 0 if those who wait are booked.
+func (e *event) offerSeconds() uint32 {
+	seconds := valueOf(e.details).OfferSeconds
+	if seconds == 0 && e.isPaid() {
+		return 24 * 60 * 60
+	}
+	return seconds
+}
+
+func (e *event) seatsPerCustomer() int { return max(1, int(valueOf(e.details).SeatsPerCustomer)) }

@@ -49,7 +49,7 @@ func (p possibilities) until(now instant, spent func() bool) possibilities {
 		for _, e := range from.state.events {
 			for _, h := range e.holds {
 				if h.due <= limit {
-					reached = reached.with(from.state.endHold(h.customer, e.key, h.due.time()), max(from.since, h.due))
+					reached = reached.with(from.state.endHold(e.key, h, h.due.time()), max(from.since, h.due))
 				}
 			}
 		}
@@ -90,7 +90,7 @@ func (p possibilities) bytes() (sum int64) {
 	for _, one := range p {
 		sum += stepBytes
 		for _, e := range one.state.events {
-			sum += userBytes * int64(len(e.waits))
+			sum += partyBytes * int64(len(e.waits))
 		}
 	}
 	return sum

@@ -95,6 +95,9 @@ func (s state) String() string {
 		if e.isOwn() {
 			text += fmt.Sprintf(" on %s as %q", e.date(), valueOf(e.details).Title)
 		}
+		if categories := e.categories(); categories != "" {
+			text += fmt.Sprintf(" (%s)", categories)
+		}
 		if len(e.bookings) > 0 {
 			text += fmt.Sprintf(" %v", e.bookings)
 		}

@@ -16,39 +16,48 @@ func instantOf(t time.Time) instant { return instant(t.UnixMilli()) }
 
 func (i instant) time() time.Time { return time.UnixMilli(int64(i)).UTC() }
 
-// hold is a seat that is kept for a customer.
+// hold is seats that are kept for a customer: outside of orders, or as one item of a held order.
 type hold struct {
-	customer dems.UserID
-	due      instant // it does not end by itself before
-	shown    bool    // an answer has shown its end. Otherwise the end may be later than due
-	offer    bool
+	party
+	due   instant // it does not end by itself before
+	shown bool    // an answer has shown its end. Otherwise the end may be later than due
+	offer bool
 }
 
 func (h hold) String() string {
-	return fmt.Sprintf("%s until %s", h.customer, h.due.time().Format("15:04:05.000"))
+	return fmt.Sprintf("%s until %s", h.party, h.due.time().Format("15:04:05.000"))
+}
+
+// view returns the hold without its end, which the rules do not predict.
+func (h hold) view(key dems.EventKey) dems.Hold {
+	return dems.Hold{Customer: h.customer, Event: key, Offer: h.offer, Party: h.party.shown()}
 }
 
 func (s state) hold(c *dems.Command) (state, dems.Result) {
-	e := s.find(c.Event)
-	if e != nil && e.heldBy(c.Customer) {
-		return s, refused(dems.AlreadyHeld)
+	if s.find(c.Event) == nil {
+		return s, refused(dems.EventNotFound)
 	}
-	if code := s.bookable(c); code != dems.OK {
+	if code := s.judgeAlone(c, claim{event: c.Event, party: partyOf(c)}); code != dems.OK {
 		return s, refused(code)
 	}
 	if s.ownHolds(c.Customer) >= 10 {
 		return s, refused(dems.TooManyHolds)
 	}
 
-	held := e.withHold(hold{customer: c.Customer, due: instantOf(c.Time) + 1000*instant(cmp.Or(c.Seconds, 600))})
-	return s.with(held), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{held.holdOf(c.Customer)}}
+	h := hold{party: partyOf(c), due: instantOf(c.Time) + 1000*instant(cmp.Or(c.Seconds, 600))}
+	return s.withHold(c.Event, h), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{h.view(c.Event)}}
 }
 
-// ownHolds counts the holds of a customer that are no offers.
+// ownHolds counts the holds of a customer that are no offers. A held order is one.
 func (s state) ownHolds(customer dems.UserID) int {
 	count := 0
 	for _, e := range s.events {
-		if e.heldBy(customer) && !e.holdOf(customer).Offer {
+		if h, isHeld := e.plainHold(customer); isHeld && !h.offer {
+			count++
+		}
+	}
+	for _, o := range s.orders {
+		if o.customer == customer && o.isHeld {
 			count++
 		}
 	}
@@ -57,44 +66,50 @@ func (s state) ownHolds(customer dems.UserID) int {
 
 func (s state) release(c *dems.Command) (state, dems.Result) {
 	e := s.find(c.Event)
-	if e == nil || !e.heldBy(c.Customer) {
+	if e == nil {
 		return s, refused(dems.NotHeld)
 	}
 
-	result := dems.Result{Outcome: dems.Released, Holds: []dems.Hold{e.holdOf(c.Customer)}}
-	return s.endHold(c.Customer, c.Event, c.Time), result
+	h, isHeld := e.plainHold(c.Customer)
+	if !isHeld {
+		return s, refused(dems.NotHeld)
+	}
+	return s.endHold(e.key, h, c.Time), dems.Result{Outcome: dems.Released, Holds: []dems.Hold{h.view(e.key)}}
 }
 
-// endHold frees a held seat for the first in line.
-func (s state) endHold(customer dems.UserID, key dems.EventKey, now time.Time) state {
-	e := *s.find(key)
-	e.holds = e.holdsWithout(customer)
-	return s.with(e).serve(key, now)
+// endHold frees held seats for those who wait. An order ends as a whole.
+func (s state) endHold(key dems.EventKey, h hold, now time.Time) state {
+	if o := s.order(h.customer, h.order); o != nil {
+		return s.vacate(o).serveAll(o.events(), now)
+	}
+	return s.unhold(key, h.seat).serve(key, now)
 }
 
 func (s state) join(c *dems.Command) (state, dems.Result) {
-	e := s.find(c.Event)
+	e, wanted := s.find(c.Event), partyOf(c)
 	switch {
 	case e == nil:
 		return s, refused(dems.EventNotFound)
-	case e.bookedBy(c.Customer):
-		return s, refused(dems.AlreadyBooked)
-	case e.heldBy(c.Customer):
-		return s, refused(dems.AlreadyHeld)
+	case !e.sells(wanted.category):
+		return s, refused(dems.UnknownCategory)
+	case e.seatsOf(c.Customer) > 0:
+		return s, refused(e.duplicate(c.Customer))
 	case e.awaitedBy(c.Customer):
 		return s, refused(dems.AlreadyWaiting)
 	case !e.isOnSale(c.Time):
 		return s, refused(dems.SalesClosed)
-	case e.free() > 0:
+	case wanted.seats > e.seatsPerCustomer():
+		return s, refused(dems.TooManySeats)
+	case e.fits(wanted):
 		return s, refused(dems.SeatsAvailable)
-	case s.barred(c.Customer, c.Event):
+	case s.exceedsLimit(c.Customer, c.Event):
 		return s, refused(dems.MonthlyLimit)
 	case len(e.waits) >= 100_000:
 		return s, refused(dems.WaitlistFull)
 	}
 
 	joined := *e
-	joined.waits = append(slices.Clip(e.waits), c.Customer)
+	joined.waits = append(slices.Clip(e.waits), wanted)
 	return s.with(joined), dems.Result{Outcome: dems.Waiting, Waits: []dems.Wait{joined.waitOf(c.Customer)}}
 }
 
@@ -104,9 +119,9 @@ func (s state) leave(c *dems.Command) (state, dems.Result) {
 		return s, refused(dems.NotWaiting)
 	}
 
-	left := *e
-	left.waits = slices.DeleteFunc(slices.Clone(e.waits), func(other dems.UserID) bool { return other == c.Customer })
-	return s.with(left), dems.Result{Outcome: dems.Left, Waits: []dems.Wait{{Customer: c.Customer, Event: c.Event}}}
+	ended := e.waitOf(c.Customer)
+	ended.Position = 0
+	return s.with(e.withoutWait(c.Customer)), dems.Result{Outcome: dems.Left, Waits: []dems.Wait{ended}}
 }
 
 // waitlist returns the first page of a waiting list.
@@ -117,93 +132,88 @@ func (s state) waitlist(c *dems.Command) dems.Result {
 	}
 
 	result := dems.Result{Event: e.view()}
-	for _, customer := range e.waits[:min(len(e.waits), cmp.Or(c.Limit, 100))] {
-		result.Waits = append(result.Waits, e.waitOf(customer))
+	for _, p := range e.waits[:min(len(e.waits), cmp.Or(c.Limit, 100))] {
+		result.Waits = append(result.Waits, e.waitOf(p.customer))
 	}
 	return result
 }
 
-// serve gives the free seats of an event to those who wait, in their order. A customer whom the
-// monthly limit bars leaves the list.
+// serve gives the free seats of an event to the first in line who fit. A customer whom the monthly limit bars
+// leaves the list.
 func (s state) serve(key dems.EventKey, now time.Time) state {
 	for {
-		e := *s.find(key)
-		if e.free() <= 0 || len(e.waits) == 0 {
+		e := s.find(key)
+		at := slices.IndexFunc(e.waits, e.fits)
+		if at < 0 {
 			return s
 		}
 
-		next, seconds := e.waits[0], valueOf(e.details).OfferSeconds
-		e.waits = e.waits[1:]
-		switch {
-		case s.barred(next, key):
-			s = s.with(e)
+		switch next, seconds := e.waits[at], e.offerSeconds(); {
+		case s.exceedsLimit(next.customer, key):
+			s = s.with(e.withoutWait(next.customer))
 		case seconds == 0:
-			s = s.with(e).book(next, key)
+			s = s.book(key, next)
 		default:
-			s = s.with(e.withHold(hold{customer: next, due: instantOf(now) + 1000*instant(seconds), offer: true}))
+			s = s.withHold(key, hold{party: next, due: instantOf(now) + 1000*instant(seconds), offer: true})
 		}
 	}
 }
 
-// released returns the holds and waits that end with an event.
-func (e *event) released() []dems.SeatEffect {
-	var effects []dems.SeatEffect
-	end := func(customer dems.UserID, outcome dems.Outcome) {
-		effect := dems.SeatEffect{Customer: customer, Event: e.key, Outcome: outcome, Reason: dems.ReasonEventRemoved}
-		effects = append(effects, effect)
+// serveAll serves some events in turn, as far as they exist.
+func (s state) serveAll(keys []dems.EventKey, now time.Time) state {
+	for _, key := range keys {
+		if s.find(key) != nil {
+			s = s.serve(key, now)
+		}
 	}
+	return s
+}
 
-	for _, h := range e.holds {
-		end(h.customer, dems.Released)
+// plainHold returns the hold or the offer that a customer has outside of orders.
+func (e *event) plainHold(customer dems.UserID) (h hold, found bool) {
+	at := slices.IndexFunc(e.holds, func(h hold) bool { return h.customer == customer && h.order == "" })
+	if at < 0 {
+		return hold{}, false
 	}
-	for _, customer := range e.waits {
-		end(customer, dems.Left)
+	return e.holds[at], true
+}
+
+// holdOf returns the hold of some seats, or one of no seats.
+func (e *event) holdOf(of seat) hold {
+	if at := slices.IndexFunc(e.holds, func(h hold) bool { return h.seat == of }); at >= 0 {
+		return e.holds[at]
 	}
-	return effects
+	return hold{}
 }
 
-// holdAt returns the place of a customer's hold, or where it belongs.
-func (e *event) holdAt(customer dems.UserID) (int, bool) {
-	return slices.BinarySearchFunc(e.holds, customer, func(h hold, customer dems.UserID) int {
-		return compareUsers(h.customer, customer)
-	})
+// withHold returns the state with a hold, in place of a former one of those seats. It ends the customer's wait.
+func (s state) withHold(key dems.EventKey, h hold) state {
+	e := s.find(key).withoutWait(h.customer)
+	e.holds = append(slices.Clip(without(e.holds, func(other hold) bool { return other.seat == h.seat })), h)
+	slices.SortFunc(e.holds, func(a, b hold) int { return a.compare(b.seat) })
+	return s.with(e)
 }
 
-func compareUsers(a, b dems.UserID) int {
-	return cmp.Or(slices.Compare(a.City[:], b.City[:]), cmp.Compare(a.Number, b.Number), cmp.Compare(a.Name, b.Name))
+func (s state) unhold(key dems.EventKey, of seat) state {
+	e := *s.find(key)
+	e.holds = without(e.holds, func(h hold) bool { return h.seat == of })
+	return s.with(e)
 }
 
-func (e *event) heldBy(customer dems.UserID) bool {
-	_, found := e.holdAt(customer)
-	return found
+func (e *event) awaitedBy(customer dems.UserID) bool { return e.placeOf(customer) >= 0 }
+
+// placeOf returns where the waiting list has a customer, or -1.
+func (e *event) placeOf(customer dems.UserID) int {
+	return slices.IndexFunc(e.waits, func(p party) bool { return p.customer == customer })
 }
-
-// holdOf returns a customer's hold without its end, which the rules do not predict.
-func (e *event) holdOf(customer dems.UserID) dems.Hold {
-	at, _ := e.holdAt(customer)
-	return dems.Hold{Customer: customer, Event: e.key, Offer: e.holds[at].offer}
-}
-
-// withHold returns the event with a hold, in place of the customer's former one.
-func (e *event) withHold(h hold) event {
-	next := *e
-	next.holds = e.holdsWithout(h.customer)
-
-	at, _ := next.holdAt(h.customer)
-	next.holds = slices.Insert(slices.Clip(next.holds), at, h)
-	return next
-}
-
-func (e *event) holdsWithout(customer dems.UserID) []hold {
-	at, found := e.holdAt(customer)
-	if !found {
-		return e.holds
-	}
-	return slices.Concat(e.holds[:at], e.holds[at+1:])
-}
-
-func (e *event) awaitedBy(customer dems.UserID) bool { return slices.Contains(e.waits, customer) }
 
 func (e *event) waitOf(customer dems.UserID) dems.Wait {
-	return dems.Wait{Customer: customer, Event: e.key, Position: uint32(1 + slices.Index(e.waits, customer))}
+	at := e.placeOf(customer)
+	return dems.Wait{Customer: customer, Event: e.key, Position: uint32(1 + at), Party: e.waits[at].shown()}
+}
+
+func (e *event) withoutWait(customer dems.UserID) event {
+	left := *e
+	left.waits = without(e.waits, func(p party) bool { return p.customer == customer })
+	return left
 }

@@ -12,10 +12,11 @@ import (
 // mistakes show, and are meant to be obviously right. Commands have been checked for syntax. Their
 // time is that of their call.
 
-// state is the events of one group, who has booked them, and the cluster's settings. It is a value:
-// operations return another one.
+// state is the events of one group, who has booked them, the orders, and the cluster's settings. It is a
+// value: operations return another one.
 type state struct {
 	events   []*event // in chronological order
+	orders   []*order // in the order of their last putOrder
 	settings settings
 }
 
@@ -23,9 +24,9 @@ type state struct {
 type event struct {
 	key      dems.EventKey
 	capacity uint32
-	bookings []dems.UserID // in booking order
-	holds    []hold        // by customer
-	waits    []dems.UserID // the first is next
+	bookings []ticket      // in booking order
+	holds    []hold        // by customer, order and category
+	waits    []party       // the first is next
 	details  *dems.Details // nil if none is set
 	revision uint64        // the last one that an answer has shown
 	revised  bool          // it has a higher revision now, which no answer has shown
@@ -45,10 +46,7 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 	case dems.RemoveEvent:
 		return s.remove(c)
 	case dems.BookEvent:
-		if code := s.bookable(c); code != dems.OK {
-			return s, refused(code)
-		}
-		return s.book(c.Customer, c.Event), dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer}
+		return s.bookAlone(c, nil)
 	case dems.CancelEvent:
 		return s.cancel(c)
 	case dems.SwapEvent:
@@ -72,28 +70,43 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 		return s.leave(c)
 	case dems.ListWaitlist:
 		return s, s.waitlist(c)
+	case dems.PutOrder:
+		return s.putOrder(c)
+	case dems.GetOrder:
+		return s, s.getOrder(c)
+	case dems.CancelOrder:
+		return s.cancelOrder(c)
+	case dems.CancelTicket:
+		return s.cancelTicket(c)
+	case dems.CheckIn:
+		return s.checkIn(c)
+	case dems.UndoCheckIn:
+		return s.undoCheckIn(c)
 	}
 	return s, refused(dems.MalformedRequest)
 }
 
 // permitted checks role, city and customer.
 func permitted(c *dems.Command) dems.Code {
+	roles, isLocal := []dems.Role{dems.Manager, dems.Shop, dems.Customer}, false
 	switch c.Op {
 	case dems.AddEvent, dems.RemoveEvent, dems.ListWaitlist:
-		if c.By.Role != dems.Manager {
-			return dems.ForbiddenRole
-		}
-		if c.By.City != c.Event.ID.City {
-			return dems.ForbiddenCity
-		}
-	case dems.ListEventAvailability, dems.GetEvent:
-		if c.By.Role != dems.Manager {
-			return dems.ForbiddenRole
-		}
-	default:
-		if c.By.Role != dems.Manager && c.By != c.Customer {
-			return dems.ForbiddenCustomer
-		}
+		roles, isLocal = []dems.Role{dems.Manager}, true
+	case dems.CheckIn, dems.UndoCheckIn:
+		roles, isLocal = []dems.Role{dems.Manager, dems.Door}, true
+	case dems.ListEventAvailability:
+		roles = []dems.Role{dems.Manager}
+	case dems.GetEvent:
+		roles = []dems.Role{dems.Manager, dems.Shop}
+	}
+
+	switch {
+	case !slices.Contains(roles, c.By.Role):
+		return dems.ForbiddenRole
+	case isLocal && c.By.City != c.Event.ID.City:
+		return dems.ForbiddenCity
+	case c.By.Role == dems.Customer && c.Op != dems.CancelTicket && c.By != c.Customer:
+		return dems.ForbiddenCustomer
 	}
 	return dems.OK
 }
@@ -115,57 +128,15 @@ func (s state) add(c *dems.Command) (state, dems.Result) {
 		return s, refused(dems.InvalidCapacity)
 	case e.hasEmptyWindow(), e.isMisdated():
 		return s, refused(dems.MalformedRequest)
-	case e.free() < 0:
+	case e.isOverfull():
 		return s, refused(dems.CapacityBelowBooked)
 	}
 
-	if e.hasClosed(c.Time) {
-		e.waits = nil
-	}
+	e.waits = without(e.waits, func(p party) bool {
+		return e.hasClosed(c.Time) || !e.sells(p.category) || p.seats > e.seatsPerCustomer()
+	})
 	s = s.with(e).serve(e.key, c.Time)
 	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view()}
-}
-
-// remove removes an event. Each booking moves, in booking order, to the first replacement that takes
-// it, if that is what is wanted and there is one.
-func (s state) remove(c *dems.Command) (state, dems.Result) {
-	removed := s.find(c.Event)
-	switch {
-	case !meets(removed, c.If):
-		return s, refused(dems.PreconditionFailed)
-	case removed == nil, c.To != dems.EventKey{} && s.find(c.To) == nil:
-		return s, refused(dems.EventNotFound)
-	case c.To == c.Event:
-		return s, refused(dems.SameEvent)
-	case c.Bookings == dems.Refuse && len(removed.bookings)+len(removed.holds) > 0:
-		return s, refused(dems.HasBookings)
-	}
-
-	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: removed.released()}
-	s = s.without(removed.key)
-	for _, customer := range removed.bookings {
-		affected := dems.Affected{Customer: customer, Outcome: dems.Cancelled}
-		if c.Bookings == dems.Rebook {
-			if e := s.nextFor(customer, removed, c); e != nil {
-				s = s.book(customer, e.key)
-				affected.Outcome, affected.Event = dems.Rebooked, e.key
-			}
-		}
-		result.Affected = append(result.Affected, affected)
-	}
-	return s, result
-}
-
-// nextFor returns the first replacement of a removed event that has a seat for a customer who has none
-// there yet.
-func (s state) nextFor(customer dems.UserID, removed *event, c *dems.Command) *event {
-	for _, e := range s.events {
-		isSeated := e.bookedBy(customer) || e.heldBy(customer)
-		if e.replaces(removed, c) && !isSeated && e.free() > 0 && !s.barred(customer, e.key) {
-			return e
-		}
-	}
-	return nil
 }
 
 func (s state) cancel(c *dems.Command) (state, dems.Result) {
@@ -175,66 +146,93 @@ func (s state) cancel(c *dems.Command) (state, dems.Result) {
 			held = append(held, e.key)
 		}
 	}
-	switch len(held) {
-	case 0:
+	switch {
+	case len(held) == 0:
 		return s, refused(dems.NotBooked)
-	case 1:
-		return s.unbook(c.Customer, held[0]).serve(held[0], c.Time),
-			dems.Result{Outcome: dems.Cancelled, Booking: held[0], Customer: c.Customer}
+	case len(held) > 1:
+		return s, refused(dems.AmbiguousEventType)
 	}
-	return s, refused(dems.AmbiguousEventType)
+
+	e := s.find(held[0])
+	tickets := e.ticketsOf(c.Customer)
+	if code := e.mayCancel(tickets, c.By); code != dems.OK {
+		return s, refused(code)
+	}
+
+	result := dems.Result{Outcome: dems.Cancelled, Booking: e.key, Customer: c.Customer, Party: commonParty(tickets)}
+	return s.unbook(e.key, ofCustomer(c.Customer)).tidy().serve(e.key, c.Time), result
 }
 
-// swap judges the new booking on the state that giving up the old one leaves.
 func (s state) swap(c *dems.Command) (state, dems.Result) {
-	if old := s.find(c.OldEvent); old == nil || !old.bookedBy(c.Customer) {
+	old := s.find(c.OldEvent)
+	if old == nil || !old.bookedBy(c.Customer) {
 		return s, refused(dems.NotBooked)
 	}
 	if c.Event == c.OldEvent {
 		return s, refused(dems.SameEvent)
 	}
-	left := s.unbook(c.Customer, c.OldEvent)
-	if code := left.bookable(c); code != dems.OK {
-		return s, refused(code)
-	}
-	return left.book(c.Customer, c.Event).serve(c.OldEvent, c.Time),
-		dems.Result{Outcome: dems.Swapped, Booking: c.Event, Old: c.OldEvent, Customer: c.Customer}
+	return s.bookAlone(c, old)
 }
 
-// bookable checks existence, duplicate, sales window, capacity and monthly limit for the event and the
-// customer of a command. A hold has passed the last three already.
-func (s state) bookable(c *dems.Command) dems.Code {
+// bookAlone books seats outside of orders, instead of those of an old event if there is one. It judges them on
+// the state that giving up the old seats and the customer's hold leaves.
+func (s state) bookAlone(c *dems.Command, old *event) (state, dems.Result) {
 	e := s.find(c.Event)
 	switch {
 	case e == nil:
-		return dems.EventNotFound
-	case e.bookedBy(c.Customer):
-		return dems.AlreadyBooked
-	case e.heldBy(c.Customer):
-		return dems.OK
-	case c.By.Role != dems.Manager && !e.isOnSale(c.Time):
-		return dems.SalesClosed
-	case e.free() <= 0:
-		return dems.EventFull
-	case s.barred(c.Customer, c.Event):
-		return dems.MonthlyLimit
+		return s, refused(dems.EventNotFound)
+	case e.needsPayment(c.By), old != nil && old.needsPayment(c.By):
+		return s, refused(dems.ForbiddenRole)
 	}
-	return dems.OK
+
+	left, given := s, []ticket(nil)
+	wanted := claim{event: e.key, party: party{seat{customer: c.Customer, category: c.Category}, int(c.Seats)}}
+	if old != nil {
+		given = old.ticketsOf(c.Customer)
+		left, wanted.seats = s.unbook(old.key, ofCustomer(c.Customer)), len(given)
+	}
+	if slices.ContainsFunc(given, func(t ticket) bool { return t.order != "" }) {
+		return s, refused(dems.InOrder)
+	}
+
+	if h, isHeld := e.plainHold(c.Customer); isHeld {
+		left = left.unhold(e.key, h.seat)
+		wanted.seats, wanted.category = cmp.Or(wanted.seats, h.seats), cmp.Or(wanted.category, h.category)
+		if wanted.party == h.party {
+			wanted.kept = h.seats
+		}
+	}
+	wanted.seats = max(wanted.seats, 1)
+
+	if code := left.judgeAlone(c, wanted); code != dems.OK {
+		return s, refused(code)
+	}
+
+	next := left.book(e.key, wanted.party)
+	result := dems.Result{Outcome: dems.Booked, Booking: e.key, Customer: c.Customer, Party: wanted.shown()}
+	if old != nil {
+		if code := old.mayCancel(given, c.By); code != dems.OK {
+			return s, refused(code)
+		}
+		next, result.Outcome, result.Old = next.serve(old.key, c.Time), dems.Swapped, old.key
+	}
+	return next.serve(e.key, c.Time), result
 }
 
 func foreign(customer dems.UserID, key dems.EventKey) bool { return customer.City != key.ID.City }
 
-// barred reports whether the monthly limit keeps a customer from a seat of an event.
-func (s state) barred(customer dems.UserID, key dems.EventKey) bool {
-	seats, date := 0, s.find(key).date()
+// exceedsLimit reports whether a customer would have seats of more events in a month than the monthly limit
+// allows, if it had one of an event.
+func (s state) exceedsLimit(customer dems.UserID, key dems.EventKey) bool {
+	others, date := 0, s.find(key).date()
 	for _, e := range s.events {
 		of := e.date()
-		isSeated := e.bookedBy(customer) || e.heldBy(customer)
-		if of.Year == date.Year && of.Month == date.Month && foreign(customer, e.key) && isSeated {
-			seats++
+		isAbroadThen := of.Year == date.Year && of.Month == date.Month && foreign(customer, e.key)
+		if isAbroadThen && e.key != key && e.seatsOf(customer) > 0 {
+			others++
 		}
 	}
-	return foreign(customer, key) && seats >= s.settings.limit()
+	return foreign(customer, key) && others >= s.settings.limit()
 }
 
 func (s state) list(ofType dems.EventKey) []dems.EventView {
@@ -250,15 +248,25 @@ func (s state) list(ofType dems.EventKey) []dems.EventView {
 func (s state) schedule(customer dems.UserID) dems.Result {
 	result := dems.Result{Customer: customer}
 	for _, e := range s.events {
-		switch {
-		case e.bookedBy(customer):
-			result.Bookings = append(result.Bookings, e.key)
-		case e.heldBy(customer):
-			result.Holds = append(result.Holds, e.holdOf(customer))
-		case e.awaitedBy(customer):
-			result.Waits = append(result.Waits, e.waitOf(customer))
-		default:
+		if e.seatsOf(customer) == 0 && !e.awaitedBy(customer) {
 			continue
+		}
+
+		if e.bookedBy(customer) {
+			result.Bookings = append(result.Bookings, e.key)
+		}
+		for _, t := range e.ticketsOf(customer) {
+			shown := t.brief()
+			shown.Event, shown.Category, shown.OrderID = e.key, t.category, t.order
+			result.Tickets = append(result.Tickets, shown)
+		}
+		for _, h := range e.holds {
+			if h.customer == customer {
+				result.Holds = append(result.Holds, h.view(e.key))
+			}
+		}
+		if e.awaitedBy(customer) {
+			result.Waits = append(result.Waits, e.waitOf(customer))
 		}
 
 		if caption := e.caption(); caption != (dems.Caption{}) {
@@ -268,16 +276,18 @@ func (s state) schedule(customer dems.UserID) dems.Result {
 	return result
 }
 
-func (e *event) bookedBy(customer dems.UserID) bool { return slices.Contains(e.bookings, customer) }
-
-func (e *event) free() int { return int(e.capacity) - len(e.bookings) - len(e.holds) }
-
 // view returns the event without its revision, which the rules do not predict.
 func (e *event) view() dems.EventView {
-	return dems.EventView{
-		Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(len(e.holds)),
-		Waiting: uint32(len(e.waits)), Details: e.details,
+	view := dems.EventView{
+		Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(e.held(anySeat)),
+		Waiting: uint32(len(e.waits)), Details: e.details, ByCategory: e.byCategory(),
 	}
+	for _, t := range e.bookings {
+		if t.isCheckedIn() {
+			view.CheckedIn++
+		}
+	}
+	return view
 }
 
 func (s state) find(key dems.EventKey) *event {
@@ -287,20 +297,6 @@ func (s state) find(key dems.EventKey) *event {
 		}
 	}
 	return nil
-}
-
-// book and unbook return the state with one booking more, or less. The event exists. A booking takes
-// the place of the customer's hold.
-func (s state) book(customer dems.UserID, key dems.EventKey) state {
-	e := *s.find(key)
-	e.bookings, e.holds = append(slices.Clip(e.bookings), customer), e.holdsWithout(customer)
-	return s.with(e)
-}
-
-func (s state) unbook(customer dems.UserID, key dems.EventKey) state {
-	e := *s.find(key)
-	e.bookings = slices.DeleteFunc(slices.Clone(e.bookings), func(other dems.UserID) bool { return other == customer })
-	return s.with(e)
 }
 
 // with returns the state in which an event is as given, whether it existed or not.
@@ -320,7 +316,11 @@ func (s state) without(key dems.EventKey) state {
 // equal reports whether two states are the same. Most events of states that are the same are one
 // and the same in memory.
 func (s state) equal(other state) bool {
-	return s.settings == other.settings && slices.EqualFunc(s.events, other.events, func(a, b *event) bool {
+	if s.settings != other.settings || !slices.EqualFunc(s.orders, other.orders, (*order).equal) {
+		return false
+	}
+
+	return slices.EqualFunc(s.events, other.events, func(a, b *event) bool {
 		return a == b || a.key == b.key && a.capacity == b.capacity && slices.Equal(a.bookings, b.bookings) &&
 			slices.Equal(a.holds, b.holds) && slices.Equal(a.waits, b.waits) &&
 			valueOf(a.details) == valueOf(b.details) && a.revision == b.revision && a.revised == b.revised
@@ -332,14 +332,14 @@ func (s state) equal(other state) bool {
 func (s state) hash(seed maphash.Seed) (sum uint64) {
 	for _, e := range s.events {
 		sum = 31*sum + uint64(e.capacity)
-		for _, customer := range e.bookings {
-			sum = 31*sum + maphash.Comparable(seed, customer)
+		for _, t := range e.bookings {
+			sum = 31*sum + maphash.Comparable(seed, t.customer)
 		}
 		for _, h := range e.holds {
 			sum = 37*sum + maphash.Comparable(seed, h)
 		}
-		for _, customer := range e.waits {
-			sum = 41*sum + maphash.Comparable(seed, customer)
+		for _, p := range e.waits {
+			sum = 41*sum + maphash.Comparable(seed, p.customer)
 		}
 	}
 	return sum

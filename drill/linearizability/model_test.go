@@ -69,7 +69,11 @@ func TestModelAgainstStateMachine(t *testing.T) {
 func TestEqual(t *testing.T) {
 	w := newWorld(0, rand.New(rand.NewPCG(3, 0)))
 	with := func(s state, at int, capacity uint32, customers ...dems.UserID) state {
-		return s.with(event{key: w.events[at], capacity: capacity, bookings: customers})
+		s = s.with(event{key: w.events[at], capacity: capacity})
+		for _, customer := range customers {
+			s = s.book(w.events[at], party{seat{customer: customer}, 1})
+		}
+		return s
 	}
 	base := with(state{}, 0, 3, w.customers[:2]...)
 	if again := with(state{}, 0, 3, w.customers[0], w.customers[1]); !base.equal(again) {

@@ -25,7 +25,7 @@ const (
 const (
 	clockSteps = 256 // how many steps pass between two looks at the clock
 	stepBytes  = 950 // about how much memory a possible step takes, besides a bit for each operation
-	userBytes  = 24  // of a dems.UserID in a list
+	partyBytes = 64  // of a party in a list
 )
 
 // search looks for an order of the operations of one group. Those without an answer are unknown.

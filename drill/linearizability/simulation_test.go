@@ -24,12 +24,18 @@ const testSession = 1
 
 func newServer(t testing.TB) *server {
 	s := &server{t: t, machine: fsm.New(dems.DefaultCities())}
-	s.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1",
-		Session: testSession}})
+	s.register()
 	return s
 }
 
-// raise takes the server from level 1 to another.
+// register opens the session of the server's front end.
+func (s *server) register() {
+	s.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1",
+		Session: testSession}})
+	s.batches = 0
+}
+
+// raise takes a server of level 1, or a restored one, to a level.
 func (s *server) raise(level cluster.Level) {
 	members := []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}}
 	if _, err := s.machine.ApplyConfiguration(s.machine.Index()+1, time.Time{}, members); err != nil {
@@ -37,7 +43,7 @@ func (s *server) raise(level cluster.Level) {
 	}
 
 	s.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: cluster.Change{
-		Kind: cluster.Raise, Level: level, Cluster: cluster.ID{1},
+		Kind: cluster.Raise, Level: level, Cluster: cluster.ID{1}, Secret: [16]byte{2},
 		Sites: []cluster.Site{{Node: "n1", Address: "n1:7000", Phase: cluster.Joined}},
 	}})
 }

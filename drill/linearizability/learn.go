@@ -1,0 +1,148 @@
+package linearizability
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dems"
+)
+
+// Some values depend on other groups or on the cluster's clock, so the rules do not predict them. The state takes
+// them from the first answer that shows them, and later answers have to agree.
+
+// learn returns the state with the revisions and the ends of holds that an answer shows. It reports
+// false if they contradict earlier answers or the rules. The answer's events and holds exist.
+func (s state) learn(answer *dems.Result) (next state, fits bool) {
+	next, fits = s.learnRevision(answer.Event)
+	for i := 0; fits && i < len(answer.Events); i++ {
+		next, fits = next.learnRevision(answer.Events[i])
+	}
+	for i := 0; fits && i < len(answer.Holds); i++ {
+		h := &answer.Holds[i]
+		next, fits = next.learnEnd(h.Event, seatOf(h.Customer, h.Party), h.Expires)
+	}
+
+	if o := answer.Order; fits && o != nil && o.State == dems.Held {
+		return next.learnEnd(o.Items[0].Event, seat{o.Customer, o.ID, o.Items[0].Category}, o.Expires)
+	}
+	return next, fits
+}
+
+func (s state) learnRevision(view dems.EventView) (state, bool) {
+	e := s.find(view.Key)
+	switch {
+	case e == nil || !e.revised && view.Revision == e.revision:
+		return s, true
+	case e.revision != 0 && (!e.revised || view.Revision <= e.revision): // at level 1 every revision is 0
+		return s, false
+	}
+
+	known := *e
+	known.revision, known.revised = view.Revision, false
+	return s.with(known), true
+}
+
+// learnEnd learns when a hold ends. All holds of an order end together.
+func (s state) learnEnd(key dems.EventKey, of seat, shown time.Time) (state, bool) {
+	h, end := s.find(key).holdOf(of), instantOf(shown)
+	if h.shown || end < h.due {
+		return s, end == h.due
+	}
+
+	items := []item{{key, of.category}}
+	if o := s.order(of.customer, of.order); o != nil {
+		items = o.items
+	}
+
+	for _, i := range items {
+		h := s.find(i.event).holdOf(seat{of.customer, of.order, i.category})
+		h.due, h.shown = end, true
+		s = s.withHold(i.event, h)
+	}
+	return s, true
+}
+
+// learnTickets returns the state with the numbers of tickets and the times of check-ins that an answer shows.
+// It reports false if they contradict earlier answers. The answer has the tickets that the rules predict.
+func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, fits bool) {
+	next, fits = s, true
+	learn := func(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) {
+		if fits && len(shown) > 0 {
+			next, fits = next.learnNumbers(key, which, shown)
+		}
+	}
+
+	switch c.Op {
+	case dems.BookEvent, dems.SwapEvent:
+		learn(answer.Booking, ofCustomer(answer.Customer), consecutive(answer.Party))
+	case dems.RemoveEvent:
+		for _, a := range answer.Affected {
+			learn(a.Event, ofSeat(seatOf(a.Customer, a.Party)), consecutive(a.Party))
+		}
+	case dems.GetBookingSchedule:
+		for _, key := range answer.Bookings {
+			shown := without(answer.Tickets, func(t dems.Ticket) bool { return t.Event != key })
+			learn(key, ofCustomer(answer.Customer), shown)
+		}
+	case dems.CheckIn:
+		learn(c.Event, numbered(c.Ticket), answer.Tickets)
+	}
+
+	if o := answer.Order; o != nil {
+		for _, i := range o.Items {
+			learn(i.Event, ofSeat(seat{o.Customer, o.ID, i.Category}), i.Tickets)
+		}
+	}
+	return next, fits
+}
+
+// consecutive returns the tickets of a party that has just been booked, or none if the answer names none.
+func consecutive(p dems.Party) (tickets []dems.Ticket) {
+	for i := uint32(0); p.Ticket != 0 && i < p.Count(); i++ {
+		tickets = append(tickets, dems.Ticket{Number: p.Ticket + uint64(i)})
+	}
+	return tickets
+}
+
+// learnNumbers learns what an answer shows of some tickets of an event, oldest first. Later tickets have higher
+// numbers.
+func (s state) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) (state, bool) {
+	e := s.find(key)
+	if e == nil {
+		return s, false
+	}
+
+	known, highest := *e, uint64(0)
+	known.bookings = slices.Clone(e.bookings)
+	for i := range known.bookings {
+		t := &known.bookings[i]
+		if which(*t) && len(shown) > 0 {
+			if !t.learn(shown[0]) {
+				return s, false
+			}
+			shown = shown[1:]
+		}
+
+		if t.number != 0 && t.number <= highest {
+			return s, false
+		}
+		highest = max(highest, t.number)
+	}
+
+	if slices.Equal(known.bookings, e.bookings) {
+		return s, true
+	}
+	return s.with(known), true
+}
+
+// learn takes the number and the time of the check-in from an answer. It reports false if they were others before.
+func (t *ticket) learn(shown dems.Ticket) bool {
+	t.number = cmp.Or(t.number, shown.Number)
+	if !t.isCheckedIn() {
+		return t.number == shown.Number
+	}
+
+	t.scanned = cmp.Or(t.scanned, instantOf(shown.CheckedIn))
+	return t.number == shown.Number && t.scanned == instantOf(shown.CheckedIn)
+}

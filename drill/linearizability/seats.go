@@ -1,0 +1,219 @@
+package linearizability
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"dems"
+)
+
+// seat says whose a seat is, and of which order and category. Both may be "".
+type seat struct {
+	customer dems.UserID
+	order    string
+	category string
+}
+
+func seatOf(customer dems.UserID, p dems.Party) seat { return seat{customer, p.OrderID, p.Category} }
+
+func anySeat(seat) bool { return true }
+
+func (s seat) compare(other seat) int {
+	a, b := s.customer, other.customer
+	return cmp.Or(
+		slices.Compare(a.City[:], b.City[:]), cmp.Compare(a.Number, b.Number), cmp.Compare(a.Name, b.Name),
+		cmp.Compare(s.order, other.order), cmp.Compare(s.category, other.category),
+	)
+}
+
+func (s seat) String() string {
+	text := s.customer.String()
+	if s.category != "" {
+		text += " in " + s.category
+	}
+	if s.order != "" {
+		text += " of order " + s.order
+	}
+	return text
+}
+
+// party is some seats that are alike.
+type party struct {
+	seat
+	seats int
+}
+
+// partyOf returns what a command asks for outside of orders.
+func partyOf(c *dems.Command) party {
+	return party{seat{customer: c.Customer, category: c.Category}, max(1, int(c.Seats))}
+}
+
+func (p party) shown() dems.Party {
+	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order}
+}
+
+func (p party) String() string {
+	if p.seats == 1 {
+		return p.seat.String()
+	}
+	return fmt.Sprintf("%d seats for %s", p.seats, p.seat)
+}
+
+// without returns a list without some elements. It does not change the list.
+func without[T any](list []T, isLeftOut func(T) bool) []T {
+	if !slices.ContainsFunc(list, isLeftOut) {
+		return list
+	}
+	return slices.DeleteFunc(slices.Clone(list), isLeftOut)
+}
+
+// booked, held and taken count some seats of the event.
+func (e *event) booked(which func(seat) bool) (seats int) {
+	for i := range e.bookings {
+		if which(e.bookings[i].seat) {
+			seats++
+		}
+	}
+	return seats
+}
+
+func (e *event) held(which func(seat) bool) (seats int) {
+	for i := range e.holds {
+		if which(e.holds[i].seat) {
+			seats += e.holds[i].seats
+		}
+	}
+	return seats
+}
+
+func (e *event) taken(which func(seat) bool) int { return e.booked(which) + e.held(which) }
+
+func inCategory(name string) func(seat) bool { return func(s seat) bool { return s.category == name } }
+
+func (e *event) seatsOf(customer dems.UserID) int {
+	return e.taken(func(s seat) bool { return s.customer == customer })
+}
+
+func (e *event) bookedBy(customer dems.UserID) bool {
+	return slices.ContainsFunc(e.bookings, ofCustomer(customer))
+}
+
+// duplicate returns the refusal of a customer who has seats already.
+func (e *event) duplicate(customer dems.UserID) dems.Code {
+	if e.bookedBy(customer) {
+		return dems.AlreadyBooked
+	}
+	return dems.AlreadyHeld
+}
+
+func (e *event) categories() dems.Categories {
+	if e.details == nil {
+		return ""
+	}
+	return e.details.Categories
+}
+
+// quota returns the seats of a category, and false if the event lacks it.
+func (e *event) quota(category string) (int, bool) {
+	for name, seats := range e.categories().All() {
+		if name == category {
+			return int(seats), true
+		}
+	}
+	return 0, false
+}
+
+// sells reports whether a new seat can have a category, or none.
+func (e *event) sells(category string) bool {
+	_, exists := e.quota(category)
+	return exists || category == "" && e.categories() == ""
+}
+
+// room returns how many more seats the event has for a category, or for none. It is negative if too many are taken.
+func (e *event) room(category string) int {
+	free := int(e.capacity) - e.taken(anySeat)
+	if category == "" {
+		return free
+	}
+
+	seats, _ := e.quota(category)
+	return min(free, seats-e.taken(inCategory(category)))
+}
+
+func (e *event) fits(p party) bool { return p.seats <= e.room(p.category) }
+
+// isOverfull reports whether the event or a category has fewer seats than are taken.
+func (e *event) isOverfull() bool {
+	return e.taken(func(s seat) bool { return e.room(s.category) < 0 }) > 0
+}
+
+func (e *event) byCategory() *dems.ByCategory {
+	if e.categories() == "" {
+		return nil
+	}
+
+	var views dems.ByCategory
+	for name := range e.categories().All() {
+		views = append(views, dems.CategoryView{
+			Name: name, Booked: uint32(e.booked(inCategory(name))), Held: uint32(e.held(inCategory(name))),
+			Available: uint32(e.room(name)),
+		})
+	}
+	return &views
+}
+
+// claim is the seats that a request wants of one event and category.
+type claim struct {
+	event dems.EventKey
+	party
+	kept int // of them, those that the customer had before. No rule refuses these
+}
+
+func (c claim) isNew() bool { return c.seats > c.kept }
+
+// judgeAlone judges a claim outside of orders, beside which the customer may have no other seats of the event.
+func (s state) judgeAlone(c *dems.Command, wanted claim) dems.Code {
+	switch e := s.find(wanted.event); {
+	case wanted.isNew() && !e.sells(wanted.category):
+		return dems.UnknownCategory
+	case e.seatsOf(c.Customer) > 0:
+		return e.duplicate(c.Customer)
+	}
+
+	code, _ := s.judge(c, []claim{wanted})
+	return code
+}
+
+// judge checks window, seats per customer, capacity and monthly limit, on a state without the seats that a request
+// gives up or keeps. The kept seats count first, and the new ones follow in the order of the claims. It returns the
+// first claim that fails the earliest check.
+func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
+	for _, one := range claims {
+		s = s.book(one.event, party{one.seat, one.kept})
+	}
+
+	refusals := make([]dems.Code, len(claims))
+	for i, one := range claims {
+		s = s.book(one.event, party{one.seat, one.seats - one.kept})
+
+		switch e := s.find(one.event); {
+		case !one.isNew():
+		case c.By.Role != dems.Manager && !e.isOnSale(c.Time):
+			refusals[i] = dems.SalesClosed
+		case e.seatsOf(one.customer) > e.seatsPerCustomer():
+			refusals[i] = dems.TooManySeats
+		case e.room(one.category) < 0:
+			refusals[i] = dems.EventFull
+		case s.exceedsLimit(one.customer, e.key):
+			refusals[i] = dems.MonthlyLimit
+		}
+	}
+
+	for _, code := range []dems.Code{dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.MonthlyLimit} {
+		if at := slices.Index(refusals, code); at >= 0 {
+			return code, at
+		}
+	}
+	return dems.OK, -1
+}
