@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"dems"
@@ -25,8 +26,8 @@ var invariants = [findingCount]report.Invariant{
 	lost: {Name: "lost", Meaning: "Every booking that was acknowledged is there at the end."},
 	doubled: {Name: "double-applied", Meaning: "Every request takes effect once, however often it is sent: nobody " +
 		"holds two seats of an event, and asking again under a key brings the same answer."},
-	oversold: {Name: "oversold", Meaning: "No event ever has more bookings and holds than seats, and the seats " +
-		"taken are those in the schedules."},
+	oversold: {Name: "oversold", Meaning: "No event or category ever has more bookings and holds than seats, " +
+		"and the seats taken are those in the schedules."},
 	impossible: {Name: "impossible answers", Meaning: "Every answer can be read, is about what was asked, and is one " +
 		"that the rules can give; none says that the front end failed inside."},
 }
@@ -58,6 +59,7 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 		case taken < view.Capacity && view.Waiting > 0 && fitsAnybody(&view):
 			t.found(impossible, k, "%s has a free seat while %d wait", view.Key, view.Waiting)
 		}
+		t.inspectCategories(k, &view)
 		if seen[view.Key] {
 			t.found(impossible, k, "it lists %s twice", view.Key)
 		}
@@ -79,6 +81,20 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 	}
 }
 
+// inspectCategories compares the seats that are taken of each category with those that it has.
+func (t *Traffic) inspectCategories(k *task, view *dems.EventView) {
+	if view.ByCategory == nil || view.Details == nil {
+		return
+	}
+
+	seats := maps.Collect(view.Details.Categories.All())
+	for _, category := range *view.ByCategory {
+		if taken := category.Booked + category.Held; taken > seats[category.Name] {
+			t.found(oversold, k, "%s has %d seats taken of %d in %s", view.Key, taken, seats[category.Name], category.Name)
+		}
+	}
+}
+
 // fitsAnybody reports whether any free seat of an event is enough for anybody who waits.
 func fitsAnybody(view *dems.EventView) bool {
 	details := cmp.Or(view.Details, &dems.Details{})
@@ -91,10 +107,16 @@ func (t *Traffic) conclude(g *group) {
 		return
 	}
 	g.concluded = true
-	shown := make(map[dems.EventKey]int) // bookings in schedules
+	shown := make(map[dems.EventKey]int) // booked seats in schedules
 	for _, customer := range g.customers {
-		for _, key := range g.last[readSchedule(customer)].Bookings {
-			shown[key]++
+		schedule := g.last[readSchedule(customer)]
+		for _, ticket := range schedule.Tickets {
+			shown[ticket.Event]++
+		}
+		if len(schedule.Tickets) == 0 { // below level 3 a booking is one seat
+			for _, key := range schedule.Bookings {
+				shown[key]++
+			}
 		}
 	}
 	for _, key := range g.events {

@@ -20,6 +20,7 @@ type group struct {
 	unique     *unique    // nil: the group is contended
 	office     *office    // nil: the group has no details, holds and waiting lists
 	programme  *programme // nil: the group has no own IDs
+	shop       *shop      // nil: the group has no parties, categories, orders and doors
 	opened     atomic.Bool
 	recent     atomic.Pointer[dems.Command] // the last booking of a contended group; it may be gone again
 
@@ -45,6 +46,9 @@ func (g *group) opening(event dems.EventKey, random *rand.Rand) dems.Command {
 	if g.programme != nil {
 		g.programme.reschedule(&command, random)
 	}
+	if g.shop != nil {
+		g.shop.furnish(&command, random)
+	}
 	return command
 }
 
@@ -58,6 +62,9 @@ func (g *group) choose(number int, random *rand.Rand) dems.Command {
 func (g *group) learn(number int, k *task) {
 	if g.office != nil {
 		g.office.learn(k)
+	}
+	if g.shop != nil {
+		g.shop.learn(k)
 	}
 
 	booked := k.Command.Op == dems.BookEvent || k.Command.Op == dems.SwapEvent
@@ -75,6 +82,9 @@ func (g *group) cut(result dems.Result) dems.Result {
 	result.Bookings = ofGroup(g, result.Bookings, func(k dems.EventKey) dems.EventKey { return k })
 	result.Holds = ofGroup(g, result.Holds, func(h dems.Hold) dems.EventKey { return h.Event })
 	result.Waits = ofGroup(g, result.Waits, func(w dems.Wait) dems.EventKey { return w.Event })
+	if result.Customer != (dems.UserID{}) { // a schedule
+		result.Tickets = ofGroup(g, result.Tickets, func(t dems.Ticket) dems.EventKey { return t.Event })
+	}
 	result.Captions = ofGroup(g, result.Captions, func(c dems.EventCaption) dems.EventKey { return c.Event })
 	return result
 }

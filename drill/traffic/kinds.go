@@ -46,6 +46,9 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		if hasOwn {
 			t.mixOwn(g, moments)
 		}
+		if hasOwn && g.office != nil {
+			g.shop = newShop(g)
+		}
 		before++
 		return g, true
 	}
@@ -72,6 +75,9 @@ var mix = slices.Concat(
 // chooseContended returns any command about the group.
 func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	ops, event := mix, g.events[random.IntN(len(g.events))]
+	if g.shop != nil {
+		event = g.shop.favour(event, random)
+	}
 	if g.office != nil {
 		ops, event = officeMix, g.office.favour(event, random)
 	}
@@ -110,6 +116,9 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	}
 	if g.programme != nil {
 		g.programme.vary(&command, g.events, random)
+	}
+	if g.shop != nil {
+		g.shop.vary(&command, customer, random)
 	}
 	if random.IntN(12) == 0 { // somebody who mostly may not
 		command.By = g.customers[random.IntN(len(g.customers))]

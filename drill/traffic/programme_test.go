@@ -27,7 +27,7 @@ func TestProgramme(t *testing.T) {
 				}
 			}
 
-			traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Settings = 14, true, &settings })
+			traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Settings = 14, limit != nil, &settings })
 			recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 			runAndSettle(t, w, traffic, 4_000/shortening)
 			checkFindings(t, traffic)

@@ -56,7 +56,8 @@ type Config struct {
 	MaxOperations   uint64 // default MaxOperations
 	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
 	// Settings are those that a cluster of level 3 has at first, and nil below it. With them most groups have own
-	// IDs and an own type, change dates, and remove by title and to a target.
+	// IDs and an own type, change dates, and remove by title and to a target. With BoxOffice a third also has
+	// parties, categories, orders, shops and doors.
 	Settings *dems.Settings
 }
 
