@@ -131,6 +131,10 @@ func (l *Ledger) inspectOrders(c *dems.Change) {
 		return
 	}
 
+	if c.Timed == dems.ExpireHold {
+		l.inspectReleased(c.Effects)
+	}
+
 	lost := make(map[stock]int)
 	for key, had := range l.ordered {
 		for of, seats := range had {
@@ -155,7 +159,7 @@ func (l *Ledger) inspectOrders(c *dems.Change) {
 	}
 }
 
-// inspectReleased checks that a removal releases held orders as a whole.
+// inspectReleased checks that a removal or an expiry releases held orders as a whole.
 func (l *Ledger) inspectReleased(effects []dems.SeatEffect) {
 	for _, effect := range effects {
 		if l.orders[orderKey{effect.Customer, effect.OrderID}] != nil {
