@@ -188,18 +188,40 @@ func (f *Faults) take(encoded []byte, most int) (results []dems.Result, count in
 // refusals are the codes of wrong answers.
 var refusals = [...]dems.Code{dems.EventFull, dems.EventNotFound, dems.MonthlyLimit, dems.NotBooked, dems.AlreadyBooked}
 
-// wrong returns a refusal that could be right but is not. Nodes with neighbouring names give
-// different ones: two nodes with the same wrong answer would be a majority of three.
+// wrong returns a result that could be right but is not: mostly a refusal, and for an order or a
+// ticket the same result with one other detail. It may change the right one. Nodes with neighbouring
+// names give different ones: two nodes with the same wrong answer would be a majority of three.
 func wrong(right *dems.Result, node cluster.NodeID) dems.Result {
 	sum := 0
 	for i := range len(node) {
 		sum += int(node[i])
 	}
+	if misstate(right, uint8(1+sum%len(refusals))) {
+		return *right
+	}
+
 	code := refusals[sum%len(refusals)]
 	if right.Code == code {
 		code = dems.SameEvent
 	}
 	return dems.Result{Code: code, Sequence: right.Sequence}
+}
+
+// misstate adds to a code, to the seats of an order or to the number of a ticket. It reports false if the
+// result is about no order and no single ticket.
+func misstate(result *dems.Result, more uint8) bool {
+	hasItems := result.Order != nil && len(result.Order.Items) > 0
+	switch {
+	case hasItems && len(result.Order.Items[0].Tickets) > 0:
+		result.Order.Items[0].Tickets[0].Code[0] += more
+	case hasItems:
+		result.Order.Items[0].Seats += uint32(more)
+	case len(result.Tickets) == 1:
+		result.Tickets[0].Number += uint64(more)
+	default:
+		return false
+	}
+	return true
 }
 
 // Hold delays a call while the node is slow, and holds it while the node is mute, until the fault
