@@ -16,14 +16,24 @@ import (
 type books struct {
 	ledger   *ledger.Ledger // nil at level 1
 	changes  []dems.Change
-	ends     map[seat]time.Time // of the last hold
-	streamed int                // mutations of streams that were executed
-	broken   error              // the first promise; errors of the cluster itself explain more, and come first
+	ends     map[seat]time.Time              // of the last hold
+	lines    map[dems.EventKey][]dems.UserID // who waits, for the trace
+	streamed int                             // mutations of streams that were executed
+	broken   error                           // the first promise; errors of the cluster itself explain more, and come first
 }
 
+// seat is what a hold is known by: its event, or its order.
 type seat struct {
 	customer dems.UserID
 	event    dems.EventKey
+	orderID  string
+}
+
+func seatOf(effect *dems.SeatEffect) seat {
+	if effect.OrderID != "" {
+		return seat{customer: effect.Customer, orderID: effect.OrderID}
+	}
+	return seat{customer: effect.Customer, event: effect.Event}
 }
 
 // checkStream checks that the lines of streams are executed once, and in their order.
@@ -42,7 +52,7 @@ func (r *replay) checkStream(e *entry, command *dems.Command, result *dems.Resul
 // checkFacts checks the changes of an entry against the promises of the box office, by the true time.
 func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 	if r.ledger == nil && r.machine.Level() > cluster.Level1 {
-		r.ends = make(map[seat]time.Time)
+		r.ends, r.lines = make(map[seat]time.Time), make(map[dems.EventKey][]dems.UserID)
 		r.ledger, err = ledger.New(dems.Position{}, exportOf(r.machine))
 	}
 	if err != nil || r.ledger == nil {
@@ -75,19 +85,22 @@ func (r *replay) followLimit(e *entry, applied *fsm.Applied) {
 
 // checkFact checks a fact that was first applied at some true time.
 func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
-	op, window := fact.Command.Op, r.ledger.Event(fact.Command.Event).Body().Details
+	op, event := fact.Command.Op, refusedItem(fact).Event
+	window := r.ledger.Event(event).Body().Details
 	hasClosed := !window.Closes.IsZero() && !now.Before(window.Closes)
+	isAlone := len(fact.Command.OrderItems()) <= 1 // else the other items count towards the limit, too
 	switch code := fact.Result.Code; {
 	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed:
-		return fmt.Errorf("the sales of %s close early", fact.Command.Event)
+		return fmt.Errorf("the sales of %s close early", event)
 	case code == dems.OK && (op == dems.HoldSeat || op == dems.JoinWaitlist) && now.Before(window.Opens):
-		return fmt.Errorf("the sales of %s open early", fact.Command.Event)
-	case code == dems.MonthlyLimit && !r.ledger.MayBeAtLimit(fact.Command.Event, fact.Command.Customer):
-		return fmt.Errorf("%s is refused %s, and is below the monthly limit", fact.Command.Customer, fact.Command.Event)
+		return fmt.Errorf("the sales of %s open early", event)
+	case code == dems.MonthlyLimit && isAlone && !r.ledger.MayBeAtLimit(event, fact.Command.Customer):
+		return fmt.Errorf("%s is refused %s, and is below the monthly limit", fact.Command.Customer, event)
 	}
 
 	change, isChange := fact.Change()
 	if !isChange {
+		r.traceRefusal(fact)
 		return nil
 	}
 	if err := r.checkExports(change.ID); err != nil {
@@ -99,6 +112,7 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 	if err := r.ledger.Apply(&change); err != nil {
 		return err
 	}
+	r.traceChange(&change)
 	return r.checkLengths(&change)
 }
 
@@ -106,12 +120,15 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 func (r *replay) checkLengths(c *dems.Change) error {
 	from := r.sent[c.Key]
 	if c.Timed != "" {
-		from = r.ends[seat{c.Customer, c.Event}]
+		from = r.ends[seatOf(&c.Effects[0])]
 	}
 
 	begun := slices.Clone(c.Effects)
 	if c.Op == dems.HoldSeat {
 		begun = append(begun, dems.SeatEffect{Customer: c.Customer, Event: c.Event, Expires: c.Expires})
+	}
+	if c.Op == dems.PutOrder {
+		begun = append(begun, dems.SeatEffect{Customer: c.Customer, Expires: c.Orders[0].Expires, Party: c.Party})
 	}
 
 	for _, hold := range begun {
@@ -121,15 +138,23 @@ func (r *replay) checkLengths(c *dems.Change) error {
 
 		seconds := c.Seconds
 		if hold.Outcome == dems.Held {
-			seconds = r.ledger.Event(hold.Event).Body().OfferSeconds
+			seconds = offerSeconds(r.ledger.Event(hold.Event).Body().Details)
 		}
 		if lasts := hold.Expires.Sub(from); lasts < time.Duration(seconds)*time.Second {
 			return fmt.Errorf("the hold of %s on %s lasts %v instead of %d s",
 				hold.Customer, hold.Event, lasts, seconds)
 		}
-		r.ends[seat{hold.Customer, hold.Event}] = hold.Expires
+		r.ends[seatOf(&hold)] = hold.Expires
 	}
 	return nil
+}
+
+// offerSeconds returns how long the offers of an event last. A paid one always makes offers.
+func offerSeconds(details dems.Details) uint32 {
+	if details.Paid && details.OfferSeconds == 0 {
+		return 24 * 60 * 60
+	}
+	return details.OfferSeconds
 }
 
 // checkExports compares the exports from before a position with the ledger.

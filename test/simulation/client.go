@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/internal/feature"
 )
 
 const (
@@ -38,7 +39,7 @@ func newClient(s *simulation, number int) *client {
 func (c *client) run(ctx context.Context) {
 	for sent := 0; ctx.Err() == nil; sent++ {
 		command := c.command()
-		if c.simulation.history.hasCatalogue() {
+		if c.simulation.history.has(feature.Catalogue) {
 			command = withOwnIDs(command)
 		}
 		if command.Op.Mutates() {

@@ -75,11 +75,21 @@ func (h *history) kept() cluster.History {
 
 func (h *history) isRaised() bool { return h.kept().Raised != 0 }
 
-// hasCatalogue reports whether the cluster has own IDs and types at present.
-func (h *history) hasCatalogue() bool {
+// has reports whether the cluster has a feature at present.
+func (h *history) has(wanted feature.Feature) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return !h.closed && feature.Has(h.present.Level(), feature.Catalogue)
+	return !h.closed && feature.Has(h.present.Level(), wanted)
+}
+
+// schedule returns the present schedule of a customer.
+func (h *history) schedule(customer dems.UserID) dems.Result {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	read := dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer}
+	results, _ := cluster.DecodeResults(h.present.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: read}).Result)
+	return results[0] // the machine has just written it
 }
 
 // export returns the present state.

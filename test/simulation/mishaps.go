@@ -43,6 +43,7 @@ const (
 	mistakeStream
 	stopStream
 	programmeStream
+	shopStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

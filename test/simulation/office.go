@@ -34,7 +34,8 @@ type office struct {
 	kill     func()                           // ends officeFrontEnd
 	streamer *streamer
 	consumer *consumer
-	quit     func() // ends the users and waits for them
+	stall    atomic.Pointer[stall] // nil until the shop has opened
+	quit     func()                // ends the users and waits for them
 
 	damaged cluster.NodeID // the only node whose segments are damaged
 	rotated bool           // some node's city logs were
@@ -57,6 +58,7 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 		running.Go(func() { o.sell(working) })
 		running.Go(func() { o.consumer.run(working) })
 		running.Go(func() { o.runProgramme(working) })
+		running.Go(func() { o.runShop(working) })
 	}
 
 	o.quit = func() {
@@ -133,8 +135,11 @@ func (o *office) sell(ctx context.Context) {
 	}
 }
 
-// anyCommand draws a command of the box office, or of the programme once that has begun.
+// anyCommand draws a command of the box office, or of the programme or the shop once they have begun.
 func (o *office) anyCommand(random *rand.Rand) dems.Command {
+	if s := o.stall.Load(); s != nil && random.IntN(4) == 0 {
+		return s.command(random)
+	}
 	if o.history.hasOwnType.Load() && random.IntN(4) == 0 {
 		return programmeCommand(random)
 	}

@@ -49,6 +49,16 @@ var findings = map[planted.Bug]struct {
 	planted.FormerMonth: {[]uint64{0, 1, 2, 3}, Options{}, `below the monthly limit|never made wrong and has state`},
 	planted.AnyTitle:    {[]uint64{1, 0, 2, 3}, Options{}, `which is no replacement`},
 	planted.FixedLimit:  {[]uint64{0, 1, 2, 3}, Options{}, `(exceeds|is below) the monthly limit`},
+
+	planted.OversoldCategory: {[]uint64{0, 1, 2, 3}, Options{}, `seats taken of \d+ in|no seat is free for that party`},
+	planted.PartialOrder:     {[]uint64{0, 1, 2, 3}, Options{}, `is partly released`},
+	planted.BlockedLine:      {[]uint64{0, 1, 2, 3}, Options{}, `free seats while \d+ wait`},
+	planted.SmallestFirst:    {[]uint64{0, 1, 2, 3}, Options{}, `is overtaken`},
+	planted.SecondScan:       {[]uint64{0, 1, 2, 3}, Options{}, `is checked in twice`},
+	planted.SilentTakeover: {
+		[]uint64{1, 0, 2, 3}, Options{}, `holds for \d+ seats|seats taken of|and may have|another state than the log`,
+	},
+	planted.ForgetfulExport: {[]uint64{0, 1, 2, 3}, Options{}, `is not the state there|another state than the log`},
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -133,7 +134,7 @@ func withOwnIDs(command dems.Command) dems.Command {
 func (o *office) runProgramme(ctx context.Context) {
 	random := o.stream(programmeStream)
 	for round := 0; wait.For(ctx, upTo(random, rushInterval)); round++ {
-		if !o.history.hasCatalogue() {
+		if !o.history.has(feature.Catalogue) {
 			continue
 		}
 
@@ -144,13 +145,6 @@ func (o *office) runProgramme(ctx context.Context) {
 			return err
 		})
 
-		lines := rush(random)
-		for i := range lines {
-			if lines[i].Op.Mutates() {
-				lines[i].Key = fmt.Sprintf("rush-%d-%d", round, i)
-			}
-			o.history.stamp(&lines[i], skew)
-		}
-		_, _ = o.offer(ctx, core, lines, o.history.acknowledged())
+		o.sendAtOnce(ctx, core, skew, fmt.Sprint("rush-", round), rush(random))
 	}
 }

@@ -8,6 +8,7 @@
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
 // rotated. At level 3 customers and events also have own IDs and types, and dates and the monthly limit change.
+// A shop then sells orders, and doors scan the tickets.
 //
 // Every node reports the entries that it applies. After a run they are applied to a reference
 // machine. It checks every answer to a client, every node's state at every index, every conviction
@@ -109,7 +110,7 @@ func Run(t *testing.T, options Options) Outcome {
 		}
 		outcome.Answers = len(s.history.answers)
 		outcome.Trace = trace.String()
-		outcome.Err = cmp.Or(outcome.Err, s.checkNoRollback(outcome.Trace))
+		outcome.Err = cmp.Or(outcome.Err, s.checkNoRollback(outcome.Trace), s.history.checkCodes(outcome.Trace))
 		for _, id := range s.running() {
 			s.stop(id, true)
 		}

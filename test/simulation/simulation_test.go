@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -62,6 +63,7 @@ var events = []string{
 	"most folders return", "some folders return", "acknowledged entries are lost",
 	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
+	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",
 }
 
 // TestSeeds plays many seeds, or the one that is given.
@@ -80,7 +82,7 @@ func TestSeeds(t *testing.T) {
 				defer mu.Unlock()
 				longest = max(longest, outcome.Recovery)
 				answers += outcome.Answers
-				for _, event := range events {
+				for _, event := range slices.Concat(events, orderCases) {
 					if strings.Contains(outcome.Trace, event) {
 						happened[event]++
 					}
@@ -92,6 +94,11 @@ func TestSeeds(t *testing.T) {
 	for _, event := range events {
 		if *seeds >= 100 && happened[event] < *seeds/50 {
 			t.Errorf("%d of %d seeds have %q", happened[event], *seeds, event)
+		}
+	}
+	for _, name := range orderCases {
+		if *seeds >= 100 && 2*happened[name] <= happened[shopIsOpen] {
+			t.Errorf("%d of %d seeds with a shop have %q", happened[name], happened[shopIsOpen], name)
 		}
 	}
 }

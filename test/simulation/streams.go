@@ -104,6 +104,19 @@ func (s *streamer) send(ctx context.Context) error {
 	return err
 }
 
+// sendAtOnce offers some lines once, under keys that begin with a name.
+func (o *office) sendAtOnce(
+	ctx context.Context, core *frontend.Core, skew time.Duration, name string, lines []dems.Command,
+) {
+	for i := range lines {
+		if lines[i].Op.Mutates() {
+			lines[i].Key = fmt.Sprint(name, "-", i)
+		}
+		o.history.stamp(&lines[i], skew)
+	}
+	_, _ = o.offer(ctx, core, lines, o.history.acknowledged())
+}
+
 // offer gives a front end some lines, records the answers, and returns how many there are. Floor is the highest
 // index of an answer that came before the lines were first offered.
 func (o *office) offer(ctx context.Context, core *frontend.Core, lines []dems.Command, floor uint64) (int, error) {

@@ -1,0 +1,279 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/wait"
+)
+
+// At level 3 a shop sells several seats at once: in orders, in categories and to parties that wait. Doors scan its
+// tickets, and those that the box office has sold, also before the raise.
+
+const (
+	shopEvents    = 3
+	shopCustomers = 7
+	// crowdSize is how many customers want an event of three seats at once.
+	crowdSize = 6
+	// shopLines is how many single commands the shop sends at once, and shopInterval the longest pause before the next.
+	shopLines    = 32
+	shopInterval = 1200 * time.Millisecond
+	// shopIsOpen is in the trace of a run with a shop.
+	shopIsOpen = "the shop is open"
+)
+
+var webshop = dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Shop, Name: "webshop"}
+
+// stall is what the customers had at some moment. Commands are drawn from it, so that most name something that
+// exists. It is never changed.
+type stall struct {
+	tickets []dems.Ticket // with their customers
+	holds   []dems.Hold
+}
+
+// shopEvent returns an event that can replace those with lower numbers. The first two mostly have categories.
+func shopEvent(number int) dems.EventKey {
+	event := testEvent(1)
+	event.Type, event.ID.Date.Month, event.ID.Date.Day = dems.EventTypes[2], 9, uint8(1+number)
+	return event
+}
+
+// shopCustomer returns a customer who is at home at the shop's events, but for the last.
+func shopCustomer(number int) dems.UserID {
+	if number == shopCustomers-1 {
+		return programmeCustomers[0]
+	}
+	return dems.UserID{City: shopEvent(0).ID.City, Role: dems.Customer, Name: fmt.Sprint("buyer-", number)}
+}
+
+// readStall returns what the customers of the shop and of the box office have at present.
+func (o *office) readStall() *stall {
+	var customers []dems.UserID
+	for number := range shopCustomers {
+		customers = append(customers, shopCustomer(number))
+	}
+	for number := range officeCustomers {
+		customers = append(customers, testCustomer(100+number))
+	}
+
+	s := new(stall)
+	for _, customer := range customers {
+		schedule := o.history.schedule(customer)
+		s.holds = append(s.holds, schedule.Holds...)
+		for _, ticket := range schedule.Tickets {
+			ticket.Customer = customer
+			s.tickets = append(s.tickets, ticket)
+		}
+	}
+	return s
+}
+
+// runShop sends commands of the shop to any front end until ctx ends. Nobody asks again for what stays unanswered;
+// the seller and the streamer, which also draw from the stall, do.
+func (o *office) runShop(ctx context.Context) {
+	random := o.stream(shopStream)
+	for round := 0; wait.For(ctx, upTo(random, shopInterval)); round++ {
+		if !o.history.has(feature.Orders) {
+			continue
+		}
+
+		s := o.readStall()
+		o.stall.Store(s)
+		o.logger.Info(shopIsOpen)
+
+		var lines []dems.Command
+		for number := range shopEvents {
+			put := shopPut(shopEvent(number), random)
+			put.If.Absent = true
+			lines = append(lines, put)
+		}
+		for len(lines) < shopLines {
+			lines = append(lines, s.command(random))
+		}
+		lines = slices.Concat(lines, s.admission(random), crowd(random))
+
+		core, skew := o.frontEnd(random)
+		o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)
+	}
+}
+
+func shopPut(event dems.EventKey, random *rand.Rand) dems.Command {
+	details := dems.Details{
+		SeatsPerCustomer: 3 + random.Uint32N(3), OfferSeconds: random.Uint32N(2), Paid: random.IntN(6) == 0,
+	}
+	if shopCategory(event, random) != "" {
+		details.Categories = pick(random, []dems.Categories{"stalls=6,student=2", "stalls=5,student=3"})
+	}
+
+	return dems.Command{
+		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 5 + random.Uint32N(3),
+		Patch: dems.NewPatch(details, dems.ParamCategories, dems.ParamPaid, dems.ParamOfferSeconds),
+	}
+}
+
+// shopCategory returns a category that an event is likely to have, or sometimes one that it is not.
+func shopCategory(event dems.EventKey, random *rand.Rand) string {
+	hasCategories := event == shopEvent(0) || event == shopEvent(1)
+	if hasCategories == (random.IntN(20) == 0) {
+		return ""
+	}
+	return pick(random, []string{"stalls", "student"})
+}
+
+func pick[T any](random *rand.Rand, list []T) T { return list[random.IntN(len(list))] }
+
+// agent returns a customer, or somebody who acts for it.
+func agent(customer dems.UserID, random *rand.Rand) dems.UserID {
+	return pick(random, []dems.UserID{customer, customer, webshop, webshop, webshop, managerOf(shopEvent(0))})
+}
+
+// command draws a command of the shop or of a door.
+func (s *stall) command(random *rand.Rand) dems.Command {
+	event, customer := shopEvent(random.IntN(shopEvents)), shopCustomer(random.IntN(shopCustomers))
+	c := dems.Command{By: agent(customer, random), Customer: customer, Event: event}
+	party := dems.Party{Seats: 1 + random.Uint32N(3), Category: shopCategory(event, random)}
+
+	switch choice := random.IntN(64); {
+	case choice < 22:
+		return s.orderCommand(customer, random)
+	case choice < 32 && len(s.tickets) > 0:
+		return s.ticketCommand(random)
+	case choice < 46:
+		c.Op, c.Party = dems.JoinWaitlist, party
+	case choice < 49:
+		c.Op, c.Party, c.Seconds = dems.HoldSeat, party, 1+random.Uint32N(2)
+	case choice < 51:
+		c.Op, c.Party = dems.BookEvent, party
+	case choice < 57:
+		c.Op = dems.CancelEvent
+	case choice < 58:
+		c.Op, c.Category, c.OldEvent = dems.SwapEvent, party.Category, shopEvent(random.IntN(shopEvents))
+	case choice < 59:
+		c.Op = pick(random, []dems.Op{dems.ReleaseHold, dems.LeaveWaitlist})
+	case choice < 60:
+		c.Op, c.Event = dems.GetBookingSchedule, dems.EventKey{}
+	case choice < 61:
+		return dems.Command{
+			Op: dems.ListBookings, By: managerOf(event), Event: event, Limit: dems.DefaultPage, OnlyHeld: random.IntN(2) == 0,
+		}
+	case choice < 63:
+		return shopPut(event, random)
+	default:
+		return dems.Command{Op: dems.RemoveEvent, By: managerOf(event), Event: event}
+	}
+	return c
+}
+
+// orderCommand draws an operation on an order. Every second one begins with some seats that a customer has: those
+// of an order, or a hold or an offer that an order then takes over.
+func (s *stall) orderCommand(customer dems.UserID, random *rand.Rand) dems.Command {
+	id, items := pick(random, []string{"a", "b"}), []dems.Item(nil)
+	switch choice := random.IntN(4); {
+	case choice == 0 && len(s.holds) > 0:
+		h := pick(random, s.holds)
+		customer, id = h.Customer, cmp.Or(h.OrderID, id)
+		items = append(items, dems.Item{Event: h.Event, Seats: h.Seats, Category: h.Category})
+	case choice == 1 && len(s.tickets) > 0:
+		t := pick(random, s.tickets)
+		customer, id = t.Customer, cmp.Or(t.OrderID, id)
+		items = append(items, dems.Item{Event: t.Event, Seats: 1 + random.Uint32N(2), Category: t.Category})
+	}
+
+	c := dems.Command{Op: dems.PutOrder, By: agent(customer, random), Customer: customer, Party: dems.Party{OrderID: id}}
+	switch random.IntN(8) {
+	case 0:
+		c.Op = dems.GetOrder
+		return c
+	case 1, 2:
+		c.Op, c.OnlyHeld = dems.CancelOrder, random.IntN(4) == 0
+		return c
+	}
+
+	for count := 1 + random.IntN(3); len(items) < count; {
+		item := dems.Item{Event: shopEvent(random.IntN(shopEvents)), Seats: 1 + random.Uint32N(3)/2}
+		item.Category = shopCategory(item.Event, random)
+
+		isSame := func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category }
+		if !slices.ContainsFunc(items, isSame) {
+			items = append(items, item)
+		}
+	}
+	c.Items, c.Seconds = &items, random.Uint32N(2)
+	return c
+}
+
+// ticketCommand draws an operation on a ticket, mostly on one of the first. So tickets are scanned again.
+func (s *stall) ticketCommand(random *rand.Rand) dems.Command {
+	ticket := s.tickets[min(random.IntN(len(s.tickets)), random.IntN(len(s.tickets)))]
+	c := dems.Command{Op: dems.CheckIn, Event: ticket.Event, Code: ticket.Code}
+
+	switch choice := random.IntN(16); {
+	case choice < 2:
+		return dems.Command{Op: dems.CancelTicket, By: agent(ticket.Customer, random), Party: dems.Party{Ticket: ticket.Number}}
+	case choice < 5:
+		c.Op, c.Code, c.Ticket = dems.UndoCheckIn, dems.TicketCode{}, ticket.Number
+	case choice < 6:
+		c.Code[0]++
+	case choice < 7:
+		c.Event = shopEvent(random.IntN(shopEvents))
+	}
+
+	c.By = anyDoor(c.Event, random)
+	return c
+}
+
+func anyDoor(event dems.EventKey, random *rand.Rand) dems.UserID {
+	return dems.UserID{City: event.ID.City, Role: dems.Door, Name: fmt.Sprint("gate-", random.IntN(3))}
+}
+
+// admission returns two scans of one ticket, and every second time the undoing of the first.
+func (s *stall) admission(random *rand.Rand) (commands []dems.Command) {
+	if len(s.tickets) == 0 {
+		return nil
+	}
+
+	ticket := pick(random, s.tickets)
+	event := ticket.Event
+	for range 2 {
+		commands = append(commands, dems.Command{Op: dems.CheckIn, By: anyDoor(event, random), Event: event, Code: ticket.Code})
+	}
+
+	undo := dems.Command{Op: dems.UndoCheckIn, By: anyDoor(event, random), Event: event}
+	undo.Ticket = ticket.Number
+	if random.IntN(2) == 0 {
+		commands = append(commands, undo)
+	}
+	return commands
+}
+
+// crowd returns commands by which parties of different sizes book a small event or wait for it, and some of them
+// cancel. So freed seats fit some who wait, and not others.
+func crowd(random *rand.Rand) []dems.Command {
+	event := shopEvent(shopEvents)
+	commands := []dems.Command{{
+		Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 3,
+		Patch: dems.NewPatch(dems.Details{SeatsPerCustomer: 3}),
+	}}
+	add := func(op dems.Op, number int, seats uint32) {
+		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Name: fmt.Sprint("guest-", number)}
+		commands = append(commands, dems.Command{
+			Op: op, By: customer, Customer: customer, Event: event, Party: dems.Party{Seats: seats},
+		})
+	}
+
+	for number := range crowdSize {
+		seats := pick(random, []uint32{1, 1, 2, 3})
+		add(dems.BookEvent, number, seats)
+		add(dems.JoinWaitlist, number, seats)
+	}
+	for _, number := range random.Perm(crowdSize)[1:] {
+		add(dems.CancelEvent, number, 0)
+	}
+	return commands
+}

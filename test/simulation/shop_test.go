@@ -1,0 +1,111 @@
+package simulation
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/node"
+	"dems/test/testcluster"
+)
+
+// TestLiesAboutOrdersConvict has a node lie about nothing but a code, the seats of an order, or a ticket at the
+// door. Clients get the right answers, and the evidence has no code.
+func TestLiesAboutOrdersConvict(t *testing.T) {
+	event, customer := shopEvent(0), shopCustomer(0)
+	order := func(id string, seconds uint32) dems.Command {
+		return dems.Command{
+			Op: dems.PutOrder, By: webshop, Customer: customer, Party: dems.Party{OrderID: id}, Seconds: seconds,
+			Items: &[]dems.Item{{Event: event, Seats: 1}},
+		}
+	}
+
+	for name, command := range map[string]func(dems.TicketCode) dems.Command{
+		"a code": func(dems.TicketCode) dems.Command { return order("booked", 0) },
+		"seats":  func(dems.TicketCode) dems.Command { return order("held", 600) },
+		"a scan": func(code dems.TicketCode) dems.Command {
+			return dems.Command{Op: dems.CheckIn, By: managerOf(event), Event: event, Code: code}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &timed{Cluster: testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+					config.Level, config.EnableFaults = cluster.MaxLevel, true
+				}})}
+				c.core, c.leader = c.Core("fe1"), c.WaitLeader()
+				c.Eventually("level 3", func(ctx context.Context) error {
+					_, err := c.core.Read(ctx, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
+					return err
+				})
+				do := func(command dems.Command) dems.Result {
+					command.Time = time.Now()
+					reply, err := c.core.Do(t.Context(), command)
+					if err != nil {
+						t.Fatal(err)
+					}
+					return reply.Result
+				}
+
+				patch := dems.NewPatch(dems.Details{SeatsPerCustomer: 2})
+				do(dems.Command{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 2, Patch: patch})
+				ticket := do(order("booked", 0)).Order.Items[0].Tickets[0]
+				if err := c.core.Inject(t.Context(), c.leader, cluster.Fault{Kind: cluster.WrongResults}); err != nil {
+					t.Fatal(err)
+				}
+
+				for range 3 {
+					if got := do(command(ticket.Code)); !isRight(&got, ticket) {
+						t.Errorf("the client gets %s", jsonOf(got))
+					}
+					time.Sleep(pollInterval)
+				}
+
+				c.waitIncident(cluster.ConvictionIncident, c.leader)
+				incidents, err := c.core.Incidents(t.Context(), 0)
+				if text := jsonOf(incidents); err != nil || strings.Contains(text, ticket.Code.String()[4:]) {
+					t.Errorf("%s, %v", text, err)
+				}
+			})
+		})
+	}
+}
+
+// isRight reports whether a result is about one held seat, or about a ticket.
+func isRight(result *dems.Result, ticket dems.Ticket) bool {
+	if result.Order == nil {
+		return len(result.Tickets) == 1 && result.Tickets[0].Number == ticket.Number
+	}
+
+	item := result.Order.Items[0]
+	return item.Seats == 1 && (result.Outcome == dems.Held || item.Tickets[0] == ticket)
+}
+
+func TestCheckCodes(t *testing.T) {
+	first, second := dems.Ticket{Number: 1, Code: dems.TicketCode{1}}, dems.Ticket{Number: 2, Code: dems.TicketCode{2}}
+	for name, test := range map[string]struct {
+		later dems.Ticket
+		trace string
+		want  string
+	}{
+		"right":         {second, "ticket=2", ""},
+		"in the trace":  {second, "code=X" + first.Code.String(), "the trace has the code of ticket 1"},
+		"another code":  {dems.Ticket{Number: 1, Code: second.Code}, "", "the one code of ticket 1"},
+		"a shared code": {dems.Ticket{Number: 2, Code: first.Code}, "", "the one code of ticket 2"},
+		"no code":       {dems.Ticket{Number: 2}, "", "the one code of ticket 2"},
+	} {
+		h := newHistory(slog.New(slog.DiscardHandler))
+		got := answer{command: dems.Command{Op: dems.GetBookingSchedule}}
+		got.reply.Result.Tickets = []dems.Ticket{first, first, test.later}
+		h.answered(got)
+
+		err := h.checkCodes(test.trace)
+		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
