@@ -8,12 +8,20 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest"
 )
 
 const (
 	opera     = "seminar/TOR:opera-0520"
 	nextOpera = "seminar/TOR:opera-0527"
 	gala      = "seminar/TOR:gala" // paid
+	ball      = "seminar/TOR:ball" // paid, and not in the month that is listed
 	recital   = "seminar/TOR:recital"
 )
 
@@ -33,6 +41,7 @@ func (p *consoleProxy) stageOperaHouse() {
 	p.put(recital, evening("Recital", "2033-05-22", nil))
 	p.put(gala, evening("Gala", "2033-05-21", nil))
 	p.put(gala, eventFields{"paid": true})
+	p.put(ball, eventFields{"title": "Ball", "date": "2033-07-02", "capacity": 9, "seatsPerCustomer": 4, "paid": true})
 }
 
 // order puts an order as a shop, and returns the answer. With 0 seconds it is booked.
@@ -71,8 +80,9 @@ func testPageOrders(_ *testing.T, p *consoleProxy) {
 
 	customerChoosesSeats(p, w)
 	customerHasOrders(p, w)
-	shopAndDoorSignIn(w)
+	shopBooksPaidEvent(w)
 	managerCountsSeats(p, w)
+	shopAndDoorHaveTokens(p, w)
 }
 
 func customerChoosesSeats(p *consoleProxy, w *window) {
@@ -128,13 +138,15 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
 	w.shows("You have 2 seats.\nGala")
 	w.click("Got it")
-
-	// The listing of another month does not say what is paid.
-	w.fill("[name=month]", "2033-06")
-	w.shows("There are no such events in June")
 	w.shows("To change or cancel this booking, ask the shop.")
+
+	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
+	w.shows("Pay at the shop to book.")
+	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
+	w.shows("Your hold was released.\nBall, Seminar, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
+	w.has(1, ".news li")
+	w.click("Got it")
 	w.has(2, "[data-do=cancel]")
-	w.fill("[name=month]", "2033-05")
 
 	p.must("TORD:gate-1", http.MethodPost, "/v1/events/"+gala+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
 	w.shows("1 checked in")
@@ -148,17 +160,12 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	}
 }
 
-func shopAndDoorSignIn(w *window) {
+func shopBooksPaidEvent(w *window) {
 	w.become("TORS:webshop")
 	w.fill("#customer", "TORC:bob")
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", gala))
 	w.click("Book a seat")
 	w.has(1, ".ticket [data-do=swap]")
-
-	w.become("TORD:gate-1")
-	w.shows("A door sees the events here.")
-	w.has(4, ".ev")
-	w.has(0, ".ev button")
 }
 
 func managerCountsSeats(p *consoleProxy, w *window) {
@@ -205,4 +212,34 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 	w.inspectWidths("orders-removal", ".panel")
 	w.click("Remove it with 2 bookings (6 seats)")
 	w.shows("1 booking (4 seats) moved, 1 (2 seats) cancelled.")
+}
+
+func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
+	signIn := func(id string) {
+		user, _ := dems.ParseUserID(id)
+		guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
+			identity := access.UserIdentity(user)
+			identity.Expires = time.Now().Add(time.Hour)
+			return identity, nil
+		}})
+		p.on("GET /v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+			r.Header.Del("Dems-User")
+			r.Header.Set("Authorization", "Bearer token")
+			guarded.ServeHTTP(w, r)
+		})
+
+		w.do(chromedp.Reload())
+		w.has(1, fmt.Sprintf(".me [title=%q]", id))
+		w.has(3, ".ev")
+		w.has(1, "nav[aria-label=Main] a")
+	}
+
+	signIn("TORS:webshop")
+	w.fill("#customer", "MTLC:alice")
+	w.shows("After a check-in, only a manager can change this booking.")
+	w.shows("3 of 3 outside Montreal")
+
+	signIn("TORD:gate-1")
+	w.shows("A door sees the events here.")
+	w.has(0, ".ev button, .note.no")
 }

@@ -46,11 +46,14 @@ export class Chooser {
 
   /** @param {Event} event */
   open(event) {
-    this.#opened = event;
-    this.#seats = this.view.seatsWanted;
+    const isOpen = this.#opened && keyOf(this.#opened) === keyOf(event); // then the fields keep what they hold
+    if (!isOpen) {
+      const roomy = categoriesOf(event).find(([, {available}]) => available >= this.view.seatsWanted);
+      this.#category = roomy?.[0] ?? '';
+      this.#seats = 1;
+    }
 
-    const roomy = categoriesOf(event).find(([, {available}]) => available >= this.#seats);
-    this.#category = roomy?.[0] ?? '';
+    this.#opened = event;
     focusOn('.chooser :is(select, input)');
   }
 
@@ -92,7 +95,8 @@ export class Chooser {
    */
   #party(event) {
     const names = categoriesOf(event).map(([name]) => name);
-    return {seats: this.#seats, category: names.includes(this.#category) ? this.#category : names.at(0)};
+    const seats = this.#choosesNumber(event) ? this.#seats : this.view.seatsWanted;
+    return {seats, category: names.includes(this.#category) ? this.#category : names.at(0)};
   }
 
   /**
@@ -116,9 +120,10 @@ export class Chooser {
     }
 
     const next = this.#next(event);
+    const seats = aSeat(this.#party(event).seats);
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : `Book ${aSeat(this.#seats)}`, advice: ''},
-      wait: {words: `Wait for ${aSeat(this.#seats)}`, advice: 'Not enough is free. You can join the waiting list.'},
+      book: {words: view.swapping ? 'Swap to this category' : `Book ${seats}`, advice: ''},
+      wait: {words: `Wait for ${seats}`, advice: 'Not enough is free. You can join the waiting list.'},
       buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
       nothing: {words: '', advice: 'Not enough is free.'},
     }[next];

@@ -229,8 +229,9 @@ export class Listing {
    * @param {Extras} extras
    */
   #row(event, date, extras) {
-    const {eventID, eventType, city, title, capacity} = event;
+    const {eventID, eventType, city, title, booked, held = 0} = event;
     const available = freeIn(event);
+    const capacity = booked + held + available; // categories may leave some seats unsold
     const {button, standing, below} = extras(event);
     const label = this.session.typeLabel(eventType);
     const type = title ? label : html`<b>${label}</b>`;
