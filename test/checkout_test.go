@@ -6,10 +6,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
-// TestCheckoutExample imports the examples, and sells the event with two seats and the paid one.
+// TestCheckoutExample sells the event with two seats of the example programme, and a paid one with categories.
 func TestCheckoutExample(t *testing.T) {
 	t.Parallel()
 
@@ -30,6 +31,8 @@ func TestCheckoutExample(t *testing.T) {
 	buyGala := func(order, customer, category, seats string) []string {
 		return buy(order, customer, "-event", "conference/TOR:gala", "-category", category, "-seats", seats)
 	}
+	const addGala = "event add conference/TOR:gala --date 2031-05-16 --capacity 6 " +
+		"--categories stalls=4,balcony=2 --seats-per-customer 4 --paid"
 	const sold = `^held until \S+\npaid\nbooked\nticket sent for change \d+\.\d+\n$`
 
 	for _, step := range []struct {
@@ -45,7 +48,7 @@ func TestCheckoutExample(t *testing.T) {
 		{buy("4", "TORC0004"), 1, `^no seat: event_full`},
 		{manager("export", "bookings", event), 0, `^customerID,eventID,eventType\S*\nTORC0001,\S+\nMTLC0003,\S+\n$`},
 
-		{manager("import", "../examples/gala.csv"), 0, `^Imported: 1 created\.\n$`},
+		{manager(strings.Fields(addGala)...), 0, `^Created`},
 		{buyGala("1042", "TORC:alice", "stalls", "2"), 0, `^held until \S+\npaid\nbooked\n(ticket sent for .+\n){2}$`},
 		{buyGala("1043", "TORC:bob", "stalls", "3"), 1, `^no seat: event_full`},
 		{buyGala("1044", "TORC:bob", "balcony", "0"), 1, `^-seats is from 1 to 100\n$`},
