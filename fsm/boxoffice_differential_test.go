@@ -81,7 +81,7 @@ func (c *comparison) orderRaise(level cluster.Level) {
 	if c.first.Level() != level {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
-	c.model.hasCatalogue = level > cluster.Level2
+	c.model.hasCatalogue, c.model.hasOrders = level > cluster.Level2, level > cluster.Level2
 }
 
 func (c *comparison) raise(level cluster.Level) {
@@ -89,6 +89,7 @@ func (c *comparison) raise(level cluster.Level) {
 	c.model.raise()
 	c.confirmed, c.happened = testTime, map[string]int{}
 	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
+	c.compareExport()
 }
 
 // stamp lets time pass, and returns it as a leader would. It is sometimes a little behind the last.
@@ -113,11 +114,19 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
-		fact.Effects, fact.Before, fact.Holders = c.model.effects, c.model.before, c.model.holders
+		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // Orders has it without codes
 		fact.Captioned = c.model.hasCatalogue && result.Outcome == dems.Removed
-		c.facts = append(c.facts, fact)
+		c.expect(fact)
 	}
-	c.model.effects, c.model.before, c.model.holders = nil, nil, nil
+	c.model.endStep()
+}
+
+// expect notes a fact with the consequences of the model's last step.
+func (c *comparison) expect(fact cluster.Fact) {
+	m := c.model
+	fact.Effects, fact.Before, fact.Holders = m.effects, m.before, m.holders
+	fact.Orders, fact.Dropped = m.changed, m.dropped
+	c.facts = append(c.facts, fact)
 }
 
 // compareFacts compares the facts of an entry with those that the model expects, and follows them.
@@ -126,7 +135,8 @@ func (c *comparison) compareFacts(applied Applied) {
 	got := factsOf(c.t, applied.Facts)
 	for i := range min(len(got), len(c.facts)) {
 		if !reflect.DeepEqual(got[i], c.facts[i]) {
-			c.t.Fatalf("at %d a fact is\n%+v\nand by the model\n%+v", c.index, got[i], c.facts[i])
+			c.t.Fatalf("at %d the fact of %+v differs from the model's (-):\n%s",
+				c.index, got[i].Command, difference(c.facts[i], got[i]))
 		}
 	}
 	if len(got) != len(c.facts) {
@@ -141,14 +151,31 @@ func (c *comparison) compareFacts(applied Applied) {
 	for i := range got {
 		c.follower.follow(&got[i])
 		c.noteCoverage(&got[i])
+		if c.drawsOrders {
+			c.noteOrderCoverage(&got[i])
+		}
 		c.happened[got[i].Op()]++
 		for _, effect := range got[i].Effects {
 			c.happened[effect.Outcome.String()+" "+effect.Reason.String()]++
 		}
 	}
 	c.happened["sealed"] += len(applied.Sealed)
-	c.follower.compare(c.first.Picture())
+	c.compareExport()
 	c.archive.add(applied)
+}
+
+// compareExport compares the export with the model's, and checks the promises that it shows.
+func (c *comparison) compareExport() {
+	c.t.Helper()
+	got, want := slices.Collect(c.first.Picture().Export(dems.City{})), c.model.export()
+	same := func(a, b dems.ExportLine) bool { return a == b || reflect.DeepEqual(a, b) }
+	if !slices.EqualFunc(got, want, same) {
+		c.t.Fatalf("at %d the export differs from the model's (-):\n%s", c.index, difference(want, got))
+	}
+
+	c.exported = got
+	c.auditSeats()
+	c.auditOrders()
 }
 
 // passTime applies a TimeEntry, not always at once when something is due, and sometimes when nothing is.
@@ -169,12 +196,13 @@ func (c *comparison) passTime() {
 		fact := cluster.Fact{
 			ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: dems.ExpireHold,
 			Command: dems.Command{Time: c.model.atLeast, Customer: ended.Customer, Event: ended.Event},
-			Result:  dems.Result{Sequence: c.index}, Effects: c.model.effects,
+			Result:  dems.Result{Sequence: c.index},
 		}
 		if ended.Customer == (dems.UserID{}) {
 			fact.Timed = dems.CloseSales
 		}
-		c.facts = append(c.facts, fact)
+		c.expect(fact)
+		c.model.endStep()
 	}
 	c.compareFacts(applied)
 }

@@ -39,127 +39,158 @@ func (m *model) meets(c dems.Command) bool {
 	return true
 }
 
-func (m *model) holdOf(customer dems.UserID, event dems.EventKey) int {
-	return slices.IndexFunc(m.holds, func(h dems.Hold) bool { return h.Customer == customer && h.Event == event })
+// plainHold returns the customer's hold or offer that is in no order.
+func (m *model) plainHold(customer dems.UserID, event dems.EventKey) (dems.Hold, bool) {
+	for _, h := range m.holdsOf(customer, event) {
+		if h.OrderID == "" {
+			return h, true
+		}
+	}
+	return dems.Hold{}, false
+}
+
+func (m *model) dropHold(hold dems.Hold) {
+	m.holds = without(m.holds, func(h *dems.Hold) bool { return *h == hold })
+}
+
+// countHolds returns how many of its 10 holds a customer uses: one for each plain hold and each held order.
+func (m *model) countHolds(customer dems.UserID) int {
+	isPlain := func(h *dems.Hold) bool { return h.Customer == customer && !h.Offer && h.OrderID == "" }
+	isHeld := func(o *modelOrder) bool { return o.customer == customer && o.state == dems.Held }
+	return len(those(m.holds, isPlain)) + len(those(m.orders, isHeld))
 }
 
 // line returns the waiting list of an event.
-func (m *model) line(event dems.EventKey) (line []dems.Wait) {
-	for _, w := range m.waits {
-		if w.event == event {
-			line = append(line, dems.Wait{Customer: w.customer, Event: event, Position: uint32(len(line) + 1)})
-		}
+func (m *model) line(event dems.EventKey) []dems.Wait {
+	line := those(m.waits, func(w *dems.Wait) bool { return w.Event == event })
+	for i := range line {
+		line[i].Position, line[i].Party = uint32(i+1), m.shown(line[i].Party)
 	}
 	return line
 }
 
-func (m *model) leave(customer dems.UserID, event dems.EventKey) {
-	m.waits = without(m.waits, func(w modelBooking) bool { return w == modelBooking{customer, event} })
-}
-
-// taken returns some bookings and all holds: what takes a seat and counts for the monthly limit.
-func (m *model) taken(bookings []modelBooking) []modelBooking {
-	all := slices.Clone(bookings)
-	for _, h := range m.holds {
-		all = append(all, modelBooking{h.Customer, h.Event})
-	}
-	return all
-}
-
-func (m *model) atLimit(bookings []modelBooking, customer dems.UserID, event dems.EventKey) bool {
-	home, wanted, foreign := customer.String()[:3], m.events[event.String()], 0
-	if wanted.city() == home || m.catalogue.limit == nil {
-		return false
-	}
-
-	for _, b := range without(m.taken(bookings), func(b modelBooking) bool { return b.customer != customer }) {
-		if e := m.events[b.event.String()]; e.city() != home && e.month() == wanted.month() {
-			foreign++
+func (m *model) waitOf(customer dems.UserID, event dems.EventKey) (dems.Wait, bool) {
+	for _, w := range m.line(event) {
+		if w.Customer == customer {
+			return w, true
 		}
 	}
-	return foreign >= *m.catalogue.limit
+	return dems.Wait{}, false
 }
 
-// take books the event of a command, if the rules allow it beside some bookings.
-func (m *model) take(c dems.Command, bookings []modelBooking) dems.Code {
-	code := m.bookable(bookings, c.Customer, c.Event, c.By.String()[3] == 'M')
-	if code == dems.AlreadyHeld {
-		at := m.holdOf(c.Customer, c.Event)
-		m.holds, code = slices.Delete(m.holds, at, at+1), dems.OK
-	}
+func (m *model) leave(wait dems.Wait) {
+	m.waits = without(m.waits, func(w *dems.Wait) bool { return w.Customer == wait.Customer && w.Event == wait.Event })
+}
 
-	if code == dems.OK {
-		m.bookings = append(bookings, modelBooking{c.Customer, c.Event})
+// dismiss ends a wait without a seat.
+func (m *model) dismiss(w dems.Wait, reason dems.Reason) {
+	m.leave(w)
+	m.note(w.Customer, w.Event, w.Party, dems.Left, reason)
+}
+
+// stopWaiting ends the wait of a customer who gets seats in another way.
+func (m *model) stopWaiting(customer dems.UserID, event dems.EventKey) {
+	if w, waits := m.waitOf(customer, event); waits {
+		m.dismiss(w, dems.ReasonOrder)
 	}
-	return code
+}
+
+// revoke ends a hold that no command names.
+func (m *model) revoke(h dems.Hold, reason dems.Reason) {
+	m.dropHold(h)
+	m.note(h.Customer, h.Event, h.Party, dems.Released, reason)
 }
 
 func (m *model) holdSeat(c dems.Command) dems.Result {
-	if code := m.bookable(m.bookings, c.Customer, c.Event, c.By.String()[3] == 'M'); code != dems.OK {
-		return refused(code)
+	if !m.exists(c.Event) {
+		return refused(dems.EventNotFound)
 	}
 
-	exempt := func(h dems.Hold) bool { return h.Customer != c.Customer || h.Offer }
-	if len(slices.DeleteFunc(slices.Clone(m.holds), exempt)) == 10 {
+	h := dems.Hold{Customer: c.Customer, Event: c.Event, Expires: m.after(c.Seconds), Party: c.Party}
+	if code := m.judgeSingle(c, h.Party); code != dems.OK {
+		return refused(code)
+	}
+	if m.countHolds(c.Customer) >= 10 {
 		return refused(dems.TooManyHolds)
 	}
 
-	h := dems.Hold{Customer: c.Customer, Event: c.Event, Expires: m.atMost.Add(time.Duration(c.Seconds) * time.Second)}
+	m.stopWaiting(c.Customer, c.Event)
 	m.holds = append(m.holds, h)
-	return dems.Result{Outcome: dems.Held, Holds: []dems.Hold{h}}
+	return dems.Result{Outcome: dems.Held, Holds: m.shownHolds(h)}
+}
+
+// after returns when something ends that begins now.
+func (m *model) after(seconds uint32) time.Time {
+	return m.atMost.Add(time.Duration(seconds) * time.Second)
+}
+
+func (m *model) shownHolds(holds ...dems.Hold) (shown []dems.Hold) {
+	for _, h := range holds {
+		h.Party = m.shown(h.Party)
+		shown = append(shown, h)
+	}
+	return shown
 }
 
 func (m *model) releaseHold(c dems.Command) dems.Result {
-	at := m.holdOf(c.Customer, c.Event)
-	if at < 0 {
+	h, found := m.plainHold(c.Customer, c.Event)
+	if !found {
 		return refused(dems.NotHeld)
 	}
 
-	h := m.holds[at]
-	m.holds = slices.Delete(m.holds, at, at+1)
+	m.dropHold(h)
 	m.settle(c.Event)
-	return dems.Result{Outcome: dems.Released, Holds: []dems.Hold{h}}
+	return dems.Result{Outcome: dems.Released, Holds: m.shownHolds(h)}
 }
 
 func (m *model) joinWaitlist(c dems.Command) dems.Result {
-	wait := modelBooking{c.Customer, c.Event}
-	switch code := m.bookable(m.bookings, c.Customer, c.Event, false); {
-	case code == dems.EventNotFound || code == dems.AlreadyBooked || code == dems.AlreadyHeld:
-		return refused(code)
-	case slices.Contains(m.waits, wait):
+	e, found := m.events[c.Event.String()]
+	_, waits := m.waitOf(c.Customer, c.Event)
+	switch duplicate := m.duplicate(c.Customer, c.Event); {
+	case !found:
+		return refused(dems.EventNotFound)
+	case !e.sells(c.Category):
+		return refused(dems.UnknownCategory)
+	case duplicate != dems.OK:
+		return refused(duplicate)
+	case waits:
 		return refused(dems.AlreadyWaiting)
-	case code == dems.SalesClosed:
-		return refused(code)
-	case code != dems.EventFull:
+	case !m.onSale(e):
+		return refused(dems.SalesClosed)
+	case c.Count() > e.seatsPerCustomer():
+		return refused(dems.TooManySeats)
+	case m.fits(e, c.Party):
 		return refused(dems.SeatsAvailable)
-	case m.atLimit(m.bookings, c.Customer, c.Event):
+	case m.atLimit(c.Customer, e):
 		return refused(dems.MonthlyLimit)
 	case len(m.line(c.Event)) == comparedWaiting:
 		return refused(dems.WaitlistFull)
 	}
 
-	m.waits = append(m.waits, wait)
+	m.waits = append(m.waits, dems.Wait{Customer: c.Customer, Event: c.Event, Party: c.Party})
 	line := m.line(c.Event)
 	return dems.Result{Outcome: dems.Waiting, Waits: line[len(line)-1:]}
 }
 
 func (m *model) leaveWaitlist(c dems.Command) dems.Result {
-	if !slices.Contains(m.waits, modelBooking{c.Customer, c.Event}) {
+	w, waits := m.waitOf(c.Customer, c.Event)
+	if !waits {
 		return refused(dems.NotWaiting)
 	}
 
-	m.leave(c.Customer, c.Event)
-	return dems.Result{Outcome: dems.Left, Waits: []dems.Wait{{Customer: c.Customer, Event: c.Event}}}
+	m.leave(w)
+	w.Position = 0
+	return dems.Result{Outcome: dems.Left, Waits: []dems.Wait{w}}
 }
 
-func (m *model) note(customer dems.UserID, event dems.EventKey, outcome dems.Outcome, reason dems.Reason) {
-	m.effects = append(m.effects, dems.SeatEffect{Customer: customer, Event: event, Outcome: outcome, Reason: reason})
+func (m *model) note(customer dems.UserID, event dems.EventKey, p dems.Party, what dems.Outcome, why dems.Reason) {
+	effect := dems.SeatEffect{Customer: customer, Event: event, Outcome: what, Reason: why, Party: m.shown(p)}
+	m.effects = append(m.effects, effect)
 }
 
 func (m *model) endLine(event dems.EventKey, reason dems.Reason) {
 	for _, w := range m.line(event) {
-		m.leave(w.Customer, event)
-		m.note(w.Customer, event, dems.Left, reason)
+		m.dismiss(w, reason)
 	}
 }
 
@@ -171,40 +202,48 @@ func (m *model) settle(event dems.EventKey) {
 	m.serve(event)
 }
 
+// serve gives seats to the first in line whose request fits, until there is none.
 func (m *model) serve(event dems.EventKey) {
 	e := m.events[event.String()]
-	for _, w := range m.line(event) {
-		if view := m.view(e); view.Booked+view.Held == view.Capacity {
-			return
-		}
-
-		m.leave(w.Customer, event)
-		switch {
-		case m.atLimit(m.bookings, w.Customer, event):
-			m.note(w.Customer, event, dems.Left, dems.ReasonMonthlyLimit)
-		case e.details.OfferSeconds == 0:
-			m.bookings = append(m.bookings, modelBooking{w.Customer, event})
-			m.note(w.Customer, event, dems.Booked, dems.ReasonWaitlist)
-		default:
-			expires := m.atMost.Add(time.Duration(e.details.OfferSeconds) * time.Second)
-			m.holds = append(m.holds, dems.Hold{Customer: w.Customer, Event: event, Expires: expires, Offer: true})
-			m.note(w.Customer, event, dems.Held, dems.ReasonWaitlist)
-			m.effects[len(m.effects)-1].Expires = expires
-		}
+	fitting := those(m.line(event), func(w *dems.Wait) bool { return m.fits(e, w.Party) })
+	if len(fitting) == 0 {
+		return
 	}
+
+	w, seconds := fitting[0], e.details.OfferSeconds
+	if seconds == 0 && e.details.Paid {
+		seconds = 24 * 60 * 60
+	}
+
+	if w.Position > 1 {
+		m.overtakings++
+	}
+
+	m.leave(w)
+	switch {
+	case m.atLimit(w.Customer, e):
+		m.note(w.Customer, event, w.Party, dems.Left, dems.ReasonMonthlyLimit)
+	case seconds == 0:
+		m.note(w.Customer, event, m.issue(w.Customer, event, w.Party), dems.Booked, dems.ReasonWaitlist)
+	default:
+		offer := dems.Hold{Customer: w.Customer, Event: event, Expires: m.after(seconds), Offer: true, Party: w.Party}
+		m.holds = append(m.holds, offer)
+		m.note(w.Customer, event, w.Party, dems.Held, dems.ReasonWaitlist)
+		m.effects[len(m.effects)-1].Expires = offer.Expires
+	}
+	m.serve(event)
 }
 
-// endClaims ends the holds and the list of an event that is removed, and returns the effects.
-func (m *model) endClaims(event dems.EventKey) []dems.SeatEffect {
-	for _, h := range m.holds {
-		if h.Event == event {
-			m.note(h.Customer, event, dems.Released, dems.ReasonEventRemoved)
+// dismissMisfits ends the waits for what an event no longer sells.
+func (m *model) dismissMisfits(e modelEvent) {
+	for _, w := range m.line(e.key) {
+		switch {
+		case !e.sells(w.Category):
+			m.dismiss(w, dems.ReasonUnknownCategory)
+		case w.Count() > e.seatsPerCustomer():
+			m.dismiss(w, dems.ReasonTooManySeats)
 		}
 	}
-
-	m.holds = slices.DeleteFunc(m.holds, func(h dems.Hold) bool { return h.Event == event })
-	m.endLine(event, dems.ReasonEventRemoved)
-	return m.effects
 }
 
 // ends returns what ends by itself, oldest first. A list is a hold of nobody, and precedes holds that
@@ -243,7 +282,6 @@ func (m *model) nextDue() (time.Time, bool) {
 
 // endNext ends the oldest hold or list that is due, if there is one.
 func (m *model) endNext() (ended dems.Hold, found bool) {
-	m.effects = nil
 	ends := m.ends()
 	if len(ends) == 0 || ends[0].Expires.After(m.atLeast) {
 		return dems.Hold{}, false
@@ -255,9 +293,14 @@ func (m *model) endNext() (ended dems.Hold, found bool) {
 		return ended, true
 	}
 
-	m.holds = slices.DeleteFunc(m.holds, func(h dems.Hold) bool { return h == ended })
-	m.note(ended.Customer, ended.Event, dems.Released, dems.ReasonExpired)
-	m.serve(ended.Event)
+	before := m.orderView(ended.Customer, ended.OrderID)
+	holds := m.revokeWhole(ended, dems.ReasonExpired)
+	if ended.OrderID != "" {
+		m.noteOrder(before)
+	}
+	for _, h := range holds {
+		m.serve(h.Event)
+	}
 	return ended, true
 }
 
@@ -270,13 +313,14 @@ func (m *model) agenda(customer dems.UserID) dems.Result {
 	result := dems.Result{Customer: customer, Bookings: m.schedule(customer)}
 	for _, e := range m.sorted() {
 		shown := slices.Contains(result.Bookings, e.key)
-		if at := m.holdOf(customer, e.key); at >= 0 {
-			result.Holds, shown = append(result.Holds, m.holds[at]), true
+		if shown {
+			result.Tickets = append(result.Tickets, m.wallet(customer, e.key)...)
 		}
-		for _, w := range m.line(e.key) {
-			if w.Customer == customer {
-				result.Waits, shown = append(result.Waits, w), true
-			}
+		if holds := m.holdsOf(customer, e.key); len(holds) > 0 {
+			result.Holds, shown = append(result.Holds, m.shownHolds(holds...)...), true
+		}
+		if w, waits := m.waitOf(customer, e.key); waits {
+			result.Waits, shown = append(result.Waits, w), true
 		}
 
 		if shown {
@@ -293,11 +337,15 @@ func mentions(d *dems.Details, query string) bool {
 }
 
 // forgetKey forgets the oldest key of the user who has most. Of several such users, it is the one with
-// the oldest key, and then the first by ID.
+// the oldest key, and then the first by ID. A thousand keys of a shop count as one.
 func (m *model) forgetKey() {
 	counts := map[string]int{}
 	for _, k := range m.keys {
-		counts[k.owner]++
+		if k.owner != "" && roleOf(k.user) == "shop" {
+			counts[k.owner]++
+		} else {
+			counts[k.owner] += 1000
+		}
 	}
 
 	chosen := 0

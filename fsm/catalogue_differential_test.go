@@ -59,7 +59,7 @@ func (c *comparison) enoughOfCatalogue() {
 		}
 	}
 	for _, op := range dems.Ops() {
-		if !c.succeeded[op] {
+		if !c.succeeded[op] && !slices.Contains(orderOps, op) {
 			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
 		}
 	}
@@ -135,13 +135,14 @@ func (c *comparison) changeCatalogue() {
 	if applied.Refused != "" {
 		c.t.Fatalf("at %d %+v is refused: %s", c.index, change, applied.Refused)
 	}
+	c.follower.setLimit(c.model.catalogue.limit)
 	c.compareFacts(applied) // there are none, so no seat is taken away
 	if err := c.first.CheckInvariants(); err != nil {
 		c.t.Fatal(err)
 	}
 
-	for at, booking := range c.model.bookings {
-		if c.model.atLimit(c.model.bookings[:at], booking.customer, booking.event) {
+	for _, ticket := range c.model.bookings {
+		if c.model.atLimit(ticket.Customer, c.model.events[ticket.Event.String()]) {
 			c.happened["seats beyond the limit"]++
 			break
 		}

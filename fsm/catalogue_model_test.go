@@ -62,6 +62,9 @@ func (c *modelCatalogue) hasType(name string) bool {
 func (c *modelCatalogue) lacksType(command dems.Command) bool {
 	isUnknown := func(key dems.EventKey) bool { return key.TypeName != "" && !c.hasType(key.TypeName) }
 	keys := []dems.EventKey{command.Event, command.OldEvent, command.To}
+	for _, item := range command.OrderItems() {
+		keys = append(keys, item.Event)
+	}
 	return command.Op != dems.AddType && slices.ContainsFunc(keys, isUnknown)
 }
 
@@ -158,11 +161,7 @@ func (m *model) announce(before, after modelEvent) {
 	}
 
 	m.before = new(before.appointment())
-	for _, seat := range m.taken(m.bookings) {
-		if seat.event == before.key {
-			m.holders = append(m.holders, seat.customer)
-		}
-	}
+	m.holders = distinct(m.takenAt(before.key), func(seat dems.Ticket) dems.UserID { return seat.Customer })
 }
 
 // targets returns the events to which a removal may move bookings, the best first.

@@ -11,6 +11,8 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/test/race"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // TestAgainstModel applies random batches to two machines and to the model. After every entry the
@@ -93,6 +95,12 @@ type comparison struct {
 	drawsOwn  bool    // commands have own IDs and types, dates and targets
 	catalogue version // the last answer
 	reader    reader
+
+	drawsOrders bool                       // commands have parties, orders and tickets, shops and doors
+	exported    []dems.ExportLine          // after the last entry
+	issued      map[dems.TicketCode]uint64 // the ticket of each code that any cluster has shown
+	strayCodes  []dems.TicketCode          // that the former cluster issued after the backup
+	awaitsKey   bool                       // the cluster is restored, and has not been raised yet
 }
 
 type cityLog struct {
@@ -119,12 +127,17 @@ func newComparison(t *testing.T, seed uint64) *comparison {
 		t: t, random: rand.New(rand.NewPCG(seed, 1)), model: newModel(comparedKeys), now: testTime,
 		first: New(dems.DefaultCities()), second: New(dems.DefaultCities()),
 		logs: map[dems.City]cityLog{}, seen: map[dems.Command]version{}, codes: map[dems.Code]int{},
-		succeeded: map[dems.Op]bool{}, watched: map[dems.Command]version{},
+		succeeded: map[dems.Op]bool{}, watched: map[dems.Command]version{}, issued: map[dems.TicketCode]uint64{},
 	}
 	c.limit(c.first)
 	c.limit(c.second)
-	c.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: testSession}})
+	c.registerFrontEnd()
 	return c
+}
+
+func (c *comparison) registerFrontEnd() {
+	registration := cluster.Registration{ID: "fe1", Session: testSession}
+	c.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
 }
 
 // apply applies an entry to both machines and compares them.
@@ -165,13 +178,7 @@ func (c *comparison) step() {
 		commands, c.script = c.script, nil
 	}
 
-	c.batch++
-	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: commands}
-	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stampOf(&batch)})
-	c.compareResults(commands, applied.Results)
-	c.compareFacts(applied)
-	c.compareVersions()
-	c.compareLogs(applied.Records)
+	applied := c.propose(commands)
 	c.compareQueries()
 	c.compareBookings()
 	c.comparePages()
@@ -191,11 +198,37 @@ func (c *comparison) step() {
 		c.compareVersions()
 		c.trim()
 	}
+	if c.model.raised && c.batch%16 == 0 {
+		c.follower.compare(c.first.Picture())
+	}
 	if c.drawsOwn {
 		c.changeCatalogue()
 		c.compareCatalogue()
 		c.turnPage()
 	}
+	if c.drawsOrders {
+		c.watchOrders()
+		c.auditCommand()
+	}
+}
+
+// propose applies a batch, and compares all that it brings about.
+func (c *comparison) propose(commands []dems.Command) Applied {
+	c.t.Helper()
+	c.batch++
+	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: commands}
+	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stampOf(&batch)})
+
+	c.compareResults(commands, applied.Results)
+	c.compareFacts(applied)
+	c.compareVersions()
+	c.compareLogs(applied.Records)
+	return applied
+}
+
+// difference describes where two values differ.
+func difference(want, got any) string {
+	return cmp.Diff(want, got, cmp.Exporter(func(reflect.Type) bool { return true }))
 }
 
 func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
@@ -205,6 +238,8 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 		c.t.Fatalf("%d results of %d commands: %v", len(results), len(commands), err)
 	}
 	for i := range commands {
+		c.learnCodes(&results[i])
+
 		var want dems.Result
 		if code := c.first.Cities().Check(&commands[i]); code != dems.OK {
 			want = dems.Result{Code: code, Sequence: c.index}
@@ -213,7 +248,8 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 			want = c.model.apply(c.index, commands[i])
 		}
 		if !reflect.DeepEqual(results[i], want) {
-			c.t.Fatalf("at %d, command %d: %+v\ngives %+v\nbut by the model %+v", c.index, i, commands[i], results[i], want)
+			c.t.Fatalf("at %d, command %d: %+v %v\ndiffers from the model (-):\n%s",
+				c.index, i, commands[i], commands[i].OrderItems(), difference(want, results[i]))
 		}
 		c.expectFact(i, &commands[i], want)
 		c.operations++
@@ -279,26 +315,45 @@ func (c *comparison) compareQueries() {
 				query.Event = dems.KeyOf(c.anyType(), dems.EventID{})
 			}
 		}
-		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
-		if other := c.second.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query}); !reflect.DeepEqual(answer, other) {
-			c.t.Fatalf("at %d %+v gives %v and %v", c.index, query, answer, other)
-		}
-		modelled := c.model.execute(query)
-		c.answered(query.Op, modelled.Code)
-		want := cluster.AppendResults(nil, []dems.Result{modelled})
-		if !bytes.Equal(answer.Result, want) {
-			got, _ := cluster.DecodeResults(answer.Result)
-			c.t.Fatalf("at %d %+v gives\n%+v\nand by the model\n%+v", c.index, query, got, modelled)
-		}
-		before := c.seen[query]
-		if answer.Version < before.number || answer.Version > c.index {
-			c.t.Fatalf("at %d %+v has version %d after %d", c.index, query, answer.Version, before.number)
-		}
-		if before.result != nil && answer.Version == before.number && !bytes.Equal(answer.Result, before.result) {
-			c.t.Fatalf("at %d %+v has another answer with the same version %d", c.index, query, answer.Version)
-		}
-		c.seen[query] = version{answer.Version, answer.Result}
+		c.compareQuery(query)
 	}
+}
+
+// compareQuery compares the answers of both machines with the model's, and checks their version.
+func (c *comparison) compareQuery(query dems.Command) {
+	c.t.Helper()
+	answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
+	other := c.second.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
+	if !reflect.DeepEqual(answer, other) {
+		c.t.Fatalf("at %d %+v gives %v and %v", c.index, query, answer, other)
+	}
+
+	got := c.resultOf(answer)
+	c.learnCodes(&got)
+	modelled := c.model.execute(query)
+	c.answered(query.Op, modelled.Code)
+	want := cluster.AppendResults(nil, []dems.Result{modelled})
+	if !bytes.Equal(answer.Result, want) {
+		c.t.Fatalf("at %d %+v differs from the model (-):\n%s", c.index, query, difference(modelled, got))
+	}
+
+	before := c.seen[query]
+	if answer.Version < before.number || answer.Version > c.index {
+		c.t.Fatalf("at %d %+v has version %d after %d", c.index, query, answer.Version, before.number)
+	}
+	if before.result != nil && answer.Version == before.number && !bytes.Equal(answer.Result, before.result) {
+		c.t.Fatalf("at %d %+v has another answer with the same version %d", c.index, query, answer.Version)
+	}
+	c.seen[query] = version{answer.Version, answer.Result}
+}
+
+func (c *comparison) resultOf(answer cluster.Answer) dems.Result {
+	c.t.Helper()
+	results, err := cluster.DecodeResults(answer.Result)
+	if err != nil || len(results) != 1 {
+		c.t.Fatalf("at %d an answer has %d results: %v", c.index, len(results), err)
+	}
+	return results[0]
 }
 
 // compareBookings reads the bookings of an event in pages.
@@ -306,6 +361,7 @@ func (c *comparison) compareBookings() {
 	c.t.Helper()
 	query := dems.Command{Op: dems.ListBookings, Event: c.event(), Limit: 1 + c.random.IntN(3)}
 	query.By = c.managerOf(query.Event)
+	query.OnlyHeld = c.drawsOrders && c.random.IntN(2) == 0
 	want, got := c.model.execute(query), dems.Result{}
 	c.answered(query.Op, want.Code)
 	for {
@@ -315,7 +371,10 @@ func (c *comparison) compareBookings() {
 		}
 		got.Code, got.Event = results[0].Code, results[0].Event
 		for _, seat := range results[0].Seats {
-			got.Seats = append(got.Seats, dems.Seat{Customer: seat.Customer})
+			if query.OnlyHeld {
+				seat.Number = 0 // it only orders the list
+			}
+			got.Seats = append(got.Seats, seat)
 		}
 		if query.After = results[0].Next; query.After == 0 {
 			break

@@ -12,10 +12,11 @@ import (
 
 // model implements the rules a second time, written to be obviously right and not to be fast: one
 // list of bookings, searched from end to end, and identifiers compared as text. It shares no code
-// with the machine.
+// with the machine. Its lists of seats and orders are replaced or appended to, but never changed in place,
+// so a copy of the struct can take a change back.
 type model struct {
 	events   map[string]modelEvent // by "type/ID"
-	bookings []modelBooking        // in booking order
+	bookings []dems.Ticket         // one a seat, in booking order; without codes
 	keys     []modelKey            // in log order
 	now      time.Time             // log time
 	maxKeys  int
@@ -23,7 +24,7 @@ type model struct {
 	raised          bool
 	revision        uint64
 	holds           []dems.Hold
-	waits           []modelBooking
+	waits           []dems.Wait // without positions
 	atLeast, atMost time.Time
 	effects         []dems.SeatEffect // of the last step
 
@@ -31,6 +32,15 @@ type model struct {
 	catalogue    modelCatalogue
 	before       *dems.Details // of the last step, as are holders
 	holders      []dems.UserID
+
+	hasOrders  bool // the level has them
+	lastTicket uint64
+	orders     []modelOrder
+	codes      map[uint64]dems.TicketCode // by ticket. They cannot be foreseen, so they are learnt from answers
+	changed    []dems.Order               // of the last step, as is dropped
+	dropped    []dems.Item
+
+	overtakings int // how often a party was served before one that did not fit
 }
 
 type modelEvent struct {
@@ -38,11 +48,6 @@ type modelEvent struct {
 	capacity uint32
 	revision uint64
 	details  dems.Details
-}
-
-type modelBooking struct {
-	customer dems.UserID
-	event    dems.EventKey
 }
 
 type modelKey struct {
@@ -55,7 +60,10 @@ type modelKey struct {
 }
 
 func newModel(maxKeys int) *model {
-	return &model{events: map[string]modelEvent{}, maxKeys: maxKeys, catalogue: newModelCatalogue()}
+	return &model{
+		events: map[string]modelEvent{}, maxKeys: maxKeys, catalogue: newModelCatalogue(),
+		codes: map[uint64]dems.TicketCode{},
+	}
 }
 
 // apply executes one command of the entry at an index.
@@ -65,7 +73,7 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	}
 	changes := slices.Contains([]string{
 		"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent", "holdSeat", "releaseHold", "joinWaitlist",
-		"leaveWaitlist", "addType",
+		"leaveWaitlist", "addType", "putOrder", "cancelOrder", "cancelTicket", "checkIn", "undoCheckIn",
 	}, command.Op.String())
 	if m.catalogue.lacksType(command) { // this is not stored under the key
 		return dems.Result{Code: dems.InvalidEventType, Sequence: index}
@@ -85,11 +93,14 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 			}
 		}
 	}
+
+	before := *m
 	result := m.execute(command)
 	result.Sequence = index
 	if result.Code != dems.OK {
-		result = dems.Result{Code: result.Code, Sequence: index}
+		*m = before
 	}
+
 	if changes && command.Key != "" {
 		owner := ""
 		if m.raised {
@@ -103,6 +114,11 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	return result
 }
 
+// endStep forgets the consequences of the last command or timed change.
+func (m *model) endStep() {
+	m.effects, m.before, m.holders, m.changed, m.dropped = nil, nil, nil, nil, nil
+}
+
 // endOfBatch forgets the keys that are older than a day.
 func (m *model) endOfBatch() {
 	for len(m.keys) > 0 && m.now.Sub(m.keys[0].stored) > 24*time.Hour {
@@ -112,57 +128,64 @@ func (m *model) endOfBatch() {
 
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 
+func roleOf(user dems.UserID) string {
+	return map[byte]string{'C': "customer", 'M': "manager", 'S': "shop", 'D': "door"}[user.String()[3]]
+}
+
+// permission judges the role, the city and the customer of a command.
+func permission(c dems.Command) dems.Code {
+	roles, inCity := []string{"customer", "shop", "manager"}, false
+	switch c.Op.String() {
+	case "addEvent", "removeEvent", "listBookings", "previewRemoval", "listWaitlist":
+		roles, inCity = []string{"manager"}, true
+	case "checkIn", "undoCheckIn":
+		roles, inCity = []string{"manager", "door"}, true
+	case "listEventAvailability", "addType":
+		roles = []string{"manager"}
+	case "getEvent":
+		roles = []string{"manager", "shop"}
+	}
+
+	switch role := roleOf(c.By); {
+	case !slices.Contains(roles, role):
+		return dems.ForbiddenRole
+	case inCity && c.By.String()[:3] != c.Event.ID.String()[:3]:
+		return dems.ForbiddenCity
+	case role == "customer" && c.Op != dems.CancelTicket && c.By != c.Customer:
+		return dems.ForbiddenCustomer
+	}
+	return dems.OK
+}
+
+// execute answers a command. A refusal may leave the lists half changed: apply takes that back.
 func (m *model) execute(c dems.Command) dems.Result {
 	if m.catalogue.lacksType(c) {
 		return refused(dems.InvalidEventType)
 	}
-
-	manager := c.By.String()[3] == 'M'
-	switch c.Op.String() {
-	case "addEvent", "removeEvent", "listEventAvailability", "getEvent", "listBookings", "previewRemoval",
-		"listWaitlist", "addType":
-		if !manager {
-			return refused(dems.ForbiddenRole)
-		}
-	default:
-		if !manager && c.By != c.Customer {
-			return refused(dems.ForbiddenCustomer)
-		}
+	if code := permission(c); code != dems.OK {
+		return refused(code)
 	}
+	if !m.meets(c) {
+		return refused(dems.PreconditionFailed)
+	}
+
 	switch c.Op {
-	case dems.AddEvent, dems.RemoveEvent, dems.ListBookings, dems.PreviewRemoval, dems.ListWaitlist:
-		if c.By.String()[:3] != c.Event.ID.String()[:3] {
-			return refused(dems.ForbiddenCity)
-		}
-		if !m.meets(c) {
-			return refused(dems.PreconditionFailed)
-		}
-		if c.Op == dems.ListWaitlist {
-			result := m.seats(c.Event)
-			result.Seats, result.Waits = nil, m.line(c.Event)
-			return result
-		}
-		if c.Op == dems.AddEvent {
-			return m.add(c)
-		}
-		if c.Op == dems.ListBookings {
-			return m.seats(c.Event)
-		}
-		if c.Op == dems.PreviewRemoval {
-			result := m.clone().remove(c)
-			result.Outcome = dems.NoOutcome
-			return result
-		}
+	case dems.AddEvent:
+		return m.add(c)
+	case dems.RemoveEvent:
 		return m.remove(c)
-	case dems.BookEvent:
-		if code := m.take(c, m.bookings); code != dems.OK {
-			return refused(code)
-		}
-		return dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer}
-	case dems.GetBooking:
-		result := m.clone().cancel(c)
-		result.Outcome = dems.NoOutcome
+	case dems.PreviewRemoval:
+		return m.preview(c)
+	case dems.ListBookings:
+		return m.guestList(c)
+	case dems.ListWaitlist:
+		result := m.getEvent(c.Event)
+		result.Waits = m.line(c.Event)
 		return result
+	case dems.BookEvent:
+		return m.book(c)
+	case dems.GetBooking:
+		return m.getBooking(c)
 	case dems.CancelEvent:
 		return m.cancel(c)
 	case dems.SwapEvent:
@@ -180,58 +203,96 @@ func (m *model) execute(c dems.Command) dems.Result {
 	case dems.AddType:
 		return m.catalogue.addType(c)
 	case dems.GetEvent:
-		if e, found := m.events[c.Event.String()]; found {
-			return dems.Result{Event: m.view(e)}
-		}
-		return refused(dems.EventNotFound)
+		return m.getEvent(c.Event)
+	case dems.PutOrder:
+		return m.putOrder(c)
+	case dems.GetOrder:
+		return m.getOrder(c)
+	case dems.CancelOrder:
+		return m.cancelOrder(c)
+	case dems.CancelTicket:
+		return m.cancelTicket(c)
+	case dems.CheckIn:
+		return m.checkIn(c)
+	case dems.UndoCheckIn:
+		return m.undoCheckIn(c)
 	}
 	return dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: m.list(c.Event.TypeString())}
 }
 
+func (m *model) exists(event dems.EventKey) bool {
+	_, found := m.events[event.String()]
+	return found
+}
+
+func (m *model) getEvent(event dems.EventKey) dems.Result {
+	if !m.exists(event) {
+		return refused(dems.EventNotFound)
+	}
+	return dems.Result{Event: m.view(m.events[event.String()])}
+}
+
 func (m *model) view(e modelEvent) dems.EventView {
 	view := dems.EventView{Key: e.key, Capacity: e.capacity, Revision: e.revision, Waiting: uint32(len(m.line(e.key)))}
-	for _, b := range m.bookings {
-		if b.event == e.key {
-			view.Booked++
+	booked, held := map[string]uint32{}, map[string]uint32{} // by category
+	for _, t := range m.ticketsAt(e.key) {
+		view.Booked++
+		booked[t.Category]++
+		if !t.CheckedIn.IsZero() {
+			view.CheckedIn++
 		}
 	}
-	for _, h := range m.holds {
-		if h.Event == e.key {
-			view.Held++
-		}
+	for _, h := range m.holdsAt(e.key) {
+		view.Held += h.Count()
+		held[h.Category] += h.Count()
 	}
 
+	var categories dems.ByCategory
+	for name, seats := range e.details.Categories.All() {
+		categories = append(categories, dems.CategoryView{
+			Name: name, Booked: booked[name], Held: held[name],
+			Available: min(seats-booked[name]-held[name], e.capacity-view.Booked-view.Held),
+		})
+	}
+
+	if categories != nil {
+		view.ByCategory = &categories
+	}
 	if e.details != (dems.Details{}) {
 		view.Details = &e.details
 	}
 	return view
 }
 
-func without(bookings []modelBooking, unwanted func(modelBooking) bool) []modelBooking {
-	return slices.DeleteFunc(slices.Clone(bookings), unwanted)
+// those returns a new list of the elements that are wanted.
+func those[T any](list []T, wanted func(*T) bool) (some []T) {
+	for i := range list {
+		if wanted(&list[i]) {
+			some = append(some, list[i])
+		}
+	}
+	return some
 }
 
-// bookable judges a booking on the bookings given: existence, duplicate, window, capacity, monthly limit.
-func (m *model) bookable(bookings []modelBooking, customer dems.UserID, event dems.EventKey, manager bool) dems.Code {
-	e, found := m.events[event.String()]
-	if !found {
-		return dems.EventNotFound
+// without returns a new list of the other elements.
+func without[T any](list []T, unwanted func(*T) bool) []T {
+	others := make([]T, 0, len(list))
+	for i := range list {
+		if !unwanted(&list[i]) {
+			others = append(others, list[i])
+		}
 	}
+	return others
+}
 
-	seats := without(m.taken(bookings), func(b modelBooking) bool { return b.event != event })
-	switch {
-	case slices.Contains(bookings, modelBooking{customer, event}):
-		return dems.AlreadyBooked
-	case m.holdOf(customer, event) >= 0:
-		return dems.AlreadyHeld
-	case !manager && !m.onSale(e):
-		return dems.SalesClosed
-	case len(seats) >= int(e.capacity):
-		return dems.EventFull
-	case m.atLimit(bookings, customer, event):
-		return dems.MonthlyLimit
+// distinct returns what the elements of a list give, each value where it first appears.
+func distinct[T any, V comparable](list []T, value func(T) V) (values []V) {
+	for _, element := range list {
+		if v := value(element); !slices.Contains(values, v) {
+			values = append(values, v)
+		}
 	}
-	return dems.OK
+	return values
 }
 
 func (m *model) add(c dems.Command) dems.Result {
@@ -245,12 +306,12 @@ func (m *model) add(c dems.Command) dems.Result {
 		e.capacity = c.Capacity
 	}
 
-	switch view, d := m.view(e), e.details; {
+	switch d := e.details; {
 	case e.capacity == 0:
 		return refused(dems.InvalidCapacity)
 	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes), e.isMisdated():
 		return refused(dems.MalformedRequest)
-	case view.Booked+view.Held > e.capacity:
+	case m.isOversold(e):
 		return refused(dems.CapacityBelowBooked)
 	}
 
@@ -262,112 +323,12 @@ func (m *model) add(c dems.Command) dems.Result {
 		m.announce(before, e)
 	}
 	m.events[c.Event.String()] = e
+	m.dismissMisfits(e)
 	m.settle(c.Event)
 	if found {
 		return dems.Result{Outcome: dems.Updated, Event: m.view(e)}
 	}
 	return dems.Result{Outcome: dems.Created, Event: m.view(e)}
-}
-
-func (m *model) remove(c dems.Command) dems.Result {
-	e, found := m.events[c.Event.String()]
-	_, hasTarget := m.events[c.To.String()]
-	switch {
-	case !found, c.To != dems.EventKey{} && !hasTarget:
-		return refused(dems.EventNotFound)
-	case c.To == c.Event:
-		return refused(dems.SameEvent)
-	}
-
-	result := dems.Result{Outcome: dems.Removed, Event: m.view(e)}
-	if result.Event.Booked+result.Event.Held > 0 && c.Bookings.String() == "refuse" {
-		return refused(dems.HasBookings)
-	}
-	delete(m.events, c.Event.String())
-	result.Released = m.endClaims(c.Event)
-	targets := m.targets(c, e)
-	for _, b := range slices.Clone(m.bookings) {
-		if b.event != c.Event {
-			continue
-		}
-		m.bookings = without(m.bookings, func(other modelBooking) bool { return other == b })
-		affected := dems.Affected{Customer: b.customer, Outcome: dems.Cancelled}
-		for _, target := range targets {
-			if m.bookable(m.bookings, b.customer, target.key, true) == dems.OK {
-				m.bookings = append(m.bookings, modelBooking{b.customer, target.key})
-				affected.Outcome, affected.Event = dems.Rebooked, target.key
-				break
-			}
-		}
-		result.Affected = append(result.Affected, affected)
-	}
-
-	for _, target := range targets {
-		isUsed := slices.ContainsFunc(result.Affected, func(a dems.Affected) bool { return a.Event == target.key })
-		if m.hasCatalogue && isUsed {
-			result.Captions = target.withCaption(result.Captions)
-		}
-	}
-	return result
-}
-
-// clone returns a copy whose events and bookings can be changed.
-func (m *model) clone() *model {
-	copied := *m
-	copied.events, copied.bookings = maps.Clone(m.events), slices.Clone(m.bookings)
-	copied.holds, copied.waits, copied.effects = slices.Clone(m.holds), slices.Clone(m.waits), nil
-	return &copied
-}
-
-// seats returns the customers that have booked an event, all on one page and without the numbers of
-// the bookings.
-func (m *model) seats(key dems.EventKey) dems.Result {
-	e, found := m.events[key.String()]
-	if !found {
-		return refused(dems.EventNotFound)
-	}
-	result := dems.Result{Event: m.view(e)}
-	for _, b := range m.bookings {
-		if b.event == key {
-			result.Seats = append(result.Seats, dems.Seat{Customer: b.customer})
-		}
-	}
-	return result
-}
-
-func (m *model) cancel(c dems.Command) dems.Result {
-	var held []dems.EventKey
-	for _, b := range m.bookings {
-		isOfType := c.Event.Type == 0 || b.event.TypeString() == c.Event.TypeString()
-		if b.customer == c.Customer && b.event.ID == c.Event.ID && isOfType {
-			held = append(held, b.event)
-		}
-	}
-	switch len(held) {
-	case 0:
-		return refused(dems.NotBooked)
-	case 1:
-		m.bookings = without(m.bookings, func(b modelBooking) bool { return b == modelBooking{c.Customer, held[0]} })
-		m.settle(held[0])
-		return dems.Result{Outcome: dems.Cancelled, Booking: held[0], Customer: c.Customer}
-	}
-	return refused(dems.AmbiguousEventType)
-}
-
-func (m *model) swap(c dems.Command) dems.Result {
-	old := modelBooking{c.Customer, c.OldEvent}
-	if !slices.Contains(m.bookings, old) {
-		return refused(dems.NotBooked)
-	}
-	if c.Event == c.OldEvent {
-		return refused(dems.SameEvent)
-	}
-	left := without(m.bookings, func(b modelBooking) bool { return b == old })
-	if code := m.take(c, left); code != dems.OK {
-		return refused(code)
-	}
-	m.settle(c.OldEvent)
-	return dems.Result{Outcome: dems.Swapped, Booking: c.Event, Old: c.OldEvent, Customer: c.Customer}
 }
 
 // sorted returns every event in chronological order.
@@ -421,12 +382,42 @@ func (m *model) browse(b dems.Browse, after string) []dems.EventView {
 }
 
 func (m *model) schedule(customer dems.UserID) []dems.EventKey {
-	var events []dems.EventKey
-	for _, b := range m.bookings {
-		if b.customer == customer {
-			events = append(events, b.event)
-		}
-	}
+	tickets := those(m.bookings, func(t *dems.Ticket) bool { return t.Customer == customer })
+	events := distinct(tickets, func(t dems.Ticket) dems.EventKey { return t.Event })
 	slices.SortFunc(events, m.inOrder)
 	return events
+}
+
+// export returns the lines of an export of all cities.
+func (m *model) export() (lines []dems.ExportLine) {
+	for _, t := range m.catalogue.answer().Types {
+		if t.Label != "" || !slices.Contains(firstTypes, t.Name) {
+			of := dems.EventView{Key: dems.KeyOf(t.Name, dems.EventID{})}
+			lines = append(lines, dems.ExportLine{Kind: dems.ExportType, Event: of, Label: t.Label})
+		}
+	}
+
+	for _, e := range m.sorted() {
+		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: m.view(e)})
+		put := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
+			line.Event.Key, line.Customer, line.Party = e.key, customer, party
+			lines = append(lines, line)
+		}
+
+		for _, group := range grouped(m.ticketsAt(e.key)) {
+			line := dems.ExportLine{Kind: dems.ExportBooking}
+			if m.hasOrders {
+				line.Tickets = new(stubs(group))
+			}
+			put(group[0].Customer, m.shown(partyOf(group)), line)
+		}
+		for _, h := range m.holdsAt(e.key) {
+			line := dems.ExportLine{Kind: dems.ExportHold, Expires: h.Expires, Offer: h.Offer}
+			put(h.Customer, m.shown(h.Party), line)
+		}
+		for _, w := range m.line(e.key) {
+			put(w.Customer, w.Party, dems.ExportLine{Kind: dems.ExportWait, Position: w.Position})
+		}
+	}
+	return lines
 }

@@ -25,6 +25,9 @@ func (c *comparison) customer() dems.UserID {
 }
 
 func (c *comparison) event() dems.EventKey {
+	if c.drawsOrders && c.random.IntN(8) != 0 {
+		return c.ticketedEvent()
+	}
 	if c.drawsOwn && c.random.IntN(3) != 0 {
 		return c.ownEvent()
 	}
@@ -84,6 +87,9 @@ func (c *comparison) operation() dems.Command {
 		by = c.customer()
 	case 1, 2:
 		by = c.manager()
+	}
+	if c.drawsOrders && c.random.IntN(4) != 0 {
+		return c.ordersOperation()
 	}
 	if c.drawsOwn && c.random.IntN(4) == 0 {
 		return c.catalogueOperation()

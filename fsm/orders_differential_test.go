@@ -1,0 +1,252 @@
+package fsm
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/test/race"
+)
+
+var orderSeeds = flag.Uint64("order-seeds", 4, "clusters of TestOrdersAgainstModel, as in 400")
+
+// TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors.
+// Of four clusters, two come from level 2 with their holds and waits, one from level 1, and one begins at level 3.
+// Each is restored from a backup twice.
+func TestOrdersAgainstModel(t *testing.T) {
+	seeds := max(1, *orderSeeds/race.Slowdown)
+	reached := &orderCoverage{happened: map[string]int{}}
+	t.Cleanup(func() {
+		if !t.Failed() && reached.clusters >= 4 {
+			reached.check(t)
+		}
+	})
+
+	for seed := range seeds {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			t.Parallel()
+			c := newComparison(t, seed)
+			c.reachOrders(seed)
+
+			c.script = c.rush()
+			c.steps(120)
+			for range 2 {
+				c.restore()
+				c.steps(120)
+			}
+
+			c.follower.compare(c.first.Picture())
+			reached.add(c)
+		})
+	}
+}
+
+// reachOrders takes the cluster to level 3 in one of three ways.
+func (c *comparison) reachOrders(seed uint64) {
+	if seed%4 != 3 {
+		c.steps(20)
+	}
+
+	if seed%2 == 0 {
+		c.raise(cluster.Level2)
+		c.steps(30)
+		c.orderRaise(cluster.MaxLevel)
+	} else {
+		c.raise(cluster.MaxLevel)
+	}
+
+	c.compareVersions()
+	c.drawsOwn, c.drawsOrders = true, true
+	clear(c.watched)
+}
+
+// restore begins a new cluster with the state, while the former one goes on selling. The new one works for
+// a step before it gets its key.
+func (c *comparison) restore() {
+	c.t.Helper()
+	c.sellInFormerCluster()
+
+	c.apply(&cluster.Entry{Kind: cluster.RestoreEntry, Backup: c.first.BackupID()})
+	c.registerFrontEnd()
+	c.awaitsKey = true
+	c.propose([]dems.Command{c.command(), c.command(), c.command(), c.command()})
+
+	raise := raiseOf("")
+	raise.Level, raise.Cluster[1], raise.Secret[0] = cluster.MaxLevel, byte(len(c.strayCodes)), byte(c.random.Uint32())
+	if applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise}); applied.Refused != "" {
+		c.t.Fatalf("the raise of the restored cluster is refused: %s", applied.Refused)
+	}
+	c.awaitsKey = false
+	c.compareVersions()
+}
+
+// sellInFormerCluster books tickets in a copy of the machine, and notes their codes.
+func (c *comparison) sellInFormerCluster() {
+	c.t.Helper()
+	former, err := Restore(bytes.NewReader(snapshotBytes(c.t, c.first.Snapshot())), c.first.Cities())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+
+	customer, items := user("TORC:late"), []dems.Item{{Event: key("seminar", "TORM020821"), Seats: 30}}
+	batch := cluster.Batch{Session: testSession, Number: c.batch + 1, Commands: c.timed([]dems.Command{
+		put("seminar/TORM020821", 30, dems.Details{SeatsPerCustomer: 30}),
+		{Op: dems.PutOrder, By: customer, Customer: customer, Party: dems.Party{OrderID: "late"}, Items: &items},
+	})}
+	stamp := cluster.Time{AtLeast: c.confirmed, AtMost: c.confirmed}
+	entry := cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: stamp}
+
+	applied, err := former.Apply(c.index+1, cluster.AppendEntry(nil, &entry))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+
+	results, err := cluster.DecodeResults(applied.Results)
+	if err != nil || results[1].Code != dems.OK {
+		c.t.Fatalf("the former cluster answers %+v, %v", results, err)
+	}
+	for _, ticket := range results[1].Order.Items[0].Tickets {
+		c.strayCodes = append(c.strayCodes, ticket.Code)
+	}
+}
+
+// watchOrders compares a read of an order, and has the versions of more reads watched. They make room for others
+// now and then.
+func (c *comparison) watchOrders() {
+	c.t.Helper()
+	query := c.anyOrder()
+	c.compareQuery(query)
+
+	if c.oneIn(30) {
+		clear(c.watched)
+	}
+	if len(c.watched) < 40 {
+		event, customer := c.bookedEvent(query.Customer), query.Customer
+		manager := dems.UserID{City: event.ID.City, Role: dems.Manager}
+		guests := dems.Command{Op: dems.ListBookings, By: manager, Event: event, Limit: 9, OnlyHeld: c.oneIn(2)}
+
+		c.watched[query] = version{}
+		c.watched[dems.Command{Op: dems.GetBooking, By: customer, Customer: customer, Event: event}] = version{}
+		c.watched[guests] = version{}
+	}
+}
+
+// noteOrderCoverage counts the answers of each operation, and the situations that a fact shows.
+func (c *comparison) noteOrderCoverage(fact *cluster.Fact) {
+	note := func(what string, happened bool) {
+		if happened {
+			c.happened[what]++
+		}
+	}
+
+	command, result := &fact.Command, &fact.Result
+	note(fact.Op()+" "+result.Code.String(), result.Code != dems.OK)
+	note(fact.Op()+" "+result.Outcome.String(), result.Outcome != dems.NoOutcome)
+	note("a later item is refused", result.Item != nil && *result.Item > 0)
+	note("an order of several items expires", fact.Timed == dems.ExpireHold && len(fact.Dropped) > 1)
+	note("cancelEvent changes an order", command.Op == dems.CancelEvent && len(fact.Orders) > 0)
+
+	if command.Op == dems.PutOrder && result.Code == dems.OK {
+		note("an order gives up seats", len(fact.Dropped) > 0)
+
+		asked := c.model.after(command.Seconds)
+		note("an extension is cut short", command.Seconds > 0 && fact.Orders[0].Expires.Before(asked))
+	}
+
+	for _, affected := range result.Affected {
+		note("an order is "+affected.Outcome.String(), affected.OrderID != "")
+		note("a category is rebooked", affected.Category != "" && affected.Outcome == dems.Rebooked)
+	}
+	for _, effect := range fact.Effects {
+		isServed := effect.Reason == dems.ReasonWaitlist
+		isTakenOver := effect.Outcome == dems.Released && command.Op == dems.PutOrder
+		isOfRemoval := effect.Reason == dems.ReasonEventRemoved
+
+		note("an order that exists takes over a hold", isTakenOver && !result.New)
+		note("a party is served", isServed && effect.Seats > 1)
+		note("a paid event offers a day", isServed && effect.Expires.Equal(c.model.atMost.Add(24*time.Hour)))
+		note("a removal releases another event", isOfRemoval && effect.Event != command.Event)
+	}
+}
+
+// orderCoverage is what has happened in all clusters together.
+type orderCoverage struct {
+	sync.Mutex
+	clusters int
+	happened map[string]int
+}
+
+func (o *orderCoverage) add(c *comparison) {
+	o.Lock()
+	defer o.Unlock()
+
+	o.clusters++
+	o.happened["a party is overtaken"] += c.model.overtakings
+	for what, count := range c.happened {
+		o.happened[what] += count
+	}
+	for op := range c.succeeded {
+		o.happened[op.String()+" succeeds"]++
+	}
+}
+
+// check reports every outcome, refusal, effect and situation of orders that was not reached.
+func (o *orderCoverage) check(t *testing.T) {
+	wanted := []string{
+		"released order", "left order", "left too_many_seats", "left unknown_category", "left monthly_limit",
+		"booked waitlist", "held waitlist", "a party is served", "a party is overtaken", "a paid event offers a day",
+		"a later item is refused", "an order gives up seats", "an extension is cut short",
+		"an order of several items expires", "cancelEvent changes an order", "an order is rebooked",
+		"an order is cancelled", "a category is rebooked", "a removal releases another event",
+		"an order that exists takes over a hold",
+	}
+	for _, op := range dems.Ops() {
+		wanted = append(wanted, op.String()+" succeeds")
+	}
+
+	newSeats := []string{
+		"forbidden_role", "event_not_found", "unknown_category", "sales_closed", "too_many_seats", "monthly_limit",
+	}
+	duplicates := []string{"already_booked", "already_held"}
+	for op, answers := range map[string][]string{
+		"addEvent":     {"capacity_below_booked", "forbidden_role"},
+		"bookEvent":    slices.Concat(newSeats, duplicates, []string{"event_full"}),
+		"holdSeat":     slices.Concat(newSeats, duplicates, []string{"event_full", "too_many_holds"}),
+		"joinWaitlist": slices.Concat(newSeats, duplicates, []string{"seats_available"}),
+		"swapEvent":    slices.Concat(newSeats, duplicates, []string{"in_order", "event_full", "already_checked_in"}),
+		"cancelEvent":  {"forbidden_role", "already_checked_in"},
+		"putOrder": slices.Concat(newSeats, []string{
+			"held", "booked", "forbidden_customer", "already_booked", "event_full", "too_many_holds",
+			"already_checked_in",
+		}),
+		"cancelOrder": {
+			"released", "cancelled", "order_not_found", "already_booked", "forbidden_role", "already_checked_in",
+		},
+		"cancelTicket": {"cancelled", "unknown_ticket", "forbidden_role", "already_checked_in"},
+		"checkIn": {
+			"checkedIn", "forbidden_role", "forbidden_city", "event_not_found", "unknown_ticket", "wrong_event",
+			"already_checked_in",
+		},
+		"undoCheckIn": {"undone", "forbidden_role", "forbidden_city", "not_checked_in"},
+	} {
+		for _, answer := range answers {
+			wanted = append(wanted, op+" "+answer)
+		}
+	}
+
+	for _, what := range wanted {
+		if o.happened[what] == 0 {
+			t.Errorf("%q never happened", what)
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(o.happened)) {
+		t.Logf("%6d %s", o.happened[what], what)
+	}
+}
