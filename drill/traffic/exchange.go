@@ -99,8 +99,9 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 // addPlaces adds the holds, waits and captions of an answer to its result.
 func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	captioned := func(event dems.EventKey, caption dems.Caption) dems.EventKey {
-		if caption != (dems.Caption{}) {
-			r.Captions = append(r.Captions, dems.EventCaption{Event: event, Caption: caption})
+		one := dems.EventCaption{Event: event, Caption: caption}
+		if caption != (dems.Caption{}) && !slices.Contains(r.Captions, one) { // a booking and a hold may share it
+			r.Captions = append(r.Captions, one)
 		}
 		return event
 	}
@@ -192,7 +193,11 @@ func isRefusal(code dems.Code) bool {
 
 // attemptOf returns the outcome that an error of the client means.
 func attemptOf(c *dems.Command, err error) attempt {
-	got := attempt{outcome: history.Unknown, err: errors.New(withoutCodes(err.Error()))}
+	got := attempt{outcome: history.Unknown, err: err}
+	if codeText.MatchString(err.Error()) {
+		got.err = errors.New(withoutCodes(err.Error()))
+	}
+
 	failure, ok := errors.AsType[*client.Error](err)
 	switch {
 	case ok && isRefusal(failure.Code):
