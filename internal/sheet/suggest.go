@@ -30,7 +30,8 @@ var (
 // unread returns the indexes of the columns with values that nothing is known about.
 func (l *layout) unread() (indexes []int) {
 	for i, meaning := range l.meanings {
-		if meaning.standing != mapped && l.profiles[i].filled > 0 && !slices.Contains(l.index[:], i) {
+		unasked := meaning.standing != mapped && foldName(l.cells[i].text) != foldName(causeHeading)
+		if unasked && l.profiles[i].filled > 0 && !slices.Contains(l.index[:], i) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -212,7 +213,8 @@ func (r *Reading) noteIgnored(l *layout) {
 			r.IDFlag = flag
 		}
 	case len(suggestions) == 0 && len(unread) > 0:
-		r.note("%s; a meaning in place of ignore in %s reads one", l.listValues(unread), l.flag(unread[0], colIgnored, ""))
+		r.note("%s; to read such a column, give %s with a name such as title or venue instead of ignore",
+			l.listValues(unread), l.flag(unread[0], colIgnored, ""))
 	}
 }
 

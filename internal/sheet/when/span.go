@@ -76,10 +76,20 @@ func ParseSpan(text string, year int) (Span, error) {
 	switch {
 	case rangeErr == nil && (err != nil || !hasOffset(span)):
 		return span, nil
+	case errors.Is(err, ErrNoSuchDay) && !isRangeInSomeYear(text):
+		return Span{Start: whole}, err // the "02-30" of 2031-02-30 is not the end of a range
 	case err != nil && errors.Is(rangeErr, ErrNoYear):
 		return Span{}, rangeErr
 	}
 	return Span{Start: whole}, err
+}
+
+// isRangeInSomeYear reports whether a text is a range once its dates have a year.
+func isRangeInSomeYear(text string) bool {
+	const leapYear = 2032
+
+	_, err := parseRange(text, leapYear)
+	return err == nil
 }
 
 // parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening.

@@ -1,6 +1,7 @@
 package when
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -183,4 +184,22 @@ func FuzzSpan(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestYearIsAskedForOnlyWhereItHelps covers the cells that look both like one date and like a range.
+func TestYearIsAskedForOnlyWhereItHelps(t *testing.T) {
+	for text, want := range map[string]error{
+		"2031-02-29":       ErrNoSuchDay,
+		"2031-09-31 19:00": ErrNoSuchDay,
+		"2031-13-01":       ErrNoSuchDay,
+		"1999-09-03":       ErrNoSuchDay,
+		"2131-01-01":       ErrNoSuchDay,
+		"31-09-31":         ErrNoSuchDay,
+		"4.-6.3.":          ErrNoYear,
+		"4-6 March":        ErrNoYear,
+	} {
+		if _, err := ParseSpan(text, 0); !errors.Is(err, want) {
+			t.Errorf("%q: %v, want %v", text, err, want)
+		}
+	}
 }
