@@ -25,13 +25,14 @@ func parseType(text string) (dems.EventKey, error) {
 }
 
 // parseEvent parses an event in one or more words, as in play/TOR:hamlet-0115 or Trade Show
-// TORM100519. One word is the ID, the others are the type. Either may be absent.
+// TORM100519. One word is the ID, and those before or after it are the type. Either may be absent.
 func parseEvent(words ...string) (key dems.EventKey, err error) {
 	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
 	parts := strings.FieldsFunc(strings.Join(words, " "), isBetween)
 
 	var id dems.EventID
-	if at := findID(parts); at >= 0 {
+	at := findID(parts)
+	if at >= 0 {
 		if err := id.UnmarshalText([]byte(parts[at])); err != nil {
 			return key, err
 		}
@@ -41,6 +42,9 @@ func parseEvent(words ...string) (key dems.EventKey, err error) {
 	switch {
 	case slices.ContainsFunc(parts, isEventID):
 		return key, fmt.Errorf("%q is more than one event: write a type and an ID, as in seminar/TORM100519", words)
+	case at > 0 && at < len(parts):
+		return key, fmt.Errorf("%.80q is left over after the event ID %s: an event is a type and an ID without spaces",
+			strings.Join(parts[at:], " "), id)
 	case len(parts) == 0 && id != dems.EventID{}:
 		return dems.EventKey{ID: id}, nil
 	}

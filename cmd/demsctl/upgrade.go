@@ -12,14 +12,21 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // upgradeCaveats returns what an operator has to know of a raise to a level.
 func upgradeCaveats(level cluster.Level) string {
-	return fmt.Sprintf(`This is one way: at level %d, servers before version 0.%[1]d.0 cannot run in the cluster.
-REST clients keep working, with two exceptions:
+	caveats := fmt.Sprintf(`This is one way: at level %d, servers before version 0.%[1]d.0 cannot run in the cluster.
+REST clients keep working, with these exceptions:
   - an old demsctl snapshot save cannot verify a level-%[1]d backup, and may save none
   - old Go clients show new error codes as internal`, level)
+
+	if feature.Has(level, feature.Catalogue) {
+		caveats += `
+  - old Go clients and demsctl miss own IDs and types in lists and exports, and old relays stop at them`
+	}
+	return caveats
 }
 
 func (p *program) clusterUpgradeCommand() *cobra.Command {
