@@ -32,8 +32,10 @@ func (p *program) exportCommand() *cobra.Command {
 		Use:   "export",
 		Short: "Write events or bookings as CSV, xlsx or NDJSON",
 		Long: `Write a table to standard output that import reads back without loss. A manager gets the own city,
-an auditor or an operator all cities. Holds and waiting lists are not included. Events have the columns
-date and endDate if one of them has an own ID or an end date. NDJSON has the own types, too.
+an auditor or an operator all cities. Holds, waiting lists, check-ins and the numbers and codes of
+tickets are not included. The last columns are there only if a row needs them: date, endDate,
+seatsPerCustomer, categories and paid for events; seats, category and orderID for bookings.
+NDJSON has the own types, too.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
@@ -145,7 +147,7 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind, only dems.EventKey,
 	each func(client.ExportedLine) error) error {
 	bookings := kind == dems.ExportBooking
-	if only.Valid() && api.User() != (dems.UserID{}) {
+	if only.Valid() && api.User() != (dems.UserID{}) && !api.User().IsShop() { // a shop has no guest lists
 		return readEventLines(ctx, api, only, bookings, each)
 	}
 

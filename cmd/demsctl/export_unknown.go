@@ -15,8 +15,12 @@ import (
 	"dems/internal/sheet"
 )
 
-// derivedMembers are the members of an exported line that are no parameters of its operation.
-var derivedMembers = []string{"kind", "city", "slot", "booked", "available", "held", "waiting", "revision"}
+var (
+	// viewMembers are those of an event's view that its line in an export lacks.
+	viewMembers = []string{"city", "slot", "available", "byCategory"}
+	// derivedMembers are the members of an exported line that are no parameters of its operation.
+	derivedMembers = slices.Concat([]string{"kind"}, viewMembers, sheet.CountedMembers)
+)
 
 // exportTableWriter writes the lines of one kind, and keeps count of what a table cannot show of a newer cluster.
 type exportTableWriter struct {

@@ -33,8 +33,10 @@ func detailColumns() string {
 		}
 	}
 
+	const firstLine = 8
+
 	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
+	return strings.Join(names[:firstLine], ", ") + ",\n" + strings.Join(names[firstLine:last], ", ") + " and " + names[last]
 }
 
 func (p *program) importCommand() *cobra.Command {
@@ -50,6 +52,10 @@ A row names its event by eventID. Without one, it is the event with its date, st
 title and venue, or else a new one. The other columns are city, eventType, capacity,
 %s.
 An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
+
+Bookings may have seats, category and orderID. The rows of one customer and orderID are one order,
+which is booked whole or not at all. In a guest list with a column ticket, a customer's rows add up.
+Import never changes the seats that a customer has: a row that says otherwise is refused.
 
 The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
 command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the

@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
+
+	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/client"
@@ -62,7 +65,7 @@ func (c importCluster) tryOwnID(ctx context.Context) error {
 
 	// A page may be a second old, so it can miss a raise. An operation cannot.
 	customer := user
-	if user.IsManager() {
+	if !user.IsCustomer() {
 		customer = dems.UserID{City: user.City, Role: dems.Customer}
 	}
 	event := dems.EventKey{Type: dems.Seminar, ID: id}
@@ -123,15 +126,24 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	return nil
 }
 
-// FindBookings asks for each booking that the user cannot list.
-func (c importCluster) FindBookings(ctx context.Context, questions []dems.Command, found func(*dems.Command)) error {
+// Ask reads the bookings that the user cannot list, and orders.
+func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *importer.Answer)) error {
 	for answer, err := range c.api.Batch(ctx, slices.Values(questions)) {
 		if err != nil {
 			return err
 		}
-		if answer.Err == nil {
-			found(&questions[answer.Line-1])
+		if answer.Err != nil && exitStatus(answer.Err) > exitUsage {
+			return answer.Err
 		}
+		if answer.Err != nil {
+			continue
+		}
+
+		var body importer.Answer
+		if err := json.Unmarshal(answer.Body, &body); err != nil {
+			return fmt.Errorf("the answer to %s cannot be read: %w", questions[answer.Line-1].Op, err)
+		}
+		found(&questions[answer.Line-1], &body)
 	}
 	return nil
 }

@@ -40,8 +40,9 @@ type reportedRow struct {
 	Customer dems.UserID  `json:"customerID,omitzero"`
 	ID       dems.EventID `json:"eventID,omitzero"`
 	Type     string       `json:"eventType,omitzero"`
-	Code     string       `json:"code,omitzero"` // of a refusal, as is Detail
-	Detail   string       `json:"detail,omitzero"`
+	dems.Party
+	Code   string `json:"code,omitzero"` // of a refusal, as is Detail
+	Detail string `json:"detail,omitzero"`
 
 	// What a dry run would do.
 	Outcome  dems.Outcome `json:"outcome,omitzero"`
@@ -63,10 +64,20 @@ func (p *program) newImportReport(j *importJob) *importReport {
 
 func newReportedRow(step *importer.Step) reportedRow {
 	c := &step.Command
-	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString()}
+	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), Party: c.Party}
 }
 
+// refuse prints each row of a step with the cause.
 func (r *importReport) refuse(step importer.Step, code, detail string) error {
+	for row := range step.Split() {
+		if err := r.refuseRow(row, code, detail); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *importReport) refuseRow(step importer.Step, code, detail string) error {
 	r.Refused++
 	if r.causes != nil {
 		r.causes[step.Index] = code + ": " + detail
@@ -77,9 +88,18 @@ func (r *importReport) refuse(step importer.Step, code, detail string) error {
 	return r.print(row, fmt.Sprintf("refused %s: %s: %s", subject(&step.Command), code, detail))
 }
 
-// announce prints what a step would do to an event as it is now.
+// announce prints what each row of a step would do to an event as it is now.
 func (r *importReport) announce(step importer.Step) error {
-	r.Done(step.Expected)
+	for row := range step.Split() {
+		if err := r.announceRow(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *importReport) announceRow(step importer.Step) error {
+	r.Done(step.Expected, 1)
 
 	c := &step.Command
 	place := dems.PlaceOf(c.Event.ID, new(c.Patch.Apply(step.Present.Body().Details)))
@@ -120,6 +140,9 @@ func describeChanges(c *dems.Command, present dems.EventView) string {
 		}
 	}
 
+	if c.Seats > 1 || c.Category != "" || c.OrderID != "" {
+		changes = append(changes, importer.DescribeSeats(c.Party))
+	}
 	if c.Capacity != 0 {
 		add(dems.ParamCapacity, strings.TrimPrefix(fmt.Sprint(present.Capacity), "0"), fmt.Sprint(c.Capacity))
 	}

@@ -21,7 +21,7 @@ import (
 type stepQueue struct {
 	mu        sync.Mutex
 	steps     []importer.Step // that were sent, and between them those that are refused without that
-	unchanged int             // steps that were not sent, since the last take
+	unchanged int             // rows that were not sent, since the last take
 	err       error           // of the plan
 }
 
@@ -47,7 +47,7 @@ func (q *stepQueue) put(step importer.Step, err error) {
 	case err != nil:
 		q.err = err
 	case step.Unchanged:
-		q.unchanged++
+		q.unchanged += step.Rows()
 	default:
 		q.steps = append(q.steps, step)
 	}
@@ -113,13 +113,13 @@ func (j *importJob) count(step importer.Step, answer *client.BatchAnswer) error 
 			Outcome dems.Outcome `json:"outcome"`
 		}
 		_ = json.Unmarshal(answer.Body, &body) // an outcome of a newer cluster counts as done
-		j.report.Done(body.Outcome)
-	case refusal.Code == dems.AlreadyBooked && step.Expected == dems.Booked:
+		j.report.Done(body.Outcome, step.Rows())
+	case refusal.Code == dems.AlreadyBooked && step.Unasked:
 		j.report.Unchanged++
 	case exitStatus(refusal) > exitUsage:
 		return refusal
 	default:
-		return j.report.refuse(step, refusal.CodeName(), refusal.Detail)
+		return j.report.refuse(step, refusal.CodeName(), step.Explain(refusal.Code, refusal.Detail, refusal.Item))
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (j *importJob) preview() error {
 		switch {
 		case err != nil:
 		case step.Unchanged:
-			j.report.Unchanged++
+			j.report.Unchanged += step.Rows()
 		case step.Refusal != nil:
 			err = j.report.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail)
 		default:

@@ -102,30 +102,16 @@ func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey
 		Event rawObject `json:"event"`
 	}
 	_ = json.Unmarshal(result.Body, &shown) // the client has read it
+	for _, name := range viewMembers {
+		delete(shown.Event, name)
+	}
+
 	err = passAsLine(dems.ExportEvent, event, shown.Event, each)
 	if err != nil || !bookings {
 		return err
 	}
 
-	for after := uint64(0); ; after = result.Next {
-		result, err = api.ListBookings(ctx, event, after, dems.MaxPage)
-		if err != nil {
-			return err
-		}
-
-		var listed struct {
-			Bookings []rawObject `json:"bookings"`
-		}
-		_ = json.Unmarshal(result.Body, &listed) // the client has read it
-		for _, booking := range listed.Bookings {
-			if err := passAsLine(dems.ExportBooking, event, booking, each); err != nil {
-				return err
-			}
-		}
-		if result.Next == 0 {
-			return nil
-		}
-	}
+	return readGuestList(ctx, api, event, each)
 }
 
 // rawObject has the members of a JSON object as they came.

@@ -16,7 +16,7 @@ func (p *Plan) matchBookings() {
 			p.findBooked(w, after[w.day])
 		}
 		if w.key.ID.Valid() {
-			p.book(w.key, w.customer)
+			p.book(w.key, w.customer, w.detailed)
 		}
 	}
 }

@@ -45,6 +45,7 @@ type wish struct {
 	place       sheet.Place
 	shownTitle  string
 	hasCapacity bool
+	detailed    bool        // of a booking: see isDetailed
 	customer    dems.UserID // of a booking
 
 	key   dems.EventKey // without an ID until the event is known
@@ -59,7 +60,7 @@ func newWish(row *sheet.Row) *wish {
 			slot: row.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue),
 		},
 		slotNamed: row.SlotNamed, index: row.Index, place: row.Place, shownTitle: details.Title,
-		hasCapacity: row.Command.Capacity != 0, customer: row.Command.Customer, key: key,
+		hasCapacity: row.Command.Capacity != 0, customer: row.Command.Customer, key: key, detailed: isDetailed(&row.Command),
 	}
 
 	if !key.ID.Valid() && w.title == "" && w.start == 0 {

@@ -43,7 +43,7 @@ func (m *model) Read(_ context.Context, _ Query, each func(dems.ExportLine) erro
 	return err
 }
 
-func (m *model) FindBookings(context.Context, []dems.Command, func(*dems.Command)) error { return nil }
+func (m *model) Ask(context.Context, []dems.Command, func(*dems.Command, *Answer)) error { return nil }
 
 func (m *model) book(key dems.EventKey, customer dems.UserID) {
 	event := m.events[key]

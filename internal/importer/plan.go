@@ -15,8 +15,8 @@ import (
 type Cluster interface {
 	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
 	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
-	// FindBookings answers commands of the operation getBooking, and passes on those that find one.
-	FindBookings(ctx context.Context, questions []dems.Command, found func(*dems.Command)) error
+	// Ask answers commands of the operations getBooking and getOrder, and passes on the bodies of those that find one.
+	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
 }
 
 // Query asks for a part of the state.
@@ -50,12 +50,13 @@ type Plan struct {
 	events   map[dems.EventKey]*event // of the cluster, as far as rows may be about them
 	days     map[day][]*event
 	claims   map[dems.EventKey]*wish // the row that each event is
-	booked   map[dems.EventKey]guests
-	retitles int // rows with an ID whose event has another title
-}
+	retitles int                     // rows with an ID whose event has another title
 
-// guests are the customers whom rows book for an event. The value says that the cluster has the booking.
-type guests map[dems.UserID]bool
+	booked  map[dems.EventKey]guests
+	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
+	parties map[partyKey]*party
+	orders  bool // some rows are items of orders
+}
 
 // Prepare reads every row and compares it with a cluster. The error is none of rows: those are in Problems.
 func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Cluster) (*Plan, error) {
@@ -68,6 +69,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(map[dems.EventKey]*event),
 		days: make(map[day][]*event), claims: make(map[dems.EventKey]*wish), booked: make(map[dems.EventKey]guests),
+		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party),
 	}
 	p.Problems.Headers = reading.Problems
 	if len(reading.Problems) > 0 {
@@ -87,6 +89,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	p.matchEvents()
 	p.checkNewEvents()
 	p.matchBookings()
+	p.rejectBrokenParties()
 	return p, p.readBookings(ctx, cluster)
 }
 
@@ -114,6 +117,10 @@ func (p *Plan) collect() error {
 		}
 
 		command := &row.Command
+		if !row.Cancelled {
+			p.join(row)
+		}
+
 		switch {
 		case len(row.Problems) > 0:
 			p.reject(row.Index, row.Problems...)
@@ -122,7 +129,7 @@ func (p *Plan) collect() error {
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
-			p.book(command.Event, command.Customer)
+			p.book(command.Event, command.Customer, isDetailed(command))
 		default:
 			p.wishes[row.Index] = newWish(row)
 		}
@@ -142,13 +149,6 @@ func (p *Plan) reject(index int, problems ...*sheet.Problem) {
 		}
 		p.Causes[index] = strings.Join(causes, " | ")
 	}
-}
-
-func (p *Plan) book(key dems.EventKey, customer dems.UserID) {
-	if p.booked[key] == nil {
-		p.booked[key] = make(guests)
-	}
-	p.booked[key][customer] = false
 }
 
 func (p *Plan) manages(city dems.City) bool {
@@ -235,49 +235,4 @@ func (p *Plan) checkNewEvents() {
 			p.usedTypes[w.key.TypeName] = true
 		}
 	}
-}
-
-// readBookings finds out which of the bookings the cluster has.
-func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
-	query := Query{Events: make(map[dems.EventKey]bool)}
-	var questions []dems.Command
-
-	for key, booked := range p.booked {
-		if p.canRead(key) {
-			query.Events[key] = true
-		}
-		if p.manages(key.ID.City) || !p.options.DryRun { // a real run is answered with already_booked
-			continue
-		}
-
-		for customer := range booked {
-			questions = append(questions, dems.Command{Op: dems.GetBooking, Event: key, Customer: customer})
-		}
-	}
-
-	found := func(key dems.EventKey, customer dems.UserID) {
-		if _, wanted := p.booked[key][customer]; wanted {
-			p.booked[key][customer] = true
-		}
-	}
-	if len(questions) > 0 {
-		err := cluster.FindBookings(ctx, questions, func(c *dems.Command) { found(c.Event, c.Customer) })
-		if err != nil {
-			return err
-		}
-	}
-	if len(query.Events) == 0 {
-		return nil
-	}
-
-	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
-		switch key := line.Event.Key; {
-		case p.booked[key] == nil:
-		case line.Kind == dems.ExportEvent && p.events[key] == nil:
-			p.events[key] = newEvent(line.Event)
-		case line.Kind == dems.ExportBooking:
-			found(key, line.Customer)
-		}
-		return nil
-	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 
 	"dems"
 	"dems/internal/feature"
@@ -11,22 +12,29 @@ import (
 	"dems/internal/sheet"
 )
 
-// Step is a row with the command that it asks for.
+// Step is a row with the command that it asks for, or the rows that ask for one command together.
 type Step struct {
 	sheet.Place
 	Index   int // of the row
 	Command dems.Command
+	// Parts are all rows of an order, or those of one booking in a guest list. Other steps have none.
+	Parts []Part
 	// Expected is Created or Updated for a row of events, and Booked for one of bookings. It is 0 for
-	// NDJSON, which is not compared.
+	// NDJSON, of which only the items of orders are compared.
 	Expected dems.Outcome
 	// Unchanged says that the cluster is as the row says, or will be after an earlier row.
 	Unchanged bool
+	// Unasked says that any booking of the customer is what the row wants, and that there may be one.
+	Unasked bool
 	// Present is the event as it is now, if that is known.
 	Present dems.EventView
 	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse
 	// it, as far as that does not depend on seats, windows and limits.
 	Refusal *dems.Error
 }
+
+// Rows returns the number of rows that the step stands for.
+func (s *Step) Rows() int { return max(len(s.Parts), 1) }
 
 // Counts says what became of the rows of a file.
 type Counts struct {
@@ -45,17 +53,17 @@ func (c *Counts) Total() int {
 	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid
 }
 
-// Done counts a row that has succeeded.
-func (c *Counts) Done(outcome dems.Outcome) {
+// Done counts rows that have succeeded.
+func (c *Counts) Done(outcome dems.Outcome, rows int) {
 	switch outcome {
 	case dems.Created:
-		c.Created++
+		c.Created += rows
 	case dems.Updated:
-		c.Updated++
+		c.Updated += rows
 	case dems.Booked:
-		c.Booked++
+		c.Booked += rows
 	default:
-		c.Other++
+		c.Other += rows
 	}
 }
 
@@ -73,7 +81,8 @@ func (p *Plan) NewTypes() (types []dems.NamedType) {
 }
 
 // Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
-// events before bookings. Range over it once.
+// events before bookings. The rows of a party have one step, for which later rows of its events wait. Range over
+// it once.
 func (p *Plan) Steps() iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		rounds := []dems.Op{0} // any
@@ -81,6 +90,7 @@ func (p *Plan) Steps() iter.Seq2[Step, error] {
 			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
 		}
 
+		turns := newTurns(yield)
 		for _, op := range rounds {
 			for row, err := range p.reading.Rows() {
 				if err != nil {
@@ -89,12 +99,32 @@ func (p *Plan) Steps() iter.Seq2[Step, error] {
 				}
 
 				inTurn := op == 0 || op == row.Command.Op
-				if inTurn && !row.Cancelled && !p.invalid[row.Index] && !yield(p.step(row), nil) {
+				if inTurn && !row.Cancelled && !p.invalid[row.Index] && !p.schedule(row, turns) {
 					return
 				}
 			}
 		}
+		turns.finish()
 	}
+}
+
+// schedule gives a row its turn, and reports whether more steps are wanted.
+func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
+	party := p.partyOf(row)
+	if party == nil {
+		return turns.single(p.step(row))
+	}
+
+	event := row.Command.Event
+	if w := p.wishes[row.Index]; w != nil {
+		event = w.key
+	}
+
+	party.turn = turns.reserve(party.turn, event)
+	if row.Index != party.parts[len(party.parts)-1].Index {
+		return true
+	}
+	return turns.fill(party.turn, p.partyStep(party))
 }
 
 func (p *Plan) step(row *sheet.Row) Step {
@@ -115,18 +145,21 @@ func (p *Plan) step(row *sheet.Row) Step {
 		p.putEvent(&step, row, w)
 	case !key.ID.Valid():
 		step.Expected = dems.Booked
-		step.Refusal = &dems.Error{Code: dems.EventNotFound,
-			Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID.", w.date, w)}
-		return step
+		step.Refusal = w.noEvent()
 	default:
-		step.Expected, step.Unchanged = dems.Booked, p.booked[key][row.Command.Customer]
-		p.booked[key][row.Command.Customer] = true
+		p.compareBooking(&step)
 	}
 
-	if !step.Unchanged {
+	if !step.Unchanged && step.Refusal == nil {
 		step.Refusal = p.foresee(&step, w)
 	}
 	return step
+}
+
+// noEvent returns the refusal of a booking that fits no event.
+func (w *wish) noEvent() *dems.Error {
+	return &dems.Error{Code: dems.EventNotFound,
+		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID.", w.date, w)}
 }
 
 // putEvent completes the step of a row of events.
@@ -165,7 +198,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 // foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand.
 func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 	command, user := &step.Command, p.options.User
-	key, present := command.Event, p.events[command.Event]
+	key := command.Event
 
 	if feature.Has(command.Level(), feature.Catalogue) && !p.options.HasCatalogue() {
 		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
@@ -176,17 +209,16 @@ func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 
 	after := command.Patch.Apply(step.Present.Body().Details)
 	after.Date = cmp.Or(after.Date, key.ID.Date)
-	willExist := present != nil || p.claims[key] != nil && !p.invalid[p.claims[key].index]
 
 	var code dems.Code
 	switch {
 	case command.Level() > p.options.Level:
 		code = dems.UpgradeRequired
-	case step.Expected == dems.Booked && !user.IsManager() && command.Customer != user:
+	case step.Expected == dems.Booked && user.IsCustomer() && command.Customer != user:
 		code = dems.ForbiddenCustomer
 	case step.Expected == dems.Created && !p.manages(key.ID.City):
 		code = dems.ForbiddenCity
-	case step.Expected == dems.Booked && p.manages(key.ID.City) && !willExist:
+	case step.Expected == dems.Booked && p.file.Format != sheet.NDJSON && p.lacksEvent(command):
 		code = dems.EventNotFound
 	case after.Validate() != nil: // the row's closes or endDate does not fit the event's opens or date, or the reverse
 		code = dems.MalformedRequest
@@ -198,6 +230,16 @@ func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 	return &dems.Error{Code: code, Detail: command.Advice(code)}
 }
 
+// lacksEvent reports whether a command books an event that is known not to exist, even after the rows of events.
+func (p *Plan) lacksEvent(command *dems.Command) bool {
+	isMissing := func(item dems.Item) bool {
+		claim := p.claims[item.Event]
+		willExist := p.events[item.Event] != nil || claim != nil && !p.invalid[claim.index]
+		return p.manages(item.Event.ID.City) && !willExist
+	}
+	return isMissing(dems.Item{Event: command.Event}) || slices.ContainsFunc(command.OrderItems(), isMissing)
+}
+
 // explainLevel returns the subject of a sentence that says why a command needs a higher level.
 func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
 	switch {
@@ -205,6 +247,14 @@ func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
 		return fmt.Sprintf("The slot has %s, and a second event in it", p.events[w.shortKey()])
 	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
 		return "An own ID"
+	case command.Op == dems.PutOrder:
+		return "An order"
+	case command.Category != "" || command.Patch.Changes(dems.ParamCategories):
+		return "A category"
+	case command.Seats > 1 || command.Patch.Changes(dems.ParamSeatsPerCustomer):
+		return "More than one seat for a customer"
+	case command.Patch.Changes(dems.ParamPaid):
+		return "A paid event"
 	case command.Patch.Changes(dems.ParamEndDate):
 		return "An event of several days"
 	}

@@ -22,7 +22,10 @@ const (
 	colSlot
 	colCity
 	colCapacity
-	colSeats // of a booking
+	colSeats // of a booking, as are the next three
+	colCategory
+	colOrder
+	colTicket
 	colStatus
 	colCancelled
 	colActive
@@ -40,6 +43,7 @@ const (
 	colEndTime     = colDetails + field.EndTime
 	colDate        = colDetails + field.Date
 	colEndDate     = colDetails + field.EndDate
+	colCategories  = colDetails + field.Categories
 	columnCount    = colDetails + field.Count
 
 	colIgnored = columnCount // a column that is not read
@@ -55,6 +59,9 @@ var columnNames = func() [columnCount][]string {
 		colCity:      {"city"},
 		colCapacity:  {"capacity", "seats", "places"},
 		colSeats:     {"quantity"},
+		colCategory:  {"category"},
+		colOrder:     {"orderID"},
+		colTicket:    {"ticket"},
 		colStatus:    {"status"},
 		colCancelled: {"cancelled"},
 		colActive:    {"active"},
@@ -80,6 +87,9 @@ var usualNames = [columnCount]string{
 		`capacité, jauge, nombre de places, plätze, kapazität, aforo, plazas, capacidad, posti, capienza, plaatsen`,
 	colSeats: `ticket quantity, qty, tickets, number of tickets, no of tickets, number of seats, no of seats, ` +
 		`party size, quantité, anzahl, cantidad, aantal`,
+	colCategory: `seat category, ticket category`,
+	colOrder:    `order number, order no, order reference, order ref`,
+	colTicket:   `ticket number, ticket no`,
 	colStatus: `attendee status, booking status, registration status, ticket status, order status, event status, ` +
 		`session status, proposal state, state, statut, état, estado, stato`,
 	colCancelled: `canceled, is cancelled, is canceled, cancelled at, canceled at, refunded, annulé, annulée, ` +
@@ -169,7 +179,8 @@ var headings = func() map[string]heading {
 	for c, names := range columnNames {
 		for rank, name := range names {
 			found := heading{column(c), fixed, rank}
-			if c >= int(colSeats) && c < int(colDetails) { // these are common words, which may mean something else
+			isCommonWord := c >= int(colSeats) && c < int(colDetails) || c == int(colCategories)
+			if isCommonWord { // it may mean something else
 				found.standing = usual
 			}
 			all[foldName(name)] = found

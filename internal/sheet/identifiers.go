@@ -148,5 +148,9 @@ func (p *rowParser) customer() dems.UserID {
 	default:
 		p.checkCity(colCustomer, customer.City)
 	}
+
+	if p.failed[colCustomer] {
+		return dems.UserID{}
+	}
 	return customer
 }

@@ -96,12 +96,21 @@ func (l *layout) weighHeadings(options *Options) {
 			meaning.column, meaning.standing = colEndDate, usual
 		case meaning.column == colSlot && values.mostly(isTime):
 			*meaning = heading{column: colStartTime, standing: usual}
-		case meaning.column == colSeats && !bookings,
+		case slices.Contains(partyColumns, meaning.column) && !bookings,
+			l.isForeignToLevel(i, options),
 			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
 			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
 			meaning.column = colIgnored
 		}
 	}
+}
+
+// isForeignToLevel reports whether a column is about what the cluster's level lacks, and may be another program's.
+// One that is spelled as in an export is read, so that its rows are refused.
+func (l *layout) isForeignToLevel(index int, options *Options) bool {
+	c := l.meanings[index].column
+	needsOrders := c == colCategory || c == colOrder || c == colTicket
+	return needsOrders && !options.HasOrders() && l.cells[index].trimmed() != c.String()
 }
 
 // inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
@@ -125,7 +134,7 @@ func inBookings(h heading, name string) heading {
 func (l *layout) choose(c column) int {
 	var candidates []int
 	for i, meaning := range l.meanings {
-		if meaning.column == c && (meaning.standing != usual || l.profiles[i].fits(c)) {
+		if meaning.column == c && (meaning.standing != usual || l.profiles[i].fits(c) || l.insists(i)) {
 			candidates = append(candidates, i)
 		}
 	}
@@ -158,6 +167,12 @@ func (l *layout) choose(c column) int {
 		l.refuseDoubled(c, candidates)
 	}
 	return candidates[0]
+}
+
+// insists reports whether a column counts though its values do not fit. Without a quantity, rows would book one
+// seat, and in an export None may be the name of an order.
+func (l *layout) insists(index int) bool {
+	return l.exported || l.meanings[index].column == colSeats && l.meanings[index].rank == 0
 }
 
 // refuseDoubled names the columns that give the same value, and advises to keep one.

@@ -13,25 +13,32 @@ import (
 	"dems/internal/field"
 )
 
-// parseLine returns the command of a line of NDJSON. It refuses what a batch stream would refuse as
-// malformed, so that such a file is not half done.
-func (r *Reading) parseLine(text string) (dems.Command, *Problem) {
-	request, err := decodeLine(text)
+// parseLine gives a row the command of a line of NDJSON. It refuses what a batch stream would refuse as
+// malformed, so that such a file is not half done. But it takes the lines of an export, too.
+func (r *Reading) parseLine(text string, row *Row) *Problem {
+	request, exported, err := decodeLine(text)
 	if err != nil {
-		return dems.Command{}, &Problem{Value: text, Cause: err.Error()}
+		return &Problem{Value: text, Cause: err.Error()}
+	}
+
+	if exported.orderID != "" { // if the line has a problem, its order has one
+		row.Command.Op, row.Command.OrderID = dems.BookEvent, exported.orderID
+		row.Command.Customer, _ = dems.ParseUserID(request.CustomerID)
 	}
 
 	for _, c := range textColumns {
-		row := c.field()
-		if err := checkText(*request.Field(dems.Parameter(row.Parameter)), row); err != nil {
-			return dems.Command{}, &Problem{Value: text, Cause: err.Error(), Kind: kindOf(err)}
+		detail := c.field()
+		if err := checkText(*request.Field(dems.Parameter(detail.Parameter)), detail); err != nil {
+			return &Problem{Value: text, Cause: err.Error(), Kind: kindOf(err)}
 		}
 	}
 
 	request.By = r.options.User.String()
 	command, err := r.catalogue.Parse(request)
 	if err == nil {
-		return command, nil
+		exported.complete(&command, r.options.Today)
+		row.Command, row.Cancelled = command, exported.hasExpired(r.options.Today)
+		return nil
 	}
 
 	problem := &Problem{Value: text, Cause: cause(err)}
@@ -39,50 +46,54 @@ func (r *Reading) parseLine(text string) (dems.Command, *Problem) {
 	if dems.CodeOf(err) == dems.InvalidEventType && !known && typeName(request.EventType) != "" {
 		problem.Value, problem.Cause, problem.Fix = request.EventType, r.unknownType(), r.addTypesFlag()
 	}
-	return dems.Command{}, problem
+	return problem
 }
 
-func decodeLine(text string) (request dems.Request, err error) {
+func decodeLine(text string) (request dems.Request, exported exportedMembers, err error) {
 	if len(text) > maxLineBytes {
-		return request, fmt.Errorf("the line is too long: the limit is %d KiB", maxLineBytes>>10)
+		return request, exported, fmt.Errorf("the line is too long: the limit is %d KiB", maxLineBytes>>10)
 	}
 
 	var members map[string]jsontext.Value
 	err = json.Unmarshal([]byte(text), &members)
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return request, fmt.Errorf("this is not one whole JSON object (%w); write one a line", broken.Err)
+		return request, exported, fmt.Errorf("this is not one whole JSON object (%w); write one a line", broken.Err)
 	}
 	if err != nil {
-		return request, errors.New("write one JSON object a line")
+		return request, exported, errors.New("write one JSON object a line")
 	}
 
 	err = json.Unmarshal(members["op"], &request.Op)
 	op, known := dems.ParseOp(request.Op)
 	if err != nil || !known {
-		return request, errors.New("op must name an operation, such as addEvent or bookEvent")
+		return request, exported, errors.New("op must name an operation, such as addEvent or bookEvent")
 	}
 	delete(members, "op")
 
 	if key, given := members["key"]; given {
 		if json.Unmarshal(key, &request.Key) != nil {
-			return request, errors.New("key must be a JSON string")
+			return request, exported, errors.New("key must be a JSON string")
 		}
 		request.KeyGiven = true
 		delete(members, "key")
 	}
 
+	if exported, err = takeExported(op, members, request.KeyGiven); err != nil {
+		return request, exported, err
+	}
+
 	for p := range op.Parameters().All() {
 		if err := decodeParameter(&request, p, members[p.String()]); err != nil {
-			return request, err
+			return request, exported, err
 		}
 		delete(members, p.String())
 	}
 
 	if len(members) > 0 {
 		unknown := slices.Sorted(maps.Keys(members))
-		return request, fmt.Errorf("%s has no parameter %s", op, Excerpt(unknown[0]))
+		return request, exported, fmt.Errorf("%s has no parameter %s", op, Excerpt(unknown[0]))
 	}
-	return request, nil
+	return request, exported, nil
 }
 
 func decodeParameter(request *dems.Request, p dems.Parameter, value jsontext.Value) error {
@@ -94,7 +105,7 @@ func decodeParameter(request *dems.Request, p dems.Parameter, value jsontext.Val
 	switch kind := value.Kind(); {
 	case kind == 'n' && field.Of(p) != nil: // it clears the detail
 		return nil
-	case kind == '0' && p.IsNumber():
+	case p.IsValue(), kind == '0' && p.IsNumber():
 		*request.Field(p) = string(value)
 		return nil
 	case kind == '"' && !p.IsNumber():

@@ -40,6 +40,9 @@ type Options struct {
 // HasCatalogue reports whether the cluster knows own IDs, own types and end dates.
 func (o *Options) HasCatalogue() bool { return feature.Has(o.Level, feature.Catalogue) }
 
+// HasOrders reports whether the cluster knows several seats, categories and orders.
+func (o *Options) HasOrders() bool { return feature.Has(o.Level, feature.Orders) }
+
 // Flag is an option as a command line has it.
 type Flag struct {
 	Name  string `json:"name"`           // without the hyphens

@@ -67,7 +67,9 @@ func (p *profile) fits(c column) bool {
 		return p.mostly(isDate)
 	case colStartTime, colEndTime: // beside times there may be dates alone, of events that last all day
 		return p.mostly(func(text string) bool { return isTime(text) || isDate(text) })
-	case colCapacity, colSeats, colYear:
+	case colCategories: // calendars have keywords under this heading
+		return slices.ContainsFunc(p.samples, likeQuota.MatchString)
+	case colCapacity, colSeats, colTicket, colYear:
 		return p.mostly(isNumber)
 	case colAllDay, colActive:
 		return p.mostly(isBoolean)

@@ -147,7 +147,7 @@ func (r *Reading) survey() error {
 // surveyLine returns the type of the event that a line of NDJSON adds. A type that the line itself adds is known
 // from then on.
 func (r *Reading) surveyLine(text string) (eventType string) {
-	request, _ := decodeLine(text) // the pass over the rows reports it
+	request, _, _ := decodeLine(text) // the pass over the rows reports it
 	op, _ := dems.ParseOp(request.Op)
 	name := ""
 	if op == dems.AddType {

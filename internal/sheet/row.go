@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/input"
 )
@@ -18,7 +19,8 @@ type Row struct {
 	Place
 	Index int // among the rows of the file, from 0
 
-	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one.
+	// Command is whole for NDJSON. For a table it has no Patch, and no event ID unless the row names one. A booking
+	// or a hold with an OrderID is an item of that order, and one with a Ticket is a line of a guest list.
 	Command dems.Command
 
 	// The rest is of tables. What is zero was not said.
@@ -30,9 +32,9 @@ type Row struct {
 	// Details have the date of a short ID, too. An end date that the times imply is in LastDay instead.
 	Details dems.Details
 	LastDay dems.Date
-	Zeros   []dems.Parameter // the details whose cells have the number 0
+	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
 
-	// Cancelled says that the row is not wanted. Nothing else of it is read.
+	// Cancelled says that the row is not wanted, or is a hold that has expired. Nothing else of it counts.
 	Cancelled bool
 	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
 	Problems []*Problem
@@ -56,8 +58,7 @@ func (r *Reading) newParser(record *record) *rowParser {
 func (r *Reading) parse(record *record) *Row {
 	if r.file.Format == NDJSON {
 		row := &Row{Place: r.file.place(record)}
-		command, problem := r.parseLine(record.JSON)
-		if row.Command = command; problem != nil {
+		if problem := r.parseLine(record.JSON, row); problem != nil {
 			problem.Place, row.Problems = row.Place, []*Problem{problem}
 		}
 		return row
@@ -140,6 +141,7 @@ func (p *rowParser) check(c column, err error) *Problem {
 var tolerances = map[column]int{
 	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colSeats: 50, colStartTime: 50,
 	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
+	colCategory: 50, colOrder: 50, colTicket: 50, colDetails + field.Paid: 50,
 	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
 }
 
@@ -263,14 +265,7 @@ func (p *rowParser) readBooking() {
 		p.readSchedule(event.ID)
 	}
 	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
-
-	if text := p.text(colSeats); text != "" {
-		seats, err := parseCount(text, 0, dems.MaxCapacity, p.separator == ';')
-		p.check(colSeats, err)
-		if err == nil && seats != 1 {
-			p.fail(colSeats, "a booking is for one seat; write a row with its own customer for each").Without = nil
-		}
-	}
+	p.readParty()
 }
 
 func (p *rowParser) readEvent() {
@@ -335,11 +330,11 @@ func (p *rowParser) capacity() uint32 {
 	return capacity
 }
 
-// readOtherDetails reads the instants and the numbers. An empty cell stays zero, so it keeps the value.
+// readOtherDetails reads the details that are neither texts nor the schedule. An empty cell stays zero, so it keeps the value.
 func (p *rowParser) readOtherDetails() {
 	for n := range field.Table {
 		row, c := &field.Table[n], colDetails+column(n)
-		if row.Kind != field.Instant && row.Kind != field.Number || p.text(c) == "" {
+		if p.text(c) == "" {
 			continue
 		}
 
@@ -352,12 +347,29 @@ func (p *rowParser) readOtherDetails() {
 				*value = time.Time{}
 			}
 		case *uint32:
-			number, err := parseCount(p.text(c), 0, uint32(row.Max), p.separator == ';')
+			number, err := parseCount(p.text(c), uint32(row.Min), uint32(row.Max), p.separator == ';')
 			p.check(c, err)
-			if *value = number; number == 0 {
-				p.row.Zeros = append(p.row.Zeros, parameter)
+
+			isDefault := number == 0 || number == uint32(row.Min) && row.Level() > p.options.Level
+			if isDefault {
+				p.clear(row)
+			} else {
+				*value = number
+			}
+		case *dems.Categories:
+			*value = p.categories(c)
+		case *bool:
+			if *value = p.switched(c); !*value {
+				p.clear(row)
 			}
 		}
+	}
+}
+
+// clear notes that a cell asks for the default. At a level that lacks the field, every event has that.
+func (p *rowParser) clear(row *field.Field) {
+	if row.Level() <= max(p.options.Level, feature.BoxOffice.Level()) {
+		p.row.Zeros = append(p.row.Zeros, dems.Parameter(row.Parameter))
 	}
 }
 

@@ -150,7 +150,7 @@ func TestRowsThatAreNotWanted(t *testing.T) {
 		"event,Cancelled\nnonsense!,1\nTORM040331,0":                                     "seminar/TORM040331",
 		"event,Statut\nTORE040331,Annulé\nTORM040331,Complet":                            "seminar/TORM040331",
 
-		"event,customer,Seats\nTORM040331,MTLC0001,4":           `error: column Seats, value "4": a booking is for one seat`,
+		"event,customer,Seats\nTORM040331,MTLC0001,0":           `error: column Seats, value "0": write a whole number from 1 to 100`,
 		"event,customer,Status\nTORM040331,MTLC0001,waitlisted": "error: whether this status wants a seat",
 	})
 

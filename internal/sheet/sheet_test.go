@@ -112,7 +112,7 @@ func reading(data []byte, sheet string, options Options) string {
 	var lines []string
 	for _, command := range commands {
 		values := []string{command.Event.String()}
-		for _, p := range append([]dems.Parameter{dems.ParamCustomerID}, datedEventColumns[2:]...) {
+		for _, p := range append([]dems.Parameter{dems.ParamCustomerID}, eventColumns[2:]...) {
 			inID := p == dems.ParamDate && !command.Event.ID.IsOwn()
 			if text := cellText(&command, p); text != "" && text != "0" && !inID {
 				values = append(values, text)

@@ -3,7 +3,6 @@ package sheet
 import (
 	"bufio"
 	"encoding/gob"
-	"encoding/json"
 	"io"
 	"slices"
 	"strconv"
@@ -18,59 +17,73 @@ import (
 
 // Writer writes a table of events or of bookings, so that Open reads back the same values.
 //
-// A table of events has the columns date and endDate only if an event needs them, so programs that read the table
-// of a cluster without such events see no change. Until that is known, the events wait in a temporary store.
+// A table has its last columns only if a row needs them, so programs that read the table of a cluster without such
+// rows see no change. Until that is known, the rows wait in a temporary store.
 type Writer struct {
 	kind   dems.ExportKind
 	format Format
 	output io.Writer
-	target encoder // nil while events wait
+	target encoder // nil while rows wait
+
+	columns []dems.Parameter // all that the table may have
+	widths  []int            // how many of them it may still have; the first is enough so far
 
 	waiting spool
 	encoder *gob.Encoder // writes to waiting, through buffer
 	buffer  *bufio.Writer
-	count   int // of the events that wait
+	count   int // of the rows that wait
 
-	types []dems.Command // for NDJSON: those that are not written yet
+	lines *lineWriter // for NDJSON, which needs nothing of the above
 
 	rowsPerSheet int
 }
 
-// encoder writes one format.
+// encoder writes one format of tables.
 type encoder interface {
-	write(command *dems.Command) error
+	write(cells []string) error
 	// finish completes the file.
 	finish() error
 	// release frees temporary files.
 	release()
 }
 
-// The columns of exported tables.
+// The columns of exported tables, and the places at which a table may end.
 var (
-	datedEventColumns = slices.AppendSeq(
+	eventColumns = slices.AppendSeq(
 		[]dems.Parameter{dems.ParamEventID, dems.ParamEventType, dems.ParamCapacity},
 		dems.ParameterSet(field.Parameters).All(),
 	)
-	eventColumns = slices.DeleteFunc(slices.Clone(datedEventColumns), func(p dems.Parameter) bool {
-		return p == dems.ParamDate || p == dems.ParamEndDate
-	})
-	bookingColumns = []dems.Parameter{dems.ParamCustomerID, dems.ParamEventID, dems.ParamEventType}
+	eventWidths = []int{
+		slices.Index(eventColumns, dems.ParamDate), slices.Index(eventColumns, dems.ParamEndDate) + 1, len(eventColumns),
+	}
+
+	bookingColumns = []dems.Parameter{
+		dems.ParamCustomerID, dems.ParamEventID, dems.ParamEventType, dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID,
+	}
+	bookingWidths = []int{slices.Index(bookingColumns, dems.ParamSeats), len(bookingColumns)}
 )
 
-// isExportHeader reports whether a header begins as that of exported events does.
+// isExportHeader reports whether a header begins as that of exported events does, or is that of exported orders.
 func isExportHeader(cells []cell) bool {
-	const released = 3 + field.First
+	isNamed := func(c cell, p dems.Parameter) bool { return c.text == p.String() }
+	released := eventWidths[0]
 
-	return len(cells) >= released && slices.EqualFunc(cells[:released], eventColumns[:released],
-		func(c cell, p dems.Parameter) bool { return c.text == p.String() })
+	ofEvents := len(cells) >= released && slices.EqualFunc(cells[:released], eventColumns[:released], isNamed)
+	return ofEvents || slices.EqualFunc(cells, bookingColumns, isNamed)
 }
 
 // NewWriter returns a writer of the lines of one kind, dems.ExportEvent or dems.ExportBooking. Call
 // Finish after the last line, and Close in any case.
 func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, error) {
 	w := &Writer{kind: kind, format: format, output: target, rowsPerSheet: excelize.TotalRows}
-	if kind == dems.ExportBooking || format == NDJSON {
-		return w, w.begin(bookingColumns)
+	w.columns, w.widths = eventColumns, eventWidths
+	if kind == dems.ExportBooking {
+		w.columns, w.widths = bookingColumns, bookingWidths
+	}
+
+	if format == NDJSON {
+		w.lines = &lineWriter{Writer: bufio.NewWriterSize(target, 64<<10)}
+		return w, nil
 	}
 
 	w.buffer = bufio.NewWriterSize(&w.waiting, 64<<10)
@@ -78,109 +91,97 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 	return w, nil
 }
 
-// begin writes the header, and the events that have waited for it.
-func (w *Writer) begin(columns []dems.Parameter) (err error) {
+// begin writes the header, and the rows that have waited for it.
+func (w *Writer) begin() (err error) {
 	title := "Events"
 	if w.kind == dems.ExportBooking {
 		title = "Bookings"
 	}
 
-	switch w.format {
-	case XLSX:
-		w.target, err = newWorkbookWriter(w.output, title, columns, w.rowsPerSheet)
-	case NDJSON:
-		w.target = &lineWriter{bufio.NewWriterSize(w.output, 64<<10)}
-	default:
-		w.target = newCSVWriter(w.output, columns)
+	w.columns = w.columns[:w.widths[0]]
+	if w.format == XLSX {
+		w.target, err = newWorkbookWriter(w.output, title, w.columns, w.rowsPerSheet)
+	} else {
+		w.target = newCSVWriter(w.output, w.columns)
 	}
-	if err != nil || w.count == 0 {
+	if err != nil {
 		return err
 	}
 
 	err = w.buffer.Flush()
 	decoder := gob.NewDecoder(bufio.NewReader(w.waiting.contents()))
 	for ; err == nil && w.count > 0; w.count-- {
-		var event waitingEvent
-		if err = decoder.Decode(&event); err == nil {
-			key := dems.EventKeyFromOrder(event.Order)
-			err = w.target.write(addEvent(dems.KeyOf(event.Type, key.ID), event.Capacity, event.details()))
+		var cells []string
+		if err = decoder.Decode(&cells); err == nil {
+			err = w.target.write(cells[:len(w.columns)])
 		}
 	}
 	return err
 }
 
-// waitingEvent is an event with a short ID in the temporary store.
-type waitingEvent struct {
-	Order    uint64
-	Type     string
-	Capacity uint32
-	Details  []byte // JSON
-}
-
-func (e *waitingEvent) details() (details dems.Details) {
-	_ = json.Unmarshal(e.Details, &details) // wait has encoded it
-	return details
-}
-
-func (w *Writer) wait(event dems.EventView) error {
-	details, err := json.Marshal(event.Details)
-	if err != nil {
-		return err
+// commandFor returns the command that makes what a line of an export describes.
+func commandFor(line *dems.ExportLine) *dems.Command {
+	command := &dems.Command{Op: line.Kind.Op(), Event: line.Event.Key, Customer: line.Customer, Label: line.Label}
+	if line.Kind == dems.ExportEvent {
+		command.Capacity, command.Patch = line.Event.Capacity, dems.NewPatch(line.Event.Body().Details)
 	}
 
-	w.count++
-	return w.encoder.Encode(waitingEvent{event.Key.Order(), event.Key.TypeString(), event.Capacity, details})
-}
-
-func addEvent(key dems.EventKey, capacity uint32, details dems.Details) *dems.Command {
-	return &dems.Command{Op: dems.AddEvent, Event: key, Capacity: capacity, Patch: dems.NewPatch(details)}
+	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == ""
+	if !isPlainSeat {
+		command.Party = dems.Party{Seats: line.Count(), Category: line.Category, OrderID: line.OrderID}
+	}
+	return command
 }
 
 // Write adds a row if the line is of the writer's kind. Events in NDJSON have their types before them.
 func (w *Writer) Write(line dems.ExportLine) error {
-	if line.Kind == dems.ExportType && w.kind == dems.ExportEvent && w.format == NDJSON {
-		w.types = append(w.types, dems.Command{Op: dems.AddType, Event: line.Event.Key, Label: line.Label})
+	if line.Kind == dems.ExportType && w.kind == dems.ExportEvent && w.lines != nil {
+		w.lines.types = append(w.lines.types, commandFor(&line))
 	}
 	if line.Kind != w.kind {
 		return nil
 	}
-	if line.Kind == dems.ExportBooking {
-		return w.target.write(&dems.Command{Op: dems.BookEvent, Event: line.Event.Key, Customer: line.Customer})
+
+	command := commandFor(&line)
+	if w.lines != nil {
+		return w.lines.write(command)
 	}
 
-	event, details := line.Event, line.Event.Body().Details
-	if w.target == nil && !event.Key.ID.IsOwn() && !details.EndDate.Valid() {
-		return w.wait(event)
-	}
-	if err := w.catchUp(datedEventColumns); err != nil {
-		return err
-	}
-	return w.target.write(addEvent(event.Key, event.Capacity, details))
-}
-
-// catchUp writes all that was held back.
-func (w *Writer) catchUp(columns []dems.Parameter) error {
-	if w.target == nil {
-		return w.begin(columns)
-	}
-
-	// A plural that came after its singular would only relabel it.
-	slices.SortFunc(w.types, func(a, b dems.Command) int { return strings.Compare(b.Event.TypeString(), a.Event.TypeString()) })
-	for ; len(w.types) > 0; w.types = w.types[1:] {
-		if err := w.target.write(&w.types[0]); err != nil {
-			return err
+	cells := make([]string, len(w.columns))
+	for i, p := range w.columns {
+		cells[i] = cellText(command, p)
+		for cells[i] != "" && i >= w.widths[0] && !isImplied(command, p) {
+			w.widths = w.widths[1:]
 		}
 	}
-	return nil
+	return w.writeRow(cells)
 }
 
-// HoldsMuch reports whether more events wait than a buffer would hold.
+func (w *Writer) writeRow(cells []string) error {
+	if w.target != nil {
+		return w.target.write(cells)
+	}
+
+	w.count++
+	if err := w.encoder.Encode(cells); err != nil || len(w.widths) > 1 {
+		return err
+	}
+	return w.begin()
+}
+
+// HoldsMuch reports whether more rows wait than a buffer would hold.
 func (w *Writer) HoldsMuch() bool { return w.count > 0 && w.waiting.size > 0 }
 
 // Finish writes what is left. Without it the output is incomplete, and may be empty.
 func (w *Writer) Finish() error {
-	if err := w.catchUp(eventColumns); err != nil {
-		return err
+	if w.lines != nil {
+		return w.lines.finish()
+	}
+
+	if w.target == nil {
+		if err := w.begin(); err != nil {
+			return err
+		}
 	}
 	return w.target.finish()
 }
@@ -191,6 +192,11 @@ func (w *Writer) Close() {
 	if w.target != nil {
 		w.target.release()
 	}
+}
+
+// isImplied reports whether a row says the same without a column.
+func isImplied(command *dems.Command, p dems.Parameter) bool {
+	return p == dems.ParamDate && !command.Event.ID.IsOwn() || p == dems.ParamSeats && command.Count() == 1
 }
 
 // cellText returns the value of an exported column.
@@ -204,6 +210,12 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 		return command.Event.TypeString()
 	case dems.ParamCapacity:
 		return strconv.FormatUint(uint64(command.Capacity), 10)
+	case dems.ParamSeats:
+		return strconv.FormatUint(uint64(command.Count()), 10)
+	case dems.ParamCategory:
+		return command.Category
+	case dems.ParamOrderID:
+		return command.OrderID
 	}
 
 	if p == dems.ParamDate && !command.Event.ID.IsOwn() {
@@ -217,44 +229,58 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 
 // lineWriter writes the operations of a batch stream. They have no keys: a key would make the import
 // into the same cluster a replay that restores nothing.
-type lineWriter struct{ *bufio.Writer }
+//
+// An item of an order is a bookEvent with an orderID, which only import takes. A putOrder would drop the items
+// in other cities.
+type lineWriter struct {
+	*bufio.Writer
+	types []*dems.Command // that are not written yet
+}
 
 func (w *lineWriter) write(command *dems.Command) error {
+	w.writeTypes()
+	return w.writeLine(command)
+}
+
+func (w *lineWriter) writeTypes() {
+	// A plural that came after its singular would only relabel it.
+	slices.SortFunc(w.types, func(a, b *dems.Command) int { return strings.Compare(b.Event.TypeString(), a.Event.TypeString()) })
+	for _, command := range w.types {
+		_ = w.writeLine(command) // the buffer keeps the error
+	}
+	w.types = nil
+}
+
+func (w *lineWriter) writeLine(command *dems.Command) error {
 	text := append(w.AvailableBuffer(), `{"op":"`...)
 	text = append(text, command.Op.String()...)
-	text = command.AppendMembers(append(text, '"'), command.Op.Parameters())
+	text = command.AppendMembers(append(text, '"'), command.Op.Parameters().With(dems.ParamOrderID))
 
 	_, err := w.Write(append(text, "}\n"...))
 	return err
 }
 
-func (w *lineWriter) finish() error { return w.Flush() }
-func (w *lineWriter) release()      {}
+func (w *lineWriter) finish() error {
+	w.writeTypes()
+	return w.Flush()
+}
 
 // csvWriter ends rows with LF, so that a CR in a description is read back. Its buffer keeps the first
 // error, and the write that ends a row returns it.
-type csvWriter struct {
-	*bufio.Writer
-	columns []dems.Parameter
-}
+type csvWriter struct{ *bufio.Writer }
 
 func newCSVWriter(target io.Writer, columns []dems.Parameter) *csvWriter {
-	w := &csvWriter{bufio.NewWriterSize(target, 64<<10), columns}
-	_ = w.writeRow(dems.Parameter.String) // it fits into the buffer
+	names := make([]string, len(columns))
+	for i, p := range columns {
+		names[i] = p.String()
+	}
+
+	w := &csvWriter{bufio.NewWriterSize(target, 64<<10)}
+	_ = w.write(names) // it fits into the buffer
 	return w
 }
 
-func (w *csvWriter) write(command *dems.Command) error {
-	return w.writeRow(func(p dems.Parameter) string { return cellText(command, p) })
-}
-
-func (w *csvWriter) writeRow(text func(dems.Parameter) string) error {
-	cells := make([]string, len(w.columns))
-	for i, p := range w.columns {
-		cells[i] = text(p)
-	}
-	return writeCSVRow(w.Writer, ',', cells)
-}
+func (w *csvWriter) write(cells []string) error { return writeCSVRow(w.Writer, ',', cells) }
 
 func writeCSVRow(w *bufio.Writer, separator byte, cells []string) error {
 	for i, text := range cells {

@@ -68,10 +68,10 @@ func (w *workbookWriter) startSheet() (err error) {
 	}
 
 	w.row = 0
-	return w.writeRow(func(p dems.Parameter) any { return p.String() })
+	return w.writeRow(func(_ int, p dems.Parameter) any { return p.String() })
 }
 
-func (w *workbookWriter) write(command *dems.Command) error {
+func (w *workbookWriter) write(cells []string) error {
 	if w.row == w.rowsPerSheet {
 		if err := w.stream.Flush(); err != nil {
 			return err
@@ -81,8 +81,8 @@ func (w *workbookWriter) write(command *dems.Command) error {
 		}
 	}
 
-	return w.writeRow(func(p dems.Parameter) any {
-		text := cellText(command, p)
+	return w.writeRow(func(i int, p dems.Parameter) any {
+		text := cells[i]
 		switch {
 		case text == "":
 			return nil
@@ -94,10 +94,10 @@ func (w *workbookWriter) write(command *dems.Command) error {
 	})
 }
 
-func (w *workbookWriter) writeRow(value func(dems.Parameter) any) error {
+func (w *workbookWriter) writeRow(value func(int, dems.Parameter) any) error {
 	values := make([]any, len(w.columns))
 	for i, p := range w.columns {
-		values[i] = value(p)
+		values[i] = value(i, p)
 	}
 
 	w.row++

@@ -90,7 +90,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		as = colDate
 	}
 	isText := slices.Contains(textColumns, as)
-	isID := as == colEventID || as == colCustomer
+	isID := as == colEventID || as == colCustomer || as == colOrder || as == colCategory
 
 	switch {
 	case kind == errorCell:

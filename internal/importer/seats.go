@@ -1,0 +1,213 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems"
+)
+
+// guests are the customers whom rows book for an event.
+type guests map[dems.UserID]guestState
+
+type guestState struct {
+	booked   bool // the cluster has a booking, or will have one after an earlier row
+	detailed bool // a row says which seats
+}
+
+// guest is a customer at an event.
+type guest struct {
+	event    dems.EventKey
+	customer dems.UserID
+}
+
+// Answer is what a plan reads of the body of getBooking or getOrder. It has no codes.
+type Answer struct {
+	Booking struct {
+		Tickets []struct {
+			Category string `json:"category"`
+			OrderID  string `json:"orderID"`
+		} `json:"tickets"`
+	} `json:"booking"`
+
+	Order struct {
+		State string `json:"state"`
+		Items []struct {
+			Type     string       `json:"eventType"`
+			ID       dems.EventID `json:"eventID"`
+			Seats    uint32       `json:"seats"`
+			Category string       `json:"category"`
+		} `json:"items"`
+	} `json:"order"`
+}
+
+// isDetailed reports whether a row of bookings says more than that the customer comes.
+func isDetailed(command *dems.Command) bool { return command.Party != dems.Party{} }
+
+func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
+	if p.booked[key] == nil {
+		p.booked[key] = make(guests)
+	}
+	p.booked[key][customer] = guestState{detailed: detailed || p.booked[key][customer].detailed}
+}
+
+// asksFor reports whether the plan asks for a booking in another city. Otherwise the answer already_booked will do.
+func (p *Plan) asksFor(state guestState) bool {
+	return p.options.DryRun || p.options.HasOrders() && (state.detailed || p.orders)
+}
+
+// readBookings finds out which of the bookings and orders the cluster has.
+func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
+	query := Query{Events: make(map[dems.EventKey]bool)}
+	questions := p.orderQuestions()
+
+	for key, booked := range p.booked {
+		if p.canRead(key) {
+			query.Events[key] = true
+		}
+		if p.manages(key.ID.City) {
+			continue
+		}
+
+		for customer, state := range booked {
+			if p.asksFor(state) {
+				questions = append(questions, dems.Command{Op: dems.GetBooking, Event: key, Customer: customer})
+			}
+		}
+	}
+
+	if len(questions) > 0 {
+		if err := cluster.Ask(ctx, questions, p.noteAnswer); err != nil {
+			return err
+		}
+	}
+	if len(query.Events) == 0 {
+		return nil
+	}
+
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
+		switch key := line.Event.Key; {
+		case p.booked[key] == nil:
+		case line.Kind == dems.ExportEvent && p.events[key] == nil:
+			p.events[key] = newEvent(line.Event)
+		case line.Kind == dems.ExportBooking && query.Events[key]:
+			p.noteSeats(guest{key, line.Customer}, line.Party)
+		}
+		return nil
+	})
+}
+
+func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
+	if question.Op == dems.GetOrder {
+		p.parties[partyKey{customer: question.Customer, orderID: question.OrderID}].noteOrder(answer)
+		return
+	}
+
+	g := guest{question.Event, question.Customer}
+	for _, ticket := range answer.Booking.Tickets {
+		p.noteSeats(g, dems.Party{Category: ticket.Category, OrderID: ticket.OrderID})
+	}
+	if len(answer.Booking.Tickets) == 0 { // below level 3
+		p.noteSeats(g, dems.Party{})
+	}
+}
+
+var oneSeat = dems.Party{Seats: 1}
+
+// seatsOf returns what a guest has, by category and order.
+func (p *Plan) seatsOf(g guest) []dems.Party {
+	if p.seats[g] == nil && p.booked[g.event][g.customer].booked {
+		return []dems.Party{oneSeat}
+	}
+	return p.seats[g]
+}
+
+// noteSeats adds to what a guest has, if a row is about that guest.
+func (p *Plan) noteSeats(g guest, added dems.Party) {
+	state, wanted := p.booked[g.event][g.customer]
+	if !wanted {
+		return
+	}
+
+	added.Seats, added.Ticket = added.Count(), 0
+	lots := p.seatsOf(g)
+	at := slices.IndexFunc(lots, func(l dems.Party) bool { return l.Category == added.Category && l.OrderID == added.OrderID })
+
+	switch {
+	case at >= 0:
+		lots[at].Seats += added.Seats
+		p.seats[g] = lots
+	case len(lots) > 0 || added != oneSeat:
+		p.seats[g] = append(lots, added)
+	}
+
+	state.booked = true
+	p.booked[g.event][g.customer] = state
+}
+
+// compareBooking completes the step of a booking without an order. Seats that a customer has are never changed.
+func (p *Plan) compareBooking(step *Step) {
+	command := &step.Command
+	g := guest{command.Event, command.Customer}
+	state := p.booked[g.event][g.customer]
+
+	step.Expected = dems.Booked
+	if command.Seats == 1 && !p.options.HasOrders() {
+		command.Seats = 0
+	}
+
+	if !state.booked {
+		step.Unasked = command.Party == dems.Party{} && !p.orders
+		p.noteSeats(g, command.Party)
+		return
+	}
+
+	lots := p.seatsOf(g)
+	isInOrder := func(l dems.Party) bool { return l.OrderID != "" }
+	isOfOtherRows := func(l dems.Party) bool { return p.parties[partyKey{customer: g.customer, orderID: l.OrderID}] != nil }
+
+	// A table that knows nothing of an order may list its seats.
+	step.Unchanged = agrees(command.Party, lots, isInOrder) || agrees(command.Party, lots, isOfOtherRows)
+	if !step.Unchanged {
+		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
+			"%s has %s, from before or from an earlier row, and this row says %s. Import changes no seats: "+
+				"correct the row, cancel the booking first, or give further seats an orderID.",
+			g.customer, describeLots(lots), DescribeSeats(command.Party))}
+	}
+}
+
+// agrees reports whether some seats, without those to leave out, are what a row says. What it does not say agrees.
+func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) bool {
+	seats := uint32(0)
+	for _, l := range lots {
+		if !isLeftOut(l) && (row.Category == "" || row.Category == l.Category) {
+			seats += l.Seats
+		}
+	}
+	return seats > 0 && (row.Seats == 0 || row.Seats == seats)
+}
+
+// DescribeSeats describes a party to people, as in "2 seats (stalls) in order a1".
+func DescribeSeats(party dems.Party) string {
+	text := "1 seat"
+	if party.Seats > 1 {
+		text = fmt.Sprintf("%d seats", party.Seats)
+	}
+	if party.Category != "" {
+		text += " (" + party.Category + ")"
+	}
+	if party.OrderID != "" {
+		text += " in order " + party.OrderID
+	}
+	return text
+}
+
+func describeLots(lots []dems.Party) string {
+	texts := make([]string, len(lots))
+	for i, l := range lots {
+		texts[i] = DescribeSeats(l)
+	}
+	return strings.Join(texts, " and ")
+}

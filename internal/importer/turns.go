@@ -1,0 +1,107 @@
+package importer
+
+import (
+	"slices"
+
+	"dems"
+)
+
+// turns passes on steps so that each event gets them in the order of its rows. The rows of an order may be far
+// apart, as an export lists them by event, so a step waits until those before it in all its events are passed on.
+type turns struct {
+	yield   func(Step, error) bool
+	queues  map[dems.EventKey][]*turn // none is empty
+	waiting []*turn                   // in the order of their first rows, with some that have gone
+}
+
+// turn is the place of a step in the queues of its events.
+type turn struct {
+	events []dems.EventKey
+	step   *Step // nil before its last row is read, and once it has gone
+}
+
+func newTurns(yield func(Step, error) bool) *turns {
+	return &turns{yield: yield, queues: make(map[dems.EventKey][]*turn)}
+}
+
+// single takes the step of one row. Like fill, it reports whether more steps are wanted.
+func (t *turns) single(step Step) bool {
+	if step.Unchanged || t.queues[step.Command.Event] == nil {
+		return t.yield(step, nil)
+	}
+	return t.fill(t.reserve(nil, step.Command.Event), step)
+}
+
+// reserve gives a turn a place in the queue of an event, unless it has one. With nil it makes a new turn.
+func (t *turns) reserve(reserved *turn, event dems.EventKey) *turn {
+	if reserved == nil {
+		reserved = new(turn)
+		t.waiting = append(t.waiting, reserved)
+	}
+
+	mayBeSent := len(reserved.events) <= dems.MaxOrderItems
+	if mayBeSent && !slices.Contains(reserved.events, event) {
+		reserved.events = append(reserved.events, event)
+		t.queues[event] = append(t.queues[event], reserved)
+	}
+	return reserved
+}
+
+// fill gives a turn its step.
+func (t *turns) fill(filled *turn, step Step) bool {
+	filled.step = &step
+	return !t.isDue(filled) || t.pass(filled)
+}
+
+func (t *turns) isDue(candidate *turn) bool {
+	isBehind := func(event dems.EventKey) bool { return t.queues[event][0] != candidate }
+	return candidate.step != nil && !slices.ContainsFunc(candidate.events, isBehind)
+}
+
+// pass passes on the step of a turn, and all that were only waiting for it.
+func (t *turns) pass(first *turn) bool {
+	for due := []*turn{first}; len(due) > 0; due = due[1:] {
+		next := due[0]
+		step, events := next.step, next.events
+		*next = turn{}
+		if !t.yield(*step, nil) {
+			return false
+		}
+
+		for _, event := range events {
+			if head := t.advance(event); head != nil && t.isDue(head) && !slices.Contains(due, head) {
+				due = append(due, head)
+			}
+		}
+	}
+
+	for len(t.waiting) > 0 && t.waiting[0].events == nil {
+		t.waiting = t.waiting[1:]
+	}
+	return true
+}
+
+// advance drops the turns that have gone from the front of a queue, and returns the next one or nil.
+func (t *turns) advance(event dems.EventKey) *turn {
+	queue := t.queues[event]
+	for len(queue) > 0 && queue[0].events == nil {
+		queue = queue[1:]
+	}
+
+	if len(queue) == 0 {
+		delete(t.queues, event)
+		return nil
+	}
+	t.queues[event] = queue
+	return queue[0]
+}
+
+// finish passes on the orders that wait for each other, because two events list them in opposite orders. The one
+// with the earliest row goes first.
+func (t *turns) finish() {
+	for len(t.waiting) > 0 {
+		if !t.pass(t.waiting[0]) {
+			return
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package sheet
+
+import (
+	"errors"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+)
+
+// CountedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
+var CountedMembers = []string{"booked", "held", "waiting", "checkedIn", "revision", "tickets", "position", "offer"}
+
+// exportedMembers are what import reads of a line of an export, beside the parameters of its operation.
+type exportedMembers struct {
+	orderID string
+	expires time.Time // of a hold
+}
+
+// takeExported removes the members that only an export has from those of a line.
+func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (taken exportedMembers, err error) {
+	var kind dems.ExportKind
+	if json.Unmarshal(members["kind"], &kind) == nil && kind.Op() == op {
+		delete(members, "kind")
+		for _, name := range CountedMembers {
+			delete(members, name)
+		}
+
+		if op == dems.HoldSeat && json.Unmarshal(members["expires"], &taken.expires) == nil {
+			delete(members, "expires")
+		}
+	}
+
+	id, given := members["orderID"]
+	if isItem := op == dems.BookEvent || !taken.expires.IsZero(); !isItem || !given {
+		return taken, nil
+	}
+	delete(members, "orderID")
+
+	switch {
+	case json.Unmarshal(id, &taken.orderID) != nil || !dems.ValidOrderID(taken.orderID):
+		return taken, errors.New("orderID must be a JSON string with up to 64 of A-Z a-z 0-9 . _ - : |")
+	case hasKey:
+		return taken, errors.New("an item of an order cannot have a key; write the order as one putOrder")
+	}
+	return taken, nil
+}
+
+// complete gives a command its order, and a hold the time that it has left.
+func (m exportedMembers) complete(command *dems.Command, now time.Time) {
+	if m.orderID != "" {
+		command.OrderID = m.orderID
+	}
+	if !m.expires.IsZero() {
+		command.Seconds = uint32(min(max(m.expires.Sub(now).Seconds(), 1), dems.MaxHoldSeconds))
+	}
+}
+
+// hasExpired reports whether the line is a hold whose time is over.
+func (m exportedMembers) hasExpired(now time.Time) bool {
+	return !m.expires.IsZero() && !m.expires.After(now)
+}
