@@ -30,6 +30,11 @@ func parseEvent(words ...string) (key dems.EventKey, err error) {
 	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
 	parts := strings.FieldsFunc(strings.Join(words, " "), isBetween)
 
+	if text := strings.Join(words, " "); strings.Contains(text, "=") {
+		return key, fmt.Errorf("%.80q is no event: = belongs to the items of order put; to book, hold or wait, "+
+			"give --seats and --category", text)
+	}
+
 	var id dems.EventID
 	at := findID(parts)
 	if at >= 0 {
