@@ -181,6 +181,7 @@ race: ## the tests with the race detector, without lint and without real process
 
 .PHONY: reliability
 reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)
+	go test -count=1 -timeout 30m -v $(TESTFLAGS) -run OrdersAgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
 	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test
