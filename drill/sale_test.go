@@ -20,7 +20,8 @@ func TestSaleSize(t *testing.T) {
 		config := Config{Scenario: OnSale, Customers: test.given.customers, Seats: test.given.seats}
 		for ofOrders, want := range map[bool]size{false: test.ofSeats, true: test.ofOrders} {
 			customers, seats, err := config.saleSize(ofOrders)
-			if isRefused := want == (size{}); isRefused != (err != nil) || !isRefused && want != (size{customers, seats}) {
+			isRefused := want == size{}
+			if isRefused != (err != nil) || !isRefused && want != (size{customers, seats}) {
 				t.Errorf("%v, of orders %t: %d customers, %d seats, %v", test.given, ofOrders, customers, seats, err)
 			}
 		}

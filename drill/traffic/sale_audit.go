@@ -145,7 +145,8 @@ func (a *audit) scan(ticket uint64, answers []dems.Result) {
 	switch {
 	case len(answers) < doors: // the drill reports operations without an answer
 	case len(passes) != 1 || len(refusals) != doors-1:
-		a.door.Break("ticket %d passed %d times; the doors were answered %s", ticket, len(passes), history.JSON(answers))
+		a.door.Break("ticket %d passed %d times; the doors were answered %s", ticket, len(passes),
+			history.JSON(answers))
 	case refusals[0].By != passes[0].By || !refusals[0].CheckedIn.Equal(passes[0].CheckedIn):
 		a.door.Break("the doors disagree on who admitted ticket %d, or when: %s", ticket, history.JSON(answers))
 	}
@@ -172,7 +173,8 @@ func (a *audit) checkWholeLocked(in *account, order *dems.Order) {
 	}
 
 	if !isWhole {
-		a.partial.Break("the shop asked for %s, and by %s it has %s", history.JSON(asked), in.source, history.JSON(order))
+		a.partial.Break("the shop asked for %s, and by %s it has %s", history.JSON(asked), in.source,
+			history.JSON(order))
 	}
 }
 

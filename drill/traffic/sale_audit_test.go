@@ -42,7 +42,8 @@ func rightEvidence() *evidence {
 		e.scans = append(e.scans, []dems.Result{
 			{Tickets: []dems.Ticket{ticket}}, {Code: dems.AlreadyCheckedIn, Tickets: []dems.Ticket{ticket}},
 		})
-		e.changes = append(e.changes, dems.Change{Command: dems.Command{Op: dems.CheckIn, Party: dems.Party{Ticket: number}}})
+		checkIn := dems.Command{Op: dems.CheckIn, Party: dems.Party{Ticket: number}}
+		e.changes = append(e.changes, dems.Change{Command: checkIn})
 	}
 	return e
 }
@@ -76,7 +77,8 @@ func TestAuditReadsEachSource(t *testing.T) {
 			e.changes = append(e.changes, dems.Change{Orders: []dems.Order{held}})
 		},
 		`^oversold: by the export, 3 seats of \S+ stalls`: func(e *evidence) {
-			offer := dems.ExportLine{Kind: dems.ExportHold, Event: e.export[1].Event, Party: dems.Party{Category: "stalls"}}
+			offer := dems.ExportLine{Kind: dems.ExportHold, Event: e.export[1].Event}
+			offer.Category = "stalls"
 			e.export = append(e.export, offer)
 		},
 		`^orders partly there: .* by the answers`: func(e *evidence) { e.told.Items[0].Tickets = nil },
@@ -85,15 +87,31 @@ func TestAuditReadsEachSource(t *testing.T) {
 		`^lost: .* unlike the changes`:            func(e *evidence) { e.changes = e.changes[1:] },
 		`^lost: .* unlike the export`:             func(e *evidence) { e.export[1].OrderID = "b" },
 
-		`^seats not sold once: by the export, a has ticket 7`: func(e *evidence) { (*e.export[1].Tickets)[0].Number = 7 },
-		`^seats not sold once: by the answers, ticket 1 is`:   func(e *evidence) { e.told.Items[0].Tickets[1].Number = 1 },
-		`^seats not sold once: of 2 seats \S+ has 1 booked`:   func(e *evidence) { e.export[0].Event.Booked-- },
-		`^seats not sold once: of 3 seats`:                    func(e *evidence) { e.stock[block{event: e.asked[0].Event}]++ },
+		`^seats not sold once: by the export, a has ticket 7`: func(e *evidence) {
+			(*e.export[1].Tickets)[0].Number = 7
+		},
+		`^seats not sold once: by the answers, ticket 1 is`: func(e *evidence) {
+			e.told.Items[0].Tickets[1].Number = 1
+		},
+		`^seats not sold once: of 2 seats \S+ has 1 booked`: func(e *evidence) {
+			e.export[0].Event.Booked--
+		},
+		`^seats not sold once: of 3 seats`: func(e *evidence) {
+			e.stock[block{event: e.asked[0].Event}]++
+		},
 
-		`^tickets not admitted once: ticket 2 passed 2 times;`: func(e *evidence) { e.scans[1][1].Code = dems.OK },
-		`^tickets not admitted once: ticket 2 passed 1 times;`: func(e *evidence) { e.scans[1][1].Code = dems.WrongEvent },
-		`^tickets not admitted once: the doors disagree`:       func(e *evidence) { e.scans[0][1].Tickets[0].By.Name = "x" },
-		`^tickets not admitted once: .* by the changes 2`:      func(e *evidence) { e.changes = append(e.changes, e.changes[1]) },
+		`^tickets not admitted once: ticket 2 passed 2 times;`: func(e *evidence) {
+			e.scans[1][1].Code = dems.OK
+		},
+		`^tickets not admitted once: ticket 2 passed 1 times;`: func(e *evidence) {
+			e.scans[1][1].Code = dems.WrongEvent
+		},
+		`^tickets not admitted once: the doors disagree`: func(e *evidence) {
+			e.scans[0][1].Tickets[0].By.Name = "x"
+		},
+		`^tickets not admitted once: .* by the changes 2`: func(e *evidence) {
+			e.changes = append(e.changes, e.changes[1])
+		},
 		`^tickets not admitted once: .* by the export 0`: func(e *evidence) {
 			(*e.export[1].Tickets)[0].CheckedIn = time.Time{}
 		},
