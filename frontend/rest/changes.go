@@ -215,14 +215,23 @@ func (c *consumer) seen(change *dems.Change) *dems.Change {
 	case access.Customer:
 		return new(change.SeenBy(c.x.who.User))
 	case access.Manager:
-		seen := *change
-		seen.Effects = effectsIn(c.x.who.User.City, change.Effects)
-		return &seen
+		return seenIn(c.x.who.User.City, change)
 	}
 	return change
 }
 
-// effectsIn returns the effects on the events of a city. A swap can have effects in two.
+// seenIn returns a change as the managers of a city may see it. A removal in another city reaches them if it
+// releases an order, and its bookings are not theirs to list.
+func seenIn(city dems.City, change *dems.Change) *dems.Change {
+	seen := *change
+	seen.Effects = effectsIn(city, change.Effects)
+	if change.Event.ID.City != city {
+		seen.Affected = nil
+	}
+	return &seen
+}
+
+// effectsIn returns the effects on the events of a city. A swap or an order can have effects in several.
 func effectsIn(city dems.City, effects []dems.SeatEffect) []dems.SeatEffect {
 	isElsewhere := func(effect dems.SeatEffect) bool { return effect.Event.ID.City != city }
 	if !slices.ContainsFunc(effects, isElsewhere) {

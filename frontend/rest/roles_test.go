@@ -73,3 +73,18 @@ func TestWhoSeesAnOrderInTheFeed(t *testing.T) {
 		t.Errorf("the identity of a door is %s", body)
 	}
 }
+
+// A removal that releases an order touches other cities, whose managers may not list the event's bookings.
+func TestOnlyItsOwnManagersSeeWhomARemovalAffects(t *testing.T) {
+	const elsewhere = `{"eventType":"seminar","eventID":"MTLM100531"}`
+
+	s := newBoxOffice(t)
+	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTLM100531", `{"capacity":1}`)
+	s.buy(annOrder, showItem)
+	s.expect(201, "PUT /v1/customers/TORC:bob/orders/B", `{"items":[`+showItem+`,`+elsewhere+`],"holdSeconds":600}`)
+	s.expect(200, "DELETE "+show+"?bookings=cancel", "")
+
+	s = s.withTokens()
+	s.bearing("MTLM0001").expect(200, "GET /v1/changes", "", `"op":"removeEvent"`, `"reason":"event_removed"`, "!TORC:ann")
+	s.bearing("TORM0001").expect(200, "GET /v1/changes", "", `"affected":[{"customerID":"TORC:ann"`)
+}
