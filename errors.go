@@ -75,7 +75,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The request could not be read; correct it and send it again."},
 	InvalidUserID: {"invalid_user_id", "Invalid user ID",
 		"A user ID is a city of this cluster, M or C, and then four digits, as in TORC0001, or a colon and a name, " +
-			"as in TORC:48213; where a customer is asked for, C."},
+			"as in TORC:48213; where a customer is asked for, C. A shop is TORS:name, and a door TORD:name."},
 	InvalidEventID: {"invalid_event_id", "Invalid event ID",
 		"An event ID is a city of this cluster, M, A or E, and an existing date as ddmmyy, as in TORM100519, " +
 			"or a city, a colon and a name, as in TOR:hamlet-0115."},

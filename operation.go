@@ -184,8 +184,7 @@ func (c *Command) Advice(code Code) string {
 	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
-		return "An event with an own ID needs a date, endDate must not be before it, and opens must precede " +
-			"closes; a field that the request leaves out keeps its value."
+		return c.Patch.adviceForOwnEvent()
 	case code == AlreadyBooked && c.OrderID != "":
 		return "The order is booked, so it cannot be held or released; change it, or cancel it without state=held."
 	case code == CapacityBelowBooked && c.Patch.Changes(ParamCategories):

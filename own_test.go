@@ -5,8 +5,10 @@ import (
 	stdjson "encoding/json"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
@@ -201,6 +203,32 @@ func TestProgramsCanEmbedBodies(t *testing.T) {
 		text, _ := stdjson.Marshal(want)
 		if err := stdjson.Unmarshal(text, &got); err != nil || got != want {
 			t.Errorf("%s is read as %+v, %v", text, got, err)
+		}
+	}
+}
+
+func TestAdviceNamesOnlyWhatAPatchCanGetWrong(t *testing.T) {
+	const undated, cleared, late, early, window = "needs a date", "cleared", "after the endDate", "before the date", "opens"
+	day, moment := dems.Date{Year: 31, Month: 5, Day: 10}, time.Date(2031, 5, 1, 0, 0, 0, 0, time.UTC)
+	hamlet, _ := dems.ParseEventID("TOR:hamlet")
+
+	for _, c := range []struct {
+		patch  *dems.Patch
+		causes []string
+	}{
+		{nil, []string{undated}},
+		{dems.NewPatch(dems.Details{Date: day}), []string{late}},
+		{dems.NewPatch(dems.Details{EndDate: day}), []string{undated, early}},
+		{dems.NewPatch(dems.Details{}, dems.ParamDate), []string{cleared}},
+		{dems.NewPatch(dems.Details{Date: day, EndDate: day, Closes: moment}), []string{window}},
+	} {
+		command := dems.Command{Op: dems.AddEvent, Event: dems.KeyOf("play", hamlet), Capacity: 1, Patch: c.patch}
+		advice := command.Advice(dems.MalformedRequest)
+
+		for _, cause := range []string{undated, cleared, late, early, window} {
+			if strings.Contains(advice, cause) != slices.Contains(c.causes, cause) {
+				t.Errorf("the advice %q should have exactly %q", advice, c.causes)
+			}
 		}
 	}
 }

@@ -2,7 +2,9 @@ package dems
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"dems/internal/field"
@@ -137,4 +139,30 @@ func appendQuoted(dst []byte, text string) []byte {
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(text) // every string has a JSON form
 	return append(dst, bytes.TrimSuffix(quoted.Bytes(), []byte{'\n'})...)
+}
+
+// adviceForOwnEvent returns why the nodes may have refused a well-formed patch of an event with an own ID. It
+// names only what the patch can get wrong together with the fields that it leaves out. The receiver may be nil.
+func (p *Patch) adviceForOwnEvent() string {
+	sets := func(detail Parameter) bool { return p.Changes(detail) && p.Details.Has(detail) }
+	setsAlone := func(detail, other Parameter) bool { return sets(detail) && !p.Changes(other) }
+
+	var causes []string
+	switch {
+	case setsAlone(ParamDate, ParamEndDate):
+		causes = append(causes, "The date must not be after the endDate that the event has; give both.")
+	case sets(ParamDate):
+	case p.Changes(ParamDate):
+		return "An event with an own ID needs its date, so that cannot be cleared."
+	default:
+		causes = append(causes, "A new event with an own ID needs a date.")
+	}
+
+	if setsAlone(ParamEndDate, ParamDate) {
+		causes = append(causes, "The endDate must not be before the date that the event has.")
+	}
+	if setsAlone(ParamOpens, ParamCloses) || setsAlone(ParamCloses, ParamOpens) {
+		causes = append(causes, "In the sales window, opens must precede closes, and the one that is left out keeps its value.")
+	}
+	return cmp.Or(strings.Join(causes, " "), MalformedRequest.Advice())
 }
