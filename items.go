@@ -2,7 +2,10 @@ package dems
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -13,6 +16,8 @@ const (
 	wrongItems = `items is a list of 1 to 20 items with 100 seats at most in all, as in ` +
 		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
 	doubledItem = "An order has each event and category once."
+	largeOrder  = "An order has at most 100 seats in all."
+	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats and category."
 )
 
 // OrderItems returns the items of a putOrder. The caller must not change them.
@@ -34,8 +39,10 @@ type itemRequest struct {
 // parseItems parses the JSON list of an order's items. An error about one item names it.
 func (c *Catalogue) parseItems(text string) ([]Item, *Error) {
 	var requests []itemRequest
-	err := json.Unmarshal([]byte(text), &requests, json.RejectUnknownMembers(true))
-	if err != nil || len(requests) == 0 || len(requests) > MaxOrderItems {
+	if err := json.Unmarshal([]byte(text), &requests, json.RejectUnknownMembers(true)); err != nil {
+		return nil, explainItems(err)
+	}
+	if len(requests) == 0 || len(requests) > MaxOrderItems {
 		return nil, newError(MalformedRequest, wrongItems)
 	}
 
@@ -54,6 +61,31 @@ func (c *Catalogue) parseItems(text string) ([]Item, *Error) {
 		return nil, refusal
 	}
 	return items, nil
+}
+
+// explainItems returns the refusal of a list of items that could not be decoded. If one item is the cause, it
+// names the item and its field.
+func explainItems(err error) *Error {
+	refusal := newError(MalformedRequest, wrongItems)
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	if !ok || wrong.JSONPointer == "" {
+		return refusal
+	}
+
+	path := slices.Collect(wrong.JSONPointer.Tokens())
+	if at, err := strconv.Atoi(path[0]); err == nil {
+		refusal.Item = &at
+	}
+
+	switch {
+	case len(path) == 1:
+		refusal.Detail = wrongItem
+	case errors.Is(err, json.ErrUnknownName):
+		refusal.Detail = fmt.Sprintf("The item has an unknown field %.40q. %s", path[1], wrongItem)
+	default:
+		refusal.Detail = path[1] + " must be a JSON string."
+	}
+	return refusal
 }
 
 func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
@@ -87,7 +119,9 @@ func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 			return i, newError(MalformedRequest, wrongCategory)
 		case slices.ContainsFunc(items[:i], same):
 			return i, newError(MalformedRequest, doubledItem)
-		case seats > MaxSeats || i >= MaxOrderItems:
+		case seats > MaxSeats:
+			return i, newError(MalformedRequest, largeOrder)
+		case i >= MaxOrderItems:
 			return i, newError(MalformedRequest, wrongItems)
 		}
 	}

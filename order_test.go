@@ -34,7 +34,7 @@ func TestItemsThatAreRefused(t *testing.T) {
 		{"[]", dems.MalformedRequest, none},
 		{item("a", ""), dems.MalformedRequest, none},
 		{list(many...), dems.MalformedRequest, none},
-		{list(item("a", `,"price":3`)), dems.MalformedRequest, none},
+		{list(item("a", `,"price":3`)), dems.MalformedRequest, 0},
 		{list(item("a", ""), item("b", `,"seats":0`)), dems.MalformedRequest, 1},
 		{list(item("a", `,"seats":1.5`)), dems.MalformedRequest, 0},
 		{list(item("a", `,"seats":100`), item("b", "")), dems.MalformedRequest, 1},
