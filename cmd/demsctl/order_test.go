@@ -87,8 +87,8 @@ func TestAnOrderFromHoldToCancellation(t *testing.T) {
 	h := newTheatre(t)
 	const put = "--user TORS:shop order put cart --customer TORC:1 seminar/TORM100531 "
 
-	h.want(exitRefused, put+"seminar/TOR:gala/box=3", `
-demsctl: event_full: seminar/TOR:gala/box=3: `+dems.EventFull.Advice()+"\n")
+	wantText(t, h.do(exitRefused, put+"seminar/TOR:gala/box=3"),
+		"demsctl: event_full: seminar/TOR:gala/box=3: The event or the category has too few free seats")
 	wantText(t, h.do(exitUsage, put+"seminar/TORM100531=2"), "malformed_request: seminar/TORM100531=2: ")
 	wantText(t, h.do(exitUsage, put+"seminar/TORM100531 -o json"), `"item":1`)
 	wantText(t, h.do(exitUsage, put+"--hold-seconds ''"), "from 1 to 3600")

@@ -26,8 +26,32 @@ var adviceWithHolds = map[dems.Code]string{
 const adviceWithSettings = "The customer has bookings or holds in as many events outside the home city in that " +
 	"month as the limit allows, which GET /v1/settings shows; give one up or choose another month."
 
+// adviceWithOrders is that about holds from level 3 on, where a hold can be part of an order.
+var adviceWithOrders = map[dems.Code]string{
+	dems.AlreadyHeld: "The customer holds seats of this event already; book or release them, " +
+		"or, if an order holds them, put or cancel that order.",
+	dems.NotHeld: "The customer has no hold of this event; it may have expired. " +
+		"Seats that an order holds are released by cancelling the order.",
+	dems.TooManyHolds: "The customer has ten holds and held orders; book or release one of them first.",
+}
+
+// adviceForParties is that for requests which name seats or a category. The codes' own sentences speak of one seat.
+var adviceForParties = map[dems.Code]string{
+	dems.EventFull: "The event or the category has too few free seats; " +
+		"ask for fewer or other seats, or again after a cancellation.",
+	dems.AlreadyBooked:  "The customer has a booking of this event already; to add seats, put an order.",
+	dems.SeatsAvailable: "Enough seats are free; book them instead of waiting.",
+}
+
 // AdviceFor returns the advice for a command that was refused with a code.
 func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
+	if advice, found := adviceForParties[code]; found && isForParty(command, code) {
+		return advice
+	}
+	if advice, found := adviceWithOrders[code]; found && feature.Has(a.cluster.Standing().Level, feature.Orders) {
+		return advice
+	}
+
 	advice, found := adviceWithHolds[code]
 	switch {
 	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories): // its advice names holds
@@ -37,6 +61,14 @@ func (a *adviser) AdviceFor(command *dems.Command, code dems.Code) string {
 		return advice
 	}
 	return command.Advice(code)
+}
+
+// isForParty reports whether a refusal may be about more than one seat without a category.
+func isForParty(command *dems.Command, code dems.Code) bool {
+	if command.Op == dems.PutOrder {
+		return code == dems.EventFull // its already_booked is about the order
+	}
+	return command.Seats != 0 || command.Category != ""
 }
 
 // DetailOf returns the detail of a failure. A 503 names --nodes while the members are not confirmed,

@@ -85,6 +85,10 @@ func TestRefusalNamesTheItem(t *testing.T) {
 		{`{"eventType":"seminar","eventID":"NYCM100531"}`, 400, "invalid_event_id"},
 		{`{"eventType":"opera","eventID":"TORM100531"}`, 400, "invalid_event_type"},
 		{`{"eventType":"seminar","eventID":"TORA100531","seats":0}`, 400, "malformed_request"},
+		{`{"eventType":"seminar","eventID":"TORA100531","quantity":2}`, 400, `unknown field \"quantity\"`},
+		{`{"eventType":"seminar","eventID":42}`, 400, "eventID must be a JSON string"},
+		{`"seminar/TORA100531"`, 400, "An item is a JSON object"},
+		{`{"eventType":"seminar","eventID":"TORA100531","seats":99}`, 400, "at most 100 seats in all"},
 		{showItem, 400, "malformed_request"},
 	} {
 		items := `"items":[` + showItem + "," + test.second + "]"
@@ -98,6 +102,29 @@ func TestRefusalNamesTheItem(t *testing.T) {
 
 	s.expect(404, "PUT "+annOrder, `{"items":[{"eventType":"seminar","eventID":"TORA100531"}]}`, `"item":0`)
 	s.expect(200, "GET "+show, "", `"booked":0,"available":5`)
+}
+
+// TestAdviceFitsPartiesAndOrders shows that no refusal advises what would be refused, too.
+func TestAdviceFitsPartiesAndOrders(t *testing.T) {
+	s := newBoxOffice(t)
+	s = s.through(&watchedCluster{Cluster: s.cluster, level: 3})
+	const ann, bob = "/v1/customers/TORC:ann", "/v1/customers/TORC:bob"
+	const threeInBox = `{"eventType":"seminar","eventID":"TORM100531","seats":3,"category":"box"}`
+
+	s.expect(409, "POST "+bob+"/bookings", threeInBox, "event_full", "too few free seats")
+	s.expect(409, "PUT "+annOrder, `{"items":[`+threeInBox+`]}`, "event_full", "too few free seats")
+	s.expect(409, "POST "+bob+"/waits", showItem, "seats_available", "Enough seats are free")
+
+	s.expect(201, "POST "+bob+"/bookings", showItem)
+	s.expect(409, "POST "+bob+"/bookings", showItem, "already_booked", "to add seats, put an order")
+
+	held := `{"items":[` + showItem + `],"holdSeconds":600}`
+	s.expect(201, "PUT "+annOrder, held)
+	s.expect(409, "POST "+ann+"/bookings", showItem, "already_held", "put or cancel that order")
+	s.expect(404, "DELETE "+ann+"/holds/seminar/TORM100531", "", "not_held", "cancelling the order")
+
+	s.buy(annOrder, showItem)
+	s.expect(409, "PUT "+annOrder, held, "already_booked", "The order is booked")
 }
 
 func TestBadItems(t *testing.T) {
