@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -125,6 +126,7 @@ func (p *program) importFile(ctx context.Context, j *importJob, options importer
 	}
 	defer j.file.Close()
 
+	saveMemory(j.file.Rows)
 	if err := cmp.Or(checkLineOptions(j.file, &options), j.checkRejects()); err != nil {
 		return err
 	}
@@ -153,6 +155,15 @@ func (p *program) importFile(ctx context.Context, j *importJob, options importer
 		err = j.writeRejects()
 	}
 	return j.report.finish(err)
+}
+
+// saveMemory lets the heap of a long import grow less between collections, since the plan keeps something of each row.
+func saveMemory(rows int) {
+	const manyRows, growthPercent = 50_000, 30
+
+	if rows >= manyRows && os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(growthPercent)
+	}
 }
 
 // checkLineOptions refuses the flags that cannot change what a line of NDJSON does.

@@ -132,9 +132,15 @@ type event struct {
 	identity
 }
 
+// noDetails is shared by the events that have none.
+var noDetails dems.Details
+
 func newEvent(view dems.EventView) *event {
 	details, place := view.Body().Details, view.Place()
-	view.Details = &details
+	view.Details = &noDetails
+	if details != noDetails {
+		view.Details = new(details)
+	}
 
 	return &event{view, identity{
 		day:  day{view.Key.TypeString(), view.Key.ID.City, place.Date},

@@ -48,11 +48,11 @@ type Plan struct {
 	usedTypes map[string]bool // the own types of the rows that are imported
 
 	events   map[dems.EventKey]*event // of the cluster, as far as rows may be about them
-	days     map[day][]*event
-	claims   map[dems.EventKey]*wish // the row that each event is
-	retitles int                     // rows with an ID whose event has another title
+	days     map[day][]*event         // only those on which rows without an ID are
+	claims   map[dems.EventKey]*wish  // the row that each event is
+	retitles int                      // rows with an ID whose event has another title
 
-	booked  map[dems.EventKey]guests
+	booked  map[dems.EventKey]*guests
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
@@ -68,7 +68,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	p := &Plan{
 		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(map[dems.EventKey]*event),
-		days: make(map[day][]*event), claims: make(map[dems.EventKey]*wish), booked: make(map[dems.EventKey]guests),
+		days: make(map[day][]*event), claims: make(map[dems.EventKey]*wish), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party),
 	}
 	p.Problems.Headers = reading.Problems
@@ -194,8 +194,12 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		e := newEvent(line.Event)
 		_, named := query.Events[e.Key]
 		mayMatter := named || days[e.day] || stems[maphash.Comparable(seed, stemOf(e.Key))]
-		if mayMatter && p.events[e.Key] == nil {
-			p.events[e.Key] = e
+		if !mayMatter || p.events[e.Key] != nil {
+			return nil
+		}
+
+		p.events[e.Key] = e
+		if days[e.day] {
 			p.days[e.day] = append(p.days[e.day], e)
 		}
 		return nil

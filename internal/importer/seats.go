@@ -9,14 +9,6 @@ import (
 	"dems"
 )
 
-// guests are the customers whom rows book for an event.
-type guests map[dems.UserID]guestState
-
-type guestState struct {
-	booked   bool // the cluster has a booking, or will have one after an earlier row
-	detailed bool // a row says which seats
-}
-
 // guest is a customer at an event.
 type guest struct {
 	event    dems.EventKey
@@ -48,9 +40,11 @@ func isDetailed(command *dems.Command) bool { return command.Party != dems.Party
 
 func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
 	if p.booked[key] == nil {
-		p.booked[key] = make(guests)
+		p.booked[key] = new(guests)
 	}
-	p.booked[key][customer] = guestState{detailed: detailed || p.booked[key][customer].detailed}
+
+	state, _ := p.booked[key].get(customer)
+	p.booked[key].set(customer, guestState{detailed: detailed || state.detailed})
 }
 
 // asksFor reports whether the plan asks for a booking in another city. Otherwise the answer already_booked will do.
@@ -71,7 +65,7 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 			continue
 		}
 
-		for customer, state := range booked {
+		for customer, state := range booked.all() {
 			if p.asksFor(state) {
 				questions = append(questions, dems.Command{Op: dems.GetBooking, Event: key, Customer: customer})
 			}
@@ -118,7 +112,7 @@ var oneSeat = dems.Party{Seats: 1}
 
 // seatsOf returns what a guest has, by category and order.
 func (p *Plan) seatsOf(g guest) []dems.Party {
-	if p.seats[g] == nil && p.booked[g.event][g.customer].booked {
+	if state, _ := p.booked[g.event].get(g.customer); state.booked && p.seats[g] == nil {
 		return []dems.Party{oneSeat}
 	}
 	return p.seats[g]
@@ -126,7 +120,7 @@ func (p *Plan) seatsOf(g guest) []dems.Party {
 
 // noteSeats adds to what a guest has, if a row is about that guest.
 func (p *Plan) noteSeats(g guest, added dems.Party) {
-	state, wanted := p.booked[g.event][g.customer]
+	state, wanted := p.booked[g.event].get(g.customer)
 	if !wanted {
 		return
 	}
@@ -144,14 +138,14 @@ func (p *Plan) noteSeats(g guest, added dems.Party) {
 	}
 
 	state.booked = true
-	p.booked[g.event][g.customer] = state
+	p.booked[g.event].set(g.customer, state)
 }
 
 // compareBooking completes the step of a booking without an order. Seats that a customer has are never changed.
 func (p *Plan) compareBooking(step *Step) {
 	command := &step.Command
 	g := guest{command.Event, command.Customer}
-	state := p.booked[g.event][g.customer]
+	state, _ := p.booked[g.event].get(g.customer)
 
 	step.Expected = dems.Booked
 	if command.Seats == 1 && !p.options.HasOrders() {

@@ -117,6 +117,8 @@ func TestStartsAndEnds(t *testing.T) {
 		"date,time,title,venue\n2031-03-04,TBA,Jazz,NULL":           morning + "|Jazz",
 		"date,slot,time\n2031-03-04,evening,7:30":                   evening + "|19:30",
 		"date,slot,time,end\n2031-03-04,evening,07:30,9:00":         evening + "|19:30|21:00",
+		"date,time,end time\n2031-03-04,19:30:00,21:30:00":          evening + "|19:30|21:30",
+		"date,time,end time\n2031-03-04,19:30:15,21:30:45":          evening + "|19:30|21:30",
 		"date,time,end time\n2031-03-04,7:30 PM,9:30":               evening + "|19:30|21:30",
 		"date,time,end time\n2031-03-04,21:00,1:00":                 evening + "|21:00|01:00",
 		"start\n2031-03-05T00:30:00Z":                               evening + "|19:30",

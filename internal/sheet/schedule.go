@@ -112,14 +112,23 @@ func (p *rowParser) span(c column) when.Span {
 		p.check(c, when.ErrClock)
 	case err != nil:
 		p.check(c, err)
-	case clock%time.Minute != 0 && !(isEnd && clock%time.Minute >= 59*time.Second): // 23:59:59 is the end of a day
-		p.fail(c, "write hours and minutes, without seconds")
 	case clock == when.Day && !isEnd:
 		p.fail(c, "write 00:00 of the next day")
 	default:
+		p.dropSeconds(&span.Start.Clock, isEnd)
+		p.dropSeconds(&span.End.Clock, true)
 		return span
 	}
 	return when.Span{}
+}
+
+// dropSeconds cuts a time to its minute. That is worth no note for an end such as 23:59:59.
+func (p *rowParser) dropSeconds(clock *when.Clock, isEnd bool) {
+	seconds := clock.Time % time.Minute
+	if seconds != 0 && !(isEnd && seconds >= 59*time.Second) {
+		p.reading.note("times are read without their seconds")
+	}
+	clock.Time -= seconds
 }
 
 // checkKinds refuses a time in place of a date, and a date in place of a time.

@@ -45,10 +45,15 @@ func (p *rowParser) readParty() {
 
 // identifier returns a cell with the name of a category or an order. In an export, None and 1.0 are such names.
 func (p *rowParser) identifier(c column) string {
-	if p.exported {
-		return p.text(c)
+	text := p.text(c)
+	if !p.exported {
+		return bareName(text)
 	}
-	return bareName(p.text(c))
+
+	if wholeWithPoint.MatchString(text) {
+		p.reading.note("the table has the header of an export, so names in the column %s keep their .0", p.name(c))
+	}
+	return text
 }
 
 var (
