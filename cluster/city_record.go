@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"dems"
 )
@@ -63,7 +65,7 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 	// A customer is recorded even if the operation is unknown.
 	dst = command.AppendMembers(dst, command.Op.LoggedParameters().With(dems.ParamCustomerID))
 	if dems.ValidKey(command.Key) {
-		dst = strconv.AppendQuote(append(dst, `,"key":`...), command.Key) // as JSON does: it is visible ASCII
+		dst = appendKey(append(dst, `,"key":`...), command.Key)
 	}
 
 	if result.Code != dems.OK {
@@ -86,7 +88,7 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 // appendRecordHead appends the members that every line begins with.
 func appendRecordHead(dst []byte, op string, command *dems.Command, sequence uint64) []byte {
 	dst = append(dst, `{"time":"`...)
-	dst = command.Time.UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
+	dst = appendRecordTime(dst, command.Time)
 	dst = strconv.AppendUint(append(dst, `","seq":`...), sequence, 10)
 	dst = append(dst, `,"op":"`...)
 	dst = append(append(dst, op...), '"')
@@ -96,6 +98,24 @@ func appendRecordHead(dst []byte, op string, command *dems.Command, sequence uin
 		dst = appendUser(dst, `,"for":"`, command.Customer)
 	}
 	return dst
+}
+
+// appendRecordTime appends a time in the layout "2006-01-02T15:04:05.000Z". Package time is several times
+// faster for RFC 3339 than for that.
+func appendRecordTime(dst []byte, t time.Time) []byte {
+	dst = t.UTC().AppendFormat(dst, time.RFC3339)
+	dst = dst[:len(dst)-len("Z")]
+
+	ms := t.Nanosecond() / int(time.Millisecond)
+	return append(dst, '.', '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z')
+}
+
+// appendKey appends a valid idempotency key as a JSON string. It is visible ASCII, so Go quotes it as JSON does.
+func appendKey(dst []byte, key string) []byte {
+	if strings.Contains(key, `"`) || strings.Contains(key, `\`) {
+		return strconv.AppendQuote(dst, key)
+	}
+	return append(append(append(dst, '"'), key...), '"')
 }
 
 func appendUser(dst []byte, name string, user dems.UserID) []byte {
