@@ -137,6 +137,13 @@ func (l *lines) Transform(target, source []byte, atEOF bool) (written, read int,
 			return written, read, transform.ErrShortDst
 		}
 
+		if plain := plainPrefix(rest[:min(len(rest), len(target)-written)]); len(plain) > 0 {
+			written += copy(target[written:], plain)
+			read += len(plain)
+			l.inLine, l.afterCR = true, false
+			continue
+		}
+
 		next := rest[0]
 		l.afterCR = next == '\r'
 		if l.afterCR {
@@ -149,4 +156,14 @@ func (l *lines) Transform(target, source []byte, atEOF bool) (written, read int,
 		read++
 	}
 	return written, read, nil
+}
+
+// plainPrefix returns the bytes before the first CR or LF.
+func plainPrefix(text []byte) []byte {
+	for i, b := range text {
+		if b == '\r' || b == '\n' {
+			return text[:i]
+		}
+	}
+	return text
 }
