@@ -167,17 +167,20 @@ const (
 	hasBefore
 	isCaptioned
 	hasOrders
+	factFlagsEnd
 )
 
 // factResultFields are those of the result that the rest of the fact does not imply.
 func factResultFields(c *Codec, f *Fact) {
-	command, rest := &f.Command, f.Result
-	rest.Sequence, rest.Released, rest.Order = 0, nil, nil
+	command, rest := &f.Command, &f.Result
 
 	var same byte
 	if !c.reading {
-		same = omit(&rest.Booking, command.Event, sameBooking) | omit(&rest.Old, command.OldEvent, sameOld) |
-			omit(&rest.Customer, command.Customer, sameCustomer)
+		written := f.Result
+		written.Sequence, written.Released, written.Order = 0, nil, nil
+		same = omit(&written.Booking, command.Event, sameBooking) | omit(&written.Old, command.OldEvent, sameOld) |
+			omit(&written.Customer, command.Customer, sameCustomer)
+		rest = &written
 	}
 	if f.Before != nil {
 		same |= hasBefore
@@ -189,7 +192,7 @@ func factResultFields(c *Codec, f *Fact) {
 		same |= hasOrders
 	}
 	Byte(c, &same)
-	ResultFields(c, &rest)
+	ResultFields(c, rest)
 	if same&hasBefore != 0 {
 		beforeFields(c, f)
 	}
@@ -200,23 +203,14 @@ func factResultFields(c *Codec, f *Fact) {
 		return
 	}
 
-	f.Result, f.Captioned = rest, same&isCaptioned != 0
+	f.Captioned = same&isCaptioned != 0
 	c.Check(!f.Captioned || command.Op == dems.RemoveEvent, "a caption of no removal")
-	if same&sameBooking != 0 {
-		f.Result.Booking = command.Event
-	}
-	if same&sameOld != 0 {
-		f.Result.Old = command.OldEvent
-	}
-	if same&sameCustomer != 0 {
-		f.Result.Customer = command.Customer
-	}
 
-	again := f.Result
-	canonical := omit(&again.Booking, command.Event, sameBooking) | omit(&again.Old, command.OldEvent, sameOld) |
-		omit(&again.Customer, command.Customer, sameCustomer)
-	c.Check(same&^(hasBefore|isCaptioned|hasOrders) == canonical && rest.Booking == again.Booking && rest.Old == again.Old &&
-		rest.Customer == again.Customer, "a result that repeats its command")
+	isCanonical := same < factFlagsEnd &&
+		putBack(&f.Result.Booking, command.Event, same&sameBooking != 0) &&
+		putBack(&f.Result.Old, command.OldEvent, same&sameOld != 0) &&
+		putBack(&f.Result.Customer, command.Customer, same&sameCustomer != 0)
+	c.Check(isCanonical, "a result that repeats its command")
 	c.Check(rest.Sequence == 0 && rest.Released == nil && rest.Order == nil && !rest.Replayed, "a result that no fact has")
 }
 
@@ -239,4 +233,16 @@ func omit[T comparable](value *T, other T, flag byte) byte {
 
 	*value = zero
 	return flag
+}
+
+// putBack is the inverse of omit. It reports whether omit gives what was read.
+func putBack[T comparable](value *T, other T, isOmitted bool) bool {
+	var zero T
+	if !isOmitted {
+		return *value == zero || *value != other
+	}
+
+	wasEmpty := *value == zero
+	*value = other
+	return wasEmpty && other != zero
 }

@@ -115,7 +115,7 @@ func batchFields(c *Codec, batch *Batch) {
 // command is not checked; Cities.Check does that.
 func CommandFields(c *Codec, command *dems.Command) {
 	first := uint8(command.Op)
-	if command.Extensions() != 0 {
+	if !c.reading && command.Extensions() != 0 {
 		first |= extendedOp
 	}
 	Byte(c, &first)

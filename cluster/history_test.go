@@ -192,3 +192,21 @@ func TestHistoryFindsSegments(t *testing.T) {
 		}
 	}
 }
+
+func TestFactsHaveOneEncoding(t *testing.T) {
+	for _, fact := range exampleFacts(t) {
+		data := cluster.AppendFact(nil, &fact)
+
+		for bit := range 8 * len(data) {
+			changed := bytes.Clone(data)
+			changed[bit/8] ^= 1 << (bit % 8)
+
+			var read cluster.Fact
+			c := cluster.NewReader(changed)
+			cluster.FactFields(c, &read)
+			if c.Finish() == nil && !bytes.Equal(cluster.AppendFact(nil, &read), changed) {
+				t.Fatalf("%q is encoded again in another way", changed)
+			}
+		}
+	}
+}

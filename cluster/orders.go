@@ -114,7 +114,11 @@ func ticketFlags(t *dems.Ticket) (flags byte) {
 }
 
 func ticketFields(c *Codec, t *dems.Ticket) {
-	flags := ticketFlags(t)
+	var flags byte
+	if !c.reading {
+		flags = ticketFlags(t)
+	}
+
 	c.Uint(&t.Number)
 	Byte(c, &flags)
 

@@ -104,7 +104,11 @@ func anyView(r *dems.Result, has func(*dems.EventView) bool) bool {
 
 // ResultFields are the common fields of all results, then those that are not empty.
 func ResultFields(c *Codec, r *dems.Result) {
-	flags := flagsOf(r)
+	var flags uint64
+	if !c.reading {
+		flags = flagsOf(r)
+	}
+
 	Byte(c, &r.Code)
 	Byte(c, &r.Outcome)
 	c.Check(r.Code.Valid() && r.Outcome.Valid(), "unknown code or outcome")
