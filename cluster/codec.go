@@ -52,7 +52,14 @@ func (c *Codec) Finish() error {
 
 // Check records an error unless a condition holds. It does not change what a codec writes.
 func (c *Codec) Check(condition bool, what string) {
-	if condition || c.err != nil {
+	if !condition {
+		c.fail(what)
+	}
+}
+
+// fail records an error, unless there is one. It is apart from Check so that the compiler inlines that.
+func (c *Codec) fail(what string) {
+	if c.err != nil {
 		return
 	}
 	c.err = fmt.Errorf("%s: %w", what, ErrMalformed)
