@@ -139,7 +139,7 @@ func CommandFields(c *Codec, command *dems.Command) {
 func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	switch p {
 	case dems.ParamCustomerID:
-		c.User(&command.Customer)
+		userFields(c, &command.Customer, command.By.Name) // most users ask for themselves
 	case dems.ParamEventID, dems.ParamNewEventID, dems.ParamOldEventID:
 		// An ID is encoded with its type. A type without an ID takes the same eight bytes.
 	case dems.ParamEventType, dems.ParamNewEventType:

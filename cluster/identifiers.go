@@ -14,7 +14,10 @@ var (
 
 // User is for a user: city (3 bytes), role (1) and number (2, little endian), or a mark in place of the
 // number and then the name. It is not checked.
-func (c *Codec) User(u *dems.UserID) {
+func (c *Codec) User(u *dems.UserID) { userFields(c, u, "") }
+
+// userFields are those of Codec.User. A reader allocates nothing for a name that is the likely one.
+func userFields(c *Codec, u *dems.UserID, likely string) {
 	rest := [2]byte{byte(u.Number), byte(u.Number >> 8)}
 	if u.IsOwn() {
 		rest = ownUserMark
@@ -27,7 +30,7 @@ func (c *Codec) User(u *dems.UserID) {
 	}
 
 	if rest == ownUserMark {
-		nameFields(c, &u.Name, dems.MaxOwnNameBytes)
+		userNameFields(c, &u.Name, likely)
 	} else if c.reading {
 		u.Number = binary.LittleEndian.Uint16(rest[:])
 	}
@@ -80,6 +83,22 @@ func (c *Codec) Date(d *dems.Date) {
 func nameFields(c *Codec, name *string, limit int) {
 	Text(c, name, limit)
 	c.Check(*name != "", "an empty name")
+}
+
+func userNameFields(c *Codec, name *string, likely string) {
+	if !c.reading {
+		nameFields(c, name, dems.MaxOwnNameBytes)
+		return
+	}
+
+	var text []byte
+	c.Bytes(&text, dems.MaxOwnNameBytes)
+	c.Check(len(text) > 0, "an empty name")
+
+	*name = likely
+	if string(text) != likely {
+		*name = string(text)
+	}
 }
 
 // nameBytes returns how many bytes the own names and the items of a command take at most, with their lengths.
