@@ -144,14 +144,8 @@ func (l *lines) Transform(target, source []byte, atEOF bool) (written, read int,
 			continue
 		}
 
-		next := rest[0]
-		l.afterCR = next == '\r'
-		if l.afterCR {
-			next = '\n'
-		}
-		l.inLine = next != '\n'
-
-		target[written] = next
+		l.inLine, l.afterCR = false, rest[0] == '\r'
+		target[written] = '\n'
 		written++
 		read++
 	}
