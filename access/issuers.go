@@ -167,8 +167,8 @@ func (e *entry) issuer() (*issuer, error) {
 		}
 	}
 	if e.Prefix != "" && !beginsOwnID(e.Prefix) {
-		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; write a city, C, M, S or D, "+
-			"and a colon, as in TORC:", e.Prefix)
+		return nil, fmt.Errorf("prefix: %q is not the beginning of an own user ID; as in TORC:, write a city, "+
+			"C, M, S or D, and a colon", e.Prefix)
 	}
 	issuer := &issuer{name: e.Issuer, audience: e.Audience, user: e.User, prefix: e.Prefix}
 	issuer.signIn = SignIn{Issuer: e.Issuer, Client: e.Client, Scope: cmp.Or(e.Scope, defaultScope), Audience: e.Audience}
