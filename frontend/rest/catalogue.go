@@ -15,10 +15,11 @@ import (
 // No type is ever removed, and a name that is accepted once always stands for the same type. So the types of the
 // last read serve until a request names another one. Nothing is kept of such a name.
 type knownCatalogue struct {
-	cities  *knownCities
-	cluster catalogueSource
-	reads   *sharedRead[catalogueState]
-	types   atomic.Pointer[[]dems.NamedType] // of the last read
+	cities   *knownCities
+	cluster  catalogueSource
+	reads    *sharedRead[catalogueState]
+	types    atomic.Pointer[[]dems.NamedType] // of the last read; empty before the first
+	hasAsked atomic.Bool                      // a request has had the types read
 }
 
 type catalogueSource interface {
@@ -70,7 +71,22 @@ func (k *knownCatalogue) fresh(ctx context.Context) (catalogueState, error) {
 // get returns the cities and the types as far as they are known, and the wanted cities if the cluster has them.
 func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Catalogue, error) {
 	cities, err := k.cities.get(ctx, wanted...)
+	if err == nil {
+		k.readOnce(ctx)
+	}
 	return dems.Catalogue{Cities: cities, Types: *k.types.Load()}, err
+}
+
+// readOnce has the first request read the types. So the front end knows whether its cluster has own ones
+// before a majority is lost.
+func (k *knownCatalogue) readOnce(ctx context.Context) {
+	if k.hasAsked.Load() || !feature.Has(k.cluster.Standing().Level, feature.Catalogue) || k.hasAsked.Swap(true) {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, newNameTimeout)
+	defer cancel()
+	_, _ = k.fresh(ctx) // without the types, FreshTypes refuses no name on its own
 }
 
 // Cities implements api.Names.
@@ -78,7 +94,8 @@ func (k *knownCatalogue) Cities(ctx context.Context, wanted ...dems.City) (dems.
 	return k.cities.get(ctx, wanted...)
 }
 
-// FreshTypes implements api.Names.
+// FreshTypes implements api.Names. Without a majority, a cluster that has had only the three types is taken to
+// have no others.
 func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, error) {
 	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Catalogue))
 	defer cancel()
@@ -89,6 +106,10 @@ func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, erro
 		return state.Types, nil
 	case !feature.Has(k.cluster.Standing().Level, feature.Catalogue): // the read may have shown a raise
 		return nil, nil
+	}
+
+	if known := *k.types.Load(); len(known) == len(dems.EventTypes) {
+		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
 		"The request names a type that this front end does not know, and no majority says whether it is new; "+

@@ -146,8 +146,8 @@ func TestOnlyUnknownTypesCostARead(t *testing.T) {
 	for range 3 {
 		s.expect(200, "GET /v1/events/plays", "")
 	}
-	if reads := watched.reads.Swap(0); reads != 1 {
-		t.Errorf("%d reads for one new type", reads)
+	if reads := watched.reads.Swap(0); reads != 2 {
+		t.Errorf("%d reads for the first request and one new type", reads)
 	}
 
 	var lines []string
@@ -160,12 +160,34 @@ func TestOnlyUnknownTypesCostARead(t *testing.T) {
 	}
 }
 
+func TestWithoutAMajorityOnlyAClusterWithoutOwnTypesRefusesOne(t *testing.T) {
+	s := newSite(t, 3)
+	synctest.Test(t, func(t *testing.T) {
+		s.t = t
+		expectAfterLoss := func(status int) {
+			watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
+			frontEnd := s.through(watched)
+			frontEnd.expect(200, "GET /v1/events/seminar", "")
+
+			watched.gate = make(chan struct{})
+			frontEnd.expect(status, "GET /v1/events/opera", "")
+		}
+
+		expectAfterLoss(400)
+		s.expect(201, "PUT /v1/types/play", "")
+		expectAfterLoss(503)
+	})
+}
+
 func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
 	s := newSite(t, 3)
 	synctest.Test(t, func(t *testing.T) {
-		watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3, gate: make(chan struct{})}
+		watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
 		s.t = t
 		s = s.through(watched)
+		s.expect(200, "GET /v1/events/seminar", "")
+		watched.reads.Store(0)
+		watched.gate = make(chan struct{})
 
 		var requests sync.WaitGroup
 		requests.Go(func() { s.expect(400, "GET /v1/events/play", "") })
