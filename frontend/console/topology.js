@@ -58,7 +58,8 @@ export class Topology {
     this.question = {
       title: `Raise the level to ${level}?`,
       text: `This is one way: servers before version 0.${level}.0 cannot run in the cluster afterwards. ` +
-        'An old demsctl snapshot save cannot verify its backups, and old Go clients show new error codes as internal. ' +
+        'An old demsctl snapshot save cannot verify its backups, ' +
+        'and old Go clients show new error codes as internal. ' +
         'From level 3 on, they miss own IDs and types in lists and exports, and old relays stop at them.',
       yes: 'Upgrade for good',
       change: {
