@@ -86,9 +86,11 @@ func (c *members) soldSeats() string {
 		c.t.Fatal(err)
 	}
 
-	// An older front end lacks the first two members, and level 1 the third.
-	return strings.NewReplacer(`,"held":0,"waiting":0`, "", `,"revision":1`, "").Replace(string(body))
+	return newerMembers.ReplaceAllString(string(body), "")
 }
+
+// newerMembers matches what an older front end or level 1 lacks in a guest list.
+var newerMembers = regexp.MustCompile(`,"(held":0|waiting":0|checkedIn":0|revision":1|ticket":\d+)`)
 
 // sellSeats books seats on all nodes. It returns a check that another cluster has the same bookings, in
 // the same order and with their keys, and takes a new one.

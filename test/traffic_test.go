@@ -56,7 +56,7 @@ type traffic struct {
 	writers    []*writer
 	every      time.Duration // least time between the requests of a writer; 0: no pause after an answer
 	keepWrites bool          // writers remember their writes
-	older      bool          // a target may be of version 0.1.0
+	unsent     []string      // members of answers that one of the front ends does not send
 	begun      atomic.Int64
 	done       atomic.Int64
 	wrong      problems // answers that differ from the model's
@@ -347,9 +347,7 @@ func (w *writer) ask(as string, operation conformance.Operation) {
 	}
 	w.mu.Unlock()
 	w.traffic.done.Add(1)
-	if w.traffic.older {
-		dropNewerMembers(expected.Body)
-	}
+	dropMembers(expected.Body, w.traffic.unsent)
 	if problem := compare(expected, answer); problem != "" {
 		w.traffic.wrong.add("%v by %s: %s", operation, as, problem)
 	}

@@ -77,23 +77,29 @@ var shortLogs = []string{
 
 // newOlderTraffic is newTrafficFrom for front ends of which one is of a release.
 func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *traffic {
-	tr := &traffic{every: scale(10*time.Millisecond, 0), t: t, targets: targets, run: rand.Text(), older: r.Level < 2}
+	tr := &traffic{every: scale(10*time.Millisecond, 0), t: t, targets: targets, run: rand.Text(), unsent: unsentMembers[r.Level]}
 	return tr.prepare(first, writers)
 }
 
-// dropNewerMembers removes the members from an answer that version 0.1.0 does not send.
-func dropNewerMembers(body any) {
+// unsentMembers are the members of answers that a release does not send, by its level.
+var unsentMembers = map[int][]string{
+	1: {"held", "waiting", "holds", "waits", "released", "checkedIn", "ticket"},
+	2: {"checkedIn", "ticket"},
+}
+
+// dropMembers removes some members from all objects of an answer.
+func dropMembers(body any, names []string) {
 	switch body := body.(type) {
 	case map[string]any:
-		for _, name := range []string{"held", "waiting", "holds", "waits", "released"} {
+		for _, name := range names {
 			delete(body, name)
 		}
 		for _, value := range body {
-			dropNewerMembers(value)
+			dropMembers(value, names)
 		}
 	case []any:
 		for _, value := range body {
-			dropNewerMembers(value)
+			dropMembers(value, names)
 		}
 	}
 }
