@@ -143,7 +143,8 @@ func (v *View) goOn(s *cluster.MemberStatus) Step {
 //
 // A healthy node answers, no majority contradicts its state, and it was not found wrong. The last
 // condition is waived for a replacement by hand, which is the way out when too many nodes were
-// found wrong.
+// found wrong. For a replacement by hand, a node that is being removed does not count: both would go at
+// once, and too few would remain to tell the front ends of that.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	voters, healthy := VotersOf(v.Members), 0
 	if byHand && len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining {
@@ -156,7 +157,8 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 		member := &v.Members[i]
 		status, _ := v.Of(member.ID)
 		wrong := v.Contradicted[member.ID] || !byHand && status.Condition != cluster.Correct && !status.ByHand
-		if member.Suffrage == cluster.Voter && member.ID != id && v.answers(member) && !wrong {
+		leaves := byHand && v.Topology.Site(member.ID).Phase == cluster.Leaving
+		if member.Suffrage == cluster.Voter && member.ID != id && v.answers(member) && !wrong && !leaves {
 			healthy++
 		}
 	}

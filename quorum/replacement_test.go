@@ -183,6 +183,18 @@ func TestCannotSpareByHand(t *testing.T) {
 	}
 }
 
+func TestLeavingNodeCarriesNoReplacementByHand(t *testing.T) {
+	if reason := leaderView("1 2 3 4 5", "n2 silent").CannotSpare("n3", true); reason != "" {
+		t.Errorf("beside a silent node: %s", reason)
+	}
+	if reason := leaderView("1 2 3 4 5-").CannotSpare("n3", true); reason != "" {
+		t.Errorf("beside a leaving node: %s", reason)
+	}
+	if reason := leaderView("1 2 3 4 5-", "n2 silent").CannotSpare("n3", true); !strings.Contains(reason, "2 of the other 4") {
+		t.Errorf("beside both: %q", reason)
+	}
+}
+
 func TestActionNames(t *testing.T) {
 	for action := Wait; action <= Compare; action++ {
 		if action.String() == "unknown" {
