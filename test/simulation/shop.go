@@ -97,6 +97,9 @@ func (o *office) runShop(ctx context.Context) {
 			lines = append(lines, s.command(random))
 		}
 		lines = slices.Concat(lines, s.admission(random), crowd(random))
+		if round%4 == 0 {
+			lines = append(lines, newRules()...)
+		}
 
 		core, skew := o.frontEnd(random)
 		o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)
@@ -276,4 +279,26 @@ func crowd(random *rand.Rand) []dems.Command {
 		add(dems.CancelEvent, number, 0)
 	}
 	return commands
+}
+
+// newRules returns commands that change an event so that the parties who wait for it can never fit.
+func newRules() []dems.Command {
+	event := shopEvent(shopEvents + 1)
+	put := func(details dems.Details) dems.Command {
+		return dems.Command{
+			Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1,
+			Patch: dems.NewPatch(details, dems.ParamCategories),
+		}
+	}
+	ask := func(op dems.Op, number int, seats uint32) dems.Command {
+		customer := shopCustomer(number)
+		return dems.Command{Op: op, By: webshop, Customer: customer, Event: event, Party: dems.Party{Seats: seats}}
+	}
+
+	return []dems.Command{
+		put(dems.Details{SeatsPerCustomer: 2}),
+		ask(dems.BookEvent, 0, 1), ask(dems.JoinWaitlist, 1, 2), ask(dems.JoinWaitlist, 2, 1),
+		put(dems.Details{SeatsPerCustomer: 1}), put(dems.Details{Categories: "stalls=1"}),
+		{Op: dems.RemoveEvent, By: managerOf(event), Event: event, Bookings: dems.CancelBookings},
+	}
 }
