@@ -120,7 +120,7 @@ func (s *state) orderHash(o *order) hash {
 	return h
 }
 
-// setOrder adds an order, or replaces the former one, which may be nil. An order without items is gone.
+// setOrder adds an order that has items, or replaces the former one, which may be nil.
 func (m *Machine) setOrder(former, next *order) {
 	if former == nil {
 		m.orders.add(next, secret(m.sessions.open))
@@ -129,16 +129,17 @@ func (m *Machine) setOrder(former, next *order) {
 		next.number = former.number
 		m.orders.Replace(next.number, next)
 	}
-
-	if len(next.items) > 0 {
-		m.common.add(m.orderHash(next))
-		return
-	}
-	m.orders.byID.Remove(m.orders.hashOf(next.customer, next.id), next.number)
-	m.orders.Remove(next.number)
+	m.common.add(m.orderHash(next))
 }
 
-// replaceItem puts other items, or none, in the place of the one that a lot belongs to.
+func (m *Machine) removeOrder(o *order) {
+	m.common.remove(m.orderHash(o))
+	m.orders.byID.Remove(m.orders.hashOf(o.customer, o.id), o.number)
+	m.orders.Remove(o.number)
+}
+
+// replaceItem puts other items, or none, in the place of the one that a lot belongs to. An order without
+// items is gone.
 func (m *Machine) replaceItem(l *lot, others ...item) {
 	o := m.orderOf(l.seat)
 	at := slices.Index(o.items, item{l.event.number, l.category})
@@ -147,8 +148,14 @@ func (m *Machine) replaceItem(l *lot, others ...item) {
 		return
 	}
 
+	items := slices.Concat(o.items[:at], others, o.items[at+1:])
+	if len(items) == 0 {
+		m.removeOrder(o)
+		return
+	}
+
 	next := new(*o)
-	next.items = slices.Concat(o.items[:at], others, o.items[at+1:])
+	next.items = items
 	m.setOrder(o, next)
 }
 

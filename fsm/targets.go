@@ -17,7 +17,11 @@ type targets struct {
 	removed *event
 	found   []*target // in order
 	shapes  btree.Map[string, *candidates]
-	taken   []*event // those that got a booking
+
+	lastShape shape // of the last call of candidatesFor
+	lastList  *candidates
+
+	taken []*event // those that got a booking
 
 	// The series is the list from which more targets come.
 
@@ -147,12 +151,18 @@ func (t *targets) take(c *customer, lots []lot) *event {
 }
 
 func (t *targets) candidatesFor(wanted *shape) *candidates {
+	if t.lastList != nil && t.lastShape == *wanted { // most customers have what the one before has
+		return t.lastList
+	}
+
 	name := string(wanted[:])
 	list, found := t.shapes.Get(name)
 	if !found {
 		list = new(candidates)
 		t.shapes.Set(name, list)
 	}
+
+	t.lastShape, t.lastList = *wanted, list
 	return list
 }
 
