@@ -143,10 +143,10 @@ func (v *View) goOn(s *cluster.MemberStatus) Step {
 //
 // A healthy node answers, no majority contradicts its state, and it was not found wrong. The last
 // condition is waived for a replacement by hand, which is the way out when too many nodes were
-// found wrong. For a replacement by hand, a node that is being removed does not count: both would go at
-// once, and too few would remain to tell the front ends of that.
+// found wrong. Beside a voter that is not healthy, a node that is being removed does not count for a
+// replacement by hand: if both went at once, too few would remain to tell the front ends of that.
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
-	voters, healthy := VotersOf(v.Members), 0
+	voters, healthy, leaving := VotersOf(v.Members), 0, 0
 	if byHand && len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining {
 		return "a node empties its folder only on the word of two others; remove it, and add another"
 	}
@@ -157,11 +157,21 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 		member := &v.Members[i]
 		status, _ := v.Of(member.ID)
 		wrong := v.Contradicted[member.ID] || !byHand && status.Condition != cluster.Correct && !status.ByHand
-		leaves := byHand && v.Topology.Site(member.ID).Phase == cluster.Leaving
-		if member.Suffrage == cluster.Voter && member.ID != id && v.answers(member) && !wrong && !leaves {
-			healthy++
+		isOther := member.Suffrage == cluster.Voter && member.ID != id
+		if !isOther || !v.answers(member) || wrong {
+			continue
+		}
+
+		healthy++
+		if v.Topology.Site(member.ID).Phase == cluster.Leaving {
+			leaving++
 		}
 	}
+
+	if byHand && healthy < len(voters)-1 {
+		healthy -= leaving
+	}
+
 	// A node in quarantine counts as well, because it does in the proof of the removal.
 	nodes := max(len(voters), len(v.Topology.Nodes(cluster.Joined, cluster.Leaving)))
 	if needed := Majority(nodes); healthy < needed {
