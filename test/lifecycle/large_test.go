@@ -12,13 +12,14 @@ import (
 	"dems/node"
 )
 
-// TestRemovalOfVeryManyOwnIDs has results and a segment of more than 64 MiB, which no short IDs can have.
+// TestRemovalOfVeryManyOwnIDs follows a removal of the longest IDs through a backup into the feed. At full scale
+// it takes gigabytes of memory, and has results and a segment of more than 64 MiB, which no short IDs can have.
 func TestRemovalOfVeryManyOwnIDs(t *testing.T) {
-	if os.Getenv("DEMS_RELIABILITY") != "full" {
-		t.Skip("it takes gigabytes of memory; set DEMS_RELIABILITY=full")
+	customers := 2000
+	if os.Getenv("DEMS_RELIABILITY") == "full" {
+		customers = 400_000
 	}
 
-	const customers = 400_000
 	run(t, 3, func(config *node.Config) { config.SnapshotThreshold = 150 }, func(s *site) {
 		longest := func(number int) string { return fmt.Sprintf("%064x", number) }
 		typeName := longest(0)[:dems.MaxTypeNameBytes]
@@ -28,7 +29,7 @@ func TestRemovalOfVeryManyOwnIDs(t *testing.T) {
 		s.do(dems.Command{Op: dems.AddType, By: director, Event: from.WithID(dems.EventID{})})
 		for _, key := range []dems.EventKey{from, to} {
 			command := dating(15)
-			command.Event, command.Capacity = key, customers
+			command.Event, command.Capacity = key, uint32(customers)
 			s.do(command)
 		}
 
