@@ -28,6 +28,10 @@ func TestAgainstModel(t *testing.T) {
 			for c.operations < operations/4 {
 				c.step()
 			}
+			// This refusal is so rare that the short run of the race detector can miss it.
+			for c.codes[dems.InvalidCapacity] == 0 && c.operations < operations {
+				c.step()
+			}
 			c.enough()
 		})
 	}
