@@ -52,7 +52,8 @@ func (e *event) categoryNamed(name string) category {
 	return unknownCategory
 }
 
-// sells reports whether a new seat can have a category. Where an event has categories, it needs one.
+// sells reports whether a new seat can have a category. An event with categories sells no seat
+// without one.
 func (e *event) sells(c category) bool {
 	if c == noCategory {
 		return len(e.quotas) == 0

@@ -30,7 +30,7 @@ func (p *program) seatsOperation(op dems.Op, use, short, example string,
 	return command
 }
 
-// readParty parses --seats and --category. What is not given is zero.
+// readParty parses --seats and --category. A flag that is absent leaves its field zero.
 func readParty(flags *pflag.FlagSet) (party dems.Party, err error) {
 	if flags.Changed("seats") {
 		text, _ := given(flags, "seats")

@@ -23,7 +23,7 @@ const (
 	mostJoining = 20_000
 )
 
-// fate is what becomes of a customer's held order.
+// fate is the way in which a customer's held order ends.
 type fate uint8
 
 const (

@@ -129,7 +129,7 @@ func sendTickets(ctx context.Context, api *client.Client, o order, send func(dem
 	return ctx.Err()
 }
 
-// mail stands for the mail with the ticket's code. Whoever has the code gets in, so it belongs in no log.
+// mail is the place to send the ticket's code to the customer. The code is a secret, so it must not be logged.
 func mail(change dems.Position, _ dems.TicketBody) {
 	fmt.Println("ticket sent for change", change)
 }

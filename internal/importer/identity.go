@@ -23,7 +23,7 @@ type day struct {
 	date      dems.Date
 }
 
-// identity is what tells an event from the others. What is zero is not known.
+// identity has the fields that distinguish an event from the others. A zero field is unknown.
 type identity struct {
 	day
 	slot         dems.Slot

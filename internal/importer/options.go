@@ -7,7 +7,7 @@ import (
 	"dems/internal/sheet"
 )
 
-// Options say how a file is read, and what becomes of rows that are in doubt.
+// Options say how a file is read and how ambiguous rows are handled.
 type Options struct {
 	sheet.Options
 

@@ -7,8 +7,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Hash returns the hash of a number and a name. Whoever chooses the names must not know the seed, or
-// else can choose names that collide.
+// Hash returns the hash of a number and a name. The seed must be secret, or users could choose names
+// that collide.
 func Hash(seed, number uint64, name string) uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	return xxh3.HashStringSeed(name, seed+number*odd)

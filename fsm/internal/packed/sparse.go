@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Sparse maps numbers of at most Max48 to 16 bits. Where most numbers are in use, an entry takes three
-// bytes. It cannot be shared.
+// Sparse maps numbers of at most Max48 to 16 bits. An entry takes three bytes if most numbers are in
+// use. A Sparse cannot be shared.
 type Sparse struct {
 	runs  Map[*run] // by number / runLength; none is empty
 	count int

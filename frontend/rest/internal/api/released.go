@@ -14,7 +14,7 @@ import (
 
 // The Go clients of versions 0.1.0 and 0.2.0 fail on a whole answer if it has an own ID, an own type, or an
 // operation or a reason of level 3. They skip the members seats and orderID, so they would take several seats for
-// one. What has none of these is called short here.
+// one. This file calls a value short if it has none of these.
 
 // IsReleasedClient reports whether a request is from such a client. Later ones add their version to their name.
 func IsReleasedClient(request *http.Request) bool {
