@@ -1,6 +1,8 @@
 // Package console holds the page for people that every front end serves: static files that are
 // embedded as they are. The page is a client of the REST interface and of nothing else.
 //
+// The modules are in folders by reader: visitor, manager, door and operator. Those that several need are in common.
+//
 // console.js makes a Session (session.js) and its views for each user. A view reads through Load (load.js), writes
 // through Action (action.js), and shows the states of both with parts.js. All addresses are relative, so a proxy may
 // serve the page under any path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
@@ -15,6 +17,7 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"io/fs"
 	"mime"
 	"net/url"
 	"path"
@@ -23,7 +26,7 @@ import (
 	"sync"
 )
 
-//go:embed *.html *.css *.js *.svg
+//go:embed *.html *.css *.js *.svg */*.css */*.js
 var embedded embed.FS
 
 // File is one of the files that a browser loads.
@@ -36,10 +39,12 @@ type File struct {
 // files returns every file by name.
 var files = sync.OnceValue(func() map[string]File {
 	all := map[string]File{}
-	entries, _ := embedded.ReadDir(".") // embedded files can always be read
-	for _, entry := range entries {
-		data, _ := embedded.ReadFile(entry.Name())
-		all[entry.Name()] = newFile(mime.TypeByExtension(path.Ext(entry.Name())), data)
+	for _, pattern := range []string{"*.*", "*/*.*"} {
+		names, _ := fs.Glob(embedded, pattern) // the patterns are well-formed
+		for _, name := range names {
+			data, _ := embedded.ReadFile(name) // embedded files can always be read
+			all[name] = newFile(mime.TypeByExtension(path.Ext(name)), data)
+		}
 	}
 	return all
 })
@@ -49,7 +54,7 @@ func newFile(mediaType string, data []byte) File {
 	return File{Type: mediaType, Tag: `"` + hex.EncodeToString(sum[:8]) + `"`, Data: data}
 }
 
-// Find returns a file by its name. The page itself is index.html.
+// Find returns a file by its name, as in "common/api.js". The page itself is index.html.
 func Find(name string) (file File, found bool) {
 	file, found = files()[name]
 	return file, found

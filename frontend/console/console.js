@@ -1,15 +1,15 @@
 // The frame of the console: which view is shown, and to whom.
 
-import {CityView} from './city.js';
-import {ClusterView} from './cluster.js';
-import {Credentials, bearer} from './credentials.js';
-import {EventsView} from './events.js';
-import {Failure, asFailure} from './failure.js';
-import {listen} from './input.js';
-import {mark} from './loom.js';
-import {changed, html, render} from './markup.js';
-import {finishSignIn} from './provider.js';
-import {Session} from './session.js';
+import {CityView} from './manager/city.js';
+import {ClusterView} from './operator/cluster.js';
+import {Credentials, bearer} from './common/credentials.js';
+import {EventsView} from './visitor/events.js';
+import {Failure, asFailure} from './common/failure.js';
+import {listen} from './common/input.js';
+import {mark} from './operator/loom.js';
+import {changed, html, render} from './common/markup.js';
+import {finishSignIn} from './common/provider.js';
+import {Session} from './common/session.js';
 import {WhoView} from './who.js';
 
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
@@ -17,7 +17,7 @@ const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
 /** Frame holds a session and its views. */
 class Frame {
-  /** @type {import('./types.js').View | undefined} */
+  /** @type {import('./common/types.js').View | undefined} */
   shown = undefined;
   #left = new AbortController();
 
@@ -28,7 +28,7 @@ class Frame {
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.cluster = new ClusterView(this.session);
-    /** @type {Record<string, import('./types.js').View>} */
+    /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
       city: new CityView(this.session),
       events: new EventsView(this.session),

@@ -1,18 +1,18 @@
 // The view in which people say who they are.
 
-import {Credentials, bearer} from './credentials.js';
-import {asFailure} from './failure.js';
-import {completeUserID, patterns} from './ids.js';
-import {html} from './markup.js';
-import {choices, loaded, note} from './parts.js';
-import {beginSignIn} from './provider.js';
+import {Credentials, bearer} from './common/credentials.js';
+import {asFailure} from './common/failure.js';
+import {completeUserID, patterns} from './common/ids.js';
+import {html} from './common/markup.js';
+import {choices, loaded, note} from './common/parts.js';
+import {beginSignIn} from './common/provider.js';
 
 export class WhoView {
   title = 'Who are you?';
   /** @type {Record<string, string>} */
   chosen = {role: 'C', city: ''};
 
-  /** @type {import('./types.js').Handlers} */
+  /** @type {import('./common/types.js').Handlers} */
   handlers = {
     choose: (input) => {
       this.chosen[input.name] = input.value;
@@ -30,7 +30,7 @@ export class WhoView {
   };
 
   /**
-   * @param {import('./session.js').Session} session
+   * @param {import('./common/session.js').Session} session
    * @param {(credentials: Credentials, problem?: string) => void} enter begins the next session
    * @param {string} problem why nobody is signed in
    */

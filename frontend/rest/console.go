@@ -23,13 +23,19 @@ func (c *consoleFiles) routes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
+		{method: http.MethodGet, path: "/console/{folder}/{file}", may: everybody, console: true, serve: c.serve},
 	}
 }
 
 // serve serves a file of the console. It reveals nothing, so every page may lead there: identity
 // providers do, and add parameters of their own.
 func (c *consoleFiles) serve(_ context.Context, x *exchange) error {
-	file, found := console.Find(cmp.Or(x.variables["file"], "index.html"))
+	name := cmp.Or(x.variables["file"], "index.html")
+	if folder := x.variables["folder"]; folder != "" {
+		name = folder + "/" + name
+	}
+
+	file, found := console.Find(name)
 	if !found {
 		return &dems.Error{Code: dems.NotFound}
 	}

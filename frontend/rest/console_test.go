@@ -25,7 +25,7 @@ func TestConsole(t *testing.T) {
 	if response.StatusCode != 200 || !strings.Contains(policy, "connect-src 'self' https://id.example.org:8443;") || strings.Contains(policy, "unsafe") {
 		t.Errorf("%d, policy %q", response.StatusCode, policy)
 	}
-	files := regexp.MustCompile(`/console/[a-z]+\.[a-z]+`).FindAllString(body, -1)
+	files := regexp.MustCompile(`/console/[a-z/]+\.[a-z]+`).FindAllString(body, -1)
 	if len(files) < 5 {
 		t.Fatalf("the page names %v", files)
 	}

@@ -1,0 +1,171 @@
+// The choice of a category and a number of seats, for events that have them.
+
+import {focusOn} from './input.js';
+import {html} from './markup.js';
+import {blockedIf} from './parts.js';
+import {aSeat} from './seats.js';
+import {keyOf} from './words.js';
+
+/** @typedef {import('./types.js').Event} Event */
+
+/** Chooser asks which seats are wanted. Then it offers to book them if they are free, and else to wait for them. */
+export class Chooser {
+  /** @type {Event | undefined} as it was when the choice began */
+  #opened = undefined;
+  #seats = 1;
+  #category = '';
+
+  /** @type {import('./types.js').Handlers} */
+  handlers = {
+    party: (form) => this.#read(form),
+    chosen: (form) => this.#submit(form),
+  };
+
+  /** @param {import('../visitor/events.js').EventsView} view */
+  constructor(view) {
+    this.view = view;
+  }
+
+  /** @returns {Event | undefined} the event with its newest counts, while the choice is open */
+  get event() {
+    return this.#opened && (this.view.listed(this.#opened) ?? this.#opened);
+  }
+
+  /**
+   * isNeeded reports whether there is anything to choose. A swap keeps its number of seats.
+   * @param {Event} event
+   */
+  isNeeded(event) {
+    return categoriesOf(event).length > 0 || this.#choosesNumber(event);
+  }
+
+  /** @param {Event} event */
+  #choosesNumber({seatsPerCustomer = 1}) {
+    return seatsPerCustomer > 1 && !this.view.swapping;
+  }
+
+  /** @param {Event} event */
+  open(event) {
+    const isOpen = this.#opened && keyOf(this.#opened) === keyOf(event); // then the fields keep what they hold
+    if (!isOpen) {
+      const roomy = categoriesOf(event).find(([, {available}]) => available >= this.view.seatsWanted);
+      this.#category = roomy?.[0] ?? '';
+      this.#seats = 1;
+    }
+
+    this.#opened = event;
+    focusOn('.chooser :is(select, input)');
+  }
+
+  close() {
+    this.#opened = undefined;
+  }
+
+  /** @param {HTMLFormElement} form */
+  #read(form) {
+    const given = new FormData(form);
+    this.#category = String(given.get('category') ?? '');
+    if (given.has('seats') && form.checkValidity()) {
+      this.#seats = Number(given.get('seats'));
+    }
+  }
+
+  /** @param {HTMLFormElement} form */
+  #submit(form) {
+    this.#read(form);
+    const {event, view} = this;
+    if (!event || view.action.busy) {
+      return undefined;
+    }
+
+    const party = this.#party(event);
+    switch (this.#next(event)) {
+      case 'book':
+        return view.book(event, party);
+      case 'wait':
+        return view.claims.join(event, party);
+      default:
+        return undefined;
+    }
+  }
+
+  /**
+   * party returns what is chosen. A category that the event has lost meanwhile gives way to its first one.
+   * @param {Event} event
+   */
+  #party(event) {
+    const names = categoriesOf(event).map(([name]) => name);
+    const seats = this.#choosesNumber(event) ? this.#seats : this.view.seatsWanted;
+    return {seats, category: names.includes(this.#category) ? this.#category : names.at(0)};
+  }
+
+  /**
+   * next returns what can be done with the chosen seats.
+   * @param {Event} event
+   * @returns {'book' | 'wait' | 'buy' | 'nothing'}
+   */
+  #next(event) {
+    const {seats, category = ''} = this.#party(event);
+    const {available} = category && event.byCategory ? event.byCategory[category] : event;
+    if (available >= seats) {
+      return this.view.needsShop(event) ? 'buy' : 'book';
+    }
+    return this.view.mayWaitFor(event) ? 'wait' : 'nothing';
+  }
+
+  render() {
+    const {event, view} = this;
+    if (!event) {
+      return false;
+    }
+
+    const next = this.#next(event);
+    const seats = aSeat(this.#party(event).seats);
+    const {words, advice} = {
+      book: {words: view.swapping ? 'Swap to this category' : `Book ${seats}`, advice: ''},
+      wait: {words: `Wait for ${seats}`, advice: 'Not enough is free. You can join the waiting list.'},
+      buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
+      nothing: {words: '', advice: 'Not enough is free.'},
+    }[next];
+
+    return html`
+      <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
+        aria-label="Which seats">
+        <p><b>Which seats?</b>${view.label(event)}.</p>
+        <div class="row">${this.#categoryField(event)}${this.#numberField(event)}</div>
+        <p role="status">${advice}</p>
+        <p class="do">
+          ${words && html`<button class="main" data-key="${next}" ${blockedIf(view.action.busy)}>${words}</button>`}
+          <button type="button" class="quiet" data-key="leave" data-do="dismiss">Leave it</button>
+        </p>
+      </form>`;
+  }
+
+  /** @param {Event} event */
+  #categoryField(event) {
+    const {category} = this.#party(event);
+    const options = categoriesOf(event).map(([name, {available}]) => html`
+      <option data-key="${name}" value="${name}" ${name === category && html`selected`}
+        >${name}, ${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</option>`);
+
+    return options.length > 0 && html`
+      <div data-key="category">
+        <label class="lab" for="category">Category</label>
+        <select id="category" name="category">${options}</select>
+      </div>`;
+  }
+
+  /** @param {Event} event */
+  #numberField(event) {
+    return this.#choosesNumber(event) && html`
+      <div data-key="seats">
+        <label class="lab" for="party">Seats, up to ${event.seatsPerCustomer}</label>
+        <input id="party" type="number" name="seats" min="1" max="${event.seatsPerCustomer}" value="1" required>
+      </div>`;
+  }
+}
+
+/** @param {Event} event */
+function categoriesOf({byCategory = {}}) {
+  return Object.entries(byCategory);
+}

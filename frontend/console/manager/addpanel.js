@@ -1,0 +1,223 @@
+// The panel in which a manager adds an event.
+
+import {lanes} from './calendar.js';
+import {nameOf, nounOf, salesWindow} from '../common/captions.js';
+import {isPast, whenInFull} from '../common/dates.js';
+import {Failure, asFailure} from '../common/failure.js';
+import {detailFields, differences, editsIn, membersOf, validate} from './fields.js';
+import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
+import {focusOn} from '../common/input.js';
+import {html} from '../common/markup.js';
+import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
+import {count, firstDate, keyOf, lastDate} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft */
+/** @typedef {{draft: Draft, existing: import('../common/types.js').Event}} Clash */
+
+export class AddPanel {
+  /** @type {Clash | undefined} */
+  clash = undefined;
+  /** @type {import('./fields.js').Texts} */
+  typed = {};
+  eventType = 'seminar';
+  /** name is what is typed as an own ID. Without one, the event gets the short ID of its day and slot. */
+  name = '';
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    create: (form) => this.#create(form),
+    type: (form) => this.#read(form),
+    confirm: () => this.clash && this.#put(this.clash.draft, this.clash.existing),
+    keep: () => {
+      this.clash = undefined;
+      focusOn('#date');
+    },
+  };
+
+  /**
+   * @param {import('./city.js').CityView} view
+   * @param {string} date
+   * @param {string} slot
+   */
+  constructor(view, date, slot) {
+    this.view = view;
+    this.date = date;
+    this.slot = slot;
+  }
+
+  /** @param {HTMLFormElement} form */
+  #read(form) {
+    const given = new FormData(form);
+    this.typed = editsIn(form, {});
+    this.eventType = String(given.get('eventType'));
+    this.name = String(given.get('name') ?? '').trim();
+    this.clash = undefined; // the question was about what the form held before
+    validate(form, this.typed);
+  }
+
+  /** @param {HTMLFormElement} form */
+  async #create(form) {
+    this.#read(form);
+    if (!form.reportValidity() || this.view.session.boxOffice.value === undefined) {
+      return;
+    }
+
+    const given = new FormData(form);
+    const city = this.view.session.homeCity;
+    const {date, ...undated} = this.typed;
+    const members = membersOf(this.name ? this.typed : undated);
+    const draft = {
+      eventType: this.eventType,
+      eventID: this.name ? ownEventID(city, this.name) : shortEventID(city, date, Number(given.get('slot'))),
+      capacity: Number(given.get('capacity')),
+      details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
+    };
+    await this.#put(draft);
+  }
+
+  /**
+   * isFree reports whether there is no such event yet: the request that adds an event also changes one. The calendar
+   * cannot tell, because it may show another month.
+   * @param {Draft} draft
+   */
+  async #isFree(draft) {
+    const answer = await this.view.session.api.get(`/v1/events/${keyOf(draft)}`).catch(asFailure);
+    if (!(answer instanceof Failure)) {
+      this.clash = {draft, existing: answer.event};
+      return false;
+    }
+    if (answer.code !== 'event_not_found') {
+      throw answer;
+    }
+    return true;
+  }
+
+  /**
+   * put adds an event, or changes the one that the manager was asked about. From level 2 on, the cluster refuses if a
+   * colleague was faster, and the manager is asked anew.
+   * @param {Draft} draft
+   * @param {import('../common/types.js').Event} [existing]
+   */
+  #put(draft, existing) {
+    /** @type {Record<string, string>} */
+    const precondition = existing?.revision ? {'If-Match': `"${existing.revision}"`} : {'If-None-Match': '*'};
+    const isConditional = existing ? Boolean(existing.revision) : this.view.session.hasBoxOffice;
+    const isTaken = () => this.#isFree(draft).then((isFree) => !isFree, (error) => !asFailure(error));
+    const seats = count(draft.capacity, 'seat');
+    this.clash = undefined;
+    return this.view.send({
+      what: `Saving ${nameOf(this.view.session, {...draft, ...draft.details})}, with ${seats}`,
+      method: 'PUT',
+      path: `/v1/events/${keyOf(draft)}`,
+      headers: isConditional ? precondition : undefined,
+      body: {...draft.details, capacity: draft.capacity},
+      check: existing ? undefined : () => this.#isFree(draft),
+      refused: (failure) => failure.code === 'precondition_failed' && this.view.panel === this && isTaken(),
+      done: ({outcome, event}) => {
+        if (this.view.panel === this) {
+          this.view.choose(event);
+        }
+        if (outcome !== 'created') {
+          const title = hasDetails(draft) ? 'The event is saved.' : 'The number of seats is changed.';
+          return {title, text: `The event was there already. It now has ${seats}.`};
+        }
+        const sales = salesWindow(event, this.view.session.api.clock.now()) || 'People can book it now.';
+        const text = isPast(event) ? 'Its day is in the past.' : sales;
+        return {title: 'The event is there.', text};
+      },
+    });
+  }
+
+  render() {
+    const {boxOffice, hasCatalogue} = this.view.session;
+    const isKnown = boxOffice.value !== undefined;
+    const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
+    const fields = detailFields(this.typed, {endsFrom, hasTerms: hasCatalogue});
+    const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
+    return html`
+      <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
+        <div class="head">
+          <h2 tabindex="-1">New event</h2>
+          <button type="button" class="quiet" data-do="close">Close</button>
+        </div>
+        <div class="opts">
+          <div>
+            <label class="lab" for="date">When</label>
+            <p class="row">
+              <input id="date" type="date" name="date" value="${this.date}" min="${firstDate}" max="${lastDate}"
+                required autofocus>
+              <span class="pick" role="radiogroup" aria-label="Time of day" ${this.name && html`hidden`}>
+                ${choices('slot', lanes, this.slot)}
+              </span>
+              <span class="small if-invalid">Choose a date in the years 2000 to 2099.</span>
+            </p>
+          </div>
+          ${this.#typeField()}
+          ${hasCatalogue && nameField()}
+          <div data-key="seats">
+            <label class="lab" for="seats">Seats</label>
+            <input id="seats" type="number" name="capacity" min="1" max="1000000" value="30" required>
+          </div>
+          ${details}
+        </div>
+        <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add it</button></p>
+      </form>
+      ${this.clash && this.#question(this.clash)}`;
+  }
+
+  /** typeField is a row of choices while there are only the three types. */
+  #typeField() {
+    const {types} = this.view.session;
+    if (types.length <= 3) {
+      return html`
+        <fieldset data-key="types">
+          <legend>What</legend>
+          <span class="pick">${choices('eventType', Object.fromEntries(types), this.eventType)}</span>
+        </fieldset>`;
+    }
+
+    const options = types.map(([name, label]) => html`
+      <option data-key="${name}" value="${name}" ${name === this.eventType && html`selected`}>${label}</option>`);
+    return html`
+      <div class="fields" data-key="type list">
+        <div><label class="lab" for="type">What</label><select id="type" name="eventType">${options}</select></div>
+      </div>`;
+  }
+
+  /** @param {Clash} clash */
+  #question({draft, existing}) {
+    const name = existing.title ? html`“<bdi>${existing.title}</bdi>”` : 'It';
+    const booked = count(existing.booked, (existing.seatsPerCustomer ?? 1) > 1 ? 'booked seat' : 'booking');
+    const facts = [name, ` has ${count(existing.capacity, 'seat')} and ${booked}.`];
+    const changes = hasDetails(draft) && differences(existing, {...existing, ...draft.details});
+
+    const {session} = this.view;
+    const noun = nounOf(session, draft);
+    const which = isOwn(draft.eventID) ? `with the ID ${draft.eventID}` : `on ${whenInFull(draft)}`;
+    const beside = session.hasCatalogue && ' To add another event beside it, type a new own ID.';
+    return confirmation({
+      title: `There is ${/^[aeiou]/i.test(noun) ? 'an' : 'a'} ${noun} ${which} already.`,
+      text: [facts, beside, changes && [' This would change:', changes]],
+      yes: changes ? 'Change it' : `Change it to ${count(draft.capacity, 'seat')}`,
+      blocked: this.view.action.busy,
+    });
+  }
+}
+
+function nameField() {
+  return html`
+    <div class="fields" data-key="name">
+      <div>
+        <label class="lab" for="name">Own ID, if you want one</label>
+        <input id="name" name="name" pattern="${patterns.eventName}" placeholder="hamlet-0115" autocapitalize="off"
+          title="Up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
+          aria-describedby="naming">
+      </div>
+      <p class="small soft" id="naming">With an own ID, events can run side by side and get a new date.</p>
+    </div>`;
+}
+
+/** @param {Draft} draft */
+function hasDetails({details}) {
+  return Object.keys(details).some((name) => name !== 'capacity');
+}

@@ -1,0 +1,102 @@
+// The download of everybody who has booked an event.
+
+import {doorList, download} from '../common/files.js';
+import {Load} from '../common/load.js';
+import {changed, html} from '../common/markup.js';
+import {blockedIf, note} from '../common/parts.js';
+import {byCustomer, tally} from '../common/seats.js';
+
+/** pageSize is the most that the REST interface allows. */
+const pageSize = 1000;
+
+/** @typedef {import('../common/types.js').Guest} Guest */
+/** @typedef {{event: import('../common/types.js').Event, parties: Guest[]}} Guests One for each customer, order, category. */
+
+/** DoorList saves a file only when it has every page: a list that is cut would turn people away. */
+export class DoorList {
+  /** presses is the question of the load, so no press gets the list of an earlier one. */
+  presses = 0;
+
+  /** @type {Load<number, Guests>} */
+  guests = new Load(() => this.presses || undefined, (_, signal) => this.#load(signal));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {door: () => this.#save()};
+
+  /** @param {import('./eventpanel.js').EventPanel} panel */
+  constructor(panel) {
+    this.panel = panel;
+  }
+
+  async #save() {
+    this.presses++;
+    const loading = this.guests.refresh();
+    changed();
+    await loading;
+
+    if (this.guests.value) {
+      const {event, parties} = this.guests.value;
+      download(`door-${event.eventType}-${event.eventID}.csv`, doorList(event, parties));
+    }
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @returns {Promise<Guests>}
+   */
+  async #load(signal) {
+    const {path, view: {session: {api}}} = this.panel;
+    /** @type {Guest[][]} */
+    const pages = [];
+
+    /** @type {any} */
+    let page = {};
+    do {
+      page = await api.get(`${path}/bookings`, {limit: pageSize, after: page.next}, signal);
+      pages.push(page.bookings);
+    } while (page.next);
+    return {event: page.event, parties: partiesOf(pages.flat())};
+  }
+
+  render() {
+    const {state, value, failure} = this.guests;
+    const isLoading = this.presses > 0 && state === 'loading';
+    const saved = value && `Saved with ${tally(byCustomer(value.parties), 'booking')}.`;
+    const status = isLoading ? 'Loading the list.' : saved;
+
+    return html`
+      <p class="row" data-key="door">
+        <button data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
+        <span class="soft" role="status">${status}</span>
+      </p>
+      ${failure && note({
+        key: 'door',
+        title: 'Could not load the door list, so no file was saved.',
+        text: failure.message,
+        refused: true,
+      })}`;
+  }
+}
+
+/**
+ * partiesOf adds up the seats of a guest list. Those of a booking without an order follow each other. If it comes
+ * again, the customer has cancelled and booked anew while the pages were read, and only the new one counts.
+ * @param {Guest[]} seats
+ */
+function partiesOf(seats) {
+  /** @type {Map<string, Guest>} */
+  const parties = new Map();
+  let last = '';
+
+  for (const {customerID, orderID, category, ticket} of seats) {
+    const key = orderID ? `${customerID} ${orderID} ${category ?? ''}` : customerID;
+    const goesOn = orderID || (ticket && key === last);
+    if (!goesOn) {
+      parties.delete(key);
+    }
+
+    parties.set(key, {customerID, orderID, category, seats: (parties.get(key)?.seats ?? 0) + 1});
+    last = key;
+  }
+  return [...parties.values()];
+}

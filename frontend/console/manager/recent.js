@@ -1,0 +1,177 @@
+// The recent changes of an event as its manager sees them.
+
+import {appointment, moment, nameOf} from '../common/captions.js';
+import {readChanges} from '../common/feed.js';
+import {namedIn} from './fields.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {eventsOf} from '../common/notices.js';
+import {loaded} from '../common/parts.js';
+import {aSeat, byCustomer, partyOf, seatsIn, tally} from '../common/seats.js';
+import {count, eventOf, keyOf, list} from '../common/words.js';
+
+const changesShown = 20;
+
+/** namesShown is how many customers with the same fate are named. More are counted. */
+const namesShown = 3;
+
+/** @type {Record<string, (change: Change) => string>} by operation */
+const deeds = {
+  bookEvent: (change) => `booked${aside(change)}`,
+  cancelEvent: (change) => `cancelled${aside(change)}`,
+  holdSeat: ({seats, category}) => `held ${aSeat(seats)}${aside({category})}`,
+  releaseHold: ({seats, category}) => `released ${aSeat(seats)}${aside({category})}`,
+  joinWaitlist: (change) => `joined the waiting list${aside(change)}`,
+  leaveWaitlist: () => 'left the waiting list',
+  cancelTicket: ({ticket}) => `cancelled ticket ${ticket}`,
+  checkIn: ({ticket}) => `checked in ticket ${ticket}`,
+  undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
+};
+
+/** @type {Record<string, string>} by the outcome and reason of an effect */
+const fates = {
+  'booked waitlist': 'Booked from the waiting list',
+  'held waitlist': 'Offered a seat from the waiting list',
+  'released expired': 'Hold expired',
+  'released event_removed': 'Hold ended',
+  'left monthly_limit': 'Off the waiting list for the monthly limit',
+  'left sales_closed': 'Off the waiting list as sales closed',
+  'left event_removed': 'Off the waiting list',
+  'released order': 'Hold taken over by the order',
+  'left order': 'No longer waiting',
+  'left too_many_seats': 'Off the waiting list for too many seats',
+  'left unknown_category': 'Off the waiting list as the categories changed',
+};
+
+/** @typedef {import('../common/types.js').Change} Change */
+/** @typedef {{id: string, time: string, text: string}} Line */
+/** @typedef {{lines: Line[], cursor?: import('../common/feed.js').Cursor}} Lines The newest is first. */
+
+export class Recent {
+  /** @type {Load<true, Lines>} */
+  changes = new Load(() => this.#exists() || undefined, (_, signal, previous) => this.#load(signal, previous));
+
+  /** @param {import('./eventpanel.js').EventPanel} panel */
+  constructor(panel) {
+    this.panel = panel;
+  }
+
+  /** @returns {boolean} whether the cluster has a change feed */
+  #exists() {
+    return Boolean(this.panel.event?.revision);
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {Lines} [previous]
+   * @returns {Promise<Lines>}
+   */
+  async #load(signal, previous) {
+    const {key, view} = this.panel;
+    const query = {filter: eventOf(key), last: changesShown, cursor: previous?.cursor};
+    const {changes, cursor, hasMore, isFresh} = await readChanges(view.session.api, query, signal);
+
+    const added = changes.slice(-changesShown).reverse().map((change) => {
+      const sentences = [deedOf(view.session, change, key), ...effectsOf(change, key)];
+      return {id: change.id, time: change.time, text: sentences.join(' ')};
+    });
+    const lines = [...added, ...(isFresh ? [] : previous?.lines ?? [])].slice(0, changesShown);
+
+    // In a rush the next load skips to the newest changes.
+    return {lines, cursor: hasMore ? undefined : cursor};
+  }
+
+  render() {
+    const show = (/** @type {Lines} */ {lines}) => lines.length === 0 ? html`<p class="soft">None lately.</p>` : html`
+      <ol>${lines.map(({id, time, text}) => html`
+        <li data-key="${id}">${text} <time class="soft" datetime="${time}">${moment(time)}</time></li>`)}
+      </ol>`;
+
+    return this.#exists() && html`
+      <section class="recent" data-key="recent">
+        <div class="head"><h2>Recent changes</h2></div>
+        ${loaded(this.changes, 'the recent changes', show)}
+      </section>`;
+  }
+}
+
+/**
+ * deedOf says what the operation of a change did to an event.
+ * @param {import('../common/session.js').Session} session
+ * @param {Change} change
+ * @param {string} key of the event
+ */
+function deedOf(session, change, key) {
+  const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
+  const who = by === customerID ? by : `${by}, for ${customerID},`;
+  if (op === 'putOrder' || op === 'cancelOrder') {
+    return orderDeed(who, change, key);
+  }
+
+  const [event, target] = eventsOf(change);
+  const isHere = keyOf(event) === key;
+  const name = (/** @type {import('../common/types.js').Captioned} */ other) => nameOf(session, other);
+
+  switch (op) {
+    case 'addEvent': {
+      const details = namedIn(change).join(', ');
+      const verb = outcome === 'created' ? 'added' : 'saved';
+      const former = before ? ` Before: ${appointment({...event, ...before})}.` : '';
+      return `${by} ${verb} it with ${count(capacity, 'seat')}.${details && ` Set: ${details}.`}${former}`;
+    }
+    case 'removeEvent': {
+      const bookings = byCustomer(affected);
+      const moved = bookings.filter((booking) => keyOf({eventType: event.eventType, ...booking}) === key);
+      const arrivals = moved.length > 0 ? `, which moved ${tally(moved, 'booking')} here` : '';
+      return isHere ?
+        `${by} removed it with ${tally(bookings, 'booking')}.` :
+        `${by} removed ${name({...event, title, date})}${arrivals}.`;
+    }
+    case 'swapEvent':
+      return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}${aside(change)}.`;
+    case 'closeSales':
+      return 'Sales closed.';
+    default:
+      return isHere && op in deeds ? `${who} ${deeds[op](change)}.` : '';
+  }
+}
+
+/**
+ * orderDeed says what an order has of an event after a change, and what it has given up.
+ * @param {string | undefined} who
+ * @param {Change} change
+ * @param {string} key of the event
+ */
+function orderDeed(who, {op, outcome, orderID, order, dropped = []}, key) {
+  const [has, lost] = [order?.items ?? [], dropped].map((items) => seatsIn(items.filter((one) => keyOf(one) === key)));
+  if (op === 'cancelOrder') {
+    return `${who} ${outcome} order ${orderID} with ${aSeat(lost)} here.`;
+  }
+
+  const givenUp = lost > 0 ? `, and gave up ${aSeat(lost)}` : '';
+  return `${who} ${outcome} order ${orderID} with ${has > 0 ? aSeat(has) : 'no seat'} here${givenUp}.`;
+}
+
+/**
+ * aside names seats in brackets, unless they are one plain seat.
+ * @param {import('../common/types.js').Party} party
+ */
+function aside(party) {
+  const words = partyOf(party);
+  return words && ` (${words})`;
+}
+
+/**
+ * effectsOf returns a sentence for each fate that a change brought to holds and waits of an event.
+ * @param {Change} change
+ * @param {string} key of the event
+ */
+function effectsOf({effects = []}, key) {
+  const here = effects.filter((effect) => keyOf(effect) === key);
+  return Object.entries(fates).flatMap(([kind, words]) => {
+    const parties = byCustomer(here.filter(({outcome, reason}) => `${outcome} ${reason}` === kind));
+    const names = parties.map(({customerID, seats}) => customerID + aside({seats}));
+    const who = names.length > namesShown ? tally(parties, 'customer') : list(names);
+    return names.length > 0 ? [`${words}: ${who}.`] : [];
+  });
+}

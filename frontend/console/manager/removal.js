@@ -1,0 +1,311 @@
+// The step in which a manager removes an event, and first sees what that does to its bookings.
+
+import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
+import {isPast, whenBeside, whenInFull} from '../common/dates.js';
+import {focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
+import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
+import {Targets} from './targets.js';
+import {keyOf, list} from '../common/words.js';
+
+/** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
+const planLifetime = 10_000;
+
+const fates = {
+  rebook: 'Move people to another event',
+  cancel: 'Cancel all bookings',
+  refuse: 'Only if nobody has booked',
+};
+
+/** @typedef {import('../common/types.js').Affected} Affected */
+/** @typedef {import('../common/types.js').Event} Event */
+
+/**
+ * @typedef {object} Plan What a removal with rebooking would do.
+ * @property {Event} [to] the one target; without it the cluster chooses
+ * @property {Affected[]} affected all bookings, one for each customer
+ * @property {{event: Event, bookings: Affected[]}[]} moves where they would go
+ * @property {import('../common/types.js').Effect[]} released the holds and waits that would end
+ * @property {string} [basis] what was known when the plan was made
+ */
+
+export class Removal {
+  isOpen = false;
+  fate = 'rebook';
+  /** @type {{revision?: number, titles: string[], isRepeated?: boolean} | undefined} what is to be confirmed */
+  asked = undefined;
+
+  /** @type {Load<string, Plan>} */
+  plan = new Load(() => this.#question(), (_, signal, previous) => this.#load(signal, previous));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    removal: () => {
+      this.isOpen = true;
+      this.fate = isPast(this.panel.shown) ? 'cancel' : 'rebook'; // who was at an event wants no seat at the next one
+      focusOn('[data-key=removal] h2');
+    },
+    stay: () => {
+      this.isOpen = false;
+      this.asked = undefined;
+      this.targets.chosen = undefined;
+      focusOn('[data-do=removal]');
+    },
+    fate: (input) => {
+      this.fate = input.value;
+      this.asked = undefined;
+    },
+    target: (select) => {
+      this.targets.choose(select.value);
+      this.asked = undefined;
+    },
+    findTarget: (input) => {
+      this.targets.search = input.value.replaceAll('\t', ' ').trim();
+    },
+    remove: () => {
+      this.asked = {revision: this.panel.event?.revision, titles: titlesIn(this.plan.value)};
+      this.panel.editor.overtaken = undefined;
+    },
+  };
+
+  /** @param {import('./eventpanel.js').EventPanel} panel */
+  constructor(panel) {
+    this.panel = panel;
+    this.targets = new Targets(this);
+  }
+
+  /** @returns {boolean} whether the manager can name the event that takes the bookings */
+  get choosesTarget() {
+    const {view, event} = this.panel;
+    return this.isOpen && this.fate === 'rebook' && view.session.hasCatalogue && Boolean(event?.booked);
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.plan.watch(800, signal);
+    this.targets.candidates.watch(3000, signal);
+  }
+
+  /** @returns {string | undefined} what decides the target */
+  #question() {
+    if (!this.isOpen) {
+      return undefined;
+    }
+
+    const {chosen} = this.targets;
+    if (!this.choosesTarget || chosen === null) {
+      return 'the cluster';
+    }
+    return chosen ? keyOf(chosen) : 'a proposal';
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {Plan} [previous]
+   * @returns {Promise<Plan>}
+   */
+  async #load(signal, previous) {
+    const {shown, details, view} = this.panel;
+    const chosen = this.choosesTarget ? this.targets.chosen : null;
+
+    // A preview names every booking, so it is too long to be asked for each time.
+    const known = [details.value, view.events.value, this.asked?.isRepeated && this.asked.titles];
+    const basis = JSON.stringify([known, Math.floor(Date.now() / planLifetime)]);
+    if (previous?.basis === basis) {
+      return previous;
+    }
+
+    const plan = await this.#preview(chosen ?? undefined, signal);
+    const keepsTitle = plan.moves.length > 0 && plan.moves.every(({event}) => haveSameTitle(event, shown));
+    const proposal = chosen === undefined && !keepsTitle && await this.targets.propose(seatsIn(plan.affected), signal);
+    return {...(proposal ? await this.#preview(proposal, signal) : plan), basis};
+  }
+
+  /**
+   * preview reads the targets themselves, because the answer lacks their times, and before level 3 their titles.
+   * @param {Event | undefined} to
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<Plan>}
+   */
+  async #preview(to, signal) {
+    const {path, view: {session: {api}}} = this.panel;
+    const query = {bookings: 'rebook', to: to && keyOf(to)};
+    /** @type {Partial<Plan>} */
+    const {affected: parties = [], released = []} = await api.get(`${path}/removal`, query, signal);
+    const affected = byCustomer(parties);
+
+    const moves = [];
+    for (const bookings of groupBy(affected.filter(isMoved), (booking) => this.#targetOf(booking))) {
+      const {event} = await api.get(`/v1/events/${this.#targetOf(bookings[0])}`, {}, signal);
+      moves.push({event, bookings});
+    }
+    return {to, affected, moves, released};
+  }
+
+  /**
+   * @param {Affected} booking
+   * @returns {string} the key of the event to which it moves
+   */
+  #targetOf({eventType = this.panel.shown.eventType, eventID}) {
+    return keyOf({eventType, eventID});
+  }
+
+  /** remove sends the removal that the manager has confirmed. */
+  async remove() {
+    const {asked, panel, plan: {value: plan}} = this;
+    if (!asked || !plan) {
+      return;
+    }
+
+    // Consent to remove an empty event does not cover a booking that has come since.
+    const fate = plan.affected.length + plan.released.length === 0 ? 'refuse' : this.fate;
+    const to = fate === 'rebook' && plan.to ? `&to=${encodeURIComponent(keyOf(plan.to))}` : '';
+    this.asked = undefined;
+    await panel.view.send({
+      what: `Removing ${nameOf(panel.view.session, panel.shown)}`,
+      method: 'DELETE',
+      path: `${panel.path}?bookings=${fate}${to}`,
+      headers: asked.revision ? {'If-Match': `"${asked.revision}"`} : undefined,
+      check: fate === 'rebook' ? () => this.#hasShownTitles(plan, asked) : undefined,
+      done: ({affected = [], released = []}) => {
+        if (panel.view.panel === panel) {
+          panel.view.open(undefined);
+        }
+        return {title: 'The event is removed.', text: report(byCustomer(affected), released)};
+      },
+    });
+  }
+
+  /**
+   * hasShownTitles asks the manager again if seats have changed so that somebody would get a title that was not named.
+   * @param {Plan} plan
+   * @param {{revision?: number, titles: string[]}} asked
+   */
+  async #hasShownTitles({to}, asked) {
+    const titles = titlesIn(await this.#preview(to));
+    if (titles.every((title) => asked.titles.includes(title))) {
+      return true;
+    }
+
+    this.asked = {...asked, titles, isRepeated: true};
+    await this.plan.refresh();
+    return false;
+  }
+
+  /** fatesByCustomer returns a function that says what would become of a booking, or none outside this step. */
+  fatesByCustomer() {
+    const plan = this.plan.value;
+    if (!plan) {
+      return undefined;
+    }
+
+    const names = new Map(plan.moves.map(({event}) => [keyOf(event), this.#name(event)]));
+    const moves = new Map(plan.affected.map((booking) => [booking.customerID, names.get(this.#targetOf(booking))]));
+    return (/** @type {string} */ customer) => {
+      if (this.fate === 'refuse') {
+        return html`<span>keeps the seat</span>`;
+      }
+      const target = this.fate === 'rebook' && moves.get(customer);
+      return target ? html`<span>→ ${target}</span>` : html`<span class="loses">loses the seat</span>`;
+    };
+  }
+
+  /** @param {Event} target */
+  #name(target) {
+    const {shown, view} = this.panel;
+    const type = target.eventType !== shown.eventType && view.session.typeLabel(target.eventType);
+    const rest = [type, whenBeside(target, shown)].filter(Boolean).join(', ');
+    return target.title ? html`<bdi>${target.title}</bdi>, ${rest}` : rest;
+  }
+
+  render() {
+    if (!this.isOpen) {
+      return html`
+        <p class="step" data-key="step"><button class="quiet" data-do="removal">Remove this event…</button></p>`;
+    }
+
+    return html`
+      <section data-key="removal">
+        <div class="head">
+          <h2 tabindex="-1">Remove this event</h2>
+          <button class="quiet" data-do="stay">Go back</button>
+        </div>
+        <fieldset class="opts">
+          <legend class="gone">What to do with the bookings</legend>
+          ${choices('fate', fates, this.fate, 'fate')}
+        </fieldset>
+        ${this.choosesTarget && this.targets.render()}
+        ${loaded(this.plan, 'what the removal would do', (plan) => this.#consequences(plan))}
+      </section>`;
+  }
+
+  /** @param {Plan} plan */
+  #consequences({affected, moves, released}) {
+    const {shown, event, details, view} = this.panel;
+    const isKept = (/** @type {Affected} */ booking) => this.fate === 'rebook' && isMoved(booking);
+    const moved = affected.filter(isKept);
+    const cancelled = affected.filter((booking) => !isKept(booking));
+    const isRefused = this.fate === 'refuse' && (affected.length > 0 || Boolean(event?.held));
+    const isPossible = !isRefused && details.state === 'loaded' && this.plan.state === 'loaded';
+    const inNumbers = `Remove it, move ${moved.length}, cancel ${cancelled.length}`;
+    const words = affected.length > 0 && !isRefused ? inNumbers : 'Remove it';
+
+    const effect = affected.length > 0 ? `${tally(moved)} will be moved, ${tally(cancelled)} cancelled. ` : '';
+    const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
+    const others = endsOthers ? 'Held orders end with their seats of other events. ' : '';
+    const ends = released.length > 0 ? `${endings(released)} will end. ${others}` : '';
+    const targets = moved.length > 0 && moves.map((move) => this.#move(move));
+    const name = [shown.title, whenInFull(shown)].filter(Boolean).join(', ');
+    const again = this.asked?.isRepeated && 'Seats have changed, so people would get another title. Look again. ';
+    const question = this.asked && isPossible && confirmation({
+      title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
+      text: [again, `${name}. ${effect}`, targets, `${ends}This cannot be undone.`],
+      yes: `Remove it with ${tally(affected, 'booking')}`,
+      blocked: view.action.busy,
+    });
+
+    return html`
+      ${targets && html`<p class="moves" data-key="moves">${targets}</p>`}
+      ${ends && html`
+        <p class="row" data-key="ends">${isRefused ? 'Bookings and holds prevent the removal.' : ends}</p>`}
+      <p class="row" data-key="remove">
+        <button data-do="remove" ${!isPossible && html`disabled`} ${blockedIf(view.action.busy)}>${words}</button>
+      </p>
+      ${question}
+      <p class="small soft">Seats may change until you confirm. Then you see what really happened.</p>`;
+  }
+
+  /** @param {{event: Event, bookings: Affected[]}} move */
+  #move({event, bookings}) {
+    const tag = !haveSameTitle(event, this.panel.shown) && html`<small class="tag">another title</small>`;
+    return html`<span class="move">${tally(bookings)} to ${this.#name(event)} ${tag}</span>`;
+  }
+}
+
+/** @param {Affected} booking */
+function isMoved({outcome}) {
+  return outcome === 'rebooked';
+}
+
+/** @param {Plan} [plan] */
+function titlesIn(plan) {
+  return plan?.moves.map(({event}) => event.title ?? '') ?? [];
+}
+
+/**
+ * report says what a removal has done.
+ * @param {Affected[]} affected
+ * @param {import('../common/types.js').Effect[]} released
+ */
+function report(affected, released) {
+  const moved = affected.filter(isMoved);
+  const titles = new Set(moved.flatMap(({title}) => title ? [`“${title}”`] : []));
+  const sentences = [
+    `${tally(moved, 'booking')} moved, ${tally(affected.filter((booking) => !isMoved(booking)))} cancelled.`,
+    titles.size > 0 && `People now have seats for ${list([...titles])}.`,
+    released.length > 0 && `${endings(released)} ended.`,
+  ];
+  return sentences.filter(Boolean).join(' ');
+}

@@ -1,0 +1,143 @@
+// The events to which a manager can move the bookings of a removed one.
+
+import {readEvents} from '../common/browse.js';
+import {haveSameTitle} from '../common/captions.js';
+import {firstDayFrom, startOf, whenBeside} from '../common/dates.js';
+import {cityOf, isOwn} from '../common/ids.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded} from '../common/parts.js';
+import {keyOf, today} from '../common/words.js';
+
+/** othersShown is how many events with other titles are offered. The search finds the rest. */
+const othersShown = 50;
+
+/** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {import('../common/types.js').EventPage} EventPage */
+/** @typedef {{repeats: Event[], others: Event[]}} Candidates Repeats have the title of the removed event. */
+
+/** Targets is the choice of the one event that takes the bookings. It needs level 3. */
+export class Targets {
+  /** @type {Event | null | undefined} null for the cluster's own choice; undefined until the manager has chosen */
+  chosen = undefined;
+  /** search is a part of a title or venue. */
+  search = '';
+
+  /** @type {Load<{q: string}, Candidates>} */
+  candidates = new Load(
+    () => this.removal.choosesTarget ? {q: this.search} : undefined,
+    ({q}, signal) => this.#load(q, signal));
+
+  /** @param {import('./removal.js').Removal} removal */
+  constructor(removal) {
+    this.removal = removal;
+    this.panel = removal.panel;
+  }
+
+  /** @param {string} key of an offered event, or empty */
+  choose(key) {
+    this.chosen = this.#offered().find((event) => keyOf(event) === key) ?? null;
+  }
+
+  /**
+   * propose returns a later event with the same title: the first that has room for everybody, or else the roomiest.
+   * @param {number} seats
+   * @param {AbortSignal} signal
+   * @returns {Promise<Event | undefined>}
+   */
+  async propose(seats, signal) {
+    const later = (await this.#repeats(signal)).filter((event) => startOf(event) >= startOf(this.panel.shown));
+    return later.find(({available}) => available >= seats) ?? later.sort((a, b) => b.available - a.available)[0];
+  }
+
+  /**
+   * repeats returns the coming events that have the same type and title, and a free seat.
+   * @param {AbortSignal} signal
+   */
+  async #repeats(signal) {
+    const {shown, key, view} = this.panel;
+    if (!shown.title) {
+      return [];
+    }
+
+    const query = {...this.#query(), eventType: shown.eventType, q: shown.title};
+    const {events} = await readEvents(view.session.api, query, signal, 1);
+    return events.filter((event) => haveSameTitle(event, shown) && keyOf(event) !== key);
+  }
+
+  #query() {
+    return {city: cityOf(this.panel.shown.eventID), from: today(), available: 'true'};
+  }
+
+  /**
+   * @param {string} q
+   * @param {AbortSignal} signal
+   * @returns {Promise<Candidates>}
+   */
+  async #load(q, signal) {
+    const {shown, key, view} = this.panel;
+    const repeats = await this.#repeats(signal);
+    const from = q ? today() : firstDayFrom(shown, today());
+
+    /** @type {EventPage} */
+    const page = await view.session.api.get('/v1/events', {...this.#query(), from, q, limit: othersShown}, signal);
+    const taken = new Set([key, ...repeats.map(keyOf)]);
+    return {repeats, others: page.events.filter((event) => !taken.has(keyOf(event)))};
+  }
+
+  /** @returns {Event | undefined} what the manager has chosen, or else what is proposed */
+  get #current() {
+    return this.chosen === undefined ? this.removal.plan.value?.to : this.chosen ?? undefined;
+  }
+
+  /** offered has the current target even if the search does not find it. */
+  #offered() {
+    const candidates = this.candidates.value;
+    const found = candidates ? [...candidates.repeats, ...candidates.others] : [];
+    const current = this.#current;
+    const isMissing = current && !found.some((event) => keyOf(event) === keyOf(current));
+    return isMissing ? [current, ...found] : found;
+  }
+
+  render() {
+    const {shown} = this.panel;
+    const offered = this.#offered();
+    const isRepeat = (/** @type {Event} */ event) => Boolean(event.title) && haveSameTitle(event, shown);
+    const automatic = isOwn(shown.eventID) ? 'Later events with this title' : 'Later events of this type, any title';
+
+    return html`
+      <div class="fields" data-key="targets">
+        <div>
+          <label class="lab" for="target">Move them to</label>
+          <select id="target" data-change="target">
+            <option data-key="automatic" value="" ${!this.#current && html`selected`}>${automatic}</option>
+            ${this.#group('The same title', offered.filter(isRepeat))}
+            ${this.#group('Other events', offered.filter((event) => !isRepeat(event)))}
+          </select>
+        </div>
+        <div>
+          <label class="lab" for="targetSearch">Find other events for that list</label>
+          <input id="targetSearch" type="search" data-input="findTarget" value="${this.search}" maxlength="200"
+            placeholder="Title or venue" autocomplete="off">
+        </div>
+      </div>
+      ${this.candidates.failure && loaded(this.candidates, 'the other events', () => false)}`;
+  }
+
+  /**
+   * @param {string} label
+   * @param {Event[]} events
+   */
+  #group(label, events) {
+    const {shown, view} = this.panel;
+    const current = this.#current && keyOf(this.#current);
+    const options = events.map((event) => {
+      const name = event.title ?? view.session.typeLabel(event.eventType);
+      const parts = [name, whenBeside(event, shown), event.venue, `${event.available.toLocaleString('en')} free`];
+      return html`
+        <option data-key="${keyOf(event)}" value="${keyOf(event)}" ${keyOf(event) === current && html`selected`}
+          >${parts.filter(Boolean).join(', ')}</option>`;
+    });
+    return events.length > 0 && html`<optgroup data-key="${label}" label="${label}">${options}</optgroup>`;
+  }
+}

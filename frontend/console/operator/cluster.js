@@ -1,0 +1,331 @@
+// The operator's view: every node's answers side by side, and the replacement of a wrong one.
+
+import {abreast, compare, isSilent} from './compare.js';
+import {Controls} from './controls.js';
+import {Failure} from '../common/failure.js';
+import {incidentList} from './incidents.js';
+import {Load, always} from '../common/load.js';
+import {loom} from './loom.js';
+import {changed, html} from '../common/markup.js';
+import {measure, sparks} from './meter.js';
+import {loaded} from '../common/parts.js';
+import {Player, stepOf, steps, tell} from './story.js';
+import {Tape} from './tape.js';
+import {repeat} from '../common/time.js';
+import {Topology} from './topology.js';
+import {list} from '../common/words.js';
+
+/** @typedef {import('./compare.js').Status} Status */
+/** @typedef {import('../common/types.js').NodeStatus} NodeStatus */
+
+/**
+ * @typedef {object} History
+ * @property {import('../common/types.js').Incident[]} incidents
+ * @property {import('./story.js').Story[]} stories
+ * @property {number} seen the last incident that was there before somebody looked
+ */
+
+export class ClusterView {
+  title = 'Cluster';
+  player = new Player();
+
+  /** @type {Load<boolean, Status>} */
+  status = new Load(always, (_, signal, previous) => this.#loadStatus(signal, previous));
+  /** @type {Load<boolean, History>} */
+  history = new Load(always, (_, signal, previous) => this.#loadHistory(signal, previous));
+  /** @type {Load<boolean, import('./meter.js').Meter>} */
+  meter = new Load(always, async (_, signal, previous) => {
+    const metrics = await this.session.api.ask('GET', '/metrics', {signal, as: 'text'});
+    return measure(metrics, performance.now(), previous);
+  });
+
+  /** @param {import('../common/session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+    this.tape = new Tape(session.api, () => this.player.held);
+    this.controls = new Controls(session);
+    this.topology = new Topology(session, this.status);
+
+    // Both parts have a confirmation and an outcome. A button belongs to the part in which it stands.
+    const shared = (/** @type {string} */ name) => (/** @type {Element} */ button) => {
+      const part = button.closest('.topology') ? this.topology : this.controls;
+      return part.handlers[name](button);
+    };
+    const closing = (/** @type {string} */ name) => (/** @type {Element} */ button) => {
+      button.closest('section')?.querySelector('h2')?.focus({preventScroll: true}); // the button goes with its note
+      return shared(name)(button);
+    };
+
+    /** @type {import('../common/types.js').Handlers} */
+    this.handlers = {
+      ...this.controls.handlers,
+      ...this.topology.handlers,
+      confirm: shared('confirm'),
+      keep: closing('keep'),
+      dismiss: closing('dismiss'),
+      step: (button) => {
+        this.player.held = true;
+        this.player.step = Number(button.value);
+      },
+      pause: () => {
+        this.player.held = !this.player.held;
+      },
+    };
+  }
+
+  /** @param {AbortSignal} signal */
+  start(signal) {
+    this.player = new Player();
+    this.status.watch(250, signal);
+    this.history.watch(500, signal);
+    this.meter.watch(1000, signal);
+    this.tape.watch(signal);
+    repeat(250, signal, () => this.#play());
+    signal.addEventListener('abort', () => this.controls.sample.stop());
+  }
+
+  /** columns returns what is shown of each node. */
+  columns() {
+    return this.status.value ? compare(this.status.value, this.tape.rows, this.player) : [];
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {Status} [previous]
+   */
+  async #loadStatus(signal, previous) {
+    /** @type {{nodes?: NodeStatus[], leader: string, level?: number}} */
+    const {nodes, leader, level} = await this.session.api.get('/v1/cluster', {}, signal);
+    if (!nodes?.length) {
+      throw new Failure('This front end has not reached any node yet.', 503, 'unavailable');
+    }
+
+    this.controls.follow(nodes, leader);
+    document.documentElement.style.setProperty('--nodes', String(nodes.length));
+    return {nodes, leader, level, abreast: abreast(nodes, previous?.abreast)};
+  }
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {History} [previous]
+   */
+  async #loadHistory(signal, previous) {
+    const known = previous?.incidents ?? [];
+    const last = known.at(-1)?.sequence ?? 0;
+    const page = await this.session.api.get('/v1/incidents', {from: last + 1}, signal);
+    const incidents = known.concat(page.incidents ?? []);
+    return {incidents, stories: tell(incidents), seen: previous?.seen ?? incidents.at(-1)?.sequence ?? 0};
+  }
+
+  /** play tells the story of the last node that was convicted while somebody looked. */
+  #play() {
+    /** @type {History} */
+    const {incidents, stories, seen} = this.history.value ?? {incidents: [], stories: [], seen: 0};
+    const conviction = incidents.filter(({kind, sequence}) => kind === 'conviction' && sequence > seen).at(-1);
+    const story = conviction && stories.find((one) => one.incidents.includes(conviction));
+    if (story?.times[stepOf.outvoted]) { // else an operator asked for it
+      this.player.follow(story, performance.now());
+    }
+
+    this.player.advance(performance.now());
+    changed();
+  }
+
+  render() {
+    const status = this.status.value;
+    if (!status) {
+      return html`<h1>Cluster</h1>${loaded(this.status, 'the nodes', () => '')}`;
+    }
+
+    const columns = this.columns();
+    return html`
+      ${this.#headline(status.nodes, columns)}
+      <div class="two">
+        <div>
+          <div>${this.#stage()}${problems(status.nodes)}${this.topology.reminder(status)}</div>
+          <div>${loom(columns, status.leader, this.tape)}</div>
+          ${this.topology.render(status)}
+        </div>
+        <div class="side">
+          ${this.#noticed(status.nodes)}
+          <section>
+            <div class="head"><h2>Incidents</h2></div>
+            ${loaded(this.history, 'the incidents', ({stories}) => incidentList(stories))}
+          </section>
+          ${this.session.changesCluster && this.controls.render(status)}
+        </div>
+      </div>`;
+  }
+
+  /**
+   * @param {NodeStatus[]} nodes
+   * @param {import('./compare.js').Column[]} columns
+   */
+  #headline(nodes, columns) {
+    const [say, why] = this.#news(nodes) ?? condition(nodes, columns);
+    const {wrong, failed} = this.meter.value ?? {};
+    return html`
+      <div class="say">
+        <div aria-live="polite"><h1>${say}</h1><p>${why}</p></div>
+        <dl>
+          <div><dt>wrong answers outvoted</dt><dd>${wrong?.toLocaleString('en') ?? '–'}</dd></div>
+          <div>
+            <dt>requests that failed</dt><dd class="${failed ? 'bad' : ''}">${failed?.toLocaleString('en') ?? '–'}</dd>
+          </div>
+        </dl>
+      </div>`;
+  }
+
+  /**
+   * news returns a headline and its explanation if something matters more than the condition of single nodes.
+   * @param {NodeStatus[]} nodes
+   */
+  #news(nodes) {
+    const {failure} = this.status;
+    const {shown, step} = this.player;
+    const stale = 'What you see is the last that it said.';
+
+    if (failure && (failure.code || !failure.isOutage)) {
+      return ['This front end does not show the nodes.', `${failure.message} ${stale}`];
+    }
+    if (failure) {
+      return ['This front end does not answer.', `${stale} Clients use another front end.`];
+    }
+
+    const survivors = nodes.filter((node) => node.problems?.some(({code}) => code === 'survivor'));
+    if (survivors.length > 0) {
+      const advice = 'Start them with their own folders or, if those are lost, use demsd recover.';
+      return [`Keep the data of ${names(survivors)}.`, `Too many other nodes are empty for a majority. ${advice}`];
+    }
+
+    if (!hasMajority(nodes)) {
+      return [
+        'No majority, so no answers.',
+        'Requests wait or are refused, and none is guessed. It goes on by itself when a majority is back.',
+      ];
+    }
+    if (shown) {
+      const cast = {...shown, others: names(membersOf(nodes).filter(({id}) => id !== shown.node))};
+      return [steps[step].say(cast), steps[step].why(cast)];
+    }
+
+    const keepers = nodes.filter((node) => node.problems?.some(({code}) => code === 'rolled_back'));
+    if (keepers.length > 0) {
+      const advice = `Save them from ${names(keepers)} with demsd recover.`;
+      return ['Acknowledged operations were lost.', `Data folders have returned from an earlier moment. ${advice}`];
+    }
+    return undefined;
+  }
+
+  #stage() {
+    const {story, shown, step, held} = this.player;
+    const seconds = shown ? (shown.times[stepOf.back] - shown.times[stepOf.outvoted]) / 1000 : 0;
+    const took = seconds > 0 && `Slowed down. In reality, all of this took ${seconds.toFixed(2)} s.`;
+    return html`
+      <div class="stage">
+        <p>${took || 'What happens to a node that is wrong:'}</p>
+        <p class="do">${this.controls.drillButtons()}<button data-do="pause">${held ? 'Go on' : 'Pause'}</button></p>
+      </div>
+      <ol class="story">${steps.map(({name, look}, index) => html`
+        <li class="${index <= step && 'done'} ${look}">
+          <button data-do="step" value="${index}" ${!story?.times[Math.max(index, stepOf.outvoted)] && html`disabled`}
+            ${step === index && html`aria-current="step"`}>${name}</button>
+        </li>`)}</ol>`;
+  }
+
+  /** @param {NodeStatus[]} nodes */
+  #noticed(nodes) {
+    const fails = this.meter.value?.failures.some(Boolean) || !hasMajority(nodes);
+    return html`
+      <section>
+        <div class="head">
+          <h2>What clients notice</h2>
+          <b>${this.meter.state === 'loaded' && (fails ? 'Requests fail' : 'Nothing')}</b>
+        </div>
+        ${loaded(this.meter, 'the metrics', sparks)}
+      </section>`;
+  }
+}
+
+/** @param {{id: string}[]} nodes */
+function names(nodes) {
+  return list(nodes.map(({id}) => id));
+}
+
+/** @param {NodeStatus} node */
+function isAway(node) {
+  return isSilent(node) || node.state === 'replacing';
+}
+
+/** @param {NodeStatus[]} nodes */
+function hasMajority(nodes) {
+  const members = membersOf(nodes);
+  return members.filter(isAway).length * 2 < members.length;
+}
+
+/**
+ * membersOf leaves out the nodes that are being added, which count for no majority yet.
+ * @param {NodeStatus[]} nodes
+ */
+function membersOf(nodes) {
+  return nodes.filter(({phase}) => phase !== 'joining');
+}
+
+/**
+ * condition returns a headline about the nodes that most need attention, and its explanation.
+ * @param {NodeStatus[]} nodes
+ * @param {import('./compare.js').Column[]} columns
+ */
+function condition(nodes, columns) {
+  const healthy = nodes.filter(({state}) => state === 'healthy');
+  const goOn = `${names(healthy)} ${healthy.length === 1 ? 'goes' : 'go'} on.`;
+  const rest = healthy.length * 2 > membersOf(nodes).length ? goOn : 'No majority of the nodes is healthy.';
+
+  const banned = nodes.find(({state, suffrage}) => state === 'incorrect' && suffrage === 'none');
+  if (banned) {
+    const advice = 'Find out why, then replace it: it gets a fresh copy and votes again.';
+    return [`${banned.id} is kept out.`, `It was wrong too often. ${rest} ${advice}`];
+  }
+
+  const away = membersOf(nodes).find((node) => isAway(node) && node.phase !== 'leaving');
+  if (away) {
+    return [`${away.id} is away.`, `${rest} When ${away.id} is back, it catches up by itself.`];
+  }
+
+  const odd = columns.filter(({look}) => look === 'odd' || look === 'guilty');
+  if (odd.length > 0) {
+    return [`${names(odd)} did not agree.`, 'Clients get only answers that a majority shares.'];
+  }
+
+  const joining = nodes.find(({phase}) => phase === 'joining');
+  if (joining) {
+    const next = isSilent(joining) ? `Start it at ${joining.address}, or remove it.` : 'It votes once it is checked.';
+    return [`${joining.id} is being added.`, `${rest} ${next}`];
+  }
+
+  const leaving = nodes.find(({phase}) => phase === 'leaving');
+  if (leaving) {
+    return [`${leaving.id} is being removed.`, 'It hands over if it leads. Then it stops, and keeps its data folder.'];
+  }
+
+  const troubled = nodes.filter((node) => node.problems?.length || node.state !== 'healthy');
+  if (troubled.length > 0) {
+    return [`${names(troubled)} ${troubled.length === 1 ? 'needs' : 'need'} attention.`, `${rest} The cause is below.`];
+  }
+
+  if (nodes.length === 1) {
+    return [`${nodes[0].id} is alone.`, 'No other node checks its answers, or keeps a copy of its data.'];
+  }
+  return [
+    `All ${nodes.length} agree.`,
+    `Every request is worked out ${nodes.length} times, by ${names(nodes)}. ` +
+      'Clients get the answer that a majority shares.',
+  ];
+}
+
+/** @param {NodeStatus[]} nodes */
+function problems(nodes) {
+  const items = nodes.flatMap((node) => (node.problems ?? []).map(({code, detail}) => html`
+    <li><b>${node.id || node.address}</b> <span>${detail} <span class="id">${code}</span></span></li>`));
+  return items.length > 0 && html`<ul class="note problems" data-key="problems" aria-label="Problems">${items}</ul>`;
+}

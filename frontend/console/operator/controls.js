@@ -1,0 +1,162 @@
+// What an operator can do to the cluster.
+
+import {Action} from '../common/action.js';
+import {download} from '../common/files.js';
+import {html} from '../common/markup.js';
+import {blockedIf, choices, confirmation, outcome} from '../common/parts.js';
+import {Sample} from './sample.js';
+
+const faults = {'wrong-results': 'wrong answers', 'wrong-state': 'altered data', 'slow': 'slow', 'mute': 'silent'};
+
+export class Controls {
+  /** @type {Record<string, string>} what to act on, and how to break it */
+  chosen = {node: '', fault: 'wrong-results'};
+  isConfirming = false;
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    choose: (input) => {
+      this.chosen[input.name] = input.value;
+      this.isConfirming = false;
+    },
+    lie: (button) => this.#break(button.value || this.chosen.fault),
+    mend: () => this.#send('Ending the drills', 'Every node is told to behave again.', 'DELETE', '/v1/faults'),
+    sample: () => (this.sample.isRunning ? this.sample.stop() : this.sample.start()),
+    lead: () => {
+      const {node} = this.chosen;
+      return this.#send(`Letting ${node} lead`, `${node} leads.`, 'POST', '/v1/cluster/leader', {to: node});
+    },
+    replace: () => {
+      this.isConfirming = true;
+    },
+    keep: () => {
+      this.isConfirming = false;
+    },
+    confirm: () => {
+      const {node} = this.chosen;
+      this.isConfirming = false;
+      return this.#send(`Replacing ${node}`, `${node} is being replaced.`, 'POST', `/v1/cluster/nodes/${node}/replace`);
+    },
+    backup: () => this.action.send({
+      what: 'Saving a backup',
+      method: 'GET',
+      path: '/v1/snapshot',
+      as: 'backup',
+      once: true,
+      done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
+    }),
+    dismiss: () => this.action.dismiss(),
+  };
+
+  /** @param {import('../common/session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+    this.action = new Action(session.api);
+    this.sample = new Sample(session);
+  }
+
+  /**
+   * follow chooses a node if none is chosen, or the chosen one has left.
+   * @param {import('../common/types.js').NodeStatus[]} nodes
+   * @param {string} leader
+   */
+  follow(nodes, leader) {
+    if (!nodes.some(({id}) => id && id === this.chosen.node)) {
+      const follower = nodes.find(({id, state}) => state === 'healthy' && id !== leader);
+      this.chosen.node = (follower ?? nodes[0]).id;
+      this.isConfirming = false;
+    }
+  }
+
+  /** @param {string} kind */
+  async #break(kind) {
+    const {node} = this.chosen;
+    const result = `${node} is told to misbehave. It shows with the next requests.`;
+    await this.#send(`Breaking ${node}`, result, 'POST', '/v1/faults', {node, kind});
+    if (this.action.state === 'done') {
+      this.sample.start();
+    }
+  }
+
+  /**
+   * @param {string} what
+   * @param {string} result
+   * @param {string} method
+   * @param {string} path
+   * @param {object} [body]
+   */
+  #send(what, result, method, path, body) {
+    return this.action.send({what, method, path, body, once: true, done: () => ({title: result})});
+  }
+
+  /** drillButtons stand above the story that they start. */
+  drillButtons() {
+    return html`
+      ${this.session.runsDrills && html`
+        <button class="main" data-do="lie" value="wrong-results"
+          ${blockedIf(this.action.busy)}>Make ${this.chosen.node} lie</button>`}
+      ${this.sample.isPossible && html`
+        <button data-do="sample">${this.sample.isRunning ? 'Stop samples' : 'Sample bookings'}</button>`}`;
+  }
+
+  /** @param {import('./compare.js').Status} status */
+  render({nodes, leader}) {
+    const {node} = this.chosen;
+    const names = Object.fromEntries(nodes.map(({id}) => [id, id]));
+    const others = nodes.filter(({id, state}) => id !== node && state === 'healthy').length;
+    const leads = node === leader && html`<button data-do="lead" disabled>${node} leads</button>`;
+    return html`
+      <section>
+        <div class="head">
+          <h2 tabindex="-1">Act on</h2>
+          <span class="pick" role="radiogroup" aria-label="Node">${choices('node', names, node, 'choose')}</span>
+        </div>
+        <div class="acts">
+          ${outcome(this.action)}
+          <div>
+            <p>Writes wait for some milliseconds, none fails.</p>${leads || this.#button('lead', `Let ${node} lead`)}
+          </div>
+          <div>
+            <p>It is emptied and gets a fresh copy. The others go on.</p>${this.#button('replace', `Replace ${node}`)}
+          </div>
+          ${this.isConfirming && confirmation({
+            title: `Empty ${node}?`,
+            text: `Healthy nodes until it is back: ${others} of ${nodes.length}.`,
+            yes: `Empty and replace ${node}`,
+            blocked: this.action.busy,
+          })}
+          ${this.session.runsDrills && this.#drills()}
+          <div><p>Everything, as a majority confirms it.</p>${this.#button('backup', 'Save a backup')}</div>
+        </div>
+      </section>`;
+  }
+
+  #drills() {
+    const options = Object.entries(faults).map(([kind, words]) => html`
+      <option value="${kind}" ${kind === this.chosen.fault && html`selected`}>Drill: ${words}</option>`);
+    return html`
+      <div>
+        <select name="fault" aria-label="What to break" data-change="choose">${options}</select>
+        ${this.#button('lie', `Break ${this.chosen.node}`)}
+      </div>
+      <div><p>End every drill.</p>${this.#button('mend', 'Mend all')}</div>`;
+  }
+
+  /**
+   * @param {string} handler
+   * @param {string} words
+   */
+  #button(handler, words) {
+    return html`<button data-do="${handler}" ${blockedIf(this.action.busy)}>${words}</button>`;
+  }
+}
+
+/**
+ * saveBackup has the browser save a backup, and returns the name of the file.
+ * @param {Blob} content
+ */
+function saveBackup(content) {
+  const name = `dems-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.backup`;
+  download(name, content);
+  return name;
+}

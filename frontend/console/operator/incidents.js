@@ -1,0 +1,57 @@
+// What has happened to the cluster, in words.
+
+import {html} from '../common/markup.js';
+import {stepOf} from './story.js';
+import {clock, count} from '../common/words.js';
+
+const storiesShown = 8;
+const dateFormat = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium'});
+
+/** @typedef {import('./story.js').Story} Story */
+
+/** @param {Story[]} stories */
+export function incidentList(stories) {
+  if (stories.length === 0) {
+    return html`<p class="soft">None so far.</p>`;
+  }
+  return html`<ol class="inc">${stories.slice(0, storiesShown).map(item)}</ol>`;
+}
+
+/** @param {Story} story */
+function item(story) {
+  const {key, incidents, times} = story;
+  const [{time, kind: first, by: author}] = incidents;
+  const date = dateFormat.format(new Date(time));
+  const records = incidents.map(({sequence, kind, by, detail}) => html`
+    <span>${sequence} ${kind}${by && ` by ${by}`}: ${detail}</span>`);
+
+  return html`
+    <li data-key="${key}">
+      <time datetime="${time}">${clock(time)}${date !== dateFormat.format() && html`<br>${date}`}</time>
+      <div class="${times[stepOf.convicted] && 'was'}">
+        <p>${sentence(story)}</p>
+        ${first === 'change' && author && html`<p class="id">by ${author}</p>`}
+        ${records.length > 1 && html`
+          <details><summary>${count(records.length, 'record')}</summary><div class="raw">${records}</div></details>`}
+      </div>
+    </li>`;
+}
+
+/** @param {Story} story */
+function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) {
+  if (!times[stepOf.convicted]) {
+    return {
+      'leader-change': `${node} ${detail}.`,
+      'suspicion': `${node} does not answer.`,
+      'no-majority': 'The nodes did not agree, so there was no answer.',
+    }[kind] ?? [node, detail].filter(Boolean).join(': ');
+  }
+
+  const cause = times[stepOf.outvoted] ? 'wrong and convicted' : 'replaced by hand';
+  const ending = {
+    [stepOf.convicted]: 'It was found right again.',
+    [stepOf.emptied]: 'It stays out until it is replaced by hand.',
+    [stepOf.back]: `It was emptied, and is back as incarnation ${incarnation + 1}.`,
+  }[end];
+  return `${node} was ${cause}. ${times[end] ? ending : ''}`;
+}

@@ -1,0 +1,137 @@
+// The bookings of a customer, with their tickets. Codes are only ever text on the page.
+
+import {caption, kindOf, moment} from '../common/captions.js';
+import {daysInFull, isPast} from '../common/dates.js';
+import {allowance} from './limit.js';
+import {html} from '../common/markup.js';
+import {blockedIf, loaded, note, pastTag} from '../common/parts.js';
+import {groupBy, partyOf} from '../common/seats.js';
+import {count, keyOf} from '../common/words.js';
+
+/** @typedef {import('./events.js').EventsView} EventsView */
+/** @typedef {import('../common/types.js').Booking} Booking */
+/** @typedef {import('../common/types.js').Ticket} Ticket */
+
+/** @param {EventsView} view */
+export function bookingsOf(view) {
+  const {bookingFor, schedule, session, customer, listing, claims} = view;
+  return html`
+    <section class="bookings" data-key="bookings">
+      <div class="head">
+        <h2 tabindex="-1">${bookingFor ? `Bookings of ${bookingFor}` : 'Your bookings'}</h2>
+        <span class="soft">${schedule.value?.bookings.length}</span>
+      </div>
+      ${loaded(schedule, 'the bookings', ({bookings}) => {
+        const coming = bookings.filter((booking) => !isPast(booking));
+        const past = bookings.filter(isPast);
+        return html`
+          ${allowance(session, customer, listing.month, [...bookings, ...claims.holds])}
+          <ul class="tickets">${[...coming, ...past].map((booking) => entry(view, booking))}</ul>`;
+      })}
+    </section>`;
+}
+
+/**
+ * @param {EventsView} view
+ * @param {Booking} booking
+ */
+function entry(view, booking) {
+  const key = keyOf(booking);
+  const isPicked = view.swapping && keyOf(view.swapping) === key;
+  const isGiven = view.giving && keyOf(view.giving) === key;
+
+  return html`
+    <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
+      <p><b>${daysInFull(booking)}</b> ${pastTag(booking)}</p>
+      ${caption(booking)}
+      <p>${kindOf(view.session, booking)} <span class="id">${booking.eventID}</span></p>
+      ${booking.tickets && [seatLines(booking.tickets), ticketList(booking.tickets)]}
+      ${isGiven ? question(view, booking) : buttons(view, booking)}
+    </li>`;
+}
+
+/**
+ * seatLines has a line for each order and category, and one for those who are in.
+ * @param {Ticket[]} tickets
+ */
+function seatLines(tickets) {
+  const groups = groupBy(tickets, ({orderID = '', category = ''}) => `${orderID} ${category}`);
+  const parties = groups.map((group) => {
+    const words = partyOf({...group[0], seats: group.length});
+    return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
+  });
+
+  const inside = tickets.filter(({checkedIn}) => checkedIn).length;
+  const checkIns = inside > 0 && (inside === tickets.length ? 'Checked in' : `${inside} checked in`);
+  return [...parties, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);
+}
+
+/** @param {Ticket[]} tickets */
+function ticketList(tickets) {
+  const lines = tickets.map(({ticket, code, category, checkedIn}) => html`
+    <li data-key="${ticket}">
+      ${[`Ticket ${ticket}`, category, checkedIn && `checked in ${moment(checkedIn)}`].filter(Boolean).join(', ')}
+      <code>${code}</code>
+    </li>`);
+
+  return html`
+    <details class="codes small" data-key="codes">
+      <summary>${tickets.length === 1 ? 'Code' : 'Codes'} for the door</summary>
+      <ul>${lines}</ul>
+    </details>`;
+}
+
+/**
+ * @param {EventsView} view
+ * @param {Booking} booking
+ */
+function question(view, {seats = 1}) {
+  const blocked = blockedIf(view.action.busy);
+  const them = seats === 1 ? 'it' : 'them';
+  return note({
+    key: 'give',
+    title: seats === 1 ? 'Give this seat back?' : `Give all ${count(seats, 'seat')} back?`,
+    text: `Somebody else can have ${them} at once.`,
+    buttons: html`
+      <button class="main" data-do="give" ${blocked}>Give ${them} back</button>
+      <button class="quiet" data-do="keep" autofocus ${blocked}>Keep ${them}</button>`,
+  });
+}
+
+/**
+ * @param {EventsView} view
+ * @param {Booking} booking
+ */
+function buttons(view, booking) {
+  const key = keyOf(booking);
+  const label = view.label(booking);
+  const {offered, why} = changesOf(view, booking);
+
+  const changes = offered.map((words) => html`
+    <button class="quiet" data-key="${words}" data-do="${words.toLowerCase()}" value="${key}"
+      aria-label="${words} ${label}" ${blockedIf(view.action.busy)}>${words}</button>`);
+  const toCalendar = view.session.hasBoxOffice && !isPast(booking) && html`
+    <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${label}"
+      >Add to calendar</button>`;
+  return html`${why && html`<p class="small soft" data-key="why">${why}</p>`}<p class="do">${changes}${toCalendar}</p>`;
+}
+
+/**
+ * changesOf returns the changes of a booking that the cluster would accept from the user, and why the others are not.
+ * @param {EventsView} view
+ * @param {Booking} booking
+ * @returns {{offered: string[], why?: string}}
+ */
+function changesOf(view, booking) {
+  const {tickets = []} = booking;
+  if (tickets.some(({checkedIn}) => checkedIn) && view.session.role !== 'manager') {
+    return {offered: [], why: 'After a check-in, only a manager can change this booking.'};
+  }
+  if (view.needsShop(booking)) {
+    return {offered: [], why: 'To change or cancel this booking, ask the shop.'};
+  }
+  if (tickets.some(({orderID}) => orderID)) {
+    return {offered: ['Cancel'], why: 'Seats of an order are exchanged where they were ordered.'};
+  }
+  return {offered: ['Swap', 'Cancel']};
+}

@@ -1,0 +1,272 @@
+// A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
+
+import {caption, duration, kindOf} from '../common/captions.js';
+import {daysInFull} from '../common/dates.js';
+import {catchFocus, focusOn} from '../common/input.js';
+import {html} from '../common/markup.js';
+import {blockedIf, confirmation} from '../common/parts.js';
+import {groupBy, partyOf} from '../common/seats.js';
+import {eventOf, keyOf} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').EventKey} EventKey */
+/** @typedef {import('../common/types.js').Hold} Hold */
+/** @typedef {import('../common/types.js').Wait} Wait */
+/** @typedef {'row' | 'ticket'} Place Where a button stands. */
+
+const main = html`class="main"`;
+const quiet = html`class="quiet"`;
+
+/** Claims is the part of the customer's view that joins and leaves lists, and books and releases holds. */
+export class Claims {
+  /** @type {{key: string, place: Place} | undefined} the list that is to be left, once that is confirmed */
+  leaving = undefined;
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    join: (button) => {
+      const event = eventOf(button.value);
+      this.view.askedAt = button.value;
+      return this.view.asksForSeats(event) || this.join(event);
+    },
+    leave: (button) => {
+      this.view.dropIntentions();
+      this.leaving = {key: button.value, place: button.dataset.place};
+    },
+    confirm: () => this.leaving && this.#leave(this.leaving),
+    take: (button) => this.#sendFromSide('Booking', 'POST', 'bookings', eventOf(button.value)),
+    release: (button) => this.#sendFromSide('Releasing', 'DELETE', `holds/${button.value}`, eventOf(button.value)),
+    takeOrder: (button) => this.#bookOrder(button.value),
+    releaseOrder: (button) => this.#sendOrder('Releasing', button.value, 'DELETE', '?state=held'),
+  };
+
+  /** @param {import('./events.js').EventsView} view */
+  constructor(view) {
+    this.view = view;
+  }
+
+  /** @returns {Hold[]} */
+  get holds() {
+    return this.view.schedule.value?.holds ?? [];
+  }
+
+  /** @returns {Wait[]} */
+  get waits() {
+    return this.view.schedule.value?.waits ?? [];
+  }
+
+  /** @param {EventKey} event */
+  holdOn(event) {
+    return this.holds.find((hold) => keyOf(hold) === keyOf(event));
+  }
+
+  /** @param {EventKey} event */
+  waitOn(event) {
+    return this.waits.find((wait) => keyOf(wait) === keyOf(event));
+  }
+
+  /** stay withdraws the question about leaving, and returns the focus to the button that raised it. */
+  stay() {
+    const {leaving} = this;
+    this.leaving = undefined;
+    if (leaving) {
+      focusOn(`[data-do=leave][data-place=${leaving.place}][value="${leaving.key}"]`);
+    }
+  }
+
+  /**
+   * @param {EventKey} event
+   * @param {import('../common/types.js').Party} [party] if there was a choice
+   */
+  async join(event, party) {
+    const body = {eventType: event.eventType, eventID: event.eventID, ...party};
+    await this.view.send(`Joining the waiting list of ${this.view.label(event, party)}`, 'POST', 'waits', body);
+    catchFocus(`.ev button[value="${keyOf(event)}"]`);
+  }
+
+  /**
+   * bookOrder confirms a held order with the items that the page shows.
+   * @param {string} id
+   */
+  #bookOrder(id) {
+    const held = this.holds.filter(({orderID}) => orderID === id);
+    const items = held.map(({eventType, eventID, seats, category}) => ({eventType, eventID, seats, category}));
+    return this.#sendOrder('Booking', id, 'PUT', '', {items});
+  }
+
+  /**
+   * @param {string} doing
+   * @param {string} id of the order
+   * @param {string} method
+   * @param {string} query
+   * @param {object} [body]
+   */
+  async #sendOrder(doing, id, method, query, body) {
+    this.view.askedAt = '';
+    await this.view.send(`${doing} order ${id}`, method, `orders/${encodeURIComponent(id)}${query}`, body);
+    catchFocus('.bookings h2');
+  }
+
+  /** @param {{key: string, place: Place}} leaving */
+  async #leave({key, place}) {
+    if (place === 'ticket') {
+      await this.#sendFromSide('Leaving the waiting list of', 'DELETE', `waits/${key}`, eventOf(key));
+      return;
+    }
+
+    this.view.askedAt = key;
+    await this.view.send(`Leaving the waiting list of ${this.view.label(eventOf(key))}`, 'DELETE', `waits/${key}`);
+    catchFocus(`.ev button[value="${key}"]`);
+  }
+
+  /**
+   * @param {string} doing
+   * @param {string} method
+   * @param {string} path below the customer's
+   * @param {EventKey} event
+   */
+  async #sendFromSide(doing, method, path, event) {
+    this.view.askedAt = '';
+    await this.view.send(`${doing} ${this.view.label(event)}`, method, path, method === 'POST' ? event : undefined);
+    catchFocus('.bookings h2');
+  }
+
+  /** @param {EventKey} event */
+  joinButton(event) {
+    return this.#button('join', 'Join the waiting list', event);
+  }
+
+  /**
+   * @param {EventKey} event
+   * @param {Place} place
+   */
+  leaveButton(event, place) {
+    const style = place === 'ticket' && quiet;
+    return this.#button('leave', 'Leave the waiting list', event, html`${style} data-place="${place}"`);
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} words
+   * @param {EventKey} event
+   * @param {unknown} [attributes]
+   */
+  #button(name, words, event, attributes) {
+    return html`
+      <button data-do="${name}" value="${keyOf(event)}" ${attributes} ${blockedIf(this.view.action.busy)}
+        aria-label="${words}: ${this.view.label(event)}">${words}</button>`;
+  }
+
+  /**
+   * standing says in a row of the listing what the customer has of the event.
+   * @param {EventKey} event
+   */
+  standing(event) {
+    const hold = this.holdOn(event);
+    const wait = this.waitOn(event);
+    if (hold) {
+      return html`<span class="claim">${hold.offer ? 'Offered' : 'Held'}: ${this.#timeLeft(hold)}</span>`;
+    }
+    return wait && html`<span class="claim">${placeOf(wait)}</span>`;
+  }
+
+  /**
+   * question asks before a place is given up, beside the button that was pressed.
+   * @param {EventKey} event
+   * @param {Place} place
+   */
+  question(event, place) {
+    const wait = this.leaving?.key === keyOf(event) && this.leaving.place === place && this.waitOn(event);
+    return wait && confirmation({
+      title: `Give up position ${wait.position.toLocaleString('en')} on the waiting list?`,
+      text: 'Joining again puts you at its end.',
+      yes: 'Leave the list',
+      blocked: this.view.action.busy,
+    });
+  }
+
+  /**
+   * timeLeft counts down. A hold is live until the cluster ends it, so its buttons stay when the time is over.
+   * @param {Hold} hold
+   */
+  #timeLeft({expires}) {
+    const seconds = (Date.parse(expires) - this.view.session.api.clock.now()) / 1000;
+    const words = seconds >= 1 ? `${duration(seconds)} left` : 'ending now';
+    return html`<time role="timer" datetime="${expires}">${words}</time>`;
+  }
+
+  /** renderHolds has an entry for each hold, and one for all the items of an order. */
+  renderHolds() {
+    const entries = groupBy(this.holds, entryKey).map((holds) => {
+      const [first] = holds;
+      const kind = first.orderID ? `Order ${first.orderID} is held` : 'Held';
+      return html`
+        <li data-key="${entryKey(first)}">
+          ${holds.map((hold) => this.#item(hold))}
+          <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.#timeLeft(first)}</p>
+          ${this.#holdButtons(holds)}
+        </li>`;
+    });
+    return section('holds', 'Held seats', entries);
+  }
+
+  /** @param {Hold[]} holds one, or those of an order */
+  #holdButtons(holds) {
+    const [hold] = holds;
+    const {orderID} = hold;
+    const ofOrder = (/** @type {string} */ name, /** @type {string} */ verb, /** @type {string} */ style) => html`
+      <button class="${style}" data-do="${name}" value="${orderID}" ${blockedIf(this.view.action.busy)}
+        aria-label="${verb} the order ${orderID}">${verb} the order</button>`;
+
+    const take = orderID ? ofOrder('takeOrder', 'Book', 'main') : this.#button('take', 'Book it', hold, main);
+    const release = orderID ?
+      ofOrder('releaseOrder', 'Release', 'quiet') :
+      this.#button('release', 'Release it', hold, quiet);
+
+    const needsShop = holds.some((one) => this.view.needsShop(one));
+    return html`<p class="row">${needsShop ? html`<span>Pay at the shop to book.</span>` : take}${release}</p>`;
+  }
+
+  renderWaits() {
+    return section('waits', 'Waiting lists', this.waits.map((wait) => html`
+      <li data-key="${keyOf(wait)}">
+        ${this.#item(wait)}
+        <p class="claim">${placeOf(wait)}</p>
+        ${this.question(wait, 'ticket') || html`<p class="do">${this.leaveButton(wait, 'ticket')}</p>`}
+      </li>`));
+  }
+
+  /** @param {Hold | Wait} claim */
+  #item(claim) {
+    const party = partyOf({seats: claim.seats, category: claim.category});
+    return html`
+      <div class="item">
+        <p><b>${daysInFull(claim)}</b></p>
+        ${caption(claim)}
+        <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
+        ${party && html`<p>${party}</p>`}
+      </div>`;
+  }
+}
+
+/**
+ * @param {string} name
+ * @param {string} heading
+ * @param {unknown[]} entries
+ */
+function section(name, heading, entries) {
+  return entries.length > 0 && html`
+    <section class="${name}" data-key="${name}">
+      <div class="head"><h2>${heading}</h2><span class="soft">${entries.length}</span></div>
+      <ul class="claims">${entries}</ul>
+    </section>`;
+}
+
+/** @param {Hold} hold */
+function entryKey(hold) {
+  return hold.orderID ? `order ${hold.orderID}` : keyOf(hold);
+}
+
+/** @param {Wait} wait */
+function placeOf({position}) {
+  return `Position ${position.toLocaleString('en')} on the waiting list`;
+}

@@ -1,0 +1,442 @@
+// The customer's view: booking, swapping and cancelling. Managers and shops use it for anybody.
+
+import {Action} from '../common/action.js';
+import {bookingsOf} from './bookings.js';
+import {kindOf, labelOf, salesAt} from '../common/captions.js';
+import {Chooser} from '../common/chooser.js';
+import {Claims} from './claims.js';
+import {isPast} from '../common/dates.js';
+import {calendarEntry, download} from '../common/files.js';
+import {cityOf, customerPath, patterns, userID} from '../common/ids.js';
+import {catchFocus, focusOn} from '../common/input.js';
+import {Listing} from './listing.js';
+import {Load} from '../common/load.js';
+import {changed, html} from '../common/markup.js';
+import {News} from './news.js';
+import {NextFree} from './nextfree.js';
+import {PaidEvents} from './paid.js';
+import {blockedIf, outcome} from '../common/parts.js';
+import {fits, partyOf, roomsOf} from '../common/seats.js';
+import {repeat} from '../common/time.js';
+import {count, eventOf, keyOf} from '../common/words.js';
+
+/** Another event is offered after refusals with these codes. */
+const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
+
+/** @typedef {import('../common/types.js').EventKey} EventKey */
+/** @typedef {import('../common/types.js').Captioned} Captioned */
+/** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {import('../common/types.js').Schedule & {paid: string[]}} Schedule With the keys of its paid events. */
+
+export class EventsView {
+  title = 'Events';
+  /** bookingFor is the customer that a manager or a shop has named. */
+  bookingFor = '';
+  /** @type {EventKey | undefined} the booking that is to be given for another one */
+  swapping = undefined;
+  /** @type {EventKey | undefined} the booking that is to be given back, once that is confirmed */
+  giving = undefined;
+  /** askedAt is the key of the row in which the user last asked for something. */
+  askedAt = '';
+
+  /** @type {Load<string, Schedule>} */
+  schedule = new Load(() => this.customer || undefined, (customer, signal) => this.#loadSchedule(customer, signal));
+
+  /** @param {import('../common/session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+    this.listing = new Listing(session);
+    this.action = new Action(session.api);
+    this.claims = new Claims(this);
+    this.news = new News(this);
+    this.nextFree = new NextFree(this);
+    this.chooser = new Chooser(this);
+    this.paid = new PaidEvents(session.api);
+
+    /** @type {import('../common/types.js').Handlers} */
+    this.handlers = {
+      ...this.listing.handlers,
+      ...this.claims.handlers,
+      ...this.chooser.handlers,
+      customer: (input) => this.#bookFor(input),
+      book: (button) => {
+        const event = eventOf(button.value);
+        this.askedAt = button.dataset.from ?? button.value;
+        return this.asksForSeats(event) || this.book(event);
+      },
+      next: (button) => {
+        this.askedAt = button.value;
+        this.#offerAnother(this.#captioned(eventOf(button.value)), 'event_full');
+      },
+      swap: (button) => {
+        this.swapping = eventOf(button.value);
+        this.giving = undefined;
+        this.claims.leaving = undefined;
+        this.chooser.close();
+      },
+      cancel: (button) => {
+        this.giving = eventOf(button.value);
+        this.swapping = undefined;
+        this.claims.leaving = undefined;
+        this.chooser.close();
+      },
+      keep: () => {
+        this.claims.stay();
+        this.dropIntentions();
+      },
+      calendar: (button) => this.#addToCalendar(eventOf(button.value)),
+      read: () => {
+        this.news.dismiss();
+        document.getElementById('main')?.focus({preventScroll: true});
+      },
+      give: () => this.giving && this.#giveBack(this.giving),
+      retry: () => this.action.retry(),
+      dismiss: () => {
+        this.nextFree.miss = undefined;
+        this.chooser.close();
+        this.action.dismiss();
+        focusOn(`.ev button[value="${this.askedAt}"]`);
+        catchFocus('.bookings h2');
+      },
+    };
+  }
+
+  /** @returns {string} */
+  get customer() {
+    return this.session.role === 'customer' ? this.session.user : this.bookingFor;
+  }
+
+  /** @returns {number} the seats that an event has to have room for: all of a swap, or else one */
+  get seatsWanted() {
+    return (this.swapping && this.bookingOf(this.swapping)?.seats) ?? 1;
+  }
+
+  /** @param {AbortSignal} signal */
+  start(signal) {
+    this.listing.start(signal);
+    this.schedule.watch(400, signal);
+    this.nextFree.offer.watch(1000, signal);
+    this.news.unread.watch(700, signal);
+    repeat(500, signal, () => this.#showsTime() && changed());
+  }
+
+  /** showsTime reports whether the page changes as time passes. */
+  #showsTime() {
+    return this.claims.holds.length > 0 || this.listing.events.value?.events.some(({opens, closes}) => opens || closes);
+  }
+
+  /**
+   * @param {string} customer
+   * @param {AbortSignal} signal
+   * @returns {Promise<Schedule>}
+   */
+  async #loadSchedule(customer, signal) {
+    /** @type {import('../common/types.js').Schedule} */
+    const schedule = await this.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
+    const {bookings, holds = [], waits = []} = schedule;
+    this.news.remember([...bookings, ...holds, ...waits]);
+
+    const mayBePaid = [...bookings, ...holds].filter(({seats}) => seats && !this.session.actsForOthers); // level 3
+    const paid = await this.paid.among(mayBePaid, this.listing.events.value?.events ?? [], signal);
+    return {bookings, holds, waits, paid};
+  }
+
+  /** @param {EventKey} event */
+  #addToCalendar(event) {
+    const {session, customer} = this;
+    const zone = session.zoneOf(cityOf(event.eventID));
+    const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now()};
+    download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(this.#captioned(event), about));
+  }
+
+  /** @param {HTMLInputElement} input */
+  #bookFor(input) {
+    // A field that names nobody must not go on booking for the customer before.
+    this.bookingFor = input.reportValidity() ? userID(input.value) : '';
+    this.dropIntentions();
+    this.action.moveOn();
+  }
+
+  dropIntentions() {
+    this.swapping = undefined;
+    this.giving = undefined;
+    this.nextFree.miss = undefined;
+    this.claims.leaving = undefined;
+    this.chooser.close();
+  }
+
+  /**
+   * asksForSeats opens the choice of seats, and reports whether the event has one. A hold has made that choice.
+   * @param {EventKey} key
+   */
+  asksForSeats(key) {
+    const event = this.listed(key);
+    if (!event || this.claims.holdOn(event) || !this.chooser.isNeeded(event)) {
+      this.chooser.close();
+      return false;
+    }
+
+    this.nextFree.miss = undefined;
+    this.action.moveOn();
+    this.chooser.open(event);
+    return true;
+  }
+
+  /**
+   * @param {EventKey} event
+   * @param {import('../common/types.js').Party} [party] if there was a choice
+   */
+  async book(event, party) {
+    const {swapping: old, customer} = this;
+    const {eventType, eventID} = event;
+    const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
+    if (old) {
+      await this.send(`Swapping to ${this.label(event, party)}`, 'POST', 'swaps', {
+        newEventID: eventID,
+        newEventType: eventType,
+        oldEventID: old.eventID,
+        oldEventType: old.eventType,
+        category: party?.category,
+      });
+    } else {
+      await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', {eventType, eventID, ...party});
+    }
+
+    const code = this.action.failure?.code ?? '';
+    const mayChooseAgain = party && code === 'event_full';
+    const isMissed = this.action.state === 'refused' && offeredAfter.includes(code) && !mayChooseAgain;
+    if (isMissed && customer === this.customer) {
+      this.#offerAnother(wanted, code);
+    } else if (party) {
+      catchFocus('.bookings h2');
+    }
+  }
+
+  /** @param {EventKey} booking */
+  #giveBack(booking) {
+    this.askedAt = '';
+    const path = `bookings/${booking.eventID}?eventType=${booking.eventType}`;
+    return this.send(`Cancelling ${this.label(booking)}`, 'DELETE', path);
+  }
+
+  /**
+   * @param {string} doing
+   * @param {string} method
+   * @param {string} path below the customer's
+   * @param {object} [body]
+   */
+  send(doing, method, path, body) {
+    const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
+    this.nextFree.miss = undefined;
+    return this.action.send({
+      what,
+      method,
+      path: `${customerPath(this.customer)}/${path}`,
+      body,
+      done: async ({wait}) => {
+        this.dropIntentions();
+        this.listing.events.refresh();
+        await this.schedule.refresh();
+        return {title: 'Done.', text: path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`};
+      },
+    });
+  }
+
+  /**
+   * @param {Captioned} event
+   * @param {string} code why it cannot be had
+   */
+  #offerAnother(event, code) {
+    if (code === 'monthly_limit') {
+      this.session.settings.refresh();
+    }
+    this.chooser.close();
+    this.nextFree.lookBeyond(event, code);
+    this.action.moveOn();
+  }
+
+  /**
+   * salesOf returns whether the user can book an event now. Managers book outside the sales window, too.
+   * @param {Captioned} event
+   */
+  salesOf(event) {
+    return this.session.role === 'manager' ? 'open' : salesAt(event, this.session.api.clock.now());
+  }
+
+  /**
+   * needsShop reports whether an event is paid, and the user may therefore neither book nor change its seats.
+   * @param {Captioned} event
+   */
+  needsShop(event) {
+    const isPaid = event.paid || this.schedule.value?.paid.includes(keyOf(event));
+    return Boolean(isPaid) && !this.session.actsForOthers;
+  }
+
+  /**
+   * mayWaitFor reports whether the waiting list of an event takes the customer, for seats that are not free.
+   * @param {Event} event
+   */
+  mayWaitFor(event) {
+    const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
+    return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
+  }
+
+  /** @param {EventKey} event */
+  bookingOf(event) {
+    return this.schedule.value?.bookings.find((booking) => keyOf(booking) === keyOf(event));
+  }
+
+  /**
+   * listed returns an event with its counts, if the page shows or proposes it.
+   * @param {EventKey} event
+   * @returns {Event | undefined}
+   */
+  listed(event) {
+    const known = [...this.listing.events.value?.events ?? [], this.nextFree.offer.value?.next];
+    return known.find((one) => one && keyOf(one) === keyOf(event));
+  }
+
+  /**
+   * captioned returns an event with the details that the page has of it.
+   * @param {EventKey} event
+   * @returns {Captioned}
+   */
+  #captioned(event) {
+    const {schedule, claims} = this;
+    const own = [...schedule.value?.bookings ?? [], ...claims.holds, ...claims.waits];
+    return own.find((one) => keyOf(one) === keyOf(event)) ?? this.listed(event) ?? event;
+  }
+
+  /**
+   * @param {EventKey} event
+   * @param {import('../common/types.js').Party} [party] some of its seats
+   */
+  label(event, party = {}) {
+    const isBare = Object.keys(event).every((name) => name === 'eventType' || name === 'eventID');
+    return [labelOf(this.session, isBare ? this.#captioned(event) : event), partyOf(party)].filter(Boolean).join(', ');
+  }
+
+  render() {
+    const {actsForOthers} = this.session;
+    const {state, failure} = this.action;
+    const {miss} = this.nextFree;
+
+    // A refusal stands under its row. Whatever else needs attention stays on the screen wherever the user scrolls.
+    const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
+    const answer = [this.chooser.render(), refusal];
+    const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
+    const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
+    const listing = this.listing.render((event) => ({
+      button: this.#rowButton(event),
+      standing: this.claims.standing(event),
+      below: [this.claims.question(event, 'row'), keyOf(event) === this.askedAt && answer],
+    }));
+
+    return html`
+      <h1 class="gone">Events</h1>
+      ${this.news.render()}
+      ${actsForOthers && this.#customerField()}
+      ${this.swapping && this.#swapBar(this.swapping)}
+      <div class="two">
+        <div class="side">
+          ${this.claims.renderHolds()}
+          ${this.customer ? bookingsOf(this) : !actsForOthers && this.#cannotBook()}
+          ${this.claims.renderWaits()}
+        </div>
+        <div class="${this.session.hasBoxOffice && 'box-office'}">${listing}</div>
+      </div>
+      <div class="outcome">
+        ${!hasRow && answer}
+        <div class="${isEvident && 'gone'}">${state !== 'refused' && outcome(this.action)}</div>
+      </div>`;
+  }
+
+  #cannotBook() {
+    return this.session.role === 'door' ?
+      html`<p>A door sees the events here. It checks tickets in with <code>demsctl check-in</code>.</p>` :
+      html`<p><a href="#who">Say who you are</a> to book.</p>`;
+  }
+
+  #customerField() {
+    return html`
+      <p class="for">
+        <label for="customer">Booking for</label>
+        <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"
+          pattern="${patterns.customer}" title="A customer, as in MTLC0001 or MTLC:48213" spellcheck="false"
+          autocapitalize="off" autocomplete="off">
+        <span class="soft">The log names both of you.</span>
+      </p>`;
+  }
+
+  /** @param {EventKey} booking */
+  #swapBar(booking) {
+    const kept = this.seatsWanted > 1 ?
+      `The ${this.seatsWanted} seats move together, and are kept until the new ones are there.` :
+      'The seat is kept until the new one is there.';
+    return html`
+      <div class="swapbar" data-key="swap">
+        <p>
+          <b>Swapping ${this.label(booking)}.</b>
+          Choose what you want instead. ${kept}
+        </p>
+        <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
+      </div>`;
+  }
+
+  /** @param {import('../common/types.js').Listed} event */
+  #rowButton(event) {
+    if (this.schedule.state === 'loading') {
+      return false; // there is no customer, or the seat may be the customer's already
+    }
+    if (this.bookingOf(event)) {
+      return html`<span class="yours">${this.bookingFor ? 'Booked' : 'Yours'}</span>`;
+    }
+
+    if (this.claims.waitOn(event)) {
+      return html`<span class="options">${this.claims.leaveButton(event, 'row')}</span>`;
+    }
+
+    const hold = this.claims.holdOn(event);
+    const obstacle = this.#obstacle(event, hold);
+    if (obstacle) {
+      return shut(obstacle);
+    }
+
+    const hasSeat = Boolean(hold) || fits(event, this.seatsWanted);
+    if (hasSeat && this.needsShop(event)) {
+      const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
+      const join = mayNotFit && this.mayWaitFor(event) && this.claims.joinButton(event);
+      return html`<span class="options">${shut('Sold by the shop')}${join}</span>`;
+    }
+
+    const take = this.swapping ? 'Swap to this' : 'Book';
+    const words = hasSeat ? take : 'Next free';
+    const button = html`
+      <button data-do="${hasSeat ? 'book' : 'next'}" value="${keyOf(event)}" ${blockedIf(this.action.busy)}
+        aria-label="${words}: ${this.label(event)}">${words}</button>`;
+
+    const mayWait = !hasSeat && this.mayWaitFor(event);
+    return mayWait ? html`<span class="options">${this.claims.joinButton(event)}${button}</span>` : button;
+  }
+
+  /**
+   * obstacle says why the row of an event offers nothing, if that is so.
+   * @param {Event} event
+   * @param {import('../common/types.js').Hold} [hold]
+   */
+  #obstacle(event, hold) {
+    const {seatsPerCustomer = 1} = event;
+    if (hold?.orderID) {
+      return 'In an order';
+    }
+    if (this.seatsWanted > seatsPerCustomer) {
+      return `At most ${count(seatsPerCustomer, 'seat')} each`;
+    }
+    return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[this.salesOf(event)];
+  }
+}
+
+/** @param {string} reason stands in place of a button */
+function shut(reason) {
+  return html`<span class="shut">${reason}</span>`;
+}

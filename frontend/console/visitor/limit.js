@@ -1,0 +1,61 @@
+// The monthly limit outside the home city, as customers see it. It is a setting of the cluster.
+
+import {dateOf} from '../common/dates.js';
+import {cityOf} from '../common/ids.js';
+import {html} from '../common/markup.js';
+import {count, keyOf, monthName} from '../common/words.js';
+
+/** mostPips is the largest limit that is drawn as one square an event. */
+const mostPips = 6;
+
+/**
+ * allowance shows how much of a month's limit a customer has used. Without a limit it shows nothing.
+ * @param {import('../common/session.js').Session} session
+ * @param {string} customer
+ * @param {string} month
+ * @param {import('../common/types.js').Captioned[]} seats bookings and holds, which count alike: once for each event
+ */
+export function allowance(session, customer, month, seats) {
+  const limit = session.monthlyLimit;
+  if (limit === null || limit === undefined) {
+    return false;
+  }
+
+  const home = session.cityName(cityOf(customer));
+  if (limit === 0) {
+    return html`<div class="away"><p class="small">Events outside ${home} cannot be booked.</p></div>`;
+  }
+
+  const isAway = (/** @type {import('../common/types.js').Captioned} */ seat) => cityOf(seat.eventID) !== cityOf(customer);
+  const used = new Set(seats.filter((seat) => isAway(seat) && dateOf(seat).startsWith(month)).map(keyOf)).size;
+  const meter = limit > mostPips ?
+    html`<progress max="${limit}" value="${used}"></progress>` :
+    Array.from({length: limit}, (_, index) => html`<i class="${index < used && 'on'}"></i>`);
+  return html`
+    <div class="away">
+      <span class="pips" aria-hidden="true">${meter}</span>
+      <p class="small">
+        ${used} of ${limit.toLocaleString('en')} outside ${home} in ${monthName(month)}.<br>
+        <span class="soft">In ${home} there is no limit.</span>
+      </p>
+    </div>`;
+}
+
+/**
+ * limitRefusal explains the refusal monthly_limit.
+ * @param {import('../common/session.js').Session} session
+ * @param {string} customer
+ */
+export function limitRefusal(session, customer) {
+  const limit = session.monthlyLimit;
+  const home = session.cityName(cityOf(customer));
+  if (limit === 0) {
+    return {title: `Events outside ${home} cannot be booked.`, advice: `In ${home} there is no limit.`};
+  }
+
+  // The setting may be unknown, or have changed since the refusal.
+  const title = limit ?
+    `${count(limit, 'event')} outside ${home} in a month ${limit === 1 ? 'is' : 'are'} the limit.` :
+    `The monthly limit of events outside ${home} was reached.`;
+  return {title, advice: `Swap one of your bookings, or book in ${home}, where there is no limit.`};
+}

@@ -1,0 +1,214 @@
+// The notices of the customer who is signed in: live, and from the time away.
+
+import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
+import {dateOf} from '../common/dates.js';
+import {Failure, asFailure} from '../common/failure.js';
+import {readChanges} from '../common/feed.js';
+import {cityOf, isOwn} from '../common/ids.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {isOffer, sentences, withChange} from '../common/notices.js';
+import {blockedIf, loaded} from '../common/parts.js';
+import {keyOf} from '../common/words.js';
+
+/** mostNotices is how many notices are kept, and how many changes a browser without a cursor looks back. */
+const mostNotices = 100;
+
+/** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load goes on. */
+const pagesAtOnce = 20;
+
+/** @typedef {import('../common/feed.js').Cursor} Cursor */
+/** @typedef {import('../common/notices.js').Notice} Notice */
+/** @typedef {import('../common/types.js').Captioned} Captioned */
+/** @typedef {{cursor: Cursor, notices: Notice[], gap?: string}} Unread gap names a place where changes are missing. */
+
+/**
+ * News shows each notice until the customer has dismissed it. Between visits the browser keeps only a cursor for each
+ * customer, before the first notice that is not dismissed. So its storage says nothing about anybody's seats.
+ */
+export class News {
+  /** @type {Set<string | undefined>} keys of notices and gaps */
+  #dismissed = new Set();
+  /** @type {Map<string, Captioned>} by key; a removed event cannot be asked for its caption any more */
+  #captions = new Map();
+
+  /** @type {Load<string, Unread>} */
+  unread = new Load(() => this.#customer(), (customer, signal, previous) => this.#load(customer, signal, previous));
+
+  /** @param {import('./events.js').EventsView} view */
+  constructor(view) {
+    this.view = view;
+    this.session = view.session;
+  }
+
+  /**
+   * remember notes the captions of events that the customer has.
+   * @param {Captioned[]} events
+   */
+  remember(events) {
+    for (const event of events) {
+      this.#captions.set(keyOf(event), event);
+    }
+  }
+
+  dismiss() {
+    const unread = this.unread.value;
+    if (unread) {
+      this.#dismissed = new Set([...this.#dismissed, unread.gap, ...unread.notices.map(({key}) => key)]);
+      this.#store(unread.cursor);
+    }
+  }
+
+  #customer() {
+    const {role, user, hasBoxOffice} = this.session;
+    return role === 'customer' && hasBoxOffice ? user : undefined;
+  }
+
+  /**
+   * @param {string} customer
+   * @param {AbortSignal} signal
+   * @param {Unread} [previous]
+   * @returns {Promise<Unread>}
+   */
+  async #load(customer, signal, previous) {
+    const query = {filter: {customerID: customer}, last: mostNotices};
+    let cursor = previous?.cursor ?? this.#stored();
+    let {notices, gap} = this.#pending(previous);
+
+    for (let pages = 1; ; pages++) {
+      const read = await readChanges(this.session.api, {...query, cursor}, signal);
+      if (read.isFresh && cursor) {
+        gap = JSON.stringify(cursor);
+      }
+
+      const known = new Set(notices.map(({key}) => key));
+      const changes = read.changes.filter(({id, time}) => !known.has(`${id} ${time} 0`));
+      notices = changes.reduce((all, change) => withChange(all, change, customer), notices).slice(-mostNotices);
+      cursor = read.cursor;
+      if (!read.hasMore || pages === pagesAtOnce) {
+        break;
+      }
+    }
+
+    await this.#findCaptions(notices, signal);
+    if (notices.length === 0 && !gap) {
+      this.#store(cursor);
+    }
+    return {cursor, notices, gap};
+  }
+
+  /**
+   * pending returns what is not dismissed.
+   * @param {Unread} [unread]
+   */
+  #pending(unread) {
+    const notices = unread?.notices.filter(({key}) => !this.#dismissed.has(key)) ?? [];
+    return {notices, gap: this.#dismissed.has(unread?.gap) ? undefined : unread?.gap};
+  }
+
+  /**
+   * findCaptions looks up the events of notices, which changes name by their IDs. A notice does without if that fails.
+   * @param {Notice[]} notices
+   * @param {AbortSignal} signal
+   */
+  async #findCaptions(notices, signal) {
+    for (const event of notices.flatMap((notice) => [notice.event, notice.target ?? notice.event])) {
+      if (this.#captions.has(keyOf(event))) {
+        continue;
+      }
+
+      // Only level 3 finds an event by its ID.
+      const {eventType, eventID} = event;
+      const sameDay = {city: cityOf(eventID), from: dateOf(event), until: dateOf(event), limit: 1000};
+      const query = {eventType, ...(isOwn(eventID) || this.session.hasCatalogue ? {eventID} : sameDay)};
+      const page = await this.session.api.get('/v1/events', query, signal).catch(asFailure);
+      if (page instanceof Failure) {
+        return;
+      }
+      this.remember([event, ...page.events]);
+    }
+  }
+
+  /** storageKey has the path, because one host may serve several clusters. */
+  #storageKey() {
+    return `dems-news ${location.pathname} ${this.session.user}`;
+  }
+
+  /** @returns {Cursor | undefined} */
+  #stored() {
+    try {
+      const [cluster, position] = localStorage.getItem(this.#storageKey())?.split(' ') ?? [];
+      return /^\d{1,15}(\.\d{1,9})?(-[0-9a-f]{8}([0-9a-f]{12})?)?$/.test(position) ? {cluster, position} : undefined;
+    } catch {
+      return undefined; // the browser forbids storage
+    }
+  }
+
+  /** @param {Cursor} cursor */
+  #store({cluster, position}) {
+    try {
+      if (!this.session.api.ended.aborted) {
+        localStorage.setItem(this.#storageKey(), `${cluster} ${position}`);
+      }
+    } catch {
+      // Without storage, the next visit shows the newest notices again.
+    }
+  }
+
+  /** render always has the live region: screen readers announce only what enters one that exists. */
+  render() {
+    const {notices, gap} = this.#pending(this.unread.value);
+    const list = (notices.length > 0 || gap) && html`
+      <div class="note">
+        <ul tabindex="0" aria-label="Notices">
+          ${notices.reverse().map((notice) => this.#line(notice))}
+          ${gap && html`
+            <li data-key="gap">
+              <b>Some notices may be missing.</b>
+              The history no longer reaches back to your last visit. Your bookings are shown as they are now.
+            </li>`}
+        </ul>
+        <p class="row">
+          <button data-do="read">Got it</button>
+          ${notices.length > 1 && html`<span class="soft">${notices.length} notices</span>`}
+        </p>
+      </div>`;
+
+    return this.#customer() && html`
+      <div class="news" data-key="news" role="log" aria-label="News about your seats">${list}</div>
+      ${this.unread.failure && loaded(this.unread, 'the news about your seats', () => false)}`;
+  }
+
+  /** @param {Notice} notice */
+  #line(notice) {
+    const {key, kind, time, event, expires} = notice;
+    const [headline, cause] = sentences[kind](notice);
+    const hold = isOffer(notice) && this.view.claims.holdOn(event);
+    const isBookable = hold && !hold.orderID && !this.view.needsShop(hold);
+    const moments = isOffer(notice) && expires ?
+      html`Book it by <time datetime="${expires}">${moment(expires)}</time>.` :
+      html`<time class="small soft" datetime="${time}">Noted ${moment(time)}</time>`;
+
+    return html`
+      <li data-key="${key}">
+        <b>${headline}</b>
+        ${this.#subject(notice)}. ${cause}
+        ${moments}
+        ${isBookable && html`
+          <button class="main" data-do="take" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}
+            >Book ${(hold.seats ?? 1) > 1 ? 'these seats' : 'this seat'}</button>`}
+      </li>`;
+  }
+
+  /** @param {Notice} notice */
+  #subject({event, target, former}) {
+    const known = (/** @type {Captioned} */ one) => ({...this.#captions.get(keyOf(one)), ...one});
+    const label = (/** @type {Captioned} */ one) => labelOf(this.session, known(one));
+
+    if (former) {
+      const name = [titleOf(known(event)), kindOf(this.session, event)].filter(Boolean).join(', ');
+      return `${name}. Now: ${appointment(event)}. Before: ${appointment(former)}`;
+    }
+    return target ? `From ${label(event)} to ${label(target)}` : label(event);
+  }
+}
