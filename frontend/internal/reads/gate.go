@@ -2,11 +2,19 @@ package reads
 
 import (
 	"context"
+	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 	"dems/internal/feature"
+	"dems/internal/wait"
 )
+
+// foundingTimeout is how long a request waits for a new cluster to get its level.
+const foundingTimeout = time.Second
+
+var errFounding = dems.Errorf(dems.Unavailable, "The cluster is being founded and waits for all its nodes; try again.")
 
 // Require returns upgrade_required unless the cluster has a feature, as RequireLevel does.
 func (r *Reader) Require(ctx context.Context, needed feature.Feature) error {
@@ -16,18 +24,34 @@ func (r *Reader) Require(ctx context.Context, needed feature.Feature) error {
 // RequireLevel returns upgrade_required unless the cluster has a level, or the error of a read if no
 // majority says. A command that needs a higher level must not enter a batch or a query: an older node could
 // not decode the others either.
+//
+// A new cluster is at level 1 until its founders have registered, so RequireLevel waits for them.
 func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 	if level <= r.members.View().Level() {
 		return nil
 	}
 
-	// The view may be older than a raise. Nodes name their topology in every answer, so a read
-	// succeeds only once the view has it.
-	if _, err := r.Registry(ctx); err != nil {
-		return err
+	deadline := time.Now().Add(foundingTimeout)
+	for {
+		// The view may be older than a raise. Nodes name their topology in every answer, so a read
+		// succeeds only once the view has it.
+		registry, err := r.Registry(ctx)
+		if err != nil {
+			return err
+		}
+
+		view := r.members.View()
+		if level <= view.Level() {
+			return nil
+		}
+
+		// A cluster that stays at level 1 gets no ID. Its founding ends when the first front end registers.
+		isFounded := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
+		if isFounded {
+			return &dems.Error{Code: dems.UpgradeRequired}
+		}
+		if time.Now().After(deadline) || !wait.For(ctx, members.RetryPause) {
+			return errFounding
+		}
 	}
-	if level <= r.members.View().Level() {
-		return nil
-	}
-	return &dems.Error{Code: dems.UpgradeRequired}
 }
