@@ -113,6 +113,7 @@ type IdentityView struct {
 	Name           string      `json:"name,omitempty"` // of an auditor or operator
 	Role           string      `json:"role,omitempty"` // "" for nobody
 	Expires        time.Time   `json:"expires,omitzero"`
+	PublicEvents   bool        `json:"publicEvents,omitzero"` // without a token: Browse and Types need none
 }
 
 // Revoked is the result of Revoke.

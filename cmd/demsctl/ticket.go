@@ -25,8 +25,8 @@ func (p *program) ticketCommand() *cobra.Command {
 	cancel.Long = `Cancel the ticket with a number, as order show, booking and event bookings --tickets print it.
 The customer's other seats stay. Only a manager cancels a ticket that is checked in.`
 
-	command := &cobra.Command{Use: "ticket", Short: "Cancel single tickets", Example: cancel.Example}
-	command.AddCommand(cancel)
+	command := &cobra.Command{Use: "ticket", Short: "Cancel single tickets, and save their QR codes", Example: cancel.Example}
+	command.AddCommand(cancel, p.ticketQRCommand())
 	return command
 }
 

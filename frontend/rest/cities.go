@@ -73,12 +73,16 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 			"check the city, or ask again.")
 }
 
+// atHand returns the cities that the front end knows now, and whether it knows any. It does not wait.
+func (k *knownCities) atHand(ctx context.Context) (dems.Cities, bool) {
+	now, cancel := context.WithCancel(ctx)
+	cancel()
+	return k.cluster.Cities(now)
+}
+
 // learn asks the nodes for their cities if a well-formed one is missing. It does nothing while none is known.
 func (k *knownCities) learn(ctx context.Context, wanted dems.City) error {
-	now, cancel := context.WithCancel(ctx)
-	cancel() // no token is refused for its city while none is known, so there is nothing to wait for
-
-	cities, known := k.cluster.Cities(now)
+	cities, known := k.atHand(ctx) // no token is refused for its city while none is known
 	if !known {
 		return nil
 	}

@@ -52,6 +52,7 @@ type Handler struct {
 	watchers   *watchers
 	admin      *administration
 	catalogue  *catalogueRoutes
+	qrCodes    *qrCodes
 	backups    *backups
 	monitoring *monitoring
 	console    *consoleFiles
@@ -65,6 +66,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	names := newKnownCatalogue(c, cities)
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
+		publicEvents: config.PublicEvents,
 	}
 
 	streams := batch.NewServer(batch.Config{
@@ -95,6 +97,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		overview:   &overview{cluster: c, catalogue: names},
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
+		qrCodes:    &qrCodes{authenticator: callers},
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},

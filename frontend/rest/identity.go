@@ -18,6 +18,8 @@ type authenticator struct {
 	signIns func() []access.SignIn
 	faults  bool // Config.EnableFaults
 	cities  *knownCities
+
+	publicEvents bool // Config.PublicEvents
 }
 
 // checkUser refuses a malformed header Dems-User on a route that needs none.
@@ -99,15 +101,18 @@ type identityBody struct {
 
 	Faults  bool            `json:"faults,omitzero"`  // /v1/faults is served, and the caller may use it
 	SignIns []access.SignIn `json:"signIns,omitzero"` // where a web page can get a token
+
+	PublicEvents bool        `json:"publicEvents,omitzero"` // a caller without a token may browse
+	Cities       dems.Cities `json:"cities,omitempty"`      // for that caller, who may not read the registry
 }
 
 // identity serves the identity of the caller.
-func (a *authenticator) identity(_ context.Context, x *exchange) error {
+func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	switch {
 	case a.check == nil:
-		return x.encode(identityBody{Authentication: "off", Faults: a.faults})
+		return x.encode(identityBody{Authentication: "off", Faults: a.faults, PublicEvents: a.publicEvents})
 	case x.request.Header["Authorization"] == nil:
-		return x.encode(identityBody{Authentication: "token", SignIns: a.signIns()})
+		return x.encode(a.stranger(ctx))
 	}
 	if err := a.identify(x); err != nil {
 		return err
@@ -118,6 +123,15 @@ func (a *authenticator) identity(_ context.Context, x *exchange) error {
 	}
 	body.Faults = a.faults && x.who.Role == access.Operator
 	return x.encode(body)
+}
+
+// stranger returns the identity of a caller without a token. It asks no node, because its rate is not bounded.
+func (a *authenticator) stranger(ctx context.Context) identityBody {
+	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents}
+	if a.publicEvents {
+		body.Cities, _ = a.cities.atHand(ctx)
+	}
+	return body
 }
 
 // has reports whether a role is in the set.

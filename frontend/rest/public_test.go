@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,15 @@ func TestOnlyEventsAndTypesArePublic(t *testing.T) {
 		}
 		expectStatus(t, h, stranger, want)
 	})
+}
+
+func TestStrangersLearnThatEventsArePublic(t *testing.T) {
+	const want = `{"authentication":"token","publicEvents":true,"cities":[{"city":"MTL","name":"Montreal"},`
+
+	_, body := send(t, newRESTTest(new(restFake), withTokens, withPublicEvents), validCalls["getIdentity"])
+	if !strings.HasPrefix(body, want) {
+		t.Errorf("the identity is %s", body)
+	}
 }
 
 // browseFrom returns the status of a stranger's request.

@@ -62,7 +62,7 @@ func (h *Handler) routeTable() []route {
 	}
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
-		h.catalogue.routes(),
+		h.catalogue.routes(), h.qrCodes.routes(),
 	)
 }
 

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image/png"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+)
+
+// qrScale is the side of a module of a QR code, in pixels.
+const qrScale = 12
+
+func (p *program) ticketQRCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "qr CODE FILE",
+		Short: "Save the QR code of a ticket as a PNG file",
+		Long: `Save the QR code of a ticket as a PNG file, black on white and with its margin. CODE is as order show
+and booking print it. The file must not exist, and only you can read it, because it lets its holder in.
+The command does not check that the ticket exists.`,
+		Example: "  demsctl --user TORC:48213 ticket qr K7QF2M4XWJ5TZB3HNC6RDYVPGA ticket.png",
+		Args: func(command *cobra.Command, arguments []string) error {
+			if len(arguments) != 2 { // the usual error would repeat a code
+				return fmt.Errorf("write %s", command.UseLine())
+			}
+			return nil
+		},
+		RunE: p.saveQRCode,
+	}
+}
+
+func (p *program) saveQRCode(command *cobra.Command, arguments []string) error {
+	code, valid := dems.ParseTicketCode(arguments[0])
+	if !valid {
+		return errors.New("CODE is not valid: write the 26 letters and digits of the ticket, and not its number")
+	}
+
+	api, err := p.connect()
+	if err != nil {
+		return err
+	}
+	list, err := api.QRCodes(command.Context(), code)
+	if err != nil {
+		return err
+	}
+	if len(list.QRCodes) != 1 {
+		return fmt.Errorf("the front end has sent %d QR codes for one ticket", len(list.QRCodes))
+	}
+
+	var picture bytes.Buffer
+	if err := png.Encode(&picture, list.QRCodes[0].Image(qrScale)); err != nil {
+		return err
+	}
+	if err := writeSecret(arguments[1], picture.Bytes()); err != nil {
+		return err
+	}
+	return p.emitText(list.Body, func(page io.Writer) { fmt.Fprintln(page, "Saved:", arguments[1]) })
+}
+
+// writeSecret writes a new file that only its owner can read.
+func writeSecret(path string, content []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+
+	_, err = file.Write(content)
+	if err = errors.Join(err, file.Close()); err != nil {
+		_ = os.Remove(path) // the first error says more
+	}
+	return err
+}
