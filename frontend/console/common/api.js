@@ -6,7 +6,7 @@ import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
 
 /** root is the address of the front end. A proxy may serve it under any path. */
-const root = new URL('../', import.meta.url);
+const root = new URL('../../', import.meta.url);
 
 /**
  * @typedef {object} Options
@@ -163,7 +163,7 @@ async function failureOf(response) {
   const {status} = response;
   const problem = await response.json().catch(() => undefined);
   if (typeof problem?.code === 'string') {
-    return new Failure(problem.detail ?? `The answer has the status ${status}.`, status, problem.code);
+    return new Failure(problem.detail ?? `The answer has the status ${status}.`, status, problem.code, problem);
   }
   return new Failure(`A server on the way to the cluster answers with the status ${status}.`, status);
 }

@@ -6,11 +6,13 @@ export class Failure extends Error {
    * @param {string} message
    * @param {number} status of the answer; 0 if there was none
    * @param {string} code of the problem; empty if the answer is not from a front end
+   * @param {Record<string, any>} problem all members of the answer, such as item or checkedIn
    */
-  constructor(message, status = 0, code = '') {
+  constructor(message, status = 0, code = '', problem = {}) {
     super(message);
     this.status = status;
     this.code = code;
+    this.problem = problem;
   }
 
   /** isOutage reports whether the fault is not the request's, so that it may succeed later. */
