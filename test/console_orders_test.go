@@ -67,7 +67,7 @@ func orderItem(event string, seats int, category string) string {
 func (w *window) become(user string) {
 	w.t.Helper()
 	w.clickOn(".me")
-	w.shows("To be a shop or a door")
+	w.shows("Be a door")
 	w.fill("#number", user)
 	w.click("Go on")
 	w.has(1, fmt.Sprintf(".me [title=%q]", user))
@@ -215,7 +215,7 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 }
 
 func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
-	signIn := func(id string) {
+	signIn := func(id string, tabs int) {
 		user, _ := dems.ParseUserID(id)
 		guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
 			identity := access.UserIdentity(user)
@@ -231,15 +231,15 @@ func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
 		w.do(chromedp.Reload())
 		w.has(1, fmt.Sprintf(".me [title=%q]", id))
 		w.has(3, ".ev")
-		w.has(1, "nav[aria-label=Main] a")
+		w.has(tabs, "nav[aria-label=Main] a")
 	}
 
-	signIn("TORS:webshop")
+	signIn("TORS:webshop", 1)
 	w.fill("#customer", "MTLC:alice")
 	w.shows("After a check-in, only a manager can change this booking.")
 	w.shows("3 of 3 outside Montreal")
 
-	signIn("TORD:gate-1")
+	signIn("TORD:gate-1", 2)
 	w.shows("A door sees the events here.")
 	w.has(0, ".ev button, .note.no")
 }

@@ -3,6 +3,7 @@
 import {CityView} from './manager/city.js';
 import {ClusterView} from './operator/cluster.js';
 import {Credentials, bearer} from './common/credentials.js';
+import {DoorView} from './door/door.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
 import {listen} from './common/input.js';
@@ -32,6 +33,7 @@ class Frame {
     this.views = {
       city: new CityView(this.session),
       events: new EventsView(this.session),
+      door: new DoorView(this.session),
       cluster: this.cluster,
       who: new WhoView(this.session, enter, problem),
     };
@@ -77,7 +79,12 @@ class Frame {
   /** tabs returns the names of the views that the user may see. */
   #tabs() {
     const {role, isKnown, seesCluster} = this.session;
-    const allowed = {city: role === 'manager', events: isKnown, cluster: seesCluster};
+    const allowed = {
+      city: role === 'manager',
+      events: isKnown,
+      door: role === 'door' || role === 'manager',
+      cluster: seesCluster,
+    };
     return Object.entries(allowed).filter(([, may]) => may).map(([name]) => name);
   }
 
@@ -85,7 +92,7 @@ class Frame {
   #home() {
     const {role, seesCluster} = this.session;
     /** @type {Record<string, string>} */
-    const homes = {customer: 'events', shop: 'events', door: 'events', manager: 'city'};
+    const homes = {customer: 'events', shop: 'events', door: 'door', manager: 'city'};
     return homes[role] ?? (seesCluster ? 'cluster' : 'who');
   }
 

@@ -7,6 +7,9 @@ import {html} from './common/markup.js';
 import {choices, loaded, note} from './common/parts.js';
 import {beginSignIn} from './common/provider.js';
 
+/** @type {Record<string, string>} names to begin with, for the roles that have no numbers */
+const sampleNames = {D: 'gate-1', S: 'webshop'};
+
 export class WhoView {
   title = 'Who are you?';
   /** @type {Record<string, string>} */
@@ -70,7 +73,9 @@ export class WhoView {
 
   #pick() {
     const {cities, registry, hasCatalogue} = this.session;
-    const roles = {C: 'Book events', M: 'Manage a city'};
+    const roles = {C: 'Book events', M: 'Manage a city', ...(hasCatalogue && {D: 'Be a door', S: 'Be a shop'})};
+    const sampleName = sampleNames[this.chosen.role];
+    const label = sampleName ? 'with the name' : `with the number${hasCatalogue ? ', or the name' : ''}`;
     const city = this.chosen.city || (Object.keys(cities).at(-1) ?? '');
     return loaded(registry, 'the cities', () => html`
       <form data-submit="pick" data-key="pick">
@@ -83,13 +88,13 @@ export class WhoView {
           <legend>in</legend><span class="pick wide">${choices('city', cities, city, 'choose')}</span>
         </fieldset>
         <div>
-          <label class="lab" for="number">with the number${hasCatalogue && ', or the name'}</label>
+          <label class="lab" for="number">${label}</label>
           <input id="number" name="number" pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
-            value="0001" autocapitalize="off" spellcheck="false" aria-describedby="names">
+            value="${sampleName ?? '0001'}" autocapitalize="off" spellcheck="false" aria-describedby="names">
           <p class="small soft" id="names">
-            Up to four digits.
-            ${hasCatalogue && 'Anything else is an own ID, such as 48213, alice or TORC:7. Letter case counts.'}
-            ${hasCatalogue && 'To be a shop or a door, type its whole ID: TORS:webshop or TORD:gate-1.'}
+            ${!sampleName && 'Up to four digits.'}
+            ${!sampleName && hasCatalogue && 'Anything else is an own ID, such as 48213, alice or TORC:7.'}
+            ${hasCatalogue && 'Letter case counts.'}
           </p>
         </div>
         <p><button class="main">Go on</button></p>

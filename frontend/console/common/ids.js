@@ -79,7 +79,8 @@ export function completeUserID(prefix, typed) {
   if (/^[a-z]{3}([cm]\d{4}|[cmsd]:.+)$/i.test(text)) {
     return userID(text);
   }
-  return /^\d{1,4}$/.test(text) ? prefix + text.padStart(4, '0') : `${prefix}:${text.replace(/^:(?=.)/, '')}`;
+  const isNumber = /^\d{1,4}$/.test(text) && /[CM]$/.test(prefix); // shops and doors have only own IDs
+  return isNumber ? prefix + text.padStart(4, '0') : `${prefix}:${text.replace(/^:(?=.)/, '')}`;
 }
 
 /**

@@ -353,7 +353,7 @@ export class EventsView {
 
   #cannotBook() {
     return this.session.role === 'door' ?
-      html`<p>A door sees the events here. It checks tickets in with <code>demsctl check-in</code>.</p>` :
+      html`<p>A door sees the events here. It checks tickets in under <a href="#door">Door</a>.</p>` :
       html`<p><a href="#who">Say who you are</a> to book.</p>`;
   }
 

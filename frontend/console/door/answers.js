@@ -1,0 +1,125 @@
+// The outcome of a scan in words. Each kind also has a sign and a shape of its own, so none depends on colour.
+
+import {moment, titleOf} from '../common/captions.js';
+import {when} from '../common/dates.js';
+import {html} from '../common/markup.js';
+import {clock, count} from '../common/words.js';
+import {codeLength} from './scans.js';
+
+/** @typedef {import('./scans.js').Scan} Scan */
+/** @typedef {{kind: keyof signs, title: string, text?: string}} Answer */
+
+/** signs are paths in a square of 24 units. */
+const signs = {
+  in: 'M3 13l6 6L21 5',
+  used: 'M12 2v14m0 3v4',
+  invalid: 'M4 4l16 16M20 4L4 20',
+  open: 'M2 12h4m4 0h4m4 0h4',
+  plain: 'M3 12h18',
+};
+
+/**
+ * answerOf says what the door is to do.
+ * @param {import('../common/session.js').Session} session
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function answerOf(session, scan) {
+  const {state, failure} = scan.action;
+  if (state === 'unknown') {
+    const next = scan.isQueued ? 'Asking again; it counts once at most.' : 'It is safe to ask again.';
+    return {kind: 'open', title: 'Not known yet', text: `The answer was lost. This is no refusal. ${next}`};
+  }
+  if (scan.isQueued) {
+    const text = failure && state === 'sending' ? `${failure.message} Asking again.` : '';
+    return {kind: 'open', title: scan.isUndo ? 'Undoing' : 'Checking', text};
+  }
+  return scan.isUndo ? undoAnswer(scan) : checkInAnswer(session, scan);
+}
+
+/**
+ * @param {import('../common/session.js').Session} session
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function checkInAnswer(session, {action, refusal, ticket, code, times}) {
+  if (action.state === 'done') {
+    return {kind: 'in', title: 'Come in', text: times > 1 ? `Scanned ${times} times. It lets one guest in.` : ''};
+  }
+
+  const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
+  switch (refusal) {
+    case 'already_checked_in': {
+      const since = ticket?.checkedIn ?? '';
+      const title = `Already in since ${clock(since).slice(0, 5)}`;
+      const where = ticket?.by === session.user ? 'at this door' : `by ${ticket?.by}`;
+      return {kind: 'used', title, text: `Checked in ${where} on ${moment(since)}.`};
+    }
+    case 'wrong_event':
+      return {...invalid, text: 'This ticket is for another event.'};
+    case 'unknown_ticket': {
+      const wrongLength = `That is no ticket's code: it has ${count(code.length, 'character')}, not ${codeLength}.`;
+      const unknown = 'There is no such ticket. It was cancelled or replaced, or its code is mistyped or forged.';
+      return {...invalid, text: code.length === codeLength ? unknown : wrongLength};
+    }
+    case 'event_not_found':
+      return {kind: 'plain', title: 'Not checked', text: 'The event has been removed. Choose another one.'};
+    default:
+      return {kind: 'plain', title: 'Not checked', text: `${action.failure?.message} Nothing has changed. Scan again.`};
+  }
+}
+
+/**
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function undoAnswer({action, refusal}) {
+  if (action.state === 'done') {
+    return {kind: 'plain', title: 'Undone', text: 'The ticket lets a guest in again.'};
+  }
+  if (refusal === 'not_checked_in') {
+    return {kind: 'plain', title: 'Nothing to undo', text: 'The ticket is no longer checked in.'};
+  }
+  return {kind: 'plain', title: 'Not undone', text: `${action.failure?.message} Nothing has changed.`};
+}
+
+/**
+ * eventName tells an event from the others of its day: Hamlet, or Seminar.
+ * @param {import('../common/session.js').Session} session
+ * @param {import('../common/types.js').Captioned} event
+ */
+export function eventName(session, event) {
+  return titleOf(event) || session.typeLabel(event.eventType);
+}
+
+/**
+ * answer shows the outcome of a scan, and what can be done about it. The view handles undo and retry.
+ * @param {import('../common/session.js').Session} session
+ * @param {Scan} scan
+ * @param {boolean} canUndo
+ */
+export function answer(session, scan, canUndo) {
+  const {kind, title, text} = answerOf(session, scan);
+  const {number, ticket, event} = scan;
+  const category = kind === 'in' && ticket?.category;
+  const canRetry = scan.isOpen && !scan.isQueued;
+  const facts = [
+    `Scan ${number}`,
+    ticket && `ticket ${ticket.ticket}`,
+    ticket?.customerID,
+    ticket && `${eventName(session, event)}, ${when(event)}`,
+  ];
+
+  return html`
+    <li class="verdict is-${kind}" data-key="${number}">
+      <svg viewBox="0 0 24 24" aria-hidden="true"><path d="${signs[kind]}"/></svg>
+      <div aria-atomic="true">
+        <p class="word"><b>${title}</b> ${category && html`<span>${category}</span>`}</p>
+        ${text && html`<p class="why">${text}</p>`}
+        <p class="facts">${facts.filter(Boolean).join(' · ')}</p>
+      </div>
+      ${canUndo && html`
+        <button data-do="undo" value="${number}" aria-label="Undo ticket ${ticket?.ticket}">Undo</button>`}
+      ${canRetry && html`<button class="main" data-do="retry" value="${number}">Ask again</button>`}
+    </li>`;
+}

@@ -1,0 +1,244 @@
+// The door's view: choosing events, and checking their tickets in. Managers use it, too.
+
+import {appointment} from '../common/captions.js';
+import {dateOf, lastDayOf} from '../common/dates.js';
+import {focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded, note} from '../common/parts.js';
+import {keyOf, today} from '../common/words.js';
+import {answer, eventName} from './answers.js';
+import {Camera} from './camera.js';
+import {Picker, turnout} from './picker.js';
+import {Scans} from './scans.js';
+
+/** mostEvents bounds the events of one door. A scan may take a request for each. */
+const mostEvents = 8;
+
+/** @typedef {import('../common/types.js').Listed} Listed */
+/** @typedef {import('./scans.js').Scan} Scan */
+
+export class DoorView {
+  title = 'Door';
+  /** @type {Listed[]} the events whose tickets are valid here, as they were when they were chosen */
+  chosen = [];
+  /** @type {'replace' | 'add' | undefined} what the choice of an event does, while the events are listed */
+  choosing = 'replace';
+
+  /** @type {Load<Listed[], Listed[]>} the chosen events that still exist */
+  current = new Load(() => (this.choosing ? undefined : this.chosen), (events, signal) => this.#load(events, signal));
+
+  /** @param {import('../common/session.js').Session} session */
+  constructor(session) {
+    this.session = session;
+    this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== undefined);
+    this.scans = new Scans(session.api);
+    this.camera = new Camera((code) => this.#checkIn(code));
+
+    /** @type {import('../common/types.js').Handlers} */
+    this.handlers = {
+      ...this.picker.handlers,
+      list: (button) => {
+        this.camera.switchOff();
+        this.choosing = button.value;
+        focusOn('h1');
+      },
+      choose: (button) => this.#choose(button.value),
+      back: () => {
+        this.choosing = undefined;
+      },
+      drop: (button) => {
+        this.chosen = this.chosen.filter((event) => keyOf(event) !== button.value);
+        this.#returnFocus();
+      },
+      scan: (form) => {
+        this.#checkIn(form.elements.code.value);
+        form.reset();
+        this.#returnFocus();
+      },
+      undo: (button) => this.#withScan(button, (scan) => this.scans.undo(scan)),
+      retry: (button) => this.#withScan(button, (scan) => this.scans.enqueue(scan)),
+      camera: () => (this.camera.isOn ? this.camera.switchOff() : this.camera.switchOn()),
+    };
+  }
+
+  /** @param {AbortSignal} signal */
+  start(signal) {
+    this.picker.page.watch(3000, signal);
+    this.current.watch(1000, signal);
+    document.addEventListener('keydown', catchTyping, {signal});
+    signal.addEventListener('abort', () => {
+      this.camera.switchOff();
+      this.scans.endRound();
+    });
+  }
+
+  /**
+   * load asks for one event after the other, which leaves the browser's other connections to the scans.
+   * @param {Listed[]} chosen
+   * @param {AbortSignal} signal
+   */
+  async #load(chosen, signal) {
+    const found = [];
+    for (const {eventType, eventID} of chosen) {
+      const {events} = await this.session.api.get('/v1/events', {eventType, eventID, limit: 1}, signal);
+      found.push(...events);
+    }
+    return found;
+  }
+
+  /** @param {string} key */
+  #choose(key) {
+    const event = this.picker.page.value?.events.find((listed) => keyOf(listed) === key);
+    if (event) {
+      this.chosen = this.choosing === 'add' ? [...this.chosen, event] : [event];
+      this.choosing = undefined;
+      this.scans.endRound();
+    }
+  }
+
+  /** @param {string} code */
+  #checkIn(code) {
+    // A removed event is left out, or it would hide the reason why the others refuse a ticket.
+    const existing = this.current.value ?? [];
+    this.scans.checkIn(code, existing.length > 0 ? existing : this.chosen);
+  }
+
+  /**
+   * @param {HTMLButtonElement} button
+   * @param {(scan: Scan) => void} act
+   */
+  #withScan(button, act) {
+    const scan = this.scans.all.find(({number}) => number === Number(button.value));
+    if (scan) {
+      act(scan);
+    }
+    this.#returnFocus();
+  }
+
+  /** returnFocus leaves the field alone while the camera is on: a phone's keyboard would cover the answer. */
+  #returnFocus() {
+    focusOn(this.camera.isOn ? '[data-do=camera]' : '#code');
+  }
+
+  render() {
+    const {session} = this;
+    if (session.hasCatalogue) {
+      return this.choosing ? this.#choice() : this.#scanner();
+    }
+
+    const text = 'Tickets need level 3. An operator raises the level of the cluster.';
+    const tooLow = () => note({key: 'level', title: 'This cluster has no tickets yet.', text});
+    return html`<h1>Door</h1>${loaded(session.registry, 'the door', tooLow)}`;
+  }
+
+  #choice() {
+    const isAdding = this.choosing === 'add';
+    const button = (/** @type {Listed} */ event) => {
+      if (isAdding && this.chosen.some((other) => keyOf(other) === keyOf(event))) {
+        return html`<span class="tag">at this door</span>`;
+      }
+      const verb = isAdding ? 'Add' : 'Check in';
+      const name = `${verb}: ${eventName(this.session, event)}, ${appointment(event)}`;
+      return html`<button data-do="choose" value="${keyOf(event)}" aria-label="${name}">${verb}</button>`;
+    };
+
+    return html`
+      <div class="choice" data-key="choice">
+        <header>
+          <h1 tabindex="-1">${isAdding ? 'Which other event?' : 'Which event is this door for?'}</h1>
+          ${this.chosen.length > 0 && html`<button data-do="back">Back to the door</button>`}
+        </header>
+        ${this.picker.render(button)}
+      </div>`;
+  }
+
+  #scanner() {
+    const {session, scans, camera, current} = this;
+    const events = this.chosen.map((event) => this.#latest(event) ?? event);
+    const show = (/** @type {Scan} */ scan) => answer(session, scan, scans.canUndo(scan));
+    const earlier = scans.all.filter((scan) => !scans.round.includes(scan)).reverse();
+
+    return html`
+      <div class="two" data-key="scanner">
+        <div class="gate">
+          <header>
+            <div>
+              <h1><bdi>${events.length > 1 ? `${events.length} events` : eventName(session, events[0])}</bdi></h1>
+              ${events.length === 1 && timeLine(events[0])}
+            </div>
+            <p class="turnout">${current.value && turnout(current.value)}</p>
+          </header>
+          <form data-submit="scan" data-key="scan">
+            <label class="lab" for="code">Scan a ticket, or type its code</label>
+            <input id="code" name="code" autofocus autocomplete="off" autocapitalize="characters" autocorrect="off"
+              spellcheck="false" enterkeyhint="go">
+            <button class="main">Check</button>
+            ${camera.button()}
+          </form>
+          ${camera.render()}
+          <ol class="round" data-key="round" aria-label="Answers" aria-live="assertive">${scans.round.map(show)}</ol>
+          ${scans.round.length === 0 && html`<p class="ready" data-key="ready">Ready for a ticket.</p>`}
+          ${current.failure && loaded(current, 'the count', () => '')}
+          ${earlier.length > 0 && html`
+            <section data-key="earlier">
+              <div class="head"><h2>Before that</h2></div>
+              <ol class="earlier">${earlier.map(show)}</ol>
+            </section>`}
+        </div>
+        ${this.#side(events)}
+      </div>`;
+  }
+
+  /** @param {Listed} event */
+  #latest(event) {
+    return this.current.value?.find((other) => keyOf(other) === keyOf(event));
+  }
+
+  /** @param {Listed[]} events */
+  #side(events) {
+    const rows = events.map((event) => {
+      const name = eventName(this.session, event);
+      const count = this.#latest(event) ? turnout([event]) : html`<b>This event has been removed.</b>`;
+      return html`
+        <li data-key="${keyOf(event)}">
+          <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>
+          ${events.length > 1 && html`
+            <button class="quiet" data-do="drop" value="${keyOf(event)}" aria-label="Drop ${name}">Drop</button>`}
+        </li>`;
+    });
+
+    return html`
+      <section class="side">
+        <div class="head"><h2>Valid at this door</h2></div>
+        <ul class="valid">${rows}</ul>
+        <p class="buttons">
+          <button data-do="list" value="replace">Change the event</button>
+          ${events.length < mostEvents ?
+            html`<button data-do="list" value="add">Add an event</button>` :
+            html`<span class="soft">A door takes at most ${mostEvents} events.</span>`}
+        </p>
+      </section>`;
+  }
+}
+
+/**
+ * timeLine says when and where an event is. The cluster checks tickets in on any day, so another day is marked.
+ * @param {Listed} event
+ */
+function timeLine(event) {
+  const isToday = dateOf(event) <= today() && today() <= lastDayOf(event);
+  return html`<p class="soft">${appointment(event)} ${!isToday && html`<small class="tag">not today</small>`}</p>`;
+}
+
+/**
+ * catchTyping sends a letter to the field, wherever the focus is. Otherwise a hand scanner would lose its code, and
+ * its Enter would press the button that has the focus.
+ * @param {KeyboardEvent} event
+ */
+function catchTyping({key, ctrlKey, metaKey, altKey}) {
+  const isShortcut = ctrlKey || metaKey || altKey;
+  if (/^\S$/.test(key) && !isShortcut) {
+    document.getElementById('code')?.focus();
+  }
+}

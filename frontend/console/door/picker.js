@@ -1,0 +1,165 @@
+// The events of one day in the door's city, a page at a time.
+
+import {timeAndPlace} from '../common/captions.js';
+import {firstDayFrom, timeOf} from '../common/dates.js';
+import {focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded} from '../common/parts.js';
+import {pause} from '../common/time.js';
+import {day, firstDate, keyOf, lastDate, today} from '../common/words.js';
+import {eventName} from './answers.js';
+import {codeLength} from './scans.js';
+
+const pageSize = 20;
+
+/** typingPause is how many milliseconds after the last key the search follows. */
+const typingPause = 300;
+
+/** looksLikeCode matches a ticket that was scanned into the search. A search is part of an address; no code may be. */
+const looksLikeCode = new RegExp(`[a-z2-7]{${codeLength}}`, 'i');
+
+/** @typedef {import('../common/types.js').Listed} Listed */
+/** @typedef {import('../common/types.js').EventPage & {later?: string}} Page An empty one names a later day. */
+/** @typedef {{date: string, q: string, after: string | undefined}} Question */
+
+export class Picker {
+  /** #date is empty for today, whenever that is. */
+  #date = '';
+  #search = '';
+  #wasScanned = false;
+  /** @type {string[]} where each page after the first begins, up to the one that is shown */
+  #cursors = [];
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    date: (input) => input.validity.valid && this.#show(input.value),
+    later: (button) => {
+      this.#show(button.value);
+      focusOn('h1');
+    },
+    search: async (input) => {
+      const typed = input.value;
+      await pause(typingPause);
+      if (input.value === typed) {
+        this.#find(input);
+      }
+    },
+    find: (form) => this.#find(form.elements.q),
+    page: (button) => {
+      this.#cursors = button.value ? [...this.#cursors, button.value] : this.#cursors.slice(0, -1);
+      focusOn('h1');
+    },
+  };
+
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {() => boolean} isShown
+   */
+  constructor(session, isShown) {
+    this.session = session;
+    /** @type {Load<Question, Page>} */
+    this.page = new Load(
+      () => (isShown() ? {date: this.date, q: this.#search, after: this.#cursors.at(-1)} : undefined),
+      (question, signal) => this.#load(question, signal));
+  }
+
+  /** @returns {string} */
+  get date() {
+    return this.#date || today();
+  }
+
+  /** @param {string} date */
+  #show(date) {
+    this.#date = date;
+    this.#cursors = [];
+  }
+
+  /** @param {HTMLInputElement} input */
+  #find(input) {
+    const text = input.value.replaceAll('\t', ' ').trim();
+    if (looksLikeCode.test(text)) {
+      input.value = this.#search;
+      this.#wasScanned = true;
+    } else if (text !== this.#search) {
+      this.#search = text;
+      this.#cursors = [];
+      this.#wasScanned = false;
+    }
+  }
+
+  /**
+   * @param {Question} question
+   * @param {AbortSignal} signal
+   * @returns {Promise<Page>}
+   */
+  async #load({date, q, after}, signal) {
+    const {api, homeCity: city} = this.session;
+    const query = {city, q, from: date};
+    const {events, next} = await api.get('/v1/events', {...query, until: date, limit: pageSize, after}, signal);
+    if (events.length > 0 || after) {
+      return {events, next};
+    }
+
+    const coming = await api.get('/v1/events', {...query, limit: 1}, signal);
+    return {events, later: coming.events[0] && firstDayFrom(coming.events[0], date)};
+  }
+
+  /** @param {(event: Listed) => unknown} buttonFor */
+  render(buttonFor) {
+    return html`
+      <form class="which" data-submit="find" data-key="which" role="search">
+        <p>
+          <label class="lab" for="door-search">Title or venue</label>
+          <input id="door-search" name="q" type="search" value="${this.#search}" maxlength="100" autocomplete="off"
+            data-input="search">
+        </p>
+        <p>
+          <label class="lab" for="door-day">Day</label>
+          <input id="door-day" type="date" value="${this.date}" min="${firstDate}" max="${lastDate}" data-change="date">
+        </p>
+        <button hidden>Search</button>
+      </form>
+      <p data-key="scanned" role="status">${this.#wasScanned && 'That was a ticket. Choose its event first.'}</p>
+      <div class="head" data-key="day">
+        <h2>${this.date === today() && 'Today, '}${day(this.date)} ${this.date.slice(0, 4)}</h2>
+        <span class="soft">${this.session.cityName(this.session.homeCity)}</span>
+      </div>
+      ${loaded(this.page, 'the events', (page) => this.#list(page, buttonFor))}`;
+  }
+
+  /**
+   * @param {Page} page
+   * @param {(event: Listed) => unknown} buttonFor
+   */
+  #list({events, next, later}, buttonFor) {
+    const rows = events.map((event) => html`
+      <li data-key="${keyOf(event)}">
+        <p>
+          <b><bdi>${eventName(this.session, event)}</bdi></b>
+          <span class="soft">${timeAndPlace({...event, startTime: timeOf(event)})}</span>
+        </p>
+        <p class="soft">${turnout([event])}</p>
+        ${buttonFor(event)}
+      </li>`);
+
+    const none = this.#search ? 'No event of this day has that in its title or venue.' : 'This day has no events.';
+    return html`
+      ${rows.length > 0 ? html`<ul class="candidates">${rows}</ul>` : html`<p class="soft" role="status">${none}</p>`}
+      <p class="buttons" data-key="pages">
+        ${later && html`<button data-do="later" value="${later}">Show ${day(later)} ${later.slice(0, 4)}</button>`}
+        ${this.#cursors.length > 0 && html`<button data-do="page" data-key="earlier">Earlier events</button>`}
+        ${next && html`<button data-do="page" data-key="next" value="${next}">Later events</button>`}
+      </p>`;
+  }
+}
+
+/**
+ * turnout counts the guests of some events: 12 of 300 in.
+ * @param {import('../common/types.js').Seats[]} events
+ */
+export function turnout(events) {
+  const checkedIn = events.reduce((sum, event) => sum + (event.checkedIn ?? 0), 0);
+  const booked = events.reduce((sum, event) => sum + event.booked, 0);
+  return html`<b>${checkedIn.toLocaleString('en')}</b> of ${booked.toLocaleString('en')} in`;
+}
