@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/unicode/norm"
 
 	"dems"
 	"dems/client"
+	"dems/internal/sheet"
 )
 
 func (p *program) cityCommand() *cobra.Command {
@@ -129,33 +128,5 @@ func findCity(ctx context.Context, api *client.Client, text string) (dems.City, 
 	if err != nil {
 		return dems.City{}, err
 	}
-	return cityNamed(registry.Cities, text)
-}
-
-func cityNamed(cities dems.Cities, name string) (dems.City, error) {
-	var found dems.Cities
-	for _, city := range cities {
-		if strings.EqualFold(letters(city.Name), letters(name)) {
-			found = append(found, city)
-		}
-	}
-
-	switch len(found) {
-	case 0:
-		return dems.City{}, fmt.Errorf("%q is not a city: write the three letters or the name of one of %s",
-			name, cities)
-	case 1:
-		return found[0].City, nil
-	}
-	return dems.City{}, fmt.Errorf("%q names several cities: write the three letters of one of %s", name, found)
-}
-
-// letters returns a name without accents, spaces and punctuation.
-func letters(name string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return r
-		}
-		return -1
-	}, norm.NFD.String(name))
+	return sheet.CityNamed(registry.Cities, text)
 }

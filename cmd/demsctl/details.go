@@ -193,7 +193,7 @@ func readCleared(flags *pflag.FlagSet) (map[dems.Parameter]bool, error) {
 
 	cleared := map[dems.Parameter]bool{}
 	for _, name := range flags.Lookup("clear").Value.(pflag.SliceValue).GetSlice() {
-		parameter, known := parameters[strings.ToLower(letters(name))]
+		parameter, known := parameters[strings.ToLower(input.Letters(name))]
 		if !known {
 			return nil, fmt.Errorf("--clear %q: write some of %s", name, strings.Join(detailNames(), ", "))
 		}

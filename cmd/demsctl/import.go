@@ -127,7 +127,7 @@ func (p *program) importFile(ctx context.Context, j *importJob, options importer
 	defer j.file.Close()
 
 	saveMemory(j.file.Rows)
-	if err := cmp.Or(checkLineOptions(j.file, &options), j.checkRejects()); err != nil {
+	if err := cmp.Or(options.CheckFormat(j.file.Format), j.checkRejects()); err != nil {
 		return err
 	}
 	j.cluster.api, err = p.connectUser(ctx)
@@ -147,7 +147,7 @@ func (p *program) importFile(ctx context.Context, j *importJob, options importer
 
 	j.report = p.newImportReport(j)
 	if j.dryRun {
-		err = j.preview()
+		err = j.plan.Preview(j.report.tally)
 	} else {
 		err = j.send(ctx)
 	}
@@ -164,16 +164,6 @@ func saveMemory(rows int) {
 	if rows >= manyRows && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(growthPercent)
 	}
-}
-
-// checkLineOptions refuses the flags that cannot change what a line of NDJSON does.
-func checkLineOptions(file *sheet.File, o *importer.Options) error {
-	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten
-	if file.Format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
-		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
-			"--similar and --ids, and this is NDJSON: leave them out")
-	}
-	return nil
 }
 
 // openTable reads a file, or standard input for "-", and prints its notes.

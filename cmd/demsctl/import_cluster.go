@@ -26,7 +26,7 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 	if err != nil {
 		return err
 	}
-	options.User, options.CityNamed = c.api.User(), cityFinder(registry.Cities)
+	options.User, options.CityNamed = c.api.User(), sheet.CityFinder(registry.Cities)
 	options.Catalogue = dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones}
 
 	types, err := c.api.Types(ctx)
@@ -78,23 +78,6 @@ func (c importCluster) tryOwnID(ctx context.Context) error {
 		return again
 	}
 	return err
-}
-
-// cityFinder returns cityNamed with a memory, because a long table has the same name in every row.
-func cityFinder(cities dems.Cities) func(name string) (dems.City, error) {
-	known := make(map[string]dems.City)
-
-	return func(name string) (dems.City, error) {
-		if city, ok := known[name]; ok {
-			return city, nil
-		}
-
-		city, err := cityNamed(cities, name)
-		if err == nil && len(known) < 4*dems.MaxCities {
-			known[name] = city
-		}
-		return city, err
-	}
 }
 
 // Read exports the manager's city, unless only a few of its events are wanted. Other cities can only be browsed.

@@ -19,11 +19,10 @@ import (
 // importReport prints rows as they come, and the counts at the end. With -o json all of it is one
 // object. The buffer keeps the first error of the output.
 type importReport struct {
-	importer.Counts
+	tally  *importer.Tally
 	dryRun bool
 	asJSON bool
 	notes  []string
-	types  []dems.NamedType // that were added
 
 	problems *importer.Problems
 	causes   map[int]string // for --rejects, or nil
@@ -53,9 +52,10 @@ type reportedRow struct {
 
 func (p *program) newImportReport(j *importJob) *importReport {
 	r := &importReport{
-		Counts: j.plan.Skipped(), dryRun: j.dryRun, asJSON: p.output == "json", problems: &j.plan.Problems,
+		dryRun: j.dryRun, asJSON: p.output == "json", problems: &j.plan.Problems,
 		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.stdout), meter: j.meter,
 	}
+	r.tally = j.plan.NewTally(r)
 	if j.rejects != "" {
 		r.causes = j.plan.Causes
 	}
@@ -67,18 +67,8 @@ func newReportedRow(step *importer.Step) reportedRow {
 	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), Party: c.Party}
 }
 
-// refuse prints each row of a step with the cause.
-func (r *importReport) refuse(step importer.Step, code, detail string) error {
-	for row := range step.Split() {
-		if err := r.refuseRow(row, code, detail); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *importReport) refuseRow(step importer.Step, code, detail string) error {
-	r.Refused++
+// Refused implements importer.Listener. It prints a row with the cause.
+func (r *importReport) Refused(step importer.Step, code, detail string) error {
 	if r.causes != nil {
 		r.causes[step.Index] = code + ": " + detail
 	}
@@ -88,21 +78,10 @@ func (r *importReport) refuseRow(step importer.Step, code, detail string) error 
 	return r.print(row, fmt.Sprintf("refused %s: %s: %s", subject(&step.Command), code, detail))
 }
 
-// announce prints what each row of a step would do to an event as it is now.
-func (r *importReport) announce(step importer.Step) error {
-	for row := range step.Split() {
-		if err := r.announceRow(row); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *importReport) announceRow(step importer.Step) error {
-	r.Done(step.Expected, 1)
-
+// Planned implements importer.Listener. It prints what a row would do to an event as it is now.
+func (r *importReport) Planned(step importer.Step) error {
 	c := &step.Command
-	place := dems.PlaceOf(c.Event.ID, new(c.Patch.Apply(step.Present.Body().Details)))
+	place := dems.PlaceOf(c.Event.ID, new(step.After()))
 	row := newReportedRow(&step)
 	row.Outcome, row.Date = step.Expected, place.Date
 	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
@@ -112,7 +91,7 @@ func (r *importReport) announceRow(step importer.Step) error {
 	if place.Date.Valid() {
 		text += fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
 	}
-	if changes := describeChanges(c, step.Present); changes != "" {
+	if changes := describeChanges(&step); changes != "" {
 		text += ": " + changes
 	}
 	return r.print(row, text)
@@ -128,36 +107,25 @@ func subject(c *dems.Command) string {
 }
 
 // describeChanges lists the values that a command sets, with those that they replace.
-func describeChanges(c *dems.Command, present dems.EventView) string {
+func describeChanges(step *importer.Step) string {
 	var changes []string
-	add := func(name dems.Parameter, before, after string) {
-		switch {
-		case before == after:
-		case before == "":
-			changes = append(changes, fmt.Sprintf("%s %s", name, after))
-		default:
-			changes = append(changes, fmt.Sprintf("%s %s -> %s", name, before, cmp.Or(after, "none")))
-		}
-	}
-
-	if c.Seats > 1 || c.Category != "" || c.OrderID != "" {
+	if c := &step.Command; c.Seats > 1 || c.Category != "" || c.OrderID != "" {
 		changes = append(changes, importer.DescribeSeats(c.Party))
 	}
-	if c.Capacity != 0 {
-		add(dems.ParamCapacity, strings.TrimPrefix(fmt.Sprint(present.Capacity), "0"), fmt.Sprint(c.Capacity))
-	}
 
-	before := present.Body().Details
-	after := c.Patch.Apply(before)
-	for p := range dems.ParameterSet(field.Parameters).All() {
-		add(p, showDetail(&before, p), showDetail(&after, p))
+	for _, change := range step.Changes() {
+		before, after := showValue(change.Field, change.Before), showValue(change.Field, change.After)
+		if before == "" {
+			changes = append(changes, fmt.Sprintf("%s %s", change.Field, after))
+		} else {
+			changes = append(changes, fmt.Sprintf("%s %s -> %s", change.Field, before, cmp.Or(after, "none")))
+		}
 	}
 	return strings.Join(changes, ", ")
 }
 
-func showDetail(details *dems.Details, p dems.Parameter) string {
-	text := details.Text(p)
-	if text != "" && field.Of(p).Kind == field.Text {
+func showValue(p dems.Parameter, text string) string {
+	if text != "" && p != dems.ParamCapacity && field.Of(p).Kind == field.Text {
 		return strconv.Quote(text)
 	}
 	return text
@@ -203,8 +171,8 @@ func (r *importReport) finish(failure error) error {
 	if err := cmp.Or(failure, outputError(r.output.Flush())); err != nil {
 		return err
 	}
-	if r.Refused+r.Invalid > 0 { // they are listed already
-		return &lineError{&verdictError{[]string{fmt.Sprintf("%d rows were refused", r.Refused+r.Invalid)}}}
+	if left := r.tally.Refused + r.tally.Invalid; left > 0 { // they are listed already
+		return &lineError{&verdictError{[]string{fmt.Sprintf("%d rows were refused", left)}}}
 	}
 	return nil
 }
@@ -221,14 +189,14 @@ func (r *importReport) writeJSON(complete bool) {
 		Notes    []string          `json:"notes"`
 		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
 		Problems []*importer.Group `json:"problems,omitzero"`
-	}{r.Counts, r.dryRun, complete, r.notes, r.types, r.problems.Groups})
+	}{r.tally.Counts, r.dryRun, complete, r.notes, r.tally.Types, r.problems.Groups})
 	fmt.Fprintf(r.output, "],%s\n", rest[1:])
 }
 
 // typeLines returns a line that names the added types, if there are any.
 func (r *importReport) typeLines() []string {
 	var names []string
-	for _, added := range r.types {
+	for _, added := range r.tally.Types {
 		names = append(names, added.Name)
 	}
 	slices.Sort(names)
@@ -243,14 +211,16 @@ func (r *importReport) typeLines() []string {
 }
 
 func (r *importReport) summary(complete bool) string {
+	t := r.tally
+
 	var parts []string
 	for _, part := range []struct {
 		count int
 		word  string
 	}{
-		{r.Created, "created"}, {r.Updated, "updated"}, {r.Booked, "booked"}, {r.Other, "done"},
-		{r.Unchanged, "unchanged"}, {r.Refused, "refused"},
-		{r.Cancelled, "cancelled and skipped"}, {r.Invalid, "invalid and skipped"},
+		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"},
+		{t.Unchanged, "unchanged"}, {t.Refused, "refused"},
+		{t.Cancelled, "cancelled and skipped"}, {t.Invalid, "invalid and skipped"},
 	} {
 		if part.count > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", part.count, part.word))

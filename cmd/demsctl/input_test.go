@@ -8,6 +8,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"dems"
+	"dems/internal/sheet"
 )
 
 func TestScriptsAsPeopleSaveThem(t *testing.T) {
@@ -72,12 +73,12 @@ func TestCityNamed(t *testing.T) {
 	}
 
 	for name, want := range map[string]string{"st johns": "YYT", "St. John’s": "YYT", "MONTREAL": "MTL"} {
-		if city, err := cityNamed(cities, name); err != nil || city.String() != want {
+		if city, err := sheet.CityNamed(cities, name); err != nil || city.String() != want {
 			t.Errorf("%s: %s, %v; want %s", name, city, err, want)
 		}
 	}
 	for name, want := range map[string]string{"London": "one of LON=London,YXU=London", "Paris": "is not a city"} {
-		if _, err := cityNamed(cities, name); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := sheet.CityNamed(cities, name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", name, err, want)
 		}
 	}

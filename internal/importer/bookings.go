@@ -1,12 +1,17 @@
 package importer
 
+import "context"
+
 // matchBookings finds the events of the bookings that name none, as they will be after the rows of events.
-func (p *Plan) matchBookings() {
+func (p *Plan) matchBookings(ctx context.Context) error {
 	var after map[day][]*event
 
 	for _, w := range p.wishes {
 		if w == nil || !w.books() {
 			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return err
 		}
 
 		if !w.named {
@@ -19,6 +24,7 @@ func (p *Plan) matchBookings() {
 			p.book(w.key, w.customer, w.detailed)
 		}
 	}
+	return nil
 }
 
 // findBooked gives a booking the event that it fits best. It stays without an ID if it fits none. Where there are no

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -12,7 +13,7 @@ import (
 
 // matchEvents decides which event each row of events is. A row is the event that its ID names, else the one that
 // it fits, else perhaps one that is similar, and else a new one. No two rows are the same event.
-func (p *Plan) matchEvents() {
+func (p *Plan) matchEvents(ctx context.Context) error {
 	var days []day // in the order of the file, so that the result does not depend on that of a map
 	open := make(map[day][]*wish)
 
@@ -31,6 +32,10 @@ func (p *Plan) matchEvents() {
 	var doubled []*sheet.Problem
 	known := false
 	for _, d := range days {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+
 		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: slices.Clone(p.days[d])}
 		doubled = append(doubled, m.rejectDoubles()...)
 
@@ -48,6 +53,7 @@ func (p *Plan) matchEvents() {
 	if len(doubled) > 0 && !known {
 		p.Problems.advise(doubled[0], p.reading.IDFlag)
 	}
+	return nil
 }
 
 // eventWishes returns the rows of events that have no problem so far.

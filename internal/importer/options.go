@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,6 +17,20 @@ type Options struct {
 	SkipInvalid bool // rows with problems are left out, and the rest is imported
 	DryRun      bool // the steps will only be shown, so the plan finds out what only sending them would
 	KeepCauses  bool // the plan keeps the cause of each such row
+
+	// These bound the memory and the time of a plan; 0 is no limit. Beyond one, sheet.IsLimit is true of the error.
+	MaxEvents      int // of the cluster that rows may be about
+	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
+}
+
+// CheckFormat refuses the options that cannot change what a line of NDJSON does.
+func (o *Options) CheckFormat(format sheet.Format) error {
+	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten
+	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
+		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
+			"--similar and --ids, and this is NDJSON: leave them out")
+	}
+	return nil
 }
 
 // Similar says what becomes of a row that is similar to an event. Without it, such a row is a problem.

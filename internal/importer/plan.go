@@ -56,6 +56,8 @@ type Plan struct {
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
+
+	kept []*Step // nil without KeepSteps
 }
 
 // Prepare reads every row and compares it with a cluster. The error is none of rows: those are in Problems.
@@ -85,16 +87,26 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	if err := p.readEvents(ctx, cluster); err != nil {
 		return nil, err
 	}
+	if err := p.checkDays(); err != nil {
+		return nil, err
+	}
 
-	p.matchEvents()
+	if err := p.matchEvents(ctx); err != nil {
+		return nil, err
+	}
 	p.checkNewEvents()
-	p.matchBookings()
+	if err := p.matchBookings(ctx); err != nil {
+		return nil, err
+	}
 	p.rejectBrokenParties()
 	return p, p.readBookings(ctx, cluster)
 }
 
 // Notes name what is left out or assumed, beside the notes of the file.
 func (p *Plan) Notes() []string { return slices.Concat(p.reading.Notes, p.notes) }
+
+// Tables describes the headers, and what their columns were taken for.
+func (p *Plan) Tables() []sheet.Table { return p.reading.Tables() }
 
 func (p *Plan) note(format string, arguments ...any) {
 	const most = 20
@@ -202,8 +214,33 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		if days[e.day] {
 			p.days[e.day] = append(p.days[e.day], e)
 		}
+
+		if most := p.options.MaxEvents; most != 0 && len(p.events) > most {
+			return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
+		}
 		return nil
 	})
+}
+
+// checkDays refuses a day on which too many rows would be compared with too many events.
+func (p *Plan) checkDays() error {
+	most := p.options.MaxEventsOfDay
+	if most == 0 {
+		return nil
+	}
+
+	rows := make(map[day]int)
+	for w := range p.eventWishes() {
+		rows[w.day]++
+	}
+
+	for _, w := range p.wishes {
+		if w != nil && !w.named && max(rows[w.day], len(p.days[w.day])) > most {
+			return sheet.Beyond("%s has too many events of one type for rows without an eventID: the limit is %d",
+				w.date, most)
+		}
+	}
+	return nil
 }
 
 func (d Days) with(date dems.Date) Days {

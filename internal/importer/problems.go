@@ -30,6 +30,9 @@ type Group struct {
 	fix *sheet.Flag
 }
 
+// Fix returns the flag that would settle the problems, or nil.
+func (g *Group) Fix() *sheet.Flag { return g.fix }
+
 const (
 	maxGroups   = 100
 	firstRows   = 10 // of a group that are listed whatever their values

@@ -82,8 +82,36 @@ func (p *Plan) NewTypes() (types []dems.NamedType) {
 
 // Steps returns a step for each row that is neither cancelled nor invalid, in the order of the file, but with
 // events before bookings. The rows of a party have one step, for which later rows of its events wait. Range over
-// it once.
+// it once, unless KeepSteps was called.
 func (p *Plan) Steps() iter.Seq2[Step, error] {
+	if p.kept == nil {
+		return p.makeSteps()
+	}
+
+	return func(yield func(Step, error) bool) {
+		for _, step := range p.kept {
+			if !yield(*step, nil) {
+				return
+			}
+		}
+	}
+}
+
+// KeepSteps keeps the steps in memory, so that the plan can send the very steps that it has previewed.
+func (p *Plan) KeepSteps() error {
+	kept := []*Step{}
+	for step, err := range p.makeSteps() {
+		if err != nil {
+			return err
+		}
+		kept = append(kept, &step)
+	}
+
+	p.kept = kept
+	return nil
+}
+
+func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		rounds := []dems.Op{0} // any
 		if p.reading.HasEvents() && p.reading.HasBookings() {

@@ -28,7 +28,7 @@ func findSeparator(sample []byte, mappings Mappings) byte {
 
 	best, most, widest := separators[0], 0, 0
 	for _, separator := range []byte(separators) {
-		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator}
+		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator, limits: &fileLimits}
 		rows, _ := firstRows(reader) // the reader that follows reports errors
 
 		for _, row := range rows {
@@ -48,6 +48,7 @@ func findSeparator(sample []byte, mappings Mappings) byte {
 type csvReader struct {
 	source    *bufio.Reader
 	separator byte
+	limits    *Limits
 
 	number int    // of the row that is being read
 	size   int    // its bytes so far
@@ -58,8 +59,6 @@ type csvReader struct {
 
 // endOfFile stands for the byte after the last one.
 const endOfFile = -1
-
-var errRowSize = fmt.Errorf("the row is too long: the limit is %d MiB; is a quote not closed?", maxRowBytes>>20)
 
 func (r *csvReader) next() (line, error) {
 	if _, err := r.source.Peek(1); err != nil {
@@ -74,6 +73,9 @@ func (r *csvReader) next() (line, error) {
 		if err != nil {
 			return line{}, &Problem{Place: Place{Row: r.number}, Column: columnLetters(len(row.cells)),
 				Value: string(r.buffer), Cause: err.Error()}
+		}
+		if len(row.cells) == r.limits.Columns {
+			return line{}, r.limits.tooManyColumns(r.number)
 		}
 		row.cells = append(row.cells, next)
 
@@ -165,8 +167,8 @@ func (r *csvReader) readPlain() (int, error) {
 
 func (r *csvReader) readByte() (int, error) {
 	r.size++
-	if r.size > maxRowBytes {
-		return 0, errRowSize
+	if r.size > r.limits.RowBytes {
+		return 0, fmt.Errorf("the row is too long: the limit is %s; is a quote not closed?", spellBytes(r.limits.RowBytes))
 	}
 
 	next, err := r.source.ReadByte()

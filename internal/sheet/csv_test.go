@@ -211,13 +211,13 @@ func TestLimitsOfText(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if _, err := Open(t.Context(), large, "large.csv", ""); !errors.Is(err, errFileSize) {
+	if _, err := Open(t.Context(), large, "large.csv", ""); !IsLimit(err) || !strings.Contains(err.Error(), "256 MiB") {
 		t.Errorf("a large file: %v", err)
 	}
 
-	full := &File{Rows: MaxRows}
+	full := &File{Rows: MaxRows, limits: fileLimits}
 	more := text{io.NewSectionReader(strings.NewReader(plainTable), 0, int64(len(plainTable))), encoding.Nop}
-	if err := full.readText(more, ""); err != errRows {
+	if err := full.readText(more, ""); !IsLimit(err) || !strings.Contains(err.Error(), "too many rows") {
 		t.Errorf("a row too many: %v", err)
 	}
 
@@ -271,7 +271,7 @@ func FuzzCSV(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, data string) {
 		var got [][]string
-		reader := &csvReader{source: bufio.NewReader(strings.NewReader(data)), separator: ','}
+		reader := &csvReader{source: bufio.NewReader(strings.NewReader(data)), separator: ',', limits: &fileLimits}
 		row, err := reader.next()
 		for ; err == nil; row, err = reader.next() {
 			var cells []string

@@ -6,6 +6,7 @@
 //
 // Open copies the cells into a temporary store, so memory does not grow with the text of a file, and
 // the rows that were checked are the rows that are sent. Read gives the cells a meaning, and can be called
-// again with other options. Which event a Row is, package importer decides. The package asks no cluster
-// and starts no goroutine.
+// again with other options. Limits.OpenBytes reads within other limits, as a server must.
+//
+// Package importer decides which event a Row is. This package asks no cluster and starts no goroutine.
 package sheet

@@ -4,8 +4,8 @@ import (
 	"archive/zip"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -13,30 +13,19 @@ import (
 // A small workbook can stand for a huge one: zip packs repetitions, a cell refers to a shared text, and excelize
 // makes a struct of every element of some parts. The checks in this file run before excelize reads what they check.
 
-// limitError says that a workbook is beyond a limit. It need not be damaged.
-type limitError struct{ error }
-
 func beyond(format string, arguments ...any) error {
-	return limitError{errors.New(fmt.Sprintf(format, arguments...) + "; save the table as CSV")}
+	return Beyond(format+"; save the table as CSV", arguments...)
 }
 
-var (
-	errTextSize     error = limitError{fmt.Errorf("a text is too large: the limit is %d MiB", maxRowBytes>>20)}
-	errRepeatedText error = limitError{fmt.Errorf(
-		"the workbook repeats too much text: the limit is %d MiB; split it, or remove columns", maxRepeatedBytes>>20)}
-)
+var errTextSize = Beyond("a text is too large: the limit is %s", spellBytes(maxRowBytes))
 
-// parsedParts are the parts that excelize holds as structs, with the most elements of each.
-var parsedParts = map[string]int{
-	"[content_types].xml":        maxElements,
-	"_rels/.rels":                maxElements,
-	"docprops/app.xml":           maxElements,
-	"xl/_rels/workbook.xml.rels": maxElements,
-	"xl/calcchain.xml":           maxFormulas,
-	"xl/styles.xml":              maxElements,
-	"xl/theme/theme1.xml":        maxElements,
-	"xl/workbook.xml":            maxElements,
+// parsedParts are the parts that excelize holds as structs.
+var parsedParts = []string{
+	"[content_types].xml", "_rels/.rels", "docprops/app.xml", "xl/_rels/workbook.xml.rels", formulasPart,
+	"xl/styles.xml", "xl/theme/theme1.xml", "xl/workbook.xml",
 }
+
+const formulasPart = "xl/calcchain.xml"
 
 // checkPacking refuses a workbook whose XML is packed far better than that of any table.
 func checkPacking(archive *zip.Reader, fileBytes int64) error {
@@ -57,12 +46,14 @@ func checkPacking(archive *zip.Reader, fileBytes int64) error {
 // checkParsedParts refuses a workbook whose styles, names and lists of parts would fill the memory.
 func (w *workbook) checkParsedParts(archive *zip.Reader) error {
 	for _, part := range archive.File {
-		most, isParsed := parsedParts[partName(part.Name)]
-		if !isParsed {
+		if !slices.Contains(parsedParts, partName(part.Name)) {
 			continue
 		}
 
-		count := &elementCount{part: part.Name, most: most}
+		count := &elementCount{part: part.Name, most: w.limits.Elements, limits: w.limits}
+		if partName(part.Name) == formulasPart {
+			count.most = w.limits.Formulas
+		}
 		err := w.walk(part, count.visit)
 
 		// excelize stops there too, and knows whether it can do without the part.
@@ -77,6 +68,7 @@ func (w *workbook) checkParsedParts(archive *zip.Reader) error {
 type elementCount struct {
 	part                 string
 	most                 int
+	limits               *Limits
 	all, sheets, formats int
 	inFormats            bool // conditional styles have number formats too, which no cell is shown in
 }
@@ -112,27 +104,34 @@ func (c *elementCount) visit(token xml.Token) error {
 	switch {
 	case c.all > c.most:
 		return beyond("the part %s has too many elements: the limit is %d", c.part, c.most)
-	case c.sheets > maxSheets:
-		return beyond("the workbook has too many sheets: the limit is %d", maxSheets)
-	case c.formats > maxFormats:
-		return beyond("the workbook has too many number formats: the limit is %d", maxFormats)
+	case c.sheets > c.limits.Sheets:
+		return beyond("the workbook has too many sheets: the limit is %d", c.limits.Sheets)
+	case c.formats > c.limits.Formats:
+		return beyond("the workbook has too many number formats: the limit is %d", c.limits.Formats)
 	}
 	return nil
 }
 
 // measureTexts notes the size of each shared text.
 func (w *workbook) measureTexts(part *zip.File) error {
+	elements := 0
+
 	return w.walk(part, func(token xml.Token) error {
-		if start, ok := token.(xml.StartElement); ok && start.Name.Local == "si" {
-			w.textSizes = append(w.textSizes, 0)
+		if start, ok := token.(xml.StartElement); ok {
+			elements++
+			if start.Name.Local == "si" {
+				w.textSizes = append(w.textSizes, 0)
+			}
 		}
 
 		last := len(w.textSizes) - 1
 		switch {
 		case last < 0:
 			return nil
-		case last == maxSharedStrings:
-			return beyond("the workbook has too many texts: the limit is %d", maxSharedStrings)
+		case last == w.limits.Texts:
+			return beyond("the workbook has too many texts: the limit is %d", w.limits.Texts)
+		case elements > w.limits.TextElements:
+			return beyond("the texts of the workbook have too many elements: the limit is %d", w.limits.TextElements)
 		}
 
 		w.textSizes[last] += int32(sizeOf(token))

@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/gob"
@@ -24,8 +25,11 @@ type File struct {
 	Rows int
 	// Notes name what was left out or assumed, each once.
 	Notes []string
+	// Sheets are the names of all sheets of a workbook, also of those that were not read.
+	Sheets []string
 
 	name     string
+	limits   Limits
 	mappings Mappings     // those that Open was given
 	stopped  func() error // the Err of the context
 	tables   []*table
@@ -33,6 +37,8 @@ type File struct {
 	encoder  *gob.Encoder // writes to records while the file is being read
 	// The text that cells have got from merged cells above them.
 	mergedBytes int
+	// Of all records:
+	cells, textBytes int
 }
 
 // table is a header, with what is known of the rows below it.
@@ -78,8 +84,19 @@ func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ..
 	if err != nil {
 		return nil, err
 	}
+	return fileLimits.open(ctx, contents, path, name, sheet, mappings)
+}
 
-	f := &File{name: name, mappings: mappings, stopped: ctx.Err}
+// OpenBytes is Open with other limits, for a file that is in memory.
+func (l Limits) OpenBytes(ctx context.Context, data []byte, name, sheet string, mappings ...Mapping) (*File, error) {
+	if len(data) > l.FileBytes {
+		return nil, l.fileTooLarge()
+	}
+	return l.open(ctx, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), "", name, sheet, mappings)
+}
+
+func (l Limits) open(ctx context.Context, contents *io.SectionReader, path, name, sheet string, mappings Mappings) (*File, error) {
+	f := &File{name: name, limits: l, mappings: mappings, stopped: ctx.Err, records: spool{neverSpills: l.InMemory}}
 	buffered := bufio.NewWriterSize(&f.records, 64<<10)
 	f.encoder = gob.NewEncoder(buffered)
 
@@ -103,7 +120,7 @@ func seekable(source io.Reader, copied *spool) (contents *io.SectionReader, path
 		case info.IsDir():
 			return nil, "", errors.New("this is a folder; name a file")
 		case info.Size() > MaxFileBytes:
-			return nil, "", errFileSize
+			return nil, "", fileLimits.fileTooLarge()
 		case info.Mode().IsRegular():
 			return io.NewSectionReader(file, 0, info.Size()), file.Name(), nil
 		}
@@ -111,7 +128,7 @@ func seekable(source io.Reader, copied *spool) (contents *io.SectionReader, path
 
 	size, err := io.Copy(copied, io.LimitReader(source, MaxFileBytes+1))
 	if size > MaxFileBytes {
-		return nil, "", errFileSize
+		return nil, "", fileLimits.fileTooLarge()
 	}
 	return copied.contents(), "", err
 }
@@ -158,7 +175,8 @@ func (f *File) readText(decoded text, name string) error {
 	}
 
 	separator := findSeparator(sample, f.mappings)
-	return f.readTable(&csvReader{source: decoded.open(), separator: separator}, &table{separator: separator}, true)
+	reader := &csvReader{source: decoded.open(), separator: separator, limits: &f.limits}
+	return f.readTable(reader, &table{separator: separator}, true)
 }
 
 func (f *File) readLines(source io.Reader) error {
@@ -177,14 +195,21 @@ func (f *File) readLines(source io.Reader) error {
 	}
 }
 
-func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) error {
-	book, err := openWorkbook(contents, path, f.stopped)
+func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) (err error) {
+	defer func() { // excelize trusts the indexes that one part has of another
+		if cause := recover(); cause != nil {
+			err = damaged(fmt.Errorf("%v", cause))
+		}
+	}()
+
+	book, err := openWorkbook(contents, path, &f.limits, f.stopped)
 	if err != nil {
 		return err
 	}
 	defer book.close()
 
 	names := book.file.GetSheetList()
+	f.Sheets = names
 	if wanted != "" {
 		at := slices.Index(names, wanted)
 		if at < 0 {
@@ -274,8 +299,19 @@ func addNote(notes *[]string, format string, arguments ...any) {
 
 func (f *File) add(r *record) error {
 	f.Rows++
-	if f.Rows > MaxRows {
-		return errRows
+	f.cells += len(r.Cells)
+	for _, text := range r.Cells {
+		f.textBytes += len(text)
+	}
+
+	switch {
+	case f.Rows > f.limits.Rows:
+		return f.limits.tooManyRows()
+	case f.limits.InMemory && f.cells > f.limits.Cells: // on disk, the size of a text file is limit enough
+		return f.limits.tooManyCells()
+	case f.textBytes > f.limits.TextBytes:
+		return Beyond("the cells have too much text: the limit is %s; split the file, or remove columns",
+			spellBytes(f.limits.TextBytes))
 	}
 	return cmp.Or(f.stopped(), f.encoder.Encode(r))
 }

@@ -202,14 +202,18 @@ func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
 	l.problems = append(l.problems, &Problem{Place: place, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
 }
 
-// flag returns the flag that gives a cell of the header a meaning. It has the letters of a column whose heading
-// is not unique.
+// flag returns the flag that gives a cell of the header a meaning.
 func (l *layout) flag(index int, c column, why string) *Flag {
-	m := Mapping{l.heading(index), c}
+	return &Flag{Name: FlagColumn, Value: newMapping(l.key(index), c).String(), Why: why}
+}
+
+// key returns what names a column in a mapping: its heading, or its letters if that is not unique.
+func (l *layout) key(index int) string {
+	m := newMapping(l.heading(index), colIgnored)
 	if !slices.Equal(m.find(l.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) {
-		m.heading = columnLetters(index)
+		return columnLetters(index)
 	}
-	return &Flag{Name: FlagColumn, Value: m.String(), Why: why}
+	return m.heading
 }
 
 // dateHint matches the hint of a date that ends with the year. Its group matches if the day is first.

@@ -1,8 +1,12 @@
 package sheet
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+	"math"
+)
 
-// The limits of a file.
+// The limits of a file that Open reads.
 const (
 	// MaxFileBytes is the size of the largest file. A million events with titles take about 100 MB.
 	MaxFileBytes = 256 << 20
@@ -15,10 +19,6 @@ const (
 	maxLoadedBytes = 64 << 20
 	// maxSharedStrings bounds the different texts of a workbook. excelize keeps 40 bytes for each.
 	maxSharedStrings = 5_000_000
-	// maxPacking is how many times its size the XML of a workbook may have. Tables reach 10 to 30.
-	maxPacking = 200
-	// smallUnpackedBytes is what a workbook may unpack to however small it is.
-	smallUnpackedBytes = 8 << 20
 	// maxRepeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
 	// The same table would be too large as CSV.
 	maxRepeatedBytes = MaxFileBytes
@@ -29,24 +29,105 @@ const (
 	maxFormulas = 4_000_000
 	// maxSheets and maxFormats bound lists that excelize searches from their beginning for each sheet or cell.
 	maxSheets, maxFormats = 10_000, 10_000
+	// maxSheetCells bounds the cells of all sheets that are read, with the empty ones before the last of each row.
+	// An empty row counts as a cell.
+	maxSheetCells = 100_000_000
+	// maxRowBytes bounds a row of text. It ends the search for a quote that is never closed.
+	maxRowBytes = 1 << 20
+)
+
+// The limits of every file.
+const (
+	// maxPacking is how many times its size the XML of a workbook may have. Tables reach 10 to 30.
+	maxPacking = 200
+	// smallUnpackedBytes is what a workbook may unpack to however small it is.
+	smallUnpackedBytes = 8 << 20
 	// maxFormatCharacters is the longest number format of Excel. A format can repeat the text of its cell.
 	maxFormatCharacters = 255
 	// maxMergedRanges bounds the ranges of merged cells in a sheet. Each takes 16 bytes.
 	maxMergedRanges = 5_000_000
-	// maxSheetCells bounds the cells of all sheets that are read, with the empty ones before the last of each row.
-	// An empty row counts as a cell.
-	maxSheetCells = 100_000_000
 	// maxDepth bounds the nesting of a workbook's XML.
 	maxDepth = 100
-	// maxRowBytes bounds a row of text. It ends the search for a quote that is never closed.
-	maxRowBytes = 1 << 20
 	// maxLineBytes is the longest line that a batch stream takes.
 	maxLineBytes = 64 << 10
 	// headerRows is how many rows, without empty ones, are searched for the header.
 	headerRows = 100
 )
 
-var (
-	errFileSize = fmt.Errorf("the file is too large: the limit is %d MiB; split it", MaxFileBytes>>20)
-	errRows     = fmt.Errorf("the file has too many rows: the limit is %d; split it", MaxRows)
-)
+// Limits bound the memory and the time that a file can take.
+type Limits struct {
+	// InMemory says that no temporary file is written. The other limits then bound the memory.
+	InMemory bool
+
+	FileBytes int
+	Rows      int // or lines of NDJSON; empty ones do not count
+	RowBytes  int // of the text in one row
+	Columns   int
+	Cells     int // of all sheets, with the empty ones before the last of each row
+	TextBytes int // of all cells, as they are shown
+
+	// The rest is about workbooks.
+
+	UnpackedBytes int
+	Parts         int // of the archive
+	Sheets        int
+	Formats       int // of numbers
+	Elements      int // of the styles, and of each other part that describes the workbook
+	Formulas      int
+	Texts         int // that differ
+	TextElements  int // of those texts together. In memory, excelize makes a struct of each
+}
+
+// fileLimits are those of Open. A limit that it does not need follows from the others.
+var fileLimits = Limits{
+	FileBytes: MaxFileBytes, Rows: MaxRows, RowBytes: maxRowBytes, Columns: math.MaxInt,
+	Cells: maxSheetCells, TextBytes: math.MaxInt,
+
+	UnpackedBytes: MaxUnpackedBytes, Parts: math.MaxInt, Sheets: maxSheets, Formats: maxFormats, Elements: maxElements,
+	Formulas: maxFormulas, Texts: maxSharedStrings, TextElements: math.MaxInt,
+}
+
+// repeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
+func (l *Limits) repeatedBytes() int { return min(l.TextBytes, maxRepeatedBytes) }
+
+// limitError says that a file is beyond a limit. It need not be damaged.
+type limitError struct{ error }
+
+// IsLimit reports whether an error says that a file is beyond a limit.
+func IsLimit(err error) bool {
+	_, found := errors.AsType[limitError](err)
+	return found
+}
+
+// Beyond returns an error for which IsLimit is true.
+func Beyond(format string, arguments ...any) error {
+	return limitError{fmt.Errorf(format, arguments...)}
+}
+
+func (l *Limits) fileTooLarge() error {
+	return Beyond("the file is too large: the limit is %s; split it", spellBytes(l.FileBytes))
+}
+
+func (l *Limits) tooManyRows() error {
+	return Beyond("the file has too many rows: the limit is %d; split it", l.Rows)
+}
+
+func (l *Limits) tooManyColumns(row int) error {
+	return Beyond("row %d has too many columns: the limit is %d; remove some", row, l.Columns)
+}
+
+func (l *Limits) tooManyCells() error {
+	return Beyond("the file has too many cells: the limit is %d; remove columns", l.Cells)
+}
+
+func (l *Limits) tooMuchRepeated() error {
+	return Beyond("the workbook repeats too much text: the limit is %s; split it, or remove columns",
+		spellBytes(l.repeatedBytes()))
+}
+
+func spellBytes(bytes int) string {
+	if bytes < 1<<20 {
+		return fmt.Sprintf("%d KiB", bytes>>10)
+	}
+	return fmt.Sprintf("%d MiB", bytes>>20)
+}

@@ -13,8 +13,11 @@ import (
 // Mapping gives a column of a file a meaning, whatever its heading says.
 type Mapping struct {
 	heading string // or the letters of the column
+	folded  string // see foldName
 	column  column
 }
+
+func newMapping(heading string, c column) Mapping { return Mapping{heading, foldName(heading), c} }
 
 // ParseMapping parses a value of --column, such as Artists=title or seats=ignore.
 func ParseMapping(text string) (Mapping, error) {
@@ -23,7 +26,7 @@ func ParseMapping(text string) (Mapping, error) {
 		return Mapping{}, fmt.Errorf("write a heading, = and a meaning, as in 'Artists=title'; the meanings are %s", meanings())
 	}
 
-	m := Mapping{heading: input.Trim(text[:at])}
+	m := newMapping(input.Trim(text[:at]), colIgnored)
 	found, known := knownHeading(text[at+1:])
 	switch meaning := foldName(text[at+1:]); {
 	case meaning == colIgnored.String():
@@ -51,7 +54,7 @@ func meanings() string {
 // find returns the indexes of the columns that the mapping is for. Of "id" and "_id" it takes the exact one.
 func (m Mapping) find(header []cell) (indexes []int) {
 	exact := func(i int) bool { return oneLine(header[i].text) == oneLine(m.heading) }
-	alike := func(i int) bool { return foldName(m.heading) != "" && foldName(header[i].text) == foldName(m.heading) }
+	alike := func(i int) bool { return m.folded != "" && foldName(header[i].text) == m.folded }
 	lettered := func(i int) bool { return columnLetters(i) == m.heading }
 
 	for _, matches := range []func(int) bool{exact, alike, lettered} {
@@ -79,8 +82,13 @@ type Mappings []Mapping
 // headingOf returns the meaning of a cell in a row that may be the header.
 func (ms Mappings) headingOf(c cell) (heading, bool) {
 	found, known := knownHeading(c.text)
+	if len(ms) == 0 || len(c.text) > maxHeadingBytes {
+		return found, known
+	}
+
+	folded := foldName(c.text)
 	for _, m := range ms {
-		if m.column != colIgnored && len(c.text) <= maxHeadingBytes && foldName(c.text) == foldName(m.heading) {
+		if m.column != colIgnored && folded == m.folded {
 			found, known = heading{column: m.column}, true
 		}
 	}
@@ -105,8 +113,8 @@ func (ms Mappings) meaningsIn(header []cell) []heading {
 	return all
 }
 
-// checkMappings refuses a mapping for a column that the file does not have.
-func (f *File) checkMappings(mappings Mappings) error {
+// CheckMappings refuses a mapping for a column that the file does not have.
+func (f *File) CheckMappings(mappings Mappings) error {
 	for _, m := range mappings {
 		has := func(t *table) bool { return len(m.find(t.cells)) > 0 || m.ignoresBeyond(t) }
 		if len(f.tables) > 0 && !slices.ContainsFunc(f.tables, has) {

@@ -59,3 +59,11 @@ func Excerpt(value string) string {
 	}
 	return fmt.Sprintf("%q", value)
 }
+
+// Cut returns a text that has at most so many characters, and then an ellipsis if there were more.
+func Cut(text string, characters int) string {
+	if utf8.RuneCountInString(text) > characters {
+		return fmt.Sprintf("%.*s…", characters, text)
+	}
+	return text
+}

@@ -52,7 +52,7 @@ const maxRemembered = 1 << 16
 // Read gives the columns their meanings, and looks at what only the whole file shows. The error is about the
 // options or the temporary copy.
 func (f *File) Read(options Options) (*Reading, error) {
-	if err := f.checkMappings(options.Columns); err != nil {
+	if err := f.CheckMappings(options.Columns); err != nil {
 		return nil, err
 	}
 

@@ -185,7 +185,7 @@ func (p *rowParser) checkShift() *Problem {
 		return problem
 	}
 
-	remarks := Mapping{columnLetters(p.record.Beyond), colIgnored}
+	remarks := newMapping(columnLetters(p.record.Beyond), colIgnored)
 	if slices.Contains(p.options.Columns, remarks) {
 		return nil
 	}

@@ -12,13 +12,16 @@ const spoolMemory = 4 << 20
 
 // spool stores bytes that are written once and read several times. The zero spool is empty.
 type spool struct {
+	neverSpills bool
+
 	memory []byte
 	file   *os.File
 	size   int64
 }
 
 func (s *spool) Write(data []byte) (int, error) {
-	if s.file == nil && len(s.memory)+len(data) <= spoolMemory {
+	isSmall := s.file == nil && len(s.memory)+len(data) <= spoolMemory
+	if isSmall || s.neverSpills {
 		s.memory = append(s.memory, data...)
 		s.size += int64(len(data))
 		return len(data), nil

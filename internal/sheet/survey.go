@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -120,15 +119,19 @@ func (s *surveyor) visit(token xml.Token) error {
 }
 
 func (s *surveyor) checkLimits() error {
+	limits := s.book.limits
+
 	switch {
 	case s.cellBytes > maxRowBytes:
 		return errTextSize
-	case s.rowBytes > maxRowBytes:
-		return limitError{fmt.Errorf("row %d has too much text: the limit is %d MiB", s.row, maxRowBytes>>20)}
-	case s.book.sharedBytes > maxRepeatedBytes:
-		return errRepeatedText
-	case s.book.cells > maxSheetCells:
-		return limitError{fmt.Errorf("the workbook has too many cells: the limit is %d; remove columns", maxSheetCells)}
+	case s.rowBytes > limits.RowBytes:
+		return Beyond("row %d has too much text: the limit is %s", s.row, spellBytes(limits.RowBytes))
+	case s.width > limits.Columns:
+		return limits.tooManyColumns(s.row)
+	case s.book.sharedBytes > limits.repeatedBytes():
+		return limits.tooMuchRepeated()
+	case s.book.cells > limits.Cells:
+		return limits.tooManyCells()
 	case s.ranges > maxMergedRanges:
 		return beyond("the sheet has too many merged cells: the limit is %d", maxMergedRanges)
 	}
@@ -151,7 +154,7 @@ func (s *surveyor) start(element xml.StartElement) {
 		first, last, _ := strings.Cut(attribute(element, "ref"), ":")
 		left, top, _ := excelize.CellNameToCoordinates(first)
 		_, bottom, _ := excelize.CellNameToCoordinates(last)
-		if bottom > top {
+		if bottom > top && left <= s.book.limits.Columns { // a cell beyond that has no value
 			s.merged[left-1] = append(s.merged[left-1], span{top, bottom})
 			s.ranges++
 		}

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -56,6 +57,8 @@ func (r *tableReader) addRest() error {
 		if err == io.EOF {
 			return nil
 		}
+
+		err = cmp.Or(err, r.file.stopped()) // rows that are not added take time, too
 		if err == nil && !row.isBlank() {
 			err = r.add(row)
 		}
@@ -117,8 +120,8 @@ func (r *tableReader) fillMerged(row line, added *record) error {
 	}
 
 	r.above = added.Cells
-	if r.file.mergedBytes > maxRepeatedBytes {
-		return errRepeatedText
+	if r.file.mergedBytes > r.file.limits.repeatedBytes() {
+		return r.file.limits.tooMuchRepeated()
 	}
 	return nil
 }

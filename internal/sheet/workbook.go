@@ -28,6 +28,7 @@ type workbook struct {
 	sheets   map[string]*zip.File // by the names of the sheets
 	date1904 bool
 	exact    bool // DEMS wrote it
+	limits   *Limits
 	stopped  func() error
 	// Its formulas are to be computed when it is opened. Libraries that cannot compute ask for that, and
 	// store 0 as every result.
@@ -40,24 +41,27 @@ type workbook struct {
 }
 
 // openWorkbook opens an archive. With the path of the file, excelize need not hold it in memory.
-func openWorkbook(source *io.SectionReader, filePath string, stopped func() error) (*workbook, error) {
+func openWorkbook(source *io.SectionReader, filePath string, limits *Limits, stopped func() error) (*workbook, error) {
 	archive, err := zip.NewReader(source, source.Size())
 	if err != nil {
 		return nil, damaged(err)
 	}
 
-	w := &workbook{stopped: stopped, parts: make(map[string]*zip.File)}
-	for _, part := range archive.File {
-		w.parts[partName(part.Name)] = part
+	w := &workbook{limits: limits, stopped: stopped, parts: make(map[string]*zip.File)}
+	if err := w.listParts(archive); err != nil {
+		return nil, err
 	}
-	if err := cmp.Or(w.checkKind(), checkUnpackedSize(archive), checkPacking(archive, source.Size())); err != nil {
+	if err := cmp.Or(w.checkKind(), w.checkUnpackedSize(archive), checkPacking(archive, source.Size())); err != nil {
 		return nil, err
 	}
 	if err := w.checkParsedParts(archive); err != nil {
 		return nil, err
 	}
 
-	options := excelize.Options{UnzipSizeLimit: MaxUnpackedBytes, UnzipXMLSizeLimit: streamedBytes}
+	options := excelize.Options{UnzipSizeLimit: int64(limits.UnpackedBytes), UnzipXMLSizeLimit: streamedBytes}
+	if limits.InMemory {
+		options.UnzipXMLSizeLimit = options.UnzipSizeLimit
+	}
 	if filePath != "" {
 		w.file, err = excelize.OpenFile(filePath, options)
 	} else {
@@ -71,6 +75,22 @@ func openWorkbook(source *io.SectionReader, filePath string, stopped func() erro
 		return nil, damaged(err)
 	}
 	return w, nil
+}
+
+// listParts refuses two parts with one name, since the checks might read one and excelize the other.
+func (w *workbook) listParts(archive *zip.Reader) error {
+	if len(archive.File) > w.limits.Parts {
+		return beyond("the workbook has too many parts: the limit is %d", w.limits.Parts)
+	}
+
+	for _, part := range archive.File {
+		name := partName(part.Name)
+		if w.parts[name] != nil && !strings.HasSuffix(name, "/") {
+			return damaged(fmt.Errorf("it has the part %s twice", Excerpt(name)))
+		}
+		w.parts[name] = part
+	}
+	return nil
 }
 
 // partName returns the name of a part as it is compared.
@@ -109,7 +129,7 @@ func (w *workbook) checkKind() error {
 }
 
 // checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those.
-func checkUnpackedSize(archive *zip.Reader) error {
+func (w *workbook) checkUnpackedSize(archive *zip.Reader) error {
 	var all, loaded uint64
 	for _, part := range archive.File {
 		size := min(part.UncompressedSize64, MaxUnpackedBytes+1)
@@ -122,11 +142,11 @@ func checkUnpackedSize(archive *zip.Reader) error {
 	}
 
 	switch {
-	case all > MaxUnpackedBytes:
-		return fmt.Errorf("the workbook is too large when unpacked: the limit is %d MiB; split it, or save it as CSV",
-			MaxUnpackedBytes>>20)
+	case all > uint64(w.limits.UnpackedBytes):
+		return Beyond("the workbook is too large when unpacked: the limit is %s; split it, or save it as CSV",
+			spellBytes(w.limits.UnpackedBytes))
 	case loaded > maxLoadedBytes:
-		return fmt.Errorf("the pictures and small parts of the workbook are too large when unpacked: "+
+		return Beyond("the pictures and small parts of the workbook are too large when unpacked: "+
 			"the limit is %d MiB; save it as CSV", maxLoadedBytes>>20)
 	}
 	return nil
@@ -164,7 +184,7 @@ func (w *workbook) locateSheets() error {
 	}
 
 	w.sheets = make(map[string]*zip.File)
-	taken := make(map[*zip.File]bool)
+	taken, named := make(map[*zip.File]bool), make(map[string]bool)
 	return w.walk(w.parts["xl/workbook.xml"], func(token xml.Token) error {
 		start, ok := token.(xml.StartElement)
 		if ok && start.Name.Local == "calcPr" {
@@ -180,7 +200,13 @@ func (w *workbook) locateSheets() error {
 			return fmt.Errorf("two sheets are stored in %s", part.Name)
 		}
 
-		w.sheets[attribute(start, "name")], taken[part] = part, true
+		name := attribute(start, "name")
+		folded := strings.ToLower(strings.ToUpper(name)) // excelize finds a sheet in any letter case
+		if named[folded] {
+			return fmt.Errorf("two sheets are called %s", Excerpt(name))
+		}
+
+		w.sheets[name], taken[part], named[folded] = part, true, true
 		return nil
 	})
 }

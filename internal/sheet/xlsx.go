@@ -60,6 +60,10 @@ func (r *sheetReader) next() (line, error) {
 		return line{}, damaged(err)
 	}
 
+	if len(texts) > r.book.limits.Columns {
+		return line{}, r.book.limits.tooManyColumns(r.number)
+	}
+
 	row := line{number: r.number, cells: make([]cell, len(texts))}
 	for i, text := range texts {
 		switch {
