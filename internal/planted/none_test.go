@@ -7,13 +7,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"dems/internal/planted"
 )
 
 func TestOrdinaryBuildHasNoBug(t *testing.T) {
-	for _, bug := range append(planted.Bugs(), planted.SyncBugs()...) {
+	for _, bug := range slices.Concat(planted.Bugs(), planted.SyncBugs(), planted.WindowBugs()) {
 		if planted.Has(bug) {
 			t.Error(bug)
 		}
@@ -34,7 +35,7 @@ func TestProgramContainsNoBug(t *testing.T) {
 	if !bytes.Contains(data, []byte("no_majority")) {
 		t.Fatal("a text that every program contains is not found, so the test would find no bug either")
 	}
-	for _, bug := range append(planted.Bugs(), planted.SyncBugs()...) {
+	for _, bug := range slices.Concat(planted.Bugs(), planted.SyncBugs(), planted.WindowBugs()) {
 		if bytes.Contains(data, []byte(bug)) {
 			t.Errorf("the program knows of %s", bug)
 		}

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"dems/cluster"
 	"dems/internal/lineage"
@@ -31,6 +32,7 @@ type Full interface {
 	Server
 	expecter
 	redialer
+	roundTripper
 	io.Closer
 }
 
@@ -44,8 +46,14 @@ type redialer interface {
 	Redial()
 }
 
+type roundTripper interface {
+	// RoundTrip returns the time in which the node last acknowledged a packet, if that is known.
+	RoundTrip() (roundTrip time.Duration, isKnown bool)
+}
+
 // Complete returns a replica with every ability. A call that r lacks answers BadRequest, for which Lacks reports
-// true; Expect, Redial and Close do nothing if r lacks them. Call it once, where a replica enters. Nil stays nil.
+// true; Expect, Redial and Close do nothing if r lacks them, and the round trip is unknown. Call it once, where a
+// replica enters. Nil stays nil.
 func Complete(r cluster.Replica) Full {
 	if full, isFull := r.(Full); isFull || r == nil {
 		return full
@@ -60,6 +68,7 @@ func Complete(r cluster.Replica) Full {
 		Peer:           ability[lineage.Peer](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
+		roundTripper:   ability[roundTripper](r),
 		Closer:         ability[io.Closer](r),
 	}
 }
@@ -80,6 +89,7 @@ type completed struct {
 	lineage.Peer
 	expecter
 	redialer
+	roundTripper
 	io.Closer
 }
 
@@ -133,6 +143,8 @@ func (unable) Lineage(context.Context) (lineage.Report, error) {
 }
 
 func (unable) Resign(context.Context, uint64) error { return lack("does not compare histories") }
+
+func (unable) RoundTrip() (time.Duration, bool) { return 0, false }
 
 func (unable) Expect(cluster.ID) {}
 func (unable) Redial()           {}

@@ -253,6 +253,7 @@ func (s *simulation) cut(apart []string, oneWay bool) {
 
 func (s *simulation) slow(link faultnet.Link) {
 	s.logger.Info("the network is slow", "loss", link.Loss, "delay", link.Delay)
+	link.Delay += s.distance.Delay
 	s.Network.SetAll(link)
 }
 
@@ -260,11 +261,13 @@ func (s *simulation) heal() {
 	s.logger.Info("the network is healed")
 	s.apart = nil
 	s.Network.Heal()
+	s.Network.SetAll(s.distance)
 }
 
 // endFaults ends every fault: the network is perfect, and every node runs. Altered states stay
 // altered.
 func (s *simulation) endFaults(ctx context.Context) {
+	s.distance = faultnet.Link{}
 	s.heal()
 	for id := range s.lying {
 		s.stop(id, false)

@@ -39,6 +39,7 @@ import (
 	"dems/frontend"
 	"dems/node"
 	"dems/quorum"
+	"dems/test/faultnet"
 	"dems/test/testcluster"
 )
 
@@ -91,6 +92,7 @@ type simulation struct {
 	unwanted  map[cluster.NodeID]bool // their removal was asked for, and not refused
 	apart     []string                // the addresses that are cut off
 	oneWay    bool                    // only their outgoing packets are lost
+	distance  faultnet.Link           // of all links without a fault
 	installed int                     // machines so far, besides the founders'
 	clients   int                     // started so far
 	probes    int                     // sent so far
@@ -180,6 +182,7 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 	if err := s.awaitHealth(ctx, startTimeout); err != nil {
 		return 0, fmt.Errorf("the cluster does not start: %w", err)
 	}
+	s.spread()
 	stopClients := s.startClients(ctx)
 	office := s.openOffice(ctx)
 	defer office.close()

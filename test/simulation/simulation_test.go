@@ -61,6 +61,7 @@ var events = []string{
 	"an operator makes mistakes", "The leader stays",
 	"copies of the folders are started", "an address changes hands",
 	"most folders return", "some folders return", "acknowledged entries are lost",
+	"the servers are far apart", `"batches in flight" on=fe1 depth=4`,
 	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",

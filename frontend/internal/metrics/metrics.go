@@ -11,6 +11,7 @@ import (
 type Set struct {
 	BatchSize  prometheus.Histogram
 	Decided    prometheus.Histogram
+	Depth      prometheus.Gauge
 	Split      prometheus.Counter
 	NoMajority prometheus.Counter
 	Relayed    prometheus.Counter
@@ -45,6 +46,9 @@ func New(registerer prometheus.Registerer) *Set {
 		Rounds:     counter("reads_retried_total", "Times that a read asked lagging nodes again."),
 		Ordered:    counter("reads_ordered_total", "Reads ordered through the log for want of a majority."),
 		QueueFull:  counter("reads_queue_full_total", "Reads sent to fewer nodes because too many waited for one."),
+		Depth: with.NewGauge(prometheus.GaugeOpts{
+			Name: "dems_frontend_batch_depth", Help: "Batches that may be in flight: 1, or more if the nodes are far.",
+		}),
 		Reports: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dems_frontend_reports_total", Help: "Reports about wrong nodes and missing majorities, by kind.",
 		}, []string{"kind"}),
@@ -55,6 +59,7 @@ func New(registerer prometheus.Registerer) *Set {
 			Name: "dems_frontend_strikes", Help: "Wrong answers since the last right one, by node.",
 		}, []string{"node"}),
 	}
+	m.Depth.Set(1)
 	for _, kind := range ReportNames[cluster.WrongAnswerReport:] {
 		m.Reports.WithLabelValues(kind)
 	}

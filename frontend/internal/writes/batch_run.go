@@ -80,6 +80,8 @@ type batchRun struct {
 	session  *session
 	proposer *Proposer
 	batch    *Batch
+	earlier  flight  // of the batch before, which is answered first
+	linger   *linger // nil unless the next batch waits for this one
 	ctx      context.Context
 
 	state        runState
@@ -95,11 +97,12 @@ type batchRun struct {
 	group        sync.WaitGroup
 }
 
-// runBatch proposes a batch until it is decided, and answers its requests.
-func runBatch(ctx context.Context, s *session, b *Batch) {
+// runBatch proposes a batch until it is decided, and answers its requests. It ends the vote only after the
+// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
+func runBatch(ctx context.Context, s *session, b *Batch, earlier flight, l *linger) {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &batchRun{
-		session: s, proposer: s.proposer, batch: b, ctx: ctx,
+		session: s, proposer: s.proposer, batch: b, earlier: earlier, linger: l, ctx: ctx,
 		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: LeaderTimeout,
 	}
 	defer r.group.Wait()
@@ -117,12 +120,12 @@ func (r *batchRun) run() {
 		count := r.batch.tally(view)
 		switch {
 		case count.Won:
-			took := time.Since(started)
-			p.metrics.Decided.Observe(took.Seconds())
-			r.session.linger.answering(len(r.batch.requests), p.queue.length(), took)
+			r.noteMajority(time.Since(started))
+			r.earlier.await()
 			r.answerWhole(view, &count)
 			return
 		case r.isSplit(&count):
+			r.earlier.await()
 			r.answerEach(view)
 			return
 		case r.state != proposed: // otherwise the answer to the proposal brings the results
@@ -150,6 +153,15 @@ func (r *batchRun) run() {
 			r.answerStopped()
 			return
 		}
+	}
+}
+
+// noteMajority records how long the batch took to get its majority.
+func (r *batchRun) noteMajority(took time.Duration) {
+	r.proposer.metrics.Decided.Observe(took.Seconds())
+	r.session.window.decided(took)
+	if r.linger != nil {
+		r.linger.answering(len(r.batch.requests), r.proposer.queue.length(), took)
 	}
 }
 

@@ -28,6 +28,7 @@ type request struct {
 	commands     []dems.Command // of one user; those of a stream are cut to its share of a batch
 	isStream     bool
 	recheck      bool // it gives evidence but no strikes; see Proposer.Recheck
+	isPutBack    bool // queue.mu guards it
 	state        atomic.Int32
 	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
 	done         chan answer // holds one
@@ -98,11 +99,20 @@ func (q *queue) add(r *request) bool {
 	return true
 }
 
-// putBack puts requests that are safe to propose again before all others. No limit applies to them.
+// putBack returns requests that are safe to propose again. They go behind those that were put back earlier, and
+// before all others. No limit applies to them.
 func (q *queue) putBack(requests []*request) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.requests = slices.Concat(requests, q.requests)
+
+	at := 0
+	for at < len(q.requests) && q.requests[at].isPutBack {
+		at++
+	}
+	for _, r := range requests {
+		r.isPutBack = true
+	}
+	q.requests = slices.Insert(q.requests, at, requests...)
 	q.filled.Set()
 }
 

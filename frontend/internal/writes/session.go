@@ -15,20 +15,23 @@ import (
 // number once, however often it is proposed. It takes the requests that wait, proposes them in
 // batches, and receives the nodes' votes.
 //
-// While a batch is in progress, the next one fills. So batches grow with the load. A request waits
-// for others only right after a batch; see linger.
+// While a batch is in flight, the next one fills. So batches grow with the load. A request waits
+// for others only right after a batch; see linger. If the nodes are far, the next batch leaves before
+// the earlier ones are answered; see distance and window.
 type session struct {
 	proposer *Proposer
 	id       uint64
 	opened   Target // to which the registration was submitted
+	end      func() // has run form no more batches; run sets it before the first
 
 	// These belong to run.
-	isLost     bool
-	linger     linger
-	lastSingle time.Time // when a batch last had a request that was not a stream's
+	rangefinder rangefinder
+	window      window
+	linger      linger
+	lastSingle  time.Time // when a batch last had a request that was not a stream's
 
 	mu           sync.Mutex
-	batches      map[uint64]*Batch // in progress and decided lately, by number
+	batches      map[uint64]*Batch // in flight and decided lately, by number
 	decided      []*Batch          // the oldest first
 	decidedBytes int               // of their results
 }
@@ -45,30 +48,75 @@ func newSession(p *Proposer, id uint64, opened Target) *session {
 	return &session{proposer: p, id: id, opened: opened, batches: map[uint64]*Batch{}}
 }
 
-// run forms batches until ctx ends or the session is lost. It answers each before it forms the
-// next: the nodes remember only the last ones, by which they recognise one that is proposed again.
+// run forms batches until ctx ends or the session is lost, and returns when all have been answered.
 func (s *session) run(ctx context.Context) {
 	listening, stopListening := context.WithCancel(ctx)
 	var listeners sync.WaitGroup
 	listeners.Go(func() { s.listen(listening) })
-	for number := uint64(1); !s.isLost; number++ {
-		requests := s.collect(ctx)
+
+	// Batches in flight outlast the loss of the session: each has to learn whether it was executed.
+	open, end := context.WithCancel(ctx)
+	defer end()
+	s.end = end
+
+	for number := uint64(1); ; number++ {
+		depth := s.measure().depth()
+		s.window.awaitRoom(open, depth)
+		requests := s.collect(open)
 		if requests == nil {
 			break
 		}
-		b := newBatch(s.id, number, requests)
-		if w := &s.proposer.watch; w.IsWatched() {
-			b.watch = w
-		}
-		s.mu.Lock()
-		s.batches[number] = b
-		s.mu.Unlock()
-		s.proposer.metrics.BatchSize.Observe(float64(countCommands(requests)))
-		runBatch(ctx, s, b)
-		s.finish(b)
+		s.launch(ctx, s.begin(number, requests), depth)
 	}
+
+	s.window.newest().await()
 	stopListening()
 	listeners.Wait()
+}
+
+// measure returns the distance of the nodes. No round trip is longer than a whole batch.
+func (s *session) measure() distance {
+	roundTrip := min(roundTripOf(s.proposer.members.View()), s.window.lastTook())
+	before := s.rangefinder.distance
+	found := s.rangefinder.observe(roundTrip, time.Now())
+	if found != before {
+		s.proposer.logger.Info("batches in flight", "depth", found.depth(), "roundTrip", roundTrip)
+	}
+
+	s.proposer.metrics.Depth.Set(float64(found.depth()))
+	return found
+}
+
+// begin returns a new batch, which gets the votes on its number from now on.
+func (s *session) begin(number uint64, requests []*request) *Batch {
+	b := newBatch(s.id, number, requests)
+	if w := &s.proposer.watch; w.IsWatched() {
+		b.watch = w
+	}
+	s.proposer.metrics.BatchSize.Observe(float64(countCommands(requests)))
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.batches[number] = b
+	return b
+}
+
+// launch has a batch proposed and answered. At depth 1 the window is empty and the next batch has to wait anyway,
+// so the caller's goroutine does it.
+func (s *session) launch(ctx context.Context, b *Batch, depth int) {
+	if depth == 1 {
+		runBatch(ctx, s, b, nil, &s.linger)
+		s.finish(b)
+		return
+	}
+
+	own, earlier := s.window.add()
+	go func() {
+		defer close(own)
+		runBatch(ctx, s, b, earlier, nil)
+		earlier.await() // a batch that nobody waits for ends out of turn
+		s.finish(b)
+	}()
 }
 
 // lost ends the session, because a majority of the nodes does not know it. The relay may have
@@ -76,7 +124,7 @@ func (s *session) run(ctx context.Context) {
 func (s *session) lost() {
 	s.proposer.logger.Warn("the nodes do not know the session any more", "session", s.id)
 	s.proposer.targets.Avoid(s.opened)
-	s.isLost = true
+	s.end()
 }
 
 // collect waits until there is a leader and a request waits, and takes all requests that wait then.

@@ -9,6 +9,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/internal/feature"
+	"dems/internal/planted"
 )
 
 const (
@@ -30,8 +31,13 @@ type Replies struct {
 
 // DoSome executes the first of some commands that are Batchable, as frontend.Streamer describes. They are one
 // request, and so part of one log entry: all are applied, in order, or none is. A stream has no other request
-// until that is answered, so neither turns in the queue nor repeated proposals can reorder its commands.
+// until that is answered, so neither turns in the queue, nor repeated proposals, nor batches that overtake each
+// other can reorder its commands.
 func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
+	if planted.Has(planted.EagerStream) && len(commands) > 1 {
+		return p.doEagerly(ctx, commands)
+	}
+
 	for {
 		started, acknowledged := time.Now(), p.acknowledged.Load()
 		replies, err := p.await(ctx, &request{commands: commands, isStream: true})

@@ -1,0 +1,83 @@
+package writes
+
+import (
+	"slices"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+)
+
+const (
+	// FarRoundTrip is the shortest round trip at which several batches are in flight. Below it, the processor
+	// time of further batches costs more than their earlier start gains.
+	FarRoundTrip = 5 * time.Millisecond
+	// FarAfter is how long no shorter round trip must be seen. A busy machine delays many packets, but not all.
+	FarAfter = time.Second
+	// FarDepth is how many batches are in flight at most. It must not exceed cluster.MaxStoredBatches.
+	FarDepth = cluster.MaxStoredBatches / 2
+)
+
+// distance is how far the nodes are from this front end.
+//
+//	from       to    when
+//	near       far   no round trip has been shorter than FarRoundTrip for FarAfter
+//	far        near  one round trip is shorter
+//
+// It decides only how many batches are in flight. No guarantee depends on it.
+type distance int
+
+const (
+	near distance = iota
+	far
+)
+
+// depth returns how many batches may be in flight.
+func (d distance) depth() int {
+	if d == far {
+		return FarDepth
+	}
+	return 1
+}
+
+// rangefinder finds the distance from round trips.
+type rangefinder struct {
+	distance  distance
+	lastShort time.Time // when a round trip was last shorter than FarRoundTrip
+}
+
+// observe returns the distance after one more round trip.
+func (f *rangefinder) observe(roundTrip time.Duration, now time.Time) distance {
+	switch {
+	case roundTrip < FarRoundTrip:
+		f.distance, f.lastShort = near, now
+	case now.Sub(f.lastShort) >= FarAfter:
+		f.distance = far
+	}
+	return f.distance
+}
+
+// roundTripOf returns the time in which packets last came back from the leader and from a majority of the voters,
+// or 0 if that is unknown. A batch needs both. The time includes no disk and no state machine.
+//
+// The round trips between the nodes need no measuring: nodes that are near this front end are near each other.
+func roundTripOf(v *members.View) time.Duration {
+	times := make([]time.Duration, 0, cluster.MaxNodes)
+	var toLeader time.Duration
+	for _, n := range v.Voters {
+		roundTrip, isKnown := n.Replica.RoundTrip()
+		if !isKnown {
+			continue
+		}
+		times = append(times, roundTrip)
+		if n == v.Leader {
+			toLeader = roundTrip
+		}
+	}
+	if len(times) < v.Majority() {
+		return 0
+	}
+
+	slices.Sort(times)
+	return max(toLeader, times[v.Majority()-1])
+}

@@ -1,0 +1,72 @@
+package writes
+
+import (
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/frontend/internal/members"
+)
+
+func TestRangefinder(t *testing.T) {
+	const short, long = FarRoundTrip - 1, FarRoundTrip
+
+	var finder rangefinder
+	now := time.Now()
+	for i, step := range []struct {
+		after, roundTrip time.Duration
+		want             distance
+	}{
+		{0, short, near},
+		{FarAfter - 1, time.Minute, near},
+		{0, short, near},
+		{FarAfter - 1, long, near},
+		{1, long, far},
+		{time.Hour, long, far},
+		{0, short, near},
+		{1, long, near},
+	} {
+		now = now.Add(step.after)
+		if got := finder.observe(step.roundTrip, now); got != step.want {
+			t.Errorf("step %d: distance %d, want %d", i, got, step.want)
+		}
+	}
+}
+
+// measured is a replica with a round trip, which is unknown if it is 0.
+type measured struct {
+	cluster.Replica
+	roundTrip time.Duration
+}
+
+func (m measured) RoundTrip() (time.Duration, bool) { return m.roundTrip, m.roundTrip > 0 }
+
+func TestRoundTripOfAView(t *testing.T) {
+	for name, test := range map[string]struct {
+		voters []time.Duration // the first leads
+		want   time.Duration
+	}{
+		"one node":                    {[]time.Duration{3}, 3},
+		"a near majority":             {[]time.Duration{1, 90, 2}, 2},
+		"a far majority":              {[]time.Duration{1, 90, 20}, 20},
+		"a far leader":                {[]time.Duration{90, 1, 2}, 90},
+		"the near follower is gone":   {[]time.Duration{1, 90, 0}, 90},
+		"the leader is behind relays": {[]time.Duration{0, 2, 3}, 3},
+		"five nodes":                  {[]time.Duration{1, 50, 2, 40, 30}, 30},
+		"no majority is connected":    {[]time.Duration{90, 0, 0}, 0},
+	} {
+		var view members.View
+		for _, roundTrip := range test.voters {
+			view.Voters = append(view.Voters, members.NewNode("", measured{roundTrip: roundTrip}))
+		}
+		view.Leader = view.Voters[0]
+
+		if got := roundTripOf(&view); got != test.want {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+
+	if got := roundTripOf(new(members.View)); got != 0 {
+		t.Errorf("without voters: %v", got)
+	}
+}

@@ -1,0 +1,80 @@
+package writes
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"dems/internal/planted"
+	"dems/internal/wait"
+)
+
+// window holds the batches of a session that are in flight. They have consecutive numbers and leave it in their
+// order, so a batch that is stuck stops the session after a few more. The nodes remember the last
+// cluster.MaxStoredBatches numbers, and therefore recognise every batch of the window if it is proposed again.
+//
+// Only session.run uses a window, but any goroutine may call decided and lastTook.
+type window struct {
+	flights []flight  // the oldest first
+	began   time.Time // when the newest was added
+	took    atomic.Int64
+}
+
+// A flight is closed when its batch and all earlier ones have been answered. The nil flight is that of no batch.
+type flight chan struct{}
+
+// await waits until the flight has ended. Every flight ends when the front end stops.
+func (f flight) await() {
+	if f != nil {
+		<-f
+	}
+}
+
+func (f flight) hasEnded() bool {
+	select {
+	case <-f:
+		return true
+	default:
+		return false
+	}
+}
+
+// add adds the flight of the next batch, and returns it with the one before.
+func (w *window) add() (own, earlier flight) {
+	own, earlier = make(flight), w.newest()
+	w.flights, w.began = append(w.flights, own), time.Now()
+	return own, earlier
+}
+
+func (w *window) newest() flight {
+	if len(w.flights) == 0 {
+		return nil
+	}
+	return w.flights[len(w.flights)-1]
+}
+
+// awaitRoom waits until fewer than depth batches are in flight, and the next one is due.
+//
+// Batches are spread over the time that one takes. Otherwise the first few requests would get a batch each, and
+// all later ones would wait for a whole round trip. A batch is due at once if no other is in flight.
+func (w *window) awaitRoom(ctx context.Context, depth int) {
+	for len(w.flights) > 0 {
+		isFull := len(w.flights) >= depth && !planted.Has(planted.OpenWindow)
+		if !isFull && !w.flights[0].hasEnded() {
+			break
+		}
+		w.flights[0].await()
+		w.flights = w.flights[1:]
+	}
+
+	if newest := w.newest(); newest != nil {
+		due := w.began.Add(w.lastTook() / time.Duration(depth))
+		wait.Signal(newest).Wait(ctx, time.Until(due))
+	}
+}
+
+// decided notes how long a batch took from its first proposal to its majority.
+func (w *window) decided(took time.Duration) { w.took.Store(int64(took)) }
+
+// lastTook returns the time of the batch that was decided last, or 0 before the first.
+func (w *window) lastTook() time.Duration { return time.Duration(w.took.Load()) }

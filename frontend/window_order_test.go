@@ -1,0 +1,155 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/writes"
+	"dems/fsm"
+	"dems/internal/wait"
+	"dems/test/race"
+)
+
+// Distant nodes get batches in any order, while they fail and lie, sessions are lost, and streams give up at any
+// moment. Each line is executed once and in its order, and single requests are linearizable.
+func TestOrderWithBatchesInFlight(t *testing.T) {
+	for seed := range uint64(30 / race.Slowdown) {
+		if err := playDistant(t, seed); err != nil || t.Failed() {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+// playDistant plays one seed, and returns an error if the log has the lines of a stream out of order.
+func playDistant(t *testing.T, seed uint64) (disorder error) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDistantSimulation(t, seed)
+		defer s.stop()
+
+		ctx, stop := context.WithCancel(context.Background())
+		var faults, clients sync.WaitGroup
+		faults.Go(func() { s.injectFaults(ctx) })
+
+		var scripts [6][]scripted
+		for i := range scripts {
+			random := rand.New(rand.NewPCG(seed, uint64(10+i)))
+			scripts[i] = script(random, 10+i, 100)
+			clients.Go(func() { s.hurry(random, scripts[i]) })
+			clients.Go(func() { s.client(i, rand.New(rand.NewPCG(seed, uint64(100+i)))) })
+		}
+		clients.Wait()
+		stop()
+		faults.Wait()
+
+		keys, overtaken := s.executedKeys()
+		if overtaken == 0 {
+			t.Error("no batch has overtaken another")
+		}
+		for _, lines := range scripts {
+			if disorder = checkOrder(lines, keys); disorder != nil {
+				return
+			}
+		}
+		s.check()
+	})
+	return disorder
+}
+
+// newDistantSimulation returns a simulation with two front ends. A fifth of their proposals is held up.
+func newDistantSimulation(t *testing.T, seed uint64) *simulation {
+	h, r := &harness{t: t, w: newFakeCluster(t, 3+2*int(seed%2))}, &route{roundTrip: farTrip}
+	h.w.delayBy(rand.New(rand.NewPCG(seed, 1)), farTrip)
+	jitter := h.w.delay
+	h.w.delay = func() time.Duration { return farTrip/2 + jitter() }
+	r.hold(func(ctx context.Context, _ uint64) {
+		if jitter() < farTrip/5 {
+			wait.For(ctx, 10*jitter())
+		}
+	})
+
+	h.core = h.start("fe1", r.option)
+	s := &simulation{
+		harness: h, random: rand.New(rand.NewPCG(seed, 2)), cores: []*Core{h.core, h.start("fe2", r.option)},
+		forgets: seed%3 == 0, liars: map[cluster.NodeID]bool{},
+	}
+	s.ticks.Store(1_000_000) // later than the commands of scripts
+
+	for _, core := range s.cores {
+		h.awaitReady(core)
+	}
+	time.Sleep(writes.FarAfter)
+	return s
+}
+
+// hurry sends a stream in small pieces without a pause. It often gives up on one, and resumes at any front end.
+func (s *simulation) hurry(random *rand.Rand, lines []scripted) {
+	for len(lines) > 0 {
+		var commands []dems.Command
+		for _, line := range lines[:min(1+random.IntN(4), len(lines))] {
+			commands = append(commands, line.command)
+		}
+
+		ctx, cancel := context.WithTimeout(context.Background(), farTrip<<random.IntN(8))
+		replies, _ := s.cores[random.IntN(len(s.cores))].DoSome(ctx, commands) // lines without a result are sent again
+		cancel()
+		lines = lines[len(replies.Results):]
+	}
+}
+
+// executedKeys applies the log to a new state machine. It returns the keys of the writes in the order of their
+// execution, and how many batches were executed after one with a higher number.
+func (h *harness) executedKeys() (keys []string, overtaken int) {
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+
+	machine, highest := fsm.New(dems.DefaultCities()), map[uint64]uint64{}
+	for i, data := range h.w.log {
+		applied, err := machine.Apply(uint64(i+1), data)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		if applied.Commands == 0 {
+			continue
+		}
+		if applied.Batch < highest[applied.Session] {
+			overtaken++
+		}
+		highest[applied.Session] = max(highest[applied.Session], applied.Batch)
+
+		entry, _ := cluster.DecodeEntry(data) // the machine has decoded it
+		results, err := cluster.DecodeResults(applied.Results)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		for j, command := range entry.Batch.Commands {
+			if command.Op.Mutates() && command.Key != "" && !results[j].Replayed {
+				keys = append(keys, command.Key)
+			}
+		}
+	}
+	return keys, overtaken
+}
+
+// checkOrder returns an error unless the writes of a stream are among the keys once each, in their order.
+func checkOrder(lines []scripted, keys []string) error {
+	var want []string
+	for _, line := range lines {
+		if line.command.Op.Mutates() {
+			want = append(want, line.command.Key)
+		}
+	}
+
+	got := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !slices.Contains(want, key) })
+	if !slices.Equal(want, got) {
+		return fmt.Errorf("the lines of a stream were executed as %v", got)
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+//go:build planted
+
+package frontend
+
+import (
+	"testing"
+
+	"dems/internal/planted"
+)
+
+// The nodes forget the number of the batch that is held up, so its outcome is lost with the session.
+func TestPlantedOpenWindow(t *testing.T) {
+	defer planted.Plant(planted.OpenWindow)()
+	if inFlight, isLost := overtake(t); !isLost {
+		t.Errorf("the session is kept with %d batches in flight", inFlight)
+	}
+}
+
+// Dozens of lines overtake others in every seed.
+func TestPlantedEagerStream(t *testing.T) {
+	defer planted.Plant(planted.EagerStream)()
+	if playDistant(t, 1) == nil {
+		t.Error("the lines are found in order")
+	}
+}

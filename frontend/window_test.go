@@ -1,0 +1,280 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/writes"
+)
+
+// farTrip is the round trip to distant nodes.
+const farTrip = 2 * writes.FarRoundTrip
+
+// route is the way from the front ends to distant nodes. It can hold proposals up, so that others overtake them.
+type route struct {
+	roundTrip time.Duration // as the connections report it
+
+	mu       sync.Mutex
+	holdUp   func(ctx context.Context, batch uint64) // is called without mu; nil: none is held up
+	proposed map[uint64]int                          // how often, by the number of the batch
+}
+
+// option has a front end reach the nodes by the route.
+func (r *route) option(config *Config) {
+	dial := config.Dial
+	config.Dial = func(address string) cluster.Replica { return routed{dial(address), r} }
+}
+
+func (r *route) hold(holdUp func(ctx context.Context, batch uint64)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.holdUp, r.proposed = holdUp, nil
+}
+
+// batches returns how many batches were proposed since the last call of hold.
+func (r *route) batches() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.proposed)
+}
+
+// holdNext holds up every proposal of the next batch until release is called.
+func (r *route) holdNext() (release func()) {
+	var held atomic.Uint64
+	released := make(chan struct{})
+	r.hold(func(ctx context.Context, batch uint64) {
+		if held.CompareAndSwap(0, batch); held.Load() != batch {
+			return
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+		}
+	})
+	return func() { close(released) }
+}
+
+type routed struct {
+	cluster.Replica
+	route *route
+}
+
+func (r routed) RoundTrip() (time.Duration, bool) { return r.route.roundTrip, true }
+
+func (r routed) Propose(ctx context.Context, entry []byte) (batchReply, error) {
+	decoded, err := cluster.DecodeEntry(entry)
+	if err != nil || decoded.Kind != cluster.BatchEntry {
+		return r.Replica.Propose(ctx, entry)
+	}
+
+	r.route.mu.Lock()
+	if r.route.proposed == nil {
+		r.route.proposed = map[uint64]int{}
+	}
+	r.route.proposed[decoded.Batch.Number]++
+	holdUp := r.route.holdUp
+	r.route.mu.Unlock()
+
+	if holdUp != nil {
+		holdUp(ctx, decoded.Batch.Number)
+	}
+	return r.Replica.Propose(ctx, entry)
+}
+
+// slowly runs body with a front end whose batches take farTrip, while its connections report a round trip. The
+// first event has 100 seats.
+func slowly(t *testing.T, roundTrip time.Duration, body func(h *harness, r *route)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		h, r := &harness{t: t, w: newFakeCluster(t, 3)}, &route{roundTrip: roundTrip}
+		defer h.stop()
+		h.w.delay = func() time.Duration { return farTrip / 2 }
+		h.core = h.start("fe1", r.option)
+		h.awaitReady(h.core)
+
+		for range 2 {
+			h.must(addEvent(1, 100), time.Second)
+			time.Sleep(writes.FarAfter)
+		}
+		body(h, r)
+	})
+}
+
+// trickle sends commands so far apart that each can have a batch of its own.
+func (h *harness) trickle(commands ...dems.Command) (outcomes []<-chan outcome) {
+	for _, command := range commands {
+		outcomes = append(outcomes, h.background(command))
+		time.Sleep(farTrip)
+	}
+	return outcomes
+}
+
+func bookings(count int) (commands []dems.Command) {
+	for customer := range count {
+		commands = append(commands, book(customer, 1))
+	}
+	return commands
+}
+
+func TestSlowBatchesOfNearNodesGoOneByOne(t *testing.T) {
+	slowly(t, writes.FarRoundTrip-1, func(h *harness, r *route) {
+		release := r.holdNext()
+		outcomes := h.trickle(bookings(10)...)
+		equal(t, 1, r.batches())
+
+		release()
+		for _, got := range outcomes {
+			h.await(got, time.Second)
+		}
+	})
+}
+
+// overtake has as many batches as possible overtake one that is proposed several times. It returns how many were
+// in flight, and whether the session was lost.
+func overtake(t *testing.T) (inFlight int, isLost bool) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		session, release := h.session(), r.holdNext()
+		commands := bookings(2 * cluster.MaxStoredBatches)
+		outcomes := h.trickle(commands...)
+		time.Sleep(2 * writes.LeaderTimeout)
+		inFlight = r.batches()
+
+		release()
+		var failures []error
+		for _, got := range outcomes {
+			if err := (<-got).err; err != nil {
+				failures = append(failures, err)
+			}
+		}
+		synctest.Wait()
+		isLost = h.session() != session
+		if isLost {
+			return
+		}
+
+		equal(t, 0, len(failures))
+		h.wantView(h.must(getEvent(1), time.Second), 100, uint32(len(commands)))
+	})
+	return inFlight, isLost
+}
+
+func TestOvertakenBatchStaysInTheWindow(t *testing.T) {
+	if inFlight, isLost := overtake(t); inFlight != writes.FarDepth || isLost {
+		t.Errorf("%d batches in flight; the session is lost: %t", inFlight, isLost)
+	}
+}
+
+// The leader applies the batches and its answers are lost. The next leader gets them again.
+func TestBatchesInFlightOutliveTheLeader(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, _ *route) {
+		h.w.setLies(h.node(1), lies{propose: hangAfter, noVotes: true, noResults: true})
+		h.w.setLagging(h.node(2), true)
+		h.w.setLagging(h.node(3), true)
+		commands := bookings(writes.FarDepth)
+		outcomes := h.trickle(commands...)
+
+		h.w.retire(h.node(1), dead)
+		h.w.elect(h.node(2))
+		time.Sleep(writes.LeaderTimeout / 2)
+		h.w.setLagging(h.node(2), false)
+		h.w.setLagging(h.node(3), false)
+
+		for i, command := range commands {
+			h.await(outcomes[i], time.Second) // a second execution would be refused
+			if ordered, _ := h.applied(command); ordered < 2 {
+				t.Errorf("booking %d is in the log %d times", i, ordered)
+			}
+		}
+	})
+}
+
+// A client repeats a request whose batch is held up. The repetition is executed first, and the original is replayed.
+func TestKeyInTwoBatchesInFlight(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		release, command := r.holdNext(), keyed(book(1, 1), "once")
+		outcomes := h.trickle(command, command)
+		release()
+
+		original, repetition := h.await(outcomes[0], time.Second), h.await(outcomes[1], time.Second)
+		equal(t, []bool{true, false}, []bool{original.Result.Replayed, repetition.Result.Replayed})
+		h.wantView(h.must(getEvent(1), time.Second), 100, 1)
+	})
+}
+
+// The batches of a lost session go to the next one in their order, although the first is the last to learn of it.
+func TestSessionIsLostWithBatchesInFlight(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		session, release := h.session(), make(chan struct{})
+		var batches atomic.Int64
+		r.hold(func(context.Context, uint64) {
+			place := batches.Add(1)
+			<-release
+			time.Sleep(time.Duration(writes.FarDepth-place) * farTrip)
+		})
+
+		keys, commands := []string{"a", "b", "c", "d", "e", "f"}, bookings(6)
+		for i := range commands {
+			commands[i].Key = keys[i]
+		}
+		outcomes := h.trickle(commands...)
+		h.forgetSessions()
+		close(release)
+
+		for _, got := range outcomes {
+			h.await(got, time.Second)
+		}
+		executed, _ := h.executedKeys()
+		equal(t, keys, executed)
+		if h.session() == session {
+			t.Error("the session is the same")
+		}
+	})
+}
+
+// A node is wrong about all batches in flight but the second, which is held up. Those are not three in a row.
+func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		const second = 4 // slowly has had two batches
+		h.w.setLies(h.node(3), lies{vote: func(vote *cluster.Vote) {
+			if vote.Batch != second {
+				stateLie(vote)
+			}
+		}})
+		r.hold(func(_ context.Context, batch uint64) {
+			if batch == second {
+				time.Sleep(writes.FarDepth * farTrip)
+			}
+		})
+
+		for _, got := range h.trickle(bookings(4)...) {
+			h.await(got, time.Second)
+		}
+		time.Sleep(time.Second)
+
+		var strikes []string
+		for _, report := range h.reports() {
+			strikes = append(strikes, fmt.Sprint(report.Node, " ", report.Strikes))
+		}
+		equal(t, []string{"n3 1", "n3 1", "n3 2"}, strikes)
+	})
+}
+
+func TestStopAnswersAllBatchesInFlight(t *testing.T) {
+	slowly(t, farTrip, func(h *harness, r *route) {
+		r.hold(func(ctx context.Context, _ uint64) { <-ctx.Done() })
+		outcomes := h.trickle(bookings(writes.FarDepth + 1)...)
+		h.stop()
+
+		for _, got := range outcomes[:writes.FarDepth] {
+			h.awaitCode(got, dems.Indeterminate)
+		}
+		h.awaitCode(outcomes[writes.FarDepth], dems.Unavailable)
+	})
+}
