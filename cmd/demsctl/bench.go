@@ -18,6 +18,9 @@ import (
 	"dems/drill/load"
 )
 
+// saleCustomers is so many that nobody orders twice in a sale.
+const saleCustomers = 100_000_000
+
 func (p *program) benchCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "bench",
@@ -34,12 +37,17 @@ With --mix orders each operation books an order of four seats, two of each event
 cancels one. --events 2 puts them all on one pair. With --shop one shop sends all operations for its
 customers. Both need level 3.
 
+With --mix sale each operation is a new customer's order of four seats of one event, in two
+categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
+seats booked with the orders. The IDs are own ones, which need level 3.
+
 The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
   demsctl bench --mix read --duration 10s -o json
   demsctl bench --batch --duration 10s
   demsctl bench --ids own --customers 1000000
   demsctl bench --mix orders --events 2 --shop
+  demsctl bench --mix sale --events 1 --shop
   demsctl bench --events 1 --operations 100000
   demsctl bench --connections 1 --rate 20      # latency of an idle system`,
 	}
@@ -52,7 +60,7 @@ The exit status is 0 if at least one operation was done.`,
 	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long operations are done before any is counted")
 	flags.Float64Var(&config.Rate, "rate", 0, "operations that begin in a second; 0: as many as possible")
 	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
-		"book, read (schedules and single events), mixed (half and half) or orders (of four seats)")
+		"book, read (schedules and single events), mixed (half and half), orders (of four seats) or sale")
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
 	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
 	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
@@ -71,6 +79,12 @@ The exit status is 0 if at least one operation was done.`,
 		}
 		if config.Batch && !flags.Changed("connections") {
 			config.Connections = 1
+		}
+		if config.Mix == load.Sale && !flags.Changed("ids") {
+			config.IDs = load.OwnIDs
+		}
+		if config.Mix == load.Sale && !flags.Changed("customers") {
+			config.Customers = saleCustomers
 		}
 		err := config.Validate()
 		if err == nil {
@@ -148,6 +162,9 @@ func writeReport(page io.Writer, report *load.Report) {
 	fmt.Fprintln(page)
 	writeCounts(page, "refused", report.Refusals)
 	writeCounts(page, "failed", report.Failures)
+	if sold := report.Sold; sold != nil {
+		fmt.Fprintf(page, "sold\t%d seats in %d orders, warm-up included\n", sold.Seats, sold.Orders)
+	}
 }
 
 func writeCounts(page io.Writer, what string, counts map[string]uint64) {

@@ -32,6 +32,9 @@ const (
 	Mixed Mix = "mixed" // half of each
 	// Orders is as Book, with orders of four seats, two of each event of a pair. It needs level 3.
 	Orders Mix = "orders"
+	// Sale is orders of four seats of one event, two in each of its categories, each by the next customer of any
+	// city. Nothing is cancelled, so an event is full after 250,000 orders. It needs level 3 and OwnIDs.
+	Sale Mix = "sale"
 )
 
 // IDs says which kind of ID the events and customers of a load have.
@@ -117,8 +120,9 @@ func (c Config) Validate() error {
 			fmt.Sprintf("customers: 1 to %d, with own IDs to %d", maxCustomers, maxOwnCustomers)},
 		{c.Duration > 0 && c.Warmup >= 0, "duration: above zero; warmup: not below"},
 		{c.Rate >= 0 && c.Rate <= 1e6, "rate: 0 to 1000000 a second"},
-		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed || c.Mix == Orders,
-			"mix: book, read or mixed; from level 3 on also orders"},
+		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed || c.Mix == Orders || c.Mix == Sale,
+			"mix: book, read or mixed; from level 3 on also orders or sale"},
+		{c.Mix != Sale || c.IDs == OwnIDs, "ids: own, because a sale has more customers than there are short IDs"},
 		{c.Mix != Orders || c.Events%2 == 0, "events: an even number, because each order is for a pair of them"},
 		{!c.Batch || !c.WithoutKeys, "batch: every line has a key"},
 	} {
@@ -146,7 +150,7 @@ type load struct {
 
 // Run makes events, puts the front ends under load, removes the events and returns a report. When
 // ctx ends, the load does, and the report is about what was done until then. The report is nil if
-// there was no load; the error may be about events that could not be removed.
+// there was no load; the error may be about events that could not be read or removed.
 func Run(ctx context.Context, config Config) (*Report, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -166,6 +170,9 @@ func Run(ctx context.Context, config Config) (*Report, error) {
 	var report *Report
 	if l.stage, err = prepare(ctx, l.Config, api); err == nil {
 		report = l.run(ctx)
+		if config.Mix == Sale && !report.Interrupted {
+			report.Sold, err = l.sold(ctx, api)
+		}
 	}
 	if config.Keep {
 		return report, err

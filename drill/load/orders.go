@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// seatsOfItem is how many seats an order has of each of its two events.
+// seatsOfItem is how many seats an order has in each of its two items.
 const seatsOfItem = 2
 
 // pair is two events of one city, and the order that each of its customers makes of them. They order and cancel

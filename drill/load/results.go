@@ -29,8 +29,9 @@ type Report struct {
 	Kind            // all that succeeded
 	Kinds   []Kind  `json:"kinds"`
 
-	Refusals map[string]uint64 `json:"refusals"` // by code
-	Failures map[string]uint64 `json:"failures"` // by code
+	Refusals map[string]uint64 `json:"refusals"`       // by code
+	Failures map[string]uint64 `json:"failures"`       // by code
+	Sold     *Sold             `json:"sold,omitempty"` // of the mix Sale
 
 	// ClientMicroseconds is the processor time that this process used; 0: not known.
 	ClientMicroseconds float64 `json:"clientMicrosecondsPerOperation"`

@@ -26,6 +26,7 @@ type stage struct {
 	shop      dems.UserID
 	events    []*event
 	pairs     []pair         // of all events, where there are orders
+	sale      *sale          // nil unless the mix is Sale
 	seeded    []dems.Command // bookings made beforehand, for reads; never cancelled
 }
 
@@ -35,6 +36,7 @@ type stage struct {
 type event struct {
 	key     dems.EventKey
 	patch   *dems.Patch   // has the date of an own ID, and the seats that an order needs
+	items   []dems.Item   // of each order in a sale
 	first   uint64        // number of its first customer
 	seeded  uint64        // customers who have booked it beforehand
 	turns   atomic.Uint64 // of the others, so far
@@ -51,6 +53,12 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 	}
 
 	run := strings.ToLower(client.NewKey()[:8]) // no other load has these own IDs
+	if config.Mix == Sale {
+		if s.sale, err = newSale(ctx, api, run); err != nil {
+			return s, fmt.Errorf("load: %w", err)
+		}
+	}
+
 	next := calendar.Event
 	if config.Mix == Orders {
 		next = inPairs(next)
@@ -69,6 +77,9 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 		if config.IDs == OwnIDs {
 			details.Date = key.ID.Date
 			e.key.ID = dems.EventID{City: key.ID.City, Name: fmt.Sprintf("bench-%s-%d", run, i)}
+		}
+		if config.Mix == Sale {
+			offer(e, &details)
 		}
 		if details != (dems.Details{}) {
 			e.patch = dems.NewPatch(details)
@@ -166,6 +177,9 @@ func (s *stage) command(op dems.Op, event *event, before uint64) dems.Command {
 func (s *stage) choose(mix Mix, random *rand.Rand) dems.Command {
 	if mix == Orders {
 		return s.order(&s.pairs[random.IntN(len(s.pairs))])
+	}
+	if mix == Sale {
+		return s.sale.order(s.events[random.IntN(len(s.events))], s.customers)
 	}
 	if mix == Read || mix == Mixed && random.IntN(2) == 0 {
 		read := s.seeded[random.IntN(len(s.seeded))]
