@@ -1,38 +1,57 @@
 package main
 
 import (
+	"io"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestWriteTurns has a median of ratios, 2, that differs from the ratio of the medians, 1.
-func TestWriteTurns(t *testing.T) {
-	var table strings.Builder
-	err := writeTurns(&table, "abc", []turn{
-		{{bookings: 20}, {bookings: 10}}, {{bookings: 60}, {bookings: 20}}, {{bookings: 15}, {bookings: 30}},
-	})
-	got := strings.Join(strings.Fields(table.String()), " ")
-	if err != nil || !strings.Contains(got, "bookings/s 20.0 20.0 2.00 0.50 to 3.00") || strings.Contains(got, "leader") {
-		t.Errorf("%v:\n%s", err, &table)
+// wantRows checks that a table has a header and exactly these rows, whatever their spacing and their ends.
+func wantRows(t *testing.T, table *strings.Builder, rows ...string) {
+	t.Helper()
+	_, body, _ := strings.Cut(table.String(), "range\n")
+
+	matches := func(line, row string) bool { return strings.HasPrefix(strings.Join(strings.Fields(line), " "), row) }
+	if !slices.EqualFunc(slices.Collect(strings.Lines(body)), rows, matches) {
+		t.Errorf("got\n%swant\n%s", table, strings.Join(rows, "\n"))
 	}
 }
 
-func TestStreamIsComparedWithSingleRequests(t *testing.T) {
+// TestWriteTurns has a median of ratios, 2, that differs from the ratio of the medians, 1.
+func TestWriteTurns(t *testing.T) {
 	var table strings.Builder
-	err := writeTurns(&table, "abc", []turn{{
-		{bookings: 20, p99: 9, single: 2, stream: 150, pause: 80}, {bookings: 10, p99: 12, single: 4, pause: 100},
-	}})
+	err := writeVersions(&table, "abc", []turn{
+		{{bookingRate: 20}, {bookingRate: 10}}, {{bookingRate: 60}, {bookingRate: 20}},
+		{{bookingRate: 15}, {bookingRate: 30}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	wantRows(t, &table, "bookings/s 20.0 20.0 2.00 0.50 to 3.00")
+}
 
-	got := strings.Join(strings.Fields(table.String()), " ")
-	for _, want := range []string{
-		"p99 in ms 9.0 12.0 0.75", "idle cluster, ms 2.0 4.0 0.50", "commit's bookings/s 150.0 10.0 15.00",
-		"pause in ms 80.0 100.0 0.80",
+func TestStreamIsComparedWithWhatTheCommitHas(t *testing.T) {
+	for want, commit := range map[string]figures{
+		"one stream, beside the commit's bookings/s 150.0 10.0 15.00": {bookingRate: 10},
+		"one stream, bookings/s 150.0 100.0 1.50":                     {bookingRate: 10, streamRate: 100},
 	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, &table)
+		var table strings.Builder
+		if err := writeVersions(&table, "abc", []turn{{{bookingRate: 20, streamRate: 150}, commit}}); err != nil {
+			t.Fatal(err)
 		}
+		wantRows(t, &table, "bookings/s 20.0 10.0 2.00", want)
+	}
+}
+
+func TestSidesAlternate(t *testing.T) {
+	var order []int
+	turns, err := inTurns(3, io.Discard, func(side int, f figures) error {
+		order = append(order, side)
+		f[bookingRate] = float64(len(order))
+		return nil
+	})
+	if err != nil || !slices.Equal(order, []int{0, 1, 1, 0, 0, 1}) || turns[1][0][bookingRate] != 4 {
+		t.Errorf("order %v, turns %v, %v", order, turns, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // runCurves measures latency against throughput. Each cluster has the machine for itself, and every
@@ -24,7 +25,7 @@ func runCurves(ctx context.Context, s settings, dir string, stdout, stderr io.Wr
 	}
 
 	c := &curves{programs: p, dataDir: filepath.Join(dir, "cluster")}
-	clusters := []func(context.Context) error{c.threeNodes, c.fiveNodes, c.etcd}
+	clusters := []func(context.Context) error{c.threeNodes, c.fiveNodes, c.etcd, c.farEtcd}
 	for round := range s.rounds {
 		fmt.Fprintf(stderr, "round %d of %d\n", round+1, s.rounds)
 		for _, measure := range clusters {
@@ -71,19 +72,20 @@ func (c *curves) threeNodes(ctx context.Context) error {
 		if err := c.sweep(ctx, url, "DEMS, 3 nodes"); err != nil {
 			return err
 		}
-		if err := c.separate(ctx, url, 3); err != nil {
-			return err
-		}
 
-		first, roundTrip := len(c.measured), milliseconds(c.roundTrip)
-		if err := c.sweep(ctx, url, fmt.Sprintf("DEMS, 3 nodes, %g ms round trip", roundTrip)); err != nil {
-			return err
-		}
-		if fastest := c.measured[first].p50; fastest < roundTrip {
-			return fmt.Errorf("a booking took %.1f ms, less than a round trip: the delay was not in force", fastest)
-		}
-		return nil
+		return c.separate(ctx, url, func() error {
+			first := len(c.measured)
+			if err := c.sweep(ctx, url, c.far("DEMS, 3 nodes")); err != nil {
+				return err
+			}
+			return c.checkFar(c.measured[first].p50)
+		})
 	})
+}
+
+// far names a system whose nodes are far apart.
+func (c *curves) far(system string) string {
+	return fmt.Sprintf("%s, %g ms round trip", system, milliseconds(c.roundTrip))
 }
 
 func (c *curves) fiveNodes(ctx context.Context) error {
@@ -105,58 +107,54 @@ func (c *curves) sweep(ctx context.Context, url, system string) error {
 	return nil
 }
 
-// separate puts each node into a city of its own, and the front end into that of the leader.
-func (c *curves) separate(ctx context.Context, url string, nodes int) error {
-	var status struct {
-		Leader string `json:"leader"`
-	}
-	if err := c.demsctl(ctx, url, &status, "cluster", "status"); err != nil {
-		return err
-	}
-	if status.Leader == "" {
-		return errors.New("the cluster has no leader")
-	}
+const etcdName = "etcd, 3 nodes"
 
-	delay := (c.roundTrip / 2).String()
-	for node, peers := range distantPeers(nodeNames(nodes), status.Leader) {
-		err := c.demsctl(ctx, url, nil, "fault", node, "latency", "--delay", delay, "--peers", strings.Join(peers, ","))
+func (c *curves) etcd(ctx context.Context) error {
+	return c.withEtcd(ctx, 0, func(etcd *cluster) error { return c.sweepEtcd(ctx, etcd.endpoints(), etcdName) })
+}
+
+// farEtcd measures members that are far apart. All clients ask the leader, and are beside it.
+func (c *curves) farEtcd(ctx context.Context) error {
+	return c.withEtcd(ctx, c.roundTrip/2, func(etcd *cluster) error {
+		leader, err := etcd.awaitLeader(ctx)
 		if err != nil {
 			return err
 		}
-	}
-	return nil
-}
 
-// distantPeers returns the peers whose datagrams each follower delays, in both directions. It names
-// each link once, except that between the leader and the front end.
-func distantPeers(nodes []string, leader string) map[string][]string {
-	peers, placed := make(map[string][]string), []string{"frontends", leader}
-	for _, node := range nodes {
-		if node != leader {
-			peers[node] = slices.Clone(placed)
-			placed = append(placed, node)
+		first := len(c.measured)
+		if err := c.sweepEtcd(ctx, []string{leader.client}, c.far(etcdName)); err != nil {
+			return err
 		}
-	}
-	return peers
+
+		last, err := etcd.awaitLeader(ctx)
+		if err == nil && last != leader {
+			err = errors.New("etcd's leader has changed; the machine may be busy")
+		}
+		return errors.Join(err, c.checkFar(c.measured[first].p50))
+	})
 }
 
-// etcd measures an etcd cluster with each number of connections.
-func (c *curves) etcd(ctx context.Context) (err error) {
-	const system = "etcd, 3 nodes"
-	fmt.Fprintln(c.stderr, system)
-
+// withEtcd runs an etcd cluster with a delay between its members while use runs.
+func (c *curves) withEtcd(ctx context.Context, delay time.Duration, use func(*cluster) error) error {
 	if err := os.MkdirAll(c.dataDir, 0o700); err != nil {
 		return err
 	}
-	cluster, err := startCluster(ctx, c.dataDir, c.stderr)
+	etcd, err := startCluster(ctx, c.dataDir, delay, c.stderr)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, cluster.stop()) }()
+
+	err = use(etcd)
+	return errors.Join(err, etcd.stop())
+}
+
+// sweepEtcd measures an etcd cluster with each number of connections.
+func (c *curves) sweepEtcd(ctx context.Context, endpoints []string, system string) error {
+	fmt.Fprintln(c.stderr, system)
 
 	for _, connections := range c.points {
 		name := strconv.Itoa(connections) // each load has keys of its own
-		l := load{name: name, events: c.events, settings: c.settings, endpoints: cluster.endpoints()}
+		l := load{name: name, events: c.events, settings: c.settings, endpoints: endpoints}
 		l.settings.connections = connections
 		got, err := l.run(ctx)
 		if err != nil {

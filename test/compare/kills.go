@@ -105,7 +105,7 @@ func killEtcd(ctx context.Context, s settings, dir string, stderr io.Writer) (re
 		return result, err
 	}
 	fmt.Fprintln(stderr, "starting three etcd members")
-	cluster, err := startCluster(ctx, dir, stderr)
+	cluster, err := startCluster(ctx, dir, 0, stderr)
 	if err != nil {
 		return result, err
 	}
@@ -267,7 +267,8 @@ func poll(ctx context.Context, what string, holds func() bool) error {
 // kill kills the leader, starts it again at once, as a supervisor would, and returns the pause.
 func (t *traffic) kill(ctx context.Context, cluster *cluster, stderr io.Writer) (time.Duration, error) {
 	var leader *member
-	if err := poll(ctx, "a leader", func() bool { leader = t.leader(ctx, cluster); return leader != nil }); err != nil {
+	client := t.clients[0].client
+	if err := poll(ctx, "a leader", func() bool { leader = cluster.leader(ctx, client); return leader != nil }); err != nil {
 		return 0, err
 	}
 	begin := time.Now()
@@ -277,31 +278,13 @@ func (t *traffic) kill(ctx context.Context, cluster *cluster, stderr io.Writer) 
 	if err := leader.restart(ctx, stderr); err != nil {
 		return 0, err
 	}
-	if err := poll(ctx, "three healthy members", func() bool { return t.leader(ctx, cluster) != nil }); err != nil {
+	if err := poll(ctx, "three healthy members", func() bool { return cluster.leader(ctx, client) != nil }); err != nil {
 		return 0, err
 	}
 	if err := t.waitFor(ctx, settledAnswers); err != nil {
 		return 0, err
 	}
 	return t.pause(begin, time.Now()), nil
-}
-
-// leader returns the member that leads, where all members answer and agree; otherwise nil.
-func (t *traffic) leader(ctx context.Context, cluster *cluster) *member {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	var leader *member
-	agreed := uint64(0)
-	for _, m := range cluster.members {
-		status, err := t.clients[0].client.Status(ctx, m.client)
-		if err != nil || status.Leader == 0 || agreed != 0 && status.Leader != agreed {
-			return nil
-		}
-		if agreed = status.Leader; status.Header.MemberId == status.Leader {
-			leader = m
-		}
-	}
-	return leader
 }
 
 // pause returns the longest time between two moments in which clients waited and no booking was

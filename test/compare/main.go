@@ -2,7 +2,7 @@
 // each a process of its own on this machine with fsync on, and clients that read an event and then,
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
 // module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS, plots
-// latency against throughput, and measures DEMS with many bookings stored.
+// latency against throughput, measures DEMS with many bookings stored, and orders beside PostgreSQL.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes
 // them. Every goroutine ends before its function returns.
@@ -53,6 +53,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case s.curves:
 		return runCurves(ctx, s, dir, stdout, stderr)
+	case s.orders:
+		return runOrders(ctx, s, dir, stdout, stderr)
 	case s.stored:
 		return runStored(ctx, s, dir, stdout, stderr)
 	case s.against != "":
@@ -87,15 +89,12 @@ func measureEtcd(ctx context.Context, s settings, stderr io.Writer) (reports []r
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	fmt.Fprintln(stderr, "starting three etcd members")
-	cluster, err := startCluster(ctx, dir, stderr)
+	cluster, err := startCluster(ctx, dir, 0, stderr)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, cluster.stop()) }()
-	for _, scenario := range []struct {
-		name   string
-		events int
-	}{{"spread", s.events}, {"hot", 1}} {
+	for _, scenario := range []scenario{{"spread", s.events}, {"hot", 1}} {
 		fmt.Fprintf(stderr, "%s: %d connections, %d events, %v\n", scenario.name, s.connections, scenario.events, s.duration)
 		load := load{name: scenario.name, events: scenario.events, settings: s, endpoints: cluster.endpoints()}
 		measured, err := load.run(ctx)

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
 )
 
@@ -31,12 +32,13 @@ const (
 // runMember is one etcd member. It prints a line when it is ready and runs until its standard input
 // ends, which it does when the process that started it is gone.
 func runMember(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) error {
-	var name, dir, client, peer, cluster string
+	var name, dir, client, peer, advertised, cluster string
 	flags := flag.NewFlagSet(memberCommand, flag.ContinueOnError)
 	flags.StringVar(&name, "name", "", "")
 	flags.StringVar(&dir, "dir", "", "")
 	flags.StringVar(&client, "client", "", "")
 	flags.StringVar(&peer, "peer", "", "")
+	flags.StringVar(&advertised, "advertised", "", "")
 	flags.StringVar(&cluster, "cluster", "", "")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -45,7 +47,7 @@ func runMember(ctx context.Context, args []string, stdin io.Reader, stdout io.Wr
 	config.Name, config.Dir, config.InitialCluster = name, dir, cluster
 	clientURL, peerURL := url.URL{Scheme: "http", Host: client}, url.URL{Scheme: "http", Host: peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{clientURL}, []url.URL{clientURL}
-	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peerURL}, []url.URL{peerURL}
+	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peerURL}, []url.URL{{Scheme: "http", Host: advertised}}
 	config.LogLevel, config.LogOutputs = "warn", []string{filepath.Join(filepath.Dir(dir), name+".log")}
 	etcd, err := embed.StartEtcd(config)
 	if err != nil {
@@ -77,6 +79,7 @@ func runMember(ctx context.Context, args []string, stdin io.Reader, stdout io.Wr
 // member is a process that is an etcd member.
 type member struct {
 	name, client, peer string
+	advertised         string // where the other members call it: peer, or a proxy
 	dir, peers         string
 	command            *exec.Cmd
 	stdin              io.Closer
@@ -84,15 +87,18 @@ type member struct {
 }
 
 // cluster is three members.
-type cluster struct{ members []*member }
+type cluster struct {
+	members []*member
+	proxies []*proxy
+}
 
-// startCluster starts the members and waits until every one is ready.
-func startCluster(ctx context.Context, dir string, stderr io.Writer) (*cluster, error) {
+// startCluster starts the members and waits until every one is ready. A delay is that of each way between two.
+func startCluster(ctx context.Context, dir string, delay time.Duration, stderr io.Writer) (*cluster, error) {
 	executable, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := freeAddresses(2 * members)
+	addresses, err := freeAddresses(3 * members)
 	if err != nil {
 		return nil, err
 	}
@@ -100,9 +106,19 @@ func startCluster(ctx context.Context, dir string, stderr io.Writer) (*cluster, 
 	var peers []string
 	for i := range members {
 		name := fmt.Sprintf("m%d", i+1)
-		m := &member{name: name, client: addresses[2*i], peer: addresses[2*i+1], dir: filepath.Join(dir, name)}
+		m := &member{name: name, client: addresses[3*i], peer: addresses[3*i+1], dir: filepath.Join(dir, name)}
+		m.advertised = m.peer
+		if delay > 0 {
+			m.advertised = addresses[3*i+2]
+			listener, err := net.Listen("tcp", m.advertised)
+			if err != nil {
+				return nil, errors.Join(err, c.stop())
+			}
+			c.proxies = append(c.proxies, startProxy(listener, m.peer, delay))
+		}
+
 		c.members = append(c.members, m)
-		peers = append(peers, m.name+"=http://"+m.peer)
+		peers = append(peers, m.name+"=http://"+m.advertised)
 	}
 	for _, m := range c.members {
 		m.peers = strings.Join(peers, ",")
@@ -120,7 +136,8 @@ func startCluster(ctx context.Context, dir string, stderr io.Writer) (*cluster, 
 
 func (m *member) start(executable string, stderr io.Writer) error {
 	m.command = exec.Command(executable, memberCommand,
-		"-name", m.name, "-dir", m.dir, "-client", m.client, "-peer", m.peer, "-cluster", m.peers)
+		"-name", m.name, "-dir", m.dir, "-client", m.client, "-peer", m.peer, "-advertised", m.advertised,
+		"-cluster", m.peers)
 	m.command.Stderr = stderr
 	stdin, err := m.command.StdinPipe()
 	if err != nil {
@@ -182,7 +199,43 @@ func (c *cluster) stop() error {
 		failed = errors.Join(failed, m.command.Wait())
 		timer.Stop()
 	}
+	for _, p := range c.proxies {
+		p.stop()
+	}
 	return failed
+}
+
+// leader returns the member that leads, where all members answer and agree; otherwise nil.
+func (c *cluster) leader(ctx context.Context, client *clientv3.Client) *member {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	var leader *member
+	agreed := uint64(0)
+	for _, m := range c.members {
+		status, err := client.Status(ctx, m.client)
+		if err != nil || status.Leader == 0 || agreed != 0 && status.Leader != agreed {
+			return nil
+		}
+		if agreed = status.Leader; status.Header.MemberId == status.Leader {
+			leader = m
+		}
+	}
+	return leader
+}
+
+// awaitLeader waits until all members agree on a leader.
+func (c *cluster) awaitLeader(ctx context.Context) (leader *member, err error) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: c.endpoints(), DialTimeout: startTimeout})
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+
+	err = poll(ctx, "a leader", func() bool {
+		leader = c.leader(ctx, client)
+		return leader != nil
+	})
+	return leader, err
 }
 
 func (c *cluster) endpoints() []string {

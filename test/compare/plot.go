@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"image/color"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,8 +19,8 @@ import (
 
 // Sizes, in points.
 const (
-	pictureWidth, pictureHeight = 660, 330
-	legendHeight                = 50
+	pictureWidth, pictureHeight = 660, 346
+	legendHeight                = 66
 	margin                      = 8
 	textSize                    = 11
 )
@@ -31,8 +32,11 @@ var (
 	gridInk   = color.NRGBA{0x79, 0x7e, 0x86, 0x40}
 	curveInks = []color.NRGBA{
 		{0x2b, 0x7f, 0xe0, 0xff}, {0xb8, 0x5c, 0xc4, 0xff}, {0x14, 0x99, 0x73, 0xff}, {0xd9, 0x6a, 0x10, 0xff},
+		{0xd6, 0x45, 0x5d, 0xff},
 	}
-	curveShapes = []draw.GlyphDrawer{draw.CircleGlyph{}, draw.PyramidGlyph{}, draw.BoxGlyph{}, diamondGlyph{}}
+	curveShapes = []draw.GlyphDrawer{
+		draw.CircleGlyph{}, draw.PyramidGlyph{}, draw.BoxGlyph{}, diamondGlyph{}, draw.RingGlyph{},
+	}
 )
 
 // diamondGlyph is a fourth filled shape. The library's others are too thin to see.
@@ -168,25 +172,30 @@ func curveStyle(curve int) (draw.LineStyle, draw.GlyphStyle) {
 		draw.GlyphStyle{Color: colour, Radius: 3.5, Shape: curveShapes[curve%len(curveShapes)]}
 }
 
-// drawLegend names the curves in one row below the panels, where it hides no point.
+// drawLegend names the curves in rows below the panels, where it hides no point.
 func drawLegend(page draw.Canvas, points []point, style text.Style) {
-	const sample, gap = 24, 14
+	const sample, gap, inRow, rowHeight = 24, 14, 3, 16
 	style.XAlign, style.YAlign = text.XLeft, text.YCenter
 
 	// A reader's fallback font may be wider.
 	entryWidth := func(curve []point) vg.Length { return sample + margin + 1.15*style.Width(curve[0].system) + gap }
-	curves, width := bySystem(points), vg.Length(-gap)
-	for _, curve := range curves {
-		width += entryWidth(curve)
-	}
+	drawn, y := 0, page.Min.Y+legendHeight/2+rowHeight/2+2
+	for row := range slices.Chunk(bySystem(points), inRow) {
+		width := vg.Length(-gap)
+		for _, curve := range row {
+			width += entryWidth(curve)
+		}
 
-	x, y := page.Center().X-width/2, page.Min.Y+legendHeight/2+2
-	for i, curve := range curves {
-		line, mark := curveStyle(i)
-		page.StrokeLine2(line, x, y, x+sample, y)
-		page.DrawGlyph(mark, vg.Point{X: x + sample/2, Y: y})
-		page.FillText(style, vg.Point{X: x + sample + margin, Y: y}, curve[0].system)
-		x += entryWidth(curve)
+		x := page.Center().X - width/2
+		for _, curve := range row {
+			line, mark := curveStyle(drawn)
+			page.StrokeLine2(line, x, y, x+sample, y)
+			page.DrawGlyph(mark, vg.Point{X: x + sample/2, Y: y})
+			page.FillText(style, vg.Point{X: x + sample + margin, Y: y}, curve[0].system)
+			x += entryWidth(curve)
+			drawn++
+		}
+		y -= rowHeight
 	}
 
 	connections := connectionsOf(points)

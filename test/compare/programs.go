@@ -2,13 +2,16 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -27,12 +30,15 @@ type programs struct {
 	settings
 	stderr io.Writer
 	folder string // of demsd and demsctl
+
+	// generator is the demsctl that makes loads, and streamer the one for batch streams: "" if the version has none.
+	generator, streamer string
 }
 
 // treePrograms returns the programs of the working tree. It builds them in dir unless -bin has them.
 func treePrograms(ctx context.Context, s settings, dir string, stderr io.Writer) (*programs, error) {
 	if s.bin != "" {
-		return builtPrograms(s, s.bin, stderr)
+		return builtPrograms(ctx, s, s.bin, stderr)
 	}
 	return buildPrograms(ctx, s, workingTree, filepath.Join(dir, "bin"), stderr)
 }
@@ -49,11 +55,11 @@ func buildPrograms(ctx context.Context, s settings, source, folder string, stder
 	if err := build.Run(); err != nil {
 		return nil, fmt.Errorf("build DEMS: %w", err)
 	}
-	return builtPrograms(s, folder, stderr)
+	return builtPrograms(ctx, s, folder, stderr)
 }
 
 // builtPrograms returns the programs in a folder.
-func builtPrograms(s settings, folder string, stderr io.Writer) (*programs, error) {
+func builtPrograms(ctx context.Context, s settings, folder string, stderr io.Writer) (*programs, error) {
 	folder, err := filepath.Abs(folder)
 	if err != nil {
 		return nil, err
@@ -64,7 +70,16 @@ func builtPrograms(s settings, folder string, stderr io.Writer) (*programs, erro
 			return nil, err
 		}
 	}
-	return &programs{settings: s, stderr: stderr, folder: folder}, nil
+
+	p := &programs{settings: s, stderr: stderr, folder: folder, generator: filepath.Join(folder, "demsctl")}
+	help, err := exec.CommandContext(ctx, p.generator, "bench", "--help").Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s bench --help: %w", p.generator, err)
+	}
+	if strings.Contains(string(help), "--batch") {
+		p.streamer = p.generator
+	}
+	return p, nil
 }
 
 // nodeNames returns the nodes of a development cluster.
@@ -97,6 +112,7 @@ func (p *programs) withDEMS(ctx context.Context, dataDir string, nodes int, use 
 	line, err := bufio.NewReader(output).ReadString('\n')
 	if err == nil {
 		err = use(strings.TrimSpace(strings.TrimPrefix(line, "ready: ")))
+		err = cmp.Or(ctx.Err(), err) // an interrupted load reports a part as if it were all
 	}
 
 	cancel()
@@ -108,13 +124,24 @@ func (p *programs) withDEMS(ctx context.Context, dataDir string, nodes int, use 
 
 // demsctl runs a command at a front end and decodes its output into answer, unless that is nil.
 func (p *programs) demsctl(ctx context.Context, url string, answer any, args ...string) error {
+	return p.runClient(ctx, filepath.Join(p.folder, "demsctl"), url, answer, args)
+}
+
+// runClient is demsctl with the program of any version. When ctx ends it interrupts the program, and a load then
+// reports what it has done.
+func (p *programs) runClient(ctx context.Context, program, url string, answer any, args []string) error {
 	fmt.Fprintln(p.stderr, "demsctl", strings.Join(args, " "))
 
-	command := exec.CommandContext(ctx, filepath.Join(p.folder, "demsctl"), args...)
+	command := exec.CommandContext(ctx, program, args...)
+	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
+	command.WaitDelay = stopTimeout
 	command.Args = append(command.Args, "--endpoint", url, "-o", "json")
 	command.Stderr = p.stderr
 
 	output, err := command.Output()
+	if command.ProcessState != nil && command.ProcessState.Success() {
+		err = nil // it may be that of ctx
+	}
 	if err == nil && answer != nil {
 		err = json.Unmarshal(output, answer)
 	}
@@ -130,9 +157,17 @@ type benched struct {
 	Operations int     `json:"operations"`
 	Rate       float64 `json:"operationsPerSecond"`
 	Latency    struct {
-		P50 float64 `json:"p50"`
-		P99 float64 `json:"p99"`
+		P50  float64 `json:"p50"`
+		P99  float64 `json:"p99"`
+		P999 float64 `json:"p99.9"`
 	} `json:"latencyMilliseconds"`
+
+	// These are of the whole load.
+	Seconds float64 `json:"seconds"`
+	Sold    struct {
+		Orders int `json:"orders"`
+		Seats  int `json:"seats"`
+	} `json:"sold"`
 }
 
 // bench has demsctl do a load; args override the settings. Where it booked, only bookings count. (A hot
@@ -148,7 +183,15 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 		"bench", "--connections", strconv.Itoa(p.connections), "--duration", p.duration.String(),
 		"--warmup", p.warmUp().String(),
 	}
-	if err := p.demsctl(ctx, url, &report, append(defaults, args...)...); err != nil {
+	program := p.generator
+	if slices.Contains(args, "--batch") {
+		program = p.streamer
+	}
+	if program == "" {
+		return benched{}, fmt.Errorf("the version in %s has no batch streams", p.folder)
+	}
+
+	if err := p.runClient(ctx, program, url, &report, append(defaults, args...)); err != nil {
 		return benched{}, err
 	}
 	if len(report.Refusals)+len(report.Failures) > 0 {
@@ -158,7 +201,7 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 	result := report.benched
 	for _, kind := range report.Kinds {
 		if kind.Operation == "bookEvent" {
-			result = kind
+			result.Operations, result.Rate, result.Latency = kind.Operations, kind.Rate, kind.Latency
 		}
 	}
 	fmt.Fprintf(p.stderr, "  %.0f/s, p50 %.1f ms, p99 %.1f ms\n", result.Rate, result.Latency.P50, result.Latency.P99)
@@ -170,9 +213,12 @@ func (p *programs) benchSingle(ctx context.Context, url string) (benched, error)
 	return p.bench(ctx, url, "--connections", "1", "--rate", "20", "--events", "10")
 }
 
+// oneStream are the flags of a load in one batch stream. There is no warm-up, whose thousands of unanswered lines
+// would take measured time.
+var oneStream = []string{"--batch", "--connections", "1", "--warmup", "0s"}
+
 // benchStream measures bookings in one batch stream. All customers take part, or they would soon have
-// booked every event. There is no warm-up, whose thousands of unanswered lines would take measured time.
+// booked every event.
 func (p *programs) benchStream(ctx context.Context, url string, args ...string) (benched, error) {
-	stream := []string{"--batch", "--connections", "1", "--warmup", "0s", "--customers", strconv.Itoa(allCustomers)}
-	return p.bench(ctx, url, append(stream, args...)...)
+	return p.bench(ctx, url, slices.Concat(oneStream, []string{"--customers", strconv.Itoa(allCustomers)}, args)...)
 }

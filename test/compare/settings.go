@@ -30,14 +30,18 @@ type settings struct {
 	kills       int
 
 	against, againstBin string
+	only                []string // of parts; nil: all
+
+	orders bool
 
 	curves, plot bool
 	points       counts // of connections
 	roundTrip    time.Duration
 	data         string
 
-	stored bool
-	sizes  counts // of bookings
+	stored      bool
+	sizes       counts // of bookings
+	snapshotRun time.Duration
 }
 
 func parseSettings(args []string, stderr io.Writer) (settings, error) {
@@ -53,16 +57,23 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 
 	given := make(map[string]bool)
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	if !given["duration"] && (s.curves || s.stored || s.against != "") {
+	if !given["duration"] && (s.curves || s.stored || s.orders || s.against != "") {
 		s.duration = shortDuration
 	}
 	if !given["kills"] && s.against != "" {
 		s.kills = 3
 	}
-	if s.rounds == 0 && s.against != "" {
-		s.rounds = 3
+	if !given["points"] && s.orders {
+		s.points = counts{2, 4, 16, 64, 400}
 	}
-	if s.rounds == 0 && s.curves {
+
+	switch {
+	case s.rounds != 0:
+	case s.stored && s.against != "":
+		s.rounds = 1
+	case s.orders || s.against != "":
+		s.rounds = 3
+	case s.curves:
 		s.rounds = 2
 	}
 	return s, s.validate()
@@ -71,7 +82,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 func (s *settings) flags() *flag.FlagSet {
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.DurationVar(&s.duration, "duration", 10*time.Second,
-		"how long each scenario is measured; with -against, -curves and -stored the default is "+shortDuration.String())
+		"how long each scenario is measured; with -against, -curves, -orders and -stored the default is "+shortDuration.String())
 	flags.IntVar(&s.connections, "connections", 64,
 		"clients, each with a connection of its own and one booking at a time")
 	flags.IntVar(&s.events, "events", 1000, "events of the first scenario; the second has one")
@@ -81,30 +92,49 @@ func (s *settings) flags() *flag.FlagSet {
 		"cheap; the transaction checks it) or linearizable")
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0,
-		"measure DEMS and etcd in turn, so often, and report medians and ratios; with -against 3, with -curves 2")
+		"measure DEMS and etcd in turn, so often, and report medians and ratios; "+
+			"with -against or -orders 3, with -curves 2, with -stored -against 1")
 	flags.IntVar(&s.kills, "kills", 0,
 		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
 
 	flags.StringVar(&s.against, "against", "",
-		"a `commit`: -rounds and -kills compare the working tree with it, not with etcd")
+		"a `commit`: -rounds, -kills and -stored compare the working tree with it, not with etcd")
 	flags.StringVar(&s.againstBin, "against-bin", "",
 		"a `folder` with demsd and demsctl of that commit, to use instead of building them")
+	flags.Func("only", "the `parts` that -against measures, of "+strings.Join(parts, ",")+" (default all)", s.setOnly)
+
+	flags.BoolVar(&s.orders, "orders", false, "measure orders in DEMS and in PostgreSQL, in turns")
 
 	flags.BoolVar(&s.curves, "curves", false, "measure latency against throughput, write it to -data, and do -plot")
 	flags.BoolVar(&s.plot, "plot", false, "draw -data into an SVG file beside it, and print its table")
-	flags.Var(&s.points, "points", "the `numbers` of connections of -curves")
-	flags.DurationVar(&s.roundTrip, "round-trip", 10*time.Millisecond, "between the distant nodes of -curves")
+	flags.Var(&s.points, "points", "the `numbers` of connections of -curves; of -orders, where the default is 2,4,16,64,400")
+	flags.DurationVar(&s.roundTrip, "round-trip", 10*time.Millisecond, "between the distant nodes of -curves and -against")
 	flags.StringVar(&s.data, "data", filepath.Join(workingTree, "docs", "performance.csv"),
 		"the `file` with the measurements of -curves")
 
 	flags.BoolVar(&s.stored, "stored", false, "fill a cluster, and measure it and a node's memory at each of -sizes")
 	flags.Var(&s.sizes, "sizes", "the `numbers` of bookings of -stored")
+	flags.DurationVar(&s.snapshotRun, "snapshot-run", time.Minute,
+		"the least duration of the last load of -stored, which lasts until each node has taken a snapshot; 0: no such load")
 	return flags
 }
 
+func (s *settings) setOnly(list string) error {
+	for part := range strings.SplitSeq(list, ",") {
+		if part = strings.TrimSpace(part); !slices.Contains(parts, part) {
+			return fmt.Errorf("%q is not one of %s", part, strings.Join(parts, ", "))
+		}
+		s.only = append(s.only, part)
+	}
+	return nil
+}
+
+// measures reports whether one of parts was chosen.
+func (s *settings) measures(part string) bool { return s.only == nil || slices.Contains(s.only, part) }
+
 func (s *settings) validate() error {
 	modes := 0
-	for _, chosen := range []bool{s.curves, s.plot, s.stored, s.against != ""} {
+	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.stored || s.against != ""} {
 		if chosen {
 			modes++
 		}
@@ -112,11 +142,13 @@ func (s *settings) validate() error {
 
 	switch {
 	case modes > 1:
-		return errors.New("choose one of -against, -curves, -plot and -stored")
+		return errors.New("choose one of -against, -curves, -orders, -plot and -stored; only -stored and -against go together")
+	case s.only != nil && (s.against == "" || s.stored):
+		return errors.New("-only needs -against, without -stored")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:
 		return errors.New("-duration, -connections and -events must be above zero")
-	case s.rounds < 0 || s.kills < 0:
-		return errors.New("-rounds and -kills cannot be negative")
+	case s.rounds < 0 || s.kills < 0 || s.snapshotRun < 0:
+		return errors.New("-rounds, -kills and -snapshot-run cannot be negative")
 	case s.read != "serializable" && s.read != "linearizable":
 		return fmt.Errorf("-read %q: use serializable or linearizable", s.read)
 	case s.againstBin != "" && s.against == "":

@@ -14,10 +14,12 @@ func TestDefaultsOfModes(t *testing.T) {
 		rounds, kills int
 	}
 	for args, want := range map[string]sizes{
-		"":             {10 * time.Second, 0, 0},
-		"-curves":      {2 * time.Second, 2, 0},
-		"-stored":      {2 * time.Second, 0, 0},
-		"-against abc": {2 * time.Second, 3, 3},
+		"":                     {10 * time.Second, 0, 0},
+		"-curves":              {2 * time.Second, 2, 0},
+		"-stored":              {2 * time.Second, 0, 0},
+		"-orders":              {2 * time.Second, 3, 0},
+		"-stored -against abc": {2 * time.Second, 1, 3},
+		"-against abc":         {2 * time.Second, 3, 3},
 		"-against abc -duration 10s -rounds 1 -kills 0": {10 * time.Second, 1, 0},
 	} {
 		s, err := parseSettings(strings.Fields(args), io.Discard)
@@ -36,12 +38,15 @@ func TestCounts(t *testing.T) {
 
 func TestWrongSettings(t *testing.T) {
 	for args, want := range map[string]string{
-		"-curves -stored":  "choose one",
-		"-against-bin old": "needs -against",
-		"-points 1,0":      `"0" is not a number above zero`,
-		"-sizes 1,000,000": `"000" is not a number above zero`,
-		"-round-trip 5ms":  "even number",
-		"-data curves.svg": ".csv",
+		"-curves -stored":           "choose one",
+		"-orders -against a":        "choose one",
+		"-only far":                 "needs -against",
+		"-against a -only far,near": `"near" is not one of idle,`,
+		"-against-bin old":          "needs -against",
+		"-points 1,0":               `"0" is not a number above zero`,
+		"-sizes 1,000,000":          `"000" is not a number above zero`,
+		"-round-trip 5ms":           "even number",
+		"-data curves.svg":          ".csv",
 	} {
 		_, err := parseSettings(strings.Fields(args), io.Discard)
 		if err == nil || !strings.Contains(err.Error(), want) {
