@@ -78,10 +78,10 @@ class Frame {
 
   /** tabs returns the names of the views that the user may see. */
   #tabs() {
-    const {role, isKnown, seesCluster} = this.session;
+    const {role, browses, seesCluster} = this.session;
     const allowed = {
       city: role === 'manager',
-      events: isKnown,
+      events: browses,
       door: role === 'door' || role === 'manager',
       cluster: seesCluster,
     };
@@ -90,14 +90,19 @@ class Frame {
 
   /** home returns the name of the default view. */
   #home() {
-    const {role, seesCluster} = this.session;
+    const {role, isStranger, seesCluster} = this.session;
+    if (isStranger) {
+      return 'events';
+    }
+
     /** @type {Record<string, string>} */
     const homes = {customer: 'events', shop: 'events', door: 'door', manager: 'city'};
     return homes[role] ?? (seesCluster ? 'cluster' : 'who');
   }
 
   #header() {
-    const {user, role, identity} = this.session;
+    const {user, role, identity, isStranger} = this.session;
+    const nobody = html`<b>${isStranger ? 'Sign in' : 'Who are you?'}</b>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       <a class="brand" href="#${this.#home()}" aria-label="DEMS">${mark(this.cluster.columns())} DEMS</a>
@@ -105,7 +110,7 @@ class Frame {
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
       ${identity.value && html`
         <a class="me" href="#who" ${current('who')}>
-          ${role ? html`<b title="${user}">${user}</b> <span class="soft">${role}</span>` : html`<b>Who are you?</b>`}
+          ${role ? html`<b title="${user}">${user}</b> <span class="soft">${role}</span>` : nobody}
         </a>`}`;
   }
 }
@@ -122,6 +127,8 @@ function enter(credentials, problem = '') {
   if (frame) {
     frame.end();
     history.replaceState(null, '', credentials.areEmpty ? '#who' : '#');
+  } else if (problem && credentials.areEmpty) {
+    history.replaceState(null, '', '#who'); // public events would hide the problem
   }
 
   frame = new Frame(credentials, problem);

@@ -50,8 +50,9 @@ export class WhoView {
       <h1>${identity.value ? this.title : 'DEMS'}</h1>
       ${loaded(identity, 'the console', () => html`
         ${this.problem && !role && note(refusal)}
+        ${this.session.isStranger && html`<p class="back"><a href="#events">Back to the events</a></p>`}
         <div class="ways">
-          ${isBelieved ? [this.#pick(), runCluster()] : [pasteToken(), this.#providers()]}
+          ${isBelieved ? [this.#pick(), runCluster()] : this.#waysWithToken()}
           ${role && this.#known()}
         </div>`)}
       ${identity.failure && !credentials.areEmpty && html`<p><button data-do="leave">Sign out</button></p>`}`;
@@ -101,10 +102,19 @@ export class WhoView {
       </form>`);
   }
 
-  #providers() {
+  /** waysWithToken puts the providers first for the public, who have no token to paste. */
+  #waysWithToken() {
+    const isForPublic = this.session.isStranger && this.#signIns().length > 0;
+    return isForPublic ?
+      [this.#providers('Sign in'), pasteToken('Or paste a token')] :
+      [pasteToken('Paste a token'), this.#providers('Or sign in')];
+  }
+
+  /** @param {string} heading */
+  #providers(heading) {
     const buttons = this.#signIns().map(({issuer}, index) => html`
       <p><button data-do="signIn" value="${index}">Sign in at ${new URL(issuer).host}</button></p>`);
-    return buttons.length > 0 && html`<section><h2>Or sign in</h2>${buttons}</section>`;
+    return buttons.length > 0 && html`<section><h2>${heading}</h2>${buttons}</section>`;
   }
 
   #known() {
@@ -129,10 +139,11 @@ function runCluster() {
     </section>`;
 }
 
-function pasteToken() {
+/** @param {string} heading */
+function pasteToken(heading) {
   return html`
     <form data-submit="token">
-      <h2>Paste a token</h2>
+      <h2>${heading}</h2>
       <p class="soft">
         From your organisation, or from <code>demsctl token</code>. It is kept in this tab only, until you close it.
       </p>

@@ -32,11 +32,13 @@ export class Session {
     /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
-    this.boxOffice = new Load(() => this.isKnown || undefined, async (_, __, had) => {
+    this.boxOffice = new Load(() => this.browses || undefined, async (_, __, had) => {
       return had || this.hasCatalogue || this.#findBoxOffice();
     });
     /** @type {Load<true, {types: {eventType: string, label?: string}[]}>} */
-    this.namedTypes = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/types'));
+    this.namedTypes = new Load(() => this.hasCatalogue || this.isStranger || undefined, () => {
+      return this.api.get('/v1/types');
+    });
     /** @type {Load<true, {monthlyLimit: number | null}>} */
     this.settings = new Load(() => this.hasCatalogue || undefined, () => this.api.get('/v1/settings'));
   }
@@ -59,6 +61,9 @@ export class Session {
     const {events} = await this.api.get('/v1/events', {limit: 1});
     if (events.length > 0) {
       return 'revision' in events[0];
+    }
+    if (!this.isKnown) {
+      return false;
     }
 
     const answer = await this.api.ask('GET', '/v1/changes?after=now', {as: 'lines'}).catch(asFailure);
@@ -120,9 +125,19 @@ export class Session {
     return this.role === 'manager' || this.role === 'shop';
   }
 
-  /** @returns {boolean} whether the user may see events */
+  /** @returns {boolean} whether the front end takes the user for somebody */
   get isKnown() {
     return this.isBelieved || this.role !== '';
+  }
+
+  /** @returns {boolean} whether nobody is signed in, and the events are public */
+  get isStranger() {
+    return this.role === '' && this.identity.value?.publicEvents === true;
+  }
+
+  /** @returns {boolean} whether the user may see events */
+  get browses() {
+    return this.isKnown || this.isStranger;
   }
 
   get seesCluster() {
@@ -143,12 +158,13 @@ export class Session {
 
   /** cities are the names of the cities by their codes. */
   get cities() {
-    return Object.fromEntries(this.registry.value?.cities.map(({city, name}) => [city, name]) ?? []);
+    const named = this.registry.value?.cities ?? this.identity.value?.cities ?? [];
+    return Object.fromEntries(named.map(({city, name}) => [city, name]));
   }
 
   /** @param {string} code */
   cityName(code) {
-    return this.registry.value?.cities.find(({city}) => city === code)?.name ?? code;
+    return this.cities[code] ?? code;
   }
 
   /**

@@ -96,6 +96,8 @@
  * @property {string} [expires]
  * @property {boolean} [faults]
  * @property {SignIn[]} [signIns]
+ * @property {boolean} [publicEvents]
+ * @property {{city: string, name: string}[]} [cities] for a stranger, who may not read the registry
  */
 
 /**
