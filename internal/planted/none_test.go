@@ -7,14 +7,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"dems/internal/planted"
 )
 
 func TestOrdinaryBuildHasNoBug(t *testing.T) {
-	for _, bug := range slices.Concat(planted.Bugs(), planted.SyncBugs(), planted.WindowBugs()) {
+	for _, bug := range planted.All() {
 		if planted.Has(bug) {
 			t.Error(bug)
 		}
@@ -35,7 +34,7 @@ func TestProgramContainsNoBug(t *testing.T) {
 	if !bytes.Contains(data, []byte("no_majority")) {
 		t.Fatal("a text that every program contains is not found, so the test would find no bug either")
 	}
-	for _, bug := range slices.Concat(planted.Bugs(), planted.SyncBugs(), planted.WindowBugs()) {
+	for _, bug := range planted.All() {
 		if bytes.Contains(data, []byte(bug)) {
 			t.Errorf("the program knows of %s", bug)
 		}

@@ -12,7 +12,7 @@ import (
 var bug = os.Getenv("DEMS_BUG")
 
 func init() {
-	all := slices.Concat(Bugs(), SyncBugs(), WindowBugs())
+	all := All()
 	switch {
 	case bug == "":
 	case slices.Contains(all, Bug(bug)):

@@ -10,6 +10,8 @@
 // outvote a wrong version. They print a warning when they start. The package starts no goroutine.
 package planted
 
+import "slices"
+
 // Bug is the name of a bug that can be planted.
 type Bug string
 
@@ -79,7 +81,10 @@ const (
 	ForgetfulExport Bug = "forgetful-export"
 )
 
-// Bugs returns all of them.
+// All returns every bug that can be planted.
+func All() []Bug { return slices.Concat(Bugs(), SyncBugs(), WindowBugs(), CommitBugs()) }
+
+// Bugs returns the bugs that the simulation finds.
 func Bugs() []Bug {
 	return []Bug{
 		StaleRead, DoubleVote, LostRecord, MonthlyLimit,

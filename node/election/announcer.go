@@ -19,6 +19,9 @@ import (
 // entry is the committed one, and so is the leader's commit index. This stays true forever, so
 // late or repeated messages do no harm. A follower that does not have the entry yet refuses and
 // gets it from Raft. Unlike a barrier, an announcement writes to no disk.
+//
+// A follower may have committed the entry already (see earlyCommit). The leader cannot know that,
+// so it tells all of them.
 type announcer struct {
 	config  *Config
 	raft    *raft.Raft

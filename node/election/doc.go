@@ -15,6 +15,7 @@
 //   - watchdog.go: failed writes, and a leader that cannot write
 //   - handover.go: a transfer of leadership that cannot be stopped
 //   - announcer.go: followers learn late what is committed
+//   - early_commit.go: a leader stores entries before it sends them, and a follower before it commits them
 //   - detector.go, campaign.go: Raft finds a dead leader and elects the next one by timers
 //
 // TestLibraryVersions in test/structure fails when the module changes. Check each of these places

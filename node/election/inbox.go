@@ -12,7 +12,7 @@ import (
 )
 
 // inbox hands the messages of peers to Raft, one at a time. It corrects those that hashicorp/raft
-// mishandles.
+// mishandles, and lets it commit early.
 type inbox struct {
 	raft     *raft.Raft
 	log      raft.LogStore
@@ -20,6 +20,7 @@ type inbox struct {
 	stopped  <-chan struct{}
 	misled   func() bool
 	guard    guarding
+	early    *earlyCommit
 	readers  *sync.WaitGroup // goroutines that discard snapshots
 }
 
@@ -38,6 +39,7 @@ func (in *inbox) deliver(message raft.RPC) {
 	switch request := message.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		in.correct(request)
+		in.early.extend(request)
 
 	case *raft.InstallSnapshotRequest:
 		in.deliverSnapshot(message, request)
@@ -139,7 +141,9 @@ func (in *inbox) deliverSnapshot(message raft.RPC, request *raft.InstallSnapshot
 	}
 
 	in.send(message)
-	in.settle() // the next request is corrected by the log that the snapshot leaves
+	if !planted.Has(planted.EarlyDuringSnapshot) {
+		in.settle() // the next request is judged by the log and the voters that the snapshot leaves
+	}
 }
 
 // discard answers a message that Raft does not get. Its snapshot has to be read first, which may

@@ -1,0 +1,342 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+
+	"github.com/hashicorp/raft"
+)
+
+// stage is a cluster of real members in a bubble, on which a test plays one history. No timer elects
+// or deposes a leader. Votes and heartbeats always arrive; entries, commits and snapshots only at the
+// members that listen. Members are named by their incarnations: n1.1.
+type stage struct {
+	t      *testing.T
+	leader *actor                 // elected last
+	hand   *raft.NetworkTransport // for pass
+
+	mu        sync.Mutex
+	actors    map[string]*actor
+	listening []string
+}
+
+// actor is a member with its disk. It is the member's state machine and Guard.
+type actor struct {
+	*Member
+	stage     *stage
+	name      string
+	log       *disk
+	snapshots raft.SnapshotStore
+	layer     *pipes
+	stop      func()
+	restoring chan struct{} // unless it is nil, Restore waits until it is closed
+
+	mu    sync.Mutex
+	terms map[uint64]uint64 // of the entries that were applied, by their indexes
+}
+
+// newStage starts a cluster of some voters, whose leader n1.1 has committed its first entry.
+func newStage(t *testing.T, voters int) *stage {
+	s := &stage{t: t, actors: make(map[string]*actor)}
+	s.hand = raft.NewNetworkTransport(wires{newPipes(), s}, 0, time.Minute, io.Discard)
+	t.Cleanup(func() {
+		s.must(s.hand.Close())
+		for _, a := range s.actors {
+			a.stop()
+		}
+		s.settle() // replication that pauses between two attempts
+	})
+
+	var nodes []cluster.NodeID
+	for number := range voters {
+		nodes = append(nodes, cluster.NodeID(fmt.Sprint("n", number+1)))
+	}
+	for _, id := range nodes {
+		a := s.newActor(string(id) + ".1")
+		s.must(Bootstrap(a.log, a.snapshots, FirstConfiguration(nodes)))
+		a.start()
+	}
+
+	s.listenAll()
+	s.elect("n1.1")
+	return s
+}
+
+func (s *stage) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *stage) newActor(name string) *actor {
+	return &actor{
+		stage: s, name: name, log: &disk{InmemStore: raft.NewInmemStore()}, snapshots: raft.NewInmemSnapshotStore(),
+		terms: make(map[uint64]uint64),
+	}
+}
+
+func (s *stage) actor(name string) *actor {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.actors[name]
+}
+
+// settle lets all happen that can happen, retries included.
+func (s *stage) settle() {
+	time.Sleep(time.Second)
+	synctest.Wait()
+}
+
+// listen has only some members get what leaders send, from now on.
+func (s *stage) listen(names ...string) {
+	s.mu.Lock()
+	s.listening = names
+	s.mu.Unlock()
+	s.settle()
+}
+
+func (s *stage) listenAll() { s.listen(slices.Collect(maps.Keys(s.actors))...) }
+
+// elect makes a member the leader of the next term.
+func (s *stage) elect(name string) {
+	s.t.Helper()
+	s.leader = s.actor(name)
+	s.leader.election.campaign(s.t.Context(), s.leader.Term())
+	s.settle()
+	if !s.leader.IsLeader() {
+		s.t.Fatalf("%s is not elected", name)
+	}
+}
+
+// append has the leader append an entry, and returns its index.
+func (s *stage) append(entry *cluster.Entry) uint64 {
+	s.t.Helper()
+	data := cluster.AppendEntry(nil, entry)
+	s.must(checkEntry(&raft.Log{Type: raft.LogCommand, Data: data}))
+
+	s.leader.raft.Apply(data, 0)
+	s.settle()
+	return s.leader.LastIndex()
+}
+
+var anyBatch = cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{{Op: dems.BookEvent}}}
+
+// book has the leader append a batch, and returns its index.
+func (s *stage) book() uint64 {
+	return s.append(&cluster.Entry{Kind: cluster.BatchEntry, Batch: anyBatch})
+}
+
+// join starts an empty member, which listens, and has the leader commit its addition.
+func (s *stage) join(name string, suffrage raft.ServerSuffrage) {
+	s.t.Helper()
+	if s.actor(name) == nil {
+		s.newActor(name).start()
+		s.listen(append(slices.Clone(s.listening), name)...)
+	}
+
+	add := s.leader.raft.AddVoter
+	if suffrage == raft.Nonvoter {
+		add = s.leader.raft.AddNonvoter
+	}
+	s.must(add(raft.ServerID(name), raft.ServerAddress(s.actor(name).config.Node.Node), 0, 0).Error())
+	s.settle()
+}
+
+// byHand marks the requests of pass, in a field that Raft does not read.
+const byHand = "by hand"
+
+// request returns the request with the leader's entries from first to last.
+func (s *stage) request(first, last, commit uint64) *raft.AppendEntriesRequest {
+	s.t.Helper()
+	var previous raft.Log
+	s.must(s.leader.log.GetLog(first-1, &previous))
+
+	request := &raft.AppendEntriesRequest{
+		RPCHeader: s.leader.config.header(), Term: s.leader.Term(),
+		Leader:       []byte(byHand), //lint:ignore SA1019 nothing else reads it
+		PrevLogEntry: previous.Index, PrevLogTerm: previous.Term, LeaderCommitIndex: commit,
+	}
+	for index := first; index <= last; index++ {
+		entry := new(raft.Log)
+		s.must(s.leader.log.GetLog(index, entry))
+		request.Entries = append(request.Entries, entry)
+	}
+	return request
+}
+
+// send gives a request to a member, also to one that does not listen, and reports whether it is
+// accepted. The leader does not learn of it, as if the answer were lost.
+func (s *stage) send(to string, request *raft.AppendEntriesRequest) bool {
+	var response raft.AppendEntriesResponse
+	err := s.hand.AppendEntries(raft.ServerID(to), raft.ServerAddress(to), request, &response)
+	return err == nil && response.Success
+}
+
+// pass sends the leader's entries from first to last, which the member must accept.
+func (s *stage) pass(to string, first, last, commit uint64) {
+	s.t.Helper()
+	if !s.send(to, s.request(first, last, commit)) {
+		s.t.Fatalf("%s refuses the entries %d to %d", to, first, last)
+	}
+	s.settle()
+}
+
+var errOverwritten = errors.New("an applied entry is overwritten")
+
+// overwrite elects a member that lacks the last leader's newest entries, and has it commit others in their
+// place. It returns errOverwritten if any member has applied one of them.
+func (s *stage) overwrite(name string) error {
+	s.t.Helper()
+	end := s.leader.LastIndex()
+	s.listen()
+	s.elect(name)
+	s.listenAll()
+	for s.leader.LastIndex() < end {
+		s.book()
+	}
+	if committed := s.leader.raft.CommitIndex(); committed < end {
+		s.t.Fatalf("%s has committed %d of %d entries", name, committed, end)
+	}
+
+	for _, a := range s.actors {
+		for index, term := range a.applied() {
+			var entry raft.Log
+			if s.leader.log.GetLog(index, &entry) == nil && entry.Term != term {
+				return fmt.Errorf("%w: %s has applied entry %d of term %d, and the cluster has committed one of term %d",
+					errOverwritten, a.name, index, term, entry.Term)
+			}
+		}
+	}
+	return nil
+}
+
+func (a *actor) start() {
+	node, ok := cluster.ParseIncarnation(a.name)
+	if !ok {
+		a.stage.t.Fatalf("%s is no incarnation", a.name)
+	}
+
+	settings := DefaultSettings()
+	settings.HeartbeatTimeout, settings.LeaderLease, settings.SnapshotInterval = time.Hour, time.Hour, time.Hour
+	settings.TrailingLogs, settings.TrailingBytes = 1, 0
+	work, stop := context.WithCancel(a.stage.t.Context())
+	layer := newPipes()
+
+	member, err := Start(Config{
+		Settings: settings, Node: node, MaxCalls: 1, Logger: slog.New(slog.DiscardHandler), Work: work, Guard: a,
+		IsConvicted: func(cluster.NodeID) bool { return false }, Leads: func(uint64) {},
+	}, a, a.log, a.snapshots, wires{layer, a.stage})
+	a.stage.must(err)
+
+	a.stage.mu.Lock()
+	defer a.stage.mu.Unlock()
+	a.Member, a.layer, a.stage.actors[a.name] = member, layer, a
+	a.stop = func() {
+		stop()
+		member.Stop()
+	}
+}
+
+// restart keeps only the disk.
+func (a *actor) restart() {
+	a.stop()
+	a.stage.settle()
+
+	a.mu.Lock()
+	clear(a.terms)
+	a.mu.Unlock()
+	a.start()
+}
+
+func (a *actor) applied() map[uint64]uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.terms)
+}
+
+func (a *actor) hasApplied(index uint64) bool { return a.applied()[index] != 0 }
+
+func (a *actor) Apply(entry *raft.Log) any {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.terms[entry.Index] = entry.Term
+	return applied{entry.Index, entry.Term}
+}
+
+func (a *actor) Snapshot() (raft.FSMSnapshot, error) { return a, nil }
+
+func (a *actor) Persist(sink raft.SnapshotSink) error { return sink.Close() }
+
+func (a *actor) Release() {}
+
+func (a *actor) Restore(io.ReadCloser) error {
+	if a.restoring != nil {
+		<-a.restoring
+	}
+	return nil
+}
+
+func (a *actor) Apart() error { return nil }
+
+func (a *actor) CheckEntries(request *raft.AppendEntriesRequest, _ uint64) error {
+	if string(request.Leader) == byHand { //lint:ignore SA1019 see byHand
+		return nil
+	}
+	return a.checkListening()
+}
+
+func (a *actor) CheckSnapshot(*raft.InstallSnapshotRequest, uint64) error { return a.checkListening() }
+
+func (a *actor) checkListening() error {
+	a.stage.mu.Lock()
+	defer a.stage.mu.Unlock()
+
+	if !slices.Contains(a.stage.listening, a.name) {
+		return errors.New("the message is lost")
+	}
+	return nil
+}
+
+func newPipes() *pipes { return &pipes{make(chan net.Conn), make(chan struct{})} }
+
+// wires is the stream layer of a member on a stage. A stream ends when either side stops.
+type wires struct {
+	*pipes
+	stage *stage
+}
+
+func (w wires) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	w.stage.mu.Lock()
+	to := w.stage.actors[string(address)].layer
+	w.stage.mu.Unlock()
+
+	client, server := net.Pipe()
+	select {
+	case to.incoming <- server:
+	case <-to.closed:
+		return nil, net.ErrClosed
+	}
+
+	go func() {
+		select {
+		case <-w.closed:
+		case <-to.closed:
+		}
+		_, _ = client.Close(), server.Close() // always nil
+	}()
+	return client, nil
+}
