@@ -34,9 +34,8 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	if x.request.ProtoMajor == 1 { // if the stream ends early, the rest of its body must not pass for a request
 		x.header.Set("Connection", "close")
 	}
-	if x.by == "" {
-		x.header.Set("Www-Authenticate", `Dems-User realm="dems"`)
-		return &dems.Error{Code: dems.Unauthenticated}
+	if err := x.requireUser(); err != nil {
+		return err
 	}
 	if err := checkLinesType(x.request.Header); err != nil {
 		return err
@@ -44,13 +43,8 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 
 	timely, cancel := context.WithTimeout(ctx, b.deadline)
 	defer cancel()
-	user, valid := dems.ParseUserID(x.by)
-	known, err := b.catalogue.get(timely, user.City)
+	user, known, err := b.catalogue.userOf(timely, x)
 	if err != nil {
-		return err
-	}
-	if !valid || !known.Cities.Has(user.City) {
-		_, err := known.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by}) // it explains the user
 		return err
 	}
 
@@ -66,6 +60,25 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	})
 	x.sent, x.code, x.failure = outcome.Sent, outcome.Code, outcome.Failure
 	return err
+}
+
+// requireUser refuses a request that names nobody while authentication is off.
+func (x *exchange) requireUser() error {
+	if x.by == "" {
+		x.header.Set("Www-Authenticate", `Dems-User realm="dems"`)
+		return &dems.Error{Code: dems.Unauthenticated}
+	}
+	return nil
+}
+
+// userOf returns the user of a request, who must be of one of the cluster's cities, and the known catalogue.
+func (k *knownCatalogue) userOf(ctx context.Context, x *exchange) (dems.UserID, dems.Catalogue, error) {
+	user, valid := dems.ParseUserID(x.by)
+	known, err := k.get(ctx, user.City)
+	if err == nil && (!valid || !known.Cities.Has(user.City)) {
+		_, err = known.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by}) // it explains the user
+	}
+	return user, known, err
 }
 
 // checkLinesType refuses a body that is not uncompressed NDJSON in an encoding of Unicode.

@@ -140,7 +140,7 @@ func wanted(field reflect.Type) string {
 
 // decodeQuery reads the query of a URL. It accepts the named parameters only, and each at most
 // once.
-func decodeQuery(text string, names []string) (url.Values, error) {
+func decodeQuery(text string, names []string, repeatable ...string) (url.Values, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -153,7 +153,7 @@ func decodeQuery(text string, names []string) (url.Values, error) {
 		case !slices.Contains(names, name):
 			return nil, api.Malformed("There is an unknown query parameter %s; /openapi.json lists the parameters.",
 				api.Shown(name))
-		case len(values) > 1:
+		case len(values) > 1 && !slices.Contains(repeatable, name):
 			return nil, api.Malformed("The query parameter %s was sent %d times; send it once.", name, len(values))
 		}
 	}

@@ -41,13 +41,13 @@ func (x *exchange) read() (err error) {
 	if err := x.readBody(); err != nil {
 		return err
 	}
-	x.query, err = decodeQuery(x.request.URL.RawQuery, x.route.parameters)
+	x.query, err = decodeQuery(x.request.URL.RawQuery, x.route.parameters, x.route.repeatable...)
 	return err
 }
 
 // readBody reads the body, or makes sure that there is none where the route takes none.
 func (x *exchange) readBody() error {
-	if x.route.path == batchPath { // it is read while it is answered
+	if x.route.path == batchPath || x.route.file { // serve reads it
 		return nil
 	}
 	if x.route.body == nil {

@@ -386,6 +386,11 @@ var validCalls = map[string]call{
 	"listWaitlist":  {method: "GET", target: "/v1/events/seminar/TORM100519/waits?limit=2&after=16", user: "TORM2345"},
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
+	"previewImport": {method: "POST", target: "/v1/import/preview", user: "TORM2345", contentType: "text/csv",
+		body: "eventID,eventType,capacity\nTORM100519,seminar,3\n"},
+	// The middle of the plan is the digest of this user and this file.
+	"import": {method: "POST", user: "TORM2345", contentType: "text/csv", body: "eventID,eventType,capacity\n",
+		target: "/v1/import?plan=" + strings.Repeat("A", 26) + ".123f29b097dd1b9b35d0ed09bc77a113." + strings.Repeat("0", 32)},
 	"getChanges": {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
 	"export":     {method: "GET", target: "/v1/export"},
 	"putOrder": {method: "PUT", target: "/v1/customers/MTLC0001/orders/order-1041", user: "MTLC0001",

@@ -18,6 +18,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
+	"dems/frontend/rest/internal/imports"
 	"dems/frontend/rest/internal/pages"
 	"dems/frontend/rest/internal/places"
 )
@@ -47,6 +48,7 @@ type Handler struct {
 	operations *operations
 	browser    *browser
 	batches    *batchRoute
+	imports    *importRoutes
 	feeds      *feeds
 	overview   *overview
 	watchers   *watchers
@@ -74,6 +76,11 @@ func assemble(c *fullCluster, config Config) *Handler {
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
+	uploads := imports.NewServer(imports.Config{
+		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
+		Deadline: config.Deadline, Running: running, Now: config.Now,
+	})
+
 	consumers := &feeds{
 		feed: c.Feed, catalogue: names, authenticator: callers, admission: admitted, deadline: config.Deadline,
 		running: running, places: places.New(), exports: places.NewSlots(maxExports),
@@ -93,6 +100,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		operations: &operations{cluster: c.Cluster, catalogue: names, adviser: advice},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
+		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
 		feeds:      consumers,
 		overview:   &overview{cluster: c, catalogue: names},
 		admin:      admin,

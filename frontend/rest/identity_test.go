@@ -63,7 +63,7 @@ var roleTable = map[string]string{
 	"listWaitlist": "-✓✓--✓✓", "batch": "-✓✓--✓✓",
 	"getChanges": "-✓✓✓✓✓-", "export": "--✓✓✓✓-", "trimHistory": "----✓--",
 	"addType": "-✓✓--✓✓", "getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
-	"getCityLog": "--✓✓✓--", "drawQRCodes": "-✓✓--✓-",
+	"getCityLog": "--✓✓✓--", "previewImport": "--✓----", "import": "--✓----", "drawQRCodes": "-✓✓--✓-",
 	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
 	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
 	"getRevocations": "----✓--", "revoke": "----✓--",

@@ -33,6 +33,10 @@ func (c call) with(change func(*call)) call {
 func badCalls(name string, r *route) []badCall {
 	valid := validCalls[name]
 	bad := badAddresses(name, valid)
+	if r.file { // any body is a file, and TestImportRefusals has the options
+		return append(bad, badUsers(name, valid)...)
+	}
+
 	bad = append(bad, badQueries(name, r, valid)...)
 	if r.op != 0 || name == "batch" {
 		bad = append(bad, badUsers(name, valid)...)
@@ -258,7 +262,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		want := map[string]dems.Code{"to": dems.NotFound, "node": dems.NotFound, "kind": dems.MalformedRequest,
-			"address": dems.MalformedRequest, "before": dems.MalformedRequest,
+			"address": dems.MalformedRequest, "before": dems.MalformedRequest, "codes": dems.MalformedRequest,
 			"subject": dems.MalformedRequest, "peers": dems.MalformedRequest, "direction": dems.MalformedRequest}[field.name]
 		if want == dems.OK {
 			want = dems.InvalidEventType

@@ -50,7 +50,7 @@ func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
 		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
-		AnyToken: r.path == identityPath, User: r.may == people,
+		AnyToken: r.path == identityPath, User: r.may == people || r.file,
 	}
 	if r.may == everybody {
 		return described
@@ -73,7 +73,7 @@ func isRefusedByNodes(op dems.Op, role access.Role) bool {
 	return op != 0 && command.Permit() == dems.ForbiddenRole
 }
 
-func hasBody(r *route) bool { return r.body != nil || r.path == "/v1/batch" }
+func hasBody(r *route) bool { return r.body != nil || r.file || r.path == "/v1/batch" }
 
 // headersOf returns the headers that are parameters of a route.
 func headersOf(r *route) (headers []string) {
@@ -104,7 +104,7 @@ func codesOf(r *route) []dems.Code {
 	if hasBody(r) {
 		codes = append(codes, dems.UnsupportedMediaType)
 	}
-	if r.body != nil {
+	if r.body != nil || r.file {
 		codes = append(codes, dems.PayloadTooLarge)
 	}
 	if r.method != http.MethodGet && !r.stream {

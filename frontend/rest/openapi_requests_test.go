@@ -18,12 +18,20 @@ func parametersOf(r *route, operation object) []any {
 	return slices.Concat(shared, own)
 }
 
+// requiredQuery returns the query without which a route serves no request.
+func requiredQuery(name string) string {
+	if _, plan, found := strings.Cut(validCalls[name].target, "?plan="); found {
+		return "?plan=" + plan
+	}
+	return ""
+}
+
 // TestOpenAPIPathsAreServed fills each path with the documented examples, as a generated client does.
 func TestOpenAPIPathsAreServed(t *testing.T) {
 	h := newRESTTest(new(restFake))
 	walk(t, func(name string, r *route, operation object) {
 		c := validCalls[name]
-		c.target = r.path
+		c.target = r.path + requiredQuery(name)
 		for _, parameter := range parametersOf(r, operation) {
 			if dig(parameter, "in") == "path" {
 				variable := fmt.Sprintf("{%s}", dig(parameter, "name"))
@@ -61,7 +69,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 
 			var read bool
 			if p.place == "header" {
-				c.headers = []string{p.name, wrong}
+				c.target, c.headers = c.target+requiredQuery(name), []string{p.name, wrong}
 				response, _ := send(t, h, c)
 				read = response.StatusCode == http.StatusBadRequest
 			} else {

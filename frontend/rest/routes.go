@@ -34,8 +34,10 @@ type route struct {
 	may         roles      // ask for it
 	op          dems.Op    // 0: not an operation, and serve answers
 	parameters  []string   // of the query
+	repeatable  []string   // those parameters that may be sent several times
 	body        func() any // returns a new struct to read the body into; nil: the route takes none
 	mayLackBody bool       // a request without a body counts as one with an empty object
+	file        bool       // the body is a file, which serve reads
 	audited     bool       // changes the cluster, or exports what it holds
 	public      bool       // served without a token where Config.PublicEvents
 	drill       bool       // served only where Config.EnableFaults
@@ -62,7 +64,7 @@ func (h *Handler) routeTable() []route {
 	}
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
-		h.catalogue.routes(), h.qrCodes.routes(),
+		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(),
 	)
 }
 

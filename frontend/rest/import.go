@@ -1,0 +1,121 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"dems"
+	"dems/frontend/rest/internal/imports"
+	"dems/internal/feature"
+	"dems/internal/wait"
+)
+
+// importRoutes check the head of an upload, and hand the file to package imports.
+type importRoutes struct {
+	server        *imports.Server
+	catalogue     *knownCatalogue
+	authenticator *authenticator
+	deadline      time.Duration
+}
+
+// routes returns the routes that take a spreadsheet.
+func (i *importRoutes) routes() []route {
+	return []route{
+		{method: http.MethodPost, path: "/v1/import/preview", may: managers, file: true, stream: true,
+			parameters: imports.PreviewParameters, repeatable: imports.Repeatable, serve: i.preview},
+		{method: http.MethodPost, path: "/v1/import", may: managers, file: true, stream: true,
+			parameters: imports.ImportParameters, repeatable: imports.Repeatable, serve: i.confirm},
+	}
+}
+
+func (i *importRoutes) preview(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.Preview(ctx, request) })
+}
+
+func (i *importRoutes) confirm(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.Import(ctx, request) })
+}
+
+// serve reads the file of a request, and answers what work makes of it. The file has its place until the answer is
+// written, so answers that nobody reads are bounded, too.
+func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports.Request) (any, error)) error {
+	x.slot.Leave() // an import must not keep its user's single requests from being served
+	x.takeSlot = nil
+
+	// Each stage has its own time, and together they may take longer than other requests.
+	connection := http.NewResponseController(x.writer)
+	_ = connection.SetWriteDeadline(time.Time{})
+	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
+	defer limitWriting()
+
+	place, err := i.enter(ctx, x)
+	if err != nil {
+		return x.closeAfter(err)
+	}
+	defer place.Leave()
+
+	file, err := imports.ReadFile(x.request, connection)
+	if err != nil {
+		return x.closeAfter(err)
+	}
+
+	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
+	answer, err := work(imports.Request{Place: place, File: file, Query: x.query, Verify: verify})
+
+	limitWriting()
+	return x.answer(answer, err)
+}
+
+// closeAfter returns an error after which the rest of the body is not worth reading.
+func (x *exchange) closeAfter(err error) error {
+	if x.request.ProtoMajor == 1 {
+		x.header.Set("Connection", "close")
+	}
+	return err
+}
+
+// enter checks who asks and what the head says of the file, and takes a place for it.
+func (i *importRoutes) enter(ctx context.Context, x *exchange) (*imports.Place, error) {
+	if err := x.requireUser(); err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, i.deadline)
+	defer cancel()
+
+	user, _, err := i.catalogue.userOf(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	if !user.IsManager() { // while authentication is off, nothing has checked that
+		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers import files.")
+	}
+	if err := imports.CheckHead(x.request); err != nil {
+		return nil, err
+	}
+
+	place, err := i.server.Enter(user)
+	if err != nil {
+		wait.For(ctx, refusalPause)
+	}
+	return place, err
+}
+
+// describeCluster returns a function for imports.Config.Describe.
+func describeCluster(c *fullCluster, names *knownCatalogue) func(context.Context) (dems.Catalogue, uint8, error) {
+	return func(ctx context.Context) (dems.Catalogue, uint8, error) {
+		state, err := names.fresh(ctx)
+		if err != nil {
+			return dems.Catalogue{}, 0, err
+		}
+
+		level := uint8(c.Standing().Level)
+		if !state.isFixed { // the last poll may be older than the raise
+			level = max(level, feature.Catalogue.Level())
+		}
+
+		state.Cities, err = c.FreshCities(ctx)
+		return state.Catalogue, level, err
+	}
+}

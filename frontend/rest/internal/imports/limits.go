@@ -1,0 +1,50 @@
+package imports
+
+import (
+	"time"
+
+	"dems/internal/sheet"
+)
+
+const (
+	// MaxFileBytes is the size of the largest file.
+	MaxFileBytes = 8 << 20
+
+	// MaxUploads is how many files a front end holds at once, and MaxUploadsOfOne how many of one manager. A page
+	// asks again before its abandoned request has ended.
+	MaxUploads, MaxUploadsOfOne = 8, 2
+	// maxRunning is how many of them are read at once, each of another manager. An upload waits for turnTimeout.
+	maxRunning  = 2
+	turnTimeout = 5 * time.Second
+
+	// UploadTimeout is how long a file may take to arrive, and StallTimeout how long nothing of it may.
+	UploadTimeout, StallTimeout = 30 * time.Second, 5 * time.Second
+	// planTimeout is how long a file may take to be read and compared, and sendTimeout how long its changes may take.
+	planTimeout, sendTimeout = 30 * time.Second, 30 * time.Second
+
+	// maxMappings is how many columns a request may give a meaning. Each is looked for in every heading.
+	maxMappings = 100
+	// maxEvents bounds the cluster's events that are kept for a comparison, and maxEventsOfDay those that each row
+	// is compared with.
+	maxEvents, maxEventsOfDay = 50_000, 2_000
+	// commandsAtOnce is how many commands are handed to the cluster together. It is the size of a batch.
+	commandsAtOnce = 512
+)
+
+// These bound a report.
+const (
+	maxListed     = 100 // changes that update an event, and other changes
+	maxExamples   = 10  // rows of one cause
+	maxNotes      = 50
+	maxCharacters = 200 // of a value
+	maxSentence   = 1000
+)
+
+// fileLimits keep maxRunning imports well within the 1 GiB of a container.
+var fileLimits = sheet.Limits{
+	InMemory:  true,
+	FileBytes: MaxFileBytes, Rows: 50_000, RowBytes: 64 << 10, Columns: 256, Cells: 2_000_000, TextBytes: 16 << 20,
+
+	UnpackedBytes: 32 << 20, Parts: 2_000, Sheets: 50, Formats: 1_000, Elements: 100_000, Formulas: 100_000,
+	Texts: 200_000, TextElements: 500_000,
+}

@@ -1,0 +1,220 @@
+package imports
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"hash"
+	"slices"
+
+	"dems"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+)
+
+// Preview says how a file is read, and what its import would do.
+type Preview struct {
+	// Plan confirms the import. It is empty if the file cannot be imported with these options.
+	Plan   string        `json:"plan,omitzero"`
+	Format sheet.Format  `json:"format"`
+	Rows   int           `json:"rows"`
+	Sheets []string      `json:"sheets"`
+	Tables []sheet.Table `json:"tables"`
+	Notes  []string      `json:"notes"`
+
+	HeaderProblems []sheet.Problem `json:"headerProblems"`
+	Problems       []Problems      `json:"problems"`
+	Advice         []sheet.Flag    `json:"advice"`
+
+	Summary
+	Changes   []Change  `json:"changes"`
+	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
+	LastDate  dems.Date `json:"lastDate,omitzero"`
+}
+
+// Summary is what became of the rows, or would.
+type Summary struct {
+	Counts     importer.Counts  `json:"counts"`
+	AddedTypes []dems.NamedType `json:"addedTypes"`
+	Refusals   []*Refusals      `json:"refusals"`
+}
+
+// Problems are the problems of one cause.
+type Problems struct {
+	Count    int             `json:"count"`
+	Option   string          `json:"option,omitzero"` // that would settle them
+	Examples []sheet.Problem `json:"examples"`
+}
+
+// Refusals are the rows that are refused with one code.
+type Refusals struct {
+	Code     string    `json:"code"`
+	Count    int       `json:"count"`
+	Examples []Refusal `json:"examples"`
+}
+
+// Row names a row and its command.
+type Row struct {
+	sheet.Place
+	Op       dems.Op      `json:"op"`
+	Type     string       `json:"eventType,omitzero"`
+	ID       dems.EventID `json:"eventID,omitzero"`
+	Customer dems.UserID  `json:"customerID,omitzero"`
+	dems.Party
+
+	// Of the event afterwards, as far as it is known.
+	Title     string         `json:"title,omitzero"`
+	Date      dems.Date      `json:"date,omitzero"`
+	StartTime dems.TimeOfDay `json:"startTime,omitzero"`
+}
+
+// Refusal is a row that is refused.
+type Refusal struct {
+	Row
+	Detail string `json:"detail"`
+}
+
+// Change is a row that would be sent.
+type Change struct {
+	Row
+	Outcome dems.Outcome `json:"outcome,omitzero"`
+	Fields  []Field      `json:"fields"`
+}
+
+// Field is a value of an event that a row sets.
+type Field struct {
+	Name   string `json:"field"`
+	Before string `json:"before,omitzero"`
+	After  string `json:"after,omitzero"`
+}
+
+func newRow(step *importer.Step) Row {
+	c, after := &step.Command, step.After()
+	row := Row{
+		Place: step.Place, Op: c.Op, Type: c.Event.TypeString(), ID: c.Event.ID, Customer: c.Customer, Party: c.Party,
+		Title: after.Title, StartTime: after.StartTime,
+	}
+	if date := dems.PlaceOf(c.Event.ID, &after).Date; date.Valid() {
+		row.Date = date
+	}
+	return row
+}
+
+// recorder keeps the first rows of each kind, and a digest of all. It implements importer.Listener.
+type recorder struct {
+	refusals    []*Refusals
+	changes     []Change
+	listed      map[bool]int // changes, by whether they update
+	planned     int          // rows
+	first, last dems.Date
+	digest      hash.Hash
+}
+
+func newRecorder() *recorder { return &recorder{listed: make(map[bool]int), digest: sha256.New()} }
+
+// Refused implements importer.Listener.
+func (r *recorder) Refused(step importer.Step, code, detail string) error {
+	at := slices.IndexFunc(r.refusals, func(group *Refusals) bool { return group.Code == code })
+	if at < 0 {
+		at, r.refusals = len(r.refusals), append(r.refusals, &Refusals{Code: code})
+	}
+
+	group := r.refusals[at]
+	group.Count++
+	if len(group.Examples) < maxExamples {
+		group.Examples = append(group.Examples, Refusal{newRow(&step), sheet.Cut(detail, maxSentence)})
+	}
+	return nil
+}
+
+// Planned implements importer.Listener.
+func (r *recorder) Planned(step importer.Step) error {
+	if !step.Command.Op.Mutates() {
+		return api.Malformed("The operation %s in %s changes nothing; remove it, or use POST /v1/batch.",
+			step.Command.Op, step.Place)
+	}
+
+	row, changes := newRow(&step), step.Changes()
+	r.planned++
+	r.noteDate(row.Date)
+
+	// The file is known to be the same. These are the things that the cluster has a say in.
+	fmt.Fprintf(r.digest, "%d %s %s %q\n", step.Index, step.Expected, step.Command.Event, changes)
+	for _, item := range step.Command.OrderItems() {
+		fmt.Fprintf(r.digest, "%s %d %q\n", item.Event, item.Seats, item.Category)
+	}
+
+	updates := step.Expected == dems.Updated
+	if r.listed[updates] == maxListed {
+		return nil
+	}
+	r.listed[updates]++
+
+	change := Change{Row: row, Outcome: step.Expected}
+	for _, c := range changes {
+		change.Fields = append(change.Fields,
+			Field{c.Field.String(), sheet.Cut(c.Before, maxCharacters), sheet.Cut(c.After, maxCharacters)})
+	}
+	r.changes = append(r.changes, change)
+	return nil
+}
+
+func (r *recorder) noteDate(date dems.Date) {
+	if !date.Valid() {
+		return
+	}
+
+	if !r.first.Valid() || date.Compare(r.first) < 0 {
+		r.first = date
+	}
+	if date.Compare(r.last) > 0 {
+		r.last = date
+	}
+}
+
+// stepsDigest returns the digest of the rows that would be sent, and of the types that would be added for them.
+func (r *recorder) stepsDigest(types []dems.NamedType) string {
+	fmt.Fprintf(r.digest, "%q\n", types)
+	return spellDigest(r.digest)
+}
+
+func (r *recorder) summary(tally *importer.Tally) Summary {
+	return Summary{Counts: tally.Counts, AddedTypes: tally.Types, Refusals: r.refusals}
+}
+
+// describeFile returns a preview without what the steps would do.
+func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
+	preview := &Preview{
+		Format: file.Format, Rows: file.Rows, Tables: plan.Tables(),
+		HeaderProblems: examples(plan.Problems.Headers), Summary: Summary{Counts: plan.Skipped()},
+	}
+
+	for _, name := range file.Sheets {
+		preview.Sheets = append(preview.Sheets, sheet.Cut(name, maxCharacters))
+	}
+
+	notes := slices.Concat(file.Notes, plan.Notes())
+	for _, note := range notes[:min(len(notes), maxNotes)] {
+		preview.Notes = append(preview.Notes, sheet.Cut(note, maxSentence))
+	}
+
+	for _, group := range plan.Problems.Groups {
+		problems := Problems{Count: group.Count, Examples: examples(group.Examples)}
+		if fix := group.Fix(); fix != nil {
+			problems.Option = fix.Name
+		}
+		preview.Problems = append(preview.Problems, problems)
+	}
+	return preview
+}
+
+// examples returns the first problems, with texts of a bounded length.
+func examples(problems []*sheet.Problem) (first []sheet.Problem) {
+	for _, p := range problems[:min(len(problems), maxExamples)] {
+		first = append(first, sheet.Problem{
+			Place: p.Place, Column: sheet.Cut(p.Column, maxCharacters), Value: sheet.Cut(p.Value, maxCharacters),
+			Cause: sheet.Cut(p.Cause, maxSentence),
+		})
+	}
+	return first
+}

@@ -1,0 +1,267 @@
+package imports
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/batch"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+)
+
+// Cluster is what imports need of a cluster.
+type Cluster interface {
+	batch.Cluster
+	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
+	frontend.Feed
+}
+
+// Config is what imports need. All fields are required.
+type Config struct {
+	Cluster Cluster
+	Adviser batch.Adviser
+	Names   api.Names
+	// Describe returns the cluster's present cities, types and zones, and its level.
+	Describe func(ctx context.Context) (dems.Catalogue, uint8, error)
+	Deadline time.Duration    // of each call to the cluster
+	Running  context.Context  // ends when the server begins to shut down
+	Now      func() time.Time // stamps commands
+}
+
+// Request is a file with its options.
+type Request struct {
+	Place *Place
+	File  []byte
+	Query url.Values
+	// Verify returns an error once the manager's token is no longer valid.
+	Verify func(context.Context) error
+}
+
+// Server previews and imports files. It is safe for concurrent use.
+type Server struct {
+	config Config
+	gate   *gate
+}
+
+// NewServer returns a server without uploads.
+func NewServer(config Config) *Server { return &Server{config: config, gate: newGate()} }
+
+// Enter gives a manager a place for one file, unless there are too many.
+func (s *Server) Enter(user dems.UserID) (*Place, error) { return s.gate.enter(user) }
+
+// Preview reads a file and compares it with the cluster. It changes nothing.
+func (s *Server) Preview(ctx context.Context, request Request) (preview *Preview, err error) {
+	err = s.withPlan(ctx, &request, func(ctx context.Context, j *job) error {
+		preview, err = j.preview(ctx)
+		return err
+	})
+	return preview, err
+}
+
+// Import does what a preview has shown. If it would do anything else, the error is PreconditionFailed.
+func (s *Server) Import(ctx context.Context, request Request) (summary *Summary, err error) {
+	shown, err := parseToken(request.Query.Get(planParameter))
+	if err != nil {
+		return nil, err
+	}
+	if shown.input != inputDigest(request.Place.user, request.Query, request.File) {
+		return nil, dems.Errorf(dems.PreconditionFailed,
+			"The file, the options or the user are not those of the preview; ask for a new preview.")
+	}
+
+	err = s.withPlan(ctx, &request, func(ctx context.Context, j *job) error {
+		if err := j.check(shown); err != nil {
+			return err
+		}
+
+		summary, err = j.send(ctx, shown)
+		return err
+	})
+	return summary, err
+}
+
+// job is a file that was compared with the cluster.
+type job struct {
+	request *Request
+	session *session
+	file    *sheet.File
+	plan    *importer.Plan
+}
+
+// withPlan waits for the file's turn, compares it, and calls use. The context of that call ends with the time for
+// planning.
+func (s *Server) withPlan(ctx context.Context, request *Request, use func(context.Context, *job) error) error {
+	options, err := parseOptions(request.Query)
+	if err != nil {
+		return err
+	}
+
+	done, err := request.Place.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+
+	ctx, cancel := context.WithTimeoutCause(ctx, planTimeout, errPlanTime)
+	defer cancel()
+	defer context.AfterFunc(s.config.Running, cancel)()
+
+	j := &job{request: request, session: &session{config: &s.config, user: request.Place.user, verify: request.Verify}}
+	j.file, err = fileLimits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
+		request.Query.Get(sheetParameter), options.Columns...)
+	if err != nil {
+		return explain(ctx, fileError{err})
+	}
+	defer j.file.Close()
+
+	err = j.prepare(ctx, options)
+	if err == nil {
+		err = use(ctx, j)
+	}
+	return explain(ctx, err)
+}
+
+// prepare makes the plan.
+func (j *job) prepare(ctx context.Context, options importer.Options) (err error) {
+	if err := options.CheckFormat(j.file.Format); err != nil {
+		return fileError{err}
+	}
+	if err := j.file.CheckMappings(options.Columns); err != nil {
+		return fileError{err}
+	}
+
+	config := j.session.config
+	timely, cancel := context.WithTimeout(ctx, config.Deadline)
+	defer cancel()
+
+	if err := j.request.Verify(timely); err != nil {
+		return err
+	}
+	options.Catalogue, options.Level, err = config.Describe(timely)
+	if err != nil {
+		return err
+	}
+
+	options.User, options.CityNamed, options.Today = j.session.user, sheet.CityFinder(options.Catalogue.Cities), config.Now()
+	options.MaxEvents, options.MaxEventsOfDay = maxEvents, maxEventsOfDay
+	options.DryRun = true // an import, too, sends no row that its preview has shown as refused
+	j.session.checker = &batch.Checker{By: options.User, Known: options.Catalogue, Names: config.Names}
+
+	j.plan, err = importer.Prepare(ctx, j.file, options, j.session)
+	return err
+}
+
+func (j *job) preview(ctx context.Context) (*Preview, error) {
+	advice, err := j.plan.Advise(ctx, j.session)
+	if err != nil {
+		return nil, err
+	}
+
+	preview := describeFile(j.file, j.plan)
+	preview.Advice = advice.Flags
+	if j.plan.Blocked() {
+		return preview, nil
+	}
+
+	rows := newRecorder()
+	tally := j.plan.NewTally(rows)
+	if err := j.plan.Preview(tally); err != nil {
+		return nil, err
+	}
+
+	input := inputDigest(j.session.user, j.request.Query, j.request.File)
+	preview.Plan = token{newNonce(), input, rows.stepsDigest(tally.Types)}.String()
+	preview.Summary, preview.Changes = rows.summary(tally), rows.changes
+	preview.FirstDate, preview.LastDate = rows.first, rows.last
+	return preview, nil
+}
+
+// check refuses a plan that would send anything but what was shown. One that would send nothing is harmless.
+func (j *job) check(shown token) error {
+	changed := dems.Errorf(dems.PreconditionFailed, "The cluster has changed since the preview, perhaps by an earlier "+
+		"attempt at this import. This request has changed nothing; ask for a new preview, which shows what is left to do.")
+	if j.plan.Blocked() {
+		return changed
+	}
+	if err := j.plan.KeepSteps(); err != nil {
+		return err
+	}
+
+	rows := newRecorder()
+	tally := j.plan.NewTally(rows)
+	if err := j.plan.Preview(tally); err != nil {
+		return err
+	}
+
+	sendsNothing := rows.planned == 0 && len(tally.Types) == 0
+	if !sendsNothing && rows.stepsDigest(tally.Types) != shown.steps {
+		return changed
+	}
+	return nil
+}
+
+// send does the steps. It goes on if the client has gone, so that a lost connection leaves no half of an import.
+func (j *job) send(ctx context.Context, shown token) (*Summary, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
+	defer cancel()
+	defer context.AfterFunc(j.session.config.Running, cancel)()
+
+	rows := newRecorder()
+	tally := j.plan.NewTally(rows)
+	err := j.plan.Send(ctx, j.session, shown.keyPrefix(), tally)
+	if err == nil {
+		return new(rows.summary(tally)), nil
+	}
+
+	if !j.session.hasChanged {
+		return nil, sendError{explain(context.Background(), err)}
+	}
+	return nil, sendError{dems.Errorf(dems.Indeterminate, "The import stopped after %d of %d rows, and some more may be "+
+		"done. Ask for a new preview, which shows what is left to do.", tally.Total(), j.file.Rows)}
+}
+
+var errPlanTime = sheet.Beyond("the file takes too long to read and compare: the limit is %v; split it", planTimeout)
+
+// fileError is about the file or its options, and is for the client to read.
+type fileError struct{ error }
+
+func (e fileError) Unwrap() error { return e.error }
+
+// sendError is from sending, which the time for planning has no bearing on.
+type sendError struct{ error }
+
+// explain returns the error for the client. Without a sendError, nothing was changed.
+func explain(ctx context.Context, err error) error {
+	if sending, ok := err.(sendError); ok {
+		return sending.error
+	}
+	if err != nil && errors.Is(context.Cause(ctx), errPlanTime) {
+		err = errPlanTime
+	}
+
+	_, isOfFile := err.(fileError)
+	switch {
+	case sheet.IsLimit(err):
+		return dems.Errorf(dems.PayloadTooLarge, "%s %s", sentence(err), useCommand)
+	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+		return &dems.Error{Code: dems.Unavailable}
+	case isOfFile:
+		return api.Malformed("%s", sentence(err))
+	}
+	return err
+}
+
+// sentence returns the text of an error with a capital and a full stop.
+func sentence(err error) string {
+	text := sheet.Cut(err.Error(), maxSentence)
+	first, size := utf8.DecodeRuneInString(text)
+	return fmt.Sprintf("%c%s.", unicode.ToUpper(first), text[size:])
+}

@@ -1,0 +1,154 @@
+package imports
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"dems"
+	"dems/frontend/rest/internal/batch"
+	"dems/internal/importer"
+)
+
+// session is the cluster as one manager may use it. It implements importer.Cluster and importer.Sender.
+type session struct {
+	config  *Config
+	user    dems.UserID
+	verify  func(context.Context) error
+	checker *batch.Checker
+
+	hasChanged bool // a command may have had an effect
+}
+
+// answer is the result of a command, with the detail that a single request would get for a refusal.
+type answer struct {
+	result dems.Result
+	detail string
+}
+
+func (s *session) now() time.Time { return s.config.Now().UTC().Truncate(time.Millisecond) }
+
+// AddType implements importer.Sender.
+func (s *session) AddType(ctx context.Context, added dems.NamedType) error {
+	command := dems.Command{Op: dems.AddType, Event: dems.KeyOf(added.Name, dems.EventID{}), Label: added.Label}
+
+	for answer, err := range s.execute(ctx, slices.Values([]dems.Command{command})) {
+		if err != nil {
+			return err
+		}
+		if answer.result.Code != dems.OK {
+			return dems.Errorf(dems.PreconditionFailed, "The type %s cannot be added. %s", added.Name, answer.detail)
+		}
+	}
+	return nil
+}
+
+// Send implements importer.Sender.
+func (s *session) Send(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[importer.Reply, error] {
+	return func(yield func(importer.Reply, error) bool) {
+		for answer, err := range s.execute(ctx, commands) {
+			r := &answer.result
+			reply := importer.Reply{
+				Outcome: r.Outcome, Replayed: r.Replayed,
+				Code: r.Code, CodeName: r.Code.String(), Detail: answer.detail, Item: r.Item,
+			}
+			if !yield(reply, err) {
+				return
+			}
+		}
+	}
+}
+
+// execute answers commands in their order, like the lines of a batch. An error is the last item.
+func (s *session) execute(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[answer, error] {
+	return func(yield func(answer, error) bool) {
+		var waiting []dems.Command
+		flush := func() bool {
+			goesOn := s.executeAll(ctx, waiting, yield)
+			waiting = nil // after an error, the cluster may still hold them
+			return goesOn
+		}
+
+		for command := range commands {
+			checked, err := s.checker.Check(ctx, &command)
+			if err != nil {
+				if !flush() || !s.yieldError(err, yield) {
+					return
+				}
+				continue
+			}
+
+			// The next command may need a new type, and the result of a removal may be large.
+			waiting = append(waiting, checked)
+			isDue := len(waiting) == commandsAtOnce || checked.Op == dems.AddType || checked.Op == dems.RemoveEvent
+			if isDue && !flush() {
+				return
+			}
+		}
+		flush()
+	}
+}
+
+// executeAll has checked commands executed. It reports whether more may follow.
+func (s *session) executeAll(ctx context.Context, commands []dems.Command, yield func(answer, error) bool) bool {
+	for len(commands) > 0 {
+		results, err := s.executeSome(ctx, commands)
+		for i, result := range results {
+			done := answer{result: result}
+			if result.Code != dems.OK {
+				done.detail = s.config.Adviser.AdviceFor(&commands[i], result.Code)
+			}
+			if !yield(done, nil) {
+				return false
+			}
+		}
+		commands = commands[len(results):]
+
+		if err != nil {
+			if !s.yieldError(err, yield) {
+				return false
+			}
+			commands = commands[1:]
+		}
+	}
+	return true
+}
+
+// executeSome returns the results of the first commands, and perhaps the error of the next one.
+func (s *session) executeSome(ctx context.Context, commands []dems.Command) ([]dems.Result, error) {
+	if err := cmp.Or(ctx.Err(), s.verify(ctx)); err != nil {
+		return nil, err
+	}
+
+	// A call that has begun is completed, so that its commands get a definite answer.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.Deadline)
+	defer cancel()
+
+	now := s.now()
+	for i := range commands {
+		commands[i].Time = now
+	}
+	replies, err := s.config.Cluster.DoSome(ctx, commands)
+
+	hasSucceeded := slices.ContainsFunc(replies.Results, func(r dems.Result) bool { return r.Code == dems.OK })
+	isInDoubt := err != nil && !batch.IsRefusal(err) && dems.CodeOf(err) != dems.Unavailable
+	if commands[0].Op.Mutates() && (hasSucceeded || isInDoubt) {
+		s.hasChanged = true
+	}
+	return replies.Results, err
+}
+
+// yieldError passes on the error of a command, as an answer if it is a refusal. It reports whether more may follow.
+func (s *session) yieldError(err error, yield func(answer, error) bool) bool {
+	refusal, isCoded := errors.AsType[*dems.Error](err)
+	if !isCoded || !batch.IsRefusal(err) {
+		yield(answer{}, err)
+		return false
+	}
+
+	detail := cmp.Or(s.config.Adviser.DetailOf(refusal), refusal.Code.Advice())
+	return yield(answer{dems.Result{Code: refusal.Code, Item: refusal.Item}, detail}, nil)
+}

@@ -1,0 +1,196 @@
+package imports
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/importer"
+)
+
+// Read implements importer.Cluster. It exports the manager's city. Other cities can only be browsed.
+func (s *session) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
+	wantsOwn := len(query.Events) > 0
+	for city, days := range query.Days {
+		if city == s.user.City {
+			wantsOwn = true
+			continue
+		}
+
+		if err := s.browse(ctx, dems.Browse{City: city, From: days.From, Until: days.Until}, each); err != nil {
+			return err
+		}
+	}
+	if !wantsOwn {
+		return nil
+	}
+
+	lines := &exportReader{each: each}
+	err := s.config.Cluster.Export(ctx, s.user.City, func(frontend.Export) (io.Writer, error) { return lines, nil })
+	if dems.CodeOf(err) == dems.UpgradeRequired {
+		return s.readLists(ctx, query, each)
+	}
+	return err
+}
+
+// browse passes on the events of all pages.
+func (s *session) browse(ctx context.Context, wanted dems.Browse, each func(dems.ExportLine) error) error {
+	wanted.Limit = dems.MaxPage
+	for {
+		timely, cancel := context.WithTimeout(ctx, s.config.Deadline)
+		reply, err := s.config.Cluster.Browse(timely, wanted)
+		cancel()
+		if err != nil {
+			return err
+		}
+
+		events := reply.Result.Events
+		for _, event := range events[:min(len(events), wanted.Limit)] {
+			if err := each(dems.ExportLine{Kind: dems.ExportEvent, Event: event}); err != nil {
+				return err
+			}
+		}
+
+		wanted.After = reply.Result.PageBody(wanted.Limit).Next
+		if wanted.After == (dems.EventKey{}) {
+			return nil
+		}
+	}
+}
+
+// readLists is Read at level 1, which has no export.
+func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
+	for _, eventType := range dems.EventTypes {
+		list, err := s.read(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
+		if err != nil {
+			return err
+		}
+
+		isForeign := func(event dems.EventView) bool { return event.Key.ID.City != s.user.City }
+		for _, event := range slices.DeleteFunc(slices.Clone(list.Events), isForeign) {
+			err := each(dems.ExportLine{Kind: dems.ExportEvent, Event: event})
+			if err == nil && event.Booked > 0 && query.Events[event.Key] {
+				err = s.readBookings(ctx, event.Key, each)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *session) readBookings(ctx context.Context, event dems.EventKey, each func(dems.ExportLine) error) error {
+	command := dems.Command{Op: dems.ListBookings, Event: event, Limit: dems.MaxPage}
+	for {
+		page, err := s.read(ctx, command) // of an event that was removed meanwhile, it is empty
+		if err != nil {
+			return err
+		}
+
+		for _, seat := range page.Seats {
+			line := dems.ExportLine{Kind: dems.ExportBooking, Event: dems.EventView{Key: event}, Customer: seat.Customer}
+			if err := each(line); err != nil {
+				return err
+			}
+		}
+
+		if page.Next == 0 {
+			return nil
+		}
+		command.After = page.Next
+	}
+}
+
+func (s *session) read(ctx context.Context, command dems.Command) (*dems.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
+	defer cancel()
+
+	command.By, command.Time = s.user, s.now()
+	reply, err := s.config.Cluster.Read(ctx, command)
+	return &reply.Result, err
+}
+
+// Ask implements importer.Cluster.
+func (s *session) Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *importer.Answer)) error {
+	next := 0
+	for answer, err := range s.execute(ctx, slices.Values(questions)) {
+		if err != nil {
+			return err
+		}
+
+		question := &questions[next]
+		next++
+		if answer.result.Code != dems.OK {
+			continue
+		}
+
+		var body importer.Answer
+		text, err := json.Marshal(api.ResultBody(question.Op, &answer.result))
+		if err == nil {
+			err = json.Unmarshal(text, &body)
+		}
+		if err != nil {
+			return fmt.Errorf("read the answer to %s: %w", question.Op, err)
+		}
+		found(question, &body)
+	}
+	return nil
+}
+
+// exportReader passes on the events and bookings of the export that is written to it.
+type exportReader struct {
+	each func(dems.ExportLine) error
+	rest []byte // of a line that is not complete
+}
+
+func (r *exportReader) Write(data []byte) (int, error) {
+	for piece := range bytes.Lines(data) {
+		r.rest = append(r.rest, piece...)
+		if !bytes.HasSuffix(piece, []byte("\n")) {
+			break
+		}
+
+		if err := r.pass(r.rest); err != nil {
+			return 0, err
+		}
+		r.rest = r.rest[:0]
+	}
+	return len(data), nil
+}
+
+func (r *exportReader) pass(text []byte) error {
+	var line struct {
+		Kind     dems.ExportKind `json:"kind"`
+		Type     string          `json:"eventType"`
+		ID       dems.EventID    `json:"eventID"`
+		Customer dems.UserID     `json:"customerID"`
+		Capacity uint32          `json:"capacity"`
+		Booked   uint32          `json:"booked"`
+		Held     uint32          `json:"held"`
+		Waiting  uint32          `json:"waiting"`
+		dems.Details
+		dems.Party
+	}
+	if err := json.Unmarshal(text, &line); err != nil {
+		return fmt.Errorf("read a line of the export: %w", err)
+	}
+	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking {
+		return nil
+	}
+
+	return r.each(dems.ExportLine{
+		Kind: line.Kind, Customer: line.Customer, Party: line.Party,
+		Event: dems.EventView{
+			Key: dems.KeyOf(line.Type, line.ID), Capacity: line.Capacity, Booked: line.Booked, Held: line.Held,
+			Waiting: line.Waiting, Details: new(line.Details),
+		},
+	})
+}

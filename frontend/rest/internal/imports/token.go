@@ -1,0 +1,52 @@
+package imports
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"net/url"
+	"regexp"
+
+	"dems"
+	"dems/frontend/rest/internal/api"
+)
+
+// token is the plan of a preview. With it, any front end can tell whether an import would do what was shown.
+// It grants nothing, so it needs no signature.
+type token struct {
+	nonce string // begins the idempotency keys, so that one preview has its effect once
+	input string // digest of the user, the options and the file
+	steps string // digest of what would be sent
+}
+
+func (t token) String() string { return t.nonce + "." + t.input + "." + t.steps }
+
+func (t token) keyPrefix() string { return "import-" + t.nonce + "-" }
+
+var tokenPattern = regexp.MustCompile(`^([0-9A-Z]{26})\.([0-9a-f]{32})\.([0-9a-f]{32})$`)
+
+func parseToken(text string) (token, error) {
+	parts := tokenPattern.FindStringSubmatch(text)
+	if parts == nil {
+		return token{}, api.Malformed("The parameter plan needs the value that POST /v1/import/preview has given.")
+	}
+	return token{parts[1], parts[2], parts[3]}, nil
+}
+
+func newNonce() string { return rand.Text()[:26] }
+
+// inputDigest leaves out the plan, which the preview's own query lacks.
+func inputDigest(user dems.UserID, query url.Values, file []byte) string {
+	digest := sha256.New()
+	fmt.Fprintln(digest, user)
+	for _, name := range PreviewParameters {
+		fmt.Fprintf(digest, "%q\n", query[name])
+	}
+
+	digest.Write(file)
+	return spellDigest(digest)
+}
+
+func spellDigest(digest hash.Hash) string { return hex.EncodeToString(digest.Sum(nil)[:16]) }
