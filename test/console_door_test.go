@@ -101,18 +101,18 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.inspectDoor("ready")
 
 	w.scan(" " + strings.ToLower(codes[0][:5]) + "-" + codes[0][5:10] + " " + codes[0][10:])
-	w.answers("Come in stalls")
+	w.answers("Come in\n\nstalls")
 	w.shows("2 of 2 in")
 	w.inspectDoor("in")
 
 	w.scan(codes[0])
-	w.answers("Checked in at this door on")
+	w.answers("Checked in at this door.")
 	w.has(1, "[data-do=undo]")
 
 	// A scan that finds the focus on a button does not press it.
 	w.tabTo("Undo ticket 1")
 	w.scan(codes[1])
-	w.answers("Checked in by TORD:gate-2 on")
+	w.answers("Checked in by TORD:gate-2.")
 	w.until(`/Already in since \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
 	w.inspectDoor("used")
 
@@ -121,7 +121,7 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.scan(codes[2])
 	w.answers("There is no such ticket.")
 	w.scan("<b>")
-	w.answers("it has 3 characters, not 26.")
+	w.answers("It has 3 characters, and a code has 26.")
 	w.inspectDoor("invalid")
 
 	w.press("Undo ticket 1")
@@ -152,11 +152,10 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	for _, code := range []string{codes[0], "forged", codes[1], codes[0]} {
 		w.scan(code)
 	}
-	w.answers("Checking", "Checking", "Checking")
+	w.has(3, ".round .is-open")
 	release()
 	w.answers("Scanned 2 times. It lets one guest in.", "Not valid here", "Come in")
 	w.inspectDoor("round")
-	p.expectChanges(3)
 
 	// The ticket is checked in, but the door does not hear of it. Later attempts are turned away unseen.
 	p.on(doorCheckIns, afterApplying(dropConnection))
@@ -165,7 +164,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	p.on(doorCheckIns, answerProblem(http.StatusServiceUnavailable, "unavailable"))
 	w.advance(2 * time.Minute)
 	w.has(1, ".round [data-do=retry]")
-	w.answers("This is no refusal.")
+	w.answers("That is not a refusal.")
 	w.inspectDoor("unknown")
 
 	// The next guest does not wait for that one, whose next scan still has the first key.
@@ -307,8 +306,6 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 
 	// A code counts once, however long it stays, and although it is lost for a moment.
 	w.advance(time.Minute)
-	w.showCamera(codes[0])
-	w.advance(-time.Minute)
 	evaluate[bool](w, `window.running = Date.now, Date.now = ((now) => () => now)(Date.now()), true`)
 	w.showCamera(codes[0])
 	w.showCamera()

@@ -1,9 +1,9 @@
 // The outcome of a scan in words. Each kind also has a sign and a shape of its own, so none depends on colour.
 
-import {moment, titleOf} from '../common/captions.js';
+import {titleOf} from '../common/captions.js';
 import {when} from '../common/dates.js';
 import {html} from '../common/markup.js';
-import {clock, count} from '../common/words.js';
+import {clock, count, day} from '../common/words.js';
 import {codeLength} from './scans.js';
 
 /** @typedef {import('./scans.js').Scan} Scan */
@@ -28,7 +28,7 @@ function answerOf(session, scan) {
   const {state, failure} = scan.action;
   if (state === 'unknown') {
     const next = scan.isQueued ? 'Asking again; it counts once at most.' : 'It is safe to ask again.';
-    return {kind: 'open', title: 'Not known yet', text: `The answer was lost. This is no refusal. ${next}`};
+    return {kind: 'open', title: 'Not known yet', text: `The answer was lost. That is not a refusal. ${next}`};
   }
   if (scan.isQueued) {
     const text = failure && state === 'sending' ? `${failure.message} Asking again.` : '';
@@ -50,15 +50,14 @@ function checkInAnswer(session, {action, refusal, ticket, code, times}) {
   const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
   switch (refusal) {
     case 'already_checked_in': {
-      const since = ticket?.checkedIn ?? '';
-      const title = `Already in since ${clock(since).slice(0, 5)}`;
+      const title = `Already in since ${sinceOf(ticket?.checkedIn ?? '', session.api.clock.now())}`;
       const where = ticket?.by === session.user ? 'at this door' : `by ${ticket?.by}`;
-      return {kind: 'used', title, text: `Checked in ${where} on ${moment(since)}.`};
+      return {kind: 'used', title, text: `Checked in ${where}.`};
     }
     case 'wrong_event':
       return {...invalid, text: 'This ticket is for another event.'};
     case 'unknown_ticket': {
-      const wrongLength = `That is no ticket's code: it has ${count(code.length, 'character')}, not ${codeLength}.`;
+      const wrongLength = `That is not a ticket. It has ${count(code.length, 'character')}, and a code has ${codeLength}.`;
       const unknown = 'There is no such ticket. It was cancelled or replaced, or its code is mistyped or forged.';
       return {...invalid, text: code.length === codeLength ? unknown : wrongLength};
     }
@@ -67,6 +66,18 @@ function checkInAnswer(session, {action, refusal, ticket, code, times}) {
     default:
       return {kind: 'plain', title: 'Not checked', text: `${action.failure?.message} Nothing has changed. Scan again.`};
   }
+}
+
+/**
+ * sinceOf returns a time as the browser's clock shows it, with its day if that is not today: 19:05, Fri 10 May.
+ * @param {string} time
+ * @param {number} now
+ */
+function sinceOf(time, now) {
+  const date = new Date(time);
+  const isToday = date.toDateString() === new Date(now).toDateString();
+  const itsDay = day(Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()));
+  return clock(time).slice(0, 5) + (isToday ? '' : `, ${itsDay}`);
 }
 
 /**
@@ -96,9 +107,9 @@ export function eventName(session, event) {
  * answer shows the outcome of a scan, and what can be done about it. The view handles undo and retry.
  * @param {import('../common/session.js').Session} session
  * @param {Scan} scan
- * @param {boolean} canUndo
+ * @param {{canUndo: boolean, namesEvent: boolean}} options
  */
-export function answer(session, scan, canUndo) {
+export function answer(session, scan, {canUndo, namesEvent}) {
   const {kind, title, text} = answerOf(session, scan);
   const {number, ticket, event} = scan;
   const category = kind === 'in' && ticket?.category;
@@ -107,14 +118,15 @@ export function answer(session, scan, canUndo) {
     `Scan ${number}`,
     ticket && `ticket ${ticket.ticket}`,
     ticket?.customerID,
-    ticket && `${eventName(session, event)}, ${when(event)}`,
+    ticket && namesEvent && `${eventName(session, event)}, ${when(event)}`,
   ];
 
   return html`
-    <li class="verdict is-${kind}" data-key="${number}">
+    <li class="ruling is-${kind}" data-key="${number}">
       <svg viewBox="0 0 24 24" aria-hidden="true"><path d="${signs[kind]}"/></svg>
       <div aria-atomic="true">
-        <p class="word"><b>${title}</b> ${category && html`<span>${category}</span>`}</p>
+        <p class="word"><b>${title}</b></p>
+        ${category && html`<p class="category">${category}</p>`}
         ${text && html`<p class="why">${text}</p>`}
         <p class="facts">${facts.filter(Boolean).join(' · ')}</p>
       </div>

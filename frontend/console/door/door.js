@@ -156,7 +156,10 @@ export class DoorView {
   #scanner() {
     const {session, scans, camera, current} = this;
     const events = this.chosen.map((event) => this.#latest(event) ?? event);
-    const show = (/** @type {Scan} */ scan) => answer(session, scan, scans.canUndo(scan));
+    const show = (/** @type {Scan} */ scan) => answer(session, scan, {
+      canUndo: scans.canUndo(scan),
+      namesEvent: events.length > 1 || keyOf(scan.event) !== keyOf(events[0]),
+    });
     const earlier = scans.all.filter((scan) => !scans.round.includes(scan)).reverse();
 
     return html`
@@ -180,13 +183,13 @@ export class DoorView {
           <ol class="round" data-key="round" aria-label="Answers" aria-live="assertive">${scans.round.map(show)}</ol>
           ${scans.round.length === 0 && html`<p class="ready" data-key="ready">Ready for a ticket.</p>`}
           ${current.failure && loaded(current, 'the count', () => '')}
-          ${earlier.length > 0 && html`
-            <section data-key="earlier">
-              <div class="head"><h2>Before that</h2></div>
-              <ol class="earlier">${earlier.map(show)}</ol>
-            </section>`}
         </div>
         ${this.#side(events)}
+        ${earlier.length > 0 && html`
+          <section data-key="earlier">
+            <div class="head"><h2>Earlier scans</h2></div>
+            <ol class="earlier">${earlier.map(show)}</ol>
+          </section>`}
       </div>`;
   }
 
