@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"dems/cluster"
+	"dems/node/internal/decoding"
 
 	"github.com/hashicorp/raft"
 )
@@ -38,7 +39,8 @@ func checkEntry(entry *raft.Log) error {
 		stamp.Time(&entry.AppendedAt) // incidents get it
 		return errors.Join(stamp.Err(), checkConfiguration(entry.Data))
 	case raft.LogCommand:
-		_, err := cluster.DecodeEntry(entry.Data)
+		_, release, err := decoding.Entry(entry.Data)
+		release()
 		return err
 	}
 	return fmt.Errorf("unknown type %d", entry.Type)

@@ -6,6 +6,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
+	"dems/node/internal/decoding"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/ordering"
 	"dems/node/internal/slots"
@@ -64,7 +65,9 @@ func (p *Proposals) propose(ctx context.Context, entry []byte) (cluster.BatchRep
 	if err != nil {
 		return cluster.BatchReply{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
-	decoded, err := cluster.DecodeEntry(entry)
+	decoded, release, err := decoding.Entry(entry)
+	defer release()
+
 	role, name, _ := transport.Caller(ctx)
 	if err == nil && !mayPropose(role, name, member.IsVoter(cluster.NodeID(name)), &decoded) {
 		err = fmt.Errorf("the %s %s may not propose an entry of kind %d, or not for another server", role, name,
