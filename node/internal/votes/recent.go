@@ -17,6 +17,10 @@ const (
 	// again.
 	maxRecentBallots = 4096
 	maxRecentBytes   = 64 << 20
+	// Beyond usualBytes only the newest keptResults ballots keep their results. Front ends ask for results at
+	// once, and those of a stream would otherwise always fill maxRecentBytes.
+	usualBytes  = 8 << 20
+	keptResults = 256
 	// maxReaders is how many servers read votes at once. The node refuses more.
 	maxReaders = 256
 	// gatherTime is how long votes are gathered for replica managers. No client waits for those.
@@ -41,6 +45,7 @@ type Recent struct {
 	ballots []Ballot
 	first   uint64        // number of the first of them, counted from the start of the node
 	weight  int           // of the ballots
+	bare    int           // how many of the oldest have lost their results
 	changed chan struct{} // closed when there are new ones
 	hurried time.Time     // when Hurry was last called
 	hurries wait.Signal   // closed by the next call of Hurry
@@ -88,19 +93,27 @@ func (r *Recent) Publish(ballots []Ballot) {
 			r.ballots[0] = Ballot{} // the memory behind the slice may live on
 			r.ballots = r.ballots[1:]
 			r.first++
+			r.bare = max(0, r.bare-1)
 		}
 		r.ballots = append(r.ballots, b)
 		r.weight += b.weight()
 	}
+
+	for r.weight > usualBytes && len(r.ballots)-r.bare > keptResults {
+		r.weight -= r.ballots[r.bare].weight()
+		r.ballots[r.bare].Results = nil
+		r.bare++
+	}
+
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
 
-// Find returns the last ballot on a batch. It is mostly one of the newest.
+// Find returns the last ballot on a batch, if it has its results. It is mostly one of the newest.
 func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := len(r.ballots) - 1; i >= 0; i-- {
+	for i := len(r.ballots) - 1; i >= r.bare; i-- {
 		if vote := &r.ballots[i].Vote; vote.Session == session && vote.Batch == number {
 			return r.ballots[i], true
 		}

@@ -21,6 +21,25 @@ func ballots(session uint64, first, last, size int) []Ballot {
 	return all
 }
 
+func TestOldVotesOutlastTheirResults(t *testing.T) {
+	const count, size = maxRecentBallots + 10, 2 * usualBytes / keptResults
+	r, results := NewRecent(), make([]byte, size)
+	for _, b := range ballots(1, 1, count, 0) {
+		b.Results = results
+		r.Publish([]Ballot{b})
+	}
+
+	if b, found := r.Find(1, count-keptResults+1); !found || len(b.Results) != size || r.Size() != keptResults*size {
+		t.Errorf("%v, %d bytes", found, r.Size())
+	}
+	if _, found := r.Find(1, count-keptResults); found {
+		t.Error("a ballot without its results is found")
+	}
+	if votes, _, _, _ := r.after(0, true, func(*cluster.Vote) bool { return true }); len(votes) != maxRecentBallots {
+		t.Errorf("%d votes", len(votes))
+	}
+}
+
 func TestRecentVotesForgetTheOldest(t *testing.T) {
 	r := NewRecent()
 	r.Publish(ballots(1, 1, maxRecentBallots+10, 1))
