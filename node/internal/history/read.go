@@ -46,6 +46,13 @@ func (s *Store) Packed(ctx context.Context, of cluster.Segment) ([]byte, error) 
 
 // Facts is Packed for the uncompressed bytes. The caller must not change them.
 func (s *Store) Facts(ctx context.Context, of cluster.Segment) ([]byte, error) {
+	s.mu.Lock()
+	fresh := factsAmong(s.fresh, of)
+	s.mu.Unlock()
+	if fresh != nil {
+		return fresh, nil
+	}
+
 	_, facts, err := s.any(ctx, of)
 	return facts, err
 }

@@ -22,6 +22,9 @@ import (
 // machine waits.
 const unwrittenBytes = 16 << 20
 
+// freshSegments is how many segments stay in memory after they are written. The city logs need them next.
+const freshSegments = 4
+
 var errStopped = errors.New("the history is closed")
 
 // Peers are the other nodes.
@@ -70,6 +73,7 @@ type Store struct {
 	mu        sync.Mutex
 	view      View
 	unwritten []cluster.SealedSegment // oldest first
+	fresh     []cluster.SealedSegment // the last that were written
 	written   chan struct{}           // closed and replaced whenever unwritten gets shorter
 	missing   map[uint64]bool         // kept segments without an intact file; true if no peer has one either
 }
@@ -282,6 +286,7 @@ func (s *Store) writeOldest() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unwritten = slices.Clone(s.unwritten[1:]) // frees the facts
+	s.keepFreshLocked(waiting[0])
 	close(s.written)
 	s.written = make(chan struct{})
 	s.sealed.Set()
@@ -298,9 +303,23 @@ func (s *Store) write(sealed *cluster.SealedSegment) error {
 	return WriteFile(dir, sealed.Segment, s.packer.Pack(sealed.Facts))
 }
 
+// keepFreshLocked keeps a segment that was just written, unless a large removal has filled it.
+func (s *Store) keepFreshLocked(written cluster.SealedSegment) {
+	if len(written.Facts) > 2*cluster.SegmentBytes {
+		return
+	}
+
+	if len(s.fresh) == freshSegments {
+		s.fresh = slices.Delete(s.fresh, 0, 1)
+	}
+	s.fresh = append(s.fresh, written)
+}
+
 // unwrittenLocked returns the facts of a segment that waits for the disk, or nil.
-func (s *Store) unwrittenLocked(of cluster.Segment) []byte {
-	for _, one := range s.unwritten {
+func (s *Store) unwrittenLocked(of cluster.Segment) []byte { return factsAmong(s.unwritten, of) }
+
+func factsAmong(segments []cluster.SealedSegment, of cluster.Segment) []byte {
+	for _, one := range segments {
 		if one.Number == of.Number && one.Digest == of.Digest {
 			return one.Facts
 		}
