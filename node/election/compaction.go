@@ -18,9 +18,12 @@ const (
 	// stateShare is which part of the last snapshot's size the log has to reach for the next one. So a
 	// large state is not written for every few entries.
 	stateShare = 8
-	// The pause after a snapshot is snapshotRest times its duration, unless the log outgrows the
-	// state meanwhile. So snapshots leave most of the processor to a burst of requests.
+	// The pause after a snapshot is snapshotRest times its duration, unless the log gets overdue
+	// meanwhile. So snapshots leave most of the processor to a burst of requests.
 	snapshotRest = 10
+	// A node stops waiting for its turn when the log is as large as the state. It is overdue when it has
+	// one part in urgentShare of that.
+	urgentShare = 2
 	// For a follower that was sent a snapshot, the log keeps heldShare times the bytes of the state, or
 	// of TrailingBytes if that is more. Restoring takes longer the larger the state is.
 	heldShare = 16
@@ -28,8 +31,8 @@ const (
 	heldTimeout = 10 * time.Second
 )
 
-// compaction takes a snapshot when enough bytes were applied, and tells Raft how many entries to keep
-// behind each snapshot.
+// compaction takes a snapshot when enough entries or bytes were applied and it is this node's turn. It tells
+// Raft how many entries to keep behind each snapshot.
 type compaction struct {
 	config    *Config
 	log       raft.LogStore
@@ -38,6 +41,7 @@ type compaction struct {
 	grown     wait.Signal               // is set while a snapshot is due
 	applied   atomic.Uint64             // bytes of the entries that no snapshot covers
 	state     atomic.Uint64             // bytes of the newest snapshot
+	covered   atomic.Uint64             // index of the newest snapshot
 
 	mu        sync.Mutex
 	followers map[raft.ServerID]restoring
@@ -58,10 +62,11 @@ func newCompaction(config *Config, log raft.LogStore, snapshots raft.SnapshotSto
 	return c
 }
 
-// noteState notes the size of the newest snapshot.
+// noteState notes the size and the index of the newest snapshot.
 func (c *compaction) noteState() {
 	if all, err := c.snapshots.List(); err == nil && len(all) > 0 {
 		c.state.Store(uint64(all[0].Size))
+		c.covered.Store(all[0].Index)
 	}
 }
 
@@ -72,35 +77,84 @@ func (c *compaction) isDue() bool {
 	return c.config.SnapshotBytes > 0 && c.applied.Load() >= c.config.SnapshotDue(c.state.Load())
 }
 
-func (c *compaction) isOverdue() bool {
-	return c.applied.Load() >= max(stateShare*c.config.SnapshotBytes, c.state.Load())
+// isOverdue reports whether the log is too long for a rest.
+func (c *compaction) isOverdue() bool { return c.applied.Load() >= c.overdueBytes() }
+
+// isUrgent reports whether the log is too long to wait for a turn.
+func (c *compaction) isUrgent() bool {
+	return c.config.SnapshotBytes > 0 && c.applied.Load() >= urgentShare*c.overdueBytes()
 }
 
-// run takes the snapshots that are due by bytes, until the node stops.
+func (c *compaction) overdueBytes() uint64 {
+	return max(stateShare*c.config.SnapshotBytes, c.state.Load()/urgentShare)
+}
+
+// hasManyEntries reports whether a snapshot is due by the number of entries.
+func (c *compaction) hasManyEntries() bool {
+	last, covered := c.raft.Load().LastIndex(), c.covered.Load()
+	return last > covered && last-covered >= c.config.SnapshotThreshold
+}
+
+// run takes the snapshots, until the node stops.
 func (c *compaction) run() {
-	ctx := c.config.Work
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-c.grown:
-		}
-		if !c.isDue() {
+	var rested time.Time
+	for c.awaitDue(rested) && c.awaitTurn() {
+		if !c.isDue() && !c.hasManyEntries() { // the leader has sent a snapshot meanwhile
 			continue
 		}
 
 		start := time.Now()
 		if err := c.raft.Load().Snapshot().Error(); err != nil { // Raft has logged it
-			wait.For(ctx, c.config.SnapshotInterval)
+			wait.For(c.config.Work, c.config.SnapshotInterval)
 			continue
 		}
 
-		rested := time.Now().Add(snapshotRest * time.Since(start))
-		for time.Now().Before(rested) && !c.isOverdue() && ctx.Err() == nil {
-			c.grown.Wait(ctx, time.Until(rested))
-		}
-		c.grown.Set()
+		rested = time.Now().Add(snapshotRest * time.Since(start))
 	}
+}
+
+// awaitDue waits until a snapshot is due. It looks at the entries once in a SnapshotInterval, and at the
+// bytes when the rest is over or the log is overdue. It reports whether the node still runs.
+func (c *compaction) awaitDue(rested time.Time) bool {
+	look := time.Now().Add(c.config.SnapshotInterval)
+	for c.config.Work.Err() == nil {
+		rest := time.Until(rested)
+		if c.isDue() && (rest <= 0 || c.isOverdue()) {
+			return true
+		}
+
+		if time.Until(look) <= 0 {
+			if c.hasManyEntries() {
+				return true
+			}
+			look = time.Now().Add(c.config.SnapshotInterval)
+		}
+
+		pause := time.Until(look)
+		if rest > 0 {
+			pause = min(pause, rest)
+		}
+		c.grown.Wait(c.config.Work, pause)
+	}
+	return false
+}
+
+// awaitTurn waits until this node's next turn begins, or the log is urgent. It reports whether the node
+// still runs.
+func (c *compaction) awaitTurn() bool {
+	members := Members(c.raft.Load().GetConfiguration().Configuration())
+	length := turnLength(c.state.Load(), c.config.SnapshotInterval)
+
+	// The sum is on the monotonic clock, so a clock that is set meanwhile cannot prolong the wait.
+	now := time.Now()
+	turn := now.Add(untilTurn(now, length, c.config.Node.Node, members))
+
+	for time.Until(turn) > 0 && !c.isUrgent() {
+		if !c.grown.Wait(c.config.Work, time.Until(turn)) {
+			return false
+		}
+	}
+	return true
 }
 
 // limitLog sets how many entries Raft keeps when it compacts the log after a snapshot.

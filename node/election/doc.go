@@ -12,6 +12,7 @@
 //   - replication.go: a deposed leader that still sends, a leader that sleeps, and one that repeats itself
 //   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
 //   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
+//   - turns.go: all members would take their snapshots at once
 //   - watchdog.go: failed writes, and a leader that cannot write
 //   - handover.go: a transfer of leadership that cannot be stopped
 //   - announcer.go: followers learn late what is committed

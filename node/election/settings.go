@@ -2,6 +2,7 @@ package election
 
 import (
 	"errors"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -11,8 +12,8 @@ const (
 	// maxAppendEntries is how many entries Raft sends or appends together.
 	maxAppendEntries = 256
 	// logCacheEntries is how many of the last entries stay in memory, for followers and for
-	// applying.
-	logCacheEntries = 512
+	// applying. It is as many as can be in flight; those of a stream have over 100 KiB each.
+	logCacheEntries = 128
 	// messageTimeout bounds one message between members. A snapshot has more, by its size.
 	messageTimeout = 5 * time.Second
 	// raftConnections is how many idle streams are kept to each peer.
@@ -37,15 +38,15 @@ type Settings struct {
 	// slowest write of a disk that works.
 	StallTimeout time.Duration
 
-	// SnapshotInterval, times 1 to 2, is how often the node checks whether a snapshot is due.
-	// Default 30 s.
+	// SnapshotInterval is how often the node checks whether enough entries make a snapshot due. The
+	// node then waits for its turn. Default 30 s.
 	SnapshotInterval time.Duration
 	// SnapshotThreshold is how many entries since the last snapshot make one due. Default 16,384.
 	SnapshotThreshold uint64
 	// TrailingLogs is how many entries stay in the log behind a snapshot. A follower that is
 	// further behind is sent the snapshot. Default 16,384.
 	TrailingLogs uint64
-	// SnapshotBytes is how many bytes of entries since the last snapshot make one due at once. A large
+	// SnapshotBytes is how many bytes of entries since the last snapshot make one due. A large
 	// state raises it to an eighth of its size. Default 8 MiB; 0: only entries count.
 	SnapshotBytes uint64
 	// TrailingBytes bounds the bytes of the TrailingLogs. More stay for a follower that was sent a
@@ -76,6 +77,8 @@ func (s *Settings) Validate() error {
 		return errors.New("the leader's lease is at least 5 ms and at most the heartbeat timeout")
 	case min(s.CommitTimeout, s.StallTimeout, s.SnapshotInterval) <= 0:
 		return errors.New("every timeout and interval must be positive")
+	case s.SnapshotInterval < 5*time.Millisecond:
+		return errors.New("the snapshot interval is at least 5 ms")
 	case s.SnapshotThreshold == 0:
 		return errors.New("every limit must be positive")
 	}
@@ -91,8 +94,7 @@ func (c *Config) raftConfig() *raft.Config {
 	config.LeaderLeaseTimeout = c.LeaderLease
 	config.CommitTimeout = c.CommitTimeout
 	config.MaxAppendEntries = maxAppendEntries
-	config.SnapshotInterval = c.SnapshotInterval
-	config.SnapshotThreshold = c.SnapshotThreshold
+	config.SnapshotThreshold = math.MaxUint64 // compaction takes every snapshot, in this node's turn
 	config.TrailingLogs = c.TrailingLogs
 	config.ShutdownOnRemove = false // it works on a leader only; package repair finds out on every node
 	// The node restores the newest snapshot itself. Where that fails, Raft would take an older one.
