@@ -157,8 +157,35 @@ func (s *state) headDigest(total sum) cluster.Digest {
 
 // Recompute computes the digest from the records alone, which takes about 0.1 µs a booking. If it
 // differs from Digest, memory has changed without a command.
-func (s *state) Recompute() cluster.Digest {
-	sums, total := s.sums()
+func (s *state) Recompute() cluster.Digest { return s.recompute(nil) }
+
+// RecomputePaced is Recompute that calls pause after every few thousand records.
+func (s *Snapshot) RecomputePaced(pause func()) cluster.Digest {
+	return s.recompute(&pace{pause: pause})
+}
+
+// pace counts the records of a long computation, and lets it pause. Nil never does.
+type pace struct {
+	pause   func()
+	records int // since the last pause
+}
+
+const pacedRecords = 4096
+
+func (p *pace) count(records int) {
+	if p == nil {
+		return
+	}
+
+	p.records += records
+	if p.records >= pacedRecords {
+		p.records = 0
+		p.pause()
+	}
+}
+
+func (s *state) recompute(p *pace) cluster.Digest {
+	sums, total := s.sums(p)
 	for i := range sums {
 		total.addSum(sums[i])
 	}
@@ -166,7 +193,7 @@ func (s *state) Recompute() cluster.Digest {
 }
 
 // sums computes the sums of the cities, in their order, and of the records that belong to no city.
-func (s *state) sums() (cities []sum, common sum) {
+func (s *state) sums(p *pace) (cities []sum, common sum) {
 	cities = make([]sum, len(s.states))
 	for i := range s.states {
 		cities[i].add(s.states[i].headHash())
@@ -180,22 +207,25 @@ func (s *state) sums() (cities []sum, common sum) {
 	}
 	for _, e := range s.events.All() {
 		sumFor(e.key.ID.City).addSum(s.eventSum(e))
+		p.count(1 + e.bookings.Len())
 	}
 	for _, c := range s.customers.All() {
 		sumFor(c.id.City).addSum(s.customerSum(c))
+		p.count(1 + c.bookings.Len())
 	}
 	for group := range s.customers.departures {
 		common.add(s.customers.departureHash(uint64(group)))
 	}
 	for _, o := range s.orders.All() {
 		common.add(s.orderHash(o))
+		p.count(1)
 	}
 
 	common.add(s.codes.hash())
 	common.addSum(s.catalogue.recompute())
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
-	common.addSum(s.keys.recompute())
+	common.addSum(s.keys.recompute(p))
 	common.addSum(s.cluster.recompute())
 	common.addSum(s.revocations.recompute())
 	common.addSum(s.topologySum())

@@ -181,11 +181,12 @@ func (t *keyTable) copy() keyTable {
 
 func (q *keyQueue) hash(record []byte) hash { return xxh3.Hash128Seed(record, seedFor(keySeed, q.tag)) }
 
-func (t *keyTable) recompute() (total sum) {
+func (t *keyTable) recompute(p *pace) (total sum) {
 	for _, q := range t.queues.All() {
 		fresh := keyQueue{tag: userTag(q.owner)}
 		q.each(func(record keyRecord) bool {
 			total.add(fresh.hash(record.whole))
+			p.count(1)
 			return true
 		})
 	}

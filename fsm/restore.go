@@ -259,7 +259,7 @@ func (in *snapshotReader) checkWhole(digest cluster.Digest) error {
 
 // resum recomputes the sums that Apply keeps up to date.
 func (m *Machine) resum() {
-	sums, common := m.sums()
+	sums, common := m.sums(nil)
 	for i := range m.states {
 		m.states[i].sum, m.states[i].head, m.states[i].changed = sums[i], m.states[i].headHash(), false
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/node/election"
 	"dems/node/internal/directory"
 	"dems/transport"
@@ -37,6 +39,9 @@ type Config struct {
 
 	// CityLogBytes bounds the rendered log files of each city, from level 2 on. Default, also for 0: 1 GiB.
 	CityLogBytes int64
+	// NoCityLogs makes the node write neither those files nor the logs of reads. Files that exist stay as
+	// they are. At level 1 the city logs are replicated data, and the node writes them nevertheless.
+	NoCityLogs bool
 
 	// Verifier checks the tokens of people who administer the cluster. The caller runs it. Danger:
 	// with nil nobody is checked, which is for tests.
@@ -118,6 +123,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("the version has at most %d bytes", cluster.MaxNameBytes)
 	case c.CityLogBytes != 0 && c.CityLogBytes < MinCityLogBytes:
 		return fmt.Errorf("a city log needs at least %d bytes", MinCityLogBytes)
+	case c.NoCityLogs && !feature.Has(cmp.Or(c.Level, cluster.MaxLevel), feature.History):
+		return errors.New("at level 1 the city logs are replicated data, so a node cannot go without them")
 	case c.AuditInterval <= 0:
 		return errors.New("every timeout and interval must be positive")
 	case min(c.MaxProposals, c.MaxQueries) <= 0:

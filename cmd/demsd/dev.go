@@ -43,7 +43,7 @@ type dev struct {
 	citiesGiven             bool   // else the cities of an existing folder replace the default
 	level                   string // of the logs
 	foundingLevel           int
-	cityLogBytes            int64
+	cityLogs                cityLogFlags
 	admission               frontEndFlags // only those of addAdmissionFlags
 	stdout, stderr          io.Writer
 }
@@ -86,7 +86,7 @@ another process uses that folder. It never starts a removed node.`,
 		"the cities of a new cluster; an existing or restored folder has its own")
 	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.foundingLevel)
-	addCityLogSizeFlag(command, &d.cityLogBytes)
+	d.cityLogs.add(command)
 	return command
 }
 
@@ -206,6 +206,9 @@ func (d *dev) check() error {
 		return fmt.Errorf("--frontends %d: use 1 to 9", d.frontEnds)
 	}
 	if err := checkLevel(d.foundingLevel); err != nil {
+		return err
+	}
+	if err := d.cityLogs.check(d.foundingLevel); err != nil {
 		return err
 	}
 	if err := d.admission.checkOrigins(); err != nil {
@@ -434,7 +437,8 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 		return []string{
 			"node", "--id", string(id), "--data-dir", d.nodeDir(id), "--listen", listen,
 			"--peers", strings.Join(peers, ","), "--pki-dir", d.pkiDir(), "--cities", d.cities,
-			"--city-log-max-size", strconv.FormatInt(d.cityLogBytes, 10),
+			"--city-log-max-size", strconv.FormatInt(int64(d.cityLogs.maxSize), 10),
+			"--no-city-logs=" + strconv.FormatBool(d.cityLogs.off),
 			"--level", strconv.Itoa(d.foundingLevel), "--log-level", d.level, "--enable-faults",
 			"--literal-cities", // checkMarker has checked them
 		}

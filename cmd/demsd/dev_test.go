@@ -22,7 +22,7 @@ import (
 func newTestDev(t *testing.T) *dev {
 	t.Helper()
 	d := &dev{listen: "127.0.0.1:0", dataDir: t.TempDir(), nodes: 3, frontEnds: 2, foundingLevel: 2,
-		cities: dems.DefaultCities().String(), cityLogBytes: 1 << 20}
+		cities: dems.DefaultCities().String(), cityLogs: cityLogFlags{maxSize: 1 << 20}}
 	if err := d.check(); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,16 +35,12 @@ import (
 // defaultPKIDir is where certificates are looked for and made unless --pki-dir says otherwise.
 const defaultPKIDir = "dems-pki"
 
-// garbagePercent is how much garbage a node lets pile up, in percent of the live memory, unless
-// GOGC says otherwise. Go's own default of 100 would have half of a node's memory be garbage; the
-// state has few pointers, so collecting it is cheap.
-const garbagePercent = 50
-
 type nodeFlags struct {
 	node.Config
 	listen, peers, pkiDir, cities, metricsListen string
 	literalCities, idleWhenRemoved               bool
 	level                                        int
+	cityLogs                                     cityLogFlags
 }
 
 func newNodeCommand() *cobra.Command {
@@ -75,7 +70,7 @@ with status 5. A copy of a data folder ends with status 6 if its original answer
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster, the same for every founder; later, use demsctl city add")
 	addLevelFlag(command, &flags.level)
-	addCityLogSizeFlag(command, &flags.CityLogBytes)
+	flags.cityLogs.add(command)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
 		"once removed, close port and folder but do not exit: for containers that are always restarted")
 	set.BoolVar(&flags.literalCities, "literal-cities", false,
@@ -84,7 +79,7 @@ with status 5. A copy of a data folder ends with status 6 if its original answer
 	set.BoolVar(&flags.EnableFaults, "enable-faults", false,
 		"for drills: let front ends make this node misbehave; never where data matters")
 	set.DurationVar(&flags.SnapshotInterval, "snapshot-interval", flags.SnapshotInterval,
-		"how often, times 1 to 2, the node looks whether a snapshot is due")
+		"how often the node looks whether enough entries make a snapshot due")
 	set.Uint64Var(&flags.SnapshotThreshold, "snapshot-threshold", flags.SnapshotThreshold,
 		"how many log entries since the last snapshot make one due; 8 MiB of entries do, too")
 	set.Uint64Var(&flags.TrailingLogs, "trailing-logs", flags.TrailingLogs,
@@ -149,6 +144,10 @@ func (f *nodeFlags) parse() (err error) {
 		return err
 	}
 	f.Level = cluster.Level(f.level)
+	if err := f.cityLogs.check(f.level); err != nil {
+		return err
+	}
+	f.CityLogBytes, f.NoCityLogs = int64(f.cityLogs.maxSize), f.cityLogs.off
 	if f.Peers, err = parsePeers(f.peers); err != nil {
 		return err
 	}
@@ -190,9 +189,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbagePercent)
-	}
+	tuneCollector()
 	registry := newRegistry()
 	flags.Version, flags.Logger, flags.Metrics = programVersion(), slog.With("node", flags.ID), registry
 	credentials, err := transport.LoadCredentials(flags.pkiDir, transport.RoleNode, string(flags.ID))

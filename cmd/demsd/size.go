@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
-	"github.com/spf13/cobra"
 
 	"dems/node"
 )
@@ -32,10 +31,4 @@ func (s *byteSize) Set(text string) error {
 
 	*s = byteSize(size)
 	return nil
-}
-
-func addCityLogSizeFlag(command *cobra.Command, size *int64) {
-	*size = node.DefaultConfig().CityLogBytes
-	command.Flags().Var((*byteSize)(size), "city-log-max-size",
-		"from level 2 on, how large a city's log files get together; the history keeps every record")
 }

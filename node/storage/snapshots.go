@@ -79,12 +79,27 @@ type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
 	head      snapshotHead
+	unsynced  int // bytes
 }
+
+// syncedBytes is how much of a snapshot goes to the disk at a time. The log's writes would wait behind
+// one sync of a large snapshot.
+const syncedBytes = 4 << 20
 
 func (s *snapshotSink) Write(data []byte) (int, error) {
 	_, _ = s.head.Write(data) // never fails
 	n, err := s.SnapshotSink.Write(data)
+	s.unsynced += n
+	if err == nil && s.unsynced >= syncedBytes {
+		s.unsynced = 0
+		err = durable.SyncFolder(s.stateFile())
+	}
 	return n, s.report(err)
+}
+
+// stateFile returns the file into which Raft writes, under the name that it has until Close.
+func (s *snapshotSink) stateFile() string {
+	return filepath.Join(s.snapshots.dir, snapshotFolder, s.ID()+".tmp", election.SnapshotStateFile)
 }
 
 // Close marks the folder with the snapshot's level before the snapshot gets its name.

@@ -27,6 +27,7 @@ const cursorFile = "city-logs.cursor"
 type Config struct {
 	Dir          string // the data folder
 	CityLogBytes int64  // bounds the rendered files of each city
+	NoCityLogs   bool   // nothing is rendered, and no reads are recorded
 	Logger       *slog.Logger
 
 	Folder *storage.Folder
@@ -64,6 +65,7 @@ type Archive struct {
 	// archived is the records of level 1 that logs were told to keep, if isArchived.
 	archived   []cluster.Level1Log
 	isArchived bool
+	hasWarned  bool // that level 1 needs the city logs
 }
 
 // Open opens what the node keeps beside its state: the records of level 1, the sealed segments,
@@ -77,7 +79,7 @@ func Open(config Config) (_ *Archive, err error) {
 
 	a.segments, err = history.Open(history.Config{
 		DataDir: dir, Peers: peers, Logger: config.Logger, Ready: isReady, Confirmed: a.confirmedHistory,
-		Rendered: func(index uint64) bool { return a.renderer.Rendered() >= index },
+		Rendered: func(index uint64) bool { return config.NoCityLogs || a.renderer.Rendered() >= index },
 	}, state)
 	if err != nil {
 		return nil, err
@@ -122,7 +124,9 @@ func (a *Archive) Start(ctx context.Context, writing *sync.WaitGroup, fail func(
 			fail(storage.WriteError("history", a.config.Dir, err))
 		}
 	})
-	writing.Go(func() { a.renderer.Run(ctx) })
+	if !a.config.NoCityLogs {
+		writing.Go(func() { a.renderer.Run(ctx) })
+	}
 }
 
 // Close closes the files of an archive that was never started.

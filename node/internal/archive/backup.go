@@ -73,7 +73,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	}
 
 	defer resources.TakeSpareThread()()
-	err = b.Archive.Check(ctx, taken)
+	err = b.Archive.Check(ctx, taken, noPause)
 	if errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
 	}

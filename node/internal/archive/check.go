@@ -16,19 +16,22 @@ import (
 // persistTimeout bounds how long a snapshot waits for the city logs to be durable.
 const persistTimeout = time.Minute
 
-// Check makes the records that the state counts durable, and compares the state with its digest.
-func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot) error {
+// Check makes the records that the state counts durable, and compares the state with its digest. It calls
+// pause between the steps of that.
+func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) error {
 	ctx, cancel := context.WithTimeout(ctx, persistTimeout)
 	defer cancel()
 	if err := a.syncHistory(ctx, taken); err != nil {
 		return err
 	}
-	if again := taken.Recompute(); again != taken.Digest() {
+	if again := taken.RecomputePaced(pause); again != taken.Digest() {
 		return fmt.Errorf("the state at index %d has digest %s, but its records give %s",
 			taken.Index(), taken.Digest(), again)
 	}
 	return nil
 }
+
+func noPause() {}
 
 // syncHistory makes durable what a snapshot counts and Raft will not replay. From level 2 on it is no
 // error to lack older history: the snapshot does not make that worse.
@@ -45,7 +48,7 @@ func (a *Archive) syncHistory(ctx context.Context, taken *fsm.Snapshot) error {
 func (a *Archive) confirmedState(ctx context.Context) (*fsm.Snapshot, error) {
 	taken, err := a.config.State.Take(ctx)
 	if err == nil {
-		err = a.Check(ctx, taken)
+		err = a.Check(ctx, taken, noPause)
 	}
 	if err == nil {
 		err = a.config.Confirm(ctx, taken)

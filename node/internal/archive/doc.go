@@ -3,5 +3,5 @@
 // and deletes the data of an earlier incarnation once that is not needed.
 //
 // It owns those files, through packages citylog, history and render. It never changes the state and never proposes
-// an entry. Start starts the three goroutines that write; the caller runs Former.Expire.
+// an entry. Start starts the goroutines that write; the caller runs Former.Expire.
 package archive

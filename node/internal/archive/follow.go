@@ -21,12 +21,32 @@ func (a *Archive) AwaitRoom() { a.segments.AwaitRoom() }
 
 // Append takes the level-1 records of some entries, after their Follow.
 func (a *Archive) Append(records []fsm.Record) {
+	if len(records) > 0 && a.config.NoCityLogs {
+		a.warnOfLevel1()
+	}
+
 	a.logs.Append(records)
 	a.archive()
 }
 
+// warnOfLevel1 says once why a node writes city logs although it was told not to. A node that only
+// replays the time before a raise says nothing.
+func (a *Archive) warnOfLevel1() {
+	if a.hasWarned || !a.config.Phase.Ready.Load() || a.segments.View().HasBegun() {
+		return
+	}
+
+	a.hasWarned = true
+	a.config.Logger.Warn("at level 1 the city logs are replicated data: this node writes them until " +
+		"demsctl cluster upgrade has raised the level")
+}
+
 // OfferReads writes ordered reads into the cities' logs of reads.
 func (a *Archive) OfferReads(cities dems.Cities, facts []cluster.Fact) {
+	if a.config.NoCityLogs {
+		return
+	}
+
 	var reads []citylog.Read
 	for i := range facts {
 		reads = AppendRead(reads, cities, &facts[i].Command, &facts[i].Result)
@@ -36,6 +56,9 @@ func (a *Archive) OfferReads(cities dems.Cities, facts []cluster.Fact) {
 
 // AppendReads writes reads that were not ordered into the cities' logs of reads.
 func (a *Archive) AppendReads(ctx context.Context, reads []citylog.Read) error {
+	if a.config.NoCityLogs {
+		return nil
+	}
 	return a.logs.AppendReads(ctx, reads)
 }
 

@@ -31,6 +31,8 @@ type log struct {
 	isActive bool      // it was resumed, has the records of level 1, and no write has failed since
 	retry    time.Time // when to try to make it active
 	warned   bool      // a failure was logged, and no write has succeeded since
+
+	reported dems.Position // the end of the trimmed changes, when it was last logged that the log lacks some
 }
 
 // wants reports whether the log lacks the record of a fact of its city. Facts must come in order.

@@ -178,13 +178,38 @@ func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 		return
 	}
 
+	passed := l.Next.From // the cursor may be further than the last line of a quiet city
 	err := l.resume(max(r.config.Logged, view.Version))
 	if err == nil && l.Stage != following {
 		err = r.begin(ctx, l, view)
 	}
+	if err == nil && wasTrimmed(passed, view) && wasTrimmed(l.Next.From, view) {
+		r.reportTrimmed(l, view)
+	}
 
 	l.isActive, r.offset = true, 0
 	r.check(l, err)
+}
+
+// wasTrimmed reports whether changes from a position on are trimmed, and in no segment that the node still knows.
+func wasTrimmed(from dems.Position, view *history.View) bool {
+	isAtHand := len(view.Trimmed) > 0 && view.Trimmed[0].First.Compare(from) <= 0
+	return view.FirstKept() > 1 && !view.Floor.IsZero() && from.Compare(view.Floor) <= 0 && !isAtHand
+}
+
+// reportTrimmed says from where on a log is whole. Its file has no line for that, so that it has only records.
+func (r *Renderer) reportTrimmed(l *log, view *history.View) {
+	if l.reported == view.Floor {
+		return
+	}
+	l.reported = view.Floor
+
+	logger := r.config.Logger.With("path", l.path, "after_seq", view.Floor.Index)
+	if l.size == 0 {
+		logger.Info("a city log begins after records that are trimmed")
+		return
+	}
+	logger.Warn("a city log has a gap: records were trimmed while it was not written")
 }
 
 // check takes a log out after an error, so that it holds up no other one.
@@ -232,15 +257,17 @@ func (r *Renderer) pending(view *history.View) []cluster.Segment {
 
 // renderSealed renders a sealed segment. It passes over one that will never be there again.
 func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, view *history.View) error {
-	isNeeded := false
+	var needing []*log
 	for _, l := range r.logs {
 		lacks := l.isActive && l.buffered.From.Compare(segment.Last) <= 0
-		isNeeded = isNeeded || lacks && segment.City(l.city).Records > 0
+		if lacks && segment.City(l.city).Records > 0 {
+			needing = append(needing, l)
+		}
 	}
 
 	var facts []byte
 	var err error
-	if isNeeded {
+	if len(needing) > 0 {
 		facts, err = r.config.History.Facts(ctx, segment)
 	}
 
@@ -249,6 +276,9 @@ func (r *Renderer) renderSealed(ctx context.Context, segment cluster.Segment, vi
 	case ctx.Err() != nil:
 		return err
 	case segment.Number < view.FirstKept(): // it was trimmed, or left out of the cluster's backup
+		for _, l := range needing {
+			r.reportTrimmed(l, view)
+		}
 	case errors.Is(err, history.ErrLost):
 		r.config.Logger.Warn("the city logs lack the records of a segment", "error", err)
 	default:

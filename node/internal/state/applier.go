@@ -66,7 +66,7 @@ type Archive interface {
 	OfferReads(cities dems.Cities, facts []cluster.Fact)
 	BeforeInstall(state cluster.History) error
 	Installed(machine *fsm.Machine)
-	Check(ctx context.Context, taken *fsm.Snapshot) error
+	Check(ctx context.Context, taken *fsm.Snapshot, pause func()) error
 }
 
 // Metrics are what an Applier measures.

@@ -237,7 +237,7 @@ func TestSnapshotWaitsForRecords(t *testing.T) {
 	if err != nil || tried != 1 {
 		t.Fatalf("%v, tried %d times", err, tried)
 	}
-	if err := f.Archive.Check(t.Context(), taken); err != nil || taken.Index() != 7 {
+	if err := f.Archive.Check(t.Context(), taken, noPause); err != nil || taken.Index() != 7 {
 		t.Errorf("the snapshot of index %d: %v", taken.Index(), err)
 	}
 }
@@ -253,7 +253,7 @@ func TestSnapshotFromTheLeaderIsInstalled(t *testing.T) {
 	if f.State.applied.get() != 6 || f.State.machine.Digest() != leader.State.machine.Digest() || f.State.Configuration().Index != 4 {
 		t.Fatalf("applied %d, %+v", f.State.applied.get(), f.State.Configuration())
 	}
-	if err := f.Archive.Check(t.Context(), f.State.machine.Snapshot()); !errors.Is(err, citylog.ErrGap) {
+	if err := f.Archive.Check(t.Context(), f.State.machine.Snapshot(), noPause); !errors.Is(err, citylog.ErrGap) {
 		t.Fatalf("the city logs are incomplete, but: %v", err)
 	}
 }
@@ -418,3 +418,5 @@ func TestContradictedSnapshotIsNotInstalled(t *testing.T) {
 		}
 	}
 }
+
+func noPause() {}

@@ -24,14 +24,14 @@ const (
 func (a *Applier) AuditAgain(ctx context.Context) {
 	interval := a.AuditInterval
 	for pause := interval; wait.For(ctx, pause); {
-		start := time.Now()
-		if changed, err := a.audit(ctx); err != nil {
+		start, pacer := time.Now(), resources.NewPacer(a.State.Applied)
+		if changed, err := a.audit(ctx, pacer.Pause); err != nil {
 			return // the node stops
 		} else if changed {
 			a.Logger.Error("the state in memory changed without a command: this node is wrong, and says so to " +
 				"its peers")
 		}
-		pause = auditPause(interval, pause, time.Since(start))
+		pause = auditPause(interval, pause, time.Since(start)-pacer.Rested())
 	}
 }
 
@@ -46,7 +46,7 @@ func auditPause(interval, last, took time.Duration) time.Duration {
 // So peers compare the state even if no entry has come for long. If memory has changed, the digest
 // becomes that of the records, and every later vote shows it. Audit returns an error, without a
 // vote, if ctx has ended or the node has failed.
-func (a *Applier) audit(ctx context.Context) (changed bool, err error) {
+func (a *Applier) audit(ctx context.Context, pause func()) (changed bool, err error) {
 	if a.Phase.HasFailed() {
 		return false, cluster.ErrFailed
 	}
@@ -54,7 +54,7 @@ func (a *Applier) audit(ctx context.Context) (changed bool, err error) {
 
 	taken := a.State.snapshot()
 	index, digest := taken.Index(), taken.Digest()
-	if taken.Recompute() != digest {
+	if taken.RecomputePaced(pause) != digest {
 		changed = true
 		index, digest = a.State.resum(a.Past)
 	}

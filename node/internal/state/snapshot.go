@@ -10,6 +10,7 @@ import (
 	"dems/fsm"
 	"dems/node/election"
 	"dems/node/internal/resources"
+	"dems/node/internal/votes"
 	"dems/node/storage"
 
 	"github.com/hashicorp/raft"
@@ -85,6 +86,9 @@ const (
 	// takeTimeout bounds asking them about a snapshot of this node's own state. Only the snapshot
 	// waits.
 	takeTimeout = 5 * time.Second
+	// pacedEntries is after how many further entries the check of a snapshot stops resting. The voters have
+	// to remember its state when they are asked.
+	pacedEntries = votes.MaxPastStates / 4
 )
 
 // Persist implements raft.FSMSnapshot. It makes the records that the state counts durable first:
@@ -105,14 +109,20 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 func (s *snapshot) persist(sink raft.SnapshotSink) error {
 	defer resources.TakeSpareThread()()
 
-	ctx := context.Background()
-	if err := s.of.Archive.Check(ctx, s.Snapshot); err != nil {
+	ctx, pacer := context.Background(), resources.NewPacer(s.of.State.Applied)
+	pauseCheck := func() {
+		if s.of.State.Applied() < s.Index()+pacedEntries {
+			pacer.Pause()
+		}
+	}
+
+	if err := s.of.Archive.Check(ctx, s.Snapshot, pauseCheck); err != nil {
 		return err
 	}
 	if err := s.of.ConfirmOwn(ctx, s.Snapshot); err != nil {
 		return err
 	}
-	if _, err := s.WriteTo(sink); err != nil {
+	if _, err := s.WriteTo(pacer.Writer(sink)); err != nil {
 		return err
 	}
 	return sink.Close()

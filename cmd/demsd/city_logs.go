@@ -1,0 +1,34 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"dems/cluster"
+	"dems/internal/feature"
+	"dems/node"
+)
+
+// cityLogFlags are the flags for the files of the city logs, which node and dev share.
+type cityLogFlags struct {
+	maxSize byteSize
+	off     bool
+}
+
+func (f *cityLogFlags) add(command *cobra.Command) {
+	f.maxSize = byteSize(node.DefaultConfig().CityLogBytes)
+	command.Flags().Var(&f.maxSize, "city-log-max-size",
+		"from level 2 on, how large a city's log files get together; the history keeps every record")
+	command.Flags().BoolVar(&f.off, "no-city-logs", false,
+		"from level 2 on, write no files of city logs or reads; demsctl log still shows every write")
+}
+
+// check refuses flags that contradict the level at which a cluster would be founded.
+func (f *cityLogFlags) check(level int) error {
+	if f.off && !feature.Has(cluster.Level(level), feature.History) {
+		return errors.New("--no-city-logs with --level 1: at that level the city logs are replicated data; " +
+			"leave one of the two flags out")
+	}
+	return nil
+}

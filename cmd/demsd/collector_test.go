@@ -1,0 +1,22 @@
+package main
+
+import "testing"
+
+func TestCollectorPercent(t *testing.T) {
+	const mebibyte = 1 << 20
+	for name, test := range map[string]struct {
+		live, scanned uint64 // MiB
+		want          int
+	}{
+		"before the first collection": {0, 0, 50},
+		"a small state":               {40, 5, 50},
+		"a medium one":                {192, 10, 25},
+		"many bookings":               {1000, 50, 12},
+		"many customers":              {1000, 750, 40},
+		"garbage counts as scanned":   {1000, 1200, 50},
+	} {
+		if got := collectorPercent(test.live*mebibyte, test.scanned*mebibyte); got != test.want {
+			t.Errorf("%s: %d %%, want %d", name, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/node"
+	"dems/node/storage"
+)
+
+// withoutCityLogs is the nodes that go without city logs from their next start on.
+type withoutCityLogs map[cluster.NodeID]bool
+
+func (w withoutCityLogs) configure(config *node.Config) {
+	ahead(config)
+	config.NoCityLogs = w[config.ID]
+}
+
+func (w withoutCityLogs) restart(s *site, id cluster.NodeID, without bool) {
+	s.t.Helper()
+	s.StopNode(id)
+	w[id] = without
+	s.StartNode(id)
+	s.awaitHealth()
+}
+
+// logFiles returns the names in a node's folder of city logs.
+func (s *site) logFiles(id cluster.NodeID) []string {
+	names, _ := filepath.Glob(filepath.Join(s.Dir(id), storage.CityLogFolder, "*"))
+	return names
+}
+
+// servedLog returns the log of the event's city as the front end gives it.
+func (s *site) servedLog() (all []byte) {
+	s.t.Helper()
+	for next := uint64(0); ; {
+		page, err := s.core.CityLog(s.t.Context(), event.ID.City, next)
+		s.must(err)
+		if len(page.Records) == 0 {
+			return all
+		}
+		all, next = append(all, page.Records...), page.First+uint64(bytes.Count(page.Records, []byte{'\n'}))
+	}
+}
+
+// awaitLogFile waits until a node's log of the event's city has some bytes.
+func (s *site) awaitLogFile(id cluster.NodeID, want []byte) {
+	s.t.Helper()
+	s.Eventually(string(id)+" has the city log", func(context.Context) error {
+		got, err := os.ReadFile(s.CityLogPath(id, event.ID.City))
+		if err == nil && !bytes.Equal(got, want) {
+			return os.ErrInvalid
+		}
+		return err
+	})
+}
+
+func TestClusterWithoutCityLogs(t *testing.T) {
+	off := withoutCityLogs{"n1": true, "n2": true, "n3": true}
+	run(t, 3, off.configure, func(s *site) {
+		s.age(3)
+		s.convict("n2")
+		s.book(s.core)
+		s.awaitProblems()
+		time.Sleep(time.Second)
+
+		for _, id := range s.IDs() {
+			if files := s.logFiles(id); len(files) > 0 {
+				t.Errorf("%s has written %v", id, files)
+			}
+		}
+		served := s.servedLog()
+		if bookings := bytes.Count(served, []byte(`"op":"bookEvent"`)); bookings != s.booked {
+			t.Errorf("the log has %d of %d bookings", bookings, s.booked)
+		}
+		if coverage := s.inspect(s.save()).Coverage; !coverage.IsWhole() || coverage.Segments != 3 {
+			t.Errorf("a backup has %+v", coverage)
+		}
+		if strings.Contains(s.logged(), "at level 1") {
+			t.Error("a node warns of level 1")
+		}
+
+		off.restart(s, "n2", false)
+		s.awaitLogFile("n2", served)
+	})
+}
+
+func TestCityLogsOffAndOnAgain(t *testing.T) {
+	off := withoutCityLogs{}
+	run(t, 3, off.configure, func(s *site) {
+		s.book(s.core)
+		s.WaitEqual()
+		before := s.servedLog()
+
+		off.restart(s, "n3", true)
+		s.age(3)
+		s.awaitLogFile("n3", before)
+
+		off.restart(s, "n3", false)
+		s.WaitEqual()
+		s.awaitLogFile("n3", s.servedLog())
+		if strings.Contains(s.logged(), "a city log has a gap") {
+			t.Error("a node with whole logs warns")
+		}
+	})
+}
+
+func TestTrimWhileCityLogsAreOff(t *testing.T) {
+	off := withoutCityLogs{"n3": true}
+	run(t, 3, off.configure, func(s *site) {
+		before := s.servedLog()
+		s.awaitLogFile("n2", before)
+		off.restart(s, "n2", true)
+
+		s.age(3)
+		s.change(cluster.Change{Kind: cluster.TrimHistory, Before: day(2)})
+		time.Sleep(3 * time.Second)
+		if kept := len(s.segmentFiles("n3")); kept != 1 {
+			t.Errorf("the trim has left %d segments", kept)
+		}
+
+		says := func(id cluster.NodeID, text string) bool {
+			return regexp.MustCompile(text + `.* on=` + string(id)).MatchString(s.logged())
+		}
+		for _, id := range s.IDs() {
+			off.restart(s, id, false)
+		}
+		s.book(s.core)
+		s.awaitLogFile("n2", slices.Concat(before, s.servedLog()))
+		s.awaitLogFile("n3", s.servedLog())
+
+		if says("n1", "a city log") || !says("n2", "a city log has a gap") || !says("n3", "a city log begins after") {
+			t.Error("the nodes do not say what their logs lack")
+		}
+	})
+}
+
+func TestLevel1KeepsItsCityLogs(t *testing.T) {
+	off := withoutCityLogs{}
+	configure := func(config *node.Config) {
+		if off.configure(config); !config.NoCityLogs {
+			atLevel1(config)
+		}
+	}
+	run(t, 3, configure, func(s *site) {
+		off.restart(s, "n3", true)
+		s.WaitReady("n3")
+		s.book(s.core)
+		s.WaitEqual()
+		if !strings.Contains(s.logged(), "at level 1 the city logs are replicated data") {
+			t.Error("the node does not say why it writes city logs")
+		}
+
+		s.raiseAndAge()
+		if files := s.logFiles("n3"); len(files) > 0 {
+			t.Errorf("after the raise the node has %v", files)
+		}
+
+		off.restart(s, "n3", false)
+		s.WaitEqual()
+		s.awaitLogFile("n3", s.servedLog())
+	})
+}
