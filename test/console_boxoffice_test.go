@@ -178,7 +178,7 @@ func testPageSearch(_ *testing.T, p *consoleProxy) {
 
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "harBOUR"))
 	w.shows("1 event with that")
-	w.shows(awkwardTitle + "\n19:00–21:00, Harbour Hall")
+	w.shows("19:00\nto 21:00\n" + awkwardTitle + "\nHarbour Hall, Toronto")
 	w.until(`document.activeElement.id === 'search'`)
 	w.click("Clear the search")
 	w.has(2, ".ev")

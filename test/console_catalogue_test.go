@@ -18,7 +18,7 @@ const (
 	nextHamlet  = "play/TOR:hamlet-0527"
 	peterPan    = "play/TOR:peter-pan-0521"
 	festival    = "play/TOR:festival"
-	hamletLabel = "Hamlet, Play, Toronto, Fri 20 May, 19:30"
+	hamletLabel = "Hamlet, Toronto, Fri 20 May, 19:30"
 )
 
 var (
@@ -78,9 +78,9 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	w.click("Montreal")
 	w.fill("#number", strings.TrimPrefix(longCustomer, "MTLC:"))
 	w.click("Go on")
-	w.has(205, ".ev")
+	w.has(eventsOnPage, ".ev")
 	w.has(1, fmt.Sprintf(`[id="2033-05-15"] [data-key=%q]`, festival))
-	w.shows("Builders' talk, Toronto")
+	w.shows("Builders' talk")
 
 	w.click("Next free: " + hamletLabel)
 	w.click("Book Hamlet, Fri 27 May, 19:30") // not Peter Pan, which is sooner
@@ -101,14 +101,15 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	w.has(0, ".away")
 
 	w.clickOn(fmt.Sprintf("[data-do=swap][value=%q]", nextHamlet))
-	w.click("Swap to this: Fringe Festival, Play, Toronto, Fri 29 Apr to Tue 17 May")
-	w.shows("Fri 29 Apr 2033 to Tue 17 May 2033\n\nFringe Festival")
+	w.click("Swap to this: Fringe Festival, Toronto, Fri 29 Apr to Tue 17 May")
+	w.shows("Fringe Festival\n\nFri 29 Apr 2033 to Tue 17 May 2033")
 
 	// The new dates span the end of summer time.
 	p.put(festival, eventFields{"date": "2033-11-05", "endDate": "2033-11-07", "startTime": "18:00", "endTime": "12:00"})
 	p.must("TORM0002", http.MethodPut, "/v1/types/play", `{"label":"Drama"}`)
-	w.shows("Your event has a new time.\nFringe Festival, Drama, Toronto. " +
+	w.shows("Your event has a new time.\nFringe Festival, Toronto. " +
 		"Now: Sat 5 Nov 2033 to Mon 7 Nov 2033, 18:00–12:00. Before: Fri 29 Apr 2033 to Tue 17 May 2033.")
+	w.shows("Drama")
 	w.has(1, ".news li")
 	w.inspectWidths("theatre-news", "body")
 	w.click("Got it")
@@ -127,7 +128,7 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	}
 
 	p.must("TORM0002", http.MethodDelete, "/v1/events/"+longEvent+"?to="+url.QueryEscape("constructor/TOR:talk-7"), "")
-	w.shows("From The Importance of Being Earnest, Drama, Toronto, Fri 20 May, 19:30 to Building Stages, Part 7, Builders'")
+	w.shows("From The Importance of Being Earnest, Toronto, Fri 20 May, 19:30 to Building Stages, Part 7, Toronto, Tue")
 }
 
 // testPageOwnManager adds, postpones and removes events with own IDs.

@@ -151,12 +151,14 @@ func testPageLongList(_ *testing.T, p *consoleProxy) {
 	w.shows("There are no such events in the rest of May 2033.")
 	w.click("Look back at May 2019")
 	w.has(2, ".ev")
-	w.has(11, ".days button")
+	w.has(10, `.days [aria-label$="event"], .days [aria-label$="events"]`) // the 11th may go on
 	w.has(1, `option[value="2019-05"]:checked`)
 
-	w.click("Show more events")
-	w.has(3, ".ev")
-	w.has(31, ".days button")
+	w.click("Show later events")
+	w.has(1, ".ev")
+	w.has(1, `[id="2019-05-12"]`)
+	w.click("Show earlier events")
+	w.has(2, ".ev")
 }
 
 // testPageNextUser changes the user in the middle of a swap that is being repeated.

@@ -143,18 +143,20 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
 	w.shows("Pay at the shop to book.")
 	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
-	w.shows("Your hold was released.\nBall, Seminar, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
+	w.shows("Your hold was released.\nBall, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
 	w.has(1, ".news li")
 	w.click("Got it")
 	w.has(2, "[data-do=cancel]")
 
 	p.must("TORD:gate-1", http.MethodPost, "/v1/events/"+gala+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
 	w.shows("1 checked in")
-	w.clickOn(fmt.Sprintf(".ticket[data-key=%q] summary", gala))
+	w.clickOn(fmt.Sprintf("[data-do=tickets][value=%q]", gala))
 	w.shows(code)
+	w.shows("Checked in")
+	w.has(2, ".qr")
 	w.inspectWidths("orders-tickets", "body")
 
-	const kept = `JSON.stringify([localStorage, sessionStorage, location, performance.getEntries()])`
+	const kept = `JSON.stringify([localStorage, sessionStorage, location, history.state, performance.getEntries()])`
 	if strings.Contains(evaluate[string](w, kept), code) {
 		w.t.Error("an address or the storage has the code of a ticket")
 	}

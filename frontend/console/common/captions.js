@@ -75,12 +75,40 @@ export function haveSameTitle(one, other) {
 }
 
 /**
- * labelOf names an event in a sentence: Night Sky, Seminar, Toronto, Mon 10 May, morning.
+ * isBilled reports whether title and time say all about an event, so that visitors need neither its type nor its ID.
+ * An own ID has no slot that could stand in for a time.
+ * @param {Captioned} event
+ */
+export function isBilled({eventID, title, startTime}) {
+  return Boolean(title) && (Boolean(startTime) || isOwn(eventID));
+}
+
+/**
+ * placeOf returns venue and city: Harbour Hall, Toronto.
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
+ */
+export function placeOf(session, {eventID, venue}) {
+  return [venue, session.cityName(cityOf(eventID))].filter(Boolean).join(', ');
+}
+
+/**
+ * subjectOf says which event it is, but not when: Hamlet, Toronto; Night Sky, Seminar, Toronto.
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
+ */
+export function subjectOf(session, event) {
+  const kind = isBilled(event) ? session.cityName(cityOf(event.eventID)) : kindOf(session, event);
+  return [titleOf(event), kind].filter(Boolean).join(', ');
+}
+
+/**
+ * labelOf names an event in a sentence: Hamlet, Toronto, Fri 20 May, 19:30; Seminar, Toronto, Mon 10 May, morning.
  * @param {import('./session.js').Session} session
  * @param {Captioned} event
  */
 export function labelOf(session, event) {
-  return [titleOf(event), kindOf(session, event), when(event)].filter(Boolean).join(', ');
+  return [subjectOf(session, event), when(event)].filter(Boolean).join(', ');
 }
 
 /**
@@ -96,9 +124,16 @@ export function nameOf(session, event) {
  * timeAndPlace returns times and venue, as far as they are set: 19:00–21:00, Harbour Hall.
  * @param {Details} details
  */
-export function timeAndPlace({startTime, endTime, venue}) {
-  const times = startTime ? [startTime, endTime].filter(Boolean).join('–') : endTime && `until ${endTime}`;
-  return [times, venue].filter(Boolean).join(', ');
+export function timeAndPlace(details) {
+  return [timesOf(details), details.venue].filter(Boolean).join(', ');
+}
+
+/**
+ * timesOf returns the times, as far as they are set: 19:00–21:00.
+ * @param {Details} details
+ */
+export function timesOf({startTime, endTime}) {
+  return startTime ? [startTime, endTime].filter(Boolean).join('–') : endTime && `until ${endTime}`;
 }
 
 /**

@@ -8,7 +8,10 @@ import {keyOf} from './words.js';
 
 /** @typedef {import('./types.js').Event} Event */
 
-/** Chooser asks which seats are wanted. Then it offers to book them if they are free, and else to wait for them. */
+/**
+ * Chooser asks which seats are wanted. If they are free, it offers to book them or to add them to the order, and else
+ * to wait for them.
+ */
 export class Chooser {
   /** @type {Event | undefined} as it was when the choice began */
   #opened = undefined;
@@ -19,6 +22,7 @@ export class Chooser {
   handlers = {
     party: (form) => this.#read(form),
     chosen: (form) => this.#submit(form),
+    chosenForOrder: ({form}) => form.reportValidity() && this.#submit(form, true),
   };
 
   /** @param {import('../visitor/events.js').EventsView} view */
@@ -71,7 +75,7 @@ export class Chooser {
   }
 
   /** @param {HTMLFormElement} form */
-  #submit(form) {
+  #submit(form, collects = false) {
     this.#read(form);
     const {event, view} = this;
     if (!event || view.action.busy) {
@@ -81,7 +85,7 @@ export class Chooser {
     const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
-        return view.book(event, party);
+        return view.book(event, party, collects);
       case 'wait':
         return view.claims.join(event, party);
       default:
@@ -110,7 +114,7 @@ export class Chooser {
     if (available >= seats) {
       return this.view.needsShop(event) ? 'buy' : 'book';
     }
-    return this.view.mayWaitFor(event) ? 'wait' : 'nothing';
+    return this.view.mayWaitFor(event) && !this.view.claims.holdOn(event) ? 'wait' : 'nothing';
   }
 
   render() {
@@ -121,8 +125,10 @@ export class Chooser {
 
     const next = this.#next(event);
     const seats = aSeat(this.#party(event).seats);
+    const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
+    const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : `Book ${seats}`, advice: ''},
+      book: {words: view.swapping ? 'Swap to this category' : take, advice: ''},
       wait: {words: `Wait for ${seats}`, advice: 'Not enough is free. You can join the waiting list.'},
       buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
       nothing: {words: '', advice: 'Not enough is free.'},
@@ -136,6 +142,9 @@ export class Chooser {
         <p role="status">${advice}</p>
         <p class="do">
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(view.action.busy)}>${words}</button>`}
+          ${mayBeginOrder && html`
+            <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(view.action.busy)}
+              >Add to order</button>`}
           <button type="button" class="quiet" data-key="leave" data-do="dismiss">Leave it</button>
         </p>
       </form>`;
@@ -157,10 +166,11 @@ export class Chooser {
 
   /** @param {Event} event */
   #numberField(event) {
+    const most = this.view.order.roomFor(event);
     return this.#choosesNumber(event) && html`
       <div data-key="seats">
-        <label class="lab" for="party">Seats, up to ${event.seatsPerCustomer}</label>
-        <input id="party" type="number" name="seats" min="1" max="${event.seatsPerCustomer}" value="1" required>
+        <label class="lab" for="party">Seats, up to ${most}</label>
+        <input id="party" type="number" name="seats" min="1" max="${most}" value="1" required>
       </div>`;
   }
 }

@@ -1,7 +1,7 @@
 // What a change means for one customer.
 
 import {dateOf} from './dates.js';
-import {aSeat, byCustomer, merged} from './seats.js';
+import {aSeat, byCustomer, groupBy, merged} from './seats.js';
 import {eventOf, keyOf} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -13,6 +13,7 @@ import {eventOf, keyOf} from './words.js';
  * @property {string} time
  * @property {string} kind a key of sentences
  * @property {Captioned} event
+ * @property {Captioned[]} [others] the other events of an order that has expired
  * @property {Captioned} [target] where a booking has moved
  * @property {Captioned} [former] the event before it got another time or place
  * @property {string} [expires] when a held seat has to be booked
@@ -60,6 +61,7 @@ export const sentences = {
     return [`${subject(seats, 'is', 'are')} offered to you.`, 'It is your turn on the waiting list.'];
   },
   'released expired': () => ['Your hold has expired.', 'The seat was not booked in time.'],
+  'order expired': () => ['Your order has expired.', 'It was not booked in time, so its seats went back on sale.'],
   'released event_removed': () => ['Your hold has ended.', 'The event was removed.'],
   'released with order': () => ['Your hold has ended.', 'Another event of its order was removed.'],
   'left monthly_limit': () => [dropped, 'At your turn you had reached the monthly limit outside your city.'],
@@ -145,12 +147,28 @@ function noticesOf(change, customer) {
     event: removed,
     target: eventID ? {eventType, eventID} : undefined,
   }));
-  const ownEffects = merged(effects.filter(isOwn), (effect) => `${keyOf(effect)} ${effect.outcome} ${effect.reason}`);
+  const ofSeats = effects.filter((effect) => isOwn(effect) && !endsOrder(effect));
+  const ownEffects = merged(ofSeats, (effect) => `${keyOf(effect)} ${effect.outcome} ${effect.reason}`);
   const followed = ownEffects.map((effect) => effectNews(effect, removed));
+  const expired = groupBy(effects.filter(isOwn).filter(endsOrder), ({orderID = ''}) => orderID).map(expiryOf);
   const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
 
-  const known = [...asked, ...fates, ...moved, ...followed].filter(({kind}) => kind in sentences);
+  const known = [...asked, ...fates, ...moved, ...expired, ...followed].filter(({kind}) => kind in sentences);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
+}
+
+/** @param {import('./types.js').Effect} effect */
+function endsOrder({orderID, reason}) {
+  return Boolean(orderID) && reason === 'expired';
+}
+
+/**
+ * expiryOf returns one notice for all events of an order.
+ * @param {import('./types.js').Effect[]} effects
+ */
+function expiryOf(effects) {
+  const [event, ...others] = [...new Set(effects.map(keyOf))].map(eventOf);
+  return {kind: 'order expired', event, others};
 }
 
 /**

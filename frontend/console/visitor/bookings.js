@@ -1,11 +1,12 @@
-// The bookings of a customer, with their tickets. Codes are only ever text on the page.
+// The bookings of a customer.
 
-import {caption, kindOf, moment} from '../common/captions.js';
-import {daysInFull, isPast} from '../common/dates.js';
+import {isPast} from '../common/dates.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
-import {blockedIf, loaded, note, pastTag} from '../common/parts.js';
+import {isOfConsole} from './order.js';
+import {blockedIf, loaded, note} from '../common/parts.js';
 import {groupBy, partyOf} from '../common/seats.js';
+import {summary} from './summary.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('./events.js').EventsView} EventsView */
@@ -24,7 +25,10 @@ export function bookingsOf(view) {
       ${loaded(schedule, 'the bookings', ({bookings}) => {
         const coming = bookings.filter((booking) => !isPast(booking));
         const past = bookings.filter(isPast);
+        const ticketed = coming.filter(({tickets}) => tickets);
         return html`
+          ${ticketed.length > 1 && html`
+            <p class="all" data-key="all"><button data-do="tickets">Show all tickets</button></p>`}
           ${allowance(session, customer, listing.month, [...bookings, ...claims.holds])}
           <ul class="tickets">${[...coming, ...past].map((booking) => entry(view, booking))}</ul>`;
       })}
@@ -42,20 +46,20 @@ function entry(view, booking) {
 
   return html`
     <li class="ticket ${isPicked && 'picked'} ${isPast(booking) && 'past'}" data-key="${key}">
-      <p><b>${daysInFull(booking)}</b> ${pastTag(booking)}</p>
-      ${caption(booking)}
-      <p>${kindOf(view.session, booking)} <span class="id">${booking.eventID}</span></p>
-      ${booking.tickets && [seatLines(booking.tickets), ticketList(booking.tickets)]}
+      ${summary(view.session, booking)}
+      ${booking.tickets && seatLines(booking.tickets)}
       ${isGiven ? question(view, booking) : buttons(view, booking)}
     </li>`;
 }
 
 /**
- * seatLines has a line for each order and category, and one for those who are in.
+ * seatLines has a line for each order and category, and one for those who are in. Only a shop's name for an order
+ * means something to the customer.
  * @param {Ticket[]} tickets
  */
 function seatLines(tickets) {
-  const groups = groupBy(tickets, ({orderID = '', category = ''}) => `${orderID} ${category}`);
+  const named = tickets.map((ticket) => isOfConsole(ticket) ? {...ticket, orderID: undefined} : ticket);
+  const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
     const words = partyOf({...group[0], seats: group.length});
     return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
@@ -64,21 +68,6 @@ function seatLines(tickets) {
   const inside = tickets.filter(({checkedIn}) => checkedIn).length;
   const checkIns = inside > 0 && (inside === tickets.length ? 'Checked in' : `${inside} checked in`);
   return [...parties, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);
-}
-
-/** @param {Ticket[]} tickets */
-function ticketList(tickets) {
-  const lines = tickets.map(({ticket, code, category, checkedIn}) => html`
-    <li data-key="${ticket}">
-      ${[`Ticket ${ticket}`, category, checkedIn && `checked in ${moment(checkedIn)}`].filter(Boolean).join(', ')}
-      <code>${code}</code>
-    </li>`);
-
-  return html`
-    <details class="codes small" data-key="codes">
-      <summary>${tickets.length === 1 ? 'Code' : 'Codes'} for the door</summary>
-      <ul>${lines}</ul>
-    </details>`;
 }
 
 /**
@@ -113,7 +102,14 @@ function buttons(view, booking) {
   const toCalendar = view.session.hasBoxOffice && !isPast(booking) && html`
     <button class="quiet" data-do="calendar" value="${key}" aria-label="Add to calendar: ${label}"
       >Add to calendar</button>`;
-  return html`${why && html`<p class="small soft" data-key="why">${why}</p>`}<p class="do">${changes}${toCalendar}</p>`;
+  const show = booking.tickets?.length === 1 ? 'Show the ticket' : 'Show the tickets';
+  const toTickets = booking.tickets && html`
+    <button class="quiet show" data-key="tickets" data-do="tickets" value="${key}" aria-label="${show}: ${label}"
+      >${show}</button>`;
+
+  return html`
+    ${why && html`<p class="small soft" data-key="why">${why}</p>`}
+    <p class="do">${toTickets}${changes}${toCalendar}</p>`;
 }
 
 /**
@@ -129,6 +125,9 @@ function changesOf(view, booking) {
   }
   if (view.needsShop(booking)) {
     return {offered: [], why: 'To change or cancel this booking, ask the shop.'};
+  }
+  if (tickets.some(isOfConsole)) {
+    return {offered: ['Cancel']};
   }
   if (tickets.some(({orderID}) => orderID)) {
     return {offered: ['Cancel'], why: 'Seats of an order are exchanged where they were ordered.'};

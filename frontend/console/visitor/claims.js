@@ -1,11 +1,12 @@
 // A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
 
-import {caption, duration, kindOf} from '../common/captions.js';
-import {daysInFull} from '../common/dates.js';
+import {duration} from '../common/captions.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
+import {plainItem} from './order.js';
 import {blockedIf, confirmation} from '../common/parts.js';
 import {groupBy, partyOf} from '../common/seats.js';
+import {summary} from './summary.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -88,8 +89,7 @@ export class Claims {
    * @param {string} id
    */
   #bookOrder(id) {
-    const held = this.holds.filter(({orderID}) => orderID === id);
-    const items = held.map(({eventType, eventID, seats, category}) => ({eventType, eventID, seats, category}));
+    const items = this.holds.filter(({orderID}) => orderID === id).map(plainItem);
     return this.#sendOrder('Booking', id, 'PUT', '', {items});
   }
 
@@ -163,10 +163,14 @@ export class Claims {
   standing(event) {
     const hold = this.holdOn(event);
     const wait = this.waitOn(event);
-    if (hold) {
-      return html`<span class="claim">${hold.offer ? 'Offered' : 'Held'}: ${this.#timeLeft(hold)}</span>`;
+    const collected = this.view.order.seatsOf(event);
+    if (collected > 0) {
+      return html`<span class="claim">${collected} in the order</span>`;
     }
-    return wait && html`<span class="claim">${placeOf(wait)}</span>`;
+    if (hold) {
+      return html`<span class="claim">${hold.offer ? 'Offered' : 'Held'}: ${this.timeLeft(hold)}</span>`;
+    }
+    return wait && html`<span class="claim">${positionOf(wait)}</span>`;
   }
 
   /**
@@ -188,21 +192,27 @@ export class Claims {
    * timeLeft counts down. A hold is live until the cluster ends it, so its buttons stay when the time is over.
    * @param {Hold} hold
    */
-  #timeLeft({expires}) {
-    const seconds = (Date.parse(expires) - this.view.session.api.clock.now()) / 1000;
+  timeLeft(hold) {
+    const seconds = this.secondsLeft(hold);
     const words = seconds >= 1 ? `${duration(seconds)} left` : 'ending now';
-    return html`<time role="timer" datetime="${expires}">${words}</time>`;
+    return html`<time role="timer" datetime="${hold.expires}">${words}</time>`;
   }
 
-  /** renderHolds has an entry for each hold, and one for all the items of an order. */
+  /** @param {Hold} hold */
+  secondsLeft({expires}) {
+    return (Date.parse(expires) - this.view.session.api.clock.now()) / 1000;
+  }
+
+  /** renderHolds has an entry for each hold, and one for all the items of a shop's order. */
   renderHolds() {
-    const entries = groupBy(this.holds, entryKey).map((holds) => {
+    const collected = this.view.order.holds;
+    const entries = groupBy(this.holds.filter((hold) => !collected.includes(hold)), entryKey).map((holds) => {
       const [first] = holds;
       const kind = first.orderID ? `Order ${first.orderID} is held` : 'Held';
       return html`
         <li data-key="${entryKey(first)}">
           ${holds.map((hold) => this.#item(hold))}
-          <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.#timeLeft(first)}</p>
+          <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.timeLeft(first)}</p>
           ${this.#holdButtons(holds)}
         </li>`;
     });
@@ -230,7 +240,7 @@ export class Claims {
     return section('waits', 'Waiting lists', this.waits.map((wait) => html`
       <li data-key="${keyOf(wait)}">
         ${this.#item(wait)}
-        <p class="claim">${placeOf(wait)}</p>
+        <p class="claim">${positionOf(wait)}</p>
         ${this.question(wait, 'ticket') || html`<p class="do">${this.leaveButton(wait, 'ticket')}</p>`}
       </li>`));
   }
@@ -240,9 +250,7 @@ export class Claims {
     const party = partyOf({seats: claim.seats, category: claim.category});
     return html`
       <div class="item">
-        <p><b>${daysInFull(claim)}</b></p>
-        ${caption(claim)}
-        <p>${kindOf(this.view.session, claim)} <span class="id">${claim.eventID}</span></p>
+        ${summary(this.view.session, claim)}
         ${party && html`<p>${party}</p>`}
       </div>`;
   }
@@ -267,6 +275,6 @@ function entryKey(hold) {
 }
 
 /** @param {Wait} wait */
-function placeOf({position}) {
+function positionOf({position}) {
   return `Position ${position.toLocaleString('en')} on the waiting list`;
 }

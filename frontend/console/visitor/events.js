@@ -3,6 +3,7 @@
 import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
 import {kindOf, labelOf, salesAt} from '../common/captions.js';
+import {choicesFor} from './choices.js';
 import {Chooser} from '../common/chooser.js';
 import {Claims} from './claims.js';
 import {isPast} from '../common/dates.js';
@@ -14,11 +15,14 @@ import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {News} from './news.js';
 import {NextFree} from './nextfree.js';
-import {PaidEvents} from './paid.js';
+import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
-import {fits, partyOf, roomsOf} from '../common/seats.js';
-import {repeat} from '../common/time.js';
-import {count, eventOf, keyOf} from '../common/words.js';
+import {keepPlace, takePlace} from './place.js';
+import {partyOf} from '../common/seats.js';
+import {KnownTerms} from './terms.js';
+import {Tickets} from './tickets.js';
+import {either, repeat} from '../common/time.js';
+import {eventOf, keyOf} from '../common/words.js';
 
 /** Another event is offered after refusals with these codes. */
 const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
@@ -26,7 +30,8 @@ const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_c
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {import('../common/types.js').Event} Event */
-/** @typedef {import('../common/types.js').Schedule & {paid: string[]}} Schedule With the keys of its paid events. */
+/** @typedef {import('./terms.js').Terms} Terms */
+/** @typedef {import('../common/types.js').Schedule & {terms: Record<string, Terms | undefined>}} Schedule */
 
 export class EventsView {
   title = 'Events';
@@ -45,24 +50,29 @@ export class EventsView {
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
-    this.listing = new Listing(session);
+    this.listing = new Listing(session, () => !this.tickets.areShown);
     this.action = new Action(session.api);
     this.claims = new Claims(this);
     this.news = new News(this);
     this.nextFree = new NextFree(this);
     this.chooser = new Chooser(this);
-    this.paid = new PaidEvents(session.api);
+    this.order = new Order(this);
+    this.tickets = new Tickets(this);
+    this.terms = new KnownTerms(session.api);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
       ...this.listing.handlers,
       ...this.claims.handlers,
       ...this.chooser.handlers,
+      ...this.order.handlers,
+      ...this.tickets.handlers,
       customer: (input) => this.#bookFor(input),
-      book: (button) => {
-        const event = eventOf(button.value);
-        this.askedAt = button.dataset.from ?? button.value;
-        return this.asksForSeats(event) || this.book(event);
+      book: (button) => this.#choose(button, false),
+      collect: (button) => this.#choose(button, true),
+      signIn: (button) => {
+        this.askedAt = button.value;
+        location.hash = 'who';
       },
       next: (button) => {
         this.askedAt = button.value;
@@ -113,11 +123,40 @@ export class EventsView {
 
   /** @param {AbortSignal} signal */
   start(signal) {
+    this.#resume(signal);
     this.listing.start(signal);
+    this.tickets.start(signal);
     this.schedule.watch(400, signal);
     this.nextFree.offer.watch(1000, signal);
     this.news.unread.watch(700, signal);
     repeat(500, signal, () => this.#showsTime() && changed());
+  }
+
+  /**
+   * resume returns to the place at which a stranger went to sign in, and keeps the place of a stranger who leaves.
+   * @param {AbortSignal} signal
+   */
+  #resume(signal) {
+    if (this.session.isStranger) {
+      signal.addEventListener('abort', () => keepPlace({position: this.listing.position, row: this.askedAt}));
+    }
+
+    const place = takePlace();
+    if (!place) {
+      return;
+    }
+
+    this.listing.position = place.position;
+    const arrived = new AbortController();
+    addEventListener('draw', () => {
+      const isWaiting = this.customer !== '' && !this.schedule.value;
+      if (this.listing.events.value && !isWaiting) {
+        arrived.abort();
+        const row = document.querySelector(`.ev[data-key="${place.row}"]`);
+        row?.scrollIntoView({block: 'center'});
+        row?.querySelector('button')?.focus();
+      }
+    }, {signal: either(signal, arrived.signal)});
   }
 
   /** showsTime reports whether the page changes as time passes. */
@@ -135,10 +174,12 @@ export class EventsView {
     const schedule = await this.session.api.get(`${customerPath(customer)}/bookings`, {}, signal);
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
+    this.order.learn([...holds, ...bookings.flatMap(({tickets = []}) => tickets)]);
 
-    const mayBePaid = [...bookings, ...holds].filter(({seats}) => seats && !this.session.actsForOthers); // level 3
-    const paid = await this.paid.among(mayBePaid, this.listing.events.value?.events ?? [], signal);
-    return {bookings, holds, waits, paid};
+    const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
+    const withTerms = restricted.filter(({seats}) => seats); // level 3
+    const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
+    return {bookings, holds, waits, terms};
   }
 
   /** @param {EventKey} event */
@@ -166,12 +207,22 @@ export class EventsView {
   }
 
   /**
+   * @param {HTMLButtonElement} button
+   * @param {boolean} collects
+   */
+  #choose(button, collects) {
+    const event = eventOf(button.value);
+    this.askedAt = button.dataset.from ?? button.value;
+    return this.asksForSeats(event) || this.book(event, undefined, collects);
+  }
+
+  /**
    * asksForSeats opens the choice of seats, and reports whether the event has one. A hold has made that choice.
    * @param {EventKey} key
    */
   asksForSeats(key) {
     const event = this.listed(key);
-    if (!event || this.claims.holdOn(event) || !this.chooser.isNeeded(event)) {
+    if (!event || this.#isHeldApart(event) || !this.chooser.isNeeded(event)) {
       this.chooser.close();
       return false;
     }
@@ -183,10 +234,20 @@ export class EventsView {
   }
 
   /**
+   * isHeldApart reports whether the customer has a hold on an event outside the order that is being collected.
+   * @param {EventKey} event
+   */
+  #isHeldApart(event) {
+    return this.claims.holdOn(event) !== undefined && this.order.seatsOf(event) === 0;
+  }
+
+  /**
+   * book takes seats: in a swap, into the order if one is open or is to begin, and else at once.
    * @param {EventKey} event
    * @param {import('../common/types.js').Party} [party] if there was a choice
    */
-  async book(event, party) {
+  async book(event, party, collects = false) {
+    const isForOrder = (collects || this.order.isOpen) && !this.#isHeldApart(event);
     const {swapping: old, customer} = this;
     const {eventType, eventID} = event;
     const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
@@ -198,6 +259,8 @@ export class EventsView {
         oldEventType: old.eventType,
         category: party?.category,
       });
+    } else if (isForOrder) {
+      await this.order.add(event, party);
     } else {
       await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', {eventType, eventID, ...party});
     }
@@ -207,6 +270,8 @@ export class EventsView {
     const isMissed = this.action.state === 'refused' && offeredAfter.includes(code) && !mayChooseAgain;
     if (isMissed && customer === this.customer) {
       this.#offerAnother(wanted, code);
+    } else if (isForOrder && !old) {
+      catchFocus(`.ev button[value="${this.askedAt}"]`);
     } else if (party) {
       catchFocus('.bookings h2');
     }
@@ -224,8 +289,9 @@ export class EventsView {
    * @param {string} method
    * @param {string} path below the customer's
    * @param {object} [body]
+   * @param {() => import('../common/action.js').Words} [then] runs once the view shows the effect, and names that
    */
-  send(doing, method, path, body) {
+  send(doing, method, path, body, then) {
     const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
     this.nextFree.miss = undefined;
     return this.action.send({
@@ -237,7 +303,8 @@ export class EventsView {
         this.dropIntentions();
         this.listing.events.refresh();
         await this.schedule.refresh();
-        return {title: 'Done.', text: path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`};
+        const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
+        return then?.() ?? {title: 'Done.', text};
       },
     });
   }
@@ -268,8 +335,17 @@ export class EventsView {
    * @param {Captioned} event
    */
   needsShop(event) {
-    const isPaid = event.paid || this.schedule.value?.paid.includes(keyOf(event));
+    const isPaid = event.paid || this.termsOf(event).paid;
     return Boolean(isPaid) && !this.session.actsForOthers;
+  }
+
+  /**
+   * termsOf returns the terms of an event of which the customer has seats, as far as they are known.
+   * @param {EventKey} event
+   * @returns {Terms}
+   */
+  termsOf(event) {
+    return this.schedule.value?.terms[keyOf(event)] ?? {};
   }
 
   /**
@@ -317,6 +393,10 @@ export class EventsView {
   }
 
   render() {
+    if (this.tickets.areShown) {
+      return this.tickets.render([outcome(this.action), this.news.render()]);
+    }
+
     const {actsForOthers} = this.session;
     const {state, failure} = this.action;
     const {miss} = this.nextFree;
@@ -327,7 +407,7 @@ export class EventsView {
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
     const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
     const listing = this.listing.render((event) => ({
-      button: this.#rowButton(event),
+      button: choicesFor(this, event),
       standing: this.claims.standing(event),
       below: [this.claims.question(event, 'row'), keyOf(event) === this.askedAt && answer],
     }));
@@ -339,6 +419,7 @@ export class EventsView {
       ${this.swapping && this.#swapBar(this.swapping)}
       <div class="two">
         <div class="side">
+          ${this.order.render()}
           ${this.claims.renderHolds()}
           ${this.customer ? bookingsOf(this) : !actsForOthers && this.#cannotBook()}
           ${this.claims.renderWaits()}
@@ -348,10 +429,18 @@ export class EventsView {
       <div class="outcome">
         ${!hasRow && answer}
         <div class="${isEvident && 'gone'}">${state !== 'refused' && outcome(this.action)}</div>
+        ${this.order.renderBar()}
       </div>`;
   }
 
   #cannotBook() {
+    if (this.session.isStranger) {
+      return html`
+        <section class="invitation">
+          <p>Sign in to book seats and to see your tickets. You come back to this place.</p>
+          <p><button class="main" data-do="signIn">Sign in</button></p>
+        </section>`;
+    }
     return this.session.role === 'door' ?
       html`<p>A door sees the events here. It checks tickets in under <a href="#door">Door</a>.</p>` :
       html`<p><a href="#who">Say who you are</a> to book.</p>`;
@@ -382,61 +471,4 @@ export class EventsView {
         <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
       </div>`;
   }
-
-  /** @param {import('../common/types.js').Listed} event */
-  #rowButton(event) {
-    if (this.schedule.state === 'loading') {
-      return false; // there is no customer, or the seat may be the customer's already
-    }
-    if (this.bookingOf(event)) {
-      return html`<span class="yours">${this.bookingFor ? 'Booked' : 'Yours'}</span>`;
-    }
-
-    if (this.claims.waitOn(event)) {
-      return html`<span class="options">${this.claims.leaveButton(event, 'row')}</span>`;
-    }
-
-    const hold = this.claims.holdOn(event);
-    const obstacle = this.#obstacle(event, hold);
-    if (obstacle) {
-      return shut(obstacle);
-    }
-
-    const hasSeat = Boolean(hold) || fits(event, this.seatsWanted);
-    if (hasSeat && this.needsShop(event)) {
-      const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
-      const join = mayNotFit && this.mayWaitFor(event) && this.claims.joinButton(event);
-      return html`<span class="options">${shut('Sold by the shop')}${join}</span>`;
-    }
-
-    const take = this.swapping ? 'Swap to this' : 'Book';
-    const words = hasSeat ? take : 'Next free';
-    const button = html`
-      <button data-do="${hasSeat ? 'book' : 'next'}" value="${keyOf(event)}" ${blockedIf(this.action.busy)}
-        aria-label="${words}: ${this.label(event)}">${words}</button>`;
-
-    const mayWait = !hasSeat && this.mayWaitFor(event);
-    return mayWait ? html`<span class="options">${this.claims.joinButton(event)}${button}</span>` : button;
-  }
-
-  /**
-   * obstacle says why the row of an event offers nothing, if that is so.
-   * @param {Event} event
-   * @param {import('../common/types.js').Hold} [hold]
-   */
-  #obstacle(event, hold) {
-    const {seatsPerCustomer = 1} = event;
-    if (hold?.orderID) {
-      return 'In an order';
-    }
-    if (this.seatsWanted > seatsPerCustomer) {
-      return `At most ${count(seatsPerCustomer, 'seat')} each`;
-    }
-    return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[this.salesOf(event)];
-  }
-}
-
-/** @param {string} reason stands in place of a button */
-function shut(reason) {
-  return html`<span class="shut">${reason}</span>`;
 }

@@ -26,8 +26,8 @@ export function allowance(session, customer, month, seats) {
     return html`<div class="away"><p class="small">Events outside ${home} cannot be booked.</p></div>`;
   }
 
-  const isAway = (/** @type {import('../common/types.js').Captioned} */ seat) => cityOf(seat.eventID) !== cityOf(customer);
-  const used = new Set(seats.filter((seat) => isAway(seat) && dateOf(seat).startsWith(month)).map(keyOf)).size;
+  const away = seats.filter(({eventID}) => cityOf(eventID) !== cityOf(customer));
+  const used = new Set(away.filter((seat) => dateOf(seat).startsWith(month)).map(keyOf)).size;
   const meter = limit > mostPips ?
     html`<progress max="${limit}" value="${used}"></progress>` :
     Array.from({length: limit}, (_, index) => html`<i class="${index < used && 'on'}"></i>`);

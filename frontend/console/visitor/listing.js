@@ -1,24 +1,31 @@
-// The events of a month as customers search them.
+// The programme: the events of a month as customers search them, a page at a time.
 
-import {readEvents} from '../common/browse.js';
-import {about, caption, demand, nounOf} from '../common/captions.js';
-import {firstDayFrom, hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
+import {nounOf} from '../common/captions.js';
+import {firstDayFrom, slotOf} from '../common/dates.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {loaded, note, pastTag} from '../common/parts.js';
+import {loaded, note} from '../common/parts.js';
+import {row} from './row.js';
 import {freeIn} from '../common/seats.js';
 import {pause} from '../common/time.js';
-import {canHaveEvents, count, day, daysOf, defaultTypes, keyOf, monthName, monthOffset, slots, today} from '../common/words.js';
+import {
+  canHaveEvents, count, day, daysOf, defaultTypes, monthName, monthOffset, slots, today,
+} from '../common/words.js';
+
+/** pageSize is how many events are shown, and asked for, at a time. */
+const pageSize = 100;
+
+/** monthSize replaces it below level 3, where a day has at most nine events in a city. */
+const monthSize = 1000;
 
 /** typingPause is how many milliseconds after a key the search follows. */
 const typingPause = 200;
 
 /** @typedef {import('../common/types.js').EventPage} EventPage */
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {(event: Listed) => {button: unknown, standing: unknown, below: unknown}} Extras What a view adds. */
-
-const moreButton = html`<p><button data-do="more">Show more events</button></p>`;
+/** @typedef {(event: Listed) => import('./row.js').Extras} Extras */
+/** @typedef {Pick<Listing, 'filter' | 'search' | 'showsEarlierDays' | 'firstDay' | 'cursors'>} Position */
 
 const thisMonth = () => today().slice(0, 7);
 
@@ -28,42 +35,76 @@ export class Listing {
   /** search is a part of a title or venue. It looks beyond the month. */
   search = '';
   showsEarlierDays = false;
-  pages = 1;
+  /** firstDay is the day to which the user has jumped, if any. */
+  firstDay = '';
+  /** @type {string[]} where each page after the first begins, up to the one that is shown */
+  cursors = [];
 
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
   /** @type {Load<Record<string, string>, EventPage>} */
-  events = new Load(() => this.#query(), (query, signal) => readEvents(this.session.api, query, signal, this.pages));
+  events = new Load(() => this.#query(), (query, signal) => this.#loadPage(query, signal));
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     filter: (control) => {
       this.filter[control.name] = control.value;
-      this.pages = 1;
+      this.#beginAt('');
     },
     search: async (form) => {
       await pause(typingPause);
-      this.search = String(new FormData(form).get('q')).replaceAll('\t', ' ').trim();
-      this.pages = 1;
+      const search = String(new FormData(form).get('q')).replaceAll('\t', ' ').trim();
+      if (search !== this.search) {
+        this.search = search;
+        this.#beginAt('');
+      }
     },
     clear: () => {
       this.search = '';
+      this.#beginAt('');
       focusOn('#search');
       /** @type {HTMLFormElement | null} */ (document.querySelector('form.search'))?.reset();
     },
     earlier: () => {
       this.showsEarlierDays = !this.showsEarlierDays;
+      this.#beginAt('');
     },
-    more: () => {
-      this.pages++;
-      return this.events.refresh();
+    laterPage: (button) => {
+      this.cursors.push(button.value);
+      toTop();
     },
-    day: (button) => document.getElementById(button.value)?.scrollIntoView({behavior: 'smooth'}),
+    earlierPage: () => {
+      if (this.cursors.pop() === undefined) {
+        this.firstDay = '';
+      }
+      toTop();
+    },
+    day: ({value: date}) => {
+      if (this.#daysBegun().includes(date)) {
+        document.getElementById(date)?.scrollIntoView({behavior: 'smooth'});
+      } else {
+        this.#beginAt(date);
+      }
+    },
   };
 
-  /** @param {import('../common/session.js').Session} session */
-  constructor(session) {
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {() => boolean} isShown
+   */
+  constructor(session, isShown) {
     this.session = session;
+    this.isShown = isShown;
+  }
+
+  /** @returns {Position} */
+  get position() {
+    const {filter, search, showsEarlierDays, firstDay, cursors} = this;
+    return {filter, search, showsEarlierDays, firstDay, cursors};
+  }
+
+  set position(position) {
+    Object.assign(this, position);
   }
 
   /** @returns {string} */
@@ -74,15 +115,35 @@ export class Listing {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.opening.once(signal);
-    this.events.watch(400, signal);
+    this.events.watch(this.session.isKnown ? 400 : 2000, signal); // strangers at one address share a bounded rate
   }
 
   /** @param {Extras} extras */
   render(extras) {
-    const events = () => loaded(this.events, 'the events', (page) => {
-      return this.search ? this.#found(page, extras) : this.#days(page, extras);
-    });
+    const events = () => html`
+      ${!this.search && this.#strip()}
+      <div id="programme" tabindex="-1" data-key="programme">
+        ${loaded(this.events, 'the events', (page) => this.#page(page, extras))}
+      </div>`;
     return html`${this.#question()}${this.#searchField()}${loaded(this.opening, 'the events', events)}`;
+  }
+
+  /** @param {string} date empty for the first one that is listed */
+  #beginAt(date) {
+    this.firstDay = date > this.#dates()[0] ? date : '';
+    this.cursors = [];
+  }
+
+  /**
+   * @param {Record<string, string>} query
+   * @param {AbortSignal} signal
+   * @returns {Promise<EventPage>}
+   */
+  async #loadPage(query, signal) {
+    const {api, registry, hasCatalogue} = this.session;
+    const limit = registry.value && !hasCatalogue ? monthSize : pageSize;
+    const {events, next} = await api.get('/v1/events', {...query, limit}, signal);
+    return {events, next};
   }
 
   /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
@@ -105,18 +166,26 @@ export class Listing {
   /** @returns {Record<string, string> | undefined} */
   #query() {
     const {eventType, city, available} = this.filter;
-    const dates = this.#dates();
-
-    /** @type {Record<string, string>} */
-    const range = this.search ?
-      {q: this.search, from: this.#searchFrom()} :
-      {from: dates[0], until: dates[dates.length - 1]};
-    return this.opening.value && {eventType, city, available, ...range};
+    const range = {from: this.#from(), until: this.search ? '' : this.#dates().slice(-1)[0]};
+    const query = {eventType, city, available, q: this.search, ...range, after: this.cursors.at(-1) ?? ''};
+    return this.opening.value && this.isShown() ? query : undefined;
   }
 
-  /** searchFrom returns today, or the first day that was listed if the user has been looking back. */
-  #searchFrom() {
-    return [today(), this.#dates()[0]].sort()[0];
+  /** from returns the first day of the list. A search begins today, unless the user has been looking back. */
+  #from() {
+    const [first] = this.#dates();
+    return this.search ? [today(), first].sort()[0] : [first, this.firstDay].sort()[1];
+  }
+
+  /** daysBegun returns the days that begin on the page, with or without events. */
+  #daysBegun() {
+    const page = this.events.value;
+    const days = [...groupByDay(page?.events ?? [], this.#from()).keys()];
+    const isAfterBegin = (/** @type {string} */ date) => {
+      return this.cursors.length > 0 ? date > days[0] : date >= this.#from();
+    };
+    const isBeforeEnd = (/** @type {string} */ date) => !page?.next || date <= days[days.length - 1];
+    return page ? this.#dates().filter(isAfterBegin).filter(isBeforeEnd) : [];
   }
 
   #question() {
@@ -165,38 +234,46 @@ export class Listing {
       </select>`;
   }
 
-  /**
-   * @param {EventPage} page
-   * @param {Extras} extras
-   */
-  #days({events, next}, extras) {
-    // The days after an incomplete list are left out, because they would look empty.
-    const byDay = groupByDay(events, this.#dates()[0]);
-    const last = [...byDay.keys()].at(-1) ?? '';
-    const dates = this.#dates().filter((date) => !next || date <= last);
-    const days = dates.map((date) => ({date, all: byDay.get(date) ?? []}));
-    return html`
-      <nav class="days" aria-label="Days of ${monthName(this.month)}">${days.map(dayButton)}</nav>
-      ${events.length === 0 && this.#nothing()}
-      ${days.filter(({all}) => all.length > 0).map((one) => this.#day(one, extras))}
-      ${next && moreButton}`;
+  /** strip has a button for each day. Only a day that is wholly on the page can be said to be empty or full. */
+  #strip() {
+    const page = this.events.value;
+    const byDay = groupByDay(page?.events ?? [], this.#from());
+    const unfinished = page?.next && [...byDay.keys()].at(-1);
+    const whole = this.#daysBegun().filter((date) => date !== unfinished);
+
+    const buttons = this.#dates().map((date) => dayButton(date, byDay.get(date) ?? [], whole.includes(date)));
+    return html`<nav class="days" data-key="days" aria-label="Days of ${monthName(this.month)}">${buttons}</nav>`;
   }
 
   /**
    * @param {EventPage} page
    * @param {Extras} extras
    */
-  #found({events, next}, extras) {
-    const first = this.#searchFrom();
+  #page(page, extras) {
+    const {events, next} = page;
+    const isFirst = this.cursors.length === 0;
+    const earlier = (!isFirst || this.firstDay) && html`
+      <button data-do="earlierPage">${isFirst ? `Begin at ${day(this.#dates()[0])}` : 'Show earlier events'}</button>`;
+    const later = next && html`<button data-do="laterPage" value="${next}">Show later events</button>`;
+
+    return html`
+      ${this.search ? this.#found(page) : events.length === 0 && this.#nothing()}
+      ${earlier && html`<p class="turn" data-key="before">${earlier}</p>`}
+      ${[...groupByDay(events, this.#from())].map(([date, all]) => this.#day({date, all}, extras))}
+      ${later && html`<p class="turn" data-key="after">${later}</p>`}`;
+  }
+
+  /** @param {EventPage} page */
+  #found({events, next}) {
+    const first = this.#from();
     const from = first === today() ? 'today' : monthName(first.slice(0, 7));
     const number = events.length === 0 ? 'No event' : `${next ? 'More than ' : ''}${count(events.length, 'event')}`;
+    const words = this.cursors.length > 0 ? `Page ${this.cursors.length + 1} of the events` : number;
     return html`
       <p class="found" data-key="found">
-        <span role="status">${number} with that in title or venue, from ${from} on.</span>
+        <span role="status">${words} with that in title or venue, from ${from} on.</span>
         <button class="quiet" data-do="clear">Clear the search</button>
-      </p>
-      ${[...groupByDay(events, first)].map(([date, all]) => this.#day({date, all}, extras))}
-      ${next && moreButton}`;
+      </p>`;
   }
 
   /**
@@ -207,13 +284,13 @@ export class Listing {
     return html`
       <section class="day" id="${date}" data-key="${date}">
         <h2>${day(date)}${this.search && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
-        <div>${all.map((event) => this.#row(event, date, extras))}</div>
+        <div>${all.map((event) => row(this.session, event, date, extras(event)))}</div>
       </section>`;
   }
 
   #nothing() {
     const pastMonth = this.opening.value?.pastMonth;
-    const part = this.#dates()[0].endsWith('-01') ? '' : 'the rest of ';
+    const part = this.#from().endsWith('-01') && this.cursors.length === 0 ? '' : 'the rest of ';
     return note({
       key: 'nothing',
       title: `There are no such events in ${part}${monthName(this.month)}.`,
@@ -222,40 +299,12 @@ export class Listing {
         <button data-do="filter" name="month" value="${pastMonth}">Look back at ${monthName(pastMonth)}</button>`,
     });
   }
+}
 
-  /**
-   * @param {Listed} event
-   * @param {string} date under which it is listed
-   * @param {Extras} extras
-   */
-  #row(event, date, extras) {
-    const {eventID, eventType, city, title, booked, held = 0} = event;
-    const available = freeIn(event);
-    const capacity = booked + held + available; // categories may leave some seats unsold
-    const {button, standing, below} = extras(event);
-    const label = this.session.typeLabel(eventType);
-    const type = title ? label : html`<b>${label}</b>`;
-    const time = timeOf(event);
-    const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
-    const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
-    return html`
-      <div class="ev ${!available && 'full'} ${isPast(event) && 'past'}" data-key="${keyOf(event)}">
-        ${caption(event)}
-        <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
-        <span class="what">
-          <span>${type}, ${this.session.cityName(city)} ${pastTag(event)}${days}</span>
-          <span class="id">${eventID}</span>
-        </span>
-        <span class="seats">
-          <span>${available ? free : html`<b>Full</b>, ${count(capacity, 'seat')}`}</span>
-          <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
-          ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
-        </span>
-        ${about(event, this.session.api.clock.now())}
-        ${button || html`<span></span>`}
-      </div>
-      ${below}`;
-  }
+/** toTop leads to the beginning of the next page, since the button that was pressed goes with this one. */
+function toTop() {
+  focusOn('#programme');
+  scrollTo(0, 0);
 }
 
 /**
@@ -275,22 +324,26 @@ function groupByDay(events, from) {
   return days;
 }
 
-/** @param {{date: string, all: Listed[]}} day */
-function dayButton({date, all}) {
+/**
+ * @param {string} date
+ * @param {Listed[]} all its events on the page
+ * @param {boolean} isWhole the day has no others
+ */
+function dayButton(date, all, isWhole) {
   const marks = slots.map((_, slot) => {
     const here = all.filter((event) => slotOf(event) === slot);
-    return html`<i class="${here.length === 0 ? 'none' : here.every((event) => !freeIn(event)) && 'full'}"></i>`;
+    if (here.some(freeIn)) {
+      return 'free';
+    }
+    const known = here.length === 0 ? 'none' : 'full';
+    return isWhole ? known : 'unknown';
   });
-  return html`
-    <button data-key="${date}" data-do="day" value="${date}" aria-label="${day(date)}, ${count(all.length, 'event')}"
-      ${all.length === 0 && html`disabled`}>
-      <u>${day(date).slice(0, 2)}</u>${Number(date.slice(8))}
-      ${marks}
-    </button>`;
-}
+  const label = isWhole ? `${day(date)}, ${count(all.length, 'event')}` : day(date);
 
-/** @param {number} slot */
-function slotIcon(slot) {
-  return html`<svg viewBox="0 0 25 12" aria-hidden="true">${slots.map((_, index) => html`
-    <rect x="${index * 9}" y="${index === slot ? 0 : 10}" width="7" height="${index === slot ? 12 : 2}"/>`)}</svg>`;
+  return html`
+    <button data-key="${date}" data-do="day" value="${date}" aria-label="${label}"
+      ${isWhole && all.length === 0 && html`disabled`}>
+      <u>${day(date).slice(0, 2)}</u>${Number(date.slice(8))}
+      ${marks.map((mark) => html`<i class="${mark}"></i>`)}
+    </button>`;
 }

@@ -1,6 +1,6 @@
 // The notices of the customer who is signed in: live, and from the time away.
 
-import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
+import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
 import {dateOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {readChanges} from '../common/feed.js';
@@ -112,7 +112,7 @@ export class News {
    * @param {AbortSignal} signal
    */
   async #findCaptions(notices, signal) {
-    for (const event of notices.flatMap((notice) => [notice.event, notice.target ?? notice.event])) {
+    for (const event of notices.flatMap((notice) => [notice.event, notice.target ?? [], notice.others ?? []].flat())) {
       if (this.#captions.has(keyOf(event))) {
         continue;
       }
@@ -201,14 +201,13 @@ export class News {
   }
 
   /** @param {Notice} notice */
-  #subject({event, target, former}) {
+  #subject({event, others = [], target, former}) {
     const known = (/** @type {Captioned} */ one) => ({...this.#captions.get(keyOf(one)), ...one});
     const label = (/** @type {Captioned} */ one) => labelOf(this.session, known(one));
 
     if (former) {
-      const name = [titleOf(known(event)), kindOf(this.session, event)].filter(Boolean).join(', ');
-      return `${name}. Now: ${appointment(event)}. Before: ${appointment(former)}`;
+      return `${subjectOf(this.session, known(event))}. Now: ${appointment(event)}. Before: ${appointment(former)}`;
     }
-    return target ? `From ${label(event)} to ${label(target)}` : label(event);
+    return target ? `From ${label(event)} to ${label(target)}` : [event, ...others].map(label).join('; ');
   }
 }

@@ -65,7 +65,8 @@ export class NextFree {
 
   /** @param {Miss} miss */
   render(miss) {
-    const {askedAt, swapping, action} = this.view;
+    const {askedAt, swapping, action, order} = this.view;
+    const verb = order.isOpen ? 'Add' : 'Book';
     const {title, advice} = this.#refusal(miss);
     const next = this.offer.value?.next;
     const name = next && [next.title, whenBeside(next, miss.event)].filter(Boolean).join(', ');
@@ -73,7 +74,7 @@ export class NextFree {
     const buttons = html`
       ${next && html`
         <button class="main" data-key="offer" data-do="book" data-from="${askedAt}" value="${keyOf(next)}"
-          ${blockedIf(action.busy)}>${swapping ? 'Swap to' : 'Book'} ${name}</button>`}
+          ${blockedIf(action.busy)}>${swapping ? 'Swap to' : verb} ${name}</button>`}
       <button class="quiet" data-do="dismiss" value="${askedAt}" autofocus>Leave it</button>`;
     return note({key: keyOf(miss.event), title, text: [advice, ' ', this.#finding(miss)], refused: true, buttons});
   }

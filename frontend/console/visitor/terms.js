@@ -1,4 +1,4 @@
-// Which of a customer's events are paid. A schedule does not say so, and the listing has only one month.
+// The terms of sale of a customer's events. A schedule does not have them, and the listing has only one page.
 
 import {Failure, asFailure} from '../common/failure.js';
 import {keyOf} from '../common/words.js';
@@ -7,9 +7,10 @@ import {keyOf} from '../common/words.js';
 const lifetime = 60_000;
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
+/** @typedef {{paid?: boolean, seatsPerCustomer?: number}} Terms */
 
-export class PaidEvents {
-  /** @type {Map<string, {paid: boolean, learned: number}>} by key */
+export class KnownTerms {
+  /** @type {Map<string, {terms: Terms, learned: number}>} by key */
   #known = new Map();
 
   /** @param {import('../common/api.js').Api} api */
@@ -18,22 +19,23 @@ export class PaidEvents {
   }
 
   /**
-   * among returns the keys of those events that are paid. If a look-up fails, the cluster's refusal has to tell.
+   * of returns the terms of events by their keys. If a look-up fails, the cluster's refusal has to tell.
    * @param {EventKey[]} events
    * @param {import('../common/types.js').Event[]} listed need no look-up
    * @param {AbortSignal} signal
+   * @returns {Promise<Record<string, Terms | undefined>>}
    */
-  async among(events, listed, signal) {
+  async of(events, listed, signal) {
     const wanted = new Map(events.map((event) => [keyOf(event), event]));
     for (const event of listed.filter((one) => wanted.has(keyOf(one)))) {
-      this.#learn(event, event.paid);
+      this.#learn(event, event);
     }
 
     const isOld = (/** @type {EventKey} */ event) => {
       return performance.now() - (this.#known.get(keyOf(event))?.learned ?? -Infinity) > lifetime;
     };
     await Promise.all([...wanted.values()].filter(isOld).map((event) => this.#lookUp(event, signal)));
-    return [...wanted.keys()].filter((key) => this.#known.get(key)?.paid);
+    return Object.fromEntries([...wanted.keys()].map((key) => [key, this.#known.get(key)?.terms]));
   }
 
   /**
@@ -43,12 +45,15 @@ export class PaidEvents {
   async #lookUp({eventType, eventID}, signal) {
     const page = await this.api.get('/v1/events', {eventType, eventID}, signal).catch(asFailure);
     if (!(page instanceof Failure)) {
-      this.#learn({eventType, eventID}, page.events[0]?.paid);
+      this.#learn({eventType, eventID}, page.events[0] ?? {});
     }
   }
 
-  /** @param {EventKey} event */
-  #learn(event, paid = false) {
-    this.#known.set(keyOf(event), {paid, learned: performance.now()});
+  /**
+   * @param {EventKey} event
+   * @param {Terms} terms
+   */
+  #learn(event, {paid, seatsPerCustomer}) {
+    this.#known.set(keyOf(event), {terms: {paid, seatsPerCustomer}, learned: performance.now()});
   }
 }

@@ -1,0 +1,123 @@
+// The buttons of a row: what the user can do about an event, or why nothing.
+
+import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
+import {fits, roomsOf} from '../common/seats.js';
+import {count, keyOf} from '../common/words.js';
+
+/** @typedef {import('./events.js').EventsView} EventsView */
+/** @typedef {import('../common/types.js').Listed} Listed */
+
+/**
+ * @param {EventsView} view
+ * @param {Listed} event
+ */
+export function choicesFor(view, event) {
+  const {claims, order, session} = view;
+  if (view.schedule.state === 'loading' && !session.isStranger) {
+    return false; // there is no customer, or the seat may be the customer's already
+  }
+  if (order.seatsOf(event) > 0 && !view.swapping) {
+    const hasRoom = order.roomFor(event) > 0 && fits(event, 1) && !view.needsShop(event);
+    return options(
+      button(view, event, 'takeOut', 'Take out', hasRoom), hasRoom && button(view, event, 'collect', 'Add more'));
+  }
+  if (view.bookingOf(event)) {
+    return html`<span class="yours">${view.bookingFor ? 'Booked' : 'Yours'}</span>`;
+  }
+  if (claims.waitOn(event)) {
+    return options(claims.leaveButton(event, 'row'));
+  }
+
+  const hold = claims.holdOn(event);
+  const obstacle = obstacleTo(view, event, hold);
+  if (obstacle) {
+    return shut(obstacle);
+  }
+
+  const hasSeat = Boolean(hold) || fits(event, view.seatsWanted);
+  if (session.isStranger) {
+    return forStranger(view, event, hasSeat);
+  }
+  if (!hasSeat) {
+    const next = button(view, event, 'next', 'Next free');
+    return view.mayWaitFor(event) ? options(claims.joinButton(event), next) : next;
+  }
+  if (view.needsShop(event)) {
+    const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
+    return options(shut('Sold by the shop'), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
+  }
+  return waysToBook(view, event);
+}
+
+/**
+ * waysToBook has the buttons for an event that has room.
+ * @param {EventsView} view
+ * @param {Listed} event
+ */
+function waysToBook(view, event) {
+  if (view.swapping) {
+    return button(view, event, 'book', 'Swap to this');
+  }
+  if (view.claims.holdOn(event) || !view.session.hasCatalogue) {
+    return button(view, event, 'book', 'Book');
+  }
+  if (view.chooser.isNeeded(event)) {
+    return options(button(view, event, 'book', 'Choose seats'));
+  }
+
+  const {isOpen} = view.order;
+  const collect = button(view, event, 'collect', 'Add to order', !isOpen);
+  return options(collect, !isOpen && button(view, event, 'book', 'Book'));
+}
+
+/**
+ * @param {EventsView} view
+ * @param {Listed} event
+ * @param {boolean} hasSeat
+ */
+function forStranger(view, event, hasSeat) {
+  if (!hasSeat) {
+    return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to wait'));
+  }
+  return options(event.paid ? shut('Sold by the shop') : button(view, event, 'signIn', 'Sign in to book'));
+}
+
+/**
+ * obstacleTo says why the row of an event offers nothing, if that is so.
+ * @param {EventsView} view
+ * @param {Listed} event
+ * @param {import('../common/types.js').Hold} [hold]
+ */
+function obstacleTo(view, event, hold) {
+  const {seatsPerCustomer = 1} = event;
+  if (hold?.orderID) {
+    return 'In an order';
+  }
+  if (view.seatsWanted > seatsPerCustomer) {
+    return `At most ${count(seatsPerCustomer, 'seat')} each`;
+  }
+  return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[view.salesOf(event)];
+}
+
+/**
+ * @param {EventsView} view
+ * @param {Listed} event
+ * @param {string} name of its handler
+ * @param {string} words
+ */
+function button(view, event, name, words, isQuiet = false) {
+  return html`
+    <button ${isQuiet && html`class="quiet"`} data-do="${name}" value="${keyOf(event)}" ${blockedIf(view.action.busy)}
+      aria-label="${words}: ${view.label(event)}">${words}</button>`;
+}
+
+/** @param {unknown[]} parts */
+function options(...parts) {
+  return html`<span class="options">${parts}</span>`;
+}
+
+/** @param {string} reason stands in place of a button */
+function shut(reason) {
+  return html`<span class="shut">${reason}</span>`;
+}

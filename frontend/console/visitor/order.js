@@ -1,0 +1,254 @@
+// The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
+
+import {catchFocus, focusOn} from '../common/input.js';
+import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
+import {aSeat, merged, seatsIn} from '../common/seats.js';
+import {count, keyOf} from '../common/words.js';
+import {summary} from './summary.js';
+
+/** prefix begins the IDs of the console's orders. Other held orders are in a shop's checkout, and are not edited. */
+const prefix = 'console-';
+
+/** holdSeconds is how long an order is held after each change. */
+const holdSeconds = 600;
+
+/** lateSeconds is the time left from which the page offers more. */
+const lateSeconds = 180;
+
+/** @typedef {import('../common/types.js').EventKey} EventKey */
+/** @typedef {import('../common/types.js').Hold} Hold */
+/** @typedef {import('../common/types.js').Item} Item */
+
+/**
+ * isOfConsole reports whether seats are in an order that was collected here.
+ * @param {import('../common/types.js').Party} party
+ */
+export function isOfConsole({orderID = ''}) {
+  return orderID.startsWith(prefix);
+}
+
+export class Order {
+  /** nextID stays until an order has it, so that a request with an unknown outcome cannot begin two. */
+  #nextID = newID();
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    oneMore: (button) => this.#change(button.value, 1),
+    oneFewer: (button) => this.#change(button.value, -1),
+    removeItem: (button) => this.#change(button.value, -Infinity),
+    takeOut: (button) => this.#takeOut(button.value),
+    extend: () => this.#sendFromSide('Holding the order longer', this.holds),
+    dropOrder: () => this.#sendFromSide('Releasing the order', []),
+    confirmOrder: () => this.#book(),
+    toOrder: () => {
+      document.querySelector('.order')?.scrollIntoView();
+      focusOn('.order h2');
+    },
+  };
+
+  /** @param {import('./events.js').EventsView} view */
+  constructor(view) {
+    this.view = view;
+  }
+
+  /** @returns {Hold[]} one for each event and category */
+  get holds() {
+    const {holds} = this.view.claims;
+    const id = holds.find(isOfConsole)?.orderID;
+    return id ? holds.filter(({orderID}) => orderID === id) : [];
+  }
+
+  get isOpen() {
+    return this.holds.length > 0;
+  }
+
+  /**
+   * learn takes the seats that the cluster has. An ID that was used is never used again: its order may be booked by
+   * then, and a request would exchange its seats.
+   * @param {import('../common/types.js').Party[]} seats held or booked
+   */
+  learn(seats) {
+    if (seats.some(({orderID}) => orderID === this.#nextID)) {
+      this.#nextID = newID();
+    }
+  }
+
+  /**
+   * seatsOf returns how many seats of an event the order has.
+   * @param {EventKey} event
+   */
+  seatsOf(event) {
+    return seatsIn(this.holds.filter((hold) => keyOf(hold) === keyOf(event)));
+  }
+
+  /**
+   * roomFor returns how many more seats of an event one customer may have.
+   * @param {import('../common/types.js').Captioned} event
+   */
+  roomFor(event) {
+    const {seatsPerCustomer = 1} = {...this.view.termsOf(event), ...event};
+    const held = this.view.claims.holds.filter((hold) => keyOf(hold) === keyOf(event));
+    const booking = this.view.bookingOf(event);
+    return seatsPerCustomer - seatsIn(booking ? [booking, ...held] : held);
+  }
+
+  /**
+   * add holds more seats, and begins an order if there is none.
+   * @param {EventKey} event
+   * @param {import('../common/types.js').Party} [party] if there was a choice
+   */
+  add(event, party) {
+    const items = merged([...this.holds, {...event, ...party}], itemKey);
+    return this.#hold(`Adding ${this.view.label(event, party)} to the order`, items);
+  }
+
+  /**
+   * @param {string} key of an item
+   * @param {number} difference in seats
+   */
+  #change(key, difference) {
+    const item = this.holds.find((hold) => itemKey(hold) === key);
+    if (!item) {
+      return undefined;
+    }
+
+    const seats = Math.max(seatsIn([item]) + difference, 0);
+    const items = this.holds.map((hold) => hold === item ? {...hold, seats} : hold).filter((one) => one.seats !== 0);
+    const label = this.view.label(item, {category: item.category});
+    return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} of ${label}` : `Taking out ${label}`, items);
+  }
+
+  /** @param {string} key of an event */
+  async #takeOut(key) {
+    const taken = this.holds.find((hold) => keyOf(hold) === key);
+    if (taken) {
+      this.view.askedAt = key;
+      await this.#hold(`Taking out ${this.view.label(taken)}`, this.holds.filter((hold) => keyOf(hold) !== key));
+      catchFocus(`.ev button[value="${key}"]`);
+    }
+  }
+
+  /**
+   * @param {string} doing
+   * @param {Item[]} items
+   */
+  async #sendFromSide(doing, items) {
+    this.view.askedAt = '';
+    await this.#hold(doing, items);
+    catchFocus('.order h2, .bookings h2');
+  }
+
+  /**
+   * hold states what the order shall be. Without items it is released.
+   * @param {string} doing
+   * @param {Item[]} items
+   */
+  #hold(doing, items) {
+    return items.length > 0 ?
+      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}) :
+      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`);
+  }
+
+  async #book() {
+    const {holds, view} = this;
+    const showTickets = () => {
+      view.tickets.open(holds.map(keyOf));
+      return {title: 'The order is booked.'};
+    };
+
+    view.askedAt = '';
+    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, showTickets);
+  }
+
+  #path() {
+    return `orders/${encodeURIComponent(this.holds[0]?.orderID ?? this.#nextID)}`;
+  }
+
+  render() {
+    const {holds, view} = this;
+    if (holds.length === 0) {
+      return false;
+    }
+
+    const seats = seatsIn(holds);
+    const blocked = blockedIf(view.action.busy);
+    const isLate = view.claims.secondsLeft(holds[0]) < lateSeconds;
+    const book = holds.some((hold) => view.needsShop(hold)) ?
+      html`<span>Take out the paid events to book the rest.</span>` :
+      html`<button class="main" data-key="book" data-do="confirmOrder" ${blocked}>Book ${aSeat(seats)}</button>`;
+
+    return html`
+      <section class="order" data-key="order">
+        <div class="head">
+          <h2 tabindex="-1">${view.bookingFor ? `Order of ${view.bookingFor}` : 'Your order'}</h2>
+          <span class="soft">${count(seats, 'seat')}</span>
+        </div>
+        <ul class="claims">${holds.map((hold) => this.#item(hold))}</ul>
+        <p class="claim">Held: ${view.claims.timeLeft(holds[0])}</p>
+        <p class="small soft">
+          Then the seats go back on sale. Each change holds them for ${holdSeconds / 60} minutes
+          again${!view.session.actsForOthers && ', up to an hour in all'}.
+        </p>
+        <p class="row">
+          ${book}
+          ${isLate && html`<button data-key="extend" data-do="extend" ${blocked}>Hold it longer</button>`}
+          <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>Release the order</button>
+        </p>
+      </section>`;
+  }
+
+  /** @param {Hold} hold */
+  #item(hold) {
+    const {view} = this;
+    const {seats = 1, category} = hold;
+    const label = view.label(hold, {category});
+    const isFull = this.roomFor(hold) < 1;
+
+    const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
+      <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
+        ${blockedIf(view.action.busy || isAtEnd)}>${sign}</button>`;
+    const party = html`<b>${[count(seats, 'seat'), category].filter(Boolean).join(', ')}</b>`;
+    const steps = html`
+      ${step('oneFewer', 'One seat fewer', '−', seats === 1)}${party}${step('oneMore', 'One seat more', '+', isFull)}`;
+
+    return html`
+      <li data-key="${itemKey(hold)}">
+        ${summary(view.session, hold)}
+        ${view.needsShop(hold) && html`<p data-key="paid">Sold by the shop.</p>`}
+        <p class="steps" data-key="steps">
+          <span>${seats === 1 && isFull ? party : steps}</span>
+          <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Take out ${label}"
+            ${blockedIf(view.action.busy)}>Take out</button>
+        </p>
+      </li>`;
+  }
+
+  /** renderBar keeps the time on the screen wherever the customer has scrolled. */
+  renderBar() {
+    const {holds, view} = this;
+    return holds.length > 0 && html`
+      <div class="orderbar" data-key="orderbar">
+        <p><b>${count(seatsIn(holds), 'seat')} held</b> ${view.claims.timeLeft(holds[0])}</p>
+        <button data-do="toOrder">Go to the order</button>
+      </div>`;
+  }
+}
+
+function newID() {
+  const [random] = crypto.getRandomValues(new BigUint64Array(1));
+  return prefix + random.toString(36).slice(-8);
+}
+
+/** @param {Item} item */
+function itemKey(item) {
+  return `${keyOf(item)}/${item.category ?? ''}`;
+}
+
+/**
+ * plainItem returns the members that a request may have.
+ * @param {Item} item
+ */
+export function plainItem({eventType, eventID, seats, category}) {
+  return {eventType, eventID, seats, category};
+}

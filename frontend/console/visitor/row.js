@@ -1,0 +1,82 @@
+// One event of the programme.
+
+import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
+import {hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
+import {html} from '../common/markup.js';
+import {pastTag} from '../common/parts.js';
+import {freeIn} from '../common/seats.js';
+import {count, keyOf, slots} from '../common/words.js';
+
+/** @typedef {import('../common/session.js').Session} Session */
+/** @typedef {import('../common/types.js').Listed} Listed */
+/** @typedef {{button: unknown, standing: unknown, below: unknown}} Extras What a view adds to a row. */
+
+/**
+ * row shows what, when and where, and what is left.
+ * @param {Session} session
+ * @param {Listed} event
+ * @param {string} date under which it is listed
+ * @param {Extras} extras
+ */
+export function row(session, event, date, {button, standing, below}) {
+  const {booked, held = 0} = event;
+  const available = freeIn(event);
+  const capacity = booked + held + available; // categories may leave some seats unsold
+  const free = html`<b>${available.toLocaleString('en')} free</b> of ${capacity.toLocaleString('en')}`;
+  const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
+
+  return html`
+    <div class="ev ${isBilled(event) && 'billed'} ${!available && 'full'} ${isPast(event) && 'past'}"
+      data-key="${keyOf(event)}">
+      ${isBilled(event) ? byTitle(session, event, days) : byType(session, event, days)}
+      <span class="seats">
+        <span>${available ? free : html`<b>Full</b>, ${count(capacity, 'seat')}`}</span>
+        <progress max="${capacity}" value="${capacity - available}" aria-hidden="true"></progress>
+        ${standing || (demand(event) && html`<span class="small soft">${demand(event)}</span>`)}
+      </span>
+      ${about(event, session.api.clock.now())}
+      ${button || html`<span></span>`}
+    </div>
+    ${below}`;
+}
+
+/**
+ * @param {Session} session
+ * @param {Listed} event
+ * @param {unknown} days
+ */
+function byTitle(session, event, days) {
+  const {title, startTime, endTime} = event;
+  return html`
+    <span class="hour"><b>${startTime}</b>${endTime && html` <span class="small soft">to ${endTime}</span>`}</span>
+    <span class="what">
+      <b class="named"><bdi>${title}</bdi></b>
+      <span class="soft">${placeOf(session, event)} ${pastTag(event)}</span>
+      ${days}
+    </span>`;
+}
+
+/**
+ * @param {Session} session
+ * @param {Listed} event
+ * @param {unknown} days
+ */
+function byType(session, event, days) {
+  const label = session.typeLabel(event.eventType);
+  const type = event.title ? label : html`<b>${label}</b>`;
+  const time = timeOf(event);
+
+  return html`
+    ${caption(event)}
+    <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
+    <span class="what">
+      <span>${type}, ${session.cityName(event.city)} ${pastTag(event)}${days}</span>
+      <span class="id">${event.eventID}</span>
+    </span>`;
+}
+
+/** @param {number} slot */
+function slotIcon(slot) {
+  return html`<svg viewBox="0 0 25 12" aria-hidden="true">${slots.map((_, index) => html`
+    <rect x="${index * 9}" y="${index === slot ? 0 : 10}" width="7" height="${index === slot ? 12 : 2}"/>`)}</svg>`;
+}

@@ -1,0 +1,26 @@
+// An event in the lists of a customer's seats.
+
+import {caption, isBilled, kindOf, placeOf, timesOf} from '../common/captions.js';
+import {daysInFull} from '../common/dates.js';
+import {html} from '../common/markup.js';
+import {pastTag} from '../common/parts.js';
+
+/**
+ * summary says what, when and where.
+ * @param {import('../common/session.js').Session} session
+ * @param {import('../common/types.js').Captioned} event
+ */
+export function summary(session, event) {
+  if (isBilled(event)) {
+    const times = timesOf(event) && html`, <span class="times">${timesOf(event)}</span>`;
+    return html`
+      <p><b class="named"><bdi>${event.title}</bdi></b></p>
+      <p>${daysInFull(event)}${times} ${pastTag(event)}</p>
+      <p class="soft">${placeOf(session, event)}</p>`;
+  }
+
+  return html`
+    <p><b>${daysInFull(event)}</b> ${pastTag(event)}</p>
+    ${caption(event)}
+    <p>${kindOf(session, event)} <span class="id">${event.eventID}</span></p>`;
+}
