@@ -214,6 +214,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	other := p.sellCodes(talk(8), 1, "")[0]
 
 	w := p.open("TORM0001", 1400)
+	w.shows("Toronto") // the name of the first tab, which moves the others
 	w.click("Door")
 	w.shows("This day has no events.")
 	var asksTooMuch atomic.Bool
@@ -236,8 +237,9 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.has(10, ".candidates li")
 	w.clickOn(fmt.Sprintf("[data-do=choose][value=%q]", talk(7)))
 	w.shows("not today")
+	w.shows("0 of 2 in")
 	w.click("Add an event")
-	w.shows("at this door")
+	w.has(1, ".candidates .tag")
 	w.clickOn(fmt.Sprintf("[data-do=choose][value=%q]", talk(27)))
 	w.shows("0 of 4 in")
 
@@ -328,7 +330,7 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	// The view is left while the browser still asks for permission.
 	w.click("Door")
 	evaluate[bool](w, `allowed = new Promise((resolve) => { window.allow = resolve; }), true`)
-	w.click("Use the camera")
+	w.press("Use the camera")
 	w.click("Events")
 	w.has(0, "#code")
 	evaluate[bool](w, `allow(), true`)
@@ -336,7 +338,7 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 
 	w.click("Door")
 	evaluate[bool](w, `allowed = {then: (_, reject) => reject(new DOMException('', 'NotAllowedError'))}, true`)
-	w.click("Use the camera")
+	w.press("Use the camera")
 	w.shows("The browser does not allow it.")
 	w.scan(codes[1])
 	w.answers("Come in")
