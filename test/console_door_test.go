@@ -72,17 +72,6 @@ func (w *window) answers(texts ...string) {
 	}
 }
 
-// inspectDoor audits the view on a phone and on a wide screen, each light and dark.
-func (w *window) inspectDoor(view string) {
-	w.t.Helper()
-	for _, width := range []int64{380, 1400} {
-		for _, scheme := range []string{"dark", "light"} {
-			w.resize(width, scheme)
-			w.inspect("door-" + view + "-" + scheme)
-		}
-	}
-}
-
 // testPageDoor gets every answer, with the keyboard alone.
 func testPageDoor(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(3)
@@ -93,17 +82,17 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w := p.open("", 1400)
 	w.click("Who are you?")
 	w.click("Be a door")
-	w.inspectDoor("who")
+	w.inspectSchemes("door-who", "body")
 	w.click("Go on")
 	w.has(1, `.me [title="TORD:gate-1"]`)
 	w.press("Check in: A Midsummer Night's Dream, Sun 15 May 2033, 19:30, Main stage")
 	w.shows("1 of 2 in")
-	w.inspectDoor("ready")
+	w.inspectSchemes("door-ready", "body")
 
 	w.scan(" " + strings.ToLower(codes[0][:5]) + "-" + codes[0][5:10] + " " + codes[0][10:])
 	w.answers("Come in\n\nstalls")
 	w.shows("2 of 2 in")
-	w.inspectDoor("in")
+	w.inspectSchemes("door-in", "body")
 
 	w.scan(codes[0])
 	w.answers("Checked in at this door.")
@@ -114,7 +103,7 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.scan(codes[1])
 	w.answers("Checked in by TORD:gate-2.")
 	w.until(`/Already in since \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
-	w.inspectDoor("used")
+	w.inspectSchemes("door-used", "body")
 
 	w.scan(otherEvent)
 	w.answers("Not valid here\n\nThis ticket is for another event.")
@@ -122,7 +111,7 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.answers("There is no such ticket.")
 	w.scan("<b>")
 	w.answers("It has 3 characters, and a code has 26.")
-	w.inspectDoor("invalid")
+	w.inspectSchemes("door-invalid", "body")
 
 	w.press("Undo ticket 1")
 	w.answers("Undone")
@@ -155,7 +144,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.has(3, ".round .is-open")
 	release()
 	w.answers("Scanned 2 times. It lets one guest in.", "Not valid here", "Come in")
-	w.inspectDoor("round")
+	w.inspectSchemes("door-round", "body")
 
 	// The ticket is checked in, but the door does not hear of it. Later attempts are turned away unseen.
 	p.on(doorCheckIns, afterApplying(dropConnection))
@@ -165,7 +154,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.advance(2 * time.Minute)
 	w.has(1, ".round [data-do=retry]")
 	w.answers("That is not a refusal.")
-	w.inspectDoor("unknown")
+	w.inspectSchemes("door-unknown", "body")
 
 	// The next guest does not wait for that one, whose next scan still has the first key.
 	p.on(doorCheckIns, passOn)
@@ -226,7 +215,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.click("Later events")
 	w.shows("Talk 039")
 	w.has(20, ".candidates li")
-	w.inspectDoor("choice")
+	w.inspectSchemes("door-choice", "body")
 	w.click("Earlier events")
 	w.shows("Talk 000")
 
@@ -250,7 +239,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.scan(first[0])
 	w.answers("ticket 1 · TORC:alice · Talk 007")
 	w.shows("2 of 4 in")
-	w.inspectDoor("several")
+	w.inspectSchemes("door-several", "body")
 	w.click("Undo ticket 3")
 	w.shows("1 of 4 in")
 
@@ -304,7 +293,7 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	w.press("Use the camera")
 	w.showCamera(codes[0])
 	w.answers("Come in")
-	w.inspectDoor("camera")
+	w.inspectSchemes("door-camera", "body")
 
 	// A code counts once, however long it stays, and although it is lost for a moment.
 	w.advance(time.Minute)
