@@ -44,6 +44,10 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 
 	fact := new(cluster.Fact)
 	for i := range commands {
+		if i%prefetchedCommands == 0 {
+			m.prefetch(commands[i:])
+		}
+
 		command, result := &commands[i], &fact.Result
 		*result = dems.Result{Sequence: m.index}
 		result.Code = m.admit(command, max(len(results.Data()), len(applied.Facts)))

@@ -38,6 +38,7 @@ type Machine struct {
 	commands      []dems.Command    // zero memory for the next batch
 	results       []byte            // memory for the results of the next batch
 	encoded       []byte            // memory for the last request that had a key
+	prefetched    uint64            // has no meaning; the compiler would drop reads whose results nobody keeps
 }
 
 // Applied is the effect of one entry. The caller must not change Results, which the machine keeps.

@@ -1,0 +1,66 @@
+package packed
+
+// These methods bring memory into the processor's cache before it is needed. They only read. A Touch
+// returns a number without meaning, which the caller has to keep so that the compiler leaves the reads in.
+
+// Guesses appends the values that an index has under some hashes. It misses a few, and may add others. It
+// overwrites the hashes.
+func (t *Table[T]) Guesses(index *Index, hashes []uint64, dst []*T) []*T {
+	if index.count == 0 {
+		return dst
+	}
+
+	// Each loop is short, so the processor waits for several of its rounds at once.
+	for i, hash := range hashes {
+		hashes[i] = uint64(index.guess(hash))
+	}
+	for _, number := range hashes {
+		if value := t.Get(uint32(number)); value != nil {
+			dst = append(dst, value)
+		}
+	}
+	return dst
+}
+
+// guess returns the number in one of the first two slots of a search. The index must not be empty.
+func (x *Index) guess(hash uint64) uint32 {
+	wanted := slotOf(hash, 0)
+	p := x.partOf(wanted)
+	if len(p.slots) == 0 {
+		return 0
+	}
+
+	at := p.home(wanted)
+	found, next := p.slots[at], p.slots[p.next(at)]
+	if found>>32 != wanted>>32 { // compiles to a move without a branch
+		found = next
+	}
+	return uint32(found)
+}
+
+// Touch reads the memory of a small index, and the beginning of a large one.
+func (x *Index) Touch() (read uint64) {
+	if len(x.parts) == 0 {
+		return 0
+	}
+
+	const slotsInLine, lines = 8, 8
+	slots := x.parts[0].slots
+	for at := 0; at < min(len(slots), lines*slotsInLine); at += slotsInLine {
+		read += uint64(slots[at])
+	}
+	return read
+}
+
+// Touch reads the places where a search of the map begins.
+func (m *Map[V]) Touch() uint64 {
+	if b := m.root.branch; b != nil {
+		return b.bounds[0] + uint64(b.children[0].count)
+	}
+
+	entries := m.root.entries
+	if len(entries) == 0 {
+		return 0
+	}
+	return entries[0].key() + entries[len(entries)/2].key() + entries[len(entries)-1].key()
+}
