@@ -6,6 +6,7 @@ import {Credentials, bearer} from './common/credentials.js';
 import {DoorView} from './door/door.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
+import {ImportView} from './manager/import.js';
 import {listen} from './common/input.js';
 import {mark} from './operator/loom.js';
 import {changed, html, render} from './common/markup.js';
@@ -29,9 +30,16 @@ class Frame {
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.cluster = new ClusterView(this.session);
+    const city = new CityView(this.session);
+    const showDate = (/** @type {string} */ date) => {
+      city.follow(/** @type {import('./common/types.js').Event} */ ({date}));
+      location.hash = 'city';
+    };
+
     /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
-      city: new CityView(this.session),
+      city,
+      import: new ImportView(this.session, showDate),
       events: new EventsView(this.session),
       door: new DoorView(this.session),
       cluster: this.cluster,
@@ -81,6 +89,7 @@ class Frame {
     const {role, browses, seesCluster} = this.session;
     const allowed = {
       city: role === 'manager',
+      import: role === 'manager',
       events: browses,
       door: role === 'door' || role === 'manager',
       cluster: seesCluster,

@@ -17,6 +17,7 @@ const retryTimeout = 60_000;
  * @property {string} method
  * @property {string} path
  * @property {object} [body]
+ * @property {Blob} [file] is sent in place of a body. The path must tell it from other files
  * @property {Record<string, string>} [headers] preconditions
  * @property {'backup'} [as]
  * @property {boolean} [once] the route ignores idempotency keys, so the request must not be repeated
@@ -117,12 +118,12 @@ export class Action {
   }
 
   /** @param {Order} order */
-  async #deliver({method, path, body, headers: conditions, as, once, done, refused}) {
+  async #deliver({method, path, body, file, headers: conditions, as, once, done, refused}) {
     const headers = once ? conditions : {...conditions, 'Idempotency-Key': this.#key};
     const giveUpAt = Date.now() + retryTimeout;
 
     while (!this.api.ended.aborted) {
-      const answer = await this.api.ask(method, path, {body, headers, as}).catch(asFailure);
+      const answer = await this.api.ask(method, path, {body, file, headers, as}).catch(asFailure);
       if (!(answer instanceof Failure)) {
         // The action stays busy until the view shows its effect, so that nobody presses the same button again.
         this.result = await done(answer);

@@ -8,9 +8,13 @@ import {deadline, either} from './time.js';
 /** root is the address of the front end. A proxy may serve it under any path. */
 const root = new URL('../../', import.meta.url);
 
+/** fileTimeout is in milliseconds. A front end has received, compared and imported a file by then. */
+const fileTimeout = 110_000;
+
 /**
  * @typedef {object} Options
  * @property {object} [body]
+ * @property {Blob} [file] is sent as it is, in place of a body
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
  * @property {'json' | 'text' | 'backup' | 'stream' | 'lines'} [as] how the answer is read; default json
@@ -105,15 +109,15 @@ export class Api {
    * @param {Record<string, string>} proof
    * @param {Options} options
    */
-  async #send(method, path, proof, {body, headers, signal, as}) {
+  async #send(method, path, proof, {body, file, headers, signal, as}) {
     const takesLong = as === 'backup' || as === 'stream';
     try {
       return await fetch(new URL(`.${path}`, root), {
         method,
         headers: {...proof, ...headers, ...(body && {'Content-Type': 'application/json'})},
-        body: body && JSON.stringify(body),
+        body: file ?? (body && JSON.stringify(body)),
         cache: 'no-store',
-        signal: either(this.ended, signal, takesLong ? undefined : deadline()),
+        signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),
       });
     } catch {
       throw new Failure('This front end does not answer.');

@@ -19,8 +19,8 @@ export function either(...given) {
  * deadline returns a signal that ends when a request has taken too long.
  * @returns {AbortSignal}
  */
-export function deadline() {
-  return signals.timeout(requestTimeout);
+export function deadline(milliseconds = requestTimeout) {
+  return signals.timeout(milliseconds);
 }
 
 /** @param {number} milliseconds */

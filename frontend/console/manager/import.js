@@ -1,0 +1,369 @@
+// The manager's view for spreadsheets: choose a file, say what it means, see what would change, and confirm.
+
+import {Action} from '../common/action.js';
+import {columns} from './importcolumns.js';
+import {ImportFile, maxFileBytes} from './importfile.js';
+import {questions} from './importquestions.js';
+import {changedRows, changes, deeds, notes, obstacle, problems, refusals, rest} from './importreport.js';
+import {plain} from './importwords.js';
+import {catchFocus, focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {changed, html} from '../common/markup.js';
+import {blockedIf, loaded, note, outcome} from '../common/parts.js';
+import {repeat} from '../common/time.js';
+import {count, monthName} from '../common/words.js';
+
+/** @typedef {import('./importfile.js').Preview} Preview */
+/** @typedef {import('./importfile.js').Summary} Summary */
+
+/** retryInterval is how soon a preview is asked for again after an outage, in milliseconds. */
+const retryInterval = 1000;
+
+const verdictHeading = '.import .verdict h2';
+
+export class ImportView {
+  title = 'Import';
+  /** @type {ImportFile | undefined} */
+  file = undefined;
+  /** @type {{summary: Summary, firstDate?: string} | undefined} of the import that is done */
+  finished = undefined;
+  /** @type {{title: string, text: string} | undefined} why a file was not taken */
+  rejection = undefined;
+  /** @type {{title: string, text: string} | undefined} why the preview is not the one that was confirmed */
+  renewal = undefined;
+  isDraggedOver = false;
+  /** round grows with everything that outdates the preview. */
+  #round = 0;
+  #isLoading = false;
+
+  /** @type {Load<number, import('./importfile.js').Answer>} */
+  answer = new Load(() => this.file && this.#round, (_, signal) => {
+    return /** @type {ImportFile} */ (this.file).ask(this.session.api, signal);
+  });
+
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {(date: string) => void} showDate goes to the city's events at a date
+   */
+  constructor(session, showDate) {
+    this.session = session;
+    this.showDate = showDate;
+    this.action = new Action(session.api);
+  }
+
+  /** @returns {import('../common/types.js').Handlers} */
+  get handlers() {
+    return {
+      file: (input) => {
+        const files = [...input.files];
+        input.value = ''; // else choosing the same file again, after it was corrected, would do nothing
+        return this.#take(files);
+      },
+      meaning: (select) => {
+        this.file?.meanings.set(select.name, select.value);
+        this.#renew();
+      },
+      answer: (control) => this.#set(control.name, control.value.trim()),
+      tick: (box) => this.#set(box.name, box.checked ? box.value : ''),
+      allColumns: () => {
+        Object.assign(this.file ?? {}, {showsAllColumns: true});
+        focusOn('.import .columns .unread select');
+      },
+      confirm: () => this.#confirm(),
+      show: (button) => this.showDate(button.value),
+      retry: async () => {
+        await this.action.retry();
+        catchFocus(verdictHeading);
+      },
+      dismiss: () => {
+        const wasInDoubt = this.action.state === 'unknown';
+        this.action.dismiss();
+        this.#renew(wasInDoubt ? partlyDone : undefined);
+        focusOn(verdictHeading);
+      },
+    };
+  }
+
+  /** @param {AbortSignal} signal */
+  start(signal) {
+    this.#acceptDrops(signal);
+    repeat(retryInterval, signal, () => this.answer.failure && !this.#isLoading && this.#load());
+
+    if (this.file && !this.action.busy) { // the manager may have changed events meanwhile
+      this.#renew(this.renewal);
+    }
+  }
+
+  /**
+   * acceptDrops takes a file that is dropped anywhere on the page.
+   * @param {AbortSignal} signal
+   */
+  #acceptDrops(signal) {
+    const hover = (/** @type {boolean} */ isOver) => {
+      this.isDraggedOver = isOver;
+      changed();
+    };
+    const hasFiles = (/** @type {DragEvent} */ event) => Boolean(event.dataTransfer?.types.includes('Files'));
+
+    addEventListener('dragover', (event) => {
+      if (hasFiles(event)) {
+        event.preventDefault();
+        hover(true);
+      }
+    }, {signal});
+    addEventListener('dragleave', (event) => event.relatedTarget || hover(false), {signal});
+    addEventListener('drop', async (event) => {
+      if (hasFiles(event)) {
+        event.preventDefault();
+        hover(false);
+        await this.#take([...event.dataTransfer?.files ?? []]);
+        changed();
+      }
+    }, {signal});
+  }
+
+  /** @param {File[]} files */
+  async #take(files) {
+    if (files.length === 0 || this.action.busy) {
+      return;
+    }
+
+    const [{name, size}] = files;
+    const reject = (/** @type {string} */ text) => {
+      this.rejection = {title: `${name} was not read.`, text};
+    };
+    if (files.length > 1) {
+      return reject('Drop one file at a time.');
+    }
+    if (size > maxFileBytes) {
+      return reject(`The limit is ${maxFileBytes >> 20} MiB. Split it, or use the command demsctl import.`);
+    }
+
+    const bytes = await files[0].arrayBuffer().catch(() => undefined);
+    if (!bytes) {
+      return reject('It is a folder, or the browser may not open it.');
+    }
+    this.#open(new ImportFile(name, new Blob([bytes])));
+  }
+
+  /**
+   * open replaces the file. One with the same name is taken to be corrected, and keeps the answers.
+   * @param {ImportFile} file
+   */
+  #open(file) {
+    if (file.name === this.file?.name && this.answer.value?.preview) {
+      const {options, meanings, asked} = this.file;
+      Object.assign(file, {options, meanings, asked});
+    } else if (this.session.hasCatalogue && /\.(csv|tsv|xlsx)$/i.test(file.name)) {
+      file.options.ids = 'own';
+    }
+
+    this.file = file;
+    this.finished = undefined;
+    this.action.dismiss();
+    this.#renew();
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} value
+   */
+  #set(name, value) {
+    if (!this.file) {
+      return;
+    }
+
+    this.file.options[name] = value;
+    if (name === 'sheet') { // another sheet has other columns
+      this.file.meanings.clear();
+    }
+    this.#renew();
+  }
+
+  /**
+   * renew asks for a new preview.
+   * @param {{title: string, text: string}} [reason]
+   */
+  #renew(reason) {
+    this.renewal = reason;
+    this.rejection = undefined;
+    this.action.moveOn();
+    this.#round++;
+    this.#load();
+  }
+
+  async #load() {
+    const round = this.#round;
+    this.#isLoading = true;
+    await this.answer.refresh();
+    if (round !== this.#round) {
+      return;
+    }
+
+    this.#isLoading = false;
+    const preview = this.answer.value?.preview;
+    if (preview) {
+      this.file?.note(preview);
+      changed();
+    }
+  }
+
+  async #confirm() {
+    const {file, action} = this;
+    const preview = this.answer.value?.preview;
+    if (!file || !preview?.plan) {
+      return;
+    }
+
+    await action.send({
+      what: `Importing ${file.name}`,
+      method: 'POST',
+      path: `/v1/import?${preview.query}&plan=${preview.plan}`,
+      file: file.content,
+      done: (/** @type {Summary} */ summary) => {
+        this.finished = {summary, firstDate: preview.firstDate};
+        this.file = undefined;
+        return report(file.name, summary, action.state === 'unknown');
+      },
+      refused: (failure) => {
+        // A refusal speaks of its own attempt only.
+        const wasInDoubt = action.state === 'unknown';
+        const isOutdated = wasInDoubt || failure.code === 'precondition_failed';
+        if (isOutdated) {
+          this.#renew(wasInDoubt ? partlyDone : changedMeanwhile);
+        }
+        return isOutdated;
+      },
+    });
+    changed();
+    catchFocus(verdictHeading);
+  }
+
+  /** @returns {import('../common/markup.js').Markup} */
+  render() {
+    const {file, rejection} = this;
+    return html`
+      <div class="title" data-key="title">
+        <h1>${file ? file.name : 'Import a spreadsheet'}</h1>
+        ${this.#chooser()}
+      </div>
+      ${rejection && note({key: 'rejection', ...rejection, refused: true})}
+      ${file ? [this.#form(file), this.#verdict()] : [this.#result(), invitation]}
+      ${this.isDraggedOver && html`<p class="dropping" data-key="dropping">Drop the file to see what it would change.</p>`}`;
+  }
+
+  #chooser() {
+    const isFirst = !this.file && !this.finished;
+    return html`
+      <label class="choose ${isFirst && 'main'}">
+        <input type="file" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.ndjson,.jsonl"
+          ${this.action.busy && html`disabled`}>
+        ${isFirst ? 'Choose a file' : 'Choose another file'}
+      </label>`;
+  }
+
+  /** @param {ImportFile} file */
+  #form(file) {
+    const preview = file.latest;
+    if (!preview) {
+      return undefined;
+    }
+
+    const open = questions(file, preview, this.session);
+    const isLocked = this.action.busy || this.action.state === 'unknown';
+    return html`
+      <fieldset class="two" data-key="form ${file.name}" ${isLocked && html`disabled`}>
+        <section>
+          <div class="head"><h2>Columns</h2><span class="soft">${count(preview.rows, 'row')}</span></div>
+          ${preview.tables.length > 0 ? columns(file, preview) : html`<p class="soft">Each line is an operation.</p>`}
+          ${notes(preview)}
+        </section>
+        <section class="questions">
+          <div class="head"><h2>Questions</h2></div>
+          ${open.length > 0 ? open : html`<p class="soft">The file leaves none open.</p>`}
+        </section>
+      </fieldset>`;
+  }
+
+  #verdict() {
+    const show = (/** @type {import('./importfile.js').Answer} */ {preview, refusal = ''}) => {
+      const title = 'The file cannot be read like this.';
+      return preview ? this.#preview(preview) : note({key: 'refusal', title, text: plain(refusal), refused: true});
+    };
+    return html`
+      <section class="verdict" data-key="verdict">
+        <div class="head"><h2 tabindex="-1">What would change</h2></div>
+        ${this.renewal && note({key: 'renewal', ...this.renewal})}
+        ${outcome(this.action)}
+        ${loaded(this.answer, 'the preview', show)}
+      </section>`;
+  }
+
+  /** @param {Preview} preview */
+  #preview(preview) {
+    if (!preview.plan) {
+      return html`${note({key: 'obstacle', ...obstacle(preview)})}${problems(preview)}`;
+    }
+
+    const rows = changedRows(preview);
+    const isBlocked = this.action.busy || this.action.state === 'unknown';
+    return html`
+      <div class="summary" data-key="summary">
+        <p role="status"><b>${rows > 0 ? deeds(preview) : 'Nothing would change'}.</b> ${rest(preview)}</p>
+        ${rows > 0 && html`<button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Import ${count(rows, 'row')}</button>`}
+      </div>
+      ${refusals(preview)}${problems(preview)}${changes(preview)}`;
+  }
+
+  #result() {
+    if (!this.finished) {
+      return undefined;
+    }
+
+    const {summary, firstDate} = this.finished;
+    return html`
+      <section class="verdict" data-key="verdict">
+        <div class="head"><h2 tabindex="-1">What has changed</h2></div>
+        ${outcome(this.action)}
+        ${firstDate && html`
+          <p data-key="onward">
+            <button class="main" data-do="show" value="${firstDate}">Show ${monthName(firstDate.slice(0, 7))}</button>
+          </p>`}
+        ${refusals(summary)}
+      </section>`;
+  }
+}
+
+const changedMeanwhile = {
+  title: 'Nothing was imported, because events or bookings have changed meanwhile.',
+  text: 'This is the preview as it is now.',
+};
+
+const partlyDone = {
+  title: 'An attempt got no answer, and may have imported some rows or all.',
+  text: 'This preview shows what is left to do.',
+};
+
+const invitation = html`
+  <div class="invitation" data-key="invitation">
+    <p class="say">Drop a programme or a guest list here.</p>
+    <p>You see what would change before anything does. Import never removes an event or a seat.</p>
+    <p class="soft small">Excel (xlsx) or CSV, with a row of headings, such as Date, Time, Title, Room and Seats.</p>
+  </div>`;
+
+/**
+ * report says what an import has done. After a lost answer, the counts are those of the last attempt alone.
+ * @param {string} name of the file
+ * @param {Summary} summary
+ * @param {boolean} wasInDoubt
+ */
+function report(name, summary, wasInDoubt) {
+  const lost = wasInDoubt ? 'An earlier attempt got no answer. ' : '';
+  if (changedRows(summary) > 0) {
+    return {title: `${name} is imported: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
+  }
+
+  const isWhole = summary.counts.refused === 0;
+  const title = wasInDoubt && isWhole ? `${name} is imported.` : 'Nothing more was imported.';
+  return {title, text: `${lost}${rest(summary)}`};
+}

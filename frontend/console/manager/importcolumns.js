@@ -1,0 +1,63 @@
+// The columns of a spreadsheet: their first values, and what each is read as.
+
+import {meanings} from './importwords.js';
+import {html} from '../common/markup.js';
+import {count} from '../common/words.js';
+
+/** @typedef {import('./importfile.js').ImportFile} ImportFile */
+/** @typedef {import('./importfile.js').Column} Column */
+
+/** fewUnread is how many columns that are not read are listed without being asked for. */
+const fewUnread = 5;
+
+/**
+ * columns lists the columns of each table. The view handles meaning and allColumns.
+ * @param {ImportFile} file
+ * @param {import('./importfile.js').Preview} preview
+ */
+export function columns(file, {tables, guessed}) {
+  const isUntouched = (/** @type {Column} */ {key, meaning}) => {
+    return meaning === 'ignore' && !file.meanings.has(key) && !guessed.includes(key);
+  };
+  const unread = tables.flatMap((table) => table.columns).filter(isUntouched).length;
+  const showsAll = file.showsAllColumns || unread <= fewUnread;
+
+  const lists = tables.map((table) => {
+    const shown = table.columns.filter((column) => showsAll || !isUntouched(column));
+    const content = count(table.rows, table.bookings ? 'booking' : 'event');
+    return html`
+      <div data-key="table ${table.sheet}">
+        ${tables.length > 1 && html`<h3>${table.sheet} <span class="soft">${content}</span></h3>`}
+        <ul class="columns">${shown.map((column) => columnRow(file, column, guessed.includes(column.key)))}</ul>
+      </div>`;
+  });
+  return html`${lists}${!showsAll && html`
+    <p class="more" data-key="more"><button data-do="allColumns">Show ${unread} columns that are not read</button></p>`}`;
+}
+
+/**
+ * @param {ImportFile} file
+ * @param {Column} column
+ * @param {boolean} isGuessed
+ */
+function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
+  const chosen = file.meanings.get(key) ?? meaning;
+  const option = (/** @type {[string, string]} */ [name, label]) => {
+    return html`<option value="${name}" ${name === chosen && html`selected`}>${label}</option>`;
+  };
+  const name = heading || `Column ${letters}`;
+
+  return html`
+    <li data-key="${letters}" class="${chosen === 'ignore' && 'unread'}">
+      <p class="heading"><span class="id">${letters}</span> <b>${name}</b></p>
+      <p class="samples">${samples.length === 0 ? html`<i>empty</i>` : samples.map((text) => html`<span>${text}</span>`)}</p>
+      <p class="meaning">
+        ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">a guess</small>`}
+        <select data-key="select" data-change="meaning" name="${key}" aria-label="Read ${name} as">
+          ${option(['ignore', 'Not read'])}
+          ${Object.entries(meanings).map(([group, names]) => html`
+            <optgroup label="${group}">${Object.entries(names).map(option)}</optgroup>`)}
+        </select>
+      </p>
+    </li>`;
+}

@@ -1,0 +1,137 @@
+// A spreadsheet on its way into the cluster: the file, what the manager has said about it, and its preview.
+
+import {asFailure, Failure} from '../common/failure.js';
+import {pause} from '../common/time.js';
+
+/** maxFileBytes is the front end's limit. A browser may not read a refusal while it is still sending. */
+export const maxFileBytes = 8 << 20;
+
+/** settleTime is for how many milliseconds a choice must stay. Arrow keys pass through the options of a select. */
+const settleTime = 200;
+
+/** @typedef {{sheet?: string, row?: number, line?: number}} Place */
+/** @typedef {Place & {column?: string, value?: string, cause: string}} Problem */
+/** @typedef {{count: number, option?: string, examples: Problem[]}} Problems */
+/** @typedef {{name: string, value?: string, why?: string}} Advice */
+/** @typedef {{letters: string, heading: string, key: string, meaning: string, samples: string[]}} Column */
+/** @typedef {{sheet?: string, rows: number, bookings: boolean, columns: Column[]}} Table */
+/** @typedef {{field: string, before?: string, after?: string}} Field */
+/**
+ * @typedef {Place & {op: string, eventType?: string, eventID?: string, customerID?: string, seats?: number,
+ *   category?: string, orderID?: string, title?: string, date?: string, startTime?: string}} Row
+ */
+/** @typedef {Row & {outcome?: string, fields: Field[]}} Change */
+
+/**
+ * @typedef {object} Summary
+ * @property {Record<string, number>} counts
+ * @property {{eventType: string, label?: string}[]} addedTypes
+ * @property {{code: string, count: number, examples: (Row & {detail: string})[]}[]} refusals
+ */
+
+/**
+ * @typedef {object} Reading
+ * @property {string} [plan]
+ * @property {string} format
+ * @property {number} rows
+ * @property {string[]} sheets
+ * @property {Table[]} tables
+ * @property {string[]} notes
+ * @property {Problem[]} headerProblems
+ * @property {Problems[]} problems
+ * @property {Advice[]} advice
+ * @property {Change[]} changes
+ * @property {string} [firstDate]
+ * @property {string} [lastDate]
+ * @property {string} query that has given this preview
+ * @property {string[]} guessed the keys of the columns whose meanings are guesses
+ */
+
+/** @typedef {Summary & Reading} Preview */
+/** @typedef {{preview?: Preview, refusal?: string}} Answer */
+
+export class ImportFile {
+  /** @type {Record<string, string>} the answers to questions, by the names of their parameters */
+  options = {};
+  /** @type {Map<string, string>} the meanings that the manager has chosen, by the keys of their columns */
+  meanings = new Map();
+  /** @type {Map<string, string>} the questions that have come up, with their likeliest answers */
+  asked = new Map();
+  /** @type {Preview | undefined} the latest preview. The form stays as it shows it while the next one loads */
+  latest = undefined;
+  showsAllColumns = false;
+
+  /**
+   * @param {string} name
+   * @param {Blob} content a copy, which stays the same if the file is saved again
+   */
+  constructor(name, content) {
+    this.name = name;
+    this.content = content;
+  }
+
+  /**
+   * query returns the parameters of a request. Of two meanings for a column, the later counts.
+   * @param {string[]} guesses values of the parameter column
+   */
+  query(guesses = []) {
+    const chosen = [...this.meanings].map(([key, meaning]) => `${key}=${meaning}`);
+    return new URLSearchParams([
+      ['name', this.name],
+      ...Object.entries(this.options).filter(([, value]) => value),
+      ...[...guesses, ...chosen].map((mapping) => ['column', mapping]),
+    ]).toString();
+  }
+
+  /**
+   * ask returns the preview, with the columns read as the front end advises. A refusal is an answer, since asking
+   * again would not help.
+   * @param {import('../common/api.js').Api} api
+   * @param {AbortSignal} signal
+   * @returns {Promise<Answer>}
+   */
+  async ask(api, signal) {
+    await pause(this.latest ? settleTime : 0);
+
+    const preview = await this.#askWithGuesses(api, signal).catch(asFailure);
+    if (!(preview instanceof Failure)) {
+      return {preview};
+    }
+    if (preview.isOutage) {
+      throw preview;
+    }
+    return {refusal: preview.message};
+  }
+
+  /**
+   * @param {import('../common/api.js').Api} api
+   * @param {AbortSignal} signal
+   * @returns {Promise<Preview>}
+   */
+  async #askWithGuesses(api, signal) {
+    const send = async (/** @type {string} */ query) => {
+      const answer = await api.ask('POST', `/v1/import/preview?${query}`, {file: this.content, signal});
+      return {...answer, query, guessed: []};
+    };
+    const keyOf = (/** @type {string} */ mapping) => mapping.slice(0, mapping.lastIndexOf('='));
+
+    /** @type {Preview} */
+    const plain = await send(this.query());
+    const advised = plain.advice.filter(({name}) => name === 'column').map(({value = ''}) => value);
+    const guesses = advised.filter((mapping) => !this.meanings.has(keyOf(mapping)));
+    return guesses.length === 0 ? plain : {...await send(this.query(guesses)), guessed: guesses.map(keyOf)};
+  }
+
+  /**
+   * note keeps a preview for the form. A question stays once it has come up, so that its answer can be changed.
+   * @param {Preview} preview
+   */
+  note(preview) {
+    this.latest = preview;
+
+    for (const {option = 'skip-invalid'} of preview.problems) {
+      const advice = preview.advice.find(({name}) => name === option);
+      this.asked.set(option === 'column' ? 'skip-invalid' : option, advice?.value ?? '');
+    }
+  }
+}

@@ -1,0 +1,143 @@
+// The questions that a spreadsheet leaves open, as a form. The view handles answer and tick.
+
+import {placeOf, plain} from './importwords.js';
+import {html} from '../common/markup.js';
+import {choices} from '../common/parts.js';
+import {count} from '../common/words.js';
+
+/** @typedef {import('./importfile.js').ImportFile} ImportFile */
+/** @typedef {import('./importfile.js').Preview} Preview */
+
+/** settledByAnswer are the questions whose rows need no list: one answer settles all of them. */
+export const settledByAnswer = ['type', 'add-types', 'capacity', 'year', 'date-order'];
+
+/**
+ * questions returns a control for each question that has come up.
+ * @param {ImportFile} file
+ * @param {Preview} preview
+ * @param {import('../common/session.js').Session} session
+ */
+export function questions(file, preview, session) {
+  const form = new Form(file, preview);
+  const hasEvents = preview.tables.some((table) => !table.bookings);
+
+  const controls = {
+    'type': () => form.field('type', 'Which type are the events that have none?', html`list="importTypes"`, html`
+      <datalist id="importTypes">
+        ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
+      </datalist>
+      <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one, such as play.' : 'Choose one.'}</p>`),
+    'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
+    'capacity': () => form.field('capacity', 'How many seats have the events that name none?', numberFrom(1, 1_000_000)),
+    'year': () => form.field('year', 'In which year are the dates that have none?', numberFrom(2000, 2099), html`
+      <p class="soft small">It may be ${file.asked.get('year')}.</p>`),
+    'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
+    'similar': () => form.pick('similar', 'Some rows are similar to events that are there. What are they?',
+      {update: 'The same events', add: 'New events'}, 'The same events are changed, and their guests keep their seats.'),
+    'shorten': () => form.tick('shorten', 'Shorten texts that do not fit', 'Line breaks in titles become spaces.'),
+    'skip-invalid': () => form.tick('skip-invalid', 'Leave out the rows that have problems', 'The others are imported.'),
+  };
+
+  const ownIDs = (session.hasCatalogue && hasEvents) || file.options.ids === 'own';
+  return [
+    preview.sheets.length > 1 && form.sheets(),
+    Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),
+    ownIDs && form.tick('ids', 'Give new events IDs of their own', 'Only such an event can move to another day.', 'own'),
+  ].flat().filter(Boolean);
+}
+
+/**
+ * @param {number} least
+ * @param {number} most
+ */
+function numberFrom(least, most) {
+  return html`type="number" inputmode="numeric" min="${least}" max="${most}"`;
+}
+
+class Form {
+  /**
+   * @param {ImportFile} file
+   * @param {Preview} preview
+   */
+  constructor(file, preview) {
+    this.options = file.options;
+    this.preview = preview;
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} question
+   * @param {unknown} attributes
+   * @param {unknown} [hint]
+   */
+  field(name, question, attributes, hint) {
+    return html`
+      <div class="question" data-key="${name}">
+        <label for="import-${name}">${question}</label>
+        <input id="import-${name}" name="${name}" data-change="answer" value="${this.options[name]}" autocomplete="off"
+          ${attributes}>
+        ${hint}${this.#waiting(name)}
+      </div>`;
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} question
+   * @param {Record<string, string>} answers
+   * @param {string} [hint]
+   */
+  pick(name, question, answers, hint) {
+    return html`
+      <fieldset class="question" data-key="${name}">
+        <legend>${question}</legend>
+        <div class="pick">${choices(name, answers, this.options[name], 'answer')}</div>
+        ${hint && html`<p class="soft small">${hint}</p>`}${this.#waiting(name)}
+      </fieldset>`;
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} label
+   * @param {string} hint
+   */
+  tick(name, label, hint, value = 'true') {
+    return html`
+      <div class="question" data-key="${name}">
+        <label class="tick">
+          <input type="checkbox" name="${name}" value="${value}" data-change="tick" ${this.options[name] && html`checked`}>
+          ${label}
+        </label>
+        <p class="soft small">${hint}</p>${this.#waiting(name)}
+      </div>`;
+  }
+
+  sheets() {
+    const option = (/** @type {string} */ name) => {
+      return html`<option value="${name}" ${name === this.options.sheet && html`selected`}>${name}</option>`;
+    };
+    return html`
+      <div class="question" data-key="sheet">
+        <label for="import-sheet">Which sheet is read?</label>
+        <select id="import-sheet" name="sheet" data-change="answer">
+          <option value="">All that have a header</option>${this.preview.sheets.map(option)}
+        </select>
+      </div>`;
+  }
+
+  /**
+   * waiting says how many rows need an answer, and shows the first.
+   * @param {string} name
+   */
+  #waiting(name) {
+    const groups = this.preview.problems.filter(({option}) => option === name);
+    if (groups.length === 0) {
+      return undefined;
+    }
+
+    const rows = Math.max(...groups.map((group) => group.count));
+    const [first] = groups[0].examples;
+    const example = first.value && settledByAnswer.includes(name) &&
+      ` ${placeOf(first)} has “${first.value}”. ${plain(first.cause)}`;
+    return html`<p class="small open"><b>${count(rows, 'row')} ${rows === 1 ? 'waits' : 'wait'} for this.</b>${example}</p>`;
+  }
+}

@@ -1,0 +1,170 @@
+// What an import would do, or has done: in a sentence, and row by row.
+
+import {whenInFull} from '../common/dates.js';
+import {settledByAnswer} from './importquestions.js';
+import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
+import {html} from '../common/markup.js';
+import {count, list} from '../common/words.js';
+
+/** @typedef {import('./importfile.js').Preview} Preview */
+/** @typedef {import('./importfile.js').Summary} Summary */
+/** @typedef {import('./importfile.js').Row} Row */
+/** @typedef {import('./importfile.js').Change} Change */
+
+/**
+ * changedRows returns how many rows change something.
+ * @param {Summary} summary
+ */
+export function changedRows({counts}) {
+  return counts.created + counts.updated + counts.booked + counts.other;
+}
+
+/**
+ * deeds names the changes: 3 new events and 1 changed event.
+ * @param {Summary} summary
+ */
+export function deeds({counts}) {
+  const nouns = {created: 'new event', updated: 'changed event', booked: 'new booking', other: 'other change'};
+  return list(Object.entries(nouns).filter(([name]) => counts[name]).map(([name, noun]) => count(counts[name], noun)));
+}
+
+/**
+ * rest says in sentences which types are added, and what becomes of the rows that change nothing.
+ * @param {Summary} summary
+ */
+export function rest({counts, addedTypes}) {
+  const fates = {
+    unchanged: 'there already',
+    cancelled: 'marked as cancelled and skipped',
+    invalid: 'left out for problems',
+    refused: 'refused',
+  };
+  const sentences = Object.entries(fates).filter(([name]) => counts[name]).map(([name, fate]) => {
+    return `${count(counts[name], 'row')} ${counts[name] === 1 ? 'is' : 'are'} ${fate}.`;
+  });
+
+  const types = addedTypes.map(({eventType, label}) => label || eventType);
+  const added = types.length > 0 ? [`New ${types.length === 1 ? 'type' : 'types'}: ${list(types)}.`] : [];
+  return [...added, ...sentences].join(' ');
+}
+
+/**
+ * obstacle says why a file cannot be imported yet.
+ * @param {Preview} preview
+ */
+export function obstacle({headerProblems, problems, counts, rows}) {
+  if (headerProblems.length > 0) {
+    return {title: 'The columns are not clear yet.', text: headerProblems.map(({cause}) => plain(cause)).join(' ')};
+  }
+
+  const title = `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`;
+  const hasQuestions = problems.some(({option}) => option && option !== 'column');
+  const text = hasQuestions ? 'Answer the questions first.' : 'Leave them out, or correct the file and choose it again.';
+  return {title, text};
+}
+
+/**
+ * problems lists the rows that cannot be read, by cause.
+ * @param {Preview} preview
+ */
+export function problems(preview) {
+  const groups = preview.problems.filter(({option = ''}) => !settledByAnswer.includes(option));
+  return groups.map(({count: rows, examples}) => {
+    const [first] = examples;
+    const lines = examples.map((problem) => ({
+      place: problem,
+      text: html`${problem.value && html`<q>${problem.value}</q> `}${problem.cause !== first.cause && plain(problem.cause)}`,
+    }));
+    return cause(`${count(rows, 'row')}${first.column ? `, column ${first.column}` : ''}`, plain(first.cause), lines, rows);
+  });
+}
+
+/**
+ * refusals lists the rows that the rules refuse, by cause.
+ * @param {Summary} summary
+ */
+export function refusals(summary) {
+  return summary.refusals.map(({count: rows, examples}) => {
+    const [first] = examples;
+    const lines = examples.map((row) => ({
+      place: row,
+      text: `${[row.customerID, nameOf(row)].filter(Boolean).join(', ')}. ${row.detail === first.detail ? '' : plain(row.detail)}`,
+    }));
+    return cause(`${count(rows, 'row')} refused`, plain(first.detail), lines, rows);
+  });
+}
+
+/**
+ * @param {string} title
+ * @param {string} why
+ * @param {{place: import('./importfile.js').Place, text: unknown}[]} lines the first rows
+ * @param {number} rows
+ */
+function cause(title, why, lines, rows) {
+  return html`
+    <div class="note no cause">
+      <p><b>${title}</b>${why}</p>
+      <ul class="small">
+        ${lines.map(({place, text}) => html`<li><span class="place">${placeOf(place)}</span> <span>${text}</span></li>`)}
+      </ul>
+      ${rows > lines.length && html`<p class="small">And ${count(rows - lines.length, 'more row')}.</p>`}
+    </div>`;
+}
+
+/**
+ * notes lists what the reader has assumed or left out.
+ * @param {Preview} preview
+ */
+export function notes(preview) {
+  const shown = preview.notes.filter((text) => !isAboutColumns(text));
+  return shown.length > 0 && html`<ul class="remarks soft small">${shown.map((text) => html`<li>${plain(text)}</li>`)}</ul>`;
+}
+
+/**
+ * changes lists the first rows that would be sent. Those that change an event come first.
+ * @param {Preview} preview
+ */
+export function changes(preview) {
+  const isUpdate = (/** @type {Change} */ change) => change.outcome === 'updated';
+  const listed = [...preview.changes.filter(isUpdate), ...preview.changes.filter((change) => !isUpdate(change))];
+  const unlisted = changedRows(preview) - listed.length;
+
+  return listed.length > 0 && html`
+    <ul class="changes">${listed.map(changeRow)}</ul>
+    ${unlisted > 0 && html`<p class="more soft">And ${count(unlisted, 'more row')}.</p>`}`;
+}
+
+/** @type {Record<string, string>} */
+const verbs = {created: 'New', updated: 'Changed', booked: 'Booking', held: 'Hold'};
+
+/** @param {Change} change */
+function changeRow(change) {
+  const {outcome = '', eventID = '', date, startTime} = change;
+  return html`
+    <li class="${outcome}">
+      <p class="place soft small">${placeOf(change)}</p>
+      <p class="verb"><small class="tag">${verbs[outcome] ?? change.op}</small></p>
+      <p class="what"><b>${nameOf(change)}</b> ${date && html`<span>${whenInFull({eventType: '', eventID, date, startTime})}</span>`}</p>
+      <div class="how">${particulars(change)}</div>
+    </li>`;
+}
+
+/** @param {Row} row */
+function nameOf({title, eventID, eventType}) {
+  return title ?? eventID ?? eventType ?? '';
+}
+
+/** @param {Change} change */
+function particulars({outcome, fields, customerID, seats = 1, category, orderID}) {
+  if (customerID) {
+    return [customerID, count(seats, 'seat'), category, orderID && `order ${orderID}`].filter(Boolean).join(', ');
+  }
+  if (outcome === 'updated') {
+    return fields.map(({field, before, after}) => html`
+      <p><span class="soft">${labelOf(field)}</span> <del>${before ?? 'none'}</del> → <ins>${after ?? 'none'}</ins></p>`);
+  }
+
+  const value = Object.fromEntries(fields.map(({field, after}) => [field, after]));
+  const parts = [value.venue, value.capacity && count(Number(value.capacity), 'seat'), value.endTime && `until ${value.endTime}`];
+  return parts.filter(Boolean).join(', ');
+}

@@ -1,0 +1,83 @@
+// Words for the parts of an import.
+
+/** @type {Record<string, Record<string, string>>} what a column can mean, in groups */
+export const meanings = {
+  'Event': {
+    title: 'Title',
+    date: 'Date',
+    startTime: 'Start time',
+    endTime: 'End time',
+    venue: 'Venue',
+    capacity: 'Seats',
+    eventType: 'Type',
+    description: 'Description',
+    eventID: 'ID of the event',
+    city: 'City',
+  },
+  'More about the time': {
+    endDate: 'Last day',
+    duration: 'Duration',
+    slot: 'Part of the day',
+    allDay: 'All day',
+    month: 'Month',
+    year: 'Year',
+    timeZone: 'Time zone',
+  },
+  'Sales': {
+    categories: 'Categories',
+    seatsPerCustomer: 'Seats a customer',
+    paid: 'Paid',
+    opens: 'Sales open',
+    closes: 'Sales close',
+    offerSeconds: 'Seconds for an offer',
+  },
+  'Booking': {
+    customerID: 'Customer',
+    quantity: 'Seats booked',
+    category: 'Category',
+    orderID: 'Order',
+    ticket: 'Ticket number',
+  },
+  'Rows to skip': {status: 'Status', cancelled: 'Cancelled', active: 'Active'},
+};
+
+/** @param {string} name of a meaning, or of a field of events */
+export function labelOf(name) {
+  return Object.values(meanings).find((group) => Object.hasOwn(group, name))?.[name] ?? name;
+}
+
+/** @param {import('./importfile.js').Place} place */
+export function placeOf({sheet, row, line}) {
+  return line ? `Line ${line}` : `${sheet ? `${sheet}, row` : 'Row'} ${row}`;
+}
+
+const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet)\\b';
+
+/** @type {[RegExp, string][]} They take out what is written for the command line. The form has those choices. */
+const rewordings = [
+  [/^The option --\S+ /, ''],
+  [/ only with --column .*/, ' only if it is read as the ID of the event'],
+  [/ with --date-order \w+/, ' in that order of day and month'],
+  [/only if --sheet names it/, 'only if it is chosen'],
+  [new RegExp(`[:;,] (?:(?![:;] ).)*${flag}.*`), ''],
+  [/, to which demsctl cluster upgrade raises the cluster/, ', to which an operator can raise the cluster'],
+  [/, which demsctl city add --zone gives it/, ', which an operator can give it'],
+  [/ with demsctl order put/, ''],
+];
+
+/**
+ * plain returns a sentence of the reader without its flags.
+ * @param {string} text
+ */
+export function plain(text) {
+  const reworded = rewordings.reduce((rest, [pattern, words]) => rest.replace(pattern, words), text);
+  return `${reworded.charAt(0).toUpperCase()}${reworded.slice(1).replace(/\.$/, '')}.`;
+}
+
+/**
+ * isAboutColumns reports whether a note says what the table of columns shows.
+ * @param {string} note
+ */
+export function isAboutColumns(note) {
+  return /^--column |^ignoring columns: |; to read such a column, /.test(note);
+}
