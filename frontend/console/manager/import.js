@@ -19,7 +19,7 @@ import {count, monthName} from '../common/words.js';
 /** retryInterval is how soon a preview is asked for again after an outage, in milliseconds. */
 const retryInterval = 1000;
 
-const verdictHeading = '.import .verdict h2';
+const verdictHeading = '.import .prospect h2';
 
 export class ImportView {
   title = 'Import';
@@ -249,16 +249,17 @@ export class ImportView {
       </div>
       ${rejection && note({key: 'rejection', ...rejection, refused: true})}
       ${file ? [this.#form(file), this.#verdict()] : [this.#result(), invitation]}
-      ${this.isDraggedOver && html`<p class="dropping" data-key="dropping">Drop the file to see what it would change.</p>`}`;
+      ${this.isDraggedOver && dropping}`;
   }
 
   #chooser() {
     const isFirst = !this.file && !this.finished;
+    const label = isFirst ? 'Choose a file' : 'Choose another file';
     return html`
       <label class="choose ${isFirst && 'main'}">
-        <input type="file" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.ndjson,.jsonl"
+        <input type="file" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.ndjson,.jsonl" aria-label="${label}"
           ${this.action.busy && html`disabled`}>
-        ${isFirst ? 'Choose a file' : 'Choose another file'}
+        ${label}
       </label>`;
   }
 
@@ -291,7 +292,7 @@ export class ImportView {
       return preview ? this.#preview(preview) : note({key: 'refusal', title, text: plain(refusal), refused: true});
     };
     return html`
-      <section class="verdict" data-key="verdict">
+      <section class="prospect" data-key="verdict">
         <div class="head"><h2 tabindex="-1">What would change</h2></div>
         ${this.renewal && note({key: 'renewal', ...this.renewal})}
         ${outcome(this.action)}
@@ -310,7 +311,8 @@ export class ImportView {
     return html`
       <div class="summary" data-key="summary">
         <p role="status"><b>${rows > 0 ? deeds(preview) : 'Nothing would change'}.</b> ${rest(preview)}</p>
-        ${rows > 0 && html`<button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Import ${count(rows, 'row')}</button>`}
+        ${rows > 0 && html`
+          <button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Import ${count(rows, 'row')}</button>`}
       </div>
       ${refusals(preview)}${problems(preview)}${changes(preview)}`;
   }
@@ -322,7 +324,7 @@ export class ImportView {
 
     const {summary, firstDate} = this.finished;
     return html`
-      <section class="verdict" data-key="verdict">
+      <section class="prospect" data-key="verdict">
         <div class="head"><h2 tabindex="-1">What has changed</h2></div>
         ${outcome(this.action)}
         ${firstDate && html`
@@ -344,9 +346,11 @@ const partlyDone = {
   text: 'This preview shows what is left to do.',
 };
 
+const dropping = html`<p class="dropping" data-key="dropping">Drop the file to see what it would change.</p>`;
+
 const invitation = html`
-  <div class="invitation" data-key="invitation">
-    <p class="say">Drop a programme or a guest list here.</p>
+  <div class="dropzone" data-key="invitation">
+    <p class="prompt">Drop a programme or a guest list here.</p>
     <p>You see what would change before anything does. Import never removes an event or a seat.</p>
     <p class="soft small">Excel (xlsx) or CSV, with a row of headings, such as Date, Time, Title, Room and Seats.</p>
   </div>`;

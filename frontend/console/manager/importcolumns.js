@@ -10,6 +10,9 @@ import {count} from '../common/words.js';
 /** fewUnread is how many columns that are not read are listed without being asked for. */
 const fewUnread = 5;
 
+/** longSamples is the number of characters beyond which one value of a column is enough. */
+const longSamples = 120;
+
 /**
  * columns lists the columns of each table. The view handles meaning and allColumns.
  * @param {ImportFile} file
@@ -32,7 +35,9 @@ export function columns(file, {tables, guessed}) {
       </div>`;
   });
   return html`${lists}${!showsAll && html`
-    <p class="more" data-key="more"><button data-do="allColumns">Show ${unread} columns that are not read</button></p>`}`;
+    <p class="more" data-key="more">
+      <button data-do="allColumns">Show ${unread} columns that are not read</button>
+    </p>`}`;
 }
 
 /**
@@ -46,11 +51,13 @@ function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
     return html`<option value="${name}" ${name === chosen && html`selected`}>${label}</option>`;
   };
   const name = heading || `Column ${letters}`;
+  const isLong = samples.join('').length > longSamples;
+  const values = samples.slice(0, isLong ? 1 : undefined).map((text) => html`<span>${text}</span>`);
 
   return html`
     <li data-key="${letters}" class="${chosen === 'ignore' && 'unread'}">
       <p class="heading"><span class="id">${letters}</span> <b>${name}</b></p>
-      <p class="samples">${samples.length === 0 ? html`<i>empty</i>` : samples.map((text) => html`<span>${text}</span>`)}</p>
+      <p class="samples">${values.length === 0 ? html`<i>empty</i>` : values}</p>
       <p class="meaning">
         ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">a guess</small>`}
         <select data-key="select" data-change="meaning" name="${key}" aria-label="Read ${name} as">

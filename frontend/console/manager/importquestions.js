@@ -22,27 +22,27 @@ export function questions(file, preview, session) {
   const hasEvents = preview.tables.some((table) => !table.bookings);
 
   const controls = {
-    'type': () => form.field('type', 'Which type are the events that have none?', html`list="importTypes"`, html`
+    'type': () => form.field('type', 'Type of the events that have none', html`list="importTypes"`, html`
       <datalist id="importTypes">
         ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
       </datalist>
-      <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one, such as play.' : 'Choose one.'}</p>`),
+      <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one.' : 'Choose one.'}</p>`),
     'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
-    'capacity': () => form.field('capacity', 'How many seats have the events that name none?', numberFrom(1, 1_000_000)),
-    'year': () => form.field('year', 'In which year are the dates that have none?', numberFrom(2000, 2099), html`
+    'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
+    'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099), html`
       <p class="soft small">It may be ${file.asked.get('year')}.</p>`),
     'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
     'similar': () => form.pick('similar', 'Some rows are similar to events that are there. What are they?',
-      {update: 'The same events', add: 'New events'}, 'The same events are changed, and their guests keep their seats.'),
+      {update: 'The same events', add: 'New events'}, 'If they are the same, their guests keep their seats.'),
     'shorten': () => form.tick('shorten', 'Shorten texts that do not fit', 'Line breaks in titles become spaces.'),
-    'skip-invalid': () => form.tick('skip-invalid', 'Leave out the rows that have problems', 'The others are imported.'),
+    'skip-invalid': () => form.tick('skip-invalid', 'Leave out the rows with problems', 'The others are imported.'),
   };
 
   const ownIDs = (session.hasCatalogue && hasEvents) || file.options.ids === 'own';
   return [
     preview.sheets.length > 1 && form.sheets(),
     Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),
-    ownIDs && form.tick('ids', 'Give new events IDs of their own', 'Only such an event can move to another day.', 'own'),
+    ownIDs && form.tick('ids', 'Give new events IDs of their own', 'Only such events can move to another day.', 'own'),
   ].flat().filter(Boolean);
 }
 
@@ -104,7 +104,8 @@ class Form {
     return html`
       <div class="question" data-key="${name}">
         <label class="tick">
-          <input type="checkbox" name="${name}" value="${value}" data-change="tick" ${this.options[name] && html`checked`}>
+          <input type="checkbox" name="${name}" value="${value}" data-change="tick"
+            ${this.options[name] && html`checked`}>
           ${label}
         </label>
         <p class="soft small">${hint}</p>${this.#waiting(name)}
@@ -138,6 +139,7 @@ class Form {
     const [first] = groups[0].examples;
     const example = first.value && settledByAnswer.includes(name) &&
       ` ${placeOf(first)} has “${first.value}”. ${plain(first.cause)}`;
-    return html`<p class="small open"><b>${count(rows, 'row')} ${rows === 1 ? 'waits' : 'wait'} for this.</b>${example}</p>`;
+    const verb = rows === 1 ? 'waits' : 'wait';
+    return html`<p class="small open"><b>${count(rows, 'row')} ${verb} for this.</b>${example}</p>`;
   }
 }

@@ -4,7 +4,7 @@ import {whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
-import {count, list} from '../common/words.js';
+import {count, day, list} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
 /** @typedef {import('./importfile.js').Summary} Summary */
@@ -52,15 +52,17 @@ export function rest({counts, addedTypes}) {
  * obstacle says why a file cannot be imported yet.
  * @param {Preview} preview
  */
-export function obstacle({headerProblems, problems, counts, rows}) {
+export function obstacle(preview) {
+  const {headerProblems, counts, rows} = preview;
   if (headerProblems.length > 0) {
     return {title: 'The columns are not clear yet.', text: headerProblems.map(({cause}) => plain(cause)).join(' ')};
   }
 
-  const title = `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`;
-  const hasQuestions = problems.some(({option}) => option && option !== 'column');
-  const text = hasQuestions ? 'Answer the questions first.' : 'Leave them out, or correct the file and choose it again.';
-  return {title, text};
+  const hasQuestions = preview.problems.some(({option}) => option && option !== 'column');
+  return {
+    title: `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`,
+    text: hasQuestions ? 'Answer the questions first.' : 'Leave them out, or correct the file and choose it again.',
+  };
 }
 
 /**
@@ -71,11 +73,12 @@ export function problems(preview) {
   const groups = preview.problems.filter(({option = ''}) => !settledByAnswer.includes(option));
   return groups.map(({count: rows, examples}) => {
     const [first] = examples;
-    const lines = examples.map((problem) => ({
-      place: problem,
-      text: html`${problem.value && html`<q>${problem.value}</q> `}${problem.cause !== first.cause && plain(problem.cause)}`,
-    }));
-    return cause(`${count(rows, 'row')}${first.column ? `, column ${first.column}` : ''}`, plain(first.cause), lines, rows);
+    const lines = examples.map(({value, cause, ...place}) => {
+      return {place, text: [value && html`<q>${value}</q> `, cause !== first.cause && plain(cause)]};
+    });
+
+    const title = [count(rows, 'row'), first.column && `column ${first.column}`].filter(Boolean).join(', ');
+    return causeNote(title, plain(first.cause), lines, rows);
   });
 }
 
@@ -86,11 +89,11 @@ export function problems(preview) {
 export function refusals(summary) {
   return summary.refusals.map(({count: rows, examples}) => {
     const [first] = examples;
-    const lines = examples.map((row) => ({
-      place: row,
-      text: `${[row.customerID, nameOf(row)].filter(Boolean).join(', ')}. ${row.detail === first.detail ? '' : plain(row.detail)}`,
-    }));
-    return cause(`${count(rows, 'row')} refused`, plain(first.detail), lines, rows);
+    const lines = examples.map((row) => {
+      const subject = [row.customerID, nameOf(row)].filter(Boolean).join(', ');
+      return {place: row, text: row.detail === first.detail ? subject : `${subject}. ${plain(row.detail)}`};
+    });
+    return causeNote(`${count(rows, 'row')} refused`, plain(first.detail), lines, rows);
   });
 }
 
@@ -100,12 +103,13 @@ export function refusals(summary) {
  * @param {{place: import('./importfile.js').Place, text: unknown}[]} lines the first rows
  * @param {number} rows
  */
-function cause(title, why, lines, rows) {
+function causeNote(title, why, lines, rows) {
   return html`
     <div class="note no cause">
       <p><b>${title}</b>${why}</p>
       <ul class="small">
-        ${lines.map(({place, text}) => html`<li><span class="place">${placeOf(place)}</span> <span>${text}</span></li>`)}
+        ${lines.map(({place, text}) => html`
+          <li><span class="origin">${placeOf(place)}</span> <span>${text}</span></li>`)}
       </ul>
       ${rows > lines.length && html`<p class="small">And ${count(rows - lines.length, 'more row')}.</p>`}
     </div>`;
@@ -117,7 +121,8 @@ function cause(title, why, lines, rows) {
  */
 export function notes(preview) {
   const shown = preview.notes.filter((text) => !isAboutColumns(text));
-  return shown.length > 0 && html`<ul class="remarks soft small">${shown.map((text) => html`<li>${plain(text)}</li>`)}</ul>`;
+  return shown.length > 0 && html`
+    <ul class="remarks soft small">${shown.map((text) => html`<li>${plain(text)}</li>`)}</ul>`;
 }
 
 /**
@@ -140,11 +145,12 @@ const verbs = {created: 'New', updated: 'Changed', booked: 'Booking', held: 'Hol
 /** @param {Change} change */
 function changeRow(change) {
   const {outcome = '', eventID = '', date, startTime} = change;
+  const time = date && whenInFull({eventType: '', eventID, date, startTime});
   return html`
-    <li class="${outcome}">
-      <p class="place soft small">${placeOf(change)}</p>
+    <li class="${outcome === 'updated' && outcome}">
+      <p class="origin soft small">${placeOf(change)}</p>
       <p class="verb"><small class="tag">${verbs[outcome] ?? change.op}</small></p>
-      <p class="what"><b>${nameOf(change)}</b> ${date && html`<span>${whenInFull({eventType: '', eventID, date, startTime})}</span>`}</p>
+      <p class="subject"><b>${nameOf(change)}</b> <span>${time}</span></p>
       <div class="how">${particulars(change)}</div>
     </li>`;
 }
@@ -161,10 +167,24 @@ function particulars({outcome, fields, customerID, seats = 1, category, orderID}
   }
   if (outcome === 'updated') {
     return fields.map(({field, before, after}) => html`
-      <p><span class="soft">${labelOf(field)}</span> <del>${before ?? 'none'}</del> → <ins>${after ?? 'none'}</ins></p>`);
+      <p>
+        <span class="soft">${labelOf(field)}</span>
+        ${before && html`<del>${spell(field, before)}</del> → `}<ins>${spell(field, after)}</ins>
+      </p>`);
   }
 
-  const value = Object.fromEntries(fields.map(({field, after}) => [field, after]));
-  const parts = [value.venue, value.capacity && count(Number(value.capacity), 'seat'), value.endTime && `until ${value.endTime}`];
-  return parts.filter(Boolean).join(', ');
+  const {venue, capacity, endTime} = Object.fromEntries(fields.map(({field, after}) => [field, after]));
+  return [venue, capacity && count(Number(capacity), 'seat'), endTime && `until ${endTime}`].filter(Boolean).join(', ');
+}
+
+/**
+ * spell returns the value of a field, with a date in words.
+ * @param {string} field
+ * @param {string} [value]
+ */
+function spell(field, value) {
+  if (!value) {
+    return 'none';
+  }
+  return field === 'date' || field === 'endDate' ? `${day(value)} ${value.slice(0, 4)}` : value;
 }
