@@ -52,11 +52,14 @@ type request struct {
 	method string
 	path   string      // escaped, with the query
 	body   any         // sent as JSON; nil: there is none
+	file   []byte      // sent as it is, in place of a body
 	accept string      // media type of a success; "": jsonType
 	key    string      // idempotency key; "" sends none
 	user   dems.UserID // whose operation it is; zero for everything else
 	// condition is sent as If-Match and If-None-Match.
 	condition dems.Precondition
+	// harmless says that the request changes nothing, although it is no GET.
+	harmless bool
 	// once says that the request must not be sent again after an attempt that may have arrived: no
 	// key makes a second one harmless.
 	once bool
@@ -75,7 +78,7 @@ type request struct {
 }
 
 // mutates reports whether an attempt without an answer may have changed something.
-func (r *request) mutates() bool { return r.method != http.MethodGet }
+func (r *request) mutates() bool { return r.method != http.MethodGet && !r.harmless }
 
 // response is a success.
 type response struct {
@@ -185,14 +188,14 @@ func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
 
 // question makes the HTTP request.
 func (c *Client) question(ctx context.Context, endpoint string, r *request) (*http.Request, error) {
-	var body bytes.Buffer
+	body := bytes.NewBuffer(r.file)
 	if r.body != nil {
-		err := json.MarshalWrite(&body, r.body, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+		err := json.MarshalWrite(body, r.body, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 		if err != nil {
 			return nil, err
 		}
 	}
-	question, err := http.NewRequestWithContext(ctx, r.method, endpoint+r.path, &body)
+	question, err := http.NewRequestWithContext(ctx, r.method, endpoint+r.path, body)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,40 @@
+package client_test
+
+import (
+	"testing"
+
+	"dems"
+	"dems/client"
+	"dems/test/fakecluster"
+)
+
+func TestImport(t *testing.T) {
+	s, _ := startRaised(t, nil)
+	file := &client.Spreadsheet{
+		Name: "gigs.csv", Content: []byte("Date,Time,Artists\n03/04,19:00,Trio\nSoon,19:00,Duo\n"),
+	}
+
+	preview, err := s.PreviewImport(t.Context(), file)
+	check(t, err, "", preview.Plan)
+	check(t, nil, client.ImportColumn{
+		Letters: "C", Heading: "Artists", Key: "Artists", Meaning: "ignore", Samples: []string{"Trio", "Duo"},
+	}, preview.Tables[0].Columns[2])
+	check(t, nil, "Artists=title", preview.Advice[0].Value)
+
+	file.Columns, file.Type, file.Capacity, file.DateOrder, file.Year = []string{"Artists=title"}, "gig", 80, "dmy", 2031
+	file.Similar, file.AddTypes, file.Shorten, file.OwnIDs, file.SkipInvalid = "add", true, true, true, true
+	preview, err = s.PreviewImport(t.Context(), file)
+	check(t, err, client.ImportCounts{Created: 1, Invalid: 1}, preview.Counts)
+	check(t, nil, "2031-04-03 Trio", preview.FirstDate.String()+" "+preview.Changes[0].Title)
+	check(t, nil, client.ImportField{Name: "capacity", After: "80"}, preview.Changes[0].Fields[0])
+	check(t, nil, 3, preview.Problems[0].Examples[0].Row)
+
+	// The second attempt finds that the first has done it.
+	s.frontEnds[0].Fault(fakecluster.CutAfter)
+	result, err := s.Import(t.Context(), file, preview.Plan)
+	check(t, err, client.ImportCounts{Unchanged: 1, Invalid: 1}, result.Counts)
+
+	file.Sheet = "Other"
+	_, err = s.Import(t.Context(), file, preview.Plan)
+	wantError(t, err, dems.PreconditionFailed)
+}
