@@ -1,0 +1,43 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
+	folder := mustOpen(t, config(t.TempDir()))
+	defer mustClose(t, folder)
+
+	sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	state := bytes.Repeat([]byte("records "), syncedBytes/4+1)
+	for block := range slices.Chunk(state, 256<<10) {
+		if _, err := sink.Write(block); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if unsynced := sink.(*snapshotSink).unsynced; unsynced != len(state)%syncedBytes {
+		t.Errorf("%d bytes are not synced", unsynced)
+	}
+	if err := sink.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	_, reader, err := folder.Snapshots.Open(sink.ID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := io.ReadAll(reader)
+	if err := errors.Join(err, reader.Close()); err != nil || !bytes.Equal(stored, state) {
+		t.Errorf("%d of %d bytes, %v", len(stored), len(state), err)
+	}
+}
