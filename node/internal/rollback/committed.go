@@ -2,7 +2,6 @@ package rollback
 
 import (
 	"encoding/binary"
-	"errors"
 	"hash/crc32"
 	"log/slog"
 	"os"
@@ -39,6 +38,7 @@ type Committed struct {
 	incarnation uint64
 	log         raft.LogStore
 	grown       wait.Signal
+	file        *os.File // belongs to Run; nil until the first write, and after one that failed
 
 	mu    sync.Mutex
 	spans lineage.Lineage
@@ -158,6 +158,8 @@ func (c *Committed) Lineage() lineage.Lineage {
 
 // Run writes the file after commits, until ended is closed.
 func (c *Committed) Run(ended <-chan struct{}, logger *slog.Logger) {
+	defer c.close()
+
 	var failure error
 	for {
 		select {
@@ -185,10 +187,25 @@ func (c *Committed) write() error {
 	writer := cluster.NewWriter(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(content)))
 	writer.Bytes(&content, maxFileBytes)
 
-	file, err := os.OpenFile(c.path, os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
+	if c.file == nil {
+		file, err := os.OpenFile(c.path, os.O_CREATE|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		c.file = file
 	}
-	_, err = file.Write(writer.Data())
-	return errors.Join(err, file.Close())
+
+	_, err := c.file.WriteAt(writer.Data(), 0)
+	if err != nil {
+		c.close()
+	}
+	return err
+}
+
+// close closes the file, if it is open.
+func (c *Committed) close() {
+	if c.file != nil {
+		_ = c.file.Close() // a file that is lost says nothing wrong
+		c.file = nil
+	}
 }

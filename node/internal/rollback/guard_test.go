@@ -72,6 +72,7 @@ func TestWhatARestartedNodeKnows(t *testing.T) {
 		c := applied(t, dir)
 		must(t, os.WriteFile(path, make([]byte, 100), 0o600)) // a longer one was there
 		must(t, c.write())
+		c.close()
 		if data, _ := os.ReadFile(path); test.isTorn {
 			data[9]++
 			must(t, os.WriteFile(path, data, 0o600))
