@@ -17,6 +17,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/internal/directtcp"
 	"dems/internal/input"
 	"dems/transport"
 )
@@ -235,7 +236,7 @@ func (f *frontEndFlags) serveClients(
 		}
 	}
 	defer startAll(background)()
-	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
+	return serveUntil(ctx, server, directtcp.Listener(listener), f.serving.Deadline+time.Second)
 }
 
 // openEndpoint opens an endpoint on a free port.
