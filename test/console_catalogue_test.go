@@ -140,12 +140,13 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 
 	w := p.open("TORM:"+strings.Repeat("M", 64), 1400)
 	w.has(17, fmt.Sprintf(".month [value=%q]", festival))
-	w.shows("Builders' talk")
+	w.shows("The Importance of Being Earnest")
 	w.inspectWidths("theatre-month", `[data-key="2033-05-17"]`)
-	w.click("All 200 events of Tue 24 May")
+	w.click("All events of Tue 24 May")
 	w.has(200, "[data-do=choose]")
 	w.clickOn(`[value="constructor/TOR:talk-199"]`)
 	w.shows("0 of 30 seats booked")
+	w.shows("Builders' talk, TOR:talk-199")
 	w.inspectWidths("theatre-day", `[data-key^="day "]`)
 
 	w.click("Add an event")
@@ -168,10 +169,11 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.has(1, "#endDate:invalid")
 	w.fill("#endDate", "")
 	w.click("Save")
-	w.shows("Toronto, June 2033")
+	w.shows("Toronto, Wed 1 Jun 2033")
 	w.shows("Before: Tue 24 May 2033 to Wed 25 May 2033.")
 	p.expectEvent("play/TOR:macbeth-1", `"date":"2033-06-01"`)
 
+	w.click("Month")
 	w.click("May 2033")
 	w.clickOn(fmt.Sprintf("[value=%q]", hamlet))
 	w.catchFiles()

@@ -8,6 +8,15 @@ import {day, slots, today} from './words.js';
 export const dayLength = 86_400_000;
 
 /**
+ * dayOffset returns the date that many days later.
+ * @param {string} date
+ * @param {number} days
+ */
+export function dayOffset(date, days) {
+  return new Date(Date.parse(date) + days * dayLength).toISOString().slice(0, 10);
+}
+
+/**
  * dateOf returns the first day. It is empty for an own event of which only the ID is known.
  * @param {Captioned} event
  */
@@ -23,7 +32,7 @@ export function lastDayOf(event) {
   const {startTime = '', endTime = '', endDate} = event;
   const date = dateOf(event);
   const endsNextDay = date !== '' && endTime > '00:00' && endTime < startTime;
-  return endDate ?? (endsNextDay ? new Date(Date.parse(date) + dayLength).toISOString().slice(0, 10) : date);
+  return endDate ?? (endsNextDay ? dayOffset(date, 1) : date);
 }
 
 /**
@@ -109,8 +118,11 @@ export function daysInFull(event) {
   return phrase(event, dayInFull, event.startTime ? '' : timeOf(event));
 }
 
-/** @param {string} date */
-function dayInFull(date) {
+/**
+ * dayInFull returns a day with its year: Mon 10 May 2027.
+ * @param {string} date
+ */
+export function dayInFull(date) {
   return `${day(date)} ${date.slice(0, 4)}`;
 }
 

@@ -2,17 +2,21 @@
 
 import {lanes} from './calendar.js';
 import {nameOf, nounOf, salesWindow} from '../common/captions.js';
+import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
-import {detailFields, differences, editsIn, membersOf, validate} from './fields.js';
+import {detailFields, differences, editsIn, membersOf, termFields, validate} from './fields.js';
 import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
-import {count, firstDate, keyOf, lastDate} from '../common/words.js';
+import {count, defaultTypes, firstDate, keyOf, lastDate} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft */
 /** @typedef {{draft: Draft, existing: import('../common/types.js').Event}} Clash */
+
+/** longestStem is how many characters of a title go into an own ID. */
+const longestStem = 40;
 
 export class AddPanel {
   /** @type {Clash | undefined} */
@@ -20,11 +24,13 @@ export class AddPanel {
   /** @type {import('./fields.js').Texts} */
   typed = {};
   eventType = 'seminar';
-  /** name is what is typed as an own ID. Without one, the event gets the short ID of its day and slot. */
+  /** name is what is typed as an own ID. */
   name = '';
+  categories = new CategoryRows();
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
+    ...this.categories.handlers,
     create: (form) => this.#create(form),
     type: (form) => this.#read(form),
     confirm: () => this.clash && this.#put(this.clash.draft, this.clash.existing),
@@ -52,7 +58,22 @@ export class AddPanel {
     this.eventType = String(given.get('eventType'));
     this.name = String(given.get('name') ?? '').trim();
     this.clash = undefined; // the question was about what the form held before
+    this.categories.read(form);
     validate(form, this.typed);
+  }
+
+  /**
+   * ownName is the name of the event's own ID. Without one, it gets the short ID of its day and slot. As in an import,
+   * only the three types take short IDs unasked.
+   */
+  get #ownName() {
+    if (this.name || Object.hasOwn(defaultTypes, this.eventType)) {
+      return this.name;
+    }
+
+    const {title = '', date = this.date, startTime = ''} = this.typed;
+    const words = title.normalize('NFKD').toLowerCase().replace(/\p{M}/gu, '').match(/[a-z0-9]+/g) ?? [this.eventType];
+    return [words.join('-').slice(0, longestStem), date, startTime.replace(':', '')].filter(Boolean).join('-');
   }
 
   /** @param {HTMLFormElement} form */
@@ -65,10 +86,11 @@ export class AddPanel {
     const given = new FormData(form);
     const city = this.view.session.homeCity;
     const {date, ...undated} = this.typed;
-    const members = membersOf(this.name ? this.typed : undated);
+    const name = this.#ownName;
+    const members = membersOf(name ? this.typed : undated);
     const draft = {
       eventType: this.eventType,
-      eventID: this.name ? ownEventID(city, this.name) : shortEventID(city, date, Number(given.get('slot'))),
+      eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(given.get('slot'))),
       capacity: Number(given.get('capacity')),
       details: Object.fromEntries(Object.entries(members).filter(([, value]) => value !== null)),
     };
@@ -132,7 +154,8 @@ export class AddPanel {
     const {boxOffice, hasCatalogue} = this.view.session;
     const isKnown = boxOffice.value !== undefined;
     const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
-    const fields = detailFields(this.typed, {endsFrom, hasTerms: hasCatalogue});
+    const terms = hasCatalogue && termFields(this.typed, this.categories.render());
+    const fields = [detailFields(this.typed, {endsFrom}), terms];
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
     return html`
       <form data-submit="create" data-input="type" data-key="add ${this.date} ${this.slot}">
@@ -146,14 +169,14 @@ export class AddPanel {
             <p class="row">
               <input id="date" type="date" name="date" value="${this.date}" min="${firstDate}" max="${lastDate}"
                 required autofocus>
-              <span class="pick" role="radiogroup" aria-label="Time of day" ${this.name && html`hidden`}>
+              <span class="pick" role="radiogroup" aria-label="Time of day" ${this.#ownName && html`hidden`}>
                 ${choices('slot', lanes, this.slot)}
               </span>
               <span class="small if-invalid">Choose a date in the years 2000 to 2099.</span>
             </p>
           </div>
           ${this.#typeField()}
-          ${hasCatalogue && nameField()}
+          ${hasCatalogue && nameField(this.#ownName)}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
             <input id="seats" type="number" name="capacity" min="1" max="1000000" value="30" required>
@@ -204,16 +227,17 @@ export class AddPanel {
   }
 }
 
-function nameField() {
+/** @param {string} name that the event gets if nothing is typed */
+function nameField(name) {
   return html`
     <div class="fields" data-key="name">
       <div>
         <label class="lab" for="name">Own ID, if you want one</label>
-        <input id="name" name="name" pattern="${patterns.eventName}" placeholder="hamlet-0115" autocapitalize="off"
+        <input id="name" name="name" pattern="${patterns.eventName}" placeholder="${name}" autocapitalize="off"
           title="Up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
           aria-describedby="naming">
       </div>
-      <p class="small soft" id="naming">With an own ID, events can run side by side and get a new date.</p>
+      <p class="small soft" id="naming">With an own ID, events can run side by side and be postponed.</p>
     </div>`;
 }
 

@@ -1,91 +1,118 @@
-// The manager's view: the events of the own city in a month, and a panel for one of them.
+// The manager's view: the events of the own city in a month or on a day, and a panel for one task.
 
 import {Action} from '../common/action.js';
 import {AddPanel} from './addpanel.js';
-import {readEvents} from '../common/browse.js';
-import {calendar, wholeDay} from './calendar.js';
-import {dateOf} from '../common/dates.js';
+import {calendar} from './calendar.js';
+import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
 import {EventPanel} from './eventpanel.js';
+import {found} from './found.js';
+import {GuestPanel} from './guestpanel.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
+import {ProgrammeReader} from './programme.js';
 import {either} from '../common/time.js';
-import {canHaveEvents, daysOf, keyOf, monthName, monthOffset, today} from '../common/words.js';
+import {narrow, timetable} from './timetable.js';
+import {TypesPanel} from './typespanel.js';
+import {canHaveEvents, keyOf, monthName, monthOffset, today} from '../common/words.js';
+
+/**
+ * @typedef {object} Panel A task beside the events.
+ * @property {import('../common/types.js').Handlers} handlers
+ * @property {() => unknown} render
+ * @property {(signal: AbortSignal) => void} [watch] keeps the panel up to date until the signal ends
+ * @property {string} [key] of the event that it is about
+ * @property {string} [opener] selects the button that gets the focus back
+ */
+
+const addButton = '.title [data-do=add]';
 
 export class CityView {
   month = today().slice(0, 7);
-  /** day is the date that is listed in place of the month, or empty. */
+  /** day is the date that is shown in place of the month, or empty. */
   day = '';
-  /** @type {AddPanel | EventPanel | undefined} */
+  /** pages is how many pages of the day are shown. */
+  pages = 1;
+  /** venue is the only one that the day shows, or empty. */
+  venue = '';
+  /** search is a part of a title or venue. Its events are shown in place of the month or the day. */
+  search = '';
+  /** @type {Panel | undefined} */
   panel = undefined;
   #panelClosed = new AbortController();
   /** @type {AbortSignal | undefined} */
   #viewLeft = undefined;
 
-  /** @type {Load<string, import('../common/types.js').Listed[]>} */
-  events = new Load(() => this.month, async (month, signal) => {
-    const query = {city: this.session.homeCity, from: `${month}-01`, until: daysOf(month).at(-1)};
-    const page = await readEvents(this.session.api, query, signal);
-    return page.events;
-  });
+  /** @type {Load<import('./programme.js').Question, import('./programme.js').Programme>} */
+  programme = new Load(
+    () => ({city: this.session.homeCity, month: this.month, day: this.day, pages: this.pages, q: this.#sought}),
+    (question, signal, previous) => this.reader.answer(question, signal, previous));
   /** @type {Load<string, string[]>} */
   nearest = new Load(
-    () => this.events.value?.length === 0 ? this.month : undefined,
+    () => this.#isEmptyMonth() ? this.month : undefined,
     (month, signal) => nearestMonths(this.session, month, signal));
 
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
     this.action = new Action(session.api);
+    this.reader = new ProgrammeReader(session.api);
   }
 
   get title() {
     return this.session.cityName(this.session.homeCity);
   }
 
-  /** @returns {string | undefined} the key of the event in the panel */
-  get chosen() {
-    return this.panel instanceof EventPanel ? this.panel.key : undefined;
+  get #sought() {
+    return this.search.replaceAll('\t', ' ').trim();
   }
 
   /** @returns {import('../common/types.js').Handlers} */
   get handlers() {
     return {
       ...this.panel?.handlers,
-      turn: (button) => this.#turnTo(monthOffset(this.month, Number(button.value))),
+      turn: (button) => this.#turnTo(this.#spanAfter(Number(button.value))),
       jump: (button) => {
         this.#turnTo(button.value);
-        focusOn('.title [data-do=add]');
+        focusOn(addButton);
+      },
+      day: (button) => {
+        this.#show(button.value);
+        catchFocus('.spans [data-do=day]');
+      },
+      month: () => this.#show(this.month),
+      venue: (select) => {
+        this.venue = select.value;
+      },
+      later: () => {
+        this.pages++;
+        focusOn('.spans [data-do=day]');
+      },
+      search: (input) => {
+        this.search = input.value;
       },
       choose: (button) => {
-        const event = this.events.value?.find((one) => keyOf(one) === button.value);
-        return event && this.choose(event);
-      },
-      wholeDay: (button) => {
-        this.day = button.value;
-        focusOn('[data-key^="day "] h2');
-      },
-      wholeMonth: () => {
-        const opener = `[data-do=wholeDay][value="${this.day}"]`;
-        this.day = '';
-        focusOn(opener);
+        const event = this.programme.value?.events.find((one) => keyOf(one) === button.value);
+        return event && this.choose(event, button);
       },
       add: (button) => {
         const [date, slot] = button.value.split(' ');
         this.open(new AddPanel(this, date, slot));
       },
+      guests: () => this.open(new GuestPanel(this)),
+      types: () => this.open(new TypesPanel(this)),
       close: () => {
-        const opener = this.chosen ? `.cell [value="${this.chosen}"]` : '.title [data-do=add]';
+        const opener = this.panel?.key ? `.entry[value="${this.panel.key}"]` : this.panel?.opener;
         this.open(undefined);
-        focusOn(opener);
-        catchFocus('.title [data-do=add]');
+        focusOn(opener ?? addButton);
+        catchFocus(addButton);
       },
       retry: () => this.action.retry(),
       dismiss: () => {
         this.action.dismiss();
-        focusOn(this.panel ? '.city .side h2' : '.title [data-do=add]');
+        focusOn(this.panel ? '.city .side h2' : addButton);
       },
     };
   }
@@ -93,49 +120,75 @@ export class CityView {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.#viewLeft = signal;
-    this.events.watch(400, signal);
+    this.programme.watch(400, signal);
     this.nearest.watch(10000, signal);
+    narrow.addEventListener('change', changed, {signal});
     this.#watchPanel();
   }
 
-  /** @param {string} month */
-  #turnTo(month) {
-    this.month = month;
-    this.day = '';
-    if (this.chosen) {
+  /**
+   * show shows a month or a day, and ends the search.
+   * @param {string} span
+   */
+  #show(span) {
+    this.month = span.slice(0, 7);
+    this.day = span === this.month ? '' : span;
+    this.pages = 1;
+    this.search = '';
+
+    const field = /** @type {HTMLInputElement | null} */ (document.getElementById('eventSearch'));
+    if (field) {
+      field.value = ''; // a field that was typed in no longer follows its markup
+    }
+  }
+
+  /**
+   * spanAfter returns the month or the day that is some steps from the shown one.
+   * @param {number} steps
+   */
+  #spanAfter(steps) {
+    return this.day ? dayOffset(this.day, steps) : monthOffset(this.month, steps);
+  }
+
+  /** @param {string} span a month or a day */
+  #turnTo(span) {
+    this.#show(span);
+    if (this.panel instanceof EventPanel) {
       this.open(undefined);
     }
   }
 
   /**
-   * choose shows an event in its month.
+   * choose shows an event in the panel.
    * @param {import('../common/types.js').Event} event
+   * @param {Element} [button] its entry, which moves as the panel takes its room
    */
-  choose(event) {
-    this.follow(event);
-    if (keyOf(event) !== this.chosen) {
+  choose(event, button) {
+    if (!button) {
+      this.follow(event);
+    }
+    if (!(this.panel instanceof EventPanel && this.panel.key === keyOf(event))) {
       this.open(new EventPanel(this, event));
     }
+    button?.scrollIntoView({block: 'nearest', inline: 'nearest'});
     focusOn('.city .side h2');
   }
 
   /**
-   * follow turns to the month of an event, unless what is shown has one of its days.
+   * follow turns to the month or the day of an event, unless what is shown has one of its days.
    * @param {import('../common/types.js').Event} event
    */
   follow(event) {
-    const [first, last] = [dateOf(event), event.endDate ?? dateOf(event)];
-    if (this.day < first || this.day > last) {
-      this.day = '';
-    }
-    if (this.month < first.slice(0, 7) || this.month > last.slice(0, 7)) {
-      this.month = first.slice(0, 7);
+    const shown = this.day || this.month;
+    const [first, last] = [dateOf(event), event.endDate ?? dateOf(event)].map((date) => date.slice(0, shown.length));
+    if (!this.#sought && (shown < first || shown > last)) {
+      this.#show(first);
     }
   }
 
   /**
    * open replaces the panel. A question that the former one has asked goes with it.
-   * @param {AddPanel | EventPanel | undefined} panel
+   * @param {Panel | undefined} panel
    */
   open(panel) {
     this.#panelClosed.abort();
@@ -159,40 +212,68 @@ export class CityView {
   }
 
   #watchPanel() {
-    if (this.panel instanceof EventPanel) {
-      this.panel.watch(either(this.#viewLeft, this.#panelClosed.signal));
-    }
+    this.panel?.watch?.(either(this.#viewLeft, this.#panelClosed.signal));
+  }
+
+  /** @returns {boolean} */
+  #isEmptyMonth() {
+    const programme = this.programme.value;
+    return Boolean(programme?.days) && programme?.events.length === 0;
   }
 
   /** @returns {import('../common/markup.js').Markup} */
   render() {
     const date = this.day || (today().startsWith(this.month) ? today() : `${this.month}-01`);
-    const context = {session: this.session, chosen: this.chosen};
-    const show = (/** @type {import('../common/types.js').Listed[]} */ events) => {
-      return this.day ? wholeDay(this.day, events, context) : calendar(this.month, events, context);
-    };
-    const hint = html`<p class="soft" data-key="hint">Choose an event to see who has booked it, or add one.</p>`;
+    const hasSide = this.panel !== undefined || this.action.state !== 'idle';
     return html`
       <div class="title">
-        <h1>${this.title}, ${monthName(this.month)}</h1>
+        <h1>${this.title}, <span>${this.day ? dayInFull(this.day) : monthName(this.month)}</span></h1>
         <p class="do">
-          ${this.#turnButton(-1, '←')}${this.#turnButton(1, '→')}
-          <button class="main" data-do="add" value="${date} 0">Add an event</button>
+          ${this.session.hasCatalogue && html`<button data-key="types" class="quiet" data-do="types">Types</button>`}
+          <button data-key="guests" data-do="guests">Find a guest</button>
+          <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
         </p>
       </div>
-      <div class="two">
-        <div class="side">${outcome(this.action)}${this.panel?.render() ?? this.#elsewhere() ?? hint}</div>
-        <div>${loaded(this.events, 'the events', show)}</div>
+      <div class="${hasSide && 'two'}">
+        ${hasSide && html`<div class="side" data-key="side">${outcome(this.action)}${this.panel?.render()}</div>`}
+        <div class="programme" data-key="programme">
+          ${this.#tools(date)}
+          ${this.#isEmptyMonth() && this.#elsewhere()}
+          ${loaded(this.programme, 'the events', (programme) => this.#events(programme))}
+        </div>
       </div>`;
   }
 
-  /** elsewhere offers the nearest months with events, if this one has none. */
-  #elsewhere() {
-    const months = this.nearest.value;
-    if (!months?.length) {
-      return undefined;
+  /** @param {import('./programme.js').Programme} programme */
+  #events(programme) {
+    const context = {session: this.session, chosen: this.panel?.key};
+    if (programme.days) {
+      return calendar(programme.days, context);
     }
+    return this.#sought ? found(this.month, programme, context) : timetable(this.day, programme, this.venue, context);
+  }
 
+  /** @param {string} date the day that stands for what is shown */
+  #tools(date) {
+    const busyDays = this.programme.value?.days?.filter(({events}) => events.length > 0) ?? [];
+    const nextBusy = busyDays.find((one) => one.date >= date) ?? busyDays.at(-1);
+    return html`
+      <div class="tools" data-key="tools">
+        <p class="turns">${this.#turnButton(-1, '←')}${this.#turnButton(1, '→')}</p>
+        <p class="spans" role="group" aria-label="Show">
+          <button data-do="month" aria-pressed="${String(!this.day)}">Month</button>
+          <button data-do="day" value="${nextBusy?.date ?? date}" aria-pressed="${String(Boolean(this.day))}"
+            >Day</button>
+        </p>
+        ${this.session.hasBoxOffice && html`
+          <input id="eventSearch" type="search" data-input="search" value="${this.search}" maxlength="200"
+            placeholder="Find a title or venue" aria-label="Find a title or venue" autocomplete="off">`}
+      </div>`;
+  }
+
+  /** elsewhere offers the ways out of an empty month. */
+  #elsewhere() {
+    const months = this.nearest.value ?? [];
     const buttons = months.map((month) => {
       const words = month < this.month ? 'Look back at' : 'Look ahead to';
       return html`<button data-do="jump" value="${month}">${words} ${monthName(month)}</button>`;
@@ -200,19 +281,19 @@ export class CityView {
     return note({
       key: 'elsewhere',
       title: `There are no events in ${monthName(this.month)}.`,
-      text: 'Add one, or go to the nearest month that has some.',
-      buttons: html`${buttons}`,
+      text: html`Add one, or <a href="#import">import a spreadsheet</a>.`,
+      buttons: months.length > 0 && buttons,
     });
   }
 
   /**
-   * @param {number} months
+   * @param {number} steps months or days
    * @param {string} arrow
    */
-  #turnButton(months, arrow) {
-    const month = monthOffset(this.month, months);
+  #turnButton(steps, arrow) {
+    const span = this.#spanAfter(steps);
     return html`
-      <button data-do="turn" value="${months}" aria-label="${monthName(month)}"
-        ${!canHaveEvents(month) && html`disabled`}>${arrow}</button>`;
+      <button data-do="turn" value="${steps}" aria-label="${this.day ? dayInFull(span) : monthName(span)}"
+        ${!canHaveEvents(span.slice(0, 7)) && html`disabled`}>${arrow}</button>`;
   }
 }

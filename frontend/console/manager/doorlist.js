@@ -1,16 +1,15 @@
 // The download of everybody who has booked an event.
 
+import {pageSize} from '../common/browse.js';
 import {doorList, download} from '../common/files.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {byCustomer, tally} from '../common/seats.js';
 
-/** pageSize is the most that the REST interface allows. */
-const pageSize = 1000;
-
 /** @typedef {import('../common/types.js').Guest} Guest */
-/** @typedef {{event: import('../common/types.js').Event, parties: Guest[]}} Guests One for each customer, order, category. */
+/** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {{event: Event, parties: Guest[]}} Guests One for each customer, order and category. */
 
 /** DoorList saves a file only when it has every page: a list that is cut would turn people away. */
 export class DoorList {

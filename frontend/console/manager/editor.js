@@ -1,16 +1,25 @@
-// The form in which a manager changes the seats and details of an event, without overwriting a colleague.
+// The form in which a manager changes the seats, details, time or terms of an event, without overwriting a colleague.
 
 import {nameOf} from '../common/captions.js';
+import {CategoryRows} from './categories.js';
 import {dateOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
-import {detailFields, differences, editsIn, membersOf, namedIn, textsOf, validate} from './fields.js';
+import {detailFields, differences, editsIn, membersOf, namedIn, termFields, textsOf, validate} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
+import {keepLength, postponed, postponement} from './postpone.js';
 import {count} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
+
+/** steps are the forms beyond the number of seats, by the handlers that open them. */
+const steps = {
+  edit: {heading: 'Details', save: 'Save'},
+  postpone: {heading: 'Postpone this event', save: 'Postpone it'},
+  terms: {heading: 'Seats and categories', save: 'Save'},
+};
 
 const theForm = () => /** @type {HTMLFormElement | null} */ (document.querySelector('[data-submit=save]'));
 
@@ -23,21 +32,24 @@ export class Editor {
   base = undefined;
   /** @type {import('./fields.js').Texts} the fields that differ from the base */
   edits = {};
-  showsDetails = false;
+  /** @type {keyof steps | undefined} */
+  step = undefined;
+  categories = new CategoryRows();
   /** @type {Event | undefined} the former base, after a colleague was faster */
   overtaken = undefined;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    edit: () => {
-      this.base ??= this.panel.event;
-      this.showsDetails = true;
-    },
+    ...this.categories.handlers,
+    edit: () => this.#begin('edit'),
+    postpone: () => this.#begin('postpone'),
+    terms: () => this.#begin('terms'),
     type: (form) => this.#read(form),
     save: (form) => this.save(form),
     discard: () => {
+      const opener = this.#opener();
       this.#reset();
-      focusOn('[data-do=edit]');
+      focusOn(opener);
     },
   };
 
@@ -50,14 +62,36 @@ export class Editor {
     return this.panel.view;
   }
 
+  /** @param {keyof steps} step */
+  #begin(step) {
+    this.base ??= this.panel.event;
+    this.step = step;
+    this.categories.show(this.base?.categories);
+    focusOn('[data-submit=save] .fields :is(input:not([type=hidden]), button)');
+  }
+
+  /** opener selects the button that has opened the step. */
+  #opener() {
+    return `[data-do=${this.step ?? 'edit'}]`;
+  }
+
   /** @param {HTMLFormElement} form */
   #read(form) {
     const base = this.base ?? this.panel.event;
     if (base) {
       this.base = base.revision ? base : undefined;
+      if (this.step === 'postpone') {
+        keepLength(form, base, this.edits);
+      }
       this.edits = editsIn(form, base);
+      this.categories.read(form);
       validate(form, this.edits);
     }
+  }
+
+  /** hasNoMove reports whether a postponement would leave the event where it is. */
+  #hasNoMove() {
+    return this.step === 'postpone' && namedIn(this.edits).length === 0;
   }
 
   async save(form = theForm()) {
@@ -66,16 +100,18 @@ export class Editor {
     }
 
     this.#read(form);
-    if (!form.reportValidity()) {
+    if (!form.reportValidity() || this.#hasNoMove()) {
       return;
     }
 
     const {shown, path, view} = this.panel;
     const {base, edits} = this;
-    const capacity = Number(new FormData(form).get('capacity'));
+    const capacity = Number(edits.capacity ?? (base ?? shown).capacity);
     const hasDetails = namedIn(edits).length > 0;
+    const postpones = this.step === 'postpone';
+    const name = nameOf(view.session, shown);
     await view.send({
-      what: `Saving ${nameOf(view.session, shown)}, with ${count(capacity, 'seat')}`,
+      what: postpones ? `Postponing ${name}` : `Saving ${name}, with ${count(capacity, 'seat')}`,
       method: 'PUT',
       path,
       headers: base && {'If-Match': `"${base.revision}"`},
@@ -85,6 +121,9 @@ export class Editor {
         this.#saved(event, edits);
         if (outcome === 'created') {
           return {title: 'The event is there again.', text: 'Somebody had removed it, with its bookings.'};
+        }
+        if (postpones) {
+          return postponed(event);
         }
         const title = hasDetails ? 'The event is saved.' : 'The number of seats is changed.';
         return {title, text: 'Everybody sees it at once.'};
@@ -117,8 +156,9 @@ export class Editor {
       return;
     }
 
+    const opener = this.#opener();
     this.#reset();
-    catchFocus('[data-do=edit]');
+    catchFocus(opener);
   }
 
   /** catchUp puts the edits on top of what a colleague has saved, and reports whether it shows that. */
@@ -131,6 +171,9 @@ export class Editor {
     this.overtaken = this.base;
     this.base = answer.event;
     this.panel.removal.asked = undefined;
+    if (!('categories' in this.edits)) {
+      this.categories.show(answer.event.categories);
+    }
     this.#refill();
     return true;
   }
@@ -138,7 +181,7 @@ export class Editor {
   #reset() {
     this.base = undefined;
     this.edits = {};
-    this.showsDetails = false;
+    this.step = undefined;
     this.overtaken = undefined;
     this.#refill();
   }
@@ -155,33 +198,76 @@ export class Editor {
 
   /** @param {Event} event as it is now, or was last */
   render(event) {
+    const {step} = this;
     const texts = {...textsOf(this.base ?? event), ...this.edits};
-
-    // A colleague may have added seats that are taken by now. The save has to go out for the manager to learn of that.
-    const taken = Math.max(event.booked + (event.held ?? 0), 1);
-    const least = Math.min(taken, (this.base ?? event).capacity);
 
     // Save changes its class with the question, so the second half of a double click does not answer it.
     const save = html`
-      <button data-key="save" class="${this.base && !this.overtaken && 'main'}" ${blockedIf(this.view.action.busy)}
-        >Save</button>`;
-    const edit = event.revision && html`<button type="button" class="quiet" data-do="edit">Edit details</button>`;
-    const hasDate = isOwn(event.eventID);
-    const endsFrom = hasDate || this.view.session.hasCatalogue ? texts.date || dateOf(event) : undefined;
+      <button data-key="save" class="${this.base && !this.overtaken && 'main'}"
+        ${blockedIf(this.view.action.busy || this.#hasNoMove())}>${steps[step ?? 'edit'].save}</button>`;
 
     return html`
+      ${!step && this.#offers(event)}
       <form data-submit="save" data-input="type" data-key="editor">
-        <p class="row">
-          <label class="lab" for="seats">Seats</label>
-          <input id="seats" type="number" name="capacity" min="${least}" max="1000000" value="${texts.capacity}"
-            required>
-          ${!this.showsDetails && [save, edit]}
-        </p>
-        ${this.showsDetails && html`
-          ${detailFields(texts, {takesFocus: true, hasDate, endsFrom, hasTerms: this.view.session.hasCatalogue})}
-          <p class="row submit">${save}<button type="button" class="quiet" data-do="discard">Discard</button></p>`}
+        ${step && html`<div class="head" data-key="step"><h2>${steps[step].heading}</h2></div>`}
+        ${step !== 'postpone' && this.#seatsField(event, texts, !step && save)}
+        ${step && html`
+          ${this.#stepFields(event, texts)}
+          <p class="row submit" data-key="submit">
+            ${save}<button type="button" class="quiet" data-do="discard">Discard</button>
+          </p>`}
       </form>
       ${this.overtaken && this.base && this.#question(this.overtaken, this.base)}`;
+  }
+
+  /**
+   * offers are the buttons for what a manager can do with an event at the cluster's level.
+   * @param {Event} event
+   */
+  #offers({revision}) {
+    const {hasCatalogue} = this.view.session;
+    return Boolean(revision) && html`
+      <p class="row offers" data-key="offers">
+        ${hasCatalogue && html`
+          <button data-key="counter" data-do="counter">Sell at the counter</button>
+          <button data-key="postpone" data-do="postpone">Postpone</button>
+          <button data-key="terms" data-do="terms">Categories</button>`}
+        <button data-key="edit" data-do="edit">Edit details</button>
+      </p>`;
+  }
+
+  /**
+   * @param {Event} event
+   * @param {import('./fields.js').Texts} texts
+   * @param {unknown} save the button, where the form has no other field
+   */
+  #seatsField(event, texts, save) {
+    // A colleague may have added seats that are taken by now. The save has to go out for the manager to learn of that.
+    const taken = Math.max(event.booked + (event.held ?? 0), 1);
+    const least = Math.min(taken, (this.base ?? event).capacity);
+    return html`
+      <p class="row" data-key="capacity">
+        <label class="lab" for="seats">Seats</label>
+        <input id="seats" type="number" name="capacity" min="${least}" max="1000000" value="${texts.capacity}" required>
+        ${save}
+      </p>`;
+  }
+
+  /**
+   * @param {Event} event
+   * @param {import('./fields.js').Texts} texts
+   */
+  #stepFields(event, texts) {
+    const hasDate = isOwn(event.eventID);
+    const firstDay = texts.date || dateOf(event);
+    switch (this.step) {
+      case 'postpone':
+        return postponement(event, texts, firstDay);
+      case 'terms':
+        return termFields(texts, this.categories.render(event.byCategory));
+      default:
+        return detailFields(texts, {hasDate, endsFrom: hasDate || this.view.session.hasCatalogue ? firstDay : ''});
+    }
   }
 
   /**

@@ -1,55 +1,60 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
-import {about, caption, demand} from '../common/captions.js';
+import {about, demand, timeAndPlace, titleOf} from '../common/captions.js';
+import {CounterPanel} from './counter.js';
 import {daysInFull} from '../common/dates.js';
 import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
-import {focusOn} from '../common/input.js';
-import {Load, always} from '../common/load.js';
+import {Finder} from './finder.js';
+import {guestLine} from './guestline.js';
+import {GuestPanel} from './guestpanel.js';
+import {Holds} from './holds.js';
+import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
-import {blockedIf, loaded, note, pastTag} from '../common/parts.js';
+import {Pager, pageButtons, pageSize} from './pager.js';
+import {loaded, note, pastTag} from '../common/parts.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
 import {partyOf} from '../common/seats.js';
 import {Waitlist} from './waitlist.js';
 import {count, keyOf} from '../common/words.js';
 
-const pageSize = 200;
-
 /**
- * @typedef {object} Details
+ * @typedef {object} Guests
  * @property {import('../common/types.js').Event} event
  * @property {import('../common/types.js').Guest[]} bookings one page of them, with a line for each seat
- * @property {string} [next]
- * @property {string[]} cursors where each page up to this one begins, without the first
  */
+/** @typedef {Guests & import('./pager.js').Place} Details */
 
 export class EventPanel {
-  /** @type {string[]} those of the page of bookings that is wanted */
-  cursors = [];
-
   editor = new Editor(this);
+  finder = new Finder(this);
+  holds = new Holds(this);
   waitlist = new Waitlist(this);
   doorList = new DoorList(this);
   recent = new Recent(this);
   removal = new Removal(this);
 
-  /** @type {Load<boolean, Details>} */
-  details = new Load(always, (_, signal) => this.#load(signal));
+  /** @type {Pager<Guests>} */
+  pager = new Pager(
+    () => true,
+    (query, signal) => this.view.session.api.get(`${this.path}/bookings`, query, signal),
+    ({bookings}) => bookings);
+  details = this.pager.page;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     ...this.editor.handlers,
+    ...this.finder.handlers,
+    ...this.holds.handlers,
     ...this.waitlist.handlers,
     ...this.doorList.handlers,
     ...this.removal.handlers,
-    page: (button) => {
-      const {cursors, next = ''} = this.details.value ?? {cursors: []};
-      this.cursors = button.value === 'next' ? [...cursors, next] : cursors.slice(0, -1);
-      return this.details.refresh();
-    },
+    page: (button) => this.pager.turn(button),
+    guest: (button) => this.showGuest(button.value),
+    counter: () => this.#leaveFor(new CounterPanel(this)),
     keep: () => {
-      const opener = this.editor.overtaken ? '#seats' : '[data-do=remove]';
+      const opener = this.editor.overtaken ? '[data-submit=save] input' : '[data-do=remove]';
       this.removal.asked = undefined;
       this.editor.overtaken = undefined;
       focusOn(opener);
@@ -68,7 +73,7 @@ export class EventPanel {
     this.path = `/v1/events/${this.key}`;
   }
 
-  /** @returns {import('../common/types.js').Event} the event, or what was known of it when it was chosen */
+  /** @returns {import('../common/types.js').Event} the event, or what was last known of it */
   get shown() {
     return this.event ?? this.chosen;
   }
@@ -81,46 +86,64 @@ export class EventPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.details.watch(800, signal);
-    this.waitlist.page.watch(800, signal);
+    this.holds.pager.page.watch(800, signal);
+    this.waitlist.pager.page.watch(800, signal);
     this.recent.changes.watch(1000, signal);
+    this.finder.watch(signal);
     this.removal.watch(signal);
   }
 
+  /** @param {string} customer */
+  showGuest(customer) {
+    this.#leaveFor(new GuestPanel(this.view, customer, this));
+  }
+
   /**
-   * @param {AbortSignal} signal
-   * @returns {Promise<Details>}
+   * leaveFor opens a panel that comes back to this one.
+   * @param {import('./city.js').Panel} panel
    */
-  async #load(signal) {
-    const {cursors, view: {session: {api}}} = this;
-    const page = await api.get(`${this.path}/bookings`, {limit: pageSize, after: cursors.at(-1)}, signal);
-    return {...page, cursors};
+  #leaveFor(panel) {
+    this.chosen = this.shown;
+    this.removal.asked = undefined;
+    this.view.open(panel);
+    catchFocus('.city .side h2');
+  }
+
+  /** comeBack shows this panel again, with its page of guests and what was typed. */
+  comeBack() {
+    this.view.open(this);
+    focusOn('.city .side h2');
   }
 
   render() {
-    const {shown, view} = this;
+    const {shown, view, editor} = this;
     const isGone = this.details.failure?.code === 'event_not_found';
     const parts = (/** @type {Details} */ all) => [
       this.#facts(all.event),
-      this.editor.render(all.event),
-      this.#people(all),
-      this.waitlist.render(),
+      editor.render(all.event),
       this.removal.render(),
+      this.#people(all),
+      this.holds.render(),
+      this.waitlist.render(),
       this.recent.render(),
     ];
 
     // What a manager has typed outlasts the event.
-    const {base} = this.editor;
     const content = isGone ?
-      [note({key: 'gone', title: 'This event is no longer there.'}), base && this.editor.render(base)] :
+      [note({key: 'gone', title: 'This event is no longer there.'}), editor.base && editor.render(editor.base)] :
       loaded(this.details, 'the bookings', parts);
+    const type = view.session.typeLabel(shown.eventType);
+    const place = timeAndPlace(shown);
     return html`
       <div class="panel" data-key="event ${this.key}">
         <div class="head">
-          <h2 tabindex="-1">${daysInFull(shown)}</h2>
+          <h2 tabindex="-1"><bdi>${titleOf(shown) || type}</bdi></h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">
-          <b>${view.session.typeLabel(shown.eventType)} ${pastTag(shown)}</b> <span class="id">${shown.eventID}</span>
+          <b>${daysInFull(shown)} ${pastTag(shown)}</b>
+          ${place && html`<span>${place}</span>`}
+          <span class="id">${titleOf(shown) && `${type}, `}${shown.eventID}</span>
         </p>
         ${content}
       </div>`;
@@ -138,7 +161,6 @@ export class EventPanel {
     const {seatsPerCustomer = 1, paid} = event;
     const terms = [seatsPerCustomer > 1 && `Up to ${seatsPerCustomer} seats a customer. `, paid && 'Paid.'];
     return html`
-      ${caption(event)}
       ${about(event, this.view.session.api.clock.now())}
       <p data-key="seats">${[seats, demand(event), inside].filter(Boolean).join(', ')}</p>
       ${categories.length > 0 && html`<ul class="categories small soft" data-key="categories">${categories}</ul>`}
@@ -146,16 +168,17 @@ export class EventPanel {
   }
 
   /** @param {Details} details */
-  #people({event, bookings, next, cursors}) {
+  #people(details) {
+    const {event, bookings, cursors} = details;
     const fateOf = this.removal.fatesByCustomer();
+    const hasTickets = this.view.session.hasCatalogue;
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
     const rows = bookings.map(({customerID, ticket, category, orderID, checkedIn}, index) => {
-      const facts = [partyOf({category, orderID}), checkedIn && 'checked in'].filter(Boolean).join(', ');
+      const facts = [hasTickets && `ticket ${ticket}`, partyOf({category, orderID}), checkedIn && 'checked in'];
       return html`
         <li data-key="${ticket ?? customerID}">
-          <span class="soft">${first + index}</span>
-          <span>${customerID}${facts && html`<span class="party soft">${facts}</span>`}</span>${fateOf?.(customerID)}
+          <span class="soft">${first + index}</span>${guestLine(customerID, facts)}${fateOf?.(customerID)}
         </li>`;
     });
 
@@ -165,14 +188,10 @@ export class EventPanel {
           <h2>Who has booked</h2>
           ${fateOf && html`<span class="soft small">if you remove it</span>`}
         </div>
-        ${event.booked === 0 ? html`<p class="soft">Nobody yet.</p>` : html`
-          <ol class="people" data-key="from ${first}" tabindex="0" aria-label="Who has booked">${rows}</ol>`}
-        ${(next || cursors.length > 0) && html`
-          <p class="row pages" data-key="pages">
-            <button data-do="page" value="previous" ${blockedIf(cursors.length === 0)}>Previous</button>
-            <span>Page ${cursors.length + 1} of ${pages}</span>
-            <button data-do="page" value="next" ${blockedIf(!next)}>Next</button>
-          </p>`}
+        ${event.booked + (event.held ?? 0) > 0 && this.finder.render()}
+        ${event.booked === 0 ? html`<p class="soft" data-key="nobody">Nobody yet.</p>` : html`
+          <ol class="people" data-key="from ${first}" aria-label="Who has booked">${rows}</ol>`}
+        ${pageButtons(details, {handler: 'page', between: `Page ${cursors.length + 1} of ${pages}`})}
         ${Boolean(event.revision) && event.booked > 0 && this.doorList.render()}
       </section>`;
   }

@@ -1,6 +1,7 @@
 // The form fields of an event, and how their texts become the members of a request.
 
 import {duration, moment} from '../common/captions.js';
+import {categoriesIn} from './categories.js';
 import {html} from '../common/markup.js';
 import {firstDate, lastDate} from '../common/words.js';
 
@@ -30,9 +31,6 @@ const bookers = {'': 'Anybody', 'true': 'Only shops and managers (paid)'};
 /** paidOffer is for how many seconds a paid event offers a seat, unless it says otherwise. */
 const paidOffer = 86_400;
 
-const mostCategories = 32;
-const mostSeats = 1_000_000;
-
 /**
  * textsOf returns what the fields hold for an event. They show less than it may have, such as the seconds of a time,
  * so only fields whose text has changed are sent.
@@ -52,12 +50,20 @@ function textOf(name, value) {
     case 'datetime-local':
       return value && localTime(value);
     case 'categories':
-      return Object.entries(value || {}).map((category) => category.join('=')).sort().join(', ');
+      return categoriesText(Object.entries(value || {}));
     case 'paid':
       return value ? 'true' : '';
     default:
       return String(value).replace(/\r\n?/g, '\n');
   }
+}
+
+/**
+ * categoriesText returns categories in a form that can be compared and read: stalls 300, student 50.
+ * @param {[string, unknown][]} categories
+ */
+function categoriesText(categories) {
+  return categories.map(([name, seats]) => `${name} ${Number(seats)}`).sort().join(', ');
 }
 
 /** @param {string} time */
@@ -76,6 +82,10 @@ export function editsIn(form, event) {
   const given = new FormData(form);
   const before = textsOf(event);
   const texts = Object.keys(fields).filter((name) => given.has(name)).map((name) => [name, String(given.get(name))]);
+  const categories = categoriesIn(given);
+  if (categories) {
+    texts.push(['categories', categoriesText(categories)]);
+  }
   return Object.fromEntries(texts.filter(([name, text]) => text !== before[name]));
 }
 
@@ -103,43 +113,12 @@ function valueOf(name, text) {
     case 'datetime-local':
       return new Date(text).toISOString();
     case 'categories':
-      return Object.fromEntries(categoriesIn(text));
+      return Object.fromEntries([...text.matchAll(/([^ ,]+) (\d+)/g)].map(([, key, seats]) => [key, Number(seats)]));
     case 'paid':
       return true;
     default:
       return name === 'description' ? text : text.replaceAll('\t', ' ').trim(); // a pasted cell may bring a tab
   }
-}
-
-/**
- * categoriesIn returns the names and seats in a text such as "stalls=300, Student: 50". A part that cannot be read has
- * no name.
- * @param {string} text
- * @returns {[string, number][]}
- */
-function categoriesIn(text) {
-  return text.split(/[,;]/).filter((part) => part.trim()).map((part) => {
-    const [, name = '', seats] = /^\s*([\w.-]{1,64})(?:\s*[=:]\s*|\s+)(\d+)\s*$/.exec(part) ?? [];
-    return [name.toLowerCase(), Number(seats)];
-  });
-}
-
-/**
- * categoriesProblem says what is wrong with the text of the categories, if anything is.
- * @param {string} text
- */
-function categoriesProblem(text) {
-  const categories = categoriesIn(text);
-  const names = new Set(categories.map(([name]) => name));
-  if (names.has('')) {
-    return 'Write stalls=300, student=50. A name has up to 64 letters a to z, digits, dots, hyphens and underscores.';
-  }
-  if (names.size < categories.length) {
-    return 'A category is there twice.';
-  }
-
-  const isTooMuch = names.size > mostCategories || categories.some(([, seats]) => seats > mostSeats);
-  return isTooMuch ? `The most is ${mostCategories} categories of ${mostSeats.toLocaleString('en')} seats.` : '';
 }
 
 /**
@@ -149,15 +128,14 @@ function categoriesProblem(text) {
  * @param {Texts} edits
  */
 export function validate(form, edits) {
-  const field = (/** @type {string} */ name) => /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
+  const named = (/** @type {string} */ name) => /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
   for (const [name, {characters = Infinity}] of Object.entries(fields)) {
-    const length = [...field(name)?.value ?? ''].length;
-    field(name)?.setCustomValidity(length > characters ? `This has ${length} characters; ${characters} fit.` : '');
+    const length = [...named(name)?.value ?? ''].length;
+    named(name)?.setCustomValidity(length > characters ? `This has ${length} characters; ${characters} fit.` : '');
   }
-  field('categories')?.setCustomValidity(categoriesProblem(field('categories')?.value ?? ''));
 
   // The fields hide seconds, so a window that is not edited may only look empty.
-  const [opens, closes] = [field('opens'), field('closes')];
+  const [opens, closes] = [named('opens'), named('closes')];
   const isEdited = 'opens' in edits || 'closes' in edits;
   if (isEdited && opens?.value && closes?.value && closes.value <= opens.value) {
     closes.setCustomValidity('Sales have to close after they open.');
@@ -206,64 +184,105 @@ function wordsFor(name, value) {
 }
 
 /**
- * detailFields are the fields for everything but the seats.
  * @param {Texts} texts
- * @param {object} form
- * @param {boolean} [form.takesFocus]
- * @param {boolean} [form.hasDate] the date can be changed here
- * @param {string} [form.endsFrom] the earliest last day; without it, there is no such field
- * @param {boolean} [form.hasTerms] the cluster knows several seats, categories and paid events
+ * @param {string} name
+ * @param {unknown} [attributes]
  */
-export function detailFields(texts, {takesFocus, hasDate, endsFrom, hasTerms}) {
-  const halves = ['startTime', 'endTime', ...(hasDate ? ['date', 'endDate'] : [])];
-  const field = (/** @type {string} */ name, /** @type {unknown} */ attributes = '') => html`
-    <div class="${halves.includes(name) && 'half'}" data-key="${name}">
+function field(texts, name, attributes = '', isHalf = false) {
+  return html`
+    <div class="${isHalf && 'half'}" data-key="${name}">
       <label class="lab" for="${name}">${fields[name].label}</label>
       <input id="${name}" name="${name}" type="${fields[name].type}" value="${texts[name]}" ${attributes}>
     </div>`;
+}
+
+/**
+ * @typedef {object} Dates
+ * @property {boolean} [hasDate] the date can be changed here
+ * @property {string} [endsFrom] the earliest last day; without it, there is no such field
+ */
+
+/**
+ * @param {Texts} texts
+ * @param {Dates} dates
+ */
+function timeFields(texts, {hasDate, endsFrom}) {
+  return html`
+    ${hasDate && field(texts, 'date', html`min="${firstDate}" max="${lastDate}" required`, true)}
+    ${endsFrom && field(texts, 'endDate', html`min="${endsFrom}" max="${lastDate}"`, hasDate)}
+    ${field(texts, 'startTime', '', true)}
+    ${field(texts, 'endTime', '', true)}`;
+}
+
+/**
+ * @param {Texts} texts
+ * @param {string[]} names opens, closes or both
+ */
+function salesFields(texts, names) {
   const instant = html`min="1970-01-02T00:00" max="9999-12-30T00:00" aria-describedby="zone"`;
+  return html`
+    ${names.map((name) => field(texts, name, instant))}
+    <p class="small soft" id="zone">
+      Sales times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Empty means no limit.
+    </p>`;
+}
+
+/**
+ * detailFields are the fields for everything but the seats and their terms.
+ * @param {Texts} texts
+ * @param {Dates} dates
+ */
+export function detailFields(texts, dates) {
   const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
 
   // The parser drops the line break at the start of a textarea, so one in the description stays.
   return html`
     <div class="fields" data-key="fields">
-      ${field('title', html`dir="auto" autocomplete="off" ${takesFocus && html`autofocus`}`)}
-      ${field('venue', html`dir="auto"`)}
-      ${hasDate && field('date', html`min="${firstDate}" max="${lastDate}" required`)}
-      ${endsFrom && field('endDate', html`min="${endsFrom}" max="${lastDate}"`)}
-      ${field('startTime')}
-      ${field('endTime')}
+      ${field(texts, 'title', html`dir="auto" autocomplete="off"`)}
+      ${field(texts, 'venue', html`dir="auto"`)}
+      ${timeFields(texts, dates)}
       <div>
         <label class="lab" for="description">${fields.description.label}</label>
         <textarea id="description" name="description" rows="3" dir="auto">${'\n'}${texts.description}</textarea>
       </div>
-      ${field('opens', instant)}
-      ${field('closes', instant)}
-      <p class="small soft" id="zone">
-        Sales times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Empty means no limit.
-      </p>
-      ${field('offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
+      ${salesFields(texts, ['opens', 'closes'])}
+      ${field(texts, 'offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
       <p class="small soft" id="offer">
         A freed seat is ${seconds > 0 ? `held for ${duration(seconds)}` : 'booked at once'} for the first in line.
       </p>
-      ${hasTerms && [field('seatsPerCustomer', html`min="1" max="100" placeholder="1"`), termFields(texts)]}
     </div>`;
 }
 
-/** @param {Texts} texts */
-function termFields({categories, paid = ''}) {
+/**
+ * appointmentFields say when and where an event is.
+ * @param {Texts} texts
+ * @param {Dates & {hasCloses: boolean}} form
+ */
+export function appointmentFields(texts, form) {
+  return html`
+    <div class="fields" data-key="appointment">
+      ${timeFields(texts, form)}
+      ${field(texts, 'venue', html`dir="auto"`)}
+      ${form.hasCloses && salesFields(texts, ['closes'])}
+    </div>`;
+}
+
+/**
+ * termFields say how the seats are sold. They need level 3.
+ * @param {Texts} texts
+ * @param {unknown} categories their rows
+ */
+export function termFields(texts, categories) {
   const options = Object.entries(bookers).map(([value, words]) => html`
-    <option value="${value}" ${value === paid && html`selected`}>${words}</option>`);
+    <option value="${value}" ${value === (texts.paid ?? '') && html`selected`}>${words}</option>`);
 
   return html`
-    <div data-key="categories">
-      <label class="lab" for="categories">${fields.categories.label}</label>
-      <input id="categories" name="categories" value="${categories}" autocapitalize="off" spellcheck="false"
-        autocomplete="off" aria-describedby="quotas">
-    </div>
-    <p class="small soft" id="quotas">Names with their seats, as in stalls=300, student=50.</p>
-    <div data-key="paid">
-      <label class="lab" for="paid">${fields.paid.label}</label>
-      <select id="paid" name="paid">${options}</select>
+    <div class="fields" data-key="terms">
+      ${categories}
+      ${field(texts, 'seatsPerCustomer', html`min="1" max="100" placeholder="1"`)}
+      <div data-key="paid">
+        <label class="lab" for="paid">${fields.paid.label}</label>
+        <select id="paid" name="paid">${options}</select>
+      </div>
     </div>`;
 }

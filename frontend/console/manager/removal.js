@@ -111,7 +111,7 @@ export class Removal {
     const chosen = this.choosesTarget ? this.targets.chosen : null;
 
     // A preview names every booking, so it is too long to be asked for each time.
-    const known = [details.value, view.events.value, this.asked?.isRepeated && this.asked.titles];
+    const known = [details.value, view.programme.value?.events, this.asked?.isRepeated && this.asked.titles];
     const basis = JSON.stringify([known, Math.floor(Date.now() / planLifetime)]);
     if (previous?.basis === basis) {
       return previous;
@@ -222,7 +222,7 @@ export class Removal {
 
   render() {
     if (!this.isOpen) {
-      return html`
+      return !this.panel.editor.step && html`
         <p class="step" data-key="step"><button class="quiet" data-do="removal">Remove this event…</button></p>`;
     }
 

@@ -1,0 +1,138 @@
+// All that a manager can take from a customer, each with its request and its words.
+
+import {labelOf} from '../common/captions.js';
+import {customerPath} from '../common/ids.js';
+import {aSeat, groupBy, seatsIn} from '../common/seats.js';
+import {keyOf, list} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').Captioned & import('../common/types.js').Party} Item */
+/** @typedef {{orderID: string, items: Item[], expires?: string}} Order It is held if it expires. */
+
+/**
+ * @typedef {object} Cancellation
+ * @property {string} path for DELETE. It tells the cancellation from all others.
+ * @property {string} verb the text of its button
+ * @property {string} object as in "ticket 812"
+ * @property {string} text what the customer loses
+ * @property {string} done
+ */
+
+/**
+ * ordersIn returns the orders of a schedule.
+ * @param {import('../common/types.js').Schedule} schedule
+ * @returns {Order[]}
+ */
+export function ordersIn({bookings, holds = []}) {
+  const booked = bookings.flatMap((booking) => {
+    const parties = groupBy(booking.tickets ?? [], ({orderID = '', category = ''}) => `${orderID} ${category}`);
+    return parties.map(([{orderID, category}, ...more]) => ({...booking, orderID, category, seats: more.length + 1}));
+  });
+
+  /** @type {(Item & {expires?: string})[]} */
+  const items = [...booked, ...holds].filter(({orderID}) => orderID);
+  return groupBy(items, ({orderID = ''}) => orderID).map((all) => {
+    return {orderID: all[0].orderID ?? '', expires: all[0].expires, items: all};
+  });
+}
+
+/** Cancellations describes those of one customer. */
+export class Cancellations {
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {string} customer
+   */
+  constructor(session, customer) {
+    this.session = session;
+    this.root = customerPath(customer);
+  }
+
+  /**
+   * all returns every cancellation that a schedule allows.
+   * @param {import('../common/types.js').Schedule} schedule
+   */
+  all(schedule) {
+    const {bookings, holds = [], waits = []} = schedule;
+    return [
+      ...bookings.map((booking) => this.booking(booking)),
+      ...bookings.flatMap((booking) => booking.tickets?.map((ticket) => this.ticket(booking, ticket)) ?? []),
+      ...ordersIn(schedule).map((order) => this.order(order)),
+      ...holds.filter(({orderID}) => !orderID).map((hold) => this.hold(hold)),
+      ...waits.map((wait) => this.wait(wait)),
+    ];
+  }
+
+  /**
+   * @param {import('../common/types.js').Booking} booking
+   * @returns {Cancellation}
+   */
+  booking(booking) {
+    const {eventType, eventID, seats = 1, tickets = []} = booking;
+    return {
+      path: `${this.root}/bookings/${eventID}?eventType=${eventType}`,
+      verb: 'Cancel',
+      object: seats === 1 ? 'the booking' : `all ${seats} seats`,
+      text: `${this.#label(booking)}.${checkIns(tickets)}`,
+      done: 'The booking is cancelled.',
+    };
+  }
+
+  /**
+   * @param {import('../common/types.js').Booking} booking
+   * @param {import('../common/types.js').Ticket} ticket
+   * @returns {Cancellation}
+   */
+  ticket(booking, ticket) {
+    return {
+      path: `/v1/tickets/${ticket.ticket}`,
+      verb: 'Cancel',
+      object: `ticket ${ticket.ticket}`,
+      text: `One seat of ${this.#label(booking)}.${checkIns([ticket])}`,
+      done: `Ticket ${ticket.ticket} is cancelled.`,
+    };
+  }
+
+  /**
+   * order releases a held order only while it is held, because the customer may be paying for it.
+   * @param {Order} order
+   * @returns {Cancellation}
+   */
+  order({orderID, items, expires}) {
+    const events = groupBy(items, keyOf).map((all) => `${aSeat(seatsIn(all))} of “${this.#label(all[0])}”`);
+    return {
+      path: `${this.root}/orders/${encodeURIComponent(orderID)}${expires ? '?state=held' : ''}`,
+      verb: expires ? 'Release' : 'Cancel',
+      object: `order ${orderID}`,
+      text: `It has ${list(events)}.`,
+      done: `Order ${orderID} is ${expires ? 'released' : 'cancelled'}.`,
+    };
+  }
+
+  /**
+   * @param {import('../common/types.js').Hold} hold
+   * @returns {Cancellation}
+   */
+  hold(hold) {
+    const path = `${this.root}/holds/${keyOf(hold)}`;
+    return {path, verb: 'Release', object: 'the hold', text: `${this.#label(hold)}.`, done: 'The hold is released.'};
+  }
+
+  /**
+   * @param {import('../common/types.js').Wait} wait
+   * @returns {Cancellation}
+   */
+  wait(wait) {
+    const path = `${this.root}/waits/${keyOf(wait)}`;
+    return {path, verb: 'End', object: 'the wait', text: `${this.#label(wait)}.`, done: 'The wait is ended.'};
+  }
+
+  /** @param {import('../common/types.js').Captioned} event */
+  #label(event) {
+    return labelOf(this.session, event);
+  }
+}
+
+/** @param {import('../common/types.js').Ticket[]} tickets */
+function checkIns(tickets) {
+  const inside = tickets.filter(({checkedIn}) => checkedIn).length;
+  return inside > 0 ? ` ${inside === 1 ? 'One guest is' : `${inside} guests are`} checked in already.` : '';
+}

@@ -1,0 +1,194 @@
+// The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
+
+import {appointment, titleOf} from '../common/captions.js';
+import {Handout} from './handout.js';
+import {customerPath, patterns, userID} from '../common/ids.js';
+import {focusOn} from '../common/input.js';
+import {Load, always} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {blockedIf, loaded} from '../common/parts.js';
+import {aSeat, seatsIn} from '../common/seats.js';
+import {count} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {import('../common/types.js').Booking} Booking */
+/** @typedef {{customer: string, orderID: string}} Sale */
+
+/**
+ * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. A sale keeps
+ * its name until it is done. A second attempt therefore replaces a first one whose answer was lost.
+ */
+export class CounterPanel {
+  /** @type {Sale | undefined} the one whose tickets are shown */
+  sold = undefined;
+  /** @type {Map<string, number> | undefined} the seats by category, once something is typed */
+  #typed = undefined;
+  #name = newName();
+
+  /** @type {Load<boolean, {event: Event}>} */
+  current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
+  /** @type {Load<Sale, {order: {items: Booking[]}}>} */
+  receipt = new Load(() => this.sold, (sale, signal) => this.view.session.api.get(orderPath(sale), {}, signal));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    count: (form) => this.#read(form),
+    sell: (form) => this.#sell(form),
+    print: () => print(),
+    nextSale: () => {
+      this.sold = undefined;
+      this.view.action.moveOn();
+    },
+    back: () => this.former.comeBack(),
+  };
+
+  /** @param {import('./eventpanel.js').EventPanel} former */
+  constructor(former) {
+    this.former = former;
+    this.view = former.view;
+    this.key = former.key;
+    this.handout = new Handout(this.view.session, () => this.#booking());
+  }
+
+  /** @returns {Event} */
+  get #event() {
+    return this.current.value?.event ?? this.former.shown;
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.current.watch(800, signal);
+    this.receipt.watch(3000, signal);
+    this.handout.watch(signal);
+  }
+
+  /** @returns {Booking | undefined} the event with the tickets of the sale */
+  #booking() {
+    const items = this.receipt.value?.order.items.filter(({eventID}) => eventID === this.#event.eventID);
+    const tickets = items?.flatMap(({category, tickets: all = []}) => all.map((ticket) => ({category, ...ticket})));
+    return tickets && {...this.#event, tickets};
+  }
+
+  /** @param {HTMLFormElement} form */
+  #read(form) {
+    const fields = /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll('[name=seats]'));
+    this.#typed = new Map([...fields].map(({dataset, value}) => [dataset.category ?? '', Number(value)]));
+  }
+
+  /** parties returns the seats that are wanted. An event with only one kind begins with one. */
+  #parties() {
+    const names = Object.keys(this.#event.byCategory ?? {});
+    const kinds = names.length > 0 ? names : [''];
+    const first = kinds.length === 1 ? 1 : 0;
+    return kinds.map((category) => ({category, seats: this.#typed?.get(category) ?? first}));
+  }
+
+  /** obstacle says why the wanted seats cannot be sold, if that is known. */
+  #obstacle() {
+    const {seatsPerCustomer = 1} = this.#event;
+    const seats = seatsIn(this.#parties());
+    if (seats > seatsPerCustomer) {
+      return `One customer may have ${count(seatsPerCustomer, 'seat')} of this event. Make several sales.`;
+    }
+    return seats > 0 ? '' : 'Choose at least one seat.';
+  }
+
+  /** @param {HTMLFormElement} form */
+  async #sell(form) {
+    this.#read(form);
+    if (this.#obstacle()) {
+      return;
+    }
+
+    const {view} = this;
+    const {eventType, eventID} = this.#event;
+    const named = userID(String(new FormData(form).get('customer')));
+    const customer = named || `${view.session.homeCity}C:walk-in-${this.#name}`;
+    const sale = {customer, orderID: `counter-${this.#name}`};
+    const items = this.#parties().filter(({seats}) => seats > 0).map(({category, seats}) => {
+      return {eventType, eventID, seats, category: category || undefined};
+    });
+
+    const what = `${aSeat(seatsIn(items))} to ${customer}`;
+    await view.send({
+      what: `Selling ${what}`,
+      method: 'PUT',
+      path: orderPath(sale),
+      body: {items},
+      done: async () => {
+        this.sold = sale;
+        this.#name = newName();
+        this.#typed = undefined;
+        await this.receipt.refresh();
+        if (view.panel === this) {
+          focusOn('[data-do=print]');
+        }
+        return {title: `Sold ${what}.`, text: `The order is ${sale.orderID}.`};
+      },
+    });
+  }
+
+  render() {
+    const event = this.#event;
+    const name = titleOf(event) || this.view.session.typeLabel(event.eventType);
+    return html`
+      <div class="panel" data-key="counter">
+        <div class="head">
+          <h2 tabindex="-1">Sell at the counter</h2>
+          <button class="quiet" data-do="back">Back</button>
+        </div>
+        <p class="fact"><b><bdi>${name}</bdi></b><span>${appointment(event)}</span></p>
+        ${this.current.failure && loaded(this.current, 'the event', () => false)}
+        ${this.sold ? this.#tickets() : this.#form(event)}
+      </div>`;
+  }
+
+  #tickets() {
+    return html`
+      <p data-key="next"><button data-do="nextSale">Next sale</button></p>
+      ${loaded(this.receipt, 'the tickets', () => this.handout.render())}`;
+  }
+
+  /** @param {Event} event */
+  #form(event) {
+    const {homeCity} = this.view.session;
+    const parties = this.#parties();
+    const obstacle = this.#obstacle();
+    const rows = parties.map(({category, seats}, index) => {
+      const {available} = event.byCategory?.[category] ?? event;
+      return html`
+        <p class="quota" data-key="seats ${category}">
+          <label for="sell${index}">${category || 'Seats'}</label>
+          <input id="sell${index}" name="seats" data-category="${category}" type="number" min="0" max="100"
+            value="${seats}" ${index === 0 && html`autofocus`}>
+          <span class="small soft">${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</span>
+        </p>`;
+    });
+
+    return html`
+      <form class="fields" data-key="sale" data-submit="sell" data-input="count">
+        ${rows}
+        <div data-key="buyer">
+          <label class="lab" for="buyer">Customer, or empty for a walk-in</label>
+          <input id="buyer" name="customer" pattern="${patterns.customer}" autocapitalize="off" spellcheck="false"
+            title="ID of the customer, as in ${homeCity}C0001 or ${homeCity}C:48213" autocomplete="off">
+        </div>
+        ${event.paid && html`<p class="small soft" data-key="paid">This event is paid. Take the money first.</p>`}
+        <p class="row" data-key="sell">
+          <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}
+            >Sell ${obstacle ? 'seats' : aSeat(seatsIn(parties))}</button>
+          <span class="small soft" role="status">${obstacle}</span>
+        </p>
+      </form>`;
+  }
+}
+
+/** @param {Sale} sale */
+function orderPath({customer, orderID}) {
+  return `${customerPath(customer)}/orders/${orderID}`;
+}
+
+/** newName returns 50 random bits in letters and digits, so that no two sales have the same name. */
+function newName() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(10)), (byte) => (byte % 32).toString(32)).join('');
+}

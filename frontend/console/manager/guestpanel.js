@@ -1,0 +1,230 @@
+// The panel in which a manager finds a customer, and cancels a booking, a ticket, an order, a hold or a wait.
+
+import {Cancellations, ordersIn} from './cancellations.js';
+import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
+import {Handout} from './handout.js';
+import {customerPath, patterns, userID} from '../common/ids.js';
+import {catchFocus, focusOn} from '../common/input.js';
+import {Load} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
+import {aSeat, partyOf} from '../common/seats.js';
+import {keyOf} from '../common/words.js';
+
+/** @typedef {import('./cancellations.js').Cancellation} Cancellation */
+/** @typedef {import('../common/types.js').Schedule} Schedule */
+
+export class GuestPanel {
+  opener = '.title [data-do=guests]';
+  /** asked is the path of the cancellation that is to be confirmed, or empty. */
+  asked = '';
+  /** handedOut is the key of the booking whose tickets are shown, or empty. */
+  handedOut = '';
+
+  /** @type {Load<string, Schedule>} */
+  schedule = new Load(
+    () => this.customer || undefined,
+    (customer, signal) => this.view.session.api.get(`${customerPath(customer)}/bookings`, {}, signal));
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    findGuest: (form) => {
+      this.customer = userID(String(new FormData(form).get('customer')));
+      this.asked = '';
+      this.handedOut = '';
+      this.view.action.moveOn();
+    },
+    back: () => this.former?.comeBack(),
+    handOut: (button) => {
+      this.handedOut = this.handedOut === button.value ? '' : button.value;
+    },
+    print: () => print(),
+    ask: (button) => {
+      this.asked = button.value;
+    },
+    keep: () => {
+      const opener = `[data-do=ask][value="${this.asked}"]`;
+      this.asked = '';
+      focusOn(opener);
+    },
+    confirm: () => this.#cancel(),
+  };
+
+  /**
+   * @param {import('./city.js').CityView} view
+   * @param {string} [customer]
+   * @param {import('./eventpanel.js').EventPanel} [former] the panel in whose lists the customer was found
+   */
+  constructor(view, customer = '', former = undefined) {
+    this.view = view;
+    this.customer = customer;
+    this.former = former;
+    this.key = former?.key;
+    this.handout = new Handout(view.session, () => {
+      return this.schedule.value?.bookings.find((booking) => keyOf(booking) === this.handedOut);
+    });
+  }
+
+  get #cancellations() {
+    return new Cancellations(this.view.session, this.customer);
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.schedule.watch(1000, signal);
+    this.handout.watch(signal);
+  }
+
+  async #cancel() {
+    const {schedule: {value: schedule}, customer, view} = this;
+    const wanted = schedule && this.#cancellations.all(schedule).find(({path}) => path === this.asked);
+    if (!wanted) {
+      return;
+    }
+
+    this.asked = '';
+    await view.send({
+      what: `${wanted.verb} ${wanted.object} of ${customer}`,
+      method: 'DELETE',
+      path: wanted.path,
+      done: async () => {
+        await this.schedule.refresh();
+        return {title: wanted.done, text: `${customer}: ${wanted.text}`};
+      },
+    });
+    catchFocus('.city .side h2');
+  }
+
+  render() {
+    const {customer, former, view: {session}} = this;
+    return html`
+      <div class="panel" data-key="guest">
+        <div class="head">
+          <h2 tabindex="-1">${former ? customer : 'Find a guest'}</h2>
+          <button class="quiet" data-do="${former ? 'back' : 'close'}">${former ? 'Back' : 'Close'}</button>
+        </div>
+        ${!former && html`
+          <form class="finder" data-key="finder" data-submit="findGuest">
+            <input id="guest" name="customer" pattern="${patterns.customer}" placeholder="${session.homeCity}C0001"
+              aria-label="ID of the customer" title="ID of the customer, as in ${session.homeCity}C0001" required
+              autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
+            <button>Find</button>
+          </form>`}
+        ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : html`
+          <p class="small soft" data-key="advice">
+            Type the customer's ID.${session.hasCatalogue && ' To find a ticket or an order, choose its event.'}
+          </p>`}
+      </div>`;
+  }
+
+  /** @param {Schedule} schedule */
+  #lists(schedule) {
+    const {bookings, holds = [], waits = []} = schedule;
+    const isHere = (/** @type {import('../common/types.js').EventKey} */ event) => Number(keyOf(event) === this.key);
+    const lists = {
+      'Bookings': [...bookings].sort((one, other) => isHere(other) - isHere(one)).map((one) => this.#booking(one)),
+      'Orders': ordersIn(schedule).map((order) => this.#order(order)),
+      'Holds': holds.filter(({orderID}) => !orderID).map((hold) => {
+        return this.#claim(hold, `held until ${moment(hold.expires)}`, this.#cancellations.hold(hold));
+      }),
+      'Waiting lists': waits.map((wait) => {
+        return this.#claim(wait, `position ${wait.position}`, this.#cancellations.wait(wait));
+      }),
+    };
+
+    const sections = Object.entries(lists).filter(([, rows]) => rows.length > 0).map(([name, rows]) => html`
+      <section data-key="${name}"><h3>${name}</h3><ul class="owned">${rows}</ul></section>`);
+    const nothing = html`<p class="soft loading" data-key="nothing" role="status">${this.customer} has no seats.</p>`;
+    return sections.length > 0 ? sections : nothing;
+  }
+
+  /** @param {import('../common/types.js').Booking} booking */
+  #booking(booking) {
+    const key = keyOf(booking);
+    const {tickets = []} = booking;
+    const all = this.#cancellations.booking(booking);
+    const isShown = key === this.handedOut;
+    const lines = tickets.map((ticket) => {
+      const facts = [`Ticket ${ticket.ticket}`, partyOf(ticket), ticket.checkedIn && 'checked in'];
+      const one = this.#cancellations.ticket(booking, ticket);
+      return html`
+        <li data-key="${ticket.ticket}">
+          <span>${facts.filter(Boolean).join(', ')}</span>
+          ${tickets.length > 1 && [this.#button(one, 'Cancel'), this.#question(one)]}
+        </li>`;
+    });
+
+    return html`
+      <li data-key="${key}">
+        ${this.#caption(booking)}
+        ${tickets.length > 0 && html`<ul class="lines small" data-key="lines">${lines}</ul>`}
+        <p class="do" data-key="do">
+          ${this.#button(all)}
+          ${tickets.length > 0 && html`
+            <button class="quiet" data-do="handOut" value="${key}" aria-expanded="${String(isShown)}"
+              >${isShown ? 'Hide' : 'Show'} the ${tickets.length === 1 ? 'ticket' : 'tickets'}</button>`}
+        </p>
+        ${this.#question(all)}
+        ${isShown && this.handout.render()}
+      </li>`;
+  }
+
+  /** @param {import('./cancellations.js').Order} order */
+  #order(order) {
+    const cancellation = this.#cancellations.order(order);
+    const items = order.items.map((item) => {
+      const seats = [aSeat(item.seats), item.category].filter(Boolean).join(', ');
+      return html`<p class="small">${labelOf(this.view.session, item)}: ${seats}</p>`;
+    });
+    return html`
+      <li data-key="${order.orderID}">
+        <p><b>${order.orderID}</b> ${order.expires && html`<span>held until ${moment(order.expires)}</span>`}</p>
+        ${items}
+        <p class="do" data-key="do">${this.#button(cancellation)}</p>
+        ${this.#question(cancellation)}
+      </li>`;
+  }
+
+  /**
+   * @param {import('../common/types.js').Hold | import('../common/types.js').Wait} claim
+   * @param {string} state
+   * @param {Cancellation} cancellation
+   */
+  #claim(claim, state, cancellation) {
+    return html`
+      <li data-key="${keyOf(claim)}">
+        ${this.#caption(claim)}
+        <p class="small">${[partyOf(claim) || '1 seat', state].join(', ')}</p>
+        <p class="do" data-key="do">${this.#button(cancellation)}</p>
+        ${this.#question(cancellation)}
+      </li>`;
+  }
+
+  /** @param {import('../common/types.js').Captioned} event */
+  #caption(event) {
+    const kind = kindOf(this.view.session, event);
+    return html`
+      <p><b><bdi>${titleOf(event) || kind}</bdi></b> ${pastTag(event)}</p>
+      <p class="soft">${appointment(event)}${titleOf(event) && `. ${kind}`}</p>`;
+  }
+
+  /**
+   * @param {Cancellation} cancellation
+   * @param {string} [text] a short one, where the line says the rest
+   */
+  #button({path, verb, object}, text) {
+    return html`
+      <button class="quiet" data-do="ask" value="${path}" ${text && html`aria-label="${verb} ${object}"`}
+        ${blockedIf(this.view.action.busy)}>${text ?? `${verb} ${object}`}</button>`;
+  }
+
+  /** @param {Cancellation} cancellation */
+  #question({path, verb, object, text}) {
+    return path === this.asked && confirmation({
+      title: `${verb} ${object} of ${this.customer}?`,
+      text: `${text} This cannot be undone.`,
+      yes: `Yes, ${verb.toLowerCase()} ${object}`,
+      blocked: this.view.action.busy,
+    });
+  }
+}

@@ -1,0 +1,194 @@
+// Reading the events that the manager's view shows: a month, a day, or those that a search finds.
+
+import {pageSize, readEvents} from '../common/browse.js';
+import {daysOf, keyOf} from '../common/words.js';
+
+/** mostInCell is how many events a day of the month shows. Below level 3, no day has more. */
+export const mostInCell = 9;
+
+/** mostFound is how many events a search shows. */
+export const mostFound = 50;
+
+/** restPerEvent is for how many milliseconds each event that was read puts off the next reading. */
+const restPerEvent = 10;
+
+/** @typedef {import('../common/api.js').Api} Api */
+/** @typedef {import('../common/types.js').Listed} Listed */
+/** @typedef {import('../common/browse.js').IndexedPage} Page */
+/** @typedef {{city: string, month: string, day: string, pages: number, q: string}} Question */
+
+/** @typedef {{date: string, events: Listed[], hasMore: boolean}} Day */
+/**
+ * @typedef {object} Reading
+ * @property {Listed[]} events all that are shown; a month repeats an event for each of its days
+ * @property {Day[]} [days] of a month
+ * @property {boolean} [hasMore] the day or the search has further events
+ * @property {number} sequence the log index of the oldest page
+ */
+/** @typedef {Reading & {restsUntil: number}} Programme */
+
+/**
+ * ProgrammeReader reads the events again only if the cluster's log has grown. While seats sell, it reads a long
+ * programme less often than a short one.
+ */
+export class ProgrammeReader {
+  /** @type {WeakMap<AbortSignal, Promise<Programme>>} by the signal, which a Load has for each question */
+  #underWay = new WeakMap();
+
+  /** @param {Api} api */
+  constructor(api) {
+    this.api = api;
+  }
+
+  /**
+   * answer lets a poll join the reading that is under way.
+   * @param {Question} question
+   * @param {AbortSignal} signal
+   * @param {Programme} [previous]
+   */
+  answer(question, signal, previous) {
+    const reading = this.#underWay.get(signal) ??
+      this.#refresh(question, signal, previous).finally(() => this.#underWay.delete(signal));
+    this.#underWay.set(signal, reading);
+    return reading;
+  }
+
+  /**
+   * @param {Question} question
+   * @param {AbortSignal} signal
+   * @param {Programme} [previous]
+   * @returns {Promise<Programme>}
+   */
+  async #refresh(question, signal, previous) {
+    if (previous && await this.#isCurrent(previous, question.city, signal)) {
+      return previous;
+    }
+
+    const reading = await read(this.api, question, signal);
+    return {...reading, restsUntil: performance.now() + reading.events.length * restPerEvent};
+  }
+
+  /**
+   * @param {Programme} programme
+   * @param {string} city
+   * @param {AbortSignal} signal
+   */
+  async #isCurrent({sequence, restsUntil}, city, signal) {
+    if (performance.now() < restsUntil) {
+      return true;
+    }
+
+    const newest = await this.api.get('/v1/events', {city, limit: 1}, signal);
+    return newest.sequence === sequence;
+  }
+}
+
+/**
+ * @param {Api} api
+ * @param {Question} question
+ * @param {AbortSignal} signal
+ * @returns {Promise<Reading>}
+ */
+async function read(api, {city, month, day, pages, q}, signal) {
+  if (q) {
+    /** @type {Page} */
+    const page = await api.get('/v1/events', {city, q, from: `${month}-01`, limit: mostFound}, signal);
+    return {events: page.events, hasMore: Boolean(page.next), sequence: page.sequence};
+  }
+  if (day) {
+    const {events, next, sequence} = await readEvents(api, {city, from: day, until: day}, signal, pages);
+    return {events: eventsOn(day, events), hasMore: Boolean(next), sequence};
+  }
+  return readMonth(api, city, month, signal);
+}
+
+/**
+ * readMonth returns the first events of each day. Its pages grow while days have room for their events, and it skips
+ * the rest of a day that has none.
+ * @param {Api} api
+ * @param {string} city
+ * @param {string} month
+ * @param {AbortSignal} signal
+ * @returns {Promise<Reading>}
+ */
+async function readMonth(api, city, month, signal) {
+  const dates = daysOf(month);
+  const until = dates.at(-1);
+  /** @type {Day[]} */
+  const days = [];
+  let sequence = Infinity;
+  /** @type {Run | undefined} */
+  let run;
+
+  for (const date of dates) {
+    run ??= new Run(api, {city, from: date, until});
+    while (!run.isPast(date) && run.on(date).length <= mostInCell) {
+      sequence = Math.min(sequence, await run.readOn(signal));
+    }
+
+    const events = run.on(date);
+    days.push({date, events: events.slice(0, mostInCell), hasMore: events.length > mostInCell});
+    if (!run.isPast(date)) {
+      run = undefined;
+    }
+  }
+  return {events: days.flatMap(({events}) => events), days, sequence};
+}
+
+/** Run is the pages of a list that have been read so far. */
+class Run {
+  /** @type {Map<string, Listed>} */
+  #events = new Map();
+  /** @type {Page | undefined} */
+  #last = undefined;
+
+  /**
+   * @param {Api} api
+   * @param {import('../common/browse.js').Query} query
+   */
+  constructor(api, query) {
+    this.api = api;
+    this.query = query;
+  }
+
+  /**
+   * readOn doubles the events that are read, and returns the log index of the page.
+   * @param {AbortSignal} signal
+   */
+  async readOn(signal) {
+    const limit = Math.min(Math.max(this.#events.size, mostInCell + 1), pageSize);
+    /** @type {Page} */
+    const page = await this.api.get('/v1/events', {...this.query, limit, after: this.#last?.next}, signal);
+    for (const event of page.events) {
+      this.#events.set(keyOf(event), event);
+    }
+    this.#last = page;
+    return page.sequence;
+  }
+
+  /**
+   * isPast reports whether all events of a day are read.
+   * @param {string} date
+   */
+  isPast(date) {
+    if (!this.#last) {
+      return false;
+    }
+    return !this.#last.next || date < (this.#last.events.at(-1)?.date ?? '');
+  }
+
+  /** @param {string} date */
+  on(date) {
+    return eventsOn(date, [...this.#events.values()]);
+  }
+}
+
+/**
+ * eventsOn returns the events of a day. One with an end date is on each of its days, and one that only lasts past
+ * midnight is on its first.
+ * @param {string} date
+ * @param {Listed[]} events
+ */
+function eventsOn(date, events) {
+  return events.filter((event) => event.date <= date && date <= (event.endDate ?? event.date));
+}
