@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -144,8 +146,9 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	p.expectEvent(opera, `"booked":3`)
 
 	walkIn := regexp.MustCompile(`TORC:walk-in-\w+`).FindString(evaluate[string](w, `document.body.innerText`))
-	expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
+	codes := expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
 	w.inspectLooks("counter-tickets", "body")
+	managerPrintsTickets(w, codes)
 
 	w.press("Next sale")
 	w.shows("1 free")
@@ -160,21 +163,35 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.has(4, ".people li")
 }
 
-// expectHandout checks that the page shows the tickets of a schedule, and no others.
-func expectHandout(t *testing.T, w *window, schedule string, tickets int) {
+// expectHandout checks that the page shows the tickets of a schedule, and no others. It returns their codes.
+func expectHandout(t *testing.T, w *window, schedule string, tickets int) []string {
 	t.Helper()
-	w.has(tickets, ".handout code")
-	shown := evaluate[string](w, `[...document.querySelectorAll('.handout code')].map((code) => code.textContent).join()`)
+	w.has(tickets, ".handout .qr")
+	shown := evaluate[[]string](w, `[...document.querySelectorAll('.handout code')].map((code) => code.textContent)`)
 
-	codes := regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(schedule, -1)
-	if len(codes) != tickets {
-		t.Errorf("the schedule has %d tickets, want %d", len(codes), tickets)
+	var want []string
+	for _, code := range regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(schedule, -1) {
+		want = append(want, code[1])
 	}
-	for _, code := range codes {
-		if !strings.Contains(shown, code[1]) {
-			t.Errorf("the page shows the codes %s, without %s", shown, code[1])
-		}
+	if !slices.Equal(slices.Sorted(slices.Values(shown)), slices.Sorted(slices.Values(want))) {
+		t.Fatalf("the page shows the codes %s, want %s", shown, want)
 	}
+	return shown
+}
+
+// managerPrintsTickets reads the last ticket from the page as it would be printed.
+func managerPrintsTickets(w *window, codes []string) {
+	w.t.Helper()
+	onPaper := emulation.SetEmulatedMediaParams{Media: "print"}
+	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, onPaper); err != nil {
+		w.t.Fatal(err)
+	}
+
+	w.until(`document.body.innerText.startsWith('Tosca')`)
+	w.until(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
+	w.savePicture("counter-paper")
+	w.expectQRCode(len(codes)-1, codes[len(codes)-1])
+	w.resize(1400, "light")
 }
 
 // testPageGuests finds guests, and cancels a ticket, an order, a booking, a hold and a wait.

@@ -219,7 +219,7 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// inspect audits the view that is shown. If DEMS_PICTURES names a folder, it saves a picture there.
+// inspect audits the view that is shown, and saves its picture.
 func (w *window) inspect(view string) {
 	w.t.Helper()
 	name := fmt.Sprintf("%s-%d", view, evaluate[int](w, `innerWidth`))
@@ -228,6 +228,12 @@ func (w *window) inspect(view string) {
 		w.t.Errorf("%s has %d faults: %q", name, len(faults), faults[:min(len(faults), 5)])
 	}
 
+	w.savePicture(name)
+}
+
+// savePicture saves what the window shows, if DEMS_PICTURES names a folder.
+func (w *window) savePicture(name string) {
+	w.t.Helper()
 	folder := os.Getenv("DEMS_PICTURES")
 	if folder == "" {
 		return

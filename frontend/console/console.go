@@ -10,7 +10,7 @@
 // Details, holds, waiting lists and changes are offered only at level 2: where Session.hasBoxOffice is true, or an
 // event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs, own types, end dates, the
 // target of a removal and the terms of sale are offered where Session.hasCatalogue is true. Only ids.js takes an ID
-// apart; dates.js says when an event is; seats.js counts seats. Only tickets.js shows the code of a ticket.
+// apart; dates.js says when an event is; seats.js counts seats. Only passes.js shows the code of a ticket.
 package console
 
 import (

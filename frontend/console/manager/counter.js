@@ -1,14 +1,15 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
 import {appointment, titleOf} from '../common/captions.js';
-import {Handout} from './handout.js';
+import {handout} from './handout.js';
 import {customerPath, patterns, userID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
+import {Passes} from '../common/passes.js';
 import {aSeat, seatsIn} from '../common/seats.js';
-import {count} from '../common/words.js';
+import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {import('../common/types.js').Booking} Booking */
@@ -27,7 +28,7 @@ export class CounterPanel {
 
   /** @type {Load<boolean, {event: Event}>} */
   current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
-  /** @type {Load<Sale, {order: {items: Booking[]}}>} */
+  /** @type {Load<Sale, {order: {orderID: string, items: Booking[]}}>} */
   receipt = new Load(() => this.sold, (sale, signal) => this.view.session.api.get(orderPath(sale), {}, signal));
 
   /** @type {import('../common/types.js').Handlers} */
@@ -47,7 +48,7 @@ export class CounterPanel {
     this.former = former;
     this.view = former.view;
     this.key = former.key;
-    this.handout = new Handout(this.view.session, () => this.#booking());
+    this.passes = new Passes(this.view.session, () => this.#bookings());
   }
 
   /** @returns {Event} */
@@ -59,14 +60,16 @@ export class CounterPanel {
   watch(signal) {
     this.current.watch(800, signal);
     this.receipt.watch(3000, signal);
-    this.handout.watch(signal);
+    this.passes.pictures.once(signal);
   }
 
-  /** @returns {Booking | undefined} the event with the tickets of the sale */
-  #booking() {
-    const items = this.receipt.value?.order.items.filter(({eventID}) => eventID === this.#event.eventID);
-    const tickets = items?.flatMap(({category, tickets: all = []}) => all.map((ticket) => ({category, ...ticket})));
-    return tickets && {...this.#event, tickets};
+  /** @returns {Booking[]} the event with the tickets of the sale, once they are known */
+  #bookings() {
+    const {order} = this.receipt.value ?? {};
+    const tickets = order?.items.filter((item) => keyOf(item) === this.key).flatMap(({category, tickets: all = []}) => {
+      return all.map((ticket) => ({...ticket, category, orderID: order.orderID}));
+    });
+    return tickets ? [{...this.#event, tickets}] : [];
   }
 
   /** @param {HTMLFormElement} form */
@@ -139,14 +142,15 @@ export class CounterPanel {
         </div>
         <p class="fact"><b><bdi>${name}</bdi></b><span>${appointment(event)}</span></p>
         ${this.current.failure && loaded(this.current, 'the event', () => false)}
-        ${this.sold ? this.#tickets() : this.#form(event)}
+        ${this.sold ? this.#tickets(this.sold) : this.#form(event)}
       </div>`;
   }
 
-  #tickets() {
+  /** @param {Sale} sale */
+  #tickets({customer}) {
     return html`
       <p data-key="next"><button data-do="nextSale">Next sale</button></p>
-      ${loaded(this.receipt, 'the tickets', () => this.handout.render())}`;
+      ${loaded(this.receipt, 'the tickets', () => handout(this.passes, customer))}`;
   }
 
   /** @param {Event} event */

@@ -2,12 +2,13 @@
 
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
-import {Handout} from './handout.js';
+import {handout} from './handout.js';
 import {customerPath, patterns, userID} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
+import {Passes} from '../common/passes.js';
 import {aSeat, partyOf} from '../common/seats.js';
 import {keyOf} from '../common/words.js';
 
@@ -60,8 +61,8 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
-    this.handout = new Handout(view.session, () => {
-      return this.schedule.value?.bookings.find((booking) => keyOf(booking) === this.handedOut);
+    this.passes = new Passes(view.session, () => {
+      return this.schedule.value?.bookings.filter((booking) => keyOf(booking) === this.handedOut) ?? [];
     });
   }
 
@@ -72,7 +73,7 @@ export class GuestPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.schedule.watch(1000, signal);
-    this.handout.watch(signal);
+    this.passes.pictures.once(signal);
   }
 
   async #cancel() {
@@ -165,7 +166,7 @@ export class GuestPanel {
               >${isShown ? 'Hide' : 'Show'} the ${tickets.length === 1 ? 'ticket' : 'tickets'}</button>`}
         </p>
         ${this.#question(all)}
-        ${isShown && this.handout.render()}
+        ${isShown && handout(this.passes, this.customer)}
       </li>`;
   }
 

@@ -1,23 +1,18 @@
 // The tickets of a booking, for a manager to show or print.
 
 import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
 
-export class Handout {
-  /**
-   * @param {import('../common/session.js').Session} session
-   * @param {() => import('../common/types.js').Booking | undefined} booking
-   */
-  constructor(session, booking) {
-    this.session = session;
-    this.booking = booking;
-  }
-
-  /** @param {AbortSignal} signal */
-  watch(signal) {
-    return signal;
-  }
-
-  render() {
-    return html`<div class="handout" data-key="handout"><button class="main" data-do="print">Print</button>${this.booking()?.tickets?.map(({code}) => html`<p><code>${code}</code></p>`)}</div>`;
-  }
+/**
+ * handout is all that the page prints while it is shown. The panel handles print.
+ * @param {import('../common/passes.js').Passes} passes
+ * @param {string} customer
+ */
+export function handout(passes, customer) {
+  const words = passes.codes()?.length === 1 ? 'Print the ticket' : 'Print the tickets';
+  return html`
+    <div class="passes handout" data-key="handout">
+      <p><button class="main" data-do="print" ${blockedIf(!passes.arePrintable)}>${words}</button></p>
+      ${passes.render(customer)}
+    </div>`;
 }

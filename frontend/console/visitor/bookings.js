@@ -6,7 +6,7 @@ import {html} from '../common/markup.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {groupBy, partyOf} from '../common/seats.js';
-import {summary} from './summary.js';
+import {summary} from '../common/summary.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('./events.js').EventsView} EventsView */

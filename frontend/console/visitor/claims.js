@@ -6,7 +6,7 @@ import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
 import {blockedIf, confirmation} from '../common/parts.js';
 import {groupBy, partyOf} from '../common/seats.js';
-import {summary} from './summary.js';
+import {summary} from '../common/summary.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */

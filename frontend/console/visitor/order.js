@@ -5,7 +5,7 @@ import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {aSeat, merged, seatsIn} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
-import {summary} from './summary.js';
+import {summary} from '../common/summary.js';
 
 /** prefix begins the IDs of the console's orders. Other held orders are in a shop's checkout, and are not edited. */
 const prefix = 'console-';

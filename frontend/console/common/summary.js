@@ -1,14 +1,14 @@
 // An event in the lists of a customer's seats.
 
-import {caption, isBilled, kindOf, placeOf, timesOf} from '../common/captions.js';
-import {daysInFull} from '../common/dates.js';
-import {html} from '../common/markup.js';
-import {pastTag} from '../common/parts.js';
+import {caption, isBilled, kindOf, placeOf, timesOf} from './captions.js';
+import {daysInFull} from './dates.js';
+import {html} from './markup.js';
+import {pastTag} from './parts.js';
 
 /**
  * summary says what, when and where.
- * @param {import('../common/session.js').Session} session
- * @param {import('../common/types.js').Captioned} event
+ * @param {import('./session.js').Session} session
+ * @param {import('./types.js').Captioned} event
  */
 export function summary(session, event) {
   if (isBilled(event)) {

@@ -1,0 +1,110 @@
+// Tickets with their QR codes, for the screen and for paper. A code leaves the page only in the body of a request.
+
+import {moment} from './captions.js';
+import {Load} from './load.js';
+import {html} from './markup.js';
+import {loaded} from './parts.js';
+import {summary} from './summary.js';
+
+/** codesAtOnce is the most that the REST interface draws in one request. */
+const codesAtOnce = 100;
+
+/** @typedef {import('./types.js').Booking} Booking */
+/** @typedef {import('./types.js').Ticket} Ticket */
+
+/** Passes draws the tickets of some bookings. */
+export class Passes {
+  /** @type {Load<string[], Record<string, string[]>>} the rows of each code's picture */
+  pictures = new Load(() => this.codes(), (codes, signal) => this.#draw(codes, signal));
+
+  /**
+   * @param {import('./session.js').Session} session
+   * @param {() => Booking[]} bookings returns those whose tickets are shown
+   */
+  constructor(session, bookings) {
+    this.session = session;
+    this.bookings = bookings;
+  }
+
+  /** @returns {string[] | undefined} nothing if there is no ticket */
+  codes() {
+    const codes = this.bookings().flatMap(({tickets = []}) => tickets.map(({code}) => code));
+    return codes.length > 0 ? codes : undefined;
+  }
+
+  /** @returns {boolean} whether there are tickets, and no QR code is still awaited */
+  get arePrintable() {
+    return this.codes() !== undefined && this.pictures.state !== 'loading';
+  }
+
+  /**
+   * @param {string[]} codes
+   * @param {AbortSignal} signal
+   */
+  async #draw(codes, signal) {
+    /** @type {Record<string, string[]>} */
+    const pictures = {};
+    for (let first = 0; first < codes.length; first += codesAtOnce) {
+      const body = {codes: codes.slice(first, first + codesAtOnce)};
+      const {qrCodes} = await this.session.api.ask('POST', '/v1/qr-codes', {body, signal});
+      for (const {code, rows} of qrCodes) {
+        pictures[code] = rows;
+      }
+    }
+    return pictures;
+  }
+
+  /** @param {string} customer who has the tickets */
+  render(customer) {
+    const passes = this.bookings().map((booking) => booking.tickets?.map((one) => this.#pass(customer, booking, one)));
+    return html`
+      ${this.pictures.failure && loaded(this.pictures, 'the QR codes', () => false)}
+      <ul data-key="list">${passes}</ul>`;
+  }
+
+  /**
+   * @param {string} customer
+   * @param {Booking} booking
+   * @param {Ticket} ticket
+   */
+  #pass(customer, booking, ticket) {
+    const {tickets = []} = booking;
+    const {code, category, orderID, checkedIn} = ticket;
+    const share = tickets.length > 1 ? `1 seat (${tickets.indexOf(ticket) + 1} of ${tickets.length})` : '1 seat';
+    const numbers = [`Ticket ${ticket.ticket}`, orderID && `order ${orderID}`, customer];
+    const rows = this.pictures.value?.[code];
+    const substitute = this.pictures.failure ? 'The door can type the code below.' : 'Loading the QR code.';
+
+    return html`
+      <li class="pass" data-key="${ticket.ticket}">
+        <div class="for-what">
+          ${summary(this.session, booking)}
+          <p class="claim">${[share, category].filter(Boolean).join(', ')}</p>
+          ${checkedIn && html`<p class="claim">Checked in ${moment(checkedIn)}</p>`}
+          <p class="id">${numbers.filter(Boolean).join(', ')}</p>
+        </div>
+        <div class="stub">
+          ${rows ? picture(rows, ticket) : html`<p class="blank soft">${substitute}</p>`}
+          <code>${code.match(/.{6}$|.{1,5}/g)?.map((group) => html`<span>${group}</span>`)}</code>
+        </div>
+      </li>`;
+  }
+}
+
+/**
+ * picture is black on white in every colour scheme, since not all scanners read the reverse.
+ * @param {string[]} rows
+ * @param {Ticket} ticket
+ */
+function picture(rows, {ticket}) {
+  const side = rows.length;
+  const runs = rows.flatMap((row, y) => {
+    return [...row.matchAll(/1+/g)].map(({0: run, index: x}) => `M${x} ${y}h${run.length}v1H${x}z`);
+  });
+
+  return html`
+    <svg class="qr" viewBox="0 0 ${side} ${side}" role="img" aria-label="QR code of ticket ${ticket}"
+      shape-rendering="crispEdges">
+      <rect width="${side}" height="${side}" fill="#fff"/><path d="${runs.join('')}" fill="#000"/>
+    </svg>`;
+}
