@@ -232,6 +232,16 @@ func testPageLongGuestList(_ *testing.T, p *consoleProxy) {
 	w.shows("Page 2 of 250")
 	traffic.expectAnswersUpTo("the guest list", 20_000)
 
+	// An order takes the whole list, so a page that fails must not look like an order that is not there.
+	p.on(guests, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		if query := r.URL.Query(); query.Has("state") && query.Has("after") {
+			dropConnection(w, r, frontEnd)
+		}
+		frontEnd.ServeHTTP(w, r)
+	})
+	w.find("order", "cart-499")
+	w.shows("The search has failed.")
+	p.on(guests, passOn)
 	w.find("order", "cart-499")
 	w.shows("TORC:club-499\n100 seats, order cart-499")
 }

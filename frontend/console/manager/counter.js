@@ -148,9 +148,10 @@ export class CounterPanel {
 
   /** @param {Sale} sale */
   #tickets({customer}) {
+    const next = html`<button data-do="nextSale">Next sale</button>`;
     return html`
-      <p data-key="next"><button data-do="nextSale">Next sale</button></p>
-      ${loaded(this.receipt, 'the tickets', () => handout(this.passes, customer))}`;
+      ${loaded(this.receipt, 'the tickets', () => handout(this.passes, customer, next))}
+      ${!this.receipt.value && html`<p data-key="next">${next}</p>`}`;
   }
 
   /** @param {Event} event */

@@ -6,7 +6,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {patterns, userID} from '../common/ids.js';
 import {guestLine} from './guestline.js';
-import {loaded} from '../common/parts.js';
+import {loaded, note} from '../common/parts.js';
 import {merged, partyOf} from '../common/seats.js';
 
 /** mostFound is how many seats a search shows. An order has no more. */
@@ -37,11 +37,11 @@ export class Finder {
   handlers = {
     findBy: (select) => {
       this.kind = select.value;
-      this.#asked = undefined;
+      this.#ask(undefined);
     },
     find: (form) => this.#find(String(new FormData(form).get('sought')).trim()),
     endFinding: () => {
-      this.#asked = undefined;
+      this.#ask(undefined);
       focusOn('#sought');
     },
   };
@@ -53,10 +53,16 @@ export class Finder {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.seats.once(signal);
-    signal.addEventListener('abort', () => {
-      this.#asked = undefined; // the seats may be cancelled before the panel is back
-    });
+    signal.addEventListener('abort', () => this.#ask(undefined)); // the seats may be cancelled before the panel is back
+  }
+
+  /**
+   * ask ends the search that is under way, and begins the next.
+   * @param {Question | undefined} question
+   */
+  #ask(question) {
+    this.#asked = question;
+    this.seats.refresh();
   }
 
   /** @param {string} text */
@@ -64,7 +70,7 @@ export class Finder {
     if (this.kind === 'customer') {
       this.panel.showGuest(userID(text));
     } else {
-      this.#asked = {kind: this.kind, text, press: ++this.#presses};
+      this.#ask({kind: this.kind, text, press: ++this.#presses});
     }
   }
 
@@ -124,7 +130,16 @@ export class Finder {
           autocomplete="off">
         <button data-key="find">Find</button>
       </form>
-      ${this.#asked && loaded(this.seats, 'the seats', (seats) => this.#found(seats))}`;
+      ${this.#asked && this.#result()}`;
+  }
+
+  #result() {
+    const {failure} = this.seats;
+    if (failure) {
+      const title = 'The search has failed. Press “Find” again.';
+      return note({key: 'search', title, text: failure.message, refused: true});
+    }
+    return loaded(this.seats, 'the seats', (seats) => this.#found(seats));
   }
 
   /** @param {Seat[]} seats */

@@ -7,12 +7,15 @@ import {blockedIf} from '../common/parts.js';
  * handout is all that the page prints while it is shown. The panel handles print.
  * @param {import('../common/passes.js').Passes} passes
  * @param {string} customer
+ * @param {unknown} [buttons] stand beside the one that prints
  */
-export function handout(passes, customer) {
+export function handout(passes, customer, buttons) {
   const words = passes.codes()?.length === 1 ? 'Print the ticket' : 'Print the tickets';
   return html`
     <div class="passes handout" data-key="handout">
-      <p><button class="main" data-do="print" ${blockedIf(!passes.arePrintable)}>${words}</button></p>
+      <p class="row">
+        <button class="main" data-do="print" ${blockedIf(!passes.arePrintable)}>${words}</button>${buttons}
+      </p>
       ${passes.render(customer)}
     </div>`;
 }
