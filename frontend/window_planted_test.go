@@ -16,7 +16,7 @@ func TestPlantedOpenWindow(t *testing.T) {
 	}
 }
 
-// Dozens of lines overtake others in every seed.
+// A seed sends hundreds of pairs of lines, and holds a fifth of the batches up.
 func TestPlantedEagerStream(t *testing.T) {
 	defer planted.Plant(planted.EagerStream)()
 	if playDistant(t, 1) == nil {

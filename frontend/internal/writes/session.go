@@ -22,7 +22,7 @@ type session struct {
 	proposer *Proposer
 	id       uint64
 	opened   Target // to which the registration was submitted
-	end      func() // has run form no more batches; run sets it before the first
+	end      func() // stops the forming of batches; run sets it before the first
 
 	// These belong to run.
 	rangefinder rangefinder

@@ -16,7 +16,7 @@ const (
 	// MaxStreamReads is how many reads of one stream a batch holds. Their results can be large.
 	MaxStreamReads = 128
 	// singlesTimeout is how long batches stay small after one with a single request. Such a request
-	// waits for the batch in progress and for its own.
+	// waits for the batches in flight and for its own.
 	singlesTimeout = time.Second
 )
 
