@@ -99,6 +99,13 @@ func (p *consoleProxy) heldOrder(customer string) string {
 	return schedule.Holds[0].OrderID
 }
 
+// changeOrder changes the order that a customer holds, as the customer does in another tab.
+func (p *consoleProxy) changeOrder(customer string, seconds int, items ...string) {
+	p.t.Helper()
+	body := fmt.Sprintf(`{"items":[%s],"holdSeconds":%d}`, strings.Join(items, ","), seconds)
+	p.must(customer, http.MethodPut, "/v1/customers/"+customer+"/orders/"+p.heldOrder(customer), body)
+}
+
 // inspectSchemes inspects the view on a phone in the dark and on a desk in the light. With DEMS_PICTURES it
 // also inspects the reverse.
 func (w *window) inspectSchemes(view, selector string) {
@@ -269,6 +276,9 @@ func visitorLearnsOfNewPlace(p *consoleProxy, w *window) {
 	w.has(0, ".order, .orderbar")
 	w.inspectSchemes("visitor-bookings", "body")
 
+	w.click("Show all tickets")
+	w.has(3, ".qr")
+	w.click("Events")
 	w.click("Show the ticket: " + readingLabel)
 	w.has(1, ".qr")
 	p.cancel(visitor, reading)
@@ -294,17 +304,13 @@ func testPageOrderEnds(t *testing.T, p *consoleProxy) {
 		t.Errorf("two orders have the ID %s", id)
 	}
 
-	// Another tab shortens the hold.
-	shorten := func(seconds int) {
-		p.must(visitor, http.MethodPut, "/v1/customers/"+visitor+"/orders/"+id, fmt.Sprintf(
-			`{"items":[%s,%s],"holdSeconds":%d}`, orderItem(lear, 2, "box"), orderItem(reading, 1, ""), seconds))
-	}
-	shorten(170)
+	items := []string{orderItem(lear, 2, "box"), orderItem(reading, 1, "")}
+	p.changeOrder(visitor, 170, items...)
 	w.click("Hold it longer")
 	w.has(0, "[data-do=extend]")
 	w.has(2, ".order li")
 
-	shorten(1)
+	p.changeOrder(visitor, 1, items...)
 	eventually(t, windowDeadline, "the order expires", func() error {
 		if err := p.cluster.EndDue(); err != nil {
 			return err
@@ -357,6 +363,14 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 	w.inspectSchemes("visitor-convention", `[data-key="conference/TOR:talk-0202"]`)
 	w.click("Go to the order")
 	w.hasOnScreen("[data-do=confirmOrder]")
+
+	var items []string
+	for talk := range dems.MaxOrderItems {
+		items = append(items, orderItem(fmt.Sprintf("conference/TOR:talk-%04d", talk), 1, ""))
+	}
+	p.changeOrder(visitor, 600, items...)
+	w.shows("The order is full. Book it")
+	w.has(0, "[data-do=collect]")
 
 	w.click("Begin at Sun 15 May")
 	beginsWith(0)

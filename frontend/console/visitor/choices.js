@@ -14,8 +14,8 @@ import {count, keyOf} from '../common/words.js';
  */
 export function choicesFor(view, event) {
   const {claims, order, session} = view;
-  if (view.schedule.state === 'loading' && !session.isStranger) {
-    return false; // there is no customer, or the seat may be the customer's already
+  if (!view.knowsChoices) {
+    return false;
   }
   if (order.seatsOf(event) > 0 && !view.swapping) {
     const hasRoom = order.roomFor(event) > 0 && fits(event, 1) && !view.needsShop(event);
@@ -61,6 +61,9 @@ function waysToBook(view, event) {
   }
   if (view.claims.holdOn(event) || !view.session.hasCatalogue) {
     return button(view, event, 'book', 'Book');
+  }
+  if (view.order.isFull) {
+    return shut('The order is full');
   }
   if (view.chooser.isNeeded(event)) {
     return options(button(view, event, 'book', 'Choose seats'));

@@ -116,6 +116,11 @@ export class EventsView {
     return this.session.role === 'customer' ? this.session.user : this.bookingFor;
   }
 
+  /** @returns {boolean} whether rows can have buttons. Those depend on the customer's seats, and on the level. */
+  get knowsChoices() {
+    return this.session.isStranger || [this.schedule, this.session.registry].every(({state}) => state !== 'loading');
+  }
+
   /** @returns {number} the seats that an event has to have room for: all of a swap, or else one */
   get seatsWanted() {
     return (this.swapping && this.bookingOf(this.swapping)?.seats) ?? 1;
@@ -149,8 +154,8 @@ export class EventsView {
     this.listing.position = place.position;
     const arrived = new AbortController();
     addEventListener('draw', () => {
-      const isWaiting = this.customer !== '' && !this.schedule.value;
-      if (this.listing.events.value && !isWaiting) {
+      const isSettled = this.knowsChoices || !this.customer;
+      if (this.listing.events.value && isSettled) {
         arrived.abort();
         const row = document.querySelector(`.ev[data-key="${place.row}"]`);
         row?.scrollIntoView({block: 'center'});

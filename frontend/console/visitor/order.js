@@ -13,6 +13,9 @@ const prefix = 'console-';
 /** holdSeconds is how long an order is held after each change. */
 const holdSeconds = 600;
 
+/** mostItems is the cluster's limit for one order. */
+const mostItems = 20;
+
 /** lateSeconds is the time left from which the page offers more. */
 const lateSeconds = 180;
 
@@ -61,6 +64,11 @@ export class Order {
 
   get isOpen() {
     return this.holds.length > 0;
+  }
+
+  /** @returns {boolean} whether no other event fits in */
+  get isFull() {
+    return this.holds.length >= mostItems;
   }
 
   /**
@@ -185,6 +193,7 @@ export class Order {
           <span class="soft">${count(seats, 'seat')}</span>
         </div>
         <ul class="claims">${holds.map((hold) => this.#item(hold))}</ul>
+        ${this.isFull && html`<p class="claim" data-key="full">The order is full. Book it, and then begin another.</p>`}
         <p class="claim">Held: ${view.claims.timeLeft(holds[0])}</p>
         <p class="small soft">
           Then the seats go back on sale. Each change holds them for ${holdSeconds / 60} minutes
@@ -203,21 +212,21 @@ export class Order {
     const {view} = this;
     const {seats = 1, category} = hold;
     const label = view.label(hold, {category});
-    const isFull = this.roomFor(hold) < 1;
+    const hasAll = this.roomFor(hold) < 1;
 
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
       <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
         ${blockedIf(view.action.busy || isAtEnd)}>${sign}</button>`;
     const party = html`<b>${[count(seats, 'seat'), category].filter(Boolean).join(', ')}</b>`;
     const steps = html`
-      ${step('oneFewer', 'One seat fewer', '−', seats === 1)}${party}${step('oneMore', 'One seat more', '+', isFull)}`;
+      ${step('oneFewer', 'One seat fewer', '−', seats === 1)}${party}${step('oneMore', 'One seat more', '+', hasAll)}`;
 
     return html`
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
         ${view.needsShop(hold) && html`<p data-key="paid">Sold by the shop.</p>`}
         <p class="steps" data-key="steps">
-          <span>${seats === 1 && isFull ? party : steps}</span>
+          <span>${seats === 1 && hasAll ? party : steps}</span>
           <button class="quiet" data-do="removeItem" value="${itemKey(hold)}" aria-label="Take out ${label}"
             ${blockedIf(view.action.busy)}>Take out</button>
         </p>

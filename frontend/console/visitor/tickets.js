@@ -39,6 +39,14 @@ export class Tickets {
     this.#left = signal;
     this.passes.pictures.once(signal);
     addEventListener('popstate', () => this.#arrive(), {signal});
+
+    // A link to the address that is shown would keep the entry of the history, and so the tickets.
+    addEventListener('click', (event) => {
+      if (this.areShown && /** @type {Element} */ (event.target).closest('a[href="#events"]')) {
+        event.preventDefault();
+        history.back();
+      }
+    }, {signal});
   }
 
   get areShown() {
@@ -90,7 +98,8 @@ export class Tickets {
   #list() {
     const number = this.passes.codes()?.length;
     if (!number) {
-      return html`<p class="advice">These seats are no longer booked, so there are no tickets.</p>`;
+      const isCertain = !this.view.schedule.failure; // an old schedule lacks the seats that were just booked
+      return isCertain && html`<p class="advice">These seats are no longer booked, so there are no tickets.</p>`;
     }
 
     return html`
