@@ -59,15 +59,18 @@ func ScannedCode(text string) TicketCode {
 }
 
 // String returns the 26 capitals and digits, or "" for no code.
-func (c TicketCode) String() string {
+func (c TicketCode) String() string { return string(c.AppendText(nil)) }
+
+// AppendText appends the text of String.
+func (c TicketCode) AppendText(dst []byte) []byte {
 	if c == (TicketCode{}) {
-		return ""
+		return dst
 	}
-	return ticketCodes.EncodeToString(c[:])
+	return ticketCodes.AppendEncode(dst, c[:])
 }
 
 // MarshalText returns the text of String.
-func (c TicketCode) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
+func (c TicketCode) MarshalText() ([]byte, error) { return c.AppendText(nil), nil }
 
 // UnmarshalText is the inverse of MarshalText.
 func (c *TicketCode) UnmarshalText(text []byte) error {

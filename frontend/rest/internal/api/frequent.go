@@ -1,15 +1,11 @@
 package api
 
 import (
-	"encoding/base32"
 	"strconv"
 	"time"
 
 	"dems"
 )
-
-// ticketCodes writes what dems.TicketCode.String returns, without allocating.
-var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
 
 // IsFrequent reports whether AppendFrequent writes the answer to a successful operation: that is a booking, a
 // cancellation or an order, which most answers are.
@@ -81,7 +77,7 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 func appendTicket(dst []byte, ticket *dems.Ticket) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), ticket.Number, 10)
 	if ticket.Code != (dems.TicketCode{}) {
-		dst = append(ticketCodes.AppendEncode(append(dst, `,"code":"`...), ticket.Code[:]), '"')
+		dst = append(ticket.Code.AppendText(append(dst, `,"code":"`...)), '"')
 	}
 	return append(appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn), '}')
 }
