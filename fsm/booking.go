@@ -21,11 +21,15 @@ func (c *customer) hasBooked(e *event) bool {
 }
 
 // ticketsOf returns the customer's tickets of an event, oldest first. The receiver and the event may be nil.
-func (c *customer) ticketsOf(e *event) (tickets []uint64) {
+func (c *customer) ticketsOf(e *event) []uint64 { return c.ticketsIn(nil, e) }
+
+// ticketsIn is ticketsOf that puts them into some memory, if they fit.
+func (c *customer) ticketsIn(memory []uint64, e *event) []uint64 {
 	if c == nil || e == nil {
 		return nil
 	}
 
+	tickets := memory[:0]
 	for _, number := range seatsUnder(&c.bookings, e.seatKey(c.id)) {
 		tickets = append(tickets, number.Value())
 	}

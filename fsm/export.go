@@ -48,7 +48,7 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 	for _, l := range s.lots(e) {
 		line := dems.ExportLine{Kind: dems.ExportBooking}
 		if feature.Has(s.Level(), feature.Orders) {
-			line.Tickets = new(l.ticketViews())
+			line.Tickets = new(l.appendTicketViews(nil))
 			if planted.Has(planted.ForgetfulExport) {
 				(*line.Tickets)[0].CheckedIn = time.Time{}
 			}

@@ -37,6 +37,7 @@ type Machine struct {
 	writer        cluster.Codec     // see writerOf
 	commands      []dems.Command    // zero memory for the next batch
 	results       []byte            // memory for the results of the next batch
+	answer        dems.Order        // memory for the last putOrder's result, which is encoded before the next command
 	encoded       []byte            // memory for the last request that had a key
 	prefetched    uint64            // has no meaning; the compiler would drop reads whose results nobody keeps
 }

@@ -172,7 +172,10 @@ func (s *state) lotsOf(o *order) []lot {
 	return lots
 }
 
-func (s *state) lotOf(o *order, i item) lot {
+func (s *state) lotOf(o *order, i item) lot { return s.lotIn(nil, o, i) }
+
+// lotIn is lotOf that puts the tickets into some memory, if they fit.
+func (s *state) lotIn(memory []uint64, o *order, i item) lot {
 	c, e := s.customers.at(o.customer), s.events.at(i.event)
 	l := lot{event: e, seat: o.seat(i.category)}
 
@@ -185,7 +188,7 @@ func (s *state) lotOf(o *order, i item) lot {
 		return l
 	}
 
-	l.tickets = slices.DeleteFunc(c.ticketsOf(e), func(number uint64) bool {
+	l.tickets = slices.DeleteFunc(c.ticketsIn(memory, e), func(number uint64) bool {
 		booking, _ := e.bookings.Get(number)
 		return booking != l.seat
 	})
@@ -193,27 +196,36 @@ func (s *state) lotOf(o *order, i item) lot {
 }
 
 // orderView returns an order without codes.
-func (s *state) orderView(o *order) dems.Order {
-	view := dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked}
+func (s *state) orderView(o *order) (view dems.Order) {
+	s.overwriteView(&view, o)
+	return view
+}
+
+// usualTickets is more tickets than most customers have of one event.
+const usualTickets = 16
+
+// overwriteView makes a view that of an order, without codes. It reuses the view's items and tickets.
+func (s *state) overwriteView(view *dems.Order, o *order) {
+	items := slices.Grow(view.Items[:0], len(o.items))[:len(o.items)]
+	*view = dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked, Items: items}
 	if o.isHeld() {
 		view.State, view.Expires = dems.Held, instant(o.expires)
 	}
 
-	view.Items = make([]dems.OrderItem, len(o.items))
+	var numbers [usualTickets]uint64
 	for at, i := range o.items {
-		l := s.lotOf(o, i)
-		view.Items[at] = dems.OrderItem{Item: l.item(l.size()), Tickets: l.ticketViews()}
+		l := s.lotIn(numbers[:], o, i)
+		items[at].Item, items[at].Tickets = l.item(l.size()), l.appendTicketViews(items[at].Tickets[:0])
 	}
-	return view
 }
 
-// shownOrder is orderView for those who may see the codes.
-func (s *state) shownOrder(o *order) *dems.Order {
-	view := s.orderView(o)
+// showOrder is overwriteView for those who may see the codes. It returns the view.
+func (s *state) showOrder(view *dems.Order, o *order) *dems.Order {
+	s.overwriteView(view, o)
 	for _, i := range view.Items {
 		s.codes.fillIn(i.Tickets)
 	}
-	return &view
+	return view
 }
 
 // withoutCodes clears the codes of some orders, and returns them. A fact shares its order with the

@@ -10,7 +10,8 @@ import (
 // noItem is the place of a refusal that concerns an order as a whole, or an item that it leaves out.
 const noItem = -1
 
-// operatePutOrder makes an order what the command says, or changes nothing.
+// operatePutOrder makes an order what the command says, or changes nothing. The order in its result is valid
+// until the next call.
 func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) dems.Code {
 	c := m.customer(command.Customer)
 	former := m.orders.find(c, command.OrderID)
@@ -27,7 +28,7 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 		return code
 	}
 
-	result.Order, result.New = m.shownOrder(m.carryOut(r, former)), former == nil
+	result.Order, result.New = m.showOrder(&m.answer, m.carryOut(r, former)), former == nil
 	m.changedOrders = append(m.changedOrders, *result.Order)
 	m.settleFreed(r)
 
@@ -244,7 +245,7 @@ func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result)
 func (m *Machine) readOrder(command *dems.Command, result *dems.Result) uint64 {
 	c := m.customer(command.Customer)
 	if o := m.orders.find(c, command.OrderID); o != nil {
-		result.Order = m.shownOrder(o)
+		result.Order = m.showOrder(new(dems.Order), o)
 	} else {
 		result.Code = dems.OrderNotFound
 	}

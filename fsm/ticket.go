@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"time"
 
 	"dems"
@@ -62,15 +63,11 @@ func (e *event) checkedInAt(number uint64) time.Time {
 	return time.Time{}
 }
 
-// ticketViews returns the tickets of a lot with their numbers and check-ins, or nil for a hold.
-func (l *lot) ticketViews() []dems.Ticket {
-	if len(l.tickets) == 0 {
-		return nil
-	}
-
-	views := make([]dems.Ticket, len(l.tickets))
-	for i, number := range l.tickets {
-		views[i].Number, views[i].CheckedIn = number, l.event.checkedInAt(number)
+// appendTicketViews appends the tickets of a lot with their numbers and check-ins. A hold has none.
+func (l *lot) appendTicketViews(views []dems.Ticket) []dems.Ticket {
+	views = slices.Grow(views, len(l.tickets))
+	for _, number := range l.tickets {
+		views = append(views, dems.Ticket{Number: number, CheckedIn: l.event.checkedInAt(number)})
 	}
 	return views
 }
