@@ -128,11 +128,21 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 		if r.method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
-		// The path stands before the methods: mux forgets that a path matched when a later route's
-		// method does.
-		h.routes[h.router.Path(r.path).Methods(methods...)] = &r
+		h.routes[h.router.MatcherFunc(resembles(r.path)).Path(r.path).Methods(methods...)] = &r
 	}
 	return h
+}
+
+// resembles returns a quick test that all requests for a route's path pass: they have its last fixed part. It spares
+// mux the regular expression of most routes, which it tries one after the other.
+func resembles(path string) mux.MatcherFunc {
+	fixed := ""
+	for part := range strings.SplitSeq(path, "/") {
+		if !strings.ContainsAny(part, "{}") {
+			fixed = part
+		}
+	}
+	return func(request *http.Request, _ *mux.RouteMatch) bool { return strings.Contains(request.URL.Path, fixed) }
 }
 
 // Flush waits until the audit trail of finished requests is in the log, for at most a second. Call
@@ -219,8 +229,10 @@ func (h *Handler) findRoute(x *exchange) error {
 		}
 		return nil
 	}
-	if errors.Is(match.MatchErr, mux.ErrMethodMismatch) {
-		x.header.Set("Allow", strings.Join(h.methodsOf(x.request), ", "))
+
+	// MatchErr cannot say this: mux forgets that a path matched when a later route passes any test.
+	if methods := h.methodsOf(x.request); len(methods) > 0 {
+		x.header.Set("Allow", strings.Join(methods, ", "))
 		return &dems.Error{Code: dems.MethodNotAllowed}
 	}
 	return &dems.Error{Code: dems.NotFound, Detail: h.whyNotFound(x.request)}
