@@ -62,6 +62,9 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
 	answer, err := work(imports.Request{Place: place, File: file, Query: x.query, Verify: verify})
+	if dems.CodeOf(err) != dems.Unauthenticated { // a token that ends halfway leaves the outcome unknown
+		x.header.Del("Www-Authenticate")
+	}
 
 	limitWriting()
 	return x.answer(answer, err)

@@ -54,6 +54,7 @@ export class ImportView {
   /** @returns {import('../common/types.js').Handlers} */
   get handlers() {
     return {
+      choose: () => document.getElementById('importFile')?.click(),
       file: (input) => {
         const files = [...input.files];
         input.value = ''; // else choosing the same file again, after it was corrected, would do nothing
@@ -254,13 +255,11 @@ export class ImportView {
 
   #chooser() {
     const isFirst = !this.file && !this.finished;
-    const label = isFirst ? 'Choose a file' : 'Choose another file';
     return html`
-      <label class="choose ${isFirst && 'main'}">
-        <input type="file" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.ndjson,.jsonl" aria-label="${label}"
-          ${this.action.busy && html`disabled`}>
-        ${label}
-      </label>`;
+      <button class="${isFirst && 'main'}" data-do="choose" ${blockedIf(this.action.busy)}>
+        ${isFirst ? 'Choose a file' : 'Choose another file'}
+      </button>
+      <input type="file" id="importFile" data-change="file" accept=".csv,.tsv,.txt,.xlsx,.ndjson,.jsonl" hidden>`;
   }
 
   /** @param {ImportFile} file */
@@ -351,7 +350,7 @@ const dropping = html`<p class="dropping" data-key="dropping">Drop the file to s
 const invitation = html`
   <div class="dropzone" data-key="invitation">
     <p class="prompt">Drop a programme or a guest list here.</p>
-    <p>You see what would change before anything does. Import never removes an event or a seat.</p>
+    <p>You see what would change before anything does. A table never removes an event or a seat.</p>
     <p class="soft small">Excel (xlsx) or CSV, with a row of headings, such as Date, Time, Title, Room and Seats.</p>
   </div>`;
 

@@ -20,6 +20,7 @@ export const settledByAnswer = ['type', 'add-types', 'capacity', 'year', 'date-o
 export function questions(file, preview, session) {
   const form = new Form(file, preview);
   const hasEvents = preview.tables.some((table) => !table.bookings);
+  const likelyYear = file.asked.get('year');
 
   const controls = {
     'type': () => form.field('type', 'Type of the events that have none', html`list="importTypes"`, html`
@@ -29,8 +30,8 @@ export function questions(file, preview, session) {
       <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one.' : 'Choose one.'}</p>`),
     'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
     'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
-    'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099), html`
-      <p class="soft small">It may be ${file.asked.get('year')}.</p>`),
+    'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099),
+      likelyYear && html`<p class="soft small">It may be ${likelyYear}.</p>`),
     'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
     'similar': () => form.pick('similar', 'Some rows are similar to events that are there. What are they?',
       {update: 'The same events', add: 'New events'}, 'If they are the same, their guests keep their seats.'),

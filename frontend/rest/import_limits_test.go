@@ -1,0 +1,292 @@
+package rest_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest"
+	"dems/frontend/rest/internal/imports"
+	"dems/test/fakecluster"
+)
+
+func inPart(root, content string) string {
+	return "<" + root + ` xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main" ` +
+		`xmlns:r="http://schemas.openxmlformats.org/officeDocument/2006/relationships">` + content + "</" + root + ">"
+}
+
+func textCell(text string) string { return `<c t="inlineStr"><is><t>` + text + `</t></is></c>` }
+
+// workbook returns a workbook with a header, the given rows, and other parts replaced or added. A picture of noise
+// keeps it from being refused for how well it is packed.
+func workbook(t testing.TB, rows string, parts map[string]string) string {
+	const relationships = `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">`
+	noise, _ := io.ReadAll(io.LimitReader(rand.NewChaCha8([32]byte{}), 200<<10))
+	header := "<row>" + textCell("event") + textCell("title") + "</row>"
+
+	all := map[string]string{
+		"_rels/.rels": relationships + `<Relationship Id="a" Target="xl/workbook.xml" ` +
+			`Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/officeDocument"/></Relationships>`,
+		"xl/_rels/workbook.xml.rels": relationships + `<Relationship Id="a" Target="worksheets/sheet1.xml"/></Relationships>`,
+		"xl/workbook.xml":            inPart("workbook", `<sheets><sheet name="One" sheetId="1" r:id="a"/></sheets>`),
+		"xl/worksheets/sheet1.xml":   inPart("worksheet", "<sheetData>"+header+rows+"</sheetData>"),
+		"xl/media/image1.png":        string(noise),
+	}
+	maps.Copy(all, parts)
+
+	var data bytes.Buffer
+	writer := zip.NewWriter(&data)
+	for name, content := range all {
+		target, err := writer.Create(name)
+		if err == nil {
+			_, err = io.WriteString(target, content)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := writer.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return data.String()
+}
+
+// inStillTime runs a test on a site whose clock stands still, so that a slow machine meets no time limit.
+func inStillTime(t *testing.T, test func(*testing.T, site)) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, err := fakecluster.NewCluster()
+		if err != nil {
+			t.Fatal(err)
+		}
+		test(t, site{t: t, user: "TORM0001"}.through(cluster))
+	})
+}
+
+func TestFilesBeyondLimits(t *testing.T) {
+	t.Parallel()
+	inStillTime(t, testFilesBeyondLimits)
+}
+
+func testFilesBeyondLimits(t *testing.T, s site) {
+	repeat := strings.Repeat
+	texts := func(content string) map[string]string {
+		return map[string]string{"xl/sharedStrings.xml": inPart("sst", content)}
+	}
+
+	var oneDay strings.Builder
+	oneDay.WriteString("date,time,type,title\n")
+	manyParts := make(map[string]string)
+	for i := range 2001 {
+		fmt.Fprintf(&oneDay, "2031-03-04,9:00,seminar,Talk %d\n", i)
+		manyParts[fmt.Sprint("xl/part", i)] = ""
+	}
+
+	// Each @ of a number format repeats the text of its cell.
+	echo := texts("<si><t>" + repeat("x", 30_000) + "</t></si>")
+	echo["xl/styles.xml"] = inPart("styleSheet", `<numFmts><numFmt numFmtId="164" formatCode="`+repeat("@", 255)+
+		`"/></numFmts><cellXfs><xf/><xf numFmtId="164"/></cellXfs>`)
+
+	for _, test := range []struct{ limit, file string }{
+		{"too large: the limit is 8 MiB", repeat("x", imports.MaxFileBytes+1)},
+		{"too many rows: the limit is 50000", "event\n" + repeat("a\n", 50_001)},
+		{"too many columns: the limit is 256", "event\n" + repeat(",", 60_000)},
+		{"too many cells: the limit is 2000000", "event\n" + repeat("a"+repeat(",", 255)+"\n", 7900)},
+		{"without an eventID: the limit is 2000", oneDay.String()},
+		{"unpacked: the limit is 32 MiB", workbook(t, "", map[string]string{"xl/zeros.bin": repeat("\x00", 32<<20)})},
+		{"too many parts: the limit is 2000", workbook(t, "", manyParts)},
+		{"too many columns: the limit is 256", workbook(t, `<row><c r="XFD2"><v>1</v></c></row>`, nil)},
+		{"too many cells: the limit is 2000000", workbook(t, repeat(`<row><c r="IV2"><v>1</v></c></row>`, 7900), nil)},
+		{"too many texts: the limit is 200000", workbook(t, "", texts(repeat("<si/>", 200_001)))},
+		{"too many elements: the limit is 500000", workbook(t, "", texts("<si>"+repeat("<r/>", 500_000)+"</si>"))},
+		{"too much text: the limit is 16 MiB", workbook(t, repeat(`<row><c t="s"><v>0</v></c></row>`, 600), echo)},
+		{"too many elements: the limit is 100000", workbook(t, "", map[string]string{
+			"xl/styles.xml": inPart("styleSheet", "<cellXfs>"+repeat("<xf/>", 100_000)+"</cellXfs>"),
+		})},
+	} {
+		response, answer := s.send(previewImport, test.file)
+		namesLimit := strings.Contains(answer, test.limit) && strings.Contains(answer, "demsctl import")
+		if response.StatusCode != http.StatusRequestEntityTooLarge || !namesLimit {
+			t.Errorf("%s: %d %.300s", test.limit, response.StatusCode, answer)
+		}
+	}
+}
+
+func TestDamagedWorkbooks(t *testing.T) {
+	s := newSite(t, 3)
+	whole := workbook(t, "<row>"+textCell("seminar/TORM040331")+"</row>", nil)
+	s.expect(200, previewImport+"capacity=1", whole, `"format":"xlsx"`, `"sheets":["One"]`, `"created":1`)
+
+	for _, file := range []string{
+		whole[:len(whole)/2],
+		workbook(t, `<row r="99999999999"><c><v>1</v></c></row>`, nil),
+		workbook(t, `<row><c r="ZZZZZZZZZZ2"><v>1</v></c></row>`, nil),
+		workbook(t, `<row><c t="s"><v>7</v></c></row>`, nil),
+		workbook(t, "<row><c>", nil),
+		workbook(t, "", map[string]string{"xl/worksheets/SHEET1.xml": ""}),
+	} {
+		s.expect(400, previewImport, file, "damaged")
+	}
+
+	// The library panics at a colour with a negative index.
+	s.expect(400, previewImport, workbook(t, `<row><c s="1"><v>1</v></c></row>`, map[string]string{
+		"xl/theme/theme1.xml": `<theme xmlns="http://schemas.openxmlformats.org/drawingml/2006/main"/>`,
+		"xl/styles.xml": inPart("styleSheet", `<borders><border><left style="thin"><color indexed="-1"/></left></border>`+
+			`</borders><cellXfs><xf/><xf borderId="0"/></cellXfs>`),
+	}), "damaged", "index out of range")
+}
+
+// TestImportNeedsNoTemporaryFolder imports parts that demsctl would keep on disk.
+func TestImportNeedsNoTemporaryFolder(t *testing.T) {
+	folder := t.TempDir()
+	t.Setenv("TMPDIR", filepath.Join(folder, "missing"))
+
+	text := "<si><t>" + strings.Repeat("x", 30_000) + "</t></si>"
+	row := "<row>" + textCell(strings.Repeat("y", 10_000)) + `<c t="s"><v>0</v></c></row>`
+	file := workbook(t, strings.Repeat(row, 120), map[string]string{"xl/sharedStrings.xml": inPart("sst", strings.Repeat(text, 40))})
+	inStillTime(t, func(_ *testing.T, s site) { s.expect(200, previewImport, file, `"rows":120`) })
+}
+
+// stalling is a cluster whose exports begin when a channel is closed.
+type stalling struct {
+	*fakecluster.Cluster
+	released chan struct{}
+}
+
+func (s stalling) Export(ctx context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error {
+	select {
+	case <-s.released:
+		return s.Cluster.Export(ctx, city, begin)
+	case <-ctx.Done():
+		return &dems.Error{Code: dems.Unavailable}
+	}
+}
+
+// uploads sends previews to a front end in a bubble.
+type uploads struct {
+	t        *testing.T
+	client   *http.Client
+	released chan struct{}
+	answers  chan string // each begins with the status
+}
+
+func startUploads(t *testing.T, http2 bool) *uploads {
+	cluster, err := fakecluster.NewCluster()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	u := &uploads{t: t, released: make(chan struct{}), answers: make(chan string, 100)}
+	u.client = rest.ServeInBubble(t, rest.NewHandler(stalling{cluster, u.released}, rest.Config{}), http2)
+	return u
+}
+
+const oneEventFile = "event,seats\nseminar/TORM040331,3\n"
+
+// start sends a file as a manager, and waits until the request cannot go on.
+func (u *uploads) start(manager int, file io.Reader) {
+	request, _ := http.NewRequest(http.MethodPost, "http://localhost/v1/import/preview", file)
+	request.Header.Set("Dems-User", fmt.Sprintf("TORM%04d", manager))
+
+	go func() {
+		response, err := u.client.Do(request)
+		if err != nil {
+			u.answers <- err.Error()
+			return
+		}
+		defer response.Body.Close()
+
+		body, _ := io.ReadAll(response.Body)
+		u.answers <- fmt.Sprint(response.StatusCode, " ", string(body))
+	}()
+	synctest.Wait()
+}
+
+// expect waits for answers that have a status and a text, and that come within some time.
+func (u *uploads) expect(count int, within time.Duration, status, text string) {
+	u.t.Helper()
+	begun := time.Now()
+
+	for range count {
+		if answer := <-u.answers; !strings.HasPrefix(answer, status) || !strings.Contains(answer, text) {
+			u.t.Errorf("the answer is %.300s, want %s with %q", answer, status, text)
+		}
+	}
+	if took := time.Since(begun); took > within {
+		u.t.Errorf("%s took %v, want at most %v", text, took, within)
+	}
+}
+
+func TestManyImportsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := startUploads(t, true)
+		for _, manager := range []int{1, 1, 1} {
+			u.start(manager, strings.NewReader(oneEventFile))
+		}
+		u.expect(1, time.Second, "429", "2 of one manager")
+
+		for manager := 2; manager <= 8; manager++ {
+			u.start(manager, strings.NewReader(oneEventFile))
+		}
+		u.expect(1, time.Second, "429", "takes 8 files at once")
+		u.expect(6, 5*time.Second, "429", "works on 2 files at once")
+		u.expect(2, 30*time.Second, "413", "takes too long to read and compare: the limit is 30s")
+
+		// All places are free again, and those who wait get their turns.
+		for manager := range imports.MaxUploads {
+			u.start(manager, strings.NewReader(oneEventFile))
+		}
+		close(u.released)
+		u.expect(imports.MaxUploads, 0, "200", `"created":1`)
+
+		u.start(1, io.LimitReader(rand.NewChaCha8([32]byte{}), imports.MaxFileBytes+1)) // its length is not stated
+		u.expect(1, 0, "413", "the limit is 8 MiB")
+	})
+}
+
+// trickle is a file that never ends. A byte of it comes after each pause.
+type trickle struct {
+	pause time.Duration
+	ended <-chan struct{}
+}
+
+func (s trickle) Read(buffer []byte) (int, error) {
+	select {
+	case <-time.After(s.pause):
+		return copy(buffer, "x"), nil
+	case <-s.ended:
+		return 0, io.EOF
+	}
+}
+
+func TestSlowUploads(t *testing.T) {
+	for _, http2 := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) { testSlowUploads(t, startUploads(t, http2)) })
+	}
+}
+
+func testSlowUploads(t *testing.T, u *uploads) {
+	close(u.released)
+
+	for manager := range 3 {
+		u.start(manager, trickle{time.Hour, t.Context().Done()})
+		u.start(manager, trickle{700 * time.Millisecond, t.Context().Done()})
+	}
+
+	u.start(9, strings.NewReader(oneEventFile))
+	u.expect(1, 0, "200", `"created":1`)
+	u.expect(3, imports.StallTimeout+time.Second, "400", "did not arrive in time")
+	u.expect(3, imports.UploadTimeout, "400", "did not arrive in time")
+}

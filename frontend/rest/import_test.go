@@ -1,0 +1,212 @@
+package rest_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"dems"
+	"dems/access"
+	"dems/frontend"
+	"dems/frontend/rest"
+	"dems/test/fakecluster"
+)
+
+const (
+	previewImport = "POST /v1/import/preview?"
+	twoShows      = "Event,Type,Date,Title,Seats\nhamlet,seminar,2031-03-04,Hamlet,30\nlear,seminar,2031-04-05,Lear,1\n"
+)
+
+// confirmation returns the request that confirms a new preview. The preview must have the parts.
+func (s site) confirmation(query, file string, parts ...string) string {
+	s.t.Helper()
+	s.expect(200, previewImport+query, file, parts...)
+
+	var preview struct{ Plan string }
+	_, answer := s.send(previewImport+query, file)
+	if err := json.Unmarshal([]byte(answer), &preview); err != nil || preview.Plan == "" {
+		s.t.Fatalf("the preview has no plan: %v: %.2000s", err, answer)
+	}
+	return "POST /v1/import?" + query + "&plan=" + preview.Plan
+}
+
+func TestPreviewAdvisesOptions(t *testing.T) {
+	const gigs = "Date,Artists,Poster\n03/07/2031,The Quiet Ones,a.png\n04/07/2031,Zoë Trio,b.png\nSoon,Lost,c.png\n"
+	s := newSite(t, 3)
+
+	s.expect(200, previewImport, gigs, `!"plan"`, `"invalid":3`, `"option":"date-order"`, `"row":4,"column":"Date","value":"Soon"`,
+		`{"letters":"B","heading":"Artists","key":"Artists","meaning":"ignore","samples":["The Quiet Ones","Zoë Trio","Lost"]}`,
+		`"name":"column","value":"Artists=title"`, `"name":"type"`, `"name":"capacity"`, `"name":"skip-invalid"`)
+
+	query := "column=Artists%3Dtitle&column=C%3Ddescription&type=Gig&add-types=true&capacity=80&date-order=mdy&skip-invalid=true"
+	confirm := s.confirmation(query, gigs, `"created":2`, `"invalid":1`, `"firstDate":"2031-03-07","lastDate":"2031-04-07"`,
+		`"addedTypes":[{"eventType":"gig","label":"Gig"}]`, `{"field":"description","after":"b.png"}`)
+	s.expect(200, "GET /v1/export", "", "!gig")
+
+	s.expect(200, confirm, gigs, `"created":2`, `"invalid":1`, `"eventType":"gig"`)
+	s.expect(200, "GET /v1/export", "", `"title":"Zoë Trio"`, `"capacity":80`)
+}
+
+func TestImportDoesOnlyWhatWasShown(t *testing.T) {
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":5,"date":"2031-03-04","title":"Amleth"}`)
+	confirm := s.confirmation("", twoShows, `"created":1,"updated":1`,
+		`"fields":[{"field":"capacity","before":"5","after":"30"},{"field":"title","before":"Amleth","after":"Hamlet"}]`)
+
+	s.expect(412, confirm, strings.Replace(twoShows, "30", "31", 1), "not those of the preview")
+	s.expect(412, confirm+"&shorten=true", twoShows, "not those of the preview")
+	s.as("TORM0002").expect(412, confirm, twoShows, "not those of the preview")
+
+	s.expect(200, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":50}`)
+	s.expect(412, confirm, twoShows, "The cluster has changed")
+	s.expect(200, "GET /v1/export", "", "!lear")
+
+	// Sales do not outdate a preview, and another front end takes its plan.
+	confirm = s.confirmation("", twoShows, `"before":"50"`)
+	s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TOR:hamlet"}`)
+	s.through(s.cluster).expect(200, confirm, twoShows, `"created":1,"updated":1`)
+	s.expect(200, confirm, twoShows, `"created":0,"updated":0`, `"unchanged":2`)
+}
+
+func TestPlanHasItsEffectOnce(t *testing.T) {
+	const guest = "Customer,Event\nann,seminar/TOR:hamlet\n"
+	const line = `{"op":"bookEvent","customerID":"TORC:bob","eventType":"seminar","eventID":"TOR:hamlet"}`
+	s := newSite(t, 3)
+	s.expect(200, s.confirmation("", twoShows), twoShows)
+
+	for customer, file := range map[string]string{"TORC:ann": guest, "TORC:bob": line} {
+		booking := "/v1/customers/" + customer + "/bookings/TOR:hamlet"
+		confirm := s.confirmation("", file)
+		s.expect(200, confirm, file, `"booked":1`)
+		s.expect(200, "DELETE "+booking, "")
+
+		s.expect(200, confirm, file, `"booked":0`, `"unchanged":1`)
+		s.expect(404, "GET "+booking, "")
+		s.expect(200, s.confirmation("", file), file, `"booked":1`)
+	}
+}
+
+func TestImportHasTheRightsOfSingleRequests(t *testing.T) {
+	const elsewhere = "Event,Type,Seats\nMTLM040331,seminar,9\nTORM040331,seminar,9\n"
+	const lines = `{"op":"removeEvent","eventType":"seminar","eventID":"MTLM040331"}` + "\n" +
+		`{"op":"addType","eventType":"play"}` + "\n" + `{"op":"addEvent","eventType":"play","eventID":"TORM040331","capacity":1}`
+	s := newSite(t, 3)
+	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTLM040331", `{"capacity":1,"startTime":"09:00"}`)
+
+	s.expect(200, s.confirmation("", elsewhere, `"code":"forbidden_city"`), elsewhere, `"created":1`, `"code":"forbidden_city"`)
+	s.expect(200, s.confirmation("", lines), lines, `"created":2`, `"code":"forbidden_city"`)
+	s.as("MTLM0001").expect(200, "GET /v1/events/seminar/MTLM040331", "", `"capacity":1`)
+
+	// A manager books in any city.
+	const guests = "Customer,City,Type,Date,Time,Order ID\nann,MTL,seminar,2031-03-04,9:00,a\nbob,MTL,seminar,2031-03-04,9:00,\n"
+	s.expect(200, s.confirmation("", guests), guests, `"booked":1`, `"code":"event_full"`, `"row":3`)
+	s.confirmation("", guests, `"booked":1`, `"unchanged":1`)
+
+	for _, user := range []string{"TORC0001", "TORS:web", "TORD:gate"} {
+		s.as(user).expect(403, previewImport, twoShows, "forbidden_role")
+	}
+}
+
+func TestImportAtEachLevel(t *testing.T) {
+	const events = "Event,Type,Seats\nTORM040331,seminar,9\nTOR:own,seminar,9\n"
+	const guests = "Customer,Event\nTORC0001,seminar/TORM040331\nTORC0002,seminar/TORM040331\n"
+
+	for _, level := range []int{1, 2} {
+		t.Run(fmt.Sprint(level), func(t *testing.T) {
+			s := newSite(t, level)
+			s.expect(200, s.confirmation("", events), events, `"created":1`, `"code":"upgrade_required"`)
+			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM040331"}`)
+
+			s.confirmation("", events, `"created":0`, `"unchanged":1`)
+			s.expect(200, s.confirmation("", guests, `"booked":1`), guests, `"booked":1`, `"unchanged":1`)
+		})
+	}
+}
+
+// faltering is a cluster whose majority is gone for one write.
+type faltering struct {
+	*fakecluster.Cluster
+	writes *atomic.Int32 // until that one
+}
+
+func (f faltering) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+	if f.writes.Add(-1) == 0 {
+		return frontend.Reply{}, &dems.Error{Code: dems.Unavailable}
+	}
+	return f.Cluster.Do(ctx, command)
+}
+
+func TestImportThatStops(t *testing.T) {
+	s, writes := newSite(t, 3), new(atomic.Int32)
+	s = s.through(faltering{s.cluster, writes})
+	confirm := s.confirmation("", twoShows)
+
+	writes.Store(1)
+	s.expect(503, confirm, twoShows, "unavailable")
+	s.expect(200, "GET /v1/export", "", "!hamlet")
+
+	writes.Store(2)
+	s.expect(504, confirm, twoShows, "stopped after 1 of 2 rows")
+	s.expect(412, confirm, twoShows, "earlier attempt")
+	s.expect(200, s.confirmation("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
+}
+
+func TestImportEndsWithItsToken(t *testing.T) {
+	s := newSite(t, 3)
+	confirm, applied := s.confirmation("", twoShows), s.cluster.Applied()
+
+	manager, _ := dems.ParseUserID(s.user)
+	s.handler = rest.NewHandler(s.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
+		if s.cluster.Applied() > applied {
+			return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
+		}
+		return access.UserIdentity(manager), nil
+	}})
+
+	s.bearing("token").expect(504, confirm, twoShows, "stopped after 1 of 2 rows")
+	s.through(s.cluster).expect(200, "GET /v1/export", "", "hamlet", "!lear")
+}
+
+func TestImportRefusals(t *testing.T) {
+	s := newSite(t, 3)
+
+	for query, cause := range map[string]string{
+		"surprise=1": "unknown query parameter", "type=a&type=b": "send it once", "plan=x": "unknown query parameter",
+		"capacity=many": "--capacity", "year=31": "from 2000 to 2099", "date-order=ymd": "dmy or mdy",
+		"similar=maybe": "update or add", "ids=mine": "own or auto", "shorten=1": "true or false",
+		"type=": "needs a value", "name=%FF": "UTF-8", "sheet=One": "no workbook",
+		"column=Title": "write a heading", "column=Artists%3Dtitle": `no column \"Artists\"`,
+		strings.Repeat("column=A%3Dignore&", 101): "the limit is 100",
+	} {
+		s.expect(400, previewImport+query, twoShows, cause)
+	}
+
+	for file, cause := range map[string]string{
+		"": "empty", "%PDF-1.4": "PDF", "PK\x03\x04rubbish": "damaged", "one\ntwo\n": "No header",
+		`{"op":"getEvent","eventType":"seminar","eventID":"TORM040331"}`: "changes nothing",
+	} {
+		s.expect(400, previewImport, file, cause)
+	}
+
+	s.expect(400, previewImport+"type=seminar", `{"op":"addType","eventType":"play"}`, "this is NDJSON")
+	s.expect(400, "POST /v1/import", twoShows, "parameter plan")
+	s.with("Content-Encoding", "gzip").expect(http.StatusUnsupportedMediaType, previewImport, twoShows, "uncompressed")
+}
+
+func TestReportsAreBounded(t *testing.T) {
+	var file strings.Builder
+	file.WriteString("Event,Type,Date,Seats,Description\n")
+	for i := range 150 {
+		fmt.Fprintf(&file, "new%d,seminar,2031-03-04,9,%s\nbad%[1]d,seminar,%[2]s,9,\n", i, strings.Repeat("x", 2000))
+	}
+	file.WriteString("old,seminar,2031-03-04,9,\n")
+
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/events/seminar/TOR:old", `{"capacity":5,"date":"2031-03-04"}`)
+	s.confirmation("skip-invalid=true", file.String(), `"created":150,"updated":1`, `"count":150`,
+		`"TOR:new99"`, `!"TOR:new100"`, `"TOR:old"`, "!"+strings.Repeat("x", 201))
+}
