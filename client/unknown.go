@@ -85,8 +85,8 @@ func newValues(field any, kind jsontext.Kind) bool {
 	return true
 }
 
-// decode reads a JSON object, and returns the values that it has left out. What this version knows
-// takes a single plain pass.
+// decode reads a JSON object, and returns the values that it has left out. An object without
+// unknown values takes a single plain pass.
 func decode[T any](data []byte, target *T, tolerates tolerance) (Unknown, error) {
 	if !hasPluralType(data) && json.Unmarshal(data, target) == nil {
 		return nil, nil

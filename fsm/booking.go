@@ -118,7 +118,7 @@ func (m *Machine) forgetTickets(state *cityState, e *event, l *lot) {
 	m.closeCustomer(c, home)
 }
 
-// vacate removes the tickets or the hold of a lot. Whoever calls it then serves the waiting list.
+// vacate removes the tickets or the hold of a lot. The caller then serves the waiting list.
 func (m *Machine) vacate(l *lot) {
 	if l.isHeld() {
 		m.unhold(l.event, l.hold)

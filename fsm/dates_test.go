@@ -91,7 +91,7 @@ func TestChangeOfAppointmentNamesHolders(t *testing.T) {
 	h.wantText(announced(0, dems.Details{Venue: "Hall"}), `2031-01-15  "" "" [TORC0001 TORC:held]`)
 	h.wantText(announced(0, dems.Details{StartTime: dems.NewTimeOfDay(19, 0)}), `2031-01-15  "Hall" "" [TORC0001 TORC:held]`)
 
-	// Whoever the same change serves had no seat before.
+	// A customer whom the same change serves had no seat before.
 	h.wantText(announced(3, on("2031-01-16")), `2031-01-15 19:00 "Hall" "" [TORC0001 TORC:held]`)
 	h.wantEffects(h.effects(), "TORC:waits booked waitlist")
 	h.wantText(announced(4, dems.Details{}), "")

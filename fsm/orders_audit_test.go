@@ -126,8 +126,8 @@ func (c *comparison) auditCommand() {
 	}
 }
 
-// auditOvertaking undoes the seats that waiting lists have given, from the last to the first. Whoever stood
-// before a served party and was not dealt with by then must not have fitted.
+// auditOvertaking undoes the seats that waiting lists have given, from the last to the first. A party that stood
+// before a served one and was not dealt with by then must not have fitted.
 func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.SeatEffect) {
 	c.t.Helper()
 	rooms := roomsOf(c.exported)

@@ -6,8 +6,8 @@ import (
 	"dems"
 )
 
-// seatRequest is a change of one customer's seats: what it gives up, and what it wants instead. Whatever takes
-// a seat is one: a booking, a hold, a swap, an order. It is judged on the state that it would leave, before
+// seatRequest is a change of one customer's seats: what it gives up, and what it wants instead. Every operation that
+// takes a seat is one: a booking, a hold, a swap, an order. It is judged on the state that it would leave, before
 // anything changes.
 type seatRequest struct {
 	command  *dems.Command

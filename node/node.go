@@ -40,7 +40,7 @@ type Node struct {
 	phase   *lifecycle.Phase
 	raft    *lifecycle.Raft
 
-	// What the node keeps, in the order in which openState opens it.
+	// The node's stores, in the order in which openState opens them.
 	folder  *storage.Folder
 	peers   *directory.Directory
 	clock   *clock.Clock

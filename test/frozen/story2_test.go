@@ -86,7 +86,7 @@ func level2Contents(expect func(format string, arguments ...any)) {
 		"effect left sales_closed", "effect released event_removed", "effect left event_removed",
 		`"kind":"event"`, `"kind":"booking"`, `"kind":"hold"`, `"kind":"wait"`, "sealed segment",
 
-		// What changes do.
+		// The effects of changes.
 		"The level is raised", "It is added at", "It moves to", "It stays, at", "It has joined", "It is to be removed",
 		"It is removed", "Its addition is withdrawn", "is added as", "is renamed to", "is trimmed",
 

@@ -14,7 +14,7 @@ import (
 	"dems/internal/wait"
 )
 
-// Whatever waits, a batch fits into an entry, and streams share its room evenly after the single requests.
+// A batch always fits into an entry, and streams share its room evenly after the single requests.
 func TestBatchesFit(t *testing.T) {
 	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)})
 	for seed := range uint64(60) {
