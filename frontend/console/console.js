@@ -31,15 +31,11 @@ class Frame {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.cluster = new ClusterView(this.session);
     const city = new CityView(this.session);
-    const showDate = (/** @type {string} */ date) => {
-      city.follow(/** @type {import('./common/types.js').Event} */ ({date}));
-      location.hash = 'city';
-    };
 
     /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
       city,
-      import: new ImportView(this.session, showDate),
+      import: new ImportView(this.session, (month) => city.showMonth(month)),
       events: new EventsView(this.session),
       door: new DoorView(this.session),
       cluster: this.cluster,

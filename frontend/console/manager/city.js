@@ -159,6 +159,15 @@ export class CityView {
   }
 
   /**
+   * showMonth brings this view up at a month, from another view.
+   * @param {string} month
+   */
+  showMonth(month) {
+    this.#turnTo(month);
+    location.hash = 'city';
+  }
+
+  /**
    * choose shows an event in the panel.
    * @param {import('../common/types.js').Event} event
    * @param {Element} [button] its entry, which moves as the panel takes its room

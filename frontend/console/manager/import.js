@@ -25,7 +25,7 @@ export class ImportView {
   title = 'Import';
   /** @type {ImportFile | undefined} */
   file = undefined;
-  /** @type {{summary: Summary, firstDate?: string} | undefined} of the import that is done */
+  /** @type {{summary: Summary, month?: string} | undefined} of the import that is done */
   finished = undefined;
   /** @type {{title: string, text: string} | undefined} why a file was not taken */
   rejection = undefined;
@@ -43,11 +43,11 @@ export class ImportView {
 
   /**
    * @param {import('../common/session.js').Session} session
-   * @param {(date: string) => void} showDate goes to the city's events at a date
+   * @param {(month: string) => void} showMonth goes to the city's events of a month
    */
-  constructor(session, showDate) {
+  constructor(session, showMonth) {
     this.session = session;
-    this.showDate = showDate;
+    this.showMonth = showMonth;
     this.action = new Action(session.api);
   }
 
@@ -71,7 +71,7 @@ export class ImportView {
         focusOn('.import .columns .unread select');
       },
       confirm: () => this.#confirm(),
-      show: (button) => this.showDate(button.value),
+      show: (button) => this.showMonth(button.value),
       retry: async () => {
         await this.action.retry();
         catchFocus(verdictHeading);
@@ -222,7 +222,7 @@ export class ImportView {
       path: `/v1/import?${preview.query}&plan=${preview.plan}`,
       file: file.content,
       done: (/** @type {Summary} */ summary) => {
-        this.finished = {summary, firstDate: preview.firstDate};
+        this.finished = {summary, month: preview.firstDate?.slice(0, 7)};
         this.file = undefined;
         return report(file.name, summary, action.state === 'unknown');
       },
@@ -321,14 +321,14 @@ export class ImportView {
       return undefined;
     }
 
-    const {summary, firstDate} = this.finished;
+    const {summary, month} = this.finished;
     return html`
       <section class="prospect" data-key="verdict">
         <div class="head"><h2 tabindex="-1">What has changed</h2></div>
         ${outcome(this.action)}
-        ${firstDate && html`
+        ${month && html`
           <p data-key="onward">
-            <button class="main" data-do="show" value="${firstDate}">Show ${monthName(firstDate.slice(0, 7))}</button>
+            <button class="main" data-do="show" value="${month}">Show ${monthName(month)}</button>
           </p>`}
         ${refusals(summary)}
       </section>`;
