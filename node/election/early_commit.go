@@ -10,7 +10,7 @@ import (
 
 // earlyCommit lets a follower commit entries as soon as it has stored them, if it and the leader are
 // a majority of the voters. The leader has stored them before it sent them, so they are committed at
-// that moment. The leader's word would come a round trip later.
+// that moment. The leader would report that a round trip later.
 //
 // Decision 38 has the argument for each condition. Only the inbox's goroutine uses an earlyCommit.
 type earlyCommit struct {
@@ -70,7 +70,7 @@ func awaitsLeader(entry *raft.Log) bool {
 	case raft.LogConfiguration:
 		return !planted.Has(planted.EarlyFormerVoters)
 	}
-	return true // only the leader waits for a barrier
+	return true // a barrier gains nothing: it serves the leader alone
 }
 
 // concernsOnlySeats reports whether a decodable entry is a batch or a time entry. Other kinds can end

@@ -3,6 +3,7 @@ package election
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -311,6 +312,53 @@ func TestEarlyCommitNeedsBothDisks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestEarlyCommitJudgesAheadOfRaft sends an entry while Raft still stores the growth to five voters, as a
+// pipeline does. Raft's configuration has three voters when the inbox judges the entry.
+func TestEarlyCommitJudgesAheadOfRaft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3)
+		follower, known := s.actor("n2.1"), s.leader.LastIndex()
+		growWithoutN2(s)
+		s.listen()
+		entry := s.book()
+
+		hang := make(chan struct{})
+		follower.log.hangs.Store(&hang)
+		var sending sync.WaitGroup
+		for _, request := range []*raft.AppendEntriesRequest{
+			s.request(known+1, entry-1, entry-1), s.request(entry, entry, entry-1),
+		} {
+			sending.Go(func() { s.send("n2.1", request) })
+			synctest.Wait()
+		}
+
+		close(hang)
+		sending.Wait()
+		s.settle()
+		if follower.LastIndex() != entry || follower.hasApplied(entry) {
+			t.Errorf("the follower has %d of %d entries, and has applied %v", follower.LastIndex(), entry, follower.applied())
+		}
+	})
+}
+
+// TestLateRequestUndoesNoEarlyCommit repeats a request after a later one was committed early.
+func TestLateRequestUndoesNoEarlyCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3)
+		s.listen()
+		first, second := s.book(), s.book()
+
+		s.pass("n2.1", first, first, first-1)
+		s.pass("n2.1", second, second, first-1)
+		s.pass("n2.1", first, first, first-1)
+
+		follower := s.actor("n2.1")
+		if last, committed := follower.LastIndex(), follower.raft.CommitIndex(); last != second || committed != second {
+			t.Errorf("the follower has %d entries and has committed %d, want %d", last, committed, second)
+		}
+	})
 }
 
 // TestRefusedRequestCommitsNothing sends entries behind a gap, and entries of a deposed leader.
