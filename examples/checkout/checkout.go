@@ -59,7 +59,7 @@ func hold(ctx context.Context, api *client.Client, o order) error {
 		return nil
 	case dems.AlreadyBooked: // by a run so long ago that its keys are forgotten
 		return nil
-	case dems.Unavailable, dems.Indeterminate:
+	case dems.Unavailable, dems.RateLimited, dems.Indeterminate, dems.NoMajority, dems.Internal:
 		return fmt.Errorf("run this order again: %w", err)
 	}
 	return fmt.Errorf("no seat: %w", err)

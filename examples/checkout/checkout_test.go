@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -221,6 +222,29 @@ func TestCrashAfterPayingLastsUntilSoldOut(t *testing.T) {
 
 		th.step(errRefund, checkout, o)
 		th.wantSold(other)
+	})
+}
+
+// TestFailedHoldIsNoRefusal has a front end fail in every way after which the seats may be held, or still be free.
+func TestFailedHoldIsNoRefusal(t *testing.T) {
+	inTheatre(t, func(th *theatre) {
+		for code, status := range map[dems.Code]int{
+			dems.Unavailable: http.StatusServiceUnavailable, dems.NoMajority: http.StatusServiceUnavailable,
+			dems.Indeterminate: http.StatusGatewayTimeout, dems.RateLimited: http.StatusTooManyRequests,
+			dems.Internal: http.StatusInternalServerError,
+		} {
+			failing := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "application/problem+json")
+				w.WriteHeader(status)
+				fmt.Fprintf(w, `{"code":%q}`, code)
+			})
+
+			err := hold(th.t.Context(), th.through(&cutproxy.Proxy{FrontEnd: failing}, webshop), th.order("1", alice))
+			th.want(code, err)
+			if !strings.HasPrefix(err.Error(), "run this order again") {
+				th.t.Errorf("after %s: %v", code, err)
+			}
+		}
 	})
 }
 
