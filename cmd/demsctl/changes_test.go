@@ -32,7 +32,15 @@ const (
 // serveChanges returns the environment for a front end of a cluster that has someChanges, and after
 // them others up to 9.0 that filters leave out. It passes every query to a function.
 func serveChanges(t *testing.T, cluster string, asked func(query string)) func(string) string {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+	server := httptest.NewServer(changesHandler(cluster, asked))
+	t.Cleanup(server.Close)
+
+	return func(name string) string { return map[string]string{"DEMS_ENDPOINTS": server.URL}[name] }
+}
+
+// changesHandler is the front end of serveChanges.
+func changesHandler(cluster string, asked func(query string)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		asked(request.URL.RawQuery)
 		w.Header().Set("Content-Type", "application/x-ndjson")
 		w.Header().Set("Dems-Cluster", cluster)
@@ -41,10 +49,7 @@ func serveChanges(t *testing.T, cluster string, asked func(query string)) func(s
 		lines := strings.SplitAfter(someChanges, "\n")
 		after, _ := dems.ParsePosition(request.URL.Query().Get("after"))
 		fmt.Fprint(w, strings.Join(lines[min(after.Index, 3):], ""))
-	}))
-	t.Cleanup(server.Close)
-
-	return func(name string) string { return map[string]string{"DEMS_ENDPOINTS": server.URL}[name] }
+	})
 }
 
 func ignore(string) {}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dems"
 	"dems/test/fakecluster"
@@ -103,9 +104,20 @@ func TestScannerLearnsAnUnknownOutcome(t *testing.T) {
 
 	// The first call applies the scan and learns nothing. The second is certainly not applied.
 	h.frontEnd.Fault(fakecluster.HangAfter, fakecluster.NotOurs)
-	got := wantRun(t, h.getenv, codes[0], exitDone, splitWords(atGate+"--timeout 500ms")...)
-	wantText(t, got, "the outcome is not known yet")
-	wantText(t, got, "   1  ADMIT    ticket 1 ")
+	synctest.Test(t, func(t *testing.T) {
+		var output strings.Builder
+		p := &program{
+			stdin: strings.NewReader(codes[0]), stdout: &output, stderr: &output, getenv: h.getenv,
+			transport: fakecluster.PipesTo(t, h.frontEnd),
+		}
+		if err := p.execute(t.Context(), newRoot(p), splitWords(atGate)); err != nil {
+			t.Error(err)
+		}
+		synctest.Wait() // for the front end
+
+		wantText(t, output.String(), "the outcome is not known yet")
+		wantText(t, output.String(), "   1  ADMIT    ticket 1 ")
+	})
 
 	var keys []string
 	for _, request := range h.frontEnd.Requests()[before:] {

@@ -12,6 +12,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"dems/test/cutproxy"
 )
 
 // removal returns a change that cancels so many bookings.
@@ -228,7 +231,10 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 }
 
 func TestFollowerOutlastsAnEmptyTokenFile(t *testing.T) {
-	t.Parallel()
+	synctest.Test(t, followWithAnEmptyTokenFile)
+}
+
+func followWithAnEmptyTokenFile(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	token := fileWith(t, "")
@@ -239,22 +245,23 @@ func TestFollowerOutlastsAnEmptyTokenFile(t *testing.T) {
 	}
 	renew("first")
 
-	frontEnd := serveChanges(t, someCluster, func(query string) {
+	frontEnd := changesHandler(someCluster, func(query string) {
 		if strings.Contains(query, "after=9.0") {
 			stop()
 		} else {
 			renew("")
 		}
 	})
-	getenv := func(name string) string { return frontEnd(name) + map[string]string{"DEMS_TOKEN_FILE": token}[name] }
+	getenv := func(name string) string { return map[string]string{"DEMS_TOKEN_FILE": token}[name] }
 
 	log := fullLog(func(line string) {
 		if strings.Contains(line, "trying again every") {
 			renew("second")
 		}
 	})
-	if status := run(ctx, []string{"changes", "--follow", "--timeout", "1s"}, nil, io.Discard, log, getenv); status != 0 {
-		t.Errorf("status %d", status)
+	p := &program{stdout: io.Discard, stderr: log, getenv: getenv, transport: &cutproxy.Proxy{FrontEnd: frontEnd}}
+	if err := p.execute(ctx, newRoot(p), []string{"changes", "--follow"}); err != nil || ctx.Err() == nil {
+		t.Errorf("the follower has ended with %v", err)
 	}
 }
 

@@ -3,6 +3,7 @@ package traffic
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,42 +16,61 @@ import (
 // TestProgramme shows that the clients meet the rules of level 3 under any monthly limit, and that the model
 // explains each group alone, also from the file of the history.
 func TestProgramme(t *testing.T) {
-	happened := make(map[string]int)
-	for _, limit := range []*int{new(0), new(1), nil} {
-		synctest.Test(t, func(t *testing.T) {
-			settings := dems.Settings{MonthlyLimit: limit}
-			w := newWire(t)
-			w.delay = 5 * time.Millisecond
-			for _, change := range []cluster.Change{{Kind: cluster.Raise}, {Kind: cluster.PutSettings, Settings: settings}} {
-				if _, err := w.cluster.Change(t.Context(), change); err != nil {
-					t.Fatal(err)
-				}
-			}
-
-			traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Settings = 14, limit != nil, &settings })
-			recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
-			runAndSettle(t, w, traffic, 4_000/shortening)
-			checkFindings(t, traffic)
-			checkLinearizable(t, throughFile(t, recorder.Operations()))
-			countProgramme(happened, recorder.Operations())
-
-			if err := traffic.Clear(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			ofOwnType, err := traffic.API.As(manager(traffic.calendar.cities[0].City, 1)).ListEventsOfType(t.Context(), ownType)
-			if err != nil || len(ofOwnType.Events)+countEvents(t, w) != 0 {
-				t.Errorf("events are left, or %v", err)
-			}
-		})
-	}
-
-	for _, what := range []string{
+	limits := []*int{new(0), new(1), nil}
+	cases := []string{
 		"own customer: monthly_limit", "own type, own ID true", "own type, own ID false", "a new month for seats",
 		"rebooked by title", "rebooked to a target",
-	} {
-		if happened[what] == 0 && shortening == 1 {
-			t.Errorf("%q never happened, but %v", what, happened)
+	}
+
+	runUntilAllHappen(t, len(limits), cases, func(t *testing.T, round int, happened map[string]int) {
+		limit := limits[round%len(limits)]
+		settings := dems.Settings{MonthlyLimit: limit}
+		w := newWire(t)
+		w.delay = 5 * time.Millisecond
+		for _, change := range []cluster.Change{{Kind: cluster.Raise}, {Kind: cluster.PutSettings, Settings: settings}} {
+			if _, err := w.cluster.Change(t.Context(), change); err != nil {
+				t.Fatal(err)
+			}
 		}
+
+		traffic, recorder := newTraffic(t, w, func(c *Config) {
+			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, limit != nil, &settings, uint64(1+round)
+		})
+		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
+		runAndSettle(t, w, traffic, 4_000/shortening)
+		checkFindings(t, traffic)
+		checkLinearizable(t, throughFile(t, recorder.Operations()))
+		countProgramme(happened, recorder.Operations())
+
+		if err := traffic.Clear(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		ofOwnType, err := traffic.API.As(manager(traffic.calendar.cities[0].City, 1)).ListEventsOfType(t.Context(), ownType)
+		if err != nil || len(ofOwnType.Events)+countEvents(t, w) != 0 {
+			t.Errorf("events are left, or %v", err)
+		}
+	})
+}
+
+// runUntilAllHappen runs at least some rounds, each in a bubble, and further ones until every case has been counted.
+// The scheduler decides how clients interleave, so no seed ensures that a round meets a rare case. A shortened test
+// has no further rounds.
+func runUntilAllHappen(t *testing.T, least int, cases []string, run func(t *testing.T, round int, happened map[string]int)) {
+	t.Helper()
+	const most = 60 // only clients that cannot bring a case about get so far
+
+	happened := make(map[string]int)
+	for round := 0; !t.Failed(); round++ {
+		missing := slices.DeleteFunc(slices.Clone(cases), func(what string) bool { return happened[what] > 0 })
+		isEnough := len(missing) == 0 || shortening > 1
+		if round >= least && isEnough {
+			return
+		}
+		if round == most {
+			t.Fatalf("%q never happened, but %v", missing, happened)
+		}
+
+		synctest.Test(t, func(t *testing.T) { run(t, round, happened) })
 	}
 }
 

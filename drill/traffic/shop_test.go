@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dems"
@@ -16,7 +15,7 @@ import (
 // TestShop shows that the clients meet the rules of orders and tickets, that the model explains them from the
 // file of the history, and that the file has no code.
 func TestShop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	runUntilAllHappen(t, 1, shopCases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 10 * time.Millisecond
 		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
@@ -24,14 +23,16 @@ func TestShop(t *testing.T) {
 		}
 
 		settings := dems.DefaultSettings()
-		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Settings = 14, true, &settings })
+		traffic, recorder := newTraffic(t, w, func(c *Config) {
+			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, true, &settings, uint64(1+round)
+		})
 		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 		runAndSettle(t, w, traffic, 12_000/shortening)
 		checkFindings(t, traffic)
 
 		operations := recorder.Operations()
 		checkLinearizable(t, throughFile(t, operations))
-		checkShopCases(t, operations)
+		countShop(happened, operations)
 
 		var file bytes.Buffer
 		if err := history.Write(&file, operations); err != nil {
@@ -43,8 +44,15 @@ func TestShop(t *testing.T) {
 	})
 }
 
-func checkShopCases(t *testing.T, operations []history.Operation) {
-	happened := make(map[string]int)
+var shopCases = []string{
+	"putOrder held", "putOrder booked", "putOrder event_full", "putOrder too_many_seats", "putOrder unknown_category",
+	"putOrder forbidden_role", "cancelOrder released", "cancelOrder cancelled", "cancelTicket cancelled",
+	"checkIn already_checked_in", "checkIn unknown_ticket", "checkIn wrong_event", "undoCheckIn undone",
+	"booked by S", "checkedIn by D", "a party waits", "an order is cancelled",
+}
+
+// countShop counts the situations of orders and tickets in a history.
+func countShop(happened map[string]int, operations []history.Operation) {
 	for _, o := range operations {
 		c, r := &o.Command, &o.Result
 		happened[fmt.Sprint(c.Op, " ", r.Code)]++
@@ -58,17 +66,6 @@ func checkShopCases(t *testing.T, operations []history.Operation) {
 			if affected.OrderID != "" {
 				happened["an order is "+affected.Outcome.String()]++
 			}
-		}
-	}
-
-	for _, what := range []string{
-		"putOrder held", "putOrder booked", "putOrder event_full", "putOrder too_many_seats", "putOrder unknown_category",
-		"putOrder forbidden_role", "cancelOrder released", "cancelOrder cancelled", "cancelTicket cancelled",
-		"checkIn already_checked_in", "checkIn unknown_ticket", "checkIn wrong_event", "undoCheckIn undone",
-		"booked by S", "checkedIn by D", "a party waits", "an order is cancelled",
-	} {
-		if happened[what] == 0 && shortening == 1 {
-			t.Errorf("%q never happened, but %v", what, happened)
 		}
 	}
 }
