@@ -88,6 +88,12 @@ func splitScan(arguments []string) (event dems.EventKey, code []string, err erro
 		return valid
 	}
 
+	// The first group of a code that has spaces would pass for a type after the ID.
+	afterID := slices.IndexFunc(arguments, isEventID) + 1
+	if joined := strings.Join(arguments[afterID:], ""); isCode(joined) {
+		arguments = append(slices.Clone(arguments[:afterID]), joined)
+	}
+
 	codes := slices.DeleteFunc(slices.Clone(arguments), func(word string) bool { return !isCode(word) })
 	others := slices.DeleteFunc(slices.Clone(arguments), isCode)
 	if len(codes) > 1 {

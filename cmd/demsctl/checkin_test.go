@@ -66,6 +66,7 @@ func TestMistakesAtTheDoorRepeatNoCode(t *testing.T) {
 			t.Errorf("%s prints %s", line, output)
 		}
 	}
+	wantText(t, wantRun(t, getenv, "", exitUsage, "check-in", "TOR:gala", exampleCode[:24], exampleCode[24:]), "Write the type")
 	wantText(t, wantRun(t, getenv, "check-in play/TOR:gala\n", exitUsage, "shell"), "line 1: CODE is missing")
 }
 
