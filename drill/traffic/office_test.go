@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dems"
@@ -12,32 +11,31 @@ import (
 // TestBoxOffice shows that the clients meet the rules of the box office, and that the model explains
 // each group alone.
 func TestBoxOffice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	var cases []string
+	for outcome := dems.Held; outcome <= dems.Left; outcome++ {
+		cases = append(cases, outcome.String())
+	}
+	for _, code := range officeRefusals {
+		if code != dems.TooManyHolds && code != dems.WaitlistFull && shortening == 1 {
+			cases = append(cases, code.String())
+		}
+	}
+
+	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 5 * time.Millisecond
 		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
 			t.Fatal(err)
 		}
 
-		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice = 8, true })
+		traffic, recorder := newTraffic(t, w, func(c *Config) { c.Clients, c.BoxOffice, c.Seed = 8, true, uint64(1+round) })
 		runAndSettle(t, w, traffic, 9_000/shortening)
 		checkFindings(t, traffic)
 		checkLinearizable(t, recorder.Operations())
 
-		outcomes, codes := make(map[dems.Outcome]int), make(map[dems.Code]int)
 		for _, o := range recorder.Operations() {
-			outcomes[o.Result.Outcome]++
-			codes[o.Result.Code]++
-		}
-		for outcome := dems.Held; outcome <= dems.Left; outcome++ {
-			if outcomes[outcome] == 0 {
-				t.Errorf("no answer has the outcome %s", outcome)
-			}
-		}
-		for _, code := range officeRefusals {
-			if codes[code] == 0 && code != dems.TooManyHolds && code != dems.WaitlistFull && shortening == 1 {
-				t.Errorf("%s was never answered", code)
-			}
+			happened[o.Result.Outcome.String()]++
+			happened[o.Result.Code.String()]++
 		}
 	})
 }

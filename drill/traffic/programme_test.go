@@ -21,6 +21,9 @@ func TestProgramme(t *testing.T) {
 		"own customer: monthly_limit", "own type, own ID true", "own type, own ID false", "a new month for seats",
 		"rebooked by title", "rebooked to a target",
 	}
+	if shortening > 1 { // the rare ones would take too many rounds
+		cases = cases[:3]
+	}
 
 	runUntilAllHappen(t, len(limits), cases, func(t *testing.T, round int, happened map[string]int) {
 		limit := limits[round%len(limits)]
@@ -53,8 +56,7 @@ func TestProgramme(t *testing.T) {
 }
 
 // runUntilAllHappen runs at least some rounds, each in a bubble, and further ones until every case has been counted.
-// The scheduler decides how clients interleave, so no seed ensures that a round meets a rare case. A shortened test
-// has no further rounds.
+// The scheduler decides how clients interleave, so no seed ensures that a round meets a rare case.
 func runUntilAllHappen(t *testing.T, least int, cases []string, run func(t *testing.T, round int, happened map[string]int)) {
 	t.Helper()
 	const most = 60 // only clients that cannot bring a case about get so far
@@ -62,8 +64,7 @@ func runUntilAllHappen(t *testing.T, least int, cases []string, run func(t *test
 	happened := make(map[string]int)
 	for round := 0; !t.Failed(); round++ {
 		missing := slices.DeleteFunc(slices.Clone(cases), func(what string) bool { return happened[what] > 0 })
-		isEnough := len(missing) == 0 || shortening > 1
-		if round >= least && isEnough {
+		if round >= least && len(missing) == 0 {
 			return
 		}
 		if round == most {

@@ -15,7 +15,12 @@ import (
 // TestShop shows that the clients meet the rules of orders and tickets, that the model explains them from the
 // file of the history, and that the file has no code.
 func TestShop(t *testing.T) {
-	runUntilAllHappen(t, 1, shopCases, func(t *testing.T, round int, happened map[string]int) {
+	cases := shopCases
+	if shortening > 1 { // the rare ones would take too many rounds
+		cases = cases[:3]
+	}
+
+	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 10 * time.Millisecond
 		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
