@@ -67,7 +67,7 @@ func (p *Plan) with(ctx context.Context, flags []sheet.Flag, cluster Cluster) (*
 	return Prepare(ctx, p.file, options, cluster)
 }
 
-// nextFlags returns the flags to try next. What the columns mean comes first, since the rest depends on it.
+// nextFlags returns the flags to try next. Those of columns come first, since the rest depends on them.
 func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 	var ofHeaders, ofRows []sheet.Flag
 	for _, problem := range p.Problems.Headers {

@@ -162,7 +162,7 @@ func (m *dayMatcher) matchMade() {
 	m.sweep()
 }
 
-// matchFitting gives each row the event that it fits at least so well, if neither has another choice. What is in
+// matchFitting gives each row the event that it fits at least so well, if neither has another choice. An event in
 // doubt stays as it is, so that the next import of the file has the same doubts.
 func (m *dayMatcher) matchFitting(least fit) {
 	choices := make([][]*event, len(m.rows))

@@ -172,7 +172,7 @@ func (p *Plan) compareBooking(step *Step) {
 	}
 }
 
-// agrees reports whether some seats, without those to leave out, are what a row says. What it does not say agrees.
+// agrees reports whether some seats, without those to leave out, are what a row says. An empty cell agrees.
 func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) bool {
 	seats := uint32(0)
 	for _, l := range lots {

@@ -2,7 +2,7 @@
 // files: CSV, TSV, xlsx and NDJSON.
 //
 // It never guesses. A value has one reading, or it is a Problem that names row, column and value, and
-// perhaps the Flag that would settle it. What it leaves out, such as an unknown column, it names in a note.
+// perhaps the Flag that would settle it. A note names anything that it leaves out, such as an unknown column.
 //
 // Open copies the cells into a temporary store, so memory does not grow with the text of a file, and
 // the rows that were checked are the rows that are sent. Read gives the cells a meaning, and can be called

@@ -23,7 +23,7 @@ type Row struct {
 	// or a hold with an OrderID is an item of that order, and one with a Ticket is a line of a guest list.
 	Command dems.Command
 
-	// The rest is of tables. What is zero was not said.
+	// The rest is of tables. A field is zero if the row does not have it.
 
 	City dems.City
 	Slot dems.Slot // that of a short ID, of a cell, or else of the start time

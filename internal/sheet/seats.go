@@ -78,7 +78,7 @@ func (p *rowParser) categories(c column) dems.Categories {
 	return categories
 }
 
-// plainQuotas returns a list of categories with plain numbers and separators. What it cannot split stays as it is.
+// plainQuotas returns a list of categories with plain numbers and separators. It keeps a text that it cannot split.
 func (p *rowParser) plainQuotas(text string) (string, error) {
 	if _, valid := dems.ParseCategories(text); valid {
 		return text, nil

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// What folded headings have in them that may stand for a column. Such a heading is never read without a flag.
+// These match the folded headings that may stand for a column. Such a heading is never read without a flag.
 var (
 	likeTitle = regexp.MustCompile(`tit(?:le|re|el|ul|ol)|artist|^bands?$|^acts?$|perform|lineup|headlin|film|movie|` +
 		`^show|^play$|production|concert|konzert|stuck|voorstelling|topic|^talk|^class$|course|^what$|program|` +
