@@ -264,6 +264,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"door in doubt", testPageDoorInDoubt},
 		{"door of a convention", testPageDoorOfConvention},
 		{"door with a camera", testPageDoorWithCamera},
+		{"guide", testPageGuide},
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},
 		{"cut backup", testPageCutBackup},
