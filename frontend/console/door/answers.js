@@ -57,7 +57,8 @@ function checkInAnswer(session, {action, refusal, ticket, code, times}) {
     case 'wrong_event':
       return {...invalid, text: 'This ticket is for another event.'};
     case 'unknown_ticket': {
-      const wrongLength = `That is not a ticket. It has ${count(code.length, 'character')}, and a code has ${codeLength}.`;
+      const length = count(code.length, 'character');
+      const wrongLength = `That is not a ticket. It has ${length}, and a code has ${codeLength}.`;
       const unknown = 'There is no such ticket. It was cancelled or replaced, or its code is mistyped or forged.';
       return {...invalid, text: code.length === codeLength ? unknown : wrongLength};
     }
