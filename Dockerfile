@@ -7,7 +7,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -funcalign=8" -o /image/programs/ ./cmd/...
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /image/programs/ ./cmd/...
 # Volumes get owner and mode of the folders that they are mounted over.
 RUN mkdir -p -m 700 /image/volumes/authority /image/volumes/data /image/volumes/pki \
     /image/volumes/servers/n1 /image/volumes/servers/n2 /image/volumes/servers/n3 \

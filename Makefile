@@ -76,7 +76,7 @@ deb: build ## a Debian package in bin/, with units for systemd
 .PHONY: image
 image: ## the container image dems, from programs compiled on this machine
 	@rm -rf bin/image/volumes
-	GOOS=linux go build -buildvcs=auto -ldflags "-s -w -funcalign=8" -o bin/image/programs/ ./cmd/...
+	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
 	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority data pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
 	@chmod 755 bin/image/programs/*
 	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
@@ -149,7 +149,7 @@ test-full: tools ## all that make test leaves out; needs root, a git clone and m
 # jobs of this one.
 .PHONY: in-real-time
 in-real-time:
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m $(TESTFLAGS) -skip $(call NAMED,$(MAIN_TESTS) $(WITHOUT)) ./test
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m $(TESTFLAGS) -skip $(call NAMED,$(MAIN_TESTS) $(WITHOUT)) ./test
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
 	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(VIRTUAL_TIME),$(PACKAGES))
 

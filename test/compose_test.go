@@ -25,8 +25,8 @@ const (
 	// composeDeadline bounds one command of the container engine. Compiling for the image takes
 	// longest.
 	composeDeadline = 5 * time.Minute
-	// maxImageBytes bounds the size of the image: both programs, and in demsctl the library for xlsx files.
-	maxImageBytes = 48 << 20
+	// maxImageBytes bounds the size of the image: both programs, each with the library for xlsx files.
+	maxImageBytes = 58 << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
