@@ -293,7 +293,8 @@ func (a *actor) Restore(io.ReadCloser) error {
 func (a *actor) Apart() error { return nil }
 
 func (a *actor) CheckEntries(request *raft.AppendEntriesRequest, _ uint64) error {
-	if string(request.Leader) == byHand { //lint:ignore SA1019 see byHand
+	//lint:ignore SA1019 see byHand
+	if string(request.Leader) == byHand {
 		return nil
 	}
 	return a.checkListening()
