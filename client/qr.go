@@ -27,7 +27,7 @@ type QRCodeList struct {
 func (c *Client) QRCodes(ctx context.Context, codes ...dems.TicketCode) (*QRCodeList, error) {
 	body := map[string][]dems.TicketCode{"codes": codes}
 	list, err := fetch[QRCodeList](ctx, c, &request{
-		method: http.MethodPost, path: "/v1/qr-codes", body: body, user: c.user,
+		method: http.MethodPost, path: "/v1/qr-codes", body: body, user: c.user, harmless: true,
 	})
 	return list, explainOlder(err, dems.UpgradeRequired)
 }
