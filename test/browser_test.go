@@ -176,7 +176,52 @@ func (w *window) shows(text string) {
 func (w *window) click(name string) {
 	w.t.Helper()
 	const control = `//*[self::button or self::a or self::label][not(@aria-disabled or @disabled)]`
-	w.do(chromedp.Click(control + fmt.Sprintf(`[@aria-label=%[1]q or normalize-space()=%[1]q]`, name)))
+	path := control + fmt.Sprintf(`[@aria-label=%[1]q or normalize-space()=%[1]q]`, name)
+	w.clickAt(fmt.Sprintf(`document.evaluate(%q, document).iterateNext()`, path))
+}
+
+// aim scrolls to an element and returns its middle. The next click has an effect only if it hits that element, and
+// the variable missed is true until it has.
+const aim = `((element) => {
+  if (!element?.checkVisibility()) {
+    throw new Error('it is not shown');
+  }
+  element.scrollIntoViewIfNeeded();
+
+  window.missed = true;
+  window.guard?.abort();
+  window.guard = new AbortController();
+  addEventListener('click', (event) => {
+    missed = !element.contains(event.target) || element.hasAttribute('aria-disabled');
+    if (missed) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+  }, {capture: true, once: true, signal: guard.signal});
+
+  const [{x, y, width, height}] = element.getClientRects();
+  return {x: x + width / 2, y: y + height / 2};
+})`
+
+// clickAt clicks the element that an expression returns. It aims again if the page has moved under the pointer.
+func (w *window) clickAt(element string) {
+	w.t.Helper()
+	eventually(w.t, windowDeadline, "a click at "+element, func() error {
+		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+		defer cancel()
+		at, err := chromedp.Run(ctx, chromedp.Evaluate[struct{ X, Y float64 }](aim+"("+element+")"))
+		if err != nil {
+			return err
+		}
+		w.do(chromedp.MouseClickXY(at.X, at.Y))
+
+		// A hit may lead to another page, which has no such variable, or cannot be asked yet.
+		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.missed === true`))
+		if err == nil && missed {
+			return errors.New("it has missed")
+		}
+		return nil
+	})
 }
 
 // lacks checks that the page does not have a text now.

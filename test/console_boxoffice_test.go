@@ -64,7 +64,7 @@ func (p *consoleProxy) cancel(customer, event string) {
 // clickOn presses the first element that matches a selector, once it is not blocked.
 func (w *window) clickOn(selector string) {
 	w.t.Helper()
-	w.do(chromedp.Click(chromedp.CSS(selector + ":not([aria-disabled])")))
+	w.clickAt(fmt.Sprintf(`document.querySelector(%q)`, selector+":not([aria-disabled])"))
 }
 
 // catchFiles makes the page keep its downloads in the variable files.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
@@ -161,6 +162,29 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.press("Back")
 	w.shows("4 of 12 seats booked")
 	w.has(4, ".people li")
+
+	counterStaysInDoubt(p, w)
+}
+
+// counterStaysInDoubt opens the counter anew after a sale whose outcome is unknown. The seat is sold once.
+func counterStaysInDoubt(p *consoleProxy, w *window) {
+	p.on("PUT", afterApplying(dropConnection))
+	w.click("Sell at the counter")
+	w.fill("[data-category=stalls]", "1")
+	w.click("Sell a seat")
+	w.shows("We do not know yet.")
+	w.advance(2 * time.Minute)
+	w.shows("Nobody knows whether that was done.")
+	p.on("PUT", passOn)
+
+	w.click("Back")
+	w.click("Sell at the counter")
+	w.fill("[data-category=stalls]", "1")
+	w.typeKeys(kb.Enter)
+	w.shows("The last outcome is unknown.")
+	w.click("Ask again")
+	w.shows("Sold a seat to TORC:walk-in-")
+	p.expectEvent(opera, `"booked":5`)
 }
 
 // expectHandout checks that the page shows the tickets of a schedule, and no others. It returns their codes.
@@ -169,10 +193,7 @@ func expectHandout(t *testing.T, w *window, schedule string, tickets int) []stri
 	w.has(tickets, ".handout .qr")
 	shown := evaluate[[]string](w, `[...document.querySelectorAll('.handout code')].map((code) => code.textContent)`)
 
-	var want []string
-	for _, code := range regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(schedule, -1) {
-		want = append(want, code[1])
-	}
+	want := codesIn(schedule)
 	if !slices.Equal(slices.Sorted(slices.Values(shown)), slices.Sorted(slices.Values(want))) {
 		t.Fatalf("the page shows the codes %s, want %s", shown, want)
 	}

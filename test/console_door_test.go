@@ -5,7 +5,6 @@ package test
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,13 +38,7 @@ func (p *consoleProxy) stageDoor(tickets int) []string {
 func (p *consoleProxy) sellCodes(event string, seats int, category string) []string {
 	p.t.Helper()
 	_, id, _ := strings.Cut(event, ":")
-	order := p.order("TORC:alice", id, 0, orderItem(event, seats, category))
-
-	var codes []string
-	for _, match := range regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(order, -1) {
-		codes = append(codes, match[1])
-	}
-	return codes
+	return codesIn(p.order("TORC:alice", id, 0, orderItem(event, seats, category)))
 }
 
 // openDoor opens the console as a door, at the one event of today.
@@ -203,7 +196,6 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	other := p.sellCodes(talk(8), 1, "")[0]
 
 	w := p.open("TORM0001", 1400)
-	w.shows("Toronto") // the name of the first tab, which moves the others
 	w.click("Door")
 	w.shows("This day has no events.")
 	var asksTooMuch atomic.Bool

@@ -38,6 +38,7 @@ func (p *consoleProxy) openImport(width int64) *window {
 	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=3", "")
 
 	w := p.open("TORM0001", width)
+	w.shows("Toronto") // the level is known with the name
 	w.click("Import")
 	w.shows("Drop a programme or a guest list here.")
 	return w
@@ -89,7 +90,8 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.shows("This may be 3 July 2033 or 7 March 2033.")
 	w.lacks("--")
 
-	w.typeInto("Read Poster as", "Des")
+	w.tabTo("Read Poster as")
+	w.fill("[name=Poster]", "description") // typing a word would depend on the time between its keys
 	w.typeInto("Type of the events that have none", "Gig"+kb.Enter)
 	w.typeInto("Add the new types", " ")
 	w.typeInto("The day", " ")

@@ -155,6 +155,8 @@ func testPageConventionDay(t *testing.T, p *consoleProxy) {
 	w.fill("#eventSearch", "filk circle 39")
 	w.shows("2 events from May 2033 on")
 	w.inspect("convention-search")
+	w.fill("#eventSearch", "K7QF2M4XWJ5TZB3HNC6RDYVPGA") // a scanned ticket must not get into an address
+	w.until(`eventSearch.value === 'filk circle 39'`)
 	w.click("Month")
 	w.has(2*9, ".month .entry")
 	if left := evaluate[string](w, `eventSearch.value`); left != "" {

@@ -258,6 +258,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"orders", testPageOrders},
 		{"visitor's order", testPageVisitorsOrder},
 		{"end of an order", testPageOrderEnds},
+		{"outdated order", testPageOutdatedOrder},
 		{"visitor's pages", testPageVisitorTurnsPages},
 		{"public events", testPagePublicEvents},
 		{"door", testPageDoor},

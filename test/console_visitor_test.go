@@ -79,10 +79,14 @@ func (p *consoleProxy) stageTalks(talks int) {
 }
 
 // codesOf returns the codes of a customer's tickets, as the cluster has them.
-func (p *consoleProxy) codesOf(customer string) (codes []string) {
+func (p *consoleProxy) codesOf(customer string) []string {
 	p.t.Helper()
-	schedule := p.must(customer, http.MethodGet, "/v1/customers/"+customer+"/bookings", "")
-	for _, found := range regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(schedule, -1) {
+	return codesIn(p.must(customer, http.MethodGet, "/v1/customers/"+customer+"/bookings", ""))
+}
+
+// codesIn returns the codes of the tickets in an answer.
+func codesIn(answer string) (codes []string) {
+	for _, found := range regexp.MustCompile(`"code":"(\w+)"`).FindAllStringSubmatch(answer, -1) {
 		codes = append(codes, found[1])
 	}
 	return codes
@@ -226,17 +230,31 @@ func visitorGetsTickets(p *consoleProxy, w *window) {
 	}
 }
 
-// expectQRCode reads one ticket from a picture of the screen.
+// expectQRCode reads one ticket from a picture of its part of the screen. It looks again if the page has moved.
 func (w *window) expectQRCode(index int, code string) {
 	w.t.Helper()
-	evaluate[bool](w, fmt.Sprintf(`document.querySelectorAll('.pass').forEach((pass, index) => {
-	  pass.style.visibility = index === %[1]d ? '' : 'hidden';
-	}), document.querySelectorAll('.qr')[%[1]d].scrollIntoView({block: 'center'}), true`, index))
+	// The part leaves out one module of the margin, and has 16 pixels for each of the other 31.
+	part := fmt.Sprintf(`((picture) => {
+	  picture.scrollIntoView({block: 'center'});
+	  const {x, y, width} = picture.getBoundingClientRect();
+	  const module = width / 33;
+	  const side = 31 * module;
+	  return {x: x + scrollX + module, y: y + scrollY + module, width: side, height: side, scale: 16 / module};
+	})(document.querySelectorAll('.qr')[%d])`, index)
 
-	if got := qrreader.Read(w.t, w.screenshot()); got != code {
-		w.t.Errorf("ticket %d reads as %q, want %q", index, got, code)
-	}
-	evaluate[bool](w, `document.querySelectorAll('.pass').forEach((pass) => pass.removeAttribute('style')), true`)
+	eventually(w.t, windowDeadline, fmt.Sprintf("the QR code of ticket %d", index), func() error {
+		clip := evaluate[page.Viewport](w, part)
+		picture, err := chromedp.Call(w.page, page.CaptureScreenshot, page.CaptureScreenshotParams{Clip: &clip})
+		if err != nil {
+			return err
+		}
+
+		got, err := qrreader.Read(picture.Data)
+		if err == nil && got != code {
+			err = fmt.Errorf("it reads as %q, want %q", got, code)
+		}
+		return err
+	})
 }
 
 // visitorPrintsTickets prints from a page that is dark.
@@ -323,6 +341,33 @@ func testPageOrderEnds(t *testing.T, p *consoleProxy) {
 	w.shows("Your order has expired.\n" + learLabel + "; " + readingLabel + ". It was not booked in time")
 	w.has(1, ".news li")
 	w.has(0, ".order, .orderbar")
+}
+
+// testPageOutdatedOrder changes no order while the page may lack some of its items.
+func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
+	const schedule, addTour = "GET .*/bookings", "Add to order: Backstage Tour, Toronto, Sun 29 May, 18:00"
+	p.stageSeason()
+	w := p.open(visitor, 1400)
+	w.shows("Add to order")
+
+	p.on(schedule, answerHTML(http.StatusBadGateway))
+	w.shows("Could not load the bookings.")
+	w.click("Add to order: " + readingLabel)
+	w.shows("That was not done, and nothing has changed.")
+	p.expectChanges(0)
+	p.on(schedule, passOn)
+	w.until(`!document.body.innerText.includes('Could not load')`)
+
+	// The page does not learn of the first item.
+	p.on("PUT", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		p.on(schedule, answerHTML(http.StatusBadGateway))
+		frontEnd.ServeHTTP(w, r)
+	})
+	w.click("Add to order: " + readingLabel)
+	w.shows("Done.")
+	w.click(addTour)
+	w.shows("That was not done, and nothing has changed.")
+	p.expectEvent(reading, `"held":1`)
 }
 
 // testPageVisitorTurnsPages turns the pages of a programme with 200 talks a day.

@@ -18,8 +18,8 @@ func TestQRCodeIsSaved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := qrreader.Read(t, file); got != exampleCode {
-		t.Errorf("the file reads as %q", got)
+	if got, err := qrreader.Read(file); got != exampleCode {
+		t.Errorf("the file reads as %q: %v", got, err)
 	}
 
 	for arguments, want := range map[string]string{

@@ -1,16 +1,20 @@
 // Package console holds the page for people that every front end serves: static files that are
 // embedded as they are. The page is a client of the REST interface and of nothing else.
 //
-// The modules are in folders by reader: visitor, manager, door and operator. Those that several need are in common.
+// Modules and styles are in folders by reader: visitor, manager, door and operator. No such folder imports from
+// another. The parts that several need are in common, which imports from none of them. console.js and who.js are the
+// frame: console.js makes a Session and its views for each user.
 //
-// console.js makes a Session (session.js) and its views for each user. A view reads through Load (load.js), writes
-// through Action (action.js), and shows the states of both with parts.js. All addresses are relative, so a proxy may
-// serve the page under any path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
+// In common, a view reads through Load (load.js), writes through Action (action.js), and shows the states of both with
+// parts.js. Only the operator's stream of votes and sample bookings use the Api directly. Only ids.js takes an ID
+// apart; dates.js says when an event is; seats.js counts seats. Only passes.js shows the code of a ticket, and
+// search.js keeps a scanned one out of addresses. All addresses are relative, so a proxy may serve the page under any
+// path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
 //
-// Details, holds, waiting lists and changes are offered only at level 2: where Session.hasBoxOffice is true, or an
-// event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs, own types, end dates, the
-// target of a removal and the terms of sale are offered where Session.hasCatalogue is true. Only ids.js takes an ID
-// apart; dates.js says when an event is; seats.js counts seats. Only passes.js shows the code of a ticket.
+// Details, holds, waiting lists and changes need level 2, and are offered where Session.hasBoxOffice is true or an
+// event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs and types, end dates, the target
+// of a removal, the terms of sale, orders, tickets and the door need level 3, and are offered where
+// Session.hasCatalogue is true.
 package console
 
 import (

@@ -4,27 +4,29 @@ package qrreader
 import (
 	"bytes"
 	"image/png"
-	"testing"
 
 	"github.com/makiuchi-d/gozxing"
 	"github.com/makiuchi-d/gozxing/qrcode"
 )
 
-// Read returns the text of the QR code in a PNG file. The test fails if there is none.
-func Read(t testing.TB, file []byte) string {
-	t.Helper()
+// Read returns the text of a PNG file that shows an upright QR code with a light margin, and nothing else.
+//
+// It does not search a larger picture: the library's search fails for about one in 150 valid codes, whose data
+// resembles a finder pattern.
+func Read(file []byte) (string, error) {
 	picture, err := png.Decode(bytes.NewReader(file))
 	if err != nil {
-		t.Fatal(err)
+		return "", err
 	}
 	bitmap, err := gozxing.NewBinaryBitmapFromImage(picture)
 	if err != nil {
-		t.Fatal(err)
+		return "", err
 	}
 
-	result, err := qrcode.NewQRCodeReader().Decode(bitmap, nil)
+	hints := map[gozxing.DecodeHintType]any{gozxing.DecodeHintType_PURE_BARCODE: true}
+	result, err := qrcode.NewQRCodeReader().Decode(bitmap, hints)
 	if err != nil {
-		t.Fatalf("the picture has no QR code: %v", err)
+		return "", err
 	}
-	return result.GetText()
+	return result.GetText(), nil
 }

@@ -67,6 +67,15 @@ export function titleOf({eventID, title}) {
 }
 
 /**
+ * headingOf tells an event from the others of its day: Hamlet, or Seminar.
+ * @param {import('./session.js').Session} session
+ * @param {Captioned} event
+ */
+export function headingOf(session, event) {
+  return titleOf(event) || session.typeLabel(event.eventType);
+}
+
+/**
  * @param {Details} one
  * @param {Details} other
  */

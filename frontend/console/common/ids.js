@@ -1,5 +1,5 @@
-// What the IDs of users and events say. A short ID (TORC2345, TORM100519) has a fixed form; an own one (TORC:48213,
-// TOR:hamlet-0115) has a name after its colon, which says nothing.
+// The IDs of users, events and orders, and the codes of tickets. A short ID (TORC2345, TORM100519) has a fixed form;
+// an own one (TORC:48213, TOR:hamlet-0115) has a name after its colon, which says nothing.
 
 const slotLetters = 'MAE';
 
@@ -7,6 +7,9 @@ const slotLetters = 'MAE';
 const roles = {C: 'customer', M: 'manager', S: 'shop', D: 'door'};
 
 const userName = '[A-Za-z0-9._:\\|\\-]{1,64}';
+
+/** codeLength is the number of letters and digits in the code of a ticket. */
+export const codeLength = 26;
 
 /** patterns are for the pattern attribute of fields. They allow the blanks that come with pasted text. */
 export const patterns = {
@@ -89,4 +92,27 @@ export function completeUserID(prefix, typed) {
  */
 export function customerPath(id) {
   return `/v1/customers/${encodeURIComponent(id)}`;
+}
+
+/**
+ * orderPath returns the address of an order in the REST interface.
+ * @param {string} customer
+ * @param {string} orderID
+ */
+export function orderPath(customer, orderID) {
+  return `${customerPath(customer)}/orders/${encodeURIComponent(orderID)}`;
+}
+
+/** randomName returns 50 random bits in letters and digits, so that no two orders have the same name. */
+export function randomName() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(10)), (byte) => (byte % 32).toString(32)).join('');
+}
+
+/**
+ * holdsTicketCode reports whether a text may have the code of a ticket in it. A long word in small letters is none.
+ * @param {string} text
+ */
+export function holdsTicketCode(text) {
+  const runs = text.match(new RegExp(`[A-Za-z2-7]{${codeLength},}`, 'g')) ?? [];
+  return runs.some((run) => /[2-7]|[A-Z]{2}/.test(run));
 }

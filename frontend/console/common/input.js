@@ -1,4 +1,4 @@
-// What people do with the page, and where their focus goes.
+// The clicks and keys of people, and their focus.
 
 import {changed} from './markup.js';
 

@@ -8,7 +8,7 @@ const pendingKey = 'dems-sign-in';
 /** @typedef {import('./types.js').SignIn} SignIn */
 
 /**
- * @typedef {object} Grant What a provider has given. Times are by the browser's clock, which may be wrong.
+ * @typedef {object} Grant The tokens that a provider has given. Times are by the browser's clock, which may be wrong.
  * @property {SignIn} provider
  * @property {string} accessToken
  * @property {string} [refreshToken]

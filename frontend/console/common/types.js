@@ -13,7 +13,7 @@
 /** @typedef {{eventType: string, eventID: string}} EventKey */
 
 /**
- * @typedef {object} Details What a manager may set from level 2 on.
+ * @typedef {object} Details The fields that a manager may set from level 2 on.
  * @property {string} [title]
  * @property {string} [venue]
  * @property {string} [description]

@@ -1,10 +1,10 @@
 // The outcome of a scan in words. Each kind also has a sign and a shape of its own, so none depends on colour.
 
-import {titleOf} from '../common/captions.js';
+import {headingOf} from '../common/captions.js';
 import {when} from '../common/dates.js';
+import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {clock, count, day} from '../common/words.js';
-import {codeLength} from './scans.js';
 
 /** @typedef {import('./scans.js').Scan} Scan */
 /** @typedef {{kind: keyof signs, title: string, text?: string}} Answer */
@@ -96,15 +96,6 @@ function undoAnswer({action, refusal}) {
 }
 
 /**
- * eventName tells an event from the others of its day: Hamlet, or Seminar.
- * @param {import('../common/session.js').Session} session
- * @param {import('../common/types.js').Captioned} event
- */
-export function eventName(session, event) {
-  return titleOf(event) || session.typeLabel(event.eventType);
-}
-
-/**
  * answer shows the outcome of a scan, and what can be done about it. The view handles undo and retry.
  * @param {import('../common/session.js').Session} session
  * @param {Scan} scan
@@ -119,7 +110,7 @@ export function answer(session, scan, {canUndo, namesEvent}) {
     `Scan ${number}`,
     ticket && `ticket ${ticket.ticket}`,
     ticket?.customerID,
-    ticket && namesEvent && `${eventName(session, event)}, ${when(event)}`,
+    ticket && namesEvent && `${headingOf(session, event)}, ${when(event)}`,
   ];
 
   return html`

@@ -1,13 +1,13 @@
 // The door's view: choosing events, and checking their tickets in. Managers use it, too.
 
-import {appointment} from '../common/captions.js';
+import {appointment, headingOf} from '../common/captions.js';
 import {dateOf, lastDayOf} from '../common/dates.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {keyOf, today} from '../common/words.js';
-import {answer, eventName} from './answers.js';
+import {answer} from './answers.js';
 import {Camera} from './camera.js';
 import {Picker, turnout} from './picker.js';
 import {Scans} from './scans.js';
@@ -139,7 +139,7 @@ export class DoorView {
         return html`<span class="tag">at this door</span>`;
       }
       const verb = isAdding ? 'Add' : 'Check in';
-      const name = `${verb}: ${eventName(this.session, event)}, ${appointment(event)}`;
+      const name = `${verb}: ${headingOf(this.session, event)}, ${appointment(event)}`;
       return html`<button data-do="choose" value="${keyOf(event)}" aria-label="${name}">${verb}</button>`;
     };
 
@@ -167,7 +167,7 @@ export class DoorView {
         <div class="gate">
           <header>
             <div>
-              <h1><bdi>${events.length > 1 ? `${events.length} events` : eventName(session, events[0])}</bdi></h1>
+              <h1><bdi>${events.length > 1 ? `${events.length} events` : headingOf(session, events[0])}</bdi></h1>
               ${events.length === 1 && timeLine(events[0])}
             </div>
             <p class="turnout">${current.value && turnout(current.value)}</p>
@@ -201,7 +201,7 @@ export class DoorView {
   /** @param {Listed[]} events */
   #side(events) {
     const rows = events.map((event) => {
-      const name = eventName(this.session, event);
+      const name = headingOf(this.session, event);
       const count = this.#latest(event) ? turnout([event]) : html`<b>This event has been removed.</b>`;
       return html`
         <li data-key="${keyOf(event)}">

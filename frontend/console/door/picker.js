@@ -1,23 +1,16 @@
 // The events of one day in the door's city, a page at a time.
 
-import {timeAndPlace} from '../common/captions.js';
-import {firstDayFrom, timeOf} from '../common/dates.js';
+import {headingOf, timeAndPlace} from '../common/captions.js';
+import {dayInFull, firstDayFrom, timeOf} from '../common/dates.js';
+import {holdsTicketCode} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
-import {pause} from '../common/time.js';
-import {day, firstDate, keyOf, lastDate, today} from '../common/words.js';
-import {eventName} from './answers.js';
-import {codeLength} from './scans.js';
+import {hasPaused, searchIn} from '../common/search.js';
+import {firstDate, keyOf, lastDate, today} from '../common/words.js';
 
 const pageSize = 20;
-
-/** typingPause is how many milliseconds after the last key the search follows. */
-const typingPause = 300;
-
-/** looksLikeCode matches a ticket that was scanned into the search. A search is part of an address; no code may be. */
-const looksLikeCode = new RegExp(`[a-z2-7]{${codeLength}}`, 'i');
 
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('../common/types.js').EventPage & {later?: string}} Page An empty one names a later day. */
@@ -39,9 +32,7 @@ export class Picker {
       focusOn('h1');
     },
     search: async (input) => {
-      const typed = input.value;
-      await pause(typingPause);
-      if (input.value === typed) {
+      if (await hasPaused(input)) {
         this.#find(input);
       }
     },
@@ -77,11 +68,10 @@ export class Picker {
 
   /** @param {HTMLInputElement} input */
   #find(input) {
-    const text = input.value.replaceAll('\t', ' ').trim();
-    if (looksLikeCode.test(text)) {
-      input.value = this.#search;
-      this.#wasScanned = true;
-    } else if (text !== this.#search) {
+    this.#wasScanned ||= holdsTicketCode(input.value);
+
+    const text = searchIn(input, this.#search);
+    if (text !== this.#search) {
       this.#search = text;
       this.#cursors = [];
       this.#wasScanned = false;
@@ -122,7 +112,7 @@ export class Picker {
       </form>
       <p data-key="scanned" role="status">${this.#wasScanned && 'That was a ticket. Choose its event first.'}</p>
       <div class="head" data-key="day">
-        <h2>${this.date === today() && 'Today, '}${day(this.date)} ${this.date.slice(0, 4)}</h2>
+        <h2>${this.date === today() && 'Today, '}${dayInFull(this.date)}</h2>
         <span class="soft">${this.session.cityName(this.session.homeCity)}</span>
       </div>
       ${loaded(this.page, 'the events', (page) => this.#list(page, buttonFor))}`;
@@ -136,7 +126,7 @@ export class Picker {
     const rows = events.map((event) => html`
       <li data-key="${keyOf(event)}">
         <p>
-          <b><bdi>${eventName(this.session, event)}</bdi></b>
+          <b><bdi>${headingOf(this.session, event)}</bdi></b>
           <span class="soft">${timeAndPlace({...event, startTime: timeOf(event)})}</span>
         </p>
         <p class="soft">${turnout([event])}</p>
@@ -147,7 +137,7 @@ export class Picker {
     return html`
       ${rows.length > 0 ? html`<ul class="candidates">${rows}</ul>` : html`<p class="soft" role="status">${none}</p>`}
       <p class="buttons" data-key="pages">
-        ${later && html`<button data-do="later" value="${later}">Show ${day(later)} ${later.slice(0, 4)}</button>`}
+        ${later && html`<button data-do="later" value="${later}">Show ${dayInFull(later)}</button>`}
         ${this.#cursors.length > 0 && html`<button data-do="page" data-key="earlier">Earlier events</button>`}
         ${next && html`<button data-do="page" data-key="next" value="${next}">Later events</button>`}
       </p>`;

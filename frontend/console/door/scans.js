@@ -7,9 +7,6 @@ import {keyOf} from '../common/words.js';
 /** remembered is how many answers are kept. A request whose outcome is open is kept in any case. */
 const remembered = 20;
 
-/** codeLength is the number of letters and digits in a code. */
-export const codeLength = 26;
-
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {{ticket: number, customerID?: string, category?: string, checkedIn?: string, by?: string}} Ticket */
 

@@ -1,8 +1,8 @@
 // All that a manager can take from a customer, each with its request and its words.
 
 import {labelOf} from '../common/captions.js';
-import {customerPath} from '../common/ids.js';
-import {aSeat, groupBy, seatsIn} from '../common/seats.js';
+import {customerPath, orderPath} from '../common/ids.js';
+import {aSeat, groupBy, merged, seatsIn} from '../common/seats.js';
 import {keyOf, list} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned & import('../common/types.js').Party} Item */
@@ -24,8 +24,8 @@ import {keyOf, list} from '../common/words.js';
  */
 export function ordersIn({bookings, holds = []}) {
   const booked = bookings.flatMap((booking) => {
-    const parties = groupBy(booking.tickets ?? [], ({orderID = '', category = ''}) => `${orderID} ${category}`);
-    return parties.map(([{orderID, category}, ...more]) => ({...booking, orderID, category, seats: more.length + 1}));
+    const parties = merged(booking.tickets ?? [], ({orderID = '', category = ''}) => `${orderID} ${category}`);
+    return parties.map(({orderID, category, seats}) => ({...booking, orderID, category, seats}));
   });
 
   /** @type {(Item & {expires?: string})[]} */
@@ -43,6 +43,7 @@ export class Cancellations {
    */
   constructor(session, customer) {
     this.session = session;
+    this.customer = customer;
     this.root = customerPath(customer);
   }
 
@@ -99,7 +100,7 @@ export class Cancellations {
   order({orderID, items, expires}) {
     const events = groupBy(items, keyOf).map((all) => `${aSeat(seatsIn(all))} of “${this.#label(all[0])}”`);
     return {
-      path: `${this.root}/orders/${encodeURIComponent(orderID)}${expires ? '?state=held' : ''}`,
+      path: `${orderPath(this.customer, orderID)}${expires ? '?state=held' : ''}`,
       verb: expires ? 'Release' : 'Cancel',
       object: `order ${orderID}`,
       text: `It has ${list(events)}.`,

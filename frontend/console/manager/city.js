@@ -13,6 +13,7 @@ import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
 import {ProgrammeReader} from './programme.js';
+import {hasPaused, searchIn} from '../common/search.js';
 import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
 import {TypesPanel} from './typespanel.js';
@@ -47,7 +48,7 @@ export class CityView {
 
   /** @type {Load<import('./programme.js').Question, import('./programme.js').Programme>} */
   programme = new Load(
-    () => ({city: this.session.homeCity, month: this.month, day: this.day, pages: this.pages, q: this.#sought}),
+    () => ({city: this.session.homeCity, month: this.month, day: this.day, pages: this.pages, q: this.search}),
     (question, signal, previous) => this.reader.answer(question, signal, previous));
   /** @type {Load<string, string[]>} */
   nearest = new Load(
@@ -63,10 +64,6 @@ export class CityView {
 
   get title() {
     return this.session.cityName(this.session.homeCity);
-  }
-
-  get #sought() {
-    return this.search.replaceAll('\t', ' ').trim();
   }
 
   /** @returns {import('../common/types.js').Handlers} */
@@ -90,8 +87,10 @@ export class CityView {
         this.pages++;
         focusOn('.spans [data-do=day]');
       },
-      search: (input) => {
-        this.search = input.value;
+      search: async (input) => {
+        if (await hasPaused(input)) {
+          this.search = searchIn(input, this.search);
+        }
       },
       choose: (button) => {
         const event = this.programme.value?.events.find((one) => keyOf(one) === button.value);
@@ -190,7 +189,7 @@ export class CityView {
   follow(event) {
     const shown = this.day || this.month;
     const [first, last] = [dateOf(event), event.endDate ?? dateOf(event)].map((date) => date.slice(0, shown.length));
-    if (!this.#sought && (shown < first || shown > last)) {
+    if (!this.search && (shown < first || shown > last)) {
       this.#show(first);
     }
   }
@@ -259,7 +258,7 @@ export class CityView {
     if (programme.days) {
       return calendar(programme.days, context);
     }
-    return this.#sought ? found(this.month, programme, context) : timetable(this.day, programme, this.venue, context);
+    return this.search ? found(this.month, programme, context) : timetable(this.day, programme, this.venue, context);
   }
 
   /** @param {string} date the day that stands for what is shown */

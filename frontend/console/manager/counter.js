@@ -1,8 +1,8 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
-import {appointment, titleOf} from '../common/captions.js';
+import {appointment, headingOf} from '../common/captions.js';
 import {handout} from './handout.js';
-import {customerPath, patterns, userID} from '../common/ids.js';
+import {orderPath, patterns, randomName, userID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -17,19 +17,21 @@ import {count, keyOf} from '../common/words.js';
 
 /**
  * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. A sale keeps
- * its name until it is done. A second attempt therefore replaces a first one whose answer was lost.
+ * its name until it is done, so a second attempt for the same customer replaces a first one whose answer was lost.
  */
 export class CounterPanel {
   /** @type {Sale | undefined} the one whose tickets are shown */
   sold = undefined;
   /** @type {Map<string, number> | undefined} the seats by category, once something is typed */
   #typed = undefined;
-  #name = newName();
+  #name = randomName();
 
   /** @type {Load<boolean, {event: Event}>} */
   current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
   /** @type {Load<Sale, {order: {orderID: string, items: Booking[]}}>} */
-  receipt = new Load(() => this.sold, (sale, signal) => this.view.session.api.get(orderPath(sale), {}, signal));
+  receipt = new Load(() => this.sold, ({customer, orderID}, signal) => {
+    return this.view.session.api.get(orderPath(customer, orderID), {}, signal);
+  });
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -88,6 +90,12 @@ export class CounterPanel {
 
   /** obstacle says why the wanted seats cannot be sold, if that is known. */
   #obstacle() {
+    // Another customer, or another panel, makes another order. Both would be sold, and only one would be shown.
+    const {state, busy} = this.view.action;
+    if (state === 'unknown' && !busy) {
+      return 'The last outcome is unknown. Ask again first, or leave it.';
+    }
+
     const {seatsPerCustomer = 1} = this.#event;
     const seats = seatsIn(this.#parties());
     if (seats > seatsPerCustomer) {
@@ -116,11 +124,11 @@ export class CounterPanel {
     await view.send({
       what: `Selling ${what}`,
       method: 'PUT',
-      path: orderPath(sale),
+      path: orderPath(customer, sale.orderID),
       body: {items},
       done: async () => {
         this.sold = sale;
-        this.#name = newName();
+        this.#name = randomName();
         this.#typed = undefined;
         await this.receipt.refresh();
         if (view.panel === this) {
@@ -133,7 +141,7 @@ export class CounterPanel {
 
   render() {
     const event = this.#event;
-    const name = titleOf(event) || this.view.session.typeLabel(event.eventType);
+    const name = headingOf(this.view.session, event);
     return html`
       <div class="panel" data-key="counter">
         <div class="head">
@@ -186,14 +194,4 @@ export class CounterPanel {
         </p>
       </form>`;
   }
-}
-
-/** @param {Sale} sale */
-function orderPath({customer, orderID}) {
-  return `${customerPath(customer)}/orders/${orderID}`;
-}
-
-/** newName returns 50 random bits in letters and digits, so that no two sales have the same name. */
-function newName() {
-  return Array.from(crypto.getRandomValues(new Uint8Array(10)), (byte) => (byte % 32).toString(32)).join('');
 }

@@ -1,11 +1,11 @@
 // The download of everybody who has booked an event.
 
 import {pageSize} from '../common/browse.js';
-import {doorList, download} from '../common/files.js';
+import {download} from '../common/download.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
-import {byCustomer, tally} from '../common/seats.js';
+import {byCustomer, partyOf, tally} from '../common/seats.js';
 
 /** @typedef {import('../common/types.js').Guest} Guest */
 /** @typedef {import('../common/types.js').Event} Event */
@@ -98,4 +98,29 @@ function partiesOf(seats) {
     last = key;
   }
   return [...parties.values()];
+}
+
+/**
+ * doorList returns the bookings of an event as CSV that demsctl import reads. The BOM makes Excel read UTF-8.
+ * @param {Event} event
+ * @param {Guest[]} parties
+ */
+function doorList({eventID, eventType, title = ''}, parties) {
+  const hasParties = parties.some((party) => partyOf(party));
+  const head = ['customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : [])];
+  const rows = parties.map(({customerID, seats = 1, category = '', orderID = ''}) => {
+    return [customerID, eventID, eventType, title, String(seats), category, orderID].slice(0, head.length);
+  });
+
+  const lines = [head, ...rows].map((row) => row.map(csvCell).join(','));
+  return new Blob([`\ufeff${lines.join('\r\n')}\r\n`], {type: 'text/csv;charset=utf-8'});
+}
+
+/**
+ * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells or splits at semicolons.
+ * @param {string} text
+ */
+function csvCell(text) {
+  const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
+  return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
 }

@@ -1,6 +1,6 @@
 // An event as a button in the month, the day and the results of a search. Its fill is the seats that are booked.
 
-import {demand, timeAndPlace, titleOf} from '../common/captions.js';
+import {demand, timesOf, titleOf} from '../common/captions.js';
 import {hasSeveralDays, isPast, lastDayOf, startOf, timeOf, when} from '../common/dates.js';
 import {html} from '../common/markup.js';
 import {day, keyOf} from '../common/words.js';
@@ -32,13 +32,13 @@ export function inOrder(events) {
  * @param {Context} context
  */
 export function entry(event, {session, chosen, hidesVenue}) {
-  const {booked, capacity, available, startTime, endTime, venue} = event;
+  const {booked, capacity, available, venue} = event;
   const key = keyOf(event);
   const title = titleOf(event);
   const type = session.typeLabel(event.eventType);
   const more = demand(event);
   const label = [title, type, when(event), venue, `${booked} of ${capacity} booked`, more].filter(Boolean).join(', ');
-  const time = timeAndPlace({startTime, endTime}) || timeOf(event);
+  const time = timesOf(event) || timeOf(event);
 
   return html`
     <button data-key="${key}" data-do="choose" value="${key}" class="entry ${!available && 'full'}"

@@ -1,6 +1,6 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
-import {about, demand, timeAndPlace, titleOf} from '../common/captions.js';
+import {about, demand, headingOf, timeAndPlace, titleOf} from '../common/captions.js';
 import {CounterPanel} from './counter.js';
 import {daysInFull} from '../common/dates.js';
 import {DoorList} from './doorlist.js';
@@ -128,7 +128,7 @@ export class EventPanel {
       this.recent.render(),
     ];
 
-    // What a manager has typed outlasts the event.
+    // A manager's edits outlast the event.
     const content = isGone ?
       [note({key: 'gone', title: 'This event is no longer there.'}), editor.base && editor.render(editor.base)] :
       loaded(this.details, 'the bookings', parts);
@@ -137,7 +137,7 @@ export class EventPanel {
     return html`
       <div class="panel" data-key="event ${this.key}">
         <div class="head">
-          <h2 tabindex="-1"><bdi>${titleOf(shown) || type}</bdi></h2>
+          <h2 tabindex="-1"><bdi>${headingOf(view.session, shown)}</bdi></h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">

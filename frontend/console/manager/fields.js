@@ -6,7 +6,7 @@ import {html} from '../common/markup.js';
 import {firstDate, lastDate} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Details & {capacity?: number}} Values */
-/** @typedef {Record<string, string>} Texts What fields hold, by their names. */
+/** @typedef {Record<string, string>} Texts The contents of fields, by their names. */
 
 /** @type {Record<string, {label: string, type: string, characters?: number}>} */
 const fields = {

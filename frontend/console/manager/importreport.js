@@ -1,10 +1,10 @@
-// What an import would do, or has done: in a sentence, and row by row.
+// The report of an import or of its preview: in a sentence, and row by row.
 
-import {whenInFull} from '../common/dates.js';
+import {dayInFull, whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
-import {count, day, list} from '../common/words.js';
+import {count, list} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
 /** @typedef {import('./importfile.js').Summary} Summary */
@@ -186,5 +186,5 @@ function spell(field, value) {
   if (!value) {
     return 'none';
   }
-  return field === 'date' || field === 'endDate' ? `${day(value)} ${value.slice(0, 4)}` : value;
+  return field === 'date' || field === 'endDate' ? dayInFull(value) : value;
 }

@@ -1,11 +1,11 @@
 // The recent changes of an event as its manager sees them.
 
 import {appointment, moment, nameOf} from '../common/captions.js';
+import {eventsOf, isOfOrder} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
 import {namedIn} from './fields.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {eventsOf} from '../common/notices.js';
 import {loaded} from '../common/parts.js';
 import {aSeat, byCustomer, partyOf, seatsIn, tally} from '../common/seats.js';
 import {count, eventOf, keyOf, list} from '../common/words.js';
@@ -104,7 +104,7 @@ export class Recent {
 function deedOf(session, change, key) {
   const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
   const who = by === customerID ? by : `${by}, for ${customerID},`;
-  if (op === 'putOrder' || op === 'cancelOrder') {
+  if (isOfOrder(change)) {
     return orderDeed(who, change, key);
   }
 

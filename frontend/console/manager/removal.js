@@ -6,6 +6,7 @@ import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
+import {hasPaused, searchIn} from '../common/search.js';
 import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
 import {keyOf, list} from '../common/words.js';
@@ -23,7 +24,7 @@ const fates = {
 /** @typedef {import('../common/types.js').Event} Event */
 
 /**
- * @typedef {object} Plan What a removal with rebooking would do.
+ * @typedef {object} Plan The effects of a removal with rebooking.
  * @property {Event} [to] the one target; without it the cluster chooses
  * @property {Affected[]} affected all bookings, one for each customer
  * @property {{event: Event, bookings: Affected[]}[]} moves where they would go
@@ -44,7 +45,7 @@ export class Removal {
   handlers = {
     removal: () => {
       this.isOpen = true;
-      this.fate = isPast(this.panel.shown) ? 'cancel' : 'rebook'; // who was at an event wants no seat at the next one
+      this.fate = isPast(this.panel.shown) ? 'cancel' : 'rebook'; // its guests want no seat at the next one
       focusOn('[data-key=removal] h2');
     },
     stay: () => {
@@ -61,8 +62,10 @@ export class Removal {
       this.targets.choose(select.value);
       this.asked = undefined;
     },
-    findTarget: (input) => {
-      this.targets.search = input.value.replaceAll('\t', ' ').trim();
+    findTarget: async (input) => {
+      if (await hasPaused(input)) {
+        this.targets.search = searchIn(input, this.targets.search);
+      }
     },
     remove: () => {
       this.asked = {revision: this.panel.event?.revision, titles: titlesIn(this.plan.value)};

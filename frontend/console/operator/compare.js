@@ -1,4 +1,4 @@
-// What is said and drawn of each node. The legend promises "same pattern, same content". So all patterns come from one
+// The words and pattern of each node. The legend promises "same pattern, same content". So all patterns come from one
 // moment of the log, and a node of which nothing is known at that moment has none.
 
 import {stepOf, steps} from './story.js';

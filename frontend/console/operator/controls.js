@@ -1,7 +1,7 @@
-// What an operator can do to the cluster.
+// The operator's controls of the cluster.
 
 import {Action} from '../common/action.js';
-import {download} from '../common/files.js';
+import {download} from '../common/download.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, outcome} from '../common/parts.js';
 import {Sample} from './sample.js';

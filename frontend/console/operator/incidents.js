@@ -1,4 +1,4 @@
-// What has happened to the cluster, in words.
+// The incidents of the cluster, in words.
 
 import {html} from '../common/markup.js';
 import {stepOf} from './story.js';

@@ -12,7 +12,7 @@ import {eventOf, keyOf} from '../common/words.js';
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Hold} Hold */
 /** @typedef {import('../common/types.js').Wait} Wait */
-/** @typedef {'row' | 'ticket'} Place Where a button stands. */
+/** @typedef {'row' | 'ticket'} Place The position of a button. */
 
 const main = html`class="main"`;
 const quiet = html`class="quiet"`;

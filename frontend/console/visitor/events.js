@@ -2,12 +2,13 @@
 
 import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
+import {calendarEntry} from './calendar.js';
 import {kindOf, labelOf, salesAt} from '../common/captions.js';
 import {choicesFor} from './choices.js';
-import {Chooser} from '../common/chooser.js';
+import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
 import {isPast} from '../common/dates.js';
-import {calendarEntry, download} from '../common/files.js';
+import {download} from '../common/download.js';
 import {cityOf, customerPath, patterns, userID} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Listing} from './listing.js';
@@ -294,9 +295,11 @@ export class EventsView {
    * @param {string} method
    * @param {string} path below the customer's
    * @param {object} [body]
-   * @param {() => import('../common/action.js').Words} [then] runs once the view shows the effect, and names that
+   * @param {object} [steps]
+   * @param {() => Promise<boolean>} [steps.check] runs first, and reports whether the request is to be sent
+   * @param {() => import('../common/action.js').Words} [steps.report] runs once the view shows the effect, and names it
    */
-  send(doing, method, path, body, then) {
+  send(doing, method, path, body, steps = {}) {
     const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
     this.nextFree.miss = undefined;
     return this.action.send({
@@ -304,12 +307,13 @@ export class EventsView {
       method,
       path: `${customerPath(this.customer)}/${path}`,
       body,
+      check: steps.check,
       done: async ({wait}) => {
         this.dropIntentions();
         this.listing.events.refresh();
         await this.schedule.refresh();
         const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
-        return then?.() ?? {title: 'Done.', text};
+        return steps.report?.() ?? {title: 'Done.', text};
       },
     });
   }
@@ -406,7 +410,7 @@ export class EventsView {
     const {state, failure} = this.action;
     const {miss} = this.nextFree;
 
-    // A refusal stands under its row. Whatever else needs attention stays on the screen wherever the user scrolls.
+    // A refusal stands under its row. Other answers stay on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
     const answer = [this.chooser.render(), refusal];
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);

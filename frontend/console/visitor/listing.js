@@ -7,8 +7,8 @@ import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {row} from './row.js';
-import {freeIn} from '../common/seats.js';
-import {pause} from '../common/time.js';
+import {hasPaused, searchIn} from '../common/search.js';
+import {freeIn, groupBy} from '../common/seats.js';
 import {
   canHaveEvents, count, day, daysOf, defaultTypes, monthName, monthOffset, slots, today,
 } from '../common/words.js';
@@ -18,9 +18,6 @@ const pageSize = 100;
 
 /** monthSize replaces it below level 3, where a day has at most nine events in a city. */
 const monthSize = 1000;
-
-/** typingPause is how many milliseconds after a key the search follows. */
-const typingPause = 200;
 
 /** @typedef {import('../common/types.js').EventPage} EventPage */
 /** @typedef {import('../common/types.js').Listed} Listed */
@@ -52,8 +49,8 @@ export class Listing {
       this.#beginAt('');
     },
     search: async (form) => {
-      await pause(typingPause);
-      const search = String(new FormData(form).get('q')).replaceAll('\t', ' ').trim();
+      const field = form.elements.q;
+      const search = await hasPaused(field) ? searchIn(field, this.search) : this.search;
       if (search !== this.search) {
         this.search = search;
         this.#beginAt('');
@@ -313,15 +310,8 @@ function toTop() {
  * @param {string} from
  */
 function groupByDay(events, from) {
-  /** @type {Map<string, Listed[]>} */
-  const days = new Map();
-  for (const event of events) {
-    const date = firstDayFrom(event, from);
-    const all = days.get(date) ?? [];
-    all.push(event);
-    days.set(date, all);
-  }
-  return days;
+  const dayOf = (/** @type {Listed} */ event) => firstDayFrom(event, from);
+  return new Map(groupBy(events, dayOf).map((all) => [dayOf(all[0]), all]));
 }
 
 /**

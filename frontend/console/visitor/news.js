@@ -7,7 +7,7 @@ import {readChanges} from '../common/feed.js';
 import {cityOf, isOwn} from '../common/ids.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {isOffer, sentences, withChange} from '../common/notices.js';
+import {isOffer, sentences, withChange} from './notices.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {keyOf} from '../common/words.js';
 
@@ -18,7 +18,7 @@ const mostNotices = 100;
 const pagesAtOnce = 20;
 
 /** @typedef {import('../common/feed.js').Cursor} Cursor */
-/** @typedef {import('../common/notices.js').Notice} Notice */
+/** @typedef {import('./notices.js').Notice} Notice */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {{cursor: Cursor, notices: Notice[], gap?: string}} Unread gap names a place where changes are missing. */
 

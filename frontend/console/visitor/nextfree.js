@@ -1,4 +1,4 @@
-// What a customer is offered in place of an event that cannot be had.
+// The event that a customer is offered in place of one that cannot be had.
 
 import {findEvent} from '../common/browse.js';
 import {haveSameTitle, nounOf} from '../common/captions.js';

@@ -1,5 +1,6 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
+import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
@@ -33,7 +34,7 @@ export function isOfConsole({orderID = ''}) {
 
 export class Order {
   /** nextID stays until an order has it, so that a request with an unknown outcome cannot begin two. */
-  #nextID = newID();
+  #nextID = prefix + randomName();
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -78,7 +79,7 @@ export class Order {
    */
   learn(seats) {
     if (seats.some(({orderID}) => orderID === this.#nextID)) {
-      this.#nextID = newID();
+      this.#nextID = prefix + randomName();
     }
   }
 
@@ -153,9 +154,19 @@ export class Order {
    * @param {Item[]} items
    */
   #hold(doing, items) {
+    const check = () => this.#isCurrent();
     return items.length > 0 ?
-      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}) :
-      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`);
+      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}, {check}) :
+      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, {check});
+  }
+
+  /** isCurrent fails while the schedule may be out of date. A request would drop the items that the page lacks. */
+  async #isCurrent() {
+    const {failure} = this.view.schedule;
+    if (failure) {
+      throw failure;
+    }
+    return true;
   }
 
   async #book() {
@@ -166,7 +177,7 @@ export class Order {
     };
 
     view.askedAt = '';
-    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, showTickets);
+    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, {report: showTickets});
   }
 
   #path() {
@@ -242,11 +253,6 @@ export class Order {
         <button data-do="toOrder">Go to the order</button>
       </div>`;
   }
-}
-
-function newID() {
-  const [random] = crypto.getRandomValues(new BigUint64Array(1));
-  return prefix + random.toString(36).slice(-8);
 }
 
 /** @param {Item} item */

@@ -9,7 +9,7 @@ import {count, keyOf, slots} from '../common/words.js';
 
 /** @typedef {import('../common/session.js').Session} Session */
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {{button: unknown, standing: unknown, below: unknown}} Extras What a view adds to a row. */
+/** @typedef {{button: unknown, standing: unknown, below: unknown}} Extras The parts that a view adds to a row. */
 
 /**
  * row shows what, when and where, and what is left.

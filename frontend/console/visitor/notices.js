@@ -1,11 +1,12 @@
-// What a change means for one customer.
+// The notices that a change brings to one customer.
 
-import {dateOf} from './dates.js';
-import {aSeat, byCustomer, groupBy, merged} from './seats.js';
-import {eventOf, keyOf} from './words.js';
+import {eventsOf, isOfOrder} from '../common/changes.js';
+import {dateOf} from '../common/dates.js';
+import {aSeat, byCustomer, groupBy, merged} from '../common/seats.js';
+import {eventOf, keyOf} from '../common/words.js';
 
-/** @typedef {import('./types.js').Captioned} Captioned */
-/** @typedef {import('./types.js').Change} Change */
+/** @typedef {import('../common/types.js').Captioned} Captioned */
+/** @typedef {import('../common/types.js').Change} Change */
 
 /**
  * @typedef {object} Notice Something that happened to a customer's seat, and that the customer has not asked for.
@@ -110,26 +111,6 @@ export function withChange(notices, change, customer) {
 }
 
 /**
- * eventsOf returns the event of an operation, the old and the new one of a swap, or those of an order.
- * @param {Change} change
- * @returns {import('./types.js').EventKey[]}
- */
-export function eventsOf(change) {
-  if (change.op === 'swapEvent') {
-    return [`${change.oldEventType}/${change.oldEventID}`, `${change.newEventType}/${change.newEventID}`].map(eventOf);
-  }
-  if (isOfOrder(change)) {
-    return [...change.order?.items ?? [], ...change.dropped ?? []].map(keyOf).map(eventOf);
-  }
-  return [eventOf(keyOf(change))];
-}
-
-/** @param {Change} change */
-function isOfOrder({op}) {
-  return op === 'putOrder' || op === 'cancelOrder';
-}
-
-/**
  * @param {Change} change
  * @param {string} customer
  * @returns {Notice[]}
@@ -157,14 +138,14 @@ function noticesOf(change, customer) {
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
 }
 
-/** @param {import('./types.js').Effect} effect */
+/** @param {import('../common/types.js').Effect} effect */
 function endsOrder({orderID, reason}) {
   return Boolean(orderID) && reason === 'expired';
 }
 
 /**
  * expiryOf returns one notice for all events of an order.
- * @param {import('./types.js').Effect[]} effects
+ * @param {import('../common/types.js').Effect[]} effects
  */
 function expiryOf(effects) {
   const [event, ...others] = [...new Set(effects.map(keyOf))].map(eventOf);
@@ -178,14 +159,14 @@ function expiryOf(effects) {
 function orderNews({op, outcome, orderID, order, dropped: lost = []}) {
   const items = merged(order?.items ?? [], keyOf);
   const gone = merged(lost, keyOf).filter((item) => !items.some((other) => keyOf(other) === keyOf(item)));
-  const news = (/** @type {string | undefined} */ fate) => (/** @type {import('./types.js').Item} */ item) => {
+  const news = (/** @type {string | undefined} */ fate) => (/** @type {import('../common/types.js').Item} */ item) => {
     return {kind: `order ${fate}`, event: eventOf(keyOf(item)), seats: item.seats, orderID, expires: order?.expires};
   };
   return [...items.map(news(outcome)), ...gone.map(news(op === 'putOrder' ? 'changed' : outcome))];
 }
 
 /**
- * @param {import('./types.js').Effect} effect
+ * @param {import('../common/types.js').Effect} effect
  * @param {Captioned} removed the event of the change, in case that is a removal
  */
 function effectNews(effect, removed) {
@@ -200,7 +181,7 @@ function effectNews(effect, removed) {
 /**
  * moveOf returns the notice of a new time or place. The change names only what it sets, and null clears a value.
  * @param {Change} change
- * @param {import('./types.js').EventKey} key
+ * @param {import('../common/types.js').EventKey} key
  */
 function moveOf(change, key) {
   const names = ['date', ...times, 'venue'];
@@ -219,7 +200,7 @@ function moveOf(change, key) {
  * membersIn returns those of some members that have a value.
  * @param {Record<string, any>} object
  * @param {string[]} names
- * @returns {import('./types.js').Details}
+ * @returns {import('../common/types.js').Details}
  */
 function membersIn(object, names) {
   return Object.fromEntries(names.filter((name) => object[name]).map((name) => [name, object[name]]));

@@ -1,51 +1,12 @@
-// The files that the page makes for people to keep.
+// A booking as a file for calendars.
 
-import {dateOf, dayLength, timeOf} from './dates.js';
-import {partyOf} from './seats.js';
+import {dateOf, dayLength, timeOf} from '../common/dates.js';
 import {shiftsOf} from './zones.js';
 
 /** lineBytes is the most that a line of iCalendar may have. */
 const lineBytes = 75;
 
-/** @typedef {import('./types.js').Captioned} Captioned */
-
-/**
- * download hands a file to the browser.
- * @param {string} name
- * @param {Blob} content
- */
-export function download(name, content) {
-  const link = document.createElement('a');
-  link.href = URL.createObjectURL(content);
-  link.download = name.replaceAll(':', '_'); // not every file system allows the colon of an own ID
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // the browser reads it later
-}
-
-/**
- * doorList returns the bookings of an event as CSV that demsctl import reads. The BOM makes Excel read UTF-8.
- * @param {Captioned} event
- * @param {import('./types.js').Guest[]} parties
- */
-export function doorList({eventID, eventType, title = ''}, parties) {
-  const hasParties = parties.some((party) => partyOf(party));
-  const head = ['customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : [])];
-  const rows = parties.map(({customerID, seats = 1, category = '', orderID = ''}) => {
-    return [customerID, eventID, eventType, title, String(seats), category, orderID].slice(0, head.length);
-  });
-
-  const lines = [head, ...rows].map((row) => row.map(csvCell).join(','));
-  return new Blob([`\ufeff${lines.join('\r\n')}\r\n`], {type: 'text/csv;charset=utf-8'});
-}
-
-/**
- * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells or splits at semicolons.
- * @param {string} text
- */
-function csvCell(text) {
-  const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
-}
+/** @typedef {import('../common/types.js').Captioned} Captioned */
 
 /**
  * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID is that of demsctl schedule --ics, so a calendar

@@ -1,12 +1,12 @@
 // The choice of a category and a number of seats, for events that have them.
 
-import {focusOn} from './input.js';
-import {html} from './markup.js';
-import {blockedIf} from './parts.js';
-import {aSeat} from './seats.js';
-import {keyOf} from './words.js';
+import {focusOn} from '../common/input.js';
+import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
+import {aSeat} from '../common/seats.js';
+import {keyOf} from '../common/words.js';
 
-/** @typedef {import('./types.js').Event} Event */
+/** @typedef {import('../common/types.js').Event} Event */
 
 /**
  * Chooser asks which seats are wanted. If they are free, it offers to book them or to add them to the order, and else
@@ -18,14 +18,14 @@ export class Chooser {
   #seats = 1;
   #category = '';
 
-  /** @type {import('./types.js').Handlers} */
+  /** @type {import('../common/types.js').Handlers} */
   handlers = {
     party: (form) => this.#read(form),
     chosen: (form) => this.#submit(form),
     chosenForOrder: ({form}) => form.reportValidity() && this.#submit(form, true),
   };
 
-  /** @param {import('../visitor/events.js').EventsView} view */
+  /** @param {import('./events.js').EventsView} view */
   constructor(view) {
     this.view = view;
   }

@@ -1,6 +1,6 @@
 // Time zones for calendar files, from the browser's own knowledge of them.
 
-import {dayLength} from './dates.js';
+import {dayLength} from '../common/dates.js';
 
 const minute = 60_000;
 
