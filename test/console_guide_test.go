@@ -34,6 +34,7 @@ func testPageGuide(t *testing.T, p *consoleProxy) {
 	}
 	guidePostpones(w)
 	guideOpensDoor(w, w.readTicket("Tea with the author"), w.readTicket("Hamlet"))
+	guideCancels(w)
 }
 
 // changeRole picks another user of Toronto. Without a name it takes the one that the page proposes.
@@ -175,4 +176,15 @@ func guideOpensDoor(w *window, tea, hamlet string) {
 	w.scan(hamlet)
 	w.answers("Not valid here")
 	w.shows("1 of 4 in")
+}
+
+func guideCancels(w *window) {
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Find a guest")
+	w.until(`document.activeElement.id === 'guest'`)
+	w.typeKeys("alice", kb.Enter)
+	w.pressFirst("button", `control.innerText.startsWith('Cancel order')`)
+	w.pressOn("[data-do=confirm]")
+	w.shows("TORC:alice has no seats.")
+	w.lacks("It has")
 }

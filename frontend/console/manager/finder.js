@@ -4,7 +4,7 @@ import {pageSize} from '../common/browse.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {patterns, userID} from '../common/ids.js';
+import {completeUserID, patterns} from '../common/ids.js';
 import {guestLine} from './guestline.js';
 import {loaded, note} from '../common/parts.js';
 import {merged, partyOf} from '../common/seats.js';
@@ -68,7 +68,7 @@ export class Finder {
   /** @param {string} text */
   #find(text) {
     if (this.kind === 'customer') {
-      this.panel.showGuest(userID(text));
+      this.panel.showGuest(completeUserID(`${this.panel.view.session.homeCity}C`, text));
     } else {
       this.#ask({kind: this.kind, text, press: ++this.#presses});
     }
@@ -117,7 +117,7 @@ export class Finder {
     const options = Object.entries(kinds).map(([kind, words]) => html`
       <option value="${kind}" ${kind === this.kind && html`selected`}>${words}</option>`);
     const [pattern, example, name] = {
-      customer: [patterns.customer, `${homeCity}C0001`, 'ID of the customer'],
+      customer: [patterns.userName, `${homeCity}C0001`, 'ID of the customer'],
       ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Number of the ticket'],
       order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Name of the order'],
     }[this.kind] ?? [];

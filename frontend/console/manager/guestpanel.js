@@ -3,7 +3,7 @@
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
 import {handout} from './handout.js';
-import {customerPath, patterns, userID} from '../common/ids.js';
+import {completeUserID, customerPath, patterns} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -30,7 +30,8 @@ export class GuestPanel {
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     findGuest: (form) => {
-      this.customer = userID(String(new FormData(form).get('customer')));
+      this.customer = completeUserID(`${this.view.session.homeCity}C`, String(new FormData(form).get('customer')));
+      form.elements.customer.value = this.customer;
       this.asked = '';
       this.handedOut = '';
       this.view.action.moveOn();
@@ -106,14 +107,15 @@ export class GuestPanel {
         </div>
         ${!former && html`
           <form class="finder" data-key="finder" data-submit="findGuest">
-            <input id="guest" name="customer" pattern="${patterns.customer}" placeholder="${session.homeCity}C0001"
+            <input id="guest" name="customer" pattern="${patterns.userName}" placeholder="${session.homeCity}C0001"
               aria-label="ID of the customer" title="ID of the customer, as in ${session.homeCity}C0001" required
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
           </form>`}
         ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : html`
           <p class="small soft" data-key="advice">
-            Type the customer's ID.${session.hasCatalogue && ' To find a ticket or an order, choose its event.'}
+            Type the customer's ID, or only the part after ${session.homeCity}C.
+            ${session.hasCatalogue && 'To find a ticket or an order, choose its event.'}
           </p>`}
       </div>`;
   }

@@ -9,6 +9,7 @@ import {count} from '../common/words.js';
 /** narrow matches the screens that have no room for a table. */
 export const narrow = matchMedia('(max-width: 780px)');
 
+const begunEarlier = 'Begun earlier';
 const allDay = 'All day';
 
 /** @typedef {import('../common/types.js').Listed} Listed */
@@ -27,8 +28,8 @@ export function timetable(date, {events, hasMore}, venue, context) {
   const shown = only ? events.filter((event) => event.venue === only) : events;
 
   const hourOf = (/** @type {Listed} */ event) => hourOn(date, event);
-  const isAllDay = (/** @type {Listed} */ event) => Number(hourOf(event) === allDay);
-  const hours = groupBy(inOrder(shown).sort((one, other) => isAllDay(other) - isAllDay(one)), hourOf)
+  const precedence = (/** @type {Listed} */ event) => [allDay, begunEarlier].indexOf(hourOf(event));
+  const hours = groupBy(inOrder(shown).sort((one, other) => precedence(other) - precedence(one)), hourOf)
     .map((group) => ({name: hourOf(group[0]), events: group}));
 
   const isTable = venues.length > 1 && !only && !narrow.matches;
@@ -61,7 +62,7 @@ function venuesOf(events) {
  */
 function hourOn(date, event) {
   if (event.date < date) {
-    return allDay;
+    return begunEarlier;
   }
   return event.startTime ? `${event.startTime.slice(0, 2)}:00` : timeOf(event) || allDay;
 }
