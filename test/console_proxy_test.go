@@ -266,6 +266,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"door of a convention", testPageDoorOfConvention},
 		{"door with a camera", testPageDoorWithCamera},
 		{"guide", testPageGuide},
+		{"event past midnight", testPagePastMidnight},
+		{"dead ends", testPageDeadEnds},
 		{"import", testPageImport},
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},

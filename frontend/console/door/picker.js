@@ -1,6 +1,6 @@
 // The events of one day in the door's city, a page at a time.
 
-import {headingOf, timeAndPlace} from '../common/captions.js';
+import {appointment, headingOf, timeAndPlace} from '../common/captions.js';
 import {dayInFull, firstDayFrom, timeOf} from '../common/dates.js';
 import {holdsTicketCode} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -127,7 +127,7 @@ export class Picker {
       <li data-key="${keyOf(event)}">
         <p>
           <b><bdi>${headingOf(this.session, event)}</bdi></b>
-          <span class="soft">${timeAndPlace({...event, startTime: timeOf(event)})}</span>
+          <span class="soft">${this.#timeAndPlace(event)}</span>
         </p>
         <p class="soft">${turnout([event])}</p>
         ${buttonFor(event)}
@@ -141,6 +141,14 @@ export class Picker {
         ${this.#cursors.length > 0 && html`<button data-do="page" data-key="earlier">Earlier events</button>`}
         ${next && html`<button data-do="page" data-key="next" value="${next}">Later events</button>`}
       </p>`;
+  }
+
+  /**
+   * timeAndPlace has the date of an event that has begun on an earlier day. Its times alone would pass for this day's.
+   * @param {Listed} event
+   */
+  #timeAndPlace(event) {
+    return event.date < this.date ? appointment(event) : timeAndPlace({...event, startTime: timeOf(event)});
   }
 }
 

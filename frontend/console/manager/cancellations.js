@@ -14,6 +14,7 @@ import {keyOf, list} from '../common/words.js';
  * @property {string} verb the text of its button
  * @property {string} object as in "ticket 812"
  * @property {string} text what the customer loses
+ * @property {string} [lost] the text afterwards, if it is another
  * @property {string} done
  */
 
@@ -104,6 +105,7 @@ export class Cancellations {
       verb: expires ? 'Release' : 'Cancel',
       object: `order ${orderID}`,
       text: `It has ${list(events)}.`,
+      lost: `It had ${list(events)}.`,
       done: `Order ${orderID} is ${expires ? 'released' : 'cancelled'}.`,
     };
   }

@@ -99,7 +99,8 @@ export class CounterPanel {
     const {seatsPerCustomer = 1} = this.#event;
     const seats = seatsIn(this.#parties());
     if (seats > seatsPerCustomer) {
-      return `One customer may have ${count(seatsPerCustomer, 'seat')} of this event. Make several sales.`;
+      const advice = 'Make several sales, or go back and raise the limit under “Categories”.';
+      return `One customer may have ${count(seatsPerCustomer, 'seat')} of this event. ${advice}`;
     }
     return seats > 0 ? '' : 'Choose at least one seat.';
   }

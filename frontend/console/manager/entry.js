@@ -46,7 +46,7 @@ export function entry(event, {session, chosen, hidesVenue}) {
       <progress max="${capacity}" value="${booked}" aria-hidden="true"></progress>
       <b dir="auto" title="${title}">${title || type}</b>
       ${venue && !hidesVenue && html`<small class="venue" dir="auto" title="${venue}">${venue}</small>`}
-      ${hasSeveralDays(event) && html`<small>until ${day(lastDayOf(event))}</small>`}
+      ${hasSeveralDays(event) && html`<small>${day(event.date)} to ${day(lastDayOf(event))}</small>`}
       ${time && html`<span>${time}</span>`}
       <span class="taken">${booked.toLocaleString('en')}/<wbr>${capacity.toLocaleString('en')}</span>
       ${more && html`<small>${more}</small>`}

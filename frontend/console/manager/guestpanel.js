@@ -91,7 +91,7 @@ export class GuestPanel {
       path: wanted.path,
       done: async () => {
         await this.schedule.refresh();
-        return {title: wanted.done, text: `${customer}: ${wanted.text}`};
+        return {title: wanted.done, text: `${customer}: ${wanted.lost ?? wanted.text}`};
       },
     });
     catchFocus('.city .side h2');

@@ -43,7 +43,8 @@ export function rest({counts, addedTypes}) {
     return `${count(counts[name], 'row')} ${counts[name] === 1 ? 'is' : 'are'} ${fate}.`;
   });
 
-  const types = addedTypes.map(({eventType, label}) => label || eventType);
+  const types = addedTypes.map(({eventType, label}) => label || eventType).sort()
+    .map((label) => label.includes(',') ? `“${label}”` : label);
   const added = types.length > 0 ? [`New ${types.length === 1 ? 'type' : 'types'}: ${list(types)}.`] : [];
   return [...added, ...sentences].join(' ');
 }

@@ -4,7 +4,7 @@ import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {aSeat} from '../common/seats.js';
-import {keyOf} from '../common/words.js';
+import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 
@@ -117,6 +117,19 @@ export class Chooser {
     return this.view.mayWaitFor(event) && !this.view.claims.holdOn(event) ? 'wait' : 'nothing';
   }
 
+  /**
+   * shortage says why the chosen seats cannot be had. No cancellation serves a wait for more seats than there are.
+   * @param {Event} event
+   */
+  #shortage(event) {
+    const {seats, category = ''} = this.#party(event);
+    const capacity = Math.min(event.capacity, event.categories?.[category] ?? Infinity);
+    if (seats <= capacity) {
+      return 'Not enough seats are free.';
+    }
+    return `This ${capacity < event.capacity ? 'category' : 'event'} has only ${count(capacity, 'seat')} in all.`;
+  }
+
   render() {
     const {event, view} = this;
     if (!event) {
@@ -129,9 +142,9 @@ export class Chooser {
     const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
     const {words, advice} = {
       book: {words: view.swapping ? 'Swap to this category' : take, advice: ''},
-      wait: {words: `Wait for ${seats}`, advice: 'Not enough is free. You can join the waiting list.'},
+      wait: {words: `Wait for ${seats}`, advice: `${this.#shortage(event)} You can join the waiting list.`},
       buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
-      nothing: {words: '', advice: 'Not enough is free.'},
+      nothing: {words: '', advice: this.#shortage(event)},
     }[next];
 
     return html`

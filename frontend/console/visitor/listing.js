@@ -41,6 +41,8 @@ export class Listing {
   opening = new Load(always, () => this.#findOpening());
   /** @type {Load<Record<string, string>, EventPage>} */
   events = new Load(() => this.#query(), (query, signal) => this.#loadPage(query, signal));
+  /** @type {Load<Record<string, string>, {month?: string}>} the next month with such events, if this one has none */
+  later = new Load(() => this.#laterQuery(), (query, signal) => this.#findLater(query, signal));
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -112,6 +114,7 @@ export class Listing {
   /** @param {AbortSignal} signal */
   start(signal) {
     this.opening.once(signal);
+    this.later.once(signal);
     this.events.watch(this.session.isKnown ? 400 : 2000, signal); // strangers at one address share a bounded rate
   }
 
@@ -152,6 +155,24 @@ export class Listing {
 
     const past = await this.session.api.get('/v1/events', {limit: 1});
     return {month: thisMonth(), pastMonth: past.events[0]?.date.slice(0, 7)};
+  }
+
+  /** @returns {Record<string, string> | undefined} */
+  #laterQuery() {
+    const {eventType, city, available} = this.filter;
+    const next = monthOffset(this.month, 1);
+    const isEmpty = !this.search && this.events.value?.events.length === 0;
+    return isEmpty && canHaveEvents(next) ? {eventType, city, available, from: `${next}-01`} : undefined;
+  }
+
+  /**
+   * @param {Record<string, string>} query
+   * @param {AbortSignal} signal
+   * @returns {Promise<{month?: string}>}
+   */
+  async #findLater(query, signal) {
+    const {events} = await this.session.api.get('/v1/events', {...query, limit: 1}, signal);
+    return {month: events[0] && firstDayFrom(events[0], query.from).slice(0, 7)};
   }
 
   /** dates returns the days that are listed. */
@@ -287,13 +308,16 @@ export class Listing {
 
   #nothing() {
     const pastMonth = this.opening.value?.pastMonth;
+    const laterMonth = this.later.value?.month;
+    const month = laterMonth ?? (pastMonth !== this.month && pastMonth);
     const part = this.#from().endsWith('-01') && this.cursors.length === 0 ? '' : 'the rest of ';
     return note({
       key: 'nothing',
       title: `There are no such events in ${part}${monthName(this.month)}.`,
       text: `Choose another month, city or type${this.session.role === 'manager' ? ', or add one' : ''}.`,
-      buttons: pastMonth && pastMonth !== this.month && html`
-        <button data-do="filter" name="month" value="${pastMonth}">Look back at ${monthName(pastMonth)}</button>`,
+      buttons: month && html`
+        <button data-do="filter" name="month" value="${month}"
+          >Look ${laterMonth ? 'ahead to' : 'back at'} ${monthName(month)}</button>`,
     });
   }
 }
