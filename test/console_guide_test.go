@@ -186,5 +186,5 @@ func guideCancels(w *window) {
 	w.pressFirst("button", `control.innerText.startsWith('Cancel order')`)
 	w.pressOn("[data-do=confirm]")
 	w.shows("TORC:alice has no seats.")
-	w.lacks("It has")
+	w.shows("TORC:alice: It had ")
 }
