@@ -46,7 +46,15 @@ const focused = `(() => {
   };
 })()`
 
+// unusedFeatures are chromedp's default, and those for which Chromium starts further processes with every window: it
+// renders the lists of its address bar as pages, and keeps a spare renderer.
+const unusedFeatures = "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup," +
+	"PreloadTopChromeWebUI,InitialWebUI,SpareRendererForSitePerProcess"
+
 // startBrowser starts a browser without a window. It ends with the test.
+//
+// Its test must not be parallel. Chromium aborts requests when a network interface comes or goes, as it does in the
+// tests with containers.
 func startBrowser(t *testing.T) context.Context {
 	t.Helper()
 	program, err := exec.LookPath("chromium")
@@ -55,7 +63,8 @@ func startBrowser(t *testing.T) context.Context {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox,
 		chromedp.IgnoreCertErrors, chromedp.Flag("enable-blink-features", "ComputedAccessibilityInfo"),
-		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true))
+		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true),
+		chromedp.Flag("disable-features", unusedFeatures))
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	browser, _ := chromedp.NewContext(allocator)
