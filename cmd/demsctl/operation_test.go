@@ -99,6 +99,7 @@ func setUpGala(t *testing.T, getenv func(string) string) (code string) {
 // TestEveryOperationHasACommand runs the examples of the commands that the command line and the shell
 // share. The user log says which operation each one has done.
 func TestEveryOperationHasACommand(t *testing.T) {
+	t.Chdir(t.TempDir()) // an example writes a file
 	outputs := map[dems.Op]string{}
 
 	var visit func(commands []*cobra.Command)
