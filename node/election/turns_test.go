@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"sync"
@@ -62,8 +63,18 @@ func nodeIDs(count int) (ids []cluster.NodeID) {
 	return ids
 }
 
+// newSnapshotStore returns a store of files. Raft's store in memory lets a leader send a snapshot that is still being written.
+func newSnapshotStore(t *testing.T) raft.SnapshotStore {
+	store, err := raft.NewFileSnapshotStore(t.TempDir(), 2, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
 // startTurnTakers starts the first members of a cluster at the same moment, and returns them with their leader.
 func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) (all []*turnTaker, leader *turnTaker) {
+	t.TempDir() // the folders are then removed after the members have stopped
 	work, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	t.Cleanup(func() {
@@ -91,7 +102,7 @@ func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) 
 			Logger: slog.New(slog.DiscardHandler),
 		}
 		m := &turnTaker{state: &counted{sized{takes: 900 * time.Millisecond}, w}, log: raft.NewInmemStore()}
-		snapshots := raft.NewInmemSnapshotStore()
+		snapshots := newSnapshotStore(t)
 		if err := Bootstrap(m.log, snapshots, FirstConfiguration(ids)); err != nil {
 			t.Fatal(err)
 		}
