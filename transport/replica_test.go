@@ -172,7 +172,10 @@ func TestSizeLimits(t *testing.T) {
 			return cluster.CityLogPage{Records: make([]byte, min(maxBytes, 100)), Total: uint64(maxBytes)}, nil
 		},
 	})
-	ctx := t.Context()
+
+	// Under the race detector, copying the largest reply can outlast callTimeout.
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
 	if reply, err := replica.Propose(ctx, make([]byte, cluster.MaxEntryBytes)); err != nil || len(reply.Results) != cluster.MaxEntryBytes {
 		t.Errorf("the largest entry: %v", err)
 	}
