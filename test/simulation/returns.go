@@ -24,7 +24,13 @@ import (
 func (s *simulation) returnFolders(ctx context.Context, random *rand.Rand) error {
 	ids := s.shuffled(random)
 	majority := quorum.Majority(len(ids))
-	returning := ids[:[]int{1 + random.IntN(len(ids)), majority}[random.IntN(2)]]
+
+	// Every second time exactly a majority returns, and else any other number.
+	other := 1 + random.IntN(len(ids))
+	if other == majority {
+		other = max(1, majority-1)
+	}
+	returning := ids[:[]int{other, majority}[random.IntN(2)]]
 	staying := s.besides(returning)
 
 	if err := s.snapshotDisks(ctx, random, returning); err != nil {

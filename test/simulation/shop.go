@@ -96,7 +96,7 @@ func (o *office) runShop(ctx context.Context) {
 		for len(lines) < shopLines {
 			lines = append(lines, s.command(random))
 		}
-		lines = slices.Concat(lines, s.admission(random), crowd(random))
+		lines = slices.Concat(lines, s.admission(random), crowd(random), secondThoughts(round))
 		if round%4 == 0 {
 			lines = append(lines, newRules()...)
 		}
@@ -300,5 +300,30 @@ func newRules() []dems.Command {
 		ask(dems.BookEvent, 0, 1), ask(dems.JoinWaitlist, 1, 2), ask(dems.JoinWaitlist, 2, 1),
 		put(dems.Details{SeatsPerCustomer: 1}), put(dems.Details{Categories: "stalls=1"}),
 		{Op: dems.RemoveEvent, By: managerOf(event), Event: event, Bookings: dems.CancelBookings},
+	}
+}
+
+// secondThoughts returns commands by which one customer holds an order of two items and never comes back, and another
+// books two seats and gives one up. The shop's other orders seldom stay untouched, or find room, for that.
+func secondThoughts(round int) []dems.Command {
+	event := shopEvent(shopEvents + 2)
+	order := func(name, id string, seconds uint32, items ...dems.Item) dems.Command {
+		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Name: name}
+		return dems.Command{
+			Op: dems.PutOrder, By: customer, Customer: customer, Items: &items, Seconds: seconds, Party: dems.Party{OrderID: id},
+		}
+	}
+	item := func(category string, seats uint32) dems.Item {
+		return dems.Item{Event: event, Seats: seats, Category: category}
+	}
+
+	return []dems.Command{
+		{
+			Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 4,
+			Patch: dems.NewPatch(dems.Details{SeatsPerCustomer: 2, Categories: "left=1,middle=2,right=1"}),
+		},
+		order("dawdler", fmt.Sprint("cart-", round), 1, item("left", 1), item("right", 1)),
+		order("doubter", "a", 0, item("middle", 2)),
+		order("doubter", "a", 0, item("middle", 1)),
 	}
 }
