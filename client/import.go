@@ -25,7 +25,7 @@ type Spreadsheet struct {
 	Capacity    uint32   // of events without one
 	DateOrder   string   // dmy or mdy
 	Year        int      // of dates without one
-	Similar     string   // update or add: what becomes of a row that is similar to an event
+	Similar     string   // update or add: the action for a row that is similar to an event
 	AddTypes    bool     // adds the types that the cluster does not have
 	Shorten     bool     // cuts texts that are too long
 	OwnIDs      bool     // gives every new event an own ID

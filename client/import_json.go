@@ -29,7 +29,7 @@ type ImportPreview struct {
 	LastDate  dems.Date      `json:"lastDate"`
 }
 
-// ImportCounts are the rows of a file by what becomes of them.
+// ImportCounts counts the rows of a file by outcome.
 type ImportCounts struct {
 	Created   int `json:"created"`
 	Updated   int `json:"updated"`

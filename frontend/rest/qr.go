@@ -15,7 +15,7 @@ import (
 // quietZone is the light margin that the standard demands around a QR code, in modules.
 const quietZone = 4
 
-// qrCodes draws the codes of tickets. It asks no node, so it does not tell whether a ticket exists.
+// qrCodes draws the codes of tickets. It asks no node, so it does not check that a ticket exists.
 type qrCodes struct {
 	authenticator *authenticator
 }

@@ -33,7 +33,7 @@ func (o *Options) CheckFormat(format sheet.Format) error {
 	return nil
 }
 
-// Similar says what becomes of a row that is similar to an event. Without it, such a row is a problem.
+// Similar is the action for a row that is similar to an event. Without it, such a row is a problem.
 type Similar string
 
 // The choices.

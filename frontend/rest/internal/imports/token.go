@@ -13,7 +13,7 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// token is the plan of a preview. With it, any front end can tell whether an import would do what was shown.
+// token is the plan of a preview. Any front end can check with it that an import matches the preview.
 // It grants nothing, so it needs no signature.
 type token struct {
 	nonce string // begins the idempotency keys, so that one preview has its effect once
