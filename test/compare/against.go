@@ -155,7 +155,8 @@ func (p *programs) nearFigures(ctx context.Context, dataDir, url string, f figur
 		f[readRate] = got.Rate
 	}
 
-	if p.measures("bookings") {
+	standsInForStream := p.measures("stream") && p.streamer == ""
+	if p.measures("bookings") || standsInForStream {
 		got, err := p.bench(ctx, url, "--keep", "--events", events)
 		if err != nil {
 			return err

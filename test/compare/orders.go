@@ -53,6 +53,9 @@ func (s *settings) demsPoints() []int {
 
 // runOrders measures the same orders in DEMS and in PostgreSQL, in turns. Each has new servers in each round.
 func runOrders(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
+	if err := postgres.CheckInstalled(); err != nil {
+		return err
+	}
 	p, err := treePrograms(ctx, s, dir, stderr)
 	if err != nil {
 		return err

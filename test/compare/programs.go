@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"dems/test/compare/internal/child"
 )
 
 const (
@@ -98,7 +100,7 @@ func (p *programs) withDEMS(ctx context.Context, dataDir string, nodes int, use 
 
 	dev := exec.CommandContext(ctx, filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
 		"--data-dir", dataDir, "--nodes", strconv.Itoa(nodes), "--log-level", "warn")
-	dev.Stderr = p.stderr
+	dev.Stderr, dev.SysProcAttr = p.stderr, child.EndedBy(syscall.SIGTERM)
 	dev.Cancel = func() error { return dev.Process.Signal(syscall.SIGTERM) }
 	dev.WaitDelay = 30 * time.Second
 	output, err := dev.StdoutPipe()

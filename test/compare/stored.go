@@ -59,6 +59,10 @@ func runStored(ctx context.Context, s settings, dir string, stdout, stderr io.Wr
 	if err != nil {
 		return err
 	}
+	if versions[1].streamer == "" {
+		return fmt.Errorf("-stored fills a cluster through a batch stream, and %s has none", s.against)
+	}
+
 	names := []string{"this tree", s.against}
 	turns, err := inTurns(s.rounds, stderr, func(side int, f figures) error {
 		if _, err := fmt.Fprintf(stdout, "%s:\n\n", names[side]); err != nil {

@@ -1,4 +1,5 @@
-// Package postgres takes the orders of DEMS in PostgreSQL: a primary and two synchronous standbys on this machine.
+// Package postgres takes the orders of DEMS in PostgreSQL: a primary and two standbys on this machine. A commit
+// waits for either standby.
 //
 // A Cluster owns its servers and their folder, and Stop ends and removes them. The package never touches another
 // installation's servers or data. Each server has one goroutine that waits for it.
@@ -10,6 +11,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
@@ -21,6 +23,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"dems/test/compare/internal/child"
 )
 
 //go:embed schema.sql
@@ -93,6 +97,12 @@ func Start(ctx context.Context, parent string, connections int) (*Cluster, error
 	return c, nil
 }
 
+// CheckInstalled fails if PostgreSQL's server is missing.
+func CheckInstalled() error {
+	_, err := findPrograms()
+	return err
+}
+
 // findPrograms returns the folder of the server's programs. Debian keeps them off the PATH.
 func findPrograms() (string, error) {
 	if initdb, err := exec.LookPath("initdb"); err == nil {
@@ -129,13 +139,18 @@ func (c *Cluster) chooseOwner(context.Context) error {
 func (c *Cluster) command(name string, args ...string) *exec.Cmd {
 	command := exec.Command(filepath.Join(c.programs, name), args...)
 	command.Dir, command.Env = c.dir, []string{"PGPASSWORD=" + c.password}
-	command.SysProcAttr = &syscall.SysProcAttr{Credential: c.owner}
+	command.SysProcAttr = child.EndedBy(syscall.SIGQUIT)
+	command.SysProcAttr.Credential = c.owner
 	return command
 }
 
 // run runs a program to its end. It takes seconds, and killing it would leave children that write into the folder.
 func (c *Cluster) run(name string, args ...string) error {
-	if output, err := c.command(name, args...).CombinedOutput(); err != nil {
+	output, err := c.command(name, args...).CombinedOutput()
+	if c.owner != nil && errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%s runs as nobody, who must be able to reach this folder and %s: %w", name, c.programs, err)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w\n%s", name, err, output)
 	}
 	return nil

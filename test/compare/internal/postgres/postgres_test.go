@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,6 +34,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("rules", func(t *testing.T) { testRules(t, open(t, c)) })
 	t.Run("keys and codes", func(t *testing.T) { testKeysAndCodes(t, open(t, c)) })
 	t.Run("races", func(t *testing.T) { testRaces(t, c) })
+	t.Run("one key for two customers", func(t *testing.T) { testSharedKey(t, c) })
 	t.Run("sale", func(t *testing.T) {
 		if _, err := c.Sell(t.Context(), Sale{Events: 3, Connections: 4, Duration: 100 * time.Millisecond}); err != nil {
 			t.Error(err) // Sell compares the seats with the orders
@@ -214,6 +216,31 @@ func testRaces(t *testing.T, c *Cluster) {
 	wantSeats(t, conns[0], "z", 3, 3)
 }
 
+// testSharedKey sends an order while another customer's with the same key is not yet committed.
+func testSharedKey(t *testing.T, c *Cluster) {
+	first, second := open(t, c), open(t, c)
+	addSmall(t, first, "2050-01-01", "t")
+
+	for _, item := range []string{"t stalls 1", "missing stalls 1"} {
+		tx, err := first.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		send(t, first, newOrder(item, "TORC:t1", "t stalls 1"))
+
+		answered := make(chan answer)
+		go func() { answered <- send(t, second, newOrder(item, "TORC:t2", item)) }()
+		waited := c.await(t.Context(), "SELECT count(*) = 1 FROM pg_locks WHERE NOT granted")
+		if err := errors.Join(waited, tx.Commit(t.Context())); err != nil {
+			t.Error(err)
+		}
+		if got := <-answered; got.Code != "idempotency_key_reused" {
+			t.Errorf("%s: got %+v", item, got)
+		}
+	}
+	wantSeats(t, first, "t", 2, 2)
+}
+
 // testStandbys shows that an order needs one standby, and no more. It ends both.
 func testStandbys(t *testing.T, c *Cluster) {
 	conn := open(t, c)
@@ -222,6 +249,10 @@ func testStandbys(t *testing.T, c *Cluster) {
 	c.servers[1].stop()
 	if got := send(t, conn, newOrder("s1", "TORC:s", "s stalls 1")); got.Outcome != "booked" {
 		t.Errorf("with one standby: %+v", got)
+	}
+	_, err := c.Sell(t.Context(), Sale{Events: 1, Connections: 1, Duration: 100 * time.Millisecond})
+	if err == nil || !strings.Contains(err.Error(), "dropped out") {
+		t.Errorf("a sale with one standby: %v", err)
 	}
 
 	c.servers[2].stop()

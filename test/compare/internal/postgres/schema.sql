@@ -60,6 +60,7 @@ CREATE FUNCTION put_order(
     sent_by text, sent_key text, buyer text, new_id text, event_names text[], categories text[], seat_counts integer[]
 ) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
+    reused    CONSTANT text := '{"code":"idempotency_key_reused"}';
     request   bigint := hashtextextended(ROW(buyer, new_id, event_names, categories, seat_counts)::text, 0);
     home      text := left(buyer, 3);
     event_ids integer[];
@@ -76,7 +77,7 @@ BEGIN
 
     SELECT fingerprint, answer INTO stored FROM answers WHERE sender = sent_by AND key = sent_key;
     IF FOUND THEN
-        RETURN CASE stored.fingerprint WHEN request THEN stored.answer ELSE '{"code":"idempotency_key_reused"}' END;
+        RETURN CASE stored.fingerprint WHEN request THEN stored.answer ELSE reused END;
     END IF;
 
     BEGIN
@@ -129,6 +130,9 @@ BEGIN
             GROUP BY event, ROLLUP (category) ORDER BY event, category NULLS FIRST
         LOOP
             IF need.is_total THEN
+                -- This lock is a queue, in which a commit wakes one order. Those that wait for the row itself all
+                -- wake at each commit and follow its new versions, which slows a popular event down.
+                PERFORM pg_advisory_xact_lock(0, need.event);
                 UPDATE event_seats SET booked = booked + need.seats WHERE event = need.event;
             ELSE
                 UPDATE category_seats SET booked = booked + need.seats
@@ -144,10 +148,12 @@ BEGIN
             reply := '{"code":"event_full"}';
         WHEN raise_exception THEN
             reply := format('{"code":"%s"}', SQLERRM);
+        WHEN unique_violation THEN -- another customer's order has taken the key meanwhile
+            RETURN reused;
     END;
 
     -- The block is undone. A refusal is an answer, too.
-    INSERT INTO answers VALUES (sent_by, sent_key, request, reply);
-    RETURN reply;
+    INSERT INTO answers VALUES (sent_by, sent_key, request, reply) ON CONFLICT DO NOTHING;
+    RETURN CASE WHEN FOUND THEN reply ELSE reused END;
 END
 $$;
