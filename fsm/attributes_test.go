@@ -34,7 +34,7 @@ func TestAttributes(t *testing.T) {
 		switch {
 		case without.attributes == added.attributes:
 			t.Errorf("attributes.with or draw.ExampleRequest lacks %s", field.Name)
-		case h.machine.eventSum(&without) == h.machine.eventSum(added):
+		case h.machine.eventSum(&without, nil) == h.machine.eventSum(added, nil):
 			t.Errorf("event.hash lacks %s", field.Name)
 		case without.view() == added.view():
 			t.Errorf("event.view lacks %s", field.Name)

@@ -172,12 +172,13 @@ type pace struct {
 
 const pacedRecords = 4096
 
-func (p *pace) count(records int) {
+// count counts one record.
+func (p *pace) count() {
 	if p == nil {
 		return
 	}
 
-	p.records += records
+	p.records++
 	if p.records >= pacedRecords {
 		p.records = 0
 		p.pause()
@@ -206,19 +207,19 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 		return &common // only damage makes a record of an unknown city
 	}
 	for _, e := range s.events.All() {
-		sumFor(e.key.ID.City).addSum(s.eventSum(e))
-		p.count(1 + e.bookings.Len())
+		sumFor(e.key.ID.City).addSum(s.eventSum(e, p))
+		p.count()
 	}
 	for _, c := range s.customers.All() {
-		sumFor(c.id.City).addSum(s.customerSum(c))
-		p.count(1 + c.bookings.Len())
+		sumFor(c.id.City).addSum(s.customerSum(c, p))
+		p.count()
 	}
 	for group := range s.customers.departures {
 		common.add(s.customers.departureHash(uint64(group)))
 	}
 	for _, o := range s.orders.All() {
 		common.add(s.orderHash(o))
-		p.count(1)
+		p.count()
 	}
 
 	common.add(s.codes.hash())
@@ -234,7 +235,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 }
 
 // eventSum is the sum of an event's records. It computes the tag anew, so a damaged key shows.
-func (s *state) eventSum(stored *event) (total sum) {
+func (s *state) eventSum(stored *event, p *pace) (total sum) {
 	e := *stored
 	e.tag = eventTag(e.key)
 	total.add(e.hash())
@@ -242,33 +243,40 @@ func (s *state) eventSum(stored *event) (total sum) {
 
 	for number, booking := range e.bookings.All() {
 		total.add(s.bookingHash(&e, number, booking, s.customers.at(s.customerOf(booking))))
+		p.count()
 	}
 	for number, scan := range e.checkIns.All() {
 		total.add(scan.hash(&e, number))
+		p.count()
 	}
 	for _, h := range e.holds.All() {
 		total.add(s.holdHash(holdSeed, &e, h, s.customers.at(s.customerOf(h.seat))))
+		p.count()
 	}
 	for number, w := range e.waits.All() {
 		total.add(s.waitHash(&e, number, w, s.customers.at(w.customer.Value())))
+		p.count()
 	}
 	return total
 }
 
 // customerSum is eventSum for a customer.
-func (s *state) customerSum(stored *customer) (total sum) {
+func (s *state) customerSum(stored *customer, p *pace) (total sum) {
 	c := *stored
 	c.tag = userTag(c.id)
 	total.add(c.hash())
 
 	for seatKey, number := range c.bookings.All() {
 		total.add(seatHash(indexSeed, s.eventOf(seatKey), number.Value(), &c))
+		p.count()
 	}
 	for seatKey, h := range c.holds().All() {
 		total.add(s.holdHash(holdIndexSeed, s.eventOf(seatKey), h, &c))
+		p.count()
 	}
 	for seatKey, number := range c.waits().All() {
 		total.add(seatHash(waitIndexSeed, s.eventOf(seatKey), number.Value(), &c))
+		p.count()
 	}
 	return total
 }

@@ -186,7 +186,7 @@ func (t *keyTable) recompute(p *pace) (total sum) {
 		fresh := keyQueue{tag: userTag(q.owner)}
 		q.each(func(record keyRecord) bool {
 			total.add(fresh.hash(record.whole))
-			p.count(1)
+			p.count()
 			return true
 		})
 	}

@@ -12,8 +12,9 @@ const (
 	paceRest  = 2
 	// maxRest bounds a rest. A slice that took long has waited for the disk or for other processes.
 	maxRest = 10 * time.Millisecond
-	// busyTime is how long after its last entry a node counts as busy.
-	busyTime = 50 * time.Millisecond
+	// busyTime is how long after its last entry a node counts as busy. It outlasts a stall of the cluster, which
+	// work without rests would prolong.
+	busyTime = 500 * time.Millisecond
 )
 
 // Pacer slows work on the whole state down while the node applies entries. It belongs to one goroutine.

@@ -18,7 +18,7 @@ func TestPacer(t *testing.T) {
 		"a busy node":        {paceSlice, steps, steps * paceRest * paceSlice},
 		"small steps":        {paceSlice / 10, steps, steps / 10 * paceRest * paceSlice},
 		"a slow disk":        {time.Second, steps, steps * maxRest},
-		"a node gets idle":   {paceSlice, 1, 17 * paceRest * paceSlice}, // so many slices begin in busyTime
+		"a node gets idle":   {paceSlice, 1, 167 * paceRest * paceSlice}, // so many slices begin in busyTime
 		"work takes no time": {0, steps, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
