@@ -6,6 +6,9 @@ import (
 	"dems/internal/feature"
 )
 
+// usualAnswerBytes is the memory reserved for an answer. An event without a description fits.
+const usualAnswerBytes = 64
+
 // Query answers a read without changing the state. The version of the answer is the index of the
 // last entry that touched what the answer depends on:
 //
@@ -40,7 +43,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	case cluster.RevocationsQuery:
 		return cluster.Answer{Version: m.revocations.newest, Result: cluster.AppendRevocations(nil, m.Revocations())}
 	}
-	var result dems.Result
+
+	results := make([]dems.Result, 1)
+	result := &results[0]
 	var version uint64
 	result.Code = m.check(&q.Command)
 	if q.Kind != cluster.OperationQuery && q.Kind != cluster.ListQuery || q.Command.Op.Mutates() {
@@ -51,7 +56,7 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	}
 	if result.Code == dems.OK {
 		if result.Code = q.Command.Permit(); result.Code == dems.OK {
-			version = m.read(&q.Command, &result)
+			version = m.read(&q.Command, result)
 		}
 	}
 
@@ -63,7 +68,7 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	if feature.Has(level, feature.Catalogue) {
 		version = max(version, m.catalogue.version)
 	}
-	return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{result})}
+	return cluster.Answer{Version: version, Result: cluster.AppendResults(make([]byte, 0, usualAnswerBytes), results)}
 }
 
 // read executes a permitted read and returns the version of its answer.
