@@ -107,7 +107,7 @@ func TestCityLogsOffAndOnAgain(t *testing.T) {
 		off.restart(s, "n3", false)
 		s.WaitEqual()
 		s.awaitLogFile("n3", s.servedLog())
-		if strings.Contains(s.logged(), "a city log has a gap") {
+		if strings.Contains(s.logged(), "a city log may have a gap") {
 			t.Error("a node with whole logs warns")
 		}
 	})
@@ -137,7 +137,7 @@ func TestTrimWhileCityLogsAreOff(t *testing.T) {
 		s.awaitLogFile("n2", slices.Concat(before, s.servedLog()))
 		s.awaitLogFile("n3", s.servedLog())
 
-		if says("n1", "a city log") || !says("n2", "a city log has a gap") || !says("n3", "a city log begins after") {
+		if says("n1", "a city log") || !says("n2", "a city log may have a gap") || !says("n3", "a city log may begin after") {
 			t.Error("the nodes do not say what their logs lack")
 		}
 	})

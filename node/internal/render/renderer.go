@@ -198,6 +198,7 @@ func wasTrimmed(from dems.Position, view *history.View) bool {
 }
 
 // reportTrimmed says from where on a log is whole. Its file has no line for that, so that it has only records.
+// It may be whole before that, too: the trimmed changes may be of other cities, or come again from Raft's log.
 func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 	if l.reported == view.Floor {
 		return
@@ -206,10 +207,10 @@ func (r *Renderer) reportTrimmed(l *log, view *history.View) {
 
 	logger := r.config.Logger.With("path", l.path, "after_seq", view.Floor.Index)
 	if l.size == 0 {
-		logger.Info("a city log begins after records that are trimmed")
+		logger.Info("a city log may begin after records that are trimmed")
 		return
 	}
-	logger.Warn("a city log has a gap: records were trimmed while it was not written")
+	logger.Warn("a city log may have a gap: records were trimmed while it was not written")
 }
 
 // check takes a log out after an error, so that it holds up no other one.
