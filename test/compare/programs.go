@@ -114,8 +114,10 @@ func (p *programs) withDEMS(ctx context.Context, dataDir string, nodes int, use 
 	line, err := bufio.NewReader(output).ReadString('\n')
 	if err == nil {
 		err = use(strings.TrimSpace(strings.TrimPrefix(line, "ready: ")))
-		err = cmp.Or(ctx.Err(), err) // an interrupted load reports a part as if it were all
+	} else {
+		err = fmt.Errorf("demsd dev has ended before it was ready: %w", err)
 	}
+	err = cmp.Or(ctx.Err(), err) // an interrupted load reports a part as if it were all
 
 	cancel()
 	if waited := dev.Wait(); waited != nil && !errors.Is(waited, context.Canceled) {
