@@ -83,7 +83,7 @@ func (c importCluster) tryOwnID(ctx context.Context) error {
 // Read exports the manager's city, unless only a few of its events are wanted. Other cities can only be browsed.
 func (c importCluster) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	user := c.api.User()
-	whole := len(query.Events) > fewEvents
+	whole := query.AllEvents || len(query.Events) > fewEvents
 
 	for city, days := range query.Days {
 		if user.IsManager() && user.City == city {

@@ -35,8 +35,11 @@ func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 			return nil, err
 		}
 
-		// The file's keys may be those of other events, from another file.
-		if next.retitles <= plan.retitles || !slices.ContainsFunc(flags, plan.isIDFlag) {
+		harmful, err := plan.takesOtherEvents(flags, next)
+		if err != nil {
+			return nil, err
+		}
+		if !harmful {
 			advised, plan = append(advised, flags...), next
 		}
 	}
@@ -48,6 +51,42 @@ func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 		})
 	}
 	return &Advice{Flags: advised, Left: left}, nil
+}
+
+// takesOtherEvents reports whether flags make IDs of keys that seem to be those of other events, from another file.
+// The next plan is the one with these flags.
+func (p *Plan) takesOtherEvents(flags []sheet.Flag, next *Plan) (bool, error) {
+	if !slices.ContainsFunc(flags, p.isIDFlag) {
+		return false, nil
+	}
+
+	before, err := p.countRetitles()
+	if err != nil {
+		return false, err
+	}
+	after, err := next.countRetitles()
+	return after > before, err
+}
+
+// countRetitles counts the rows with an ID whose event has another title. It reads the rows again, since the plan
+// does not keep their titles.
+func (p *Plan) countRetitles() (count int, err error) {
+	if len(p.events) == 0 {
+		return 0, nil
+	}
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return 0, err
+		}
+
+		claim, present := p.claims.get(row.Command.Event), p.events.get(row.Command.Event)
+		isPresent := present != nil && claim != nil && claim.index == row.Index
+		if isPresent && fitOf(fold(row.Details.Title), present.event().title) == noFit {
+			count++
+		}
+	}
+	return count, nil
 }
 
 func (p *Plan) isIDFlag(flag sheet.Flag) bool {

@@ -18,7 +18,7 @@ func (p *Plan) matchBookings(ctx context.Context) error {
 			if after == nil {
 				after = p.eventsAfter()
 			}
-			p.findBooked(w, after[w.day])
+			p.findBooked(w, after[w.day()])
 		}
 		if w.key.ID.Valid() {
 			p.book(w.key, w.customer, w.detailed)
@@ -51,11 +51,11 @@ func (p *Plan) findBooked(w *wish, events []*event) {
 func (p *Plan) eventsAfter() map[day][]*event {
 	after := make(map[day][]*event)
 	for d, events := range p.days {
-		after[d] = filter(events, func(e *event) bool { return p.claims[e.Key] == nil || p.invalid[p.claims[e.Key].index] })
+		after[d] = filter(unpackAll(events), func(e *event) bool { return !p.isImported(e.Key) })
 	}
 
-	for w := range p.eventWishes() {
-		e := p.eventAfter(w)
+	for t := range p.validTargets() {
+		e := p.eventAfter(p.wishes[t.index]) // in a file with bookings, each target has a wish
 		after[e.day] = append(after[e.day], e)
 	}
 	return after

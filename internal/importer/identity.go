@@ -23,9 +23,8 @@ type day struct {
 	date      dems.Date
 }
 
-// identity has the fields that distinguish an event from the others. A zero field is unknown.
+// identity has the fields that distinguish an event from the others of its day. A zero field is unknown.
 type identity struct {
-	day
 	slot         dems.Slot
 	start        dems.TimeOfDay
 	title, venue string // folded
@@ -36,37 +35,53 @@ func fold(text string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToLower(norm.NFC.String(text)), input.IsSpace), " ")
 }
 
-// wish is what a row says about which event it is.
-type wish struct {
-	identity
-	slotNamed bool
-
-	index       int
-	place       sheet.Place
-	shownTitle  string
-	hasCapacity bool
-	detailed    bool        // of a booking: see isDetailed
-	customer    dems.UserID // of a booking
+// target is a row with the event that it is about. A plan has one for each row of events, so it is kept small.
+type target struct {
+	index int
+	place sheet.Place
 
 	key   dems.EventKey // without an ID until the event is known
 	named bool          // the row itself says which ID
+
+	city        dems.City
+	date        dems.Date
+	hasCapacity bool
+}
+
+func targetOf(row *sheet.Row) target {
+	key := row.Command.Event
+	return target{
+		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
+		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0,
+	}
+}
+
+func (t *target) eventKey() dems.EventKey { return t.key }
+
+func (t *target) day() day { return day{t.key.TypeString(), t.city, t.date} }
+
+// wish is a target with all that its row says about which event it is.
+type wish struct {
+	target
+	identity
+	shownTitle string
+	customer   dems.UserID // of a booking
+	detailed   bool        // of a booking: see isDetailed
+	slotNamed  bool
 }
 
 func newWish(row *sheet.Row) *wish {
-	key, details := row.Command.Event, &row.Details
+	details := &row.Details
 	w := &wish{
-		identity: identity{
-			day:  day{key.TypeString(), row.City, details.Date},
-			slot: row.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue),
-		},
-		slotNamed: row.SlotNamed, index: row.Index, place: row.Place, shownTitle: details.Title,
-		hasCapacity: row.Command.Capacity != 0, customer: row.Command.Customer, key: key, detailed: isDetailed(&row.Command),
+		target:     targetOf(row),
+		identity:   identity{slot: row.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
+		shownTitle: details.Title, customer: row.Command.Customer, detailed: isDetailed(&row.Command), slotNamed: row.SlotNamed,
 	}
 
-	if !key.ID.Valid() && w.title == "" && w.start == 0 {
+	if !w.named && w.title == "" && w.start == 0 {
 		w.key = w.shortKey()
+		w.named = w.key.ID.Valid()
 	}
-	w.named = w.key.ID.Valid()
 	return w
 }
 
@@ -107,7 +122,9 @@ var attemptNumber = regexp.MustCompile(`\.\d+$`)
 
 // stemOf returns a key without the number of an attempt.
 func stemOf(key dems.EventKey) dems.EventKey {
-	key.ID.Name = attemptNumber.ReplaceAllString(key.ID.Name, "")
+	if strings.Contains(key.ID.Name, ".") {
+		key.ID.Name = attemptNumber.ReplaceAllString(key.ID.Name, "")
+	}
 	return key
 }
 
@@ -126,26 +143,24 @@ func isNoPartOfName(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r 
 // String describes the row to people.
 func (w *wish) String() string { return describe(w.shownTitle, w.start, "") }
 
-// event is an event that the cluster has, or will have.
+// event is an event that the cluster has, or will have, while rows are compared with it.
 type event struct {
 	dems.EventView
 	identity
+	day day
 }
 
-// noDetails is shared by the events that have none.
-var noDetails dems.Details
-
+// newEvent needs a view that has Details.
 func newEvent(view dems.EventView) *event {
-	details, place := view.Body().Details, view.Place()
-	view.Details = &noDetails
-	if details != noDetails {
-		view.Details = new(details)
+	details := view.Details
+	return &event{
+		EventView: view, day: dayOf(view),
+		identity: identity{slot: view.Place().Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
 	}
+}
 
-	return &event{view, identity{
-		day:  day{view.Key.TypeString(), view.Key.ID.City, place.Date},
-		slot: place.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue),
-	}}
+func dayOf(view dems.EventView) day {
+	return day{view.Key.TypeString(), view.Key.ID.City, view.Place().Date}
 }
 
 // isBare reports whether the event has nothing but its slot to be known by.
@@ -187,7 +202,7 @@ func (w *wish) fit(e *event) fit {
 	isOfSlot := e.isBare() && e.Key == w.shortKey()
 	agrees := isOfSlot || w.title != "" && w.title == e.title || w.start != 0 && w.start == e.start
 
-	if w.day != e.day || !agrees || !w.fitsSlot(e) {
+	if w.day() != e.day || !agrees || !w.fitsSlot(e) {
 		return noFit
 	}
 	if w.slot == 0 && !e.Key.ID.IsOwn() { // the event has a slot that the row lacks

@@ -293,7 +293,7 @@ func TestImportingAgainChangesNothingAndReplacesNoEvent(t *testing.T) {
 
 			before := maps.Clone(m.events)
 			for _, key := range m.keys() {
-				t.Logf("before: %s, %d booked", newEvent(m.events[key]), m.events[key].Booked)
+				t.Logf("before: %s, %d booked", pack(m.events[key]).event(), m.events[key].Booked)
 			}
 			first := m.run(table, flags...)
 			for key, old := range before {
@@ -315,10 +315,59 @@ func TestImportingAgainChangesNothingAndReplacesNoEvent(t *testing.T) {
 
 // checkNotReplaced fails if an event has become another one, or if a booked one has changed its title or time unasked.
 func checkNotReplaced(t *rapid.T, before, after dems.EventView, asked bool) {
-	was, is := newEvent(before), newEvent(after)
+	was, is := pack(before).event(), pack(after).event()
 	keepsTitle, keepsStart := was.title == "" || was.title == is.title, was.start == 0 || was.start == is.start
 
 	if !keepsTitle && !keepsStart || before.Booked > 0 && !asked && !(keepsTitle && keepsStart) {
 		t.Fatalf("%s became %s", was, is)
+	}
+}
+
+// queryRecorder is a model that keeps its last query.
+type queryRecorder struct {
+	*model
+	query Query
+}
+
+func (r *queryRecorder) Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error {
+	r.query = query
+	return r.model.Read(ctx, query, each)
+}
+
+func TestLongTableAsksForAllEvents(t *testing.T) {
+	for rows, wantsAll := range map[int]bool{maxListed: false, maxListed + 1: true} {
+		table := "eventID,date\n"
+		for row := range rows {
+			table += fmt.Sprintf("e%d,2031-03-04\n", row)
+		}
+
+		cluster := &queryRecorder{model: newModel(t, 3)}
+		cluster.run(table)
+		plan := cluster.plan(table, "type=seminar")
+		plan, err := plan.with(t.Context(), nil, cluster)
+		cluster.must(err)
+
+		if got := cluster.query; got.AllEvents != wantsAll || len(got.Events) != maxListed {
+			t.Errorf("%d rows: the query lists %d events, and AllEvents is %t", rows, len(got.Events), got.AllEvents)
+		}
+		if got := strings.Count(cluster.do(plan), "unchanged"); got != rows {
+			t.Errorf("%d of %d rows are unchanged", got, rows)
+		}
+	}
+}
+
+func TestKeysOfOtherEventsAreNotAdvisedAsIDs(t *testing.T) {
+	const table = "id,type,seats," + header + "a7,seminar,3," + chess + "b8,seminar,3," + chess
+
+	for title, wantsIDs := range map[string]bool{"chess  club": true, "Film night": false} {
+		m := newModel(t, 3)
+		m.expect("eventID,date,title\na7,2031-05-01,"+title, "created TOR:a7")
+		advice, err := m.plan(table).Advise(t.Context(), m)
+		m.must(err)
+
+		makesIDs := func(flag sheet.Flag) bool { return flag.Value == "id=eventID" }
+		if slices.ContainsFunc(advice.Flags, makesIDs) != wantsIDs {
+			t.Errorf("a7 is %q: got %v", title, advice.Flags)
+		}
 	}
 }

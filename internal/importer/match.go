@@ -17,16 +17,17 @@ func (p *Plan) matchEvents(ctx context.Context) error {
 	var days []day // in the order of the file, so that the result does not depend on that of a map
 	open := make(map[day][]*wish)
 
-	for w := range p.eventWishes() {
-		if w.named {
-			p.claimNamed(w)
+	for t := range p.validTargets() {
+		if t.named {
+			p.claimNamed(t)
 			continue
 		}
 
-		if open[w.day] == nil {
-			days = append(days, w.day)
+		d := t.day()
+		if open[d] == nil {
+			days = append(days, d)
 		}
-		open[w.day] = append(open[w.day], w)
+		open[d] = append(open[d], p.wishes[t.index])
 	}
 
 	var doubled []*sheet.Problem
@@ -36,7 +37,7 @@ func (p *Plan) matchEvents(ctx context.Context) error {
 			return err
 		}
 
-		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: slices.Clone(p.days[d])}
+		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: unpackAll(p.days[d])}
 		doubled = append(doubled, m.rejectDoubles()...)
 
 		rows := slices.Clone(m.rows)
@@ -56,51 +57,61 @@ func (p *Plan) matchEvents(ctx context.Context) error {
 	return nil
 }
 
-// eventWishes returns the rows of events that have no problem so far.
-func (p *Plan) eventWishes() iter.Seq[*wish] {
-	return func(yield func(*wish) bool) {
-		for _, w := range p.wishes {
-			if w != nil && !w.books() && !p.invalid[w.index] && !yield(w) {
+// validTargets returns the rows of events that have no problem so far.
+func (p *Plan) validTargets() iter.Seq[*target] {
+	return func(yield func(*target) bool) {
+		for _, t := range p.targets {
+			if !p.invalid[t.index] && !yield(t) {
 				return
 			}
 		}
 	}
 }
 
-func (p *Plan) claim(w *wish, key dems.EventKey) { w.key, p.claims[key] = key, w }
+func (p *Plan) claim(w *wish, key dems.EventKey) {
+	w.key = key
+	p.claims.put(&w.target)
+}
 
-func (p *Plan) claimNamed(w *wish) {
-	if first := p.claims[w.key]; first != nil {
-		p.rejectSecond(w, first, w.key)
+func (p *Plan) claimNamed(t *target) {
+	if first := p.claims.get(t.key); first != nil {
+		p.rejectSecond(t, first, t.key)
 		return
 	}
+	p.claims.put(t)
+}
 
-	p.claim(w, w.key)
-	if e := p.events[w.key]; e != nil && fitOf(w.title, e.title) == noFit {
-		p.retitles++
-	}
+// isImported reports whether a row without a problem is the event.
+func (p *Plan) isImported(key dems.EventKey) bool {
+	claim := p.claims.get(key)
+	return claim != nil && !p.invalid[claim.index]
 }
 
 // rejectSecond refuses a row for the event of another row.
-func (p *Plan) rejectSecond(w, first *wish, key dems.EventKey) {
+func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
 	cause := fmt.Sprintf("%s is for %s, too", first.place, key)
-	if !w.named && !p.options.HasCatalogue() {
+	if !t.named && !p.options.HasCatalogue() {
 		cause += "; a city has one event of a type in each slot of a day, and a second one " + sheet.NeedsCatalogue
 	}
 
-	value := w.date.String()
-	if w.named {
+	value := t.date.String()
+	if t.named {
 		value = key.ID.String()
 	}
-	p.refuse(w, "eventID", value, "second row", cause)
+	p.refuse(t, "eventID", value, "second row", cause)
 }
 
 // refuse leaves a row out for a cause of a kind.
-func (p *Plan) refuse(w *wish, column, value, kind, cause string) *sheet.Problem {
-	problem := p.reading.Blame(w.place, column, value, cause)
+func (p *Plan) refuse(t *target, column, value, kind, cause string) *sheet.Problem {
+	problem := p.reading.Blame(t.place, column, value, cause)
 	problem.Kind = kind
-	p.reject(w.index, problem)
+	p.reject(t.index, problem)
 	return problem
+}
+
+// refuseTitle is refuse with the row's title as the value to blame.
+func (p *Plan) refuseTitle(w *wish, kind, cause string) *sheet.Problem {
+	return p.refuse(&w.target, "title", w.shownTitle, kind, cause)
 }
 
 // dayMatcher matches the rows without an ID of one day. Rows and events leave it as they are decided.
@@ -113,7 +124,7 @@ type dayMatcher struct {
 // sweep drops the rows that are decided, and the events that rows are.
 func (m *dayMatcher) sweep() {
 	m.rows = slices.DeleteFunc(m.rows, func(w *wish) bool { return w.key.ID.Valid() || m.invalid[w.index] })
-	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return m.claims[e.Key] != nil })
+	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return m.claims.get(e.Key) != nil })
 }
 
 // rejectDoubles refuses the rows that nothing tells from an earlier one.
@@ -123,7 +134,7 @@ func (m *dayMatcher) rejectDoubles() (problems []*sheet.Problem) {
 		if earlier := first[w.identity]; earlier != nil {
 			cause := fmt.Sprintf("%s is for the same event: it has the same date, time, title and venue; "+
 				"remove one row, or give each an eventID", earlier.place)
-			problems = append(problems, m.refuse(w, "title", w.shownTitle, "doubled", cause))
+			problems = append(problems, m.refuseTitle(w, "doubled", cause))
 		} else {
 			first[w.identity] = w
 		}
@@ -150,12 +161,12 @@ func (m *dayMatcher) matchMade() {
 		slotless.slot = 0
 
 		for attempt := 1; len(m.events) > 0 && !w.key.ID.Valid(); attempt++ {
-			e := m.Plan.events[w.ownKey(attempt)]
+			e := m.Plan.events.get(w.ownKey(attempt))
 			if e == nil {
 				break
 			}
-			if m.claims[e.Key] == nil && slotless.fit(e) == exact {
-				m.claim(w, e.Key)
+			if m.claims.get(e.key) == nil && slotless.fit(e.event()) == exact {
+				m.claim(w, e.key)
 			}
 		}
 	}
@@ -195,7 +206,7 @@ func (m *dayMatcher) matchFitting(least fit) {
 }
 
 func (p *Plan) refuseContested(w *wish, verb string, e *event) {
-	p.refuse(w, "title", w.shownTitle, "several "+verb,
+	p.refuseTitle(w, "several "+verb,
 		fmt.Sprintf("several rows %s %s; write its ID in a column eventID of the right one", verb, e))
 }
 
@@ -229,7 +240,7 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 	for _, e := range events[:min(len(events), listed)] {
 		names = append(names, e.String())
 	}
-	p.refuse(w, "title", w.shownTitle, verb+" several", fmt.Sprintf("the row %s %d events, such as %s; "+
+	p.refuseTitle(w, verb+" several", fmt.Sprintf("the row %s %d events, such as %s; "+
 		"write the ID of the right one in a column eventID", verb, len(events), strings.Join(names, " and ")))
 }
 
@@ -290,7 +301,7 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 		}
 		cause := fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e, e.Booked+e.Held, choices)
 
-		problem := m.refuse(w, "title", w.shownTitle, "similar", cause)
+		problem := m.refuseTitle(w, "similar", cause)
 		surelyMoved := len(events) == 1 && !contested && !inOtherSlot && w.title == e.title
 		m.Problems.adviseSimilar(problem, surelyMoved)
 	case len(events) > 1:
@@ -298,7 +309,7 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 	case contested:
 		m.refuseContested(w, "are similar to", e)
 	case inOtherSlot:
-		m.refuse(w, "title", w.shownTitle, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: "+
+		m.refuseTitle(w, "other slot", fmt.Sprintf("this row (%s) is similar to %s, but %s: "+
 			"give --similar add, and then remove that event with --bookings rebook --to the new one", w, e, cannotMove))
 	default:
 		m.claim(w, e.Key)
@@ -314,7 +325,7 @@ func (m *dayMatcher) nameNew() {
 
 	for _, w := range m.rows {
 		short := w.shortKey()
-		first, present := m.claims[short], m.Plan.events[short]
+		first, present := m.claims.get(short), m.Plan.events.get(short)
 		mayBeShort := short.Valid() && short.IsShort() && !m.options.OwnIDs
 		onlyShort := mayBeShort && !m.options.HasCatalogue()
 
@@ -323,8 +334,8 @@ func (m *dayMatcher) nameNew() {
 		case mayBeShort && first == nil && present == nil && wanted[w.slot] == 1:
 			m.claim(w, short)
 		case onlyShort && first != nil:
-			m.rejectSecond(w, first, short)
-		case onlyShort && (present == nil || !present.hasSeatsTaken() && m.options.Similar != Add):
+			m.rejectSecond(&w.target, first, short)
+		case onlyShort && (present == nil || !present.event().hasSeatsTaken() && m.options.Similar != Add):
 			m.claim(w, short)
 		default:
 			m.claim(w, m.freeOwnKey(w))
@@ -339,13 +350,13 @@ func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
 
 	for attempt := 1; ; attempt++ {
 		key := w.ownKey(attempt)
-		present := m.Plan.events[key]
-		if present == nil && m.claims[key] == nil {
+		present := m.Plan.events.get(key)
+		if present == nil && m.claims.get(key) == nil {
 			return key
 		}
 
-		if present != nil && m.claims[key] == nil {
-			m.note("%s is a new event; %s came from such a row, but has changed since", w.place, present)
+		if present != nil && m.claims.get(key) == nil {
+			m.note("%s is a new event; %s came from such a row, but has changed since", w.place, present.event())
 		}
 	}
 }

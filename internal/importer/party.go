@@ -53,7 +53,8 @@ func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 
 	event := command.Event.String()
 	if !command.Event.ID.Valid() {
-		event = fmt.Sprintf("%v", newWish(row).identity)
+		w := newWish(row)
+		event = fmt.Sprint(w.day(), w.identity)
 	}
 	return partyKey{customer: command.Customer, event: event, category: command.Category}, true
 }

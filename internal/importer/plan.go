@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"strings"
 
@@ -23,8 +22,22 @@ type Cluster interface {
 type Query struct {
 	// Events are of the manager's city. The value says whether their bookings are wanted, too.
 	Events map[dems.EventKey]bool
+	// AllEvents asks for every event of the manager's city, also those that Events does not list.
+	AllEvents bool
 	// Days asks for all events that begin on some days, in any city.
 	Days map[dems.City]Days
+}
+
+// maxListed is how many events a query lists before it asks for all instead.
+const maxListed = 1000
+
+// addEvent asks for an event without its bookings.
+func (q *Query) addEvent(key dems.EventKey) {
+	if len(q.Events) < maxListed {
+		q.Events[key] = false
+	} else {
+		q.AllEvents = true
+	}
 }
 
 // Days are the days from one to another.
@@ -43,14 +56,14 @@ type Plan struct {
 	notes   []string
 
 	invalid   []bool          // for each row
-	wishes    []*wish         // for each row; nil unless it is about an event, or books one that it does not name
+	targets   []*target       // of the rows of events, in their order
+	wishes    []*wish         // for each row; nil unless its values may be compared with others to find an event
 	cancelled int             // rows
 	usedTypes map[string]bool // the own types of the rows that are imported
 
-	events   map[dems.EventKey]*event // of the cluster, as far as rows may be about them
-	days     map[day][]*event         // only those on which rows without an ID are
-	claims   map[dems.EventKey]*wish  // the row that each event is
-	retitles int                      // rows with an ID whose event has another title
+	events keyIndex[*packedEvent] // of the cluster, as far as rows may be about them
+	days   map[day][]*packedEvent // has the days on which rows without an ID are, and no others
+	claims keyIndex[*target]      // the row that each event is
 
 	booked  map[dems.EventKey]*guests
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
@@ -69,8 +82,8 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 
 	p := &Plan{
 		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
-		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(map[dems.EventKey]*event),
-		days: make(map[day][]*event), claims: make(map[dems.EventKey]*wish), booked: make(map[dems.EventKey]*guests),
+		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
+		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party),
 	}
 	p.Problems.Headers = reading.Problems
@@ -123,6 +136,8 @@ func (p *Plan) Blocked() bool {
 
 // collect keeps what is needed of each row to find its event.
 func (p *Plan) collect() error {
+	hasBookings := p.reading.HasBookings()
+
 	for row, err := range p.reading.Rows() {
 		if err != nil {
 			return err
@@ -142,8 +157,14 @@ func (p *Plan) collect() error {
 			p.usedTypes[command.Event.TypeName] = true
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
 			p.book(command.Event, command.Customer, isDetailed(command))
+		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
+			p.targets = append(p.targets, new(targetOf(row)))
 		default:
-			p.wishes[row.Index] = newWish(row)
+			w := newWish(row)
+			p.wishes[row.Index] = w
+			if !w.books() {
+				p.targets = append(p.targets, &w.target)
+			}
 		}
 	}
 	return nil
@@ -178,18 +199,27 @@ func (p *Plan) canRead(key dems.EventKey) bool {
 // another city are refused, so nothing is asked for them.
 func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 	query := Query{Events: make(map[dems.EventKey]bool), Days: make(map[dems.City]Days)}
-	days := make(map[day]bool)
 
-	// The keys that rows would make, as hashes to save memory. A collision only keeps one event more.
-	seed, stems := maphash.MakeSeed(), make(map[uint64]bool)
+	// The keys that rows name, and those that rows would make, as hashes to save memory. A collision only keeps one
+	// event more.
+	named, stems := make(map[uint64]bool), make(map[uint64]bool)
+	askByKey := func(t *target) {
+		if t.named && p.canRead(t.key) {
+			named[hashOf(t.key)] = true
+			query.addEvent(t.key)
+		}
+	}
 
+	for _, t := range p.targets {
+		askByKey(t)
+	}
 	for _, w := range p.wishes {
 		switch {
-		case w == nil || !w.books() && !p.manages(w.city):
-		case w.key.ID.Valid() && p.canRead(w.key):
-			query.Events[w.key] = false
-		case !w.key.ID.Valid():
-			days[w.day], stems[maphash.Comparable(seed, w.ownKey(1))] = true, true
+		case w == nil:
+		case w.named && w.books():
+			askByKey(&w.target)
+		case !w.named && (w.books() || p.manages(w.city)):
+			p.days[w.day()], stems[hashOf(w.ownKey(1))] = nil, true
 			query.Days[w.city] = query.Days[w.city].with(w.date)
 		}
 	}
@@ -202,17 +232,19 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 			return nil
 		}
 
+		key, d := line.Event.Key, dayOf(line.Event)
+		others, isOnDay := p.days[d]
+
 		// An event that a row has once made may have moved to another day, and keeps its ID.
-		e := newEvent(line.Event)
-		_, named := query.Events[e.Key]
-		mayMatter := named || days[e.day] || stems[maphash.Comparable(seed, stemOf(e.Key))]
-		if !mayMatter || p.events[e.Key] != nil {
+		mayMatter := isOnDay || named[hashOf(key)] || stems[hashOf(stemOf(key))]
+		if !mayMatter || p.events.get(key) != nil {
 			return nil
 		}
 
-		p.events[e.Key] = e
-		if days[e.day] {
-			p.days[e.day] = append(p.days[e.day], e)
+		e := pack(line.Event)
+		p.events.put(e)
+		if isOnDay {
+			p.days[d] = append(others, e)
 		}
 
 		if most := p.options.MaxEvents; most != 0 && len(p.events) > most {
@@ -230,12 +262,12 @@ func (p *Plan) checkDays() error {
 	}
 
 	rows := make(map[day]int)
-	for w := range p.eventWishes() {
-		rows[w.day]++
+	for t := range p.validTargets() {
+		rows[t.day()]++
 	}
 
 	for _, w := range p.wishes {
-		if w != nil && !w.named && max(rows[w.day], len(p.days[w.day])) > most {
+		if w != nil && !w.named && max(rows[w.day()], len(p.days[w.day()])) > most {
 			return sheet.Beyond("%s has too many events of one type for rows without an eventID: the limit is %d",
 				w.date, most)
 		}
@@ -255,25 +287,25 @@ func (d Days) with(date dems.Date) Days {
 
 // checkNewEvents refuses the rows whose events are new and lack what a new event needs.
 func (p *Plan) checkNewEvents() {
-	for w := range p.eventWishes() {
+	for t := range p.validTargets() {
 		var problems []*sheet.Problem
-		isNew := p.events[w.key] == nil && p.manages(w.city)
+		isNew := p.events.get(t.key) == nil && p.manages(t.city)
 
-		if isNew && !w.hasCapacity && p.options.Capacity == 0 {
-			problem := p.reading.Blame(w.place, "capacity", "",
+		if isNew && !t.hasCapacity && p.options.Capacity == 0 {
+			problem := p.reading.Blame(t.place, "capacity", "",
 				"the event is new and needs a number of seats: write one, or give --capacity")
 			problem.Fix = &sheet.CapacityFlag
 			problems = append(problems, problem)
 		}
-		if isNew && !w.date.Valid() && p.options.HasCatalogue() {
-			problems = append(problems, p.reading.Blame(w.place, "eventID", w.key.ID.Name,
+		if isNew && !t.date.Valid() && p.options.HasCatalogue() {
+			problems = append(problems, p.reading.Blame(t.place, "eventID", t.key.ID.Name,
 				"there is no event with this ID, and a new one needs a date"))
 		}
 
 		if len(problems) > 0 {
-			p.reject(w.index, problems...)
-		} else if p.manages(w.city) {
-			p.usedTypes[w.key.TypeName] = true
+			p.reject(t.index, problems...)
+		} else if p.manages(t.city) {
+			p.usedTypes[t.key.TypeName] = true
 		}
 	}
 }

@@ -84,8 +84,8 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
-		case line.Kind == dems.ExportEvent && p.events[key] == nil:
-			p.events[key] = newEvent(line.Event)
+		case line.Kind == dems.ExportEvent && p.events.get(key) == nil:
+			p.events.put(pack(line.Event))
 		case line.Kind == dems.ExportBooking && query.Events[key]:
 			p.noteSeats(guest{key, line.Customer}, line.Party)
 		}

@@ -9,14 +9,14 @@ import (
 
 // eventAfter returns the event of a row as the row will leave it, as far as that tells it from others.
 func (p *Plan) eventAfter(w *wish) *event {
-	view, details := dems.EventView{Key: w.key}, dems.Details{}
-	if before := p.events[w.key]; before != nil {
-		view, details = before.EventView, *before.Details
+	view := dems.EventView{Key: w.key, Details: new(dems.Details)}
+	if before := p.events.get(w.key); before != nil {
+		view = before.view()
 	}
 
+	details := view.Details
 	details.Date, details.StartTime = cmp.Or(w.date, details.Date), cmp.Or(w.start, details.StartTime)
 	details.Title, details.Venue = cmp.Or(w.shownTitle, details.Title), cmp.Or(w.venue, details.Venue)
-	view.Details = &details
 	return newEvent(view)
 }
 
@@ -30,7 +30,7 @@ func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
 
 	for _, w := range rows {
 		if !p.invalid[w.index] {
-			p.refuse(w, "title", w.shownTitle, "held", "it depends on "+rows[inDoubt].place.String()+
+			p.refuseTitle(w, "held", "it depends on "+rows[inDoubt].place.String()+
 				" which event this row is; settle that one first, or write IDs in a column eventID")
 		}
 	}
@@ -40,9 +40,10 @@ func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
 func (p *Plan) staysSettled(d day, rows []*wish) bool {
 	next := &Plan{
 		reading: p.reading, options: p.options, invalid: make([]bool, len(rows)), Causes: make(map[int]string),
-		events: make(map[dems.EventKey]*event), claims: make(map[dems.EventKey]*wish),
+		events: make(keyIndex[*packedEvent]), claims: make(keyIndex[*target]),
 	}
-	m := &dayMatcher{Plan: next, events: filter(p.days[d], func(e *event) bool { return p.claims[e.Key] == nil })}
+	isUnclaimed := func(e *event) bool { return p.claims.get(e.Key) == nil }
+	m := &dayMatcher{Plan: next, events: filter(unpackAll(p.days[d]), isUnclaimed)}
 
 	var again []*wish
 	for i, w := range rows {
@@ -55,7 +56,7 @@ func (p *Plan) staysSettled(d day, rows []*wish) bool {
 		again = append(again, &fresh)
 	}
 	for _, e := range m.events {
-		next.events[e.Key] = e
+		next.events.put(pack(e.EventView))
 	}
 
 	m.rows = slices.Clone(again)

@@ -26,7 +26,8 @@ type Step struct {
 	Unchanged bool
 	// Unasked says that any booking of the customer is what the row wants, and that there may be one.
 	Unasked bool
-	// Present is the event as it is now, if that is known.
+	// Present has the key, the capacity, the booked and held seats and the details that the event has now, if they
+	// are known.
 	Present dems.EventView
 	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse
 	// it, as far as that does not depend on seats, windows and limits.
@@ -163,8 +164,8 @@ func (p *Plan) step(row *sheet.Row) Step {
 	}
 
 	key := step.Command.Event
-	if present := p.events[key]; present != nil {
-		step.Present = present.EventView
+	if present := p.events.get(key); present != nil {
+		step.Present = present.view()
 	}
 
 	switch {
@@ -190,29 +191,31 @@ func (w *wish) noEvent() *dems.Error {
 		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID.", w.date, w)}
 }
 
-// putEvent completes the step of a row of events.
+// putEvent completes the step of a row of events. The wish is nil only if the row has an ID.
 func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
-	command, present := &step.Command, p.events[w.key]
+	command, present := &step.Command, &step.Present
+	exists, named := present.Details != nil, w == nil || w.named
+
 	details, cleared := row.Details, row.Zeros
-	if !w.key.ID.IsOwn() {
+	if !command.Event.ID.IsOwn() {
 		details.Date = dems.Date{}
 	}
 
 	// An end date that the times imply is stored where it can be, but it is no reason to change an event.
 	laterDay := row.LastDay.Compare(row.Details.Date) > 0
-	hasOther := present != nil && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
+	hasOther := exists && present.Details.EndDate.Valid() && present.Details.EndDate != row.LastDay
 	switch {
-	case laterDay && (hasOther || present == nil && p.options.HasCatalogue()):
+	case laterDay && (hasOther || !exists && p.options.HasCatalogue()):
 		details.EndDate = row.LastDay
 	case row.LastDay.Valid() && hasOther:
 		cleared = append(cleared, dems.ParamEndDate)
 	}
 	command.Patch = dems.NewPatch(details, cleared...)
 
-	if present == nil {
+	if !exists {
 		step.Expected = dems.Created
 		command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
-		command.If.Absent = !w.named && p.options.HasCatalogue() // somebody may take the ID meanwhile
+		command.If.Absent = !named && p.options.HasCatalogue() // somebody may take the ID meanwhile
 		return
 	}
 
@@ -261,8 +264,7 @@ func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 // lacksEvent reports whether a command books an event that is known not to exist, even after the rows of events.
 func (p *Plan) lacksEvent(command *dems.Command) bool {
 	isMissing := func(item dems.Item) bool {
-		claim := p.claims[item.Event]
-		willExist := p.events[item.Event] != nil || claim != nil && !p.invalid[claim.index]
+		willExist := p.events.get(item.Event) != nil || p.isImported(item.Event)
 		return p.manages(item.Event.ID.City) && !willExist
 	}
 	return isMissing(dems.Item{Event: command.Event}) || slices.ContainsFunc(command.OrderItems(), isMissing)
@@ -271,8 +273,8 @@ func (p *Plan) lacksEvent(command *dems.Command) bool {
 // explainLevel returns the subject of a sentence that says why a command needs a higher level.
 func (p *Plan) explainLevel(command *dems.Command, w *wish) string {
 	switch {
-	case w != nil && !w.named && p.events[w.shortKey()] != nil && command.Event.ID.IsOwn():
-		return fmt.Sprintf("The slot has %s, and a second event in it", p.events[w.shortKey()])
+	case w != nil && !w.named && p.events.get(w.shortKey()) != nil && command.Event.ID.IsOwn():
+		return fmt.Sprintf("The slot has %s, and a second event in it", p.events.get(w.shortKey()).event())
 	case command.Event.ID.IsOwn() || command.Customer.IsOwn():
 		return "An own ID"
 	case command.Op == dems.PutOrder:

@@ -17,7 +17,7 @@ import (
 
 // Read implements importer.Cluster. It exports the manager's city. Other cities can only be browsed.
 func (s *session) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
-	wantsOwn := len(query.Events) > 0
+	wantsOwn := query.AllEvents || len(query.Events) > 0
 	for city, days := range query.Days {
 		if city == s.user.City {
 			wantsOwn = true
