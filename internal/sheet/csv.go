@@ -53,6 +53,7 @@ type csvReader struct {
 	number int    // of the row that is being read
 	size   int    // its bytes so far
 	buffer []byte // the cell so far
+	width  int    // cells of the row before it
 
 	endsWithCR bool // the last row that had a line end
 }
@@ -67,7 +68,7 @@ func (r *csvReader) next() (line, error) {
 	r.number++
 	r.size = 0
 
-	row := line{number: r.number}
+	row := line{number: r.number, cells: make([]cell, 0, r.width)}
 	for {
 		next, end, err := r.readCell()
 		if err != nil {
@@ -80,6 +81,7 @@ func (r *csvReader) next() (line, error) {
 		row.cells = append(row.cells, next)
 
 		if end != int(r.separator) {
+			r.width = len(row.cells)
 			r.endRow(row, end)
 			return row, nil
 		}

@@ -316,10 +316,11 @@ func (f *File) add(r *record) error {
 	return cmp.Or(f.stopped(), f.encoder.Encode(r))
 }
 
-// all returns the records in their order.
+// all returns the records in their order. The next record overwrites a record and its Cells.
 func (f *File) all() iter.Seq2[*record, error] {
 	return func(yield func(*record, error) bool) {
 		decoder := gob.NewDecoder(bufio.NewReaderSize(f.records.contents(), 64<<10))
+		r := new(record)
 
 		for range f.Rows {
 			if err := f.stopped(); err != nil {
@@ -327,7 +328,7 @@ func (f *File) all() iter.Seq2[*record, error] {
 				return
 			}
 
-			r := new(record)
+			*r = record{Cells: r.Cells[:0]} // gob leaves the fields alone that were zero
 			if err := decoder.Decode(r); err != nil {
 				yield(nil, fmt.Errorf("read the temporary copy of the rows: %w", err))
 				return

@@ -139,15 +139,14 @@ func listCells(cells []cell) string {
 	return strings.Join(texts, ", ")
 }
 
-// repeats reports whether a row is a header again, as in files that were joined.
-func repeats(header line, meanings []heading, row line) bool {
+// repeats reports whether a row is a header again, as in files that were joined. The headings are folded.
+func repeats(headings []string, meanings []heading, row line) bool {
 	compared := false
 	for i, meaning := range meanings {
 		if meaning.column == colIgnored {
 			continue
 		}
-		if i >= len(row.cells) || len(row.cells[i].text) > maxHeadingBytes ||
-			foldName(row.cells[i].text) != foldName(header.cells[i].text) {
+		if i >= len(row.cells) || len(row.cells[i].text) > maxHeadingBytes || foldName(row.cells[i].text) != headings[i] {
 			return false
 		}
 		compared = true

@@ -17,9 +17,14 @@ var (
 )
 
 // wholeWithPoint matches a whole number as programs write it once its column has an empty cell: 243.0.
-var wholeWithPoint = regexp.MustCompile(`^(\d+)\.0$`)
+var wholeWithPoint = regexp.MustCompile(`^\d+\.0$`)
 
-func bareName(text string) string { return wholeWithPoint.ReplaceAllString(text, "$1") }
+func bareName(text string) string {
+	if whole, hasPoint := strings.CutSuffix(text, ".0"); hasPoint && wholeWithPoint.MatchString(text) {
+		return whole
+	}
+	return text
+}
 
 func isBareEventID(text string) bool { return bareEventID.MatchString(strings.ToLower(text)) }
 
@@ -45,12 +50,12 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 		id, valid = dems.ParseEventID(city.String() + ":" + bareName(text))
 	}
 
-	mayBeTitle := foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
+	mayBeTitle := !valid && foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
 	written := strings.Contains(text, ":") || !id.IsOwn()
 	switch {
 	case mistyped:
 		p.fail(colEventID, "write a city, M, A or E, and a day that exists as ddmmyy, as in TORM100531").Without = nil
-	case !valid && mayBeTitle:
+	case mayBeTitle:
 		p.fail(colEventID, "this is no event ID, as TORM100531 is; if the column has titles, name it title, or give %s",
 			p.flag(p.index[colEventID], colTitle, ""))
 	case !valid:

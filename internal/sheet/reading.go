@@ -81,17 +81,18 @@ func (r *Reading) HasEvents() bool {
 // HasBookings reports whether the file has a table of bookings.
 func (r *Reading) HasBookings() bool { return slices.ContainsFunc(r.layouts, (*layout).hasBookings) }
 
-// Rows returns the rows in their order. Each pass gives the same.
+// Rows returns the rows in their order. Each pass gives the same. The next row overwrites a Row, but not
+// what its fields refer to.
 func (r *Reading) Rows() iter.Seq2[*Row, error] {
 	return func(yield func(*Row, error) bool) {
-		index := 0
+		row, index := new(Row), 0
 		for record, err := range r.file.all() {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
 
-			row := r.parse(record)
+			r.parse(record, row)
 			row.Index = index
 			index++
 			if !yield(row, nil) {
@@ -122,6 +123,7 @@ func (r *Reading) survey() error {
 	}
 	see(r.options.Type)
 
+	row := new(Row)
 	for record, err := range r.file.all() {
 		if err != nil {
 			return err
@@ -131,7 +133,7 @@ func (r *Reading) survey() error {
 			continue
 		}
 
-		p := r.newParser(record)
+		p := r.newParser(record, row)
 		p.surveyDates()
 		if !p.hasBookings() {
 			written, _ := p.splitEvent()

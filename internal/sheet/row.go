@@ -50,21 +50,23 @@ type rowParser struct {
 	failed [columnCount]bool
 }
 
-func (r *Reading) newParser(record *record) *rowParser {
-	row := &Row{Place: r.file.place(record)}
+// newParser returns a parser that overwrites a row.
+func (r *Reading) newParser(record *record, row *Row) *rowParser {
+	*row = Row{Place: r.file.place(record)}
 	return &rowParser{reading: r, options: &r.options, layout: r.layouts[record.Table], record: record, row: row}
 }
 
-func (r *Reading) parse(record *record) *Row {
+// parse overwrites a row with what a record asks for.
+func (r *Reading) parse(record *record, row *Row) {
 	if r.file.Format == NDJSON {
-		row := &Row{Place: r.file.place(record)}
+		*row = Row{Place: r.file.place(record)}
 		if problem := r.parseLine(record.JSON, row); problem != nil {
 			problem.Place, row.Problems = row.Place, []*Problem{problem}
 		}
-		return row
+		return
 	}
 
-	p := r.newParser(record)
+	p := r.newParser(record, row)
 	p.row.Command.Op = dems.AddEvent
 	if p.hasBookings() {
 		p.row.Command.Op = dems.BookEvent
@@ -72,10 +74,11 @@ func (r *Reading) parse(record *record) *Row {
 
 	if problem := cmp.Or(p.checkShift(), p.checkOperation()); problem != nil {
 		problem.Place, p.row.Problems = p.row.Place, []*Problem{problem}
-		return p.row
+		return
 	}
 	if p.isCancelled() {
-		return &Row{Place: p.row.Place, Command: p.row.Command, Cancelled: true}
+		*row = Row{Place: row.Place, Command: row.Command, Cancelled: true}
+		return
 	}
 
 	p.checkFaults()
@@ -84,7 +87,6 @@ func (r *Reading) parse(record *record) *Row {
 	} else {
 		p.readEvent()
 	}
-	return p.row
 }
 
 // Blame returns a problem of a row with one of its columns, which is named as --column names it. The row need only
@@ -110,6 +112,10 @@ func (p *rowParser) cell(c column) string {
 
 // text returns a cell that is parsed, or "" if it has no value.
 func (p *rowParser) text(c column) string {
+	if !p.has(c) {
+		return ""
+	}
+
 	text := input.Trim(p.cell(c))
 	if text == "" || p.failed[c] || !p.exported && (isPlaceholder(text) || isFiller(text)) {
 		return ""
@@ -321,6 +327,10 @@ func (p *rowParser) capacity() uint32 {
 	}
 
 	capacity, err := parseCount(text, 1, dems.MaxCapacity, p.separator == ';')
+	if err == nil {
+		return capacity
+	}
+
 	_, notZero := parseCount(text, 0, 0, p.separator == ';')
 	if notZero != nil {
 		p.check(colCapacity, err)

@@ -50,7 +50,7 @@ func (p *rowParser) identifier(c column) string {
 		return bareName(text)
 	}
 
-	if wholeWithPoint.MatchString(text) {
+	if bareName(text) != text {
 		p.reading.note("the table has the header of an export, so names in the column %s keep their .0", p.name(c))
 	}
 	return text

@@ -14,6 +14,7 @@ type tableReader struct {
 	source grid
 	*table
 	meanings []heading    // of the header's cells, as far as the headings alone show them
+	folded   []string     // the header's cells: see foldName
 	above    []string     // the cells of the last row, for merged cells
 	unnamed  map[int]bool // the columns without a heading that were noted
 }
@@ -43,6 +44,10 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 	r := &tableReader{
 		file: f, source: source, table: t, meanings: f.mappings.meaningsIn(t.cells), unnamed: make(map[int]bool),
 	}
+	for _, c := range t.cells {
+		r.folded = append(r.folded, foldName(c.text))
+	}
+
 	for _, row := range rows[at+1:] {
 		if err := r.add(row); err != nil {
 			return err
@@ -69,7 +74,7 @@ func (r *tableReader) addRest() error {
 }
 
 func (r *tableReader) add(row line) error {
-	if repeats(r.line, r.meanings, row) {
+	if repeats(r.folded, r.meanings, row) {
 		return nil
 	}
 

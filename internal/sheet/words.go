@@ -12,11 +12,16 @@ func isPlaceholder(text string) bool {
 		return false
 	}
 
-	switch strings.ToLower(text) {
-	case "none", "null", "tba", "tbc", "tbd", "t.b.a.", "t.b.c.", "t.b.d.", "n/a", `\n`, "to be announced", "to be confirmed":
-		return true
+	for _, word := range placeholders {
+		if len(word) == len(text) && strings.EqualFold(word, text) {
+			return true
+		}
 	}
 	return text == "NaN" || text == "nan" || text == "NaT"
+}
+
+var placeholders = []string{
+	"none", "null", "tba", "tbc", "tbd", "t.b.a.", "t.b.c.", "t.b.d.", "n/a", `\n`, "to be announced", "to be confirmed",
 }
 
 // isFiller reports whether a cell that is no text has only a mark for nothing.
