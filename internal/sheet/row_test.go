@@ -3,6 +3,7 @@ package sheet
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -243,4 +244,18 @@ func TestRejectedRowsCanBeImported(t *testing.T) {
 		}
 		expect(t, string(format), reading(rejects.Bytes(), "", ownOptions()), want)
 	}
+}
+
+func TestHintForAnUnknownHeadingSaysWhatToType(t *testing.T) {
+	const table = "eventID,Wo\nTORM040331,Hall"
+	const hint = `Wo has "Hall"; to read such a column, say what it holds: ` +
+		`give --column 'Wo=title' for titles, --column 'Wo=venue' for venues, and so on`
+
+	_, notes, err := commandsOf([]byte(table), "file", "", ownOptions())
+	if err != nil || !slices.Contains(notes, hint) {
+		t.Errorf("got %q, %v", notes, err)
+	}
+
+	expectRows(t, map[string]string{table: "seminar/TORM040331|Hall"}, "column=Wo=title")
+	expectRows(t, map[string]string{table: "seminar/TORM040331|Hall"}, "column=Wo=venue")
 }

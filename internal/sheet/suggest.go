@@ -213,8 +213,9 @@ func (r *Reading) noteIgnored(l *layout) {
 			r.IDFlag = flag
 		}
 	case len(suggestions) == 0 && len(unread) > 0:
-		r.note("%s; to read such a column, give %s with a name such as title or venue instead of ignore",
-			l.listValues(unread), l.flag(unread[0], colIgnored, ""))
+		// The console hides this note, and knows it by the words "to read such a column".
+		r.note("%s; to read such a column, say what it holds: give %s for titles, %s for venues, and so on",
+			l.listValues(unread), l.flag(unread[0], colTitle, ""), l.flag(unread[0], colVenue, ""))
 	}
 }
 
