@@ -3,6 +3,7 @@ package simulation
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -33,15 +34,21 @@ type read struct {
 	*answer
 }
 
-// check replays the log and returns the first error that it finds.
+// check replays the log. It returns the first error of the run, of the replay and of the books, so that none hides
+// another: which of them a bug reaches first depends on how goroutines were scheduled.
 func (h *history) check() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.problem != nil {
-		return h.problem
-	}
+
 	r := replay{history: h, machine: fsm.New(dems.DefaultCities()), removed: make(map[cluster.NodeID]bool)}
 	r.effects, r.given = make(map[string][]byte), make(map[string]bool)
+	err := r.run()
+	return errors.Join(h.problem, err, r.broken)
+}
+
+// run applies all entries and checks the answers, up to the first error. That of the books does not stop it.
+func (r *replay) run() error {
+	h := r.history
 	for i := range h.answers {
 		if a := &h.answers[i]; a.reply.Result.Sequence == 0 { // answered without the log
 			r.reads = append(r.reads, read{a.reply.Sequence, a}, read{max(a.reply.Sequence, a.floor), a})
@@ -65,7 +72,10 @@ func (h *history) check() error {
 			return err
 		}
 	}
-	return cmp.Or(r.machine.CheckInvariants(), r.broken, r.checkFeed())
+	if r.broken == nil {
+		r.broken = r.checkFeed()
+	}
+	return r.machine.CheckInvariants()
 }
 
 // apply applies an entry and checks its effects.

@@ -70,7 +70,7 @@ type Options struct {
 
 // Outcome is the result of a run.
 type Outcome struct {
-	Err      error         // the first check that failed; nil if none
+	Err      error         // what the checks have found, a line each; nil if nothing
 	Recovery time.Duration // from the end of the faults until the cluster was healthy
 	Answers  int
 	Trace    string // the log of nodes, front ends and the simulation, with virtual times
@@ -106,13 +106,14 @@ func Run(t *testing.T, options Options) Outcome {
 	synctest.Test(t, func(t *testing.T) {
 		trace, handler := newTrace(options.Level)
 		s := newSimulation(t, options, handler)
-		outcome.Recovery, outcome.Err = s.play(t.Context())
-		if err := s.history.check(); err != nil { // explains the error of play
-			outcome.Err = err
+		recovery, err := s.play(t.Context())
+		if errors.Is(err, s.history.found()) { // check reports it
+			err = nil
 		}
-		outcome.Answers = len(s.history.answers)
-		outcome.Trace = trace.String()
-		outcome.Err = cmp.Or(outcome.Err, s.checkNoRollback(outcome.Trace), s.history.checkCodes(outcome.Trace))
+		err = errors.Join(s.history.check(), err) // the first explains the second
+
+		outcome = Outcome{Recovery: recovery, Answers: len(s.history.answers), Trace: trace.String()}
+		outcome.Err = errors.Join(err, s.checkNoRollback(outcome.Trace), s.history.checkCodes(outcome.Trace))
 		for _, id := range s.running() {
 			s.stop(id, true)
 		}
