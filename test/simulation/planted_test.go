@@ -6,12 +6,16 @@ import (
 	"regexp"
 	"testing"
 
+	"dems/cluster"
 	"dems/internal/planted"
 )
 
 // mostAttempts bounds the runs for one bug. One is usual, but a seed does not repeat how goroutines
 // are scheduled.
 const mostAttempts = 30
+
+// atLevel3 are seeds whose clusters are founded at level 3, so that box office and shop work from the start.
+var atLevel3 = []uint64{10, 9, 4, 0}
 
 // findings are, for each bug, the seeds and the kind of run that find it, and the report of the
 // checks.
@@ -23,7 +27,7 @@ var findings = map[planted.Bug]struct {
 	planted.StaleRead:      {[]uint64{12, 2}, Options{}, `which does not hold at|which is no majority`},
 	planted.DoubleVote:     {[]uint64{0, 1}, Options{Nodes: 3, Wrong: 2}, `which is not what the entry gave`},
 	planted.LostRecord:     {[]uint64{9, 4}, Options{}, `has another result at|has applied another entry`},
-	planted.MonthlyLimit:   {[]uint64{2, 3}, Options{}, `was never made wrong and has state|is below the monthly limit`},
+	planted.MonthlyLimit:   {[]uint64{3, 2}, Options{}, `was never made wrong and has state|is below the monthly limit`},
 	planted.LateIsWrong:    {[]uint64{0, 1}, Options{}, `was never made wrong and is convicted`},
 	planted.Gullible:       {[]uint64{2, 0}, Options{}, `was never made wrong and is convicted`},
 	planted.Blind:          {[]uint64{2, 8}, Options{}, `after all faults were over: n\d+ has state`},
@@ -41,24 +45,35 @@ var findings = map[planted.Bug]struct {
 	planted.SnapshotGap:      {[]uint64{20, 41, 121}, Options{}, `were called healthy|not all nodes are healthy`},
 	planted.FormerMembers:    {[]uint64{12, 100}, Options{}, `which does not hold at|which is no majority`},
 
-	planted.Overtaken:   {[]uint64{0, 1, 2, 3}, Options{}, `is overtaken`},
-	planted.EarlyExpiry: {[]uint64{0, 1, 2, 3}, Options{}, `the hold ends \S+ early`},
+	planted.Overtaken:   {atLevel3, Options{}, `is overtaken`},
+	planted.EarlyExpiry: {atLevel3, Options{}, `the hold ends \S+ early`},
 
 	planted.StuckTransfer: {[]uint64{2, 2, 0, 1}, Options{}, `stops writes for`},
 
-	planted.FormerMonth: {[]uint64{0, 1, 2, 3}, Options{}, `below the monthly limit|never made wrong and has state`},
-	planted.AnyTitle:    {[]uint64{1, 0, 2, 3}, Options{}, `which is no replacement`},
-	planted.FixedLimit:  {[]uint64{0, 1, 2, 3}, Options{}, `(exceeds|is below) the monthly limit`},
+	planted.FormerMonth: {atLevel3, Options{}, `below the monthly limit|never made wrong and has state`},
+	planted.AnyTitle:    {atLevel3, Options{}, `which is no replacement`},
+	planted.FixedLimit:  {atLevel3, Options{}, `(exceeds|is below) the monthly limit`},
 
-	planted.OversoldCategory: {[]uint64{0, 1, 2, 3}, Options{}, `seats taken of \d+ in|no seat is free for that party`},
-	planted.PartialOrder:     {[]uint64{0, 1, 2, 3}, Options{}, `is partly released`},
-	planted.BlockedLine:      {[]uint64{0, 1, 2, 3}, Options{}, `free seats while \d+ wait`},
-	planted.SmallestFirst:    {[]uint64{0, 1, 2, 3}, Options{}, `is overtaken`},
-	planted.SecondScan:       {[]uint64{0, 1, 2, 3}, Options{}, `is checked in twice`},
+	planted.OversoldCategory: {atLevel3, Options{}, `seats taken of \d+ in|no seat is free for that party`},
+	planted.PartialOrder:     {atLevel3, Options{}, `is partly released`},
+	planted.BlockedLine:      {atLevel3, Options{}, `free seats while \d+ wait`},
+	planted.SmallestFirst:    {atLevel3, Options{}, `is overtaken`},
+	planted.SecondScan:       {atLevel3, Options{}, `is checked in twice`},
 	planted.SilentTakeover: {
-		[]uint64{1, 0, 2, 3}, Options{}, `holds for \d+ seats|seats taken of|and may have|another state than the log`,
+		atLevel3, Options{}, `holds for \d+ seats|seats taken of|and may have|another state than the log`,
 	},
-	planted.ForgetfulExport: {[]uint64{0, 1, 2, 3}, Options{}, `is not the state there|another state than the log`},
+	planted.ForgetfulExport: {atLevel3, Options{}, `is not the state there|another state than the log`},
+}
+
+// TestPlantedSeedsAreAtLevel3 fails if other random choices have given these seeds a lower level. Their runs would
+// find nothing, and TestPlantedBugs would fail only now and then.
+func TestPlantedSeedsAreAtLevel3(t *testing.T) {
+	for _, seed := range atLevel3 {
+		s := simulation{options: Options{Seed: seed}}
+		if level := s.foundingLevel(); level < cluster.Level3 {
+			t.Errorf("seed %d founds its cluster at level %d", seed, level)
+		}
+	}
 }
 
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds
