@@ -246,16 +246,21 @@ func TestRejectedRowsCanBeImported(t *testing.T) {
 	}
 }
 
-func TestHintForAnUnknownHeadingSaysWhatToType(t *testing.T) {
-	const table = "eventID,Wo\nTORM040331,Hall"
-	const hint = `Wo has "Hall"; to read such a column, say what it holds: ` +
-		`give --column 'Wo=title' for titles, --column 'Wo=venue' for venues, and so on`
+func TestHintForAnUnknownHeadingOffersOnlyFreeMeanings(t *testing.T) {
+	const ignore = `give --column HEADING=MEANING; if it is not needed, --column 'Wo=ignore' ends this note`
 
-	_, notes, err := commandsOf([]byte(table), "file", "", ownOptions())
-	if err != nil || !slices.Contains(notes, hint) {
-		t.Errorf("got %q, %v", notes, err)
+	for table, example := range map[string]string{
+		"eventID,Wo\nTORM040331,Hall":                               `for example, --column 'Wo=title' reads it as the title`,
+		"eventID,title,Wo\nTORM040331,a,Hall":                       `for example, --column 'Wo=venue' reads it as the venue`,
+		"eventID,title,venue,description,Wo\nTORM040331,a,b,c,Hall": ignore,
+		"eventID,customerID,Wo\nTORM040331,TORC0001,Hall":           ignore,
+	} {
+		_, notes, err := commandsOf([]byte(table), "file", "", ownOptions())
+		hint := `Wo has "Hall"; to read such a column, say what it holds: ` + example
+		if err != nil || !slices.Contains(notes, hint) {
+			t.Errorf("%q: got %q, %v", table, notes, err)
+		}
 	}
 
-	expectRows(t, map[string]string{table: "seminar/TORM040331|Hall"}, "column=Wo=title")
-	expectRows(t, map[string]string{table: "seminar/TORM040331|Hall"}, "column=Wo=venue")
+	expectRows(t, map[string]string{"eventID,Wo\nTORM040331,Hall": "seminar/TORM040331|Hall"}, "column=Wo=title")
 }

@@ -214,9 +214,19 @@ func (r *Reading) noteIgnored(l *layout) {
 		}
 	case len(suggestions) == 0 && len(unread) > 0:
 		// The console hides this note, and knows it by the words "to read such a column".
-		r.note("%s; to read such a column, say what it holds: give %s for titles, %s for venues, and so on",
-			l.listValues(unread), l.flag(unread[0], colTitle, ""), l.flag(unread[0], colVenue, ""))
+		r.note("%s; to read such a column, say what it holds: %s", l.listValues(unread), l.exampleFor(unread[0]))
 	}
+}
+
+// exampleFor shows how an unread column is given a meaning. It never names one that another column has, because
+// following it would then overwrite that column's values.
+func (l *layout) exampleFor(index int) string {
+	for _, c := range []column{colTitle, colVenue, colDescription} {
+		if !l.has(c) && !l.hasBookings() {
+			return fmt.Sprintf("for example, %s reads it as the %s", l.flag(index, c, ""), c)
+		}
+	}
+	return fmt.Sprintf("give --column HEADING=MEANING; if it is not needed, %s ends this note", l.flag(index, colIgnored, ""))
 }
 
 // listValues shows the first value of the first few columns.
