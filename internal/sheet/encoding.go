@@ -47,7 +47,7 @@ func decode(file *io.SectionReader, start []byte) (text, error) {
 		return text{file, wide}, nil
 	}
 	if bytes.IndexByte(start, 0) >= 0 {
-		return text{}, errors.New("the file has zero bytes, so it is neither text nor a workbook; " + saveAs)
+		return text{}, errors.New("the file contains NUL characters, so it is neither text nor a workbook; " + saveAs)
 	}
 
 	narrow, err := narrowEncoding(io.NewSectionReader(file, 0, file.Size()))

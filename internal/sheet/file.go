@@ -12,6 +12,7 @@ import (
 	"iter"
 	"os"
 	"slices"
+	"strings"
 
 	"golang.org/x/text/encoding/charmap"
 
@@ -265,9 +266,9 @@ func (f *File) noteSheets(skipped []error) error {
 	if len(f.tables) > 1 {
 		var names []string
 		for _, t := range f.tables {
-			names = append(names, t.sheet)
+			names = append(names, Excerpt(t.sheet))
 		}
-		f.note("reading the sheets %q; --sheet chooses one", names)
+		f.note("reading the sheets %s; --sheet chooses one", strings.Join(names, ", "))
 	}
 	return nil
 }

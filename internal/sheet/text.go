@@ -60,8 +60,10 @@ func checkText(text string, row *field.Field) error {
 	if at := strings.IndexFunc(text, func(r rune) bool { return isForbiddenIn(row, r) }); at >= 0 {
 		forbidden, _ := utf8.DecodeRuneInString(text[at:])
 		before := []rune(text[:at])
-		cause := fmt.Sprintf("%s is text without control characters, but character %d is %U, after %q",
-			row.Name, len(before)+1, forbidden, string(before[max(0, len(before)-context):]))
+		cause := fmt.Sprintf("%s is text without control characters, but character %d is %U", row.Name, len(before)+1, forbidden)
+		if len(before) > 0 {
+			cause += fmt.Sprintf(", after %q", string(before[max(0, len(before)-context):]))
+		}
 		return &textError{"control character", cause}
 	}
 

@@ -179,7 +179,7 @@ seminar/TORM040331
 note: ignoring sheet "Sheet1": no header was found: row 1 has "Read me", and a row must name the columns, `+
 		`as in eventID, eventType, capacity
 note: ignoring sheet "Old": it is hidden, and is read only if --sheet names it
-note: reading the sheets ["Door" "Spring"]; --sheet chooses one`)
+note: reading the sheets "Door", "Spring"; --sheet chooses one`)
 
 	expect(t, "named", reading(b.bytes(), "old", testOptions()), "seminar/TORM040321")
 	expect(t, "unknown", reading(b.bytes(), "Autumn", testOptions()), `error: there is no sheet "Autumn"`)
