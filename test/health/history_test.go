@@ -185,9 +185,9 @@ func TestReplacedNodeVotesBeforeItHasTheHistory(t *testing.T) {
 		h.startWithSegments()
 		want := h.packed("n1")
 
-		// Only n2 has the segments, and it sends wrong ones.
+		// Only n2 has the first segment, and it sends wrong ones. n3 would serve its copy until it learns of its removal.
 		h.must(h.Node("n2").Inject(h.t.Context(), cluster.Fault{Kind: cluster.WrongResults}))
-		h.must(os.Remove(h.segments("n1")[0]))
+		h.must(errors.Join(os.Remove(h.segments("n1")[0]), os.Remove(h.segments("n3")[0])))
 		h.replace("n3")
 		h.awaitStates("healthy history_missing, healthy, healthy history_missing")
 		h.wantShown("n3", "history_missing", "history/0000000001-")
