@@ -163,7 +163,7 @@ meanwhile:
 at-any-speed:
 	CGO_ENABLED=1 $(GO) list -race -test -export $(PACKAGES) >/dev/null
 	$(MAKE) --no-print-directory lint lint-rest
-	cd test/compare; $(GO) test -vet=off -timeout 40m $(TESTFLAGS) -skip $(call NAMED,$(ETCD_TESTS)) .
+	cd test/compare; $(GO) test -vet=off -timeout 40m $(TESTFLAGS) -skip $(call NAMED,$(ETCD_TESTS)) . ./internal/rush
 	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) $(VIRTUAL_TIME)
 	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
 

@@ -38,3 +38,11 @@ func latencyText(milliseconds float64) string {
 	}
 	return grouped(milliseconds) + " ms"
 }
+
+// figureText returns a small number with one decimal, and any other as a whole number.
+func figureText(number float64) string {
+	if number < 100 && number != math.Trunc(number) {
+		return fmt.Sprintf("%.1f", number)
+	}
+	return grouped(number)
+}

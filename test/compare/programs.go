@@ -93,13 +93,16 @@ func nodeNames(nodes int) []string {
 	return names
 }
 
-// withDEMS runs a development cluster while use runs.
-func (p *programs) withDEMS(ctx context.Context, dataDir string, nodes int, use func(url string) error) (err error) {
+// withDEMS runs a development cluster while use runs. The flags are further ones of demsd dev.
+func (p *programs) withDEMS(
+	ctx context.Context, dataDir string, nodes int, use func(url string) error, flags ...string,
+) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	dev := exec.CommandContext(ctx, filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
 		"--data-dir", dataDir, "--nodes", strconv.Itoa(nodes), "--log-level", "warn")
+	dev.Args = append(dev.Args, flags...)
 	dev.Stderr, dev.SysProcAttr = p.stderr, child.EndedBy(syscall.SIGTERM)
 	dev.Cancel = func() error { return dev.Process.Signal(syscall.SIGTERM) }
 	dev.WaitDelay = 30 * time.Second

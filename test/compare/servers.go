@@ -49,15 +49,31 @@ func idleCost(ctx context.Context, dataDir string, duration time.Duration) (floa
 	return 100 * float64(after-before) / float64(duration), err
 }
 
-// processorTime returns the time that the servers of a development cluster have run. It needs
-// Linux.
-func processorTime(dataDir string) (sum time.Duration, err error) {
-	servers, _ := filepath.Glob(filepath.Join(dataDir, "*", "pid"))
-	for _, server := range servers {
-		pid, err := firstNumber(server)
+// processorTime returns the time that the servers of a development cluster have run.
+func processorTime(dataDir string) (time.Duration, error) {
+	servers, err := serverIDs(dataDir, "*")
+	if err != nil {
+		return 0, err
+	}
+	return runTime(servers)
+}
+
+// serverIDs returns the process IDs of those servers of a development cluster whose names match a pattern.
+func serverIDs(dataDir, pattern string) (pids []int, err error) {
+	files, _ := filepath.Glob(filepath.Join(dataDir, pattern, "pid"))
+	for _, file := range files {
+		pid, err := firstNumber(file)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
+		pids = append(pids, int(pid))
+	}
+	return pids, nil
+}
+
+// runTime returns the time that some processes have run. It needs Linux.
+func runTime(pids []int) (sum time.Duration, err error) {
+	for _, pid := range pids {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 		for _, thread := range threads {
 			nanoseconds, err := firstNumber(thread)
@@ -68,7 +84,7 @@ func processorTime(dataDir string) (sum time.Duration, err error) {
 		}
 	}
 	if sum == 0 {
-		return 0, fmt.Errorf("/proc has no processor time of the servers in %s; measure on Linux", dataDir)
+		return 0, fmt.Errorf("/proc has no processor time of the processes %v; measure on Linux", pids)
 	}
 	return sum, nil
 }

@@ -34,6 +34,10 @@ type settings struct {
 
 	orders bool
 
+	rush    bool
+	shapes  shapes
+	profile string
+
 	curves, plot bool
 	points       counts // of connections
 	roundTrip    time.Duration
@@ -46,6 +50,7 @@ type settings struct {
 
 func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	s := settings{points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000}}
+	s.shapes = shapes{{Clients: 64}, {Clients: 3000}, {Clients: 8000}, {Clients: 3000, Shop: true}}
 	flags := s.flags()
 	flags.SetOutput(stderr)
 	if err := flags.Parse(args); err != nil {
@@ -60,6 +65,9 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	if !given["duration"] && (s.curves || s.stored || s.orders || s.against != "") {
 		s.duration = shortDuration
 	}
+	if !given["duration"] && s.rush {
+		s.duration = rushDuration
+	}
 	if !given["kills"] && s.against != "" {
 		s.kills = 3
 	}
@@ -71,7 +79,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	case s.rounds != 0:
 	case s.stored && s.against != "":
 		s.rounds = 1
-	case s.orders || s.against != "":
+	case s.orders || s.rush || s.against != "":
 		s.rounds = 3
 	case s.curves:
 		s.rounds = 2
@@ -82,7 +90,8 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 func (s *settings) flags() *flag.FlagSet {
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.DurationVar(&s.duration, "duration", 10*time.Second,
-		"how long each scenario is measured; with -against, -curves, -orders and -stored the default is "+shortDuration.String())
+		"how long each scenario is measured; with -against, -curves, -orders and -stored the default is "+
+			shortDuration.String()+", with -rush "+rushDuration.String())
 	flags.IntVar(&s.connections, "connections", 64,
 		"clients, each with a connection of its own and one booking at a time")
 	flags.IntVar(&s.events, "events", 1000, "events of the first scenario; the second has one")
@@ -93,17 +102,21 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0,
 		"measure DEMS and etcd in turn, so often, and report medians and ratios; "+
-			"with -against or -orders 3, with -curves 2, with -stored -against 1")
+			"with -against, -orders or -rush 3, with -curves 2, with -stored -against 1")
 	flags.IntVar(&s.kills, "kills", 0,
 		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
 
 	flags.StringVar(&s.against, "against", "",
-		"a `commit`: -rounds, -kills and -stored compare the working tree with it, not with etcd")
+		"a `commit`: -rounds, -kills, -rush and -stored compare the working tree with it, not with etcd")
 	flags.StringVar(&s.againstBin, "against-bin", "",
 		"a `folder` with demsd and demsctl of that commit, to use instead of building them")
 	flags.Func("only", "the `parts` that -against measures, of "+strings.Join(parts, ",")+" (default all)", s.setOnly)
 
 	flags.BoolVar(&s.orders, "orders", false, "measure orders in DEMS and in PostgreSQL, in turns")
+
+	flags.BoolVar(&s.rush, "rush", false, "measure the rush of a sale, and audit its seats")
+	flags.Var(&s.shapes, "shapes", "the `numbers` of clients of -rush; those of shop3000 come through a shop")
+	flags.StringVar(&s.profile, "profile", "", "a `folder` for profiles of the servers during -rush; needs perf")
 
 	flags.BoolVar(&s.curves, "curves", false, "measure latency against throughput, write it to -data, and do -plot")
 	flags.BoolVar(&s.plot, "plot", false, "draw -data into an SVG file beside it, and print its table")
@@ -134,17 +147,21 @@ func (s *settings) measures(part string) bool { return s.only == nil || slices.C
 
 func (s *settings) validate() error {
 	modes := 0
-	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.stored || s.against != ""} {
+	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.rush, s.stored} {
 		if chosen {
 			modes++
 		}
 	}
 
+	takesNoCommit := s.curves || s.plot || s.orders
 	switch {
-	case modes > 1:
-		return errors.New("choose one of -against, -curves, -orders, -plot and -stored; only -stored and -against go together")
-	case s.only != nil && (s.against == "" || s.stored):
-		return errors.New("-only needs -against, without -stored")
+	case modes > 1, s.against != "" && takesNoCommit:
+		return errors.New("choose one of -against, -curves, -orders, -plot, -rush and -stored; " +
+			"-against also goes with -rush and -stored")
+	case s.only != nil && (s.against == "" || modes > 0):
+		return errors.New("-only needs -against, without -rush and -stored")
+	case s.profile != "" && !s.rush:
+		return errors.New("-profile needs -rush")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:
 		return errors.New("-duration, -connections and -events must be above zero")
 	case s.rounds < 0 || s.kills < 0 || s.snapshotRun < 0:

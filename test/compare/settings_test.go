@@ -18,6 +18,8 @@ func TestDefaultsOfModes(t *testing.T) {
 		"-curves":              {2 * time.Second, 2, 0},
 		"-stored":              {2 * time.Second, 0, 0},
 		"-orders":              {2 * time.Second, 3, 0},
+		"-rush":                {6 * time.Second, 3, 0},
+		"-rush -against abc":   {6 * time.Second, 3, 3},
 		"-stored -against abc": {2 * time.Second, 1, 3},
 		"-against abc":         {2 * time.Second, 3, 3},
 		"-against abc -duration 10s -rounds 1 -kills 0": {10 * time.Second, 1, 0},
@@ -40,6 +42,9 @@ func TestWrongSettings(t *testing.T) {
 	for args, want := range map[string]string{
 		"-curves -stored":           "choose one",
 		"-orders -against a":        "choose one",
+		"-rush -stored":             "choose one",
+		"-rush -shapes 64,shop":     `"shop" is not a number of clients`,
+		"-profile here":             "needs -rush",
 		"-only far":                 "needs -against",
 		"-against a -only far,near": `"near" is not one of idle,`,
 		"-against-bin old":          "needs -against",

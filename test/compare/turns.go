@@ -13,17 +13,24 @@ type figure string
 // figures are the measurements of one system in one round.
 type figures map[figure]float64
 
-// turn is one round: the figures of the working tree, and those of what it is compared with.
-type turn [2]figures
+// turn is one round: the figures of the working tree, and those of each system that it is compared with.
+type turn []figures
 
 // inTurns measures two systems in each round. They alternate in going first.
 func inTurns(rounds int, stderr io.Writer, measure func(side int, f figures) error) ([]turn, error) {
+	return allInTurns(2, rounds, stderr, measure)
+}
+
+// allInTurns is inTurns for any number of systems. Each round begins with the next one.
+func allInTurns(sides, rounds int, stderr io.Writer, measure func(side int, f figures) error) ([]turn, error) {
 	turns := make([]turn, rounds)
 	for round := range turns {
 		fmt.Fprintf(stderr, "round %d of %d\n", round+1, rounds)
 
-		turns[round] = turn{{}, {}}
-		for _, side := range []int{round % 2, 1 - round%2} {
+		turns[round] = make(turn, sides)
+		for i := range sides {
+			side := (round + i) % sides
+			turns[round][side] = figures{}
 			if err := measure(side, turns[round][side]); err != nil {
 				return nil, err
 			}
