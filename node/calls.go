@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/replica"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/node/internal/votes"
@@ -33,6 +34,7 @@ type (
 	}
 	readCalls interface {
 		cluster.FeedSource
+		replica.ResultsAwaiter
 		Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 		Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
 		Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)

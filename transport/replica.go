@@ -94,6 +94,16 @@ func (r *Replica) Results(ctx context.Context, session, batch uint64) (cluster.B
 	return resultsRPC.ask(ctx, r, batchID{session, batch})
 }
 
+var awaitResultsRPC = unary("await results", batchIDFields, batchReplyFields,
+	func(handler replica.Server, ctx context.Context, id batchID) (cluster.BatchReply, error) {
+		return handler.AwaitResults(ctx, id.session, id.number)
+	})
+
+// AwaitResults is Results for a batch that the node may not have applied yet.
+func (r *Replica) AwaitResults(ctx context.Context, session, batch uint64) (cluster.BatchReply, error) {
+	return awaitResultsRPC.ask(ctx, r, batchID{session, batch})
+}
+
 var statusRPC = unary("status", nothingFields, statusFields,
 	func(handler replica.Server, ctx context.Context, _ nothing) (cluster.NodeStatus, error) {
 		return handler.Status(ctx)

@@ -25,6 +25,13 @@ type Server interface {
 	cluster.SegmentServer
 	cluster.StateSaver
 	lineage.Peer
+	ResultsAwaiter
+}
+
+// ResultsAwaiter is a replica that can be asked for the results of a batch before it has applied the batch.
+type ResultsAwaiter interface {
+	// AwaitResults returns this node's results of a batch as soon as it has them. Only recent batches are found.
+	AwaitResults(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
 }
 
 // Full is a replica with every ability: the calls that a node answers, and the care of the connection to it.
@@ -66,6 +73,7 @@ func Complete(r cluster.Replica) Full {
 		SegmentServer:  ability[cluster.SegmentServer](r),
 		StateSaver:     ability[cluster.StateSaver](r),
 		Peer:           ability[lineage.Peer](r),
+		ResultsAwaiter: ability[ResultsAwaiter](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
 		roundTripper:   ability[roundTripper](r),
@@ -87,6 +95,7 @@ type completed struct {
 	cluster.SegmentServer
 	cluster.StateSaver
 	lineage.Peer
+	ResultsAwaiter
 	expecter
 	redialer
 	roundTripper
@@ -143,6 +152,10 @@ func (unable) Lineage(context.Context) (lineage.Report, error) {
 }
 
 func (unable) Resign(context.Context, uint64) error { return lack("does not compare histories") }
+
+func (unable) AwaitResults(context.Context, uint64, uint64) (cluster.BatchReply, error) {
+	return cluster.BatchReply{}, lack("does not wait for results")
+}
 
 func (unable) RoundTrip() (time.Duration, bool) { return 0, false }
 

@@ -135,3 +135,25 @@ func TestSlowNodesAreNotDistant(t *testing.T) {
 		}
 	})
 }
+
+// The leader's answer takes two round trips. The followers' votes take one and a half, and a read takes one.
+func TestDistantFrontEndTakesResultsFromFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startGauged(t)
+		c.Network.SetAll(faultnet.Link{Delay: 10 * time.Millisecond})
+		c.load(100*time.Millisecond, 3*time.Second)
+
+		get := dems.Command{Op: dems.GetEvent, By: managerOf(testEvent(0)), Event: testEvent(0)}
+		var reads []time.Duration
+		for range 21 {
+			reads = append(reads, request(t, c.core.Read, get))
+		}
+		slices.Sort(reads)
+		read := reads[len(reads)/2]
+
+		alone := c.load(100*time.Millisecond, 2*time.Second)
+		expectWithin(t, "median of lone writes", alone[len(alone)/2], read*16/10)
+		loaded := c.load(time.Millisecond, 500*time.Millisecond)
+		expectWithin(t, "median under load", loaded[len(loaded)/2], read*18/10)
+	})
+}

@@ -122,13 +122,15 @@ func (b *Batch) Judge(ballot quorum.Ballot) quorum.Judgment {
 	return judgment
 }
 
-// judgeOnce judges only the first ballot of an incarnation; any other is Unrelated.
+// judgeOnce judges only the first ballot of an incarnation, and results that come later and contradict their vote.
+// Any other is Unrelated.
 func (b *Batch) judgeOnce(ballot *quorum.Ballot) quorum.Judgment {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	voter := cluster.Incarnation{Node: ballot.Node, Number: ballot.Incarnation}
 	d := b.decision.Load()
-	if d == nil || slices.Contains(b.judged, voter) {
+	isRepeated := slices.Contains(b.judged, voter) && !ballot.Contradicted
+	if d == nil || isRepeated {
 		return quorum.Unrelated
 	}
 	judgment := d.Judge(ballot)

@@ -14,16 +14,14 @@ import (
 // answerWhole answers every request with the majority's results. A majority without results does
 // not know the session, so the batch was not executed.
 func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
-	if r.state == applied {
-		r.attempt.target.Leader.Learn(func(peer *quorum.Peer) { peer.Proven = true })
-	}
+	r.noteProven()
 	results, entry, err := cluster.DecodeExecuted(count.Winner.Bytes)
 	requests := r.requestsOf(entry, len(results))
 	r.judge(r.batch.decide(v, count, requests))
 	switch {
 	case err == nil && len(results) == 0:
 		r.session.lost()
-		r.requeue(r.mayBeApplied > 1 || r.mayBeApplied > 0 && r.state == proposed)
+		r.requeue(r.attempts() > 1)
 	case err != nil:
 		r.proposer.logger.Error("a majority gives results that cannot be read", "batch", r.batch.number, "error", err)
 		r.answerAll(dems.Indeterminate)
@@ -76,7 +74,7 @@ func decidedPrefix(commands []quorum.CommandResult) Replies {
 
 // answerStopped answers every request when the front end stops.
 func (r *batchRun) answerStopped() {
-	if r.mayBeApplied > 0 || r.state == proposed {
+	if r.attempts() > 0 {
 		r.answerAll(dems.Indeterminate)
 		return
 	}
@@ -101,7 +99,7 @@ func (r *batchRun) requestsOf(entry cluster.Digest, results int) []*request {
 // which it was proposed has changed it, or has ordered another batch first.
 func (r *batchRun) judgeChange(v *members.View, index uint64) {
 	r.proposer.logger.Error("another batch was executed than the one proposed", "batch", r.batch.number, "index", index)
-	if r.attempt == nil || r.mayBeApplied > 1 { // it may have been any of several nodes
+	if r.attempt == nil || r.attempts() > 1 { // it may have been any of several nodes
 		return
 	}
 	r.proposer.targets.fail(r.attempt.target)

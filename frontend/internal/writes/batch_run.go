@@ -80,9 +80,10 @@ type batchRun struct {
 	session  *session
 	proposer *Proposer
 	batch    *Batch
-	earlier  flight  // of the batch before, which is answered first
-	linger   *linger // nil unless the next batch waits for this one
+	earlier  flight // of the batch before, which is answered first
+	distance distance
 	ctx      context.Context
+	cancel   context.CancelFunc
 
 	state        runState
 	since        time.Time     // when the state began
@@ -97,20 +98,24 @@ type batchRun struct {
 	group        sync.WaitGroup
 }
 
-// runBatch proposes a batch until it is decided, and answers its requests. It ends the vote only after the
-// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
-func runBatch(ctx context.Context, s *session, b *Batch, earlier flight, l *linger) {
+// newBatchRun returns the run of a batch. The caller calls run, and then close.
+func newBatchRun(ctx context.Context, s *session, b *Batch, earlier flight, d distance) *batchRun {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &batchRun{
-		session: s, proposer: s.proposer, batch: b, earlier: earlier, linger: l, ctx: ctx,
+	return &batchRun{
+		session: s, proposer: s.proposer, batch: b, earlier: earlier, distance: d, ctx: ctx, cancel: cancel,
 		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: LeaderTimeout,
 	}
-	defer r.group.Wait()
-	defer cancel()
-	defer r.timer.Stop()
-	r.run()
 }
 
+// close ends the calls that are still under way.
+func (r *batchRun) close() {
+	r.timer.Stop()
+	r.cancel()
+	r.group.Wait()
+}
+
+// run proposes the batch until it is decided, and answers its requests. It ends the vote only after the
+// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
 func (r *batchRun) run() {
 	p, started := r.proposer, time.Now()
 	ticker := time.NewTicker(VoteTimeout)
@@ -156,12 +161,49 @@ func (r *batchRun) run() {
 	}
 }
 
+// hearOut waits for the answer to a proposal that the followers' results have overtaken. The answer is judged, and
+// shows how long the leader takes. A leader whose call was cancelled would also have to order a barrier.
+func (r *batchRun) hearOut(ctx context.Context) {
+	if decided, _ := r.batch.Decided(); decided == nil || r.state != proposed {
+		return
+	}
+
+	r.timer.Reset(LeaderTimeout)
+	for r.state == proposed {
+		select {
+		case ended := <-r.ended:
+			r.handle(ended)
+		case <-r.timer.C:
+			r.proposer.targets.fail(r.attempt.target)
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+	r.noteProven()
+}
+
+// noteProven records that the leader has answered a proposal which a majority has applied.
+func (r *batchRun) noteProven() {
+	if r.state == applied {
+		r.attempt.target.Leader.Learn(func(peer *quorum.Peer) { peer.Proven = true })
+	}
+}
+
+// attempts returns how many attempts may have been applied, or may be yet, with the one that is under way.
+func (r *batchRun) attempts() int {
+	if r.state == proposed {
+		return r.mayBeApplied + 1
+	}
+	return r.mayBeApplied
+}
+
 // noteMajority records how long the batch took to get its majority.
 func (r *batchRun) noteMajority(took time.Duration) {
 	r.proposer.metrics.Decided.Observe(took.Seconds())
 	r.session.window.decided(took)
-	if r.linger != nil {
-		r.linger.answering(len(r.batch.requests), r.proposer.queue.length(), took)
+	if r.distance == near { // the next batch waits for this one
+		r.session.linger.answering(len(r.batch.requests), r.proposer.queue.length(), took)
 	}
 }
 
@@ -199,6 +241,9 @@ func (r *batchRun) proposeIfDue(v *members.View) bool {
 		return false
 	}
 	r.propose(to, v.Term)
+	if r.distance == far {
+		r.askAhead(earlySource(v))
+	}
 	return true
 }
 
@@ -334,4 +379,19 @@ func (r *batchRun) ask(nodes []*members.Node) {
 			wait.For(r.ctx, askPause)
 		})
 	}
+}
+
+// askAhead has a node send its results as soon as it has applied the batch. If it does not, for example because it
+// is of an older version, those of the leader come a little later.
+func (r *batchRun) askAhead(n *members.Node) {
+	if n == nil {
+		return
+	}
+	r.group.Go(func() {
+		ctx, cancel := context.WithTimeout(r.ctx, askTimeout)
+		defer cancel()
+		if reply, err := n.Replica.AwaitResults(ctx, r.batch.session, r.batch.number); err == nil {
+			r.session.castReply(r.batch, n, &reply)
+		}
+	})
 }

@@ -24,7 +24,7 @@ const (
 //	near       far   no round trip has been shorter than FarRoundTrip for FarAfter
 //	far        near  one round trip is shorter
 //
-// It decides only how many batches are in flight. No guarantee depends on it.
+// It decides only how many batches are in flight, and who is asked for their results. No guarantee depends on it.
 type distance int
 
 const (
@@ -80,4 +80,29 @@ func roundTripOf(v *members.View) time.Duration {
 
 	slices.Sort(times)
 	return max(toLeader, times[v.Majority()-1])
+}
+
+// earlySource returns the follower whose results would be here before the leader's, or nil if none would be of use.
+//
+// Only of three voters do the followers apply a batch before the leader, and are a majority without it. Their votes
+// are here after one and a half round trips. The answer of a near leader takes one, and that of a far leader two.
+// Both followers have to vote, so the results of the nearer one suffice.
+func earlySource(v *members.View) *members.Node {
+	if len(v.Voters) != 3 {
+		return nil
+	}
+
+	var nearest *members.Node
+	var shortest time.Duration
+	for _, n := range v.Voters {
+		roundTrip, isKnown := n.Replica.RoundTrip()
+		switch {
+		case !isKnown:
+		case n == v.Leader && roundTrip < FarRoundTrip:
+			return nil
+		case n != v.Leader && (nearest == nil || roundTrip < shortest):
+			nearest, shortest = n, roundTrip
+		}
+	}
+	return nearest
 }

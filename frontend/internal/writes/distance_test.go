@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -68,5 +69,30 @@ func TestRoundTripOfAView(t *testing.T) {
 
 	if got := roundTripOf(new(members.View)); got != 0 {
 		t.Errorf("without voters: %v", got)
+	}
+}
+
+func TestEarlySource(t *testing.T) {
+	const none, far = -1, FarRoundTrip
+	for name, test := range map[string]struct {
+		voters []time.Duration // the first leads
+		want   int
+	}{
+		"a far leader":                {[]time.Duration{far, 2 * far, 1}, 2},
+		"a near leader":               {[]time.Duration{far - 1, far, far}, none},
+		"the leader is behind relays": {[]time.Duration{0, far, 2 * far}, 1},
+		"a follower is gone":          {[]time.Duration{far, 0, far}, 2},
+		"two voters":                  {[]time.Duration{far, far}, none},
+		"five voters":                 {[]time.Duration{far, far, far, far, far}, none},
+	} {
+		var view members.View
+		for _, roundTrip := range test.voters {
+			view.Voters = append(view.Voters, members.NewNode("", measured{roundTrip: roundTrip}))
+		}
+		view.Leader = view.Voters[0]
+
+		if got := slices.Index(view.Voters, earlySource(&view)); got != test.want {
+			t.Errorf("%s: voter %d, want %d", name, got, test.want)
+		}
 	}
 }

@@ -28,7 +28,8 @@ type session struct {
 	rangefinder rangefinder
 	window      window
 	linger      linger
-	lastSingle  time.Time // when a batch last had a request that was not a stream's
+	listeners   sync.WaitGroup // for votes, and for answers that come late
+	lastSingle  time.Time      // when a batch last had a request that was not a stream's
 
 	mu           sync.Mutex
 	batches      map[uint64]*Batch // in flight and decided lately, by number
@@ -51,8 +52,7 @@ func newSession(p *Proposer, id uint64, opened Target) *session {
 // run forms batches until ctx ends or the session is lost, and returns when all have been answered.
 func (s *session) run(ctx context.Context) {
 	listening, stopListening := context.WithCancel(ctx)
-	var listeners sync.WaitGroup
-	listeners.Go(func() { s.listen(listening) })
+	s.listeners.Go(func() { s.listen(listening) })
 
 	// Batches in flight outlast the loss of the session: each has to learn whether it was executed.
 	open, end := context.WithCancel(ctx)
@@ -60,18 +60,18 @@ func (s *session) run(ctx context.Context) {
 	s.end = end
 
 	for number := uint64(1); ; number++ {
-		depth := s.measure().depth()
-		s.window.awaitRoom(open, depth)
+		found := s.measure()
+		s.window.awaitRoom(open, found.depth())
 		requests := s.collect(open)
 		if requests == nil {
 			break
 		}
-		s.launch(ctx, s.begin(number, requests), depth)
+		s.launch(ctx, listening, s.begin(number, requests), found)
 	}
 
 	s.window.newest().await()
 	stopListening()
-	listeners.Wait()
+	s.listeners.Wait()
 }
 
 // measure returns the distance of the nodes. No round trip is longer than a whole batch.
@@ -101,22 +101,28 @@ func (s *session) begin(number uint64, requests []*request) *Batch {
 	return b
 }
 
-// launch has a batch proposed and answered. At depth 1 the window is empty and the next batch has to wait anyway,
-// so the caller's goroutine does it.
-func (s *session) launch(ctx context.Context, b *Batch, depth int) {
-	if depth == 1 {
-		runBatch(ctx, s, b, nil, &s.linger)
+// launch has a batch proposed and answered. With near nodes the window is empty and the next batch has to wait anyway,
+// so the caller's goroutine does it. With far ones the leader's answer may come late, until listening ends.
+func (s *session) launch(ctx, listening context.Context, b *Batch, d distance) {
+	if d == near {
+		r := newBatchRun(ctx, s, b, nil, d)
+		r.run()
+		r.close()
 		s.finish(b)
 		return
 	}
 
 	own, earlier := s.window.add()
-	go func() {
-		defer close(own)
-		runBatch(ctx, s, b, earlier, nil)
+	s.listeners.Go(func() {
+		r := newBatchRun(ctx, s, b, earlier, d)
+		defer r.close()
+
+		r.run()
 		earlier.await() // a batch that nobody waits for ends out of turn
 		s.finish(b)
-	}()
+		close(own)
+		r.hearOut(listening)
+	})
 }
 
 // lost ends the session, because a majority of the nodes does not know it. The relay may have

@@ -44,6 +44,7 @@ type Guarded interface {
 	cluster.FeedSource
 	cluster.SegmentServer
 	cluster.StateSaver
+	replica.ResultsAwaiter
 	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 	Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error
 	Results(ctx context.Context, session, batch uint64) (cluster.BatchReply, error)
@@ -128,6 +129,14 @@ func (g *Gate) Results(ctx context.Context, session, number uint64) (cluster.Bat
 		return cluster.BatchReply{}, err
 	}
 	return g.Node.Results(ctx, session, number)
+}
+
+// AwaitResults implements replica.ResultsAwaiter.
+func (g *Gate) AwaitResults(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
+	if err := g.Proposals.checkSession(ctx, session); err != nil {
+		return cluster.BatchReply{}, err
+	}
+	return g.Node.AwaitResults(ctx, session, number)
 }
 
 // Votes implements cluster.Replica. When the node becomes mute, open streams send nothing until

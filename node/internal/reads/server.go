@@ -199,6 +199,15 @@ func (s *Server) Results(_ context.Context, session, number uint64) (cluster.Bat
 	return reply, nil
 }
 
+// AwaitResults implements replica.ResultsAwaiter.
+func (s *Server) AwaitResults(ctx context.Context, session, number uint64) (cluster.BatchReply, error) {
+	b, err := s.Recent.Await(ctx, s.Phase.Ended, session, number)
+	if err != nil {
+		return cluster.BatchReply{}, err
+	}
+	return cluster.BatchReply{Vote: b.Vote, Results: b.Results}, s.Phase.Gone()
+}
+
 func (s *Server) StateAt(_ context.Context, index uint64) (cluster.Digest, error) {
 	digest, known := s.Past.At(index)
 	if err := s.Phase.Gone(); err != nil { // perhaps while it was being looked up

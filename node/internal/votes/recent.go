@@ -23,6 +23,8 @@ const (
 	keptResults = 256
 	// maxReaders is how many servers read votes at once. The node refuses more.
 	maxReaders = 256
+	// maxWaiters is how many calls wait for results at once. The node refuses more.
+	maxWaiters = maxReaders * cluster.MaxStoredBatches
 	// gatherTime is how long votes are gathered for replica managers. No client waits for those.
 	gatherTime = 50 * time.Millisecond
 	// hurryTime is how long no votes are gathered after a sign that a node may be wrong.
@@ -39,7 +41,7 @@ type Ballot struct {
 
 // Recent holds the recent ballots.
 type Recent struct {
-	readers slots.Slots // one token for each
+	readers, waiters slots.Slots // one token for each
 
 	mu      sync.Mutex
 	ballots []Ballot
@@ -54,7 +56,8 @@ type Recent struct {
 // NewRecent returns recent votes without a ballot.
 func NewRecent() *Recent {
 	return &Recent{
-		changed: make(chan struct{}), hurries: wait.NewSignal(), readers: slots.New(maxReaders),
+		changed: make(chan struct{}), hurries: wait.NewSignal(),
+		readers: slots.New(maxReaders), waiters: slots.New(maxWaiters),
 	}
 }
 
@@ -113,12 +116,45 @@ func (r *Recent) Publish(ballots []Ballot) {
 func (r *Recent) Find(session, number uint64) (Ballot, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := len(r.ballots) - 1; i >= r.bare; i-- {
+	return r.findLocked(session, number, r.bare)
+}
+
+// findLocked searches the ballots from a position on.
+func (r *Recent) findLocked(session, number uint64, from int) (Ballot, bool) {
+	for i := len(r.ballots) - 1; i >= from; i-- {
 		if vote := &r.ballots[i].Vote; vote.Session == session && vote.Batch == number {
 			return r.ballots[i], true
 		}
 	}
 	return Ballot{}, false
+}
+
+// Await returns the ballot on a batch as soon as it is among the newest keptResults. It fails when ctx ends or the
+// node stops.
+func (r *Recent) Await(ctx context.Context, stopped <-chan struct{}, session, number uint64) (Ballot, error) {
+	release, err := r.waiters.Take()
+	if err != nil {
+		return Ballot{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	defer release()
+
+	for {
+		r.mu.Lock()
+		ballot, found := r.findLocked(session, number, max(0, len(r.ballots)-keptResults))
+		changed := r.changed
+		r.mu.Unlock()
+		if found {
+			return ballot, nil
+		}
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return Ballot{}, cluster.NewReplicaError(cluster.NotReady, ctx.Err())
+		case <-stopped:
+			return Ballot{}, cluster.NewReplicaError(cluster.NotReady, cluster.ErrStopping)
+		}
+	}
 }
 
 // Size returns the bytes of the results that are kept.

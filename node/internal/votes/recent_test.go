@@ -211,3 +211,26 @@ func TestVotesForManagersAreGathered(t *testing.T) {
 		expect(1, gatherTime)
 	})
 }
+
+func TestAwaitedResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, stopped := NewRecent(), make(chan struct{})
+		time.AfterFunc(time.Second, func() { r.Publish(ballots(2, 7, 7, 1)) })
+		time.AfterFunc(2*time.Second, func() { r.Publish(ballots(1, 6, 8, 3)) })
+		for range 2 { // before it is published, and afterwards
+			if b, err := r.Await(t.Context(), stopped, 1, 7); err != nil || b.Vote.Batch != 7 || len(b.Results) != 3 {
+				t.Errorf("got %+v, %v", b, err)
+			}
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := r.Await(ctx, stopped, 1, 9); cluster.KindOf(err) != cluster.NotReady {
+			t.Errorf("a batch that never comes: %v", err)
+		}
+		close(stopped)
+		if _, err := r.Await(t.Context(), stopped, 1, 9); cluster.KindOf(err) != cluster.NotReady {
+			t.Errorf("a node that stops: %v", err)
+		}
+	})
+}

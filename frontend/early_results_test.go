@@ -1,0 +1,107 @@
+package frontend
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/writes"
+)
+
+// leaderLag is how much later than all votes the answer of the leader comes.
+const leaderLag = 5 * farTrip
+
+// awaiting is a replica that can wait for results, and whose answers to proposals are late.
+type awaiting struct {
+	cluster.Replica
+	roundTrip time.Duration
+	calls     *awaitCalls
+}
+
+type awaitCalls struct{ awaited, cancelled atomic.Int64 }
+
+func (r awaiting) RoundTrip() (time.Duration, bool) { return r.roundTrip, true }
+
+func (r awaiting) Propose(ctx context.Context, entry []byte) (batchReply, error) {
+	reply, err := r.Replica.Propose(ctx, entry)
+	time.Sleep(leaderLag)
+	if ctx.Err() != nil {
+		r.calls.cancelled.Add(1)
+	}
+	return reply, err
+}
+
+func (r awaiting) AwaitResults(ctx context.Context, session, batch uint64) (batchReply, error) {
+	r.calls.awaited.Add(1)
+	for {
+		reply, err := r.Results(ctx, session, batch)
+		if cluster.KindOf(err) != cluster.NotReady || err == nil {
+			return reply, err
+		}
+	}
+}
+
+// withLateLeader runs body with a front end whose connections report a round trip. It would ask n2 ahead.
+func withLateLeader(t *testing.T, roundTrip time.Duration, body func(h *harness, calls *awaitCalls)) {
+	synctest.Test(t, func(t *testing.T) {
+		h, calls := &harness{t: t, w: newFakeCluster(t, 3)}, new(awaitCalls)
+		defer h.stop()
+		h.w.delay = func() time.Duration { return farTrip / 2 }
+		h.core = h.start("fe1", func(config *Config) {
+			dial := config.Dial
+			config.Dial = func(address string) cluster.Replica { return awaiting{dial(address), roundTrip, calls} }
+		})
+		h.awaitReady(h.core)
+
+		for range 2 {
+			h.must(addEvent(1, 100), time.Second)
+			time.Sleep(writes.FarAfter)
+		}
+		body(h, calls)
+	})
+}
+
+func TestResultsOfAFollowerOvertakeTheLeader(t *testing.T) {
+	withLateLeader(t, farTrip, func(h *harness, calls *awaitCalls) {
+		calls.cancelled.Store(0) // the first batch was one of near nodes
+		h.must(book(1, 1), 3*farTrip)
+		time.Sleep(time.Second)
+		equal(t, int64(0), calls.cancelled.Load())
+		equal(t, 0, len(h.reports()))
+	})
+}
+
+func TestNearFollowersAreNotAskedAhead(t *testing.T) {
+	withLateLeader(t, writes.FarRoundTrip-1, func(h *harness, calls *awaitCalls) {
+		h.must(book(1, 1), time.Second)
+		equal(t, int64(0), calls.awaited.Load())
+	})
+}
+
+func TestWrongEarlyResultsReachNoClient(t *testing.T) {
+	otherResults := lies{results: func(_ int, result *dems.Result) { *result = dems.Result{Code: dems.EventFull} }}
+	otherBytes := lies{bytes: func(reply *cluster.BatchReply) {
+		reply.Results = cluster.AppendResults(nil, []dems.Result{{Code: dems.EventFull}})
+	}}
+
+	for _, wrong := range []lies{otherResults, otherBytes} {
+		for node := 1; node <= 2; node++ {
+			withLateLeader(t, farTrip, func(h *harness, _ *awaitCalls) {
+				h.w.setLies(h.node(node), wrong)
+				equal(t, dems.Booked, h.must(book(1, 1), time.Second).Result.Outcome)
+				time.Sleep(time.Second)
+
+				var strikes []string
+				for _, report := range h.reports() {
+					strikes = append(strikes, fmt.Sprint(report.Node, " ", report.Strikes))
+				}
+				equal(t, []string{fmt.Sprintf("n%d 1", node)}, strikes)
+			})
+		}
+	}
+}
