@@ -36,8 +36,11 @@ type exchange struct {
 	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
 }
 
-// read reads and checks the body and the query.
+// read reads and checks the conditions, the body and the query.
 func (x *exchange) read() (err error) {
+	if err := x.checkConditions(); err != nil {
+		return err
+	}
 	if err := x.readBody(); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"net/http"
 	"reflect"
 	"strings"
 
@@ -111,6 +112,37 @@ func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 var preconditionHeaders = map[dems.Parameter]string{
 	dems.ParamIfMatch:     "If-Match",
 	dems.ParamIfNoneMatch: "If-None-Match",
+}
+
+// writeConditions are the headers that make a write conditional. HTTP defines If-Modified-Since and If-Range only
+// for reads. If is WebDAV's.
+var writeConditions = [...]string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If"}
+
+// checkConditions refuses a write with a condition that its route cannot judge. Carrying it out would overwrite
+// what the client wants to protect.
+func (x *exchange) checkConditions() error {
+	if x.route.method == http.MethodGet {
+		return nil
+	}
+
+	for _, name := range writeConditions {
+		if x.request.Header[name] != nil && !x.route.judges(name) {
+			return api.Malformed("This request cannot be made conditional with %s, so nothing was done. "+
+				"Only PUT and DELETE of an event take If-Match and If-None-Match; their lines in a batch take "+
+				"ifMatch and ifNoneMatch.", name)
+		}
+	}
+	return nil
+}
+
+// judges reports whether a conditional header is a parameter of the route.
+func (r *route) judges(header string) bool {
+	for p := range r.op.Places().Header.All() {
+		if preconditionHeaders[p] == header {
+			return true
+		}
+	}
+	return false
 }
 
 // precondition returns the value of a conditional header. An empty one, as from a variable that is not

@@ -3,6 +3,7 @@ package rest
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"dems"
@@ -24,6 +25,32 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 			t.Errorf("%s %s arrives as %+v, want %+v", c.method, c.target, got, want)
 		}
 	}
+}
+
+// TestNoWriteIgnoresACondition sends every condition to every route that does not list it in openapi.json.
+func TestNoWriteIgnoresACondition(t *testing.T) {
+	conditions := map[string][]string{
+		"If-Match": {`"7"`, "*", ""}, "If-None-Match": {"*", `"7"`, ""},
+		"If-Unmodified-Since": {"Sat, 29 Oct 1994 19:43:31 GMT"}, "If": {`(["7"])`},
+	}
+
+	h := newRESTTest(new(restFake))
+	walk(t, func(name string, r *route, operation object) {
+		listed, _ := operation["parameters"].([]any)
+		for header, values := range conditions {
+			if slices.ContainsFunc(listed, func(parameter any) bool { return dig(parameter, "name") == header }) {
+				continue
+			}
+
+			for _, value := range values {
+				response, body := send(t, h, validCalls[name].with(func(c *call) { c.headers = []string{header, value} }))
+				refused := response.StatusCode == 400 && strings.Contains(body, "conditional with "+header+",")
+				if refused == (r.method == "GET") {
+					t.Errorf("%s with %s: %s: %d %.200s", name, header, value, response.StatusCode, body)
+				}
+			}
+		}
+	})
 }
 
 func TestOpenAPIRequiresWhatIsNotOptional(t *testing.T) {

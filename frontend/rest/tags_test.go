@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/test/draw"
 	"dems/test/fakecluster"
 )
 
@@ -124,5 +125,43 @@ func TestBatchLineTakesARewrittenTag(t *testing.T) {
 	newTaggedEvent(t).frontEnd.ServeHTTP(answer, request)
 	if !strings.Contains(answer.Body.String(), `"status":200`) {
 		t.Error(answer.Body)
+	}
+}
+
+// TestFalseConditionStopsEveryOperation has the real rules of each level behind it, and sends single requests and lines.
+func TestFalseConditionStopsEveryOperation(t *testing.T) {
+	for level := 1; level <= 3; level++ {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			s := newSite(t, level)
+			s.expect(201, "PUT "+show, `{"capacity":9}`)
+
+			// Only events have revisions, from level 2 on.
+			status := map[int]int{1: 409, 2: 412, 3: 412}[level]
+			for header, value := range map[string]string{"If-Match": `"99"`, "If-None-Match": "*"} {
+				s.with(header, value).expect(status, "PUT "+show, `{"capacity":1}`)
+				s.with(header, value).expect(status, "DELETE "+show, "")
+				s.with(header, value).expect(400, "PUT "+annOrder, `{"items":[`+showItem+`]}`, header)
+				s.with(header, value).expect(400, "DELETE "+annOrder, "", header)
+			}
+
+			for _, op := range dems.Ops() {
+				for _, condition := range []string{`"ifMatch":99`, `"ifNoneMatch":"*"`, `"ifUnmodifiedSince":"1994"`} {
+					line, want := fmt.Sprintf(`{"op":%q,%s`, op, condition), 400
+					if op.Places().Header != 0 && !strings.Contains(condition, "Since") {
+						line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, status
+						line += map[dems.Op]string{dems.AddEvent: `,"capacity":1`}[op]
+					} else {
+						example := draw.Example(t, op)
+						line += string(example.AppendMembers(nil, op.Parameters()&^dems.PreconditionParameters))
+					}
+
+					answer := s.expectBatch(fmt.Sprint(want), line+"}")
+					if want == 400 && !strings.Contains(answer, "does not take") {
+						t.Errorf("%s: %s", line, answer)
+					}
+				}
+			}
+			s.expect(200, "GET /v1/events/seminar", "", `"capacity":9`)
+		})
 	}
 }
