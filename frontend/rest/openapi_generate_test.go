@@ -50,7 +50,7 @@ func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
 		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
-		AnyToken: r.path == identityPath, User: r.may == people || r.file,
+		AnyToken: r.path == identityPath, Public: r.public, User: r.may == people || r.file,
 	}
 	if r.may == everybody {
 		return described

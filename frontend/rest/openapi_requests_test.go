@@ -70,8 +70,8 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 			var read bool
 			if p.place == "header" {
 				c.target, c.headers = c.target+requiredQuery(name), []string{p.name, wrong}
-				response, _ := send(t, h, c)
-				read = response.StatusCode == http.StatusBadRequest
+				response, body := send(t, h, c)
+				read = response.StatusCode == http.StatusBadRequest && !strings.Contains(body, "cannot be made conditional")
 			} else {
 				c.target += "?" + p.name + "=" + url.QueryEscape(wrong)
 				_, body := send(t, h, c)
@@ -111,7 +111,7 @@ func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 
 // TestOpenAPISecurityIsEnforced sends each request with a token of every role, and with none.
 func TestOpenAPISecurityIsEnforced(t *testing.T) {
-	withoutTokens, h := newRESTTest(new(restFake)), newRESTTest(new(restFake), withTokens)
+	withoutTokens, h := newRESTTest(new(restFake)), newRESTTest(new(restFake), withTokens, withPublicEvents)
 	walk(t, func(name string, r *route, operation object) {
 		security, _ := json.Marshal(operation["security"])
 		open := string(security) == "[]" || strings.Contains(string(security), "{}")
@@ -135,6 +135,28 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 				t.Errorf("%s with %s: %d, but security is %s", name, token, response.StatusCode, security)
 			}
 		}
+	})
+}
+
+// TestOpenAPILetsClientsLeaveOutWhatNullClears looks at every body, also those that the source describes.
+func TestOpenAPILetsClientsLeaveOutWhatNullClears(t *testing.T) {
+	var visit func(at string, schema any)
+	visit = func(at string, schema any) {
+		properties, _ := dig(schema, "properties").(object)
+		required, _ := dig(schema, "required").([]any)
+
+		for name, property := range properties {
+			isOptional := !slices.Contains(required, any(name))
+			if isOptional && hasType(dig(property, "type"), "null") && dig(property, "x-omitempty") != true {
+				t.Errorf("%s.%s lacks x-omitempty, so generated clients send null if it is not set", at, name)
+			}
+			visit(at+"."+name, property)
+			visit(at+"."+name, dig(property, "items"))
+		}
+	}
+
+	walk(t, func(name string, _ *route, operation object) {
+		visit(name, dig(operation, "requestBody", "content", jsonType, "schema"))
 	})
 }
 

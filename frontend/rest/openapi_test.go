@@ -65,7 +65,7 @@ func violations(schema, value any, at string) (found []string) {
 	text, isText := value.(string)
 	for keyword, rule := range rules {
 		switch keyword {
-		case "description", "examples", "default", "format":
+		case "description", "examples", "default", "format", "x-omitempty":
 		case "type":
 			got := typeOf(value)
 			if !hasType(rule, got) && (got != "integer" || rule != "number") {

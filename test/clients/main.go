@@ -30,14 +30,24 @@ func main() {
 	if err := editWithOgen(ctx, os.Args[1]); err != nil {
 		log.Fatal("ogen: ", err)
 	}
+	if err := changeOneField(ctx, os.Args[1]); err != nil {
+		log.Fatal(err)
+	}
+	if err := browseAsStranger(ctx, os.Args[1]); err != nil {
+		log.Fatal("ogen: ", err)
+	}
+}
+
+// newOAPI returns the client of oapi-codegen for a user.
+func newOAPI(url, user string) (*oapi.ClientWithResponses, error) {
+	return oapi.NewClientWithResponses(url, oapi.WithRequestEditorFn(func(_ context.Context, request *http.Request) error {
+		request.Header.Set("Dems-User", user)
+		return nil
+	}))
 }
 
 func bookWithOAPI(ctx context.Context, url string) error {
-	customer := func(_ context.Context, request *http.Request) error {
-		request.Header.Set("Dems-User", "MTLC0001")
-		return nil
-	}
-	client, err := oapi.NewClientWithResponses(url, oapi.WithRequestEditorFn(customer))
+	client, err := newOAPI(url, "MTLC0001")
 	if err != nil {
 		return err
 	}
@@ -107,4 +117,18 @@ func editWithOgen(ctx context.Context, url string) error {
 		fmt.Printf("%q in %q\n", updated.Response.Event.Title.Value, updated.Response.Event.Venue.Value)
 	}
 	return nil
+}
+
+// browseAsStranger has no credentials. The client of ogen sends nothing unless the document allows that.
+func browseAsStranger(ctx context.Context, url string) error {
+	client, err := ogen.NewClient(url, customer(""))
+	if err != nil {
+		return err
+	}
+
+	if _, err := client.BrowseEvents(ctx, ogen.BrowseEventsParams{}); err != nil {
+		return err
+	}
+	_, err = client.GetTypes(ctx)
+	return err
 }

@@ -16,7 +16,8 @@ import (
 )
 
 // TestGeneratedClients generates clients from openapi.json with oapi-codegen and ogen, compiles
-// them, and books a seat with each. One also edits an event. It needs the modules of test/clients.
+// them, and books a seat with each. A change of one field of an event must change no other.
+// It needs the modules of test/clients.
 func TestGeneratedClients(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../clients")); err != nil {
@@ -54,7 +55,8 @@ func TestGeneratedClients(t *testing.T) {
 			t.Fatalf("go %s: %v\n%.4000s", command, err, output)
 		}
 		want := "booked TORM100519 MTLC0001\nbooked TORM100519 OTWC0002\n" +
-			`"Night Sky" in "Hall 2"` + "\n" + `"Night Sky" in ""` + "\n"
+			`"Night Sky" in "Hall 2"` + "\n" + `"Night Sky" in ""` + "\n" +
+			"\ncapacity=10 \ntitle=Macbeth \ncapacity=11 \nvenue=<nil> \ncloses=<nil> \npaid=<nil> \n"
 		if strings.HasPrefix(command, "run") && output != want {
 			t.Errorf("%q, want %q", output, want)
 		}

@@ -28,6 +28,7 @@ type Route struct {
 
 	Roles    []string // whose tokens it accepts
 	AnyToken bool     // it accepts every token, and none
+	Public   bool     // a front end can be set to serve it without a token
 	User     bool     // without authentication, it needs the header with the user ID
 }
 

@@ -90,8 +90,11 @@ func (g *generator) pathItem(r *Route, texts *routeTexts) object {
 // security returns the credentials of which a request needs one.
 func security(r *Route) []any {
 	either := []any{}
+	if r.AnyToken || r.Public {
+		either = append(either, object{})
+	}
 	if r.AnyToken {
-		either = append(either, object{}, object{{"Token", []any{}}})
+		either = append(either, object{{"Token", []any{}}})
 	}
 	for _, role := range r.Roles {
 		either = append(either, object{{"Token", []any{role}}})

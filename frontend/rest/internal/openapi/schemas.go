@@ -70,10 +70,15 @@ func (g *generator) addBody(r *Route, name string) {
 	var properties object
 	required := []any{}
 	for p := range r.Op.Places().Body.All() {
-		properties = properties.with(p.String(), g.requestValue(r, p.String()))
-		if !r.Op.Describe().Optional.Has(p) {
+		value := g.requestValue(r, p.String())
+		switch {
+		case !r.Op.Describe().Optional.Has(p):
 			required = append(required, p.String())
+		case field.Of(p) != nil:
+			// Null clears the field. Without this, oapi-codegen sends null for each field that is not set.
+			value = value.with("x-omitempty", true)
 		}
+		properties = properties.with(p.String(), value)
 	}
 	schema := object{{"properties", properties}, {"required", required}, {"additionalProperties", false}}
 
