@@ -288,6 +288,7 @@ func testPageCalendarFile(t *testing.T, p *consoleProxy) {
 	}
 	for name, want := range map[ics.ComponentProperty]string{
 		ics.ComponentPropertyUniqueId: "seminar-TORM200533-TORC0001@dems",
+		ics.ComponentPropertySequence: "2", // the event's revision
 		ics.ComponentPropertySummary:  title,
 		ics.ComponentPropertyLocation: "Hall 1, East",
 		ics.ComponentPropertyDtStart:  "20330520T220000",

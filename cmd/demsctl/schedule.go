@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/internal/calendar"
+	"dems/internal/wait"
 )
 
 func (p *program) scheduleCommand() *cobra.Command {
@@ -49,6 +51,7 @@ func (p *program) printCalendar(command *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	pagesCatchUp := time.Now().Add(maxPageAge)
 
 	registry, err := api.Registry(command.Context())
 	if err != nil {
@@ -64,8 +67,11 @@ func (p *program) printCalendar(command *cobra.Command) error {
 			continue
 		}
 
-		zone := catalogue.Zone(event.ID.City)
-		entries = append(entries, calendar.Entry{Event: event, Caption: booking.Caption, Zone: zone})
+		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)}
+		if entry.Revision, err = revisionOf(command.Context(), api, &entry, pagesCatchUp); err != nil {
+			return err
+		}
+		entries = append(entries, entry)
 	}
 
 	var text strings.Builder
@@ -73,6 +79,60 @@ func (p *program) printCalendar(command *cobra.Command) error {
 		return err
 	}
 	return p.print(text.String())
+}
+
+// maxPageAge is how far pages of events can be behind a schedule, with a margin.
+const maxPageAge = 2 * time.Second
+
+// revisionOf returns the revision at which a booked event has the caption that the schedule shows. Only pages of
+// events show revisions to customers, so it waits for them to catch up. If the event has changed again meanwhile, it
+// returns 0, and any later file replaces the entry.
+func revisionOf(ctx context.Context, api *client.Client, entry *calendar.Entry, pagesCatchUp time.Time) (uint64, error) {
+	for {
+		isLast := time.Now().After(pagesCatchUp)
+		event, err := browseEvent(ctx, api, entry.Event)
+		switch {
+		case err != nil:
+			return 0, err
+		case event != nil && hasCaption(event, entry.Caption):
+			return event.Revision, nil
+		case isLast:
+			return 0, nil
+		case !wait.For(ctx, maxPageAge/10):
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// hasCaption reports whether an event of a page has a caption. Only own IDs have their date in it.
+func hasCaption(event *dems.EventBody, caption dems.Caption) bool {
+	shown := event.Details.Caption()
+	if event.ID.IsOwn() {
+		shown.Date = event.Date
+	}
+	return shown == caption
+}
+
+// browseEvent returns an event as pages show it, or nil. It finds a short ID by its day, which every level can.
+func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*dems.EventBody, error) {
+	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, From: key.ID.Date, Until: key.ID.Date}
+	if key.ID.IsOwn() {
+		browse.ID = key.ID
+	}
+
+	for {
+		page, err := api.Browse(ctx, browse)
+		if err != nil {
+			return nil, err
+		}
+
+		if at := slices.IndexFunc(page.Events, func(event dems.EventBody) bool { return event.Key() == key }); at >= 0 {
+			return &page.Events[at], nil
+		}
+		if browse.After = page.Next; browse.After == (dems.EventKey{}) {
+			return nil, nil
+		}
+	}
 }
 
 // writeSchedule prints a customer's bookings, then the holds, then the waits.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -22,14 +23,16 @@ const localTime = "20060102T150405"
 type Entry struct {
 	Event dems.EventKey
 	dems.Caption
-	Zone string // of its city, as in America/Toronto
+	Zone     string // of its city, as in America/Toronto
+	Revision uint64 // of the event with this caption
 }
 
 // Write writes a calendar with the entries of a customer, made at the time now.
 //
 // An entry's UID depends only on event and customer, so a calendar program that reads a later file
-// updates the entry, even if its date has changed. Times are those of the clock at the venue, with the
-// zone if there is one. An event without a start fills its days.
+// updates the entry, even if its date has changed. Its SEQUENCE is the event's revision, which tells the
+// program which file is later. Times are those of the clock at the venue, with the zone if there is one.
+// An event without a start fills its days.
 func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) error {
 	var events []*ics.VEvent
 	zones := map[string]span{}
@@ -49,6 +52,11 @@ func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) er
 		}
 	}
 
+	// A calendar needs a component (RFC 5545, 3.6). A zone is one that shows nothing.
+	if len(events) == 0 {
+		zones["UTC"] = span{now, now}
+	}
+
 	calendar := ics.NewCalendar()
 	calendar.SetProductId("-//DEMS//Schedule//EN")
 	for _, name := range slices.Sorted(maps.Keys(zones)) {
@@ -66,6 +74,7 @@ func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) er
 func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
 	event := ics.NewEvent(fmt.Sprintf("%s-%s-%s@dems", entry.Event.TypeString(), entry.Event.ID, customer))
 	event.SetDtStampTime(now)
+	event.SetSequence(int(min(entry.Revision, math.MaxInt32))) // the format's integers have 32 bits
 	event.SetSummary(cmp.Or(entry.Title, entry.Event.String()))
 
 	subject := entry.Event.String()

@@ -63,6 +63,7 @@ END:VTIMEZONE
 BEGIN:VEVENT
 UID:play-TOR:hamlet-MTLC0001@dems
 DTSTAMP:20310102T030405Z
+SEQUENCE:0
 SUMMARY:play/TOR:hamlet
 DESCRIPTION:play/TOR:hamlet\, booked for MTLC0001.
 DTSTART;TZID=America/Toronto:20310308T220000
@@ -82,7 +83,7 @@ func TestZoneHasEveryChangeOfTheClocks(t *testing.T) {
 }
 
 func TestCalendarHasOneEntryForABooking(t *testing.T) {
-	got := written(t, Entry{Caption: dems.Caption{
+	got := written(t, Entry{Revision: 7, Caption: dems.Caption{
 		Title: `Café "Zoë"; 東京`, Venue: `Hall 1, a\b`, StartTime: clock("19:00"), EndTime: clock("21:30"),
 	}})
 
@@ -92,6 +93,7 @@ PRODID:-//DEMS//Schedule//EN
 BEGIN:VEVENT
 UID:seminar-TORE311231-MTLC0001@dems
 DTSTAMP:20310102T030405Z
+SEQUENCE:7
 SUMMARY:Café "Zoë"\; 東京
 DESCRIPTION:seminar/TORE311231\, in the evening\, booked for MTLC0001.
 LOCATION:Hall 1\, a\\b
@@ -102,6 +104,16 @@ END:VCALENDAR
 `
 	if got != strings.ReplaceAll(want, "\n", "\r\n") {
 		t.Errorf("got\n%q\nwant, with CRLF,\n%s", got, want)
+	}
+}
+
+func TestEmptyCalendarHasAComponentButNoEvent(t *testing.T) {
+	var text strings.Builder
+	err := Write(&text, dems.UserID{}, nil, time.Date(2031, 1, 2, 3, 4, 5, 0, time.UTC))
+
+	got := text.String()
+	if err != nil || !strings.Contains(got, "BEGIN:VTIMEZONE\r\nTZID:UTC\r\nBEGIN:STANDARD") || strings.Contains(got, "VEVENT") {
+		t.Errorf("%v in\n%s", err, got)
 	}
 }
 

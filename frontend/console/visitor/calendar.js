@@ -1,17 +1,38 @@
 // A booking as a file for calendars.
 
 import {dateOf, dayLength, timeOf} from '../common/dates.js';
+import {Failure, asFailure} from '../common/failure.js';
+import {cityOf, isOwn} from '../common/ids.js';
+import {keyOf} from '../common/words.js';
 import {shiftsOf} from './zones.js';
 
 /** lineBytes is the most that a line of iCalendar may have. */
 const lineBytes = 75;
 
+/** maxSequence is the largest integer of iCalendar. */
+const maxSequence = 2 ** 31 - 1;
+
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 
 /**
- * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID is that of demsctl schedule --ics, so a calendar
- * that gets both has one entry.
- * @param {Captioned} booking
+ * withRevision looks an event up, because a schedule has no revisions. It returns nothing if that fails.
+ * @param {import('../common/api.js').Api} api
+ * @param {Captioned} event
+ */
+export async function withRevision(api, event) {
+  const {eventType, eventID} = event;
+  const day = dateOf(event);
+  const filter = isOwn(eventID) ? {eventID} : {city: cityOf(eventID), from: day, until: day}; // for any level
+
+  /** @type {import('../common/types.js').EventPage | Failure} */
+  const page = await api.get('/v1/events', {eventType, ...filter, limit: 1000}).catch(asFailure);
+  return page instanceof Failure ? undefined : page.events.find((one) => keyOf(one) === keyOf(event));
+}
+
+/**
+ * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID and SEQUENCE are those of demsctl schedule --ics, so
+ * a calendar that gets both has one entry, with the later times.
+ * @param {Captioned & {revision?: number}} booking
  * @param {{customer: string, kind: string, zone?: string, now: number}} about kind stands in for a title
  */
 export function calendarEntry(booking, {customer, kind, zone, now}) {
@@ -26,6 +47,7 @@ export function calendarEntry(booking, {customer, kind, zone, now}) {
     'BEGIN:VEVENT',
     `UID:${eventType}-${eventID}-${customer}@dems`,
     `DTSTAMP:${compact(now)}Z`,
+    `SEQUENCE:${Math.min(booking.revision ?? 0, maxSequence)}`,
     ...timesOf(booking, zone),
     `SUMMARY:${calendarText(title ?? kind)}`,
     ...(venue ? [`LOCATION:${calendarText(venue)}`] : []),

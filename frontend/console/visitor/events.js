@@ -2,7 +2,7 @@
 
 import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
-import {calendarEntry} from './calendar.js';
+import {calendarEntry, withRevision} from './calendar.js';
 import {kindOf, labelOf, salesAt} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
@@ -189,11 +189,13 @@ export class EventsView {
   }
 
   /** @param {EventKey} event */
-  #addToCalendar(event) {
+  async #addToCalendar(event) {
     const {session, customer} = this;
+    const captioned = this.#captioned(event);
+    const entry = this.listed(event) ?? await withRevision(session.api, captioned) ?? captioned;
     const zone = session.zoneOf(cityOf(event.eventID));
     const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now()};
-    download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(this.#captioned(event), about));
+    download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(entry, about));
   }
 
   /** @param {HTMLInputElement} input */
