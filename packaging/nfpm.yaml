@@ -25,5 +25,12 @@ contents:
   - {src: packaging/frontend.conf, dst: /etc/dems/frontend.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/relay.conf, dst: /etc/dems/relay.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: packaging/alerts.yml, dst: /usr/share/dems/alerts.yml, file_info: {mode: 0644}}
-  - {src: docs/, dst: /usr/share/doc/dems, file_info: {mode: 0644}} # a final slash would flatten the tree
+  # The manual and all that it links to lie as in the source, so its links work. A final slash would flatten a tree.
+  - {src: docs/, dst: /usr/share/doc/dems/docs, file_info: {mode: 0644}}
+  - {src: examples/, dst: /usr/share/doc/dems/examples, file_info: {mode: 0644}}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/dems/CHANGELOG.md, file_info: {mode: 0644}}
+  - {src: SECURITY.md, dst: /usr/share/doc/dems/SECURITY.md, file_info: {mode: 0644}}
+  - {src: test/compare/README.md, dst: /usr/share/doc/dems/test/compare/README.md, file_info: {mode: 0644}}
+  - {src: test/compare/internal/postgres/schema.sql, dst: /usr/share/doc/dems/test/compare/internal/postgres/schema.sql, file_info: {mode: 0644}}
+  - {src: test/simulation/claims_test.go, dst: /usr/share/doc/dems/test/simulation/claims_test.go, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}

@@ -5,9 +5,12 @@ package test
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -131,6 +134,33 @@ func TestDebianPackage(t *testing.T) {
 	}
 
 	c.expectPackagedRelay(file)
+}
+
+// TestPackagedPagesHaveTheirLinks follows the links and pictures of all pages in the package. test/manual checks
+// their anchors.
+func TestPackagedPagesHaveTheirLinks(t *testing.T) {
+	root := t.TempDir()
+	runTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
+	files, link := os.DirFS(root), regexp.MustCompile(`\]\(([^)\s#:]+)[)#]`)
+
+	followed := 0
+	mustSucceed(t, fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" {
+			return err
+		}
+
+		page, err := fs.ReadFile(files, name)
+		for _, match := range link.FindAllStringSubmatch(string(page), -1) {
+			followed++
+			if _, err := fs.Stat(files, path.Join(path.Dir(name), match[1])); err != nil {
+				t.Errorf("%s links to %s, which packaging/nfpm.yaml lacks", name, match[1])
+			}
+		}
+		return err
+	}))
+	if followed == 0 {
+		t.Error("the package has no page with a link")
+	}
 }
 
 func expectMetrics(t *testing.T, page []byte, err error, series ...string) {

@@ -133,12 +133,12 @@ func expectCursorInUse(t *testing.T, command []string) {
 	}
 }
 
-// expectPackagedRelay starts the relay of a package, with the files that the manual names, and waits
+// expectPackagedRelay starts the relay of a package, with the files and the role that the manual names, and waits
 // for the webhook of a new event.
 func (c *members) expectPackagedRelay(file string) {
 	t, root := c.t, filepath.Join(c.dataDir, "relay")
 	runTool(t, "", "dpkg-deb", "--extract", file, root)
-	token := runTool(t, "", demsd(), "pki", "token", "--dir", c.pki(), "--auditor", "relay")
+	token := runTool(t, "", demsd(), "pki", "token", "--dir", c.pki(), "--user", "TORS:relay")
 
 	files := filepath.Join(root, "etc/dems/relay")
 	mustSucceed(t, os.MkdirAll(files, 0o700))
