@@ -78,6 +78,7 @@ func (m *Machine) book(e *event, booking seat, seats uint32) (first uint64) {
 	}
 
 	e.count(booking.category, int(seats), 0)
+	m.customers.counts.gained(c, e, int(seats))
 	c.planted.add(c.id, e)
 	m.closeCustomer(c, home)
 	m.closeEvent(state, e)
@@ -115,6 +116,7 @@ func (m *Machine) forgetTickets(state *cityState, e *event, l *lot) {
 		state.sum.remove(m.bookingHash(e, number, l.seat, c))
 		home.remove(seatHash(indexSeed, e, number, c))
 	}
+	m.customers.counts.lost(c, e)
 	m.closeCustomer(c, home)
 }
 

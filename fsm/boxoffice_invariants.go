@@ -36,6 +36,9 @@ func (m *Machine) checkBoxOffice() error {
 	if !sameEnds || !slices.Equal(m.timers.edges.Items(), want.edges.Items()) || m.timers.lists != want.lists {
 		return broken("the timers are not those of the events")
 	}
+	if counts := seatCountsOf(&m.customers); !counts.equal(&m.customers.counts) {
+		return broken("the counts of seats are not those of the customers")
+	}
 	return nil
 }
 

@@ -23,6 +23,8 @@ type customerTable struct {
 
 	byID packed.Index
 	seed uint64 // of its hashes; see secret
+
+	counts seatCounts
 }
 
 // departureGroups is the length of departures. With many groups, the version of an empty schedule

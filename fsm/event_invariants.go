@@ -144,7 +144,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 // exceedsLimit reports whether the customer is beyond the default limit in some month.
 func (c *customer) exceedsLimit() bool {
 	exceeds := func(seatKey uint64) bool {
-		return seatKey&foreignSeat != 0 && !c.hasAtMost(dems.MaxForeignBookingsPerMonth, int(seatKey>>monthShift))
+		return seatKey&foreignSeat != 0 && c.countForeignEvents(int(seatKey>>monthShift)) > dems.MaxForeignBookingsPerMonth
 	}
 
 	for seatKey := range c.bookings.All() {

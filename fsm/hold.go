@@ -65,19 +65,6 @@ func (c *customer) plainHold(e *event) (hold, bool) {
 	return h, found && !h.inOrder
 }
 
-// ownHolds returns how many holds count towards a customer's limit: no offers, and each order once. The
-// customer may be nil.
-func (s *state) ownHolds(c *customer) (count int) {
-	for seatKey, h := range c.holds().All() {
-		o := s.orderOf(h.seat)
-		isFurtherItem := o != nil && slices.Index(o.items, item{s.eventOf(seatKey).number, h.category}) > 0
-		if !h.offer && !isFurtherItem {
-			count++
-		}
-	}
-	return count
-}
-
 // inSeconds returns when a hold ends that begins now. It counts from the latest time that it may be, so the
 // hold never ends early.
 func (s *state) inSeconds(seconds uint32) uint64 { return s.now.atMost + 1000*uint64(seconds) }
@@ -100,6 +87,8 @@ func (m *Machine) hold(e *event, h hold) {
 	if !addSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
 		m.fail("%s has too many holds of %s", c.id, e.key)
 	}
+	m.customers.counts.addHold(c, h)
+	m.customers.counts.gained(c, e, int(h.seats))
 	m.closeCustomer(c, home)
 
 	state.sum.add(m.holdHash(holdSeed, e, h, c))
@@ -126,6 +115,8 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	if !removeSeat(&c.openClaims().holds, e.seatKey(c.id), h) {
 		m.fail("%s does not have hold %d of %s", c.id, h.number, e.key)
 	}
+	m.customers.counts.removeHold(c, h)
+	m.customers.counts.lost(c, e)
 	m.closeCustomer(c, home)
 
 	state.sum.remove(m.holdHash(holdSeed, e, h, c))

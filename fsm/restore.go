@@ -128,6 +128,7 @@ func (in *snapshotReader) readAll() (cluster.Digest, error) {
 			if err != nil {
 				return cluster.Digest{}, err
 			}
+			in.machine.customers.counts = seatCountsOf(&in.machine.customers)
 			return digest, in.index()
 		}
 		if err := in.takeBlock(kind); err != nil {

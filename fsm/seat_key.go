@@ -115,29 +115,34 @@ func (s *state) withinLimit(user dems.UserID, c *customer, e *event, more int) b
 	case c.planted.reached(e, limit):
 		return false
 	}
-	return c.hasAtMost(limit-more, e.place.month())
+	return s.customers.counts.hasAtMost(c, limit-more, e.place.month())
 }
 
-// hasAtMost reports whether a customer has booked or holds at most so many foreign events in a month.
-func (c *customer) hasAtMost(events, month int) bool {
-	first := uint64(month)<<monthShift | foreignSeat
-	end := first + foreignSeat
+// foreignKeys returns the range of the seat keys of foreign events in a month.
+func foreignKeys(month int) (first, end uint64) {
+	first = uint64(month)<<monthShift | foreignSeat
+	return first, first + foreignSeat
+}
 
-	// Each event has at least one entry, so few entries need no closer look.
-	entries := c.bookings.Rank(end) - c.bookings.Rank(first) + c.holds().Rank(end) - c.holds().Rank(first)
-	if entries <= events {
-		return true
-	}
+// foreignEntries returns how many tickets and holds of foreign events the customer has in a month.
+func (c *customer) foreignEntries(month int) int {
+	first, end := foreignKeys(month)
+	return c.bookings.Rank(end) - c.bookings.Rank(first) + c.holds().Rank(end) - c.holds().Rank(first)
+}
 
+// countForeignEvents returns how many foreign events the customer has booked or holds in a month. It looks at each
+// of their entries.
+func (c *customer) countForeignEvents(month int) (events int) {
+	first, end := foreignKeys(month)
 	for range eventKeys(&c.bookings, first, end) {
-		events--
+		events++
 	}
 	for key := range eventKeys(c.holds(), first, end) {
 		if c.bookings.Rank(key) == c.bookings.Rank(key+1<<seatBits) {
-			events--
+			events++
 		}
 	}
-	return events >= 0
+	return events
 }
 
 // eventKeys returns the first key of each event that a customer's list has in a range of keys.
@@ -168,6 +173,10 @@ func (m *Machine) changeMonth(former, e *event) {
 		if c.claims != nil {
 			moveSeats(&c.claims.holds, from, to)
 			moveSeats(&c.claims.waits, from, to)
+		}
+		if seats := c.seatsOf(e); seats > 0 {
+			m.customers.counts.lost(c, former)
+			m.customers.counts.gained(c, e, seats)
 		}
 		c.planted.moved(c.id, former)
 		m.closeCustomer(c, home)
