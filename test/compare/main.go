@@ -2,8 +2,8 @@
 // each a process of its own on this machine with fsync on, and clients that read an event and then,
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
 // module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS, plots
-// latency against throughput, measures DEMS with many bookings stored, orders beside PostgreSQL, and
-// the rush of a sale.
+// latency against throughput, measures DEMS with many bookings stored, orders beside PostgreSQL,
+// the rush of a sale, and what one caller costs the others.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes
 // them. Every goroutine ends before its function returns.
@@ -61,6 +61,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case s.rush:
 		return runRush(ctx, s, dir, stdout, stderr)
+	case s.costly:
+		return runCostly(ctx, s, dir, stdout, stderr)
 	case s.curves:
 		return runCurves(ctx, s, dir, stdout, stderr)
 	case s.orders:

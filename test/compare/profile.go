@@ -20,7 +20,7 @@ func withProfiles(folder, name string, running service, work func() error) error
 		return err
 	}
 
-	file := filepath.Join(folder, strings.NewReplacer(" ", "-", "/", "-").Replace(name))
+	file := filepath.Join(folder, strings.NewReplacer(" ", "-", "/", "-", ",", "").Replace(name))
 	return withProfile(file+"-frontend.perf", running.frontEnd, func() error {
 		return withProfile(file+"-nodes.perf", running.nodes, work)
 	})

@@ -56,7 +56,8 @@ func (f figure) of(name string) figure { return figure(name+": ") + f }
 type service struct {
 	url             string
 	signer          caller.Signer
-	frontEnd, nodes []int // process IDs
+	frontEnd, nodes []int  // process IDs
+	dataDir         string // of DEMS
 }
 
 // system is a version of DEMS, or a peer.
@@ -89,7 +90,7 @@ func (p *programs) system(name, dir string, flags []string) system {
 	dataDir := filepath.Join(dir, "cluster")
 	return system{name, func(ctx context.Context, use func(service) error) error {
 		err := p.withDEMS(ctx, dataDir, members, func(url string) error {
-			running := service{url: url}
+			running := service{url: url, dataDir: dataDir}
 			var errs [3]error
 			running.signer, errs[0] = caller.LoadSigner(filepath.Join(dataDir, "pki", "tokens.key"))
 			running.frontEnd, errs[1] = serverIDs(dataDir, "fe*")

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"dems/test/compare/internal/costly"
 )
 
 // shortDuration is the default duration of runs that consist of many measurements.
@@ -37,6 +39,10 @@ type settings struct {
 	rush    bool
 	shapes  shapes
 	profile string
+
+	costly bool
+	roles  []costly.Role // with the chosen cases
+	busy   int
 
 	curves, plot bool
 	points       counts // of connections
@@ -68,6 +74,15 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	if !given["duration"] && s.rush {
 		s.duration = rushDuration
 	}
+	if !given["duration"] && s.costly {
+		s.duration = costlyDuration
+	}
+	if !given["points"] && s.costly {
+		s.points = counts{8, 64}
+	}
+	if !given["cases"] && s.costly {
+		s.roles = costly.Roles
+	}
 	if !given["kills"] && s.against != "" {
 		s.kills = 3
 	}
@@ -77,7 +92,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 
 	switch {
 	case s.rounds != 0:
-	case s.stored && s.against != "":
+	case s.costly, s.stored && s.against != "":
 		s.rounds = 1
 	case s.orders || s.rush || s.against != "":
 		s.rounds = 3
@@ -91,7 +106,7 @@ func (s *settings) flags() *flag.FlagSet {
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.DurationVar(&s.duration, "duration", 10*time.Second,
 		"how long each scenario is measured; with -against, -curves, -orders and -stored the default is "+
-			shortDuration.String()+", with -rush "+rushDuration.String())
+			shortDuration.String()+", with -rush "+rushDuration.String()+", with -costly "+costlyDuration.String())
 	flags.IntVar(&s.connections, "connections", 64,
 		"clients, each with a connection of its own and one booking at a time")
 	flags.IntVar(&s.events, "events", 1000, "events of the first scenario; the second has one")
@@ -102,12 +117,12 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0,
 		"measure DEMS and etcd in turn, so often, and report medians and ratios; "+
-			"with -against, -orders or -rush 3, with -curves 2, with -stored -against 1")
+			"with -against, -orders or -rush 3, with -curves 2, with -costly or -stored -against 1")
 	flags.IntVar(&s.kills, "kills", 0,
 		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
 
 	flags.StringVar(&s.against, "against", "",
-		"a `commit`: -rounds, -kills, -rush and -stored compare the working tree with it, not with etcd")
+		"a `commit`: -rounds, -kills, -costly, -rush and -stored compare the working tree with it, not with etcd")
 	flags.StringVar(&s.againstBin, "against-bin", "",
 		"a `folder` with demsd and demsctl of that commit, to use instead of building them")
 	flags.Func("only", "the `parts` that -against measures, of "+strings.Join(parts, ",")+" (default all)", s.setOnly)
@@ -116,11 +131,19 @@ func (s *settings) flags() *flag.FlagSet {
 
 	flags.BoolVar(&s.rush, "rush", false, "measure the rush of a sale, and audit its seats")
 	flags.Var(&s.shapes, "shapes", "the `numbers` of clients of -rush; those of shop3000 come through a shop")
-	flags.StringVar(&s.profile, "profile", "", "a `folder` for profiles of the servers during -rush; needs perf")
+	flags.StringVar(&s.profile, "profile", "", "a `folder` for profiles of the servers during -rush or -costly; needs perf")
+
+	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
+	flags.Func("cases", "the `cases` of -costly, as in customer/schedule,door,search (default all)", func(list string) (err error) {
+		s.roles, err = chooseCases(list)
+		return err
+	})
+	flags.IntVar(&s.busy, "busy", 0, "so many `processes` keep the processors busy during -costly")
 
 	flags.BoolVar(&s.curves, "curves", false, "measure latency against throughput, write it to -data, and do -plot")
 	flags.BoolVar(&s.plot, "plot", false, "draw -data into an SVG file beside it, and print its table")
-	flags.Var(&s.points, "points", "the `numbers` of connections of -curves; of -orders, where the default is 2,4,16,64,400")
+	flags.Var(&s.points, "points", "the `numbers` of connections of -curves; of -orders, where the default is 2,4,16,64,400; "+
+		"of the caller of -costly, where it is 8,64")
 	flags.DurationVar(&s.roundTrip, "round-trip", 10*time.Millisecond, "between the distant nodes of -curves and -against")
 	flags.StringVar(&s.data, "data", filepath.Join(workingTree, "docs", "performance.csv"),
 		"the `file` with the measurements of -curves")
@@ -147,7 +170,7 @@ func (s *settings) measures(part string) bool { return s.only == nil || slices.C
 
 func (s *settings) validate() error {
 	modes := 0
-	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.rush, s.stored} {
+	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.rush, s.costly, s.stored} {
 		if chosen {
 			modes++
 		}
@@ -156,16 +179,18 @@ func (s *settings) validate() error {
 	takesNoCommit := s.curves || s.plot || s.orders
 	switch {
 	case modes > 1, s.against != "" && takesNoCommit:
-		return errors.New("choose one of -against, -curves, -orders, -plot, -rush and -stored; " +
-			"-against also goes with -rush and -stored")
+		return errors.New("choose one of -against, -costly, -curves, -orders, -plot, -rush and -stored; " +
+			"-against also goes with -costly, -rush and -stored")
 	case s.only != nil && (s.against == "" || modes > 0):
-		return errors.New("-only needs -against, without -rush and -stored")
-	case s.profile != "" && !s.rush:
-		return errors.New("-profile needs -rush")
+		return errors.New("-only needs -against, without -costly, -rush and -stored")
+	case s.profile != "" && !s.rush && !s.costly:
+		return errors.New("-profile needs -rush or -costly")
+	case (s.roles != nil || s.busy != 0) && !s.costly:
+		return errors.New("-cases and -busy need -costly")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:
 		return errors.New("-duration, -connections and -events must be above zero")
-	case s.rounds < 0 || s.kills < 0 || s.snapshotRun < 0:
-		return errors.New("-rounds, -kills and -snapshot-run cannot be negative")
+	case s.rounds < 0 || s.kills < 0 || s.busy < 0 || s.snapshotRun < 0:
+		return errors.New("-rounds, -kills, -busy and -snapshot-run cannot be negative")
 	case s.read != "serializable" && s.read != "linearizable":
 		return fmt.Errorf("-read %q: use serializable or linearizable", s.read)
 	case s.againstBin != "" && s.against == "":
