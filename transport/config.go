@@ -15,9 +15,10 @@ import (
 // Config says how an Endpoint behaves. Zero durations take the defaults given here.
 type Config struct {
 	Credentials *Credentials
-	// PacketConn is the server's only UDP socket. The Endpoint owns it: Close closes it, and so
+	// PacketConn is the server's UDP socket. The Endpoint owns it: Close closes it, and so
 	// does a Listen that fails. Another kind of socket needs a method ResolveAddr(address string)
-	// (net.Addr, error) if its addresses are not UDP addresses.
+	// (net.Addr, error) if its addresses are not UDP addresses. A node that cannot be reached from it
+	// is also dialled from a fresh port; another kind needs OpenPort() (net.PacketConn, error) for that.
 	PacketConn net.PacketConn
 	// Resolve returns the address, HOST:PORT, of a node. Peer and RaftLayer need it. Nodes that it
 	// does not know cannot open Raft streams.
@@ -53,7 +54,7 @@ const packetBytes = 1200
 // Limits on what comes in. Each is far above what a healthy cluster uses.
 const (
 	// maxFrontEndConnections is how many connections one front end may have; any more are closed.
-	// It needs one, and maxAttempts while it dials.
+	// It needs one, and maxAttempts and a detour while it dials.
 	maxFrontEndConnections = 16
 	// maxNodeConnections is the same for a node, which has several clients of each other one.
 	maxNodeConnections = 128

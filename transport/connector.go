@@ -111,8 +111,8 @@ func (c *connector) get(ctx context.Context) (*connection, error) {
 	}
 	c.mu.Lock()
 	if c.current == nil || c.current.dead() {
-		next := c.newConnection()
-		if !c.endpoint.start(func() { c.dial(next) }) {
+		next, hasFailed := c.newConnection(), c.current != nil && c.current.err != nil
+		if !c.endpoint.start(func() { c.dial(next, hasFailed) }) {
 			c.mu.Unlock()
 			return nil, errClosed
 		}
@@ -167,9 +167,13 @@ func (c *connector) openStream(ctx context.Context) (*quic.Stream, *connection, 
 	}
 }
 
-// dial makes a connection and holds it.
-func (c *connector) dial(next *connection) {
-	next.finish(c.connect())
+// dial makes a connection and holds it. After a dial that has failed, it also tries a detour.
+func (c *connector) dial(next *connection, hasFailed bool) {
+	if hasFailed {
+		next.finish(c.connectOrDetour())
+	} else {
+		next.finish(c.connect(c.ctx))
+	}
 	c.hold(next)
 }
 
@@ -193,12 +197,12 @@ const (
 )
 
 // connect dials, and dials again while no answer comes. The first attempt that ends decides.
-func (c *connector) connect() (*quic.Conn, error) {
+func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 	type outcome struct {
 		connection *quic.Conn
 		err        error
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.endpoint.config.DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.endpoint.config.DialTimeout)
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
 	defer cancel()
@@ -211,7 +215,7 @@ func (c *connector) connect() (*quic.Conn, error) {
 			ticker.Stop()
 		}
 		attempts.Go(func() {
-			connection, err := c.attempt(ctx)
+			connection, err := c.attempt(ctx, c.endpoint.transport)
 			select {
 			case first <- outcome{connection, err}:
 			case <-decided:
@@ -230,7 +234,7 @@ func (c *connector) connect() (*quic.Conn, error) {
 
 // attempt dials the node. With TLS 1.3 it is done before the node has looked at this server's
 // certificate: the first call, or Raft stream, finds out if the node refuses it.
-func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
+func (c *connector) attempt(ctx context.Context, via *quic.Transport) (*quic.Conn, error) {
 	config := &c.endpoint.config
 	addresses, err := c.address()
 	if err != nil {
@@ -241,7 +245,7 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	dialled, err := c.open(ctx, remotes)
+	dialled, err := c.open(ctx, via, remotes)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
@@ -249,8 +253,8 @@ func (c *connector) attempt(ctx context.Context) (*quic.Conn, error) {
 }
 
 // open returns a connection to one of some servers, which the endpoint has checked and will close.
-func (c *connector) open(ctx context.Context, remotes []net.Addr) (*quic.Conn, error) {
-	dialled, err := c.dialAny(ctx, remotes)
+func (c *connector) open(ctx context.Context, via *quic.Transport, remotes []net.Addr) (*quic.Conn, error) {
+	dialled, err := c.dialAny(ctx, via, remotes)
 	if err != nil {
 		return nil, err
 	}
@@ -280,9 +284,9 @@ func resolveAny(ctx context.Context, socket net.PacketConn, addresses []string) 
 
 // dialAny returns a connection to the first of a node's addresses that answers. It dials all at
 // once, because a UDP address where nobody listens is silent until the timeout.
-func (c *connector) dialAny(ctx context.Context, remotes []net.Addr) (*quic.Conn, error) {
+func (c *connector) dialAny(ctx context.Context, via *quic.Transport, remotes []net.Addr) (*quic.Conn, error) {
 	if len(remotes) == 1 {
-		return c.dialOne(ctx, remotes[0])
+		return c.dialOne(ctx, via, remotes[0])
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -293,7 +297,7 @@ func (c *connector) dialAny(ctx context.Context, remotes []net.Addr) (*quic.Conn
 	failures := make([]error, len(remotes))
 	for i, remote := range remotes {
 		dialling.Go(func() {
-			dialled, err := c.dialOne(ctx, remote)
+			dialled, err := c.dialOne(ctx, via, remote)
 			switch {
 			case err != nil:
 				failures[i] = fmt.Errorf("%s: %w", remote, err)
@@ -316,11 +320,11 @@ func (c *connector) dialAny(ctx context.Context, remotes []net.Addr) (*quic.Conn
 	return nil, err
 }
 
-func (c *connector) dialOne(ctx context.Context, remote net.Addr) (*quic.Conn, error) {
+func (c *connector) dialOne(ctx context.Context, via *quic.Transport, remote net.Addr) (*quic.Conn, error) {
 	config := &c.endpoint.config
-	dialled, err := c.endpoint.transport.Dial(ctx, remote, config.Credentials.clientTLS(c.node),
-		config.quicConfig(true))
-	if errors.Is(err, quic.ErrTransportClosed) { // a peer that does not answer is net.ErrClosed, too
+	dialled, err := via.Dial(ctx, remote, config.Credentials.clientTLS(c.node), config.quicConfig(true))
+	// A peer that does not answer is net.ErrClosed, too.
+	if via == c.endpoint.transport && errors.Is(err, quic.ErrTransportClosed) {
 		c.endpoint.fail(err)
 	}
 

@@ -197,6 +197,10 @@ func (e *Endpoint) accept() {
 		if e.check(connection, connectionRefused) != nil { // after track: review ends the connections that it knows
 			continue
 		}
+		if who.role == RoleNode && e.network.Evades(cluster.NodeID(who.name), connection.RemoteAddr()) {
+			closeConnection(connection) // a detour around a drill's fault
+			continue
+		}
 		e.start(func() {
 			e.serve(connection, who)
 			closeConnection(connection)

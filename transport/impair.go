@@ -40,6 +40,14 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 		return found
 	}
 	nodes := maps.Collect(ask.All(ctx, e.nodes(), addressesOf))
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for connection, who := range e.connections {
+		if id := cluster.NodeID(who.name); who.role == RoleNode { // it may have come on a detour
+			nodes[id] = append(nodes[id], connection.RemoteAddr())
+		}
+	}
 	e.network.Inject(fault, nodes)
 	return nil
 }

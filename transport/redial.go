@@ -2,11 +2,15 @@ package transport
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"net"
 	"slices"
 	"time"
 
 	"dems/internal/wait"
+
+	"github.com/quic-go/quic-go"
 )
 
 // redialPause is the least time between two searches for another server in place of a doubted one. It
@@ -46,26 +50,46 @@ func (c *connector) doubt(doubted *connection) {
 	})
 }
 
-// replace connects to any other server that the node's addresses stand for, and reports whether later
-// calls go there.
-func (c *connector) replace(doubted *connection) bool {
+// findOther connects to any other server that the node's addresses stand for. If they stand for no other, a detour
+// shows whether the address has a new translation.
+func (c *connector) findOther(doubted *connection) (*quic.Conn, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.endpoint.config.DialTimeout)
 	defer cancel()
 
 	addresses, err := c.address()
 	if err != nil {
-		return false
+		return nil, err
 	}
-	remotes, _ := resolveAny(ctx, c.endpoint.config.PacketConn, addresses) // none after an error
+	remotes, err := resolveAny(ctx, c.endpoint.config.PacketConn, addresses)
+	if err != nil {
+		return nil, err
+	}
 	remotes = slices.DeleteFunc(remotes, func(remote net.Addr) bool {
 		return remote.String() == doubted.quic.RemoteAddr().String()
 	})
-	if len(remotes) == 0 {
-		return false
+	if len(remotes) > 0 {
+		return c.open(ctx, c.endpoint.transport, remotes)
 	}
 
+	dialled, err := c.detour(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if certificateOf(dialled).Equal(certificateOf(doubted.quic)) {
+		closeConnection(dialled)
+		return nil, errors.New("the same server answers")
+	}
+	return dialled, nil
+}
+
+func certificateOf(connection *quic.Conn) *x509.Certificate {
+	return connection.ConnectionState().TLS.PeerCertificates[0]
+}
+
+// replace connects to another server, and reports whether later calls go there.
+func (c *connector) replace(doubted *connection) bool {
 	next := c.newConnection()
-	next.finish(c.open(ctx, remotes))
+	next.finish(c.findOther(doubted))
 	if !c.endpoint.start(func() { c.hold(next) }) || next.err != nil {
 		return false
 	}

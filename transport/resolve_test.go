@@ -154,7 +154,8 @@ func TestEveryAddressIsTried(t *testing.T) {
 func TestDialErrorNamesEveryAddress(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		connector := lab.start("fe1", Config{DialTimeout: time.Second}).Replica("n1").connector
-		_, err := connector.dialAny(t.Context(), []net.Addr{lab.socket("a").LocalAddr(), lab.socket("b").LocalAddr()})
+		_, err := connector.dialAny(t.Context(), connector.endpoint.transport,
+			[]net.Addr{lab.socket("a").LocalAddr(), lab.socket("b").LocalAddr()})
 		if err == nil || !strings.Contains(err.Error(), "a: no answer within 1s; b: no answer within 1s") {
 			t.Errorf("got %v", err)
 		}

@@ -48,9 +48,16 @@ type batchReader interface {
 }
 
 // Conn returns the socket as it is on this network.
-func (n *Network) Conn() net.PacketConn {
-	c := &conn{PacketConn: n.socket, network: n}
-	if udp, ok := n.socket.(udpSocket); ok {
+func (n *Network) Conn() net.PacketConn { return n.Wrap(n.socket) }
+
+// Wrap returns any socket of the same server as it is on this network.
+func (n *Network) Wrap(socket net.PacketConn) net.PacketConn {
+	if n == nil {
+		return socket
+	}
+
+	c := &conn{PacketConn: socket, network: n}
+	if udp, ok := socket.(udpSocket); ok {
 		reader, ok := udp.(batchReader)
 		if !ok {
 			reader = ipv4.NewPacketConn(udp)
@@ -60,7 +67,7 @@ func (n *Network) Conn() net.PacketConn {
 	}
 	c.readBatch = func(messages []ipv4.Message, _ int) (int, error) {
 		var err error
-		messages[0].N, messages[0].Addr, err = n.socket.ReadFrom(messages[0].Buffers[0])
+		messages[0].N, messages[0].Addr, err = socket.ReadFrom(messages[0].Buffers[0])
 		return 1, err
 	}
 	return c

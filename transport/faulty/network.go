@@ -91,6 +91,21 @@ func (n *Network) Close() {
 	}
 }
 
+// Evades reports whether a node would escape a fault that names it, because it sends from an address that the fault
+// does not know.
+func (n *Network) Evades(node cluster.NodeID, address net.Addr) bool {
+	if n == nil {
+		return false
+	}
+	faults := n.faults.Load()
+	return faults != nil && slices.ContainsFunc(*faults, func(fault timedFault) bool {
+		isNamed := slices.Contains(fault.Peers, string(node))
+		return isNamed && !fault.hasEnded(time.Now()) && fault.names[key(address)] != string(node)
+	})
+}
+
+func (f *timedFault) hasEnded(now time.Time) bool { return !f.end.IsZero() && !now.Before(f.end) }
+
 // fate says what happens to a datagram in a direction, to or from an address.
 func (n *Network) fate(direction cluster.Direction, address net.Addr) (lost bool, delay time.Duration) {
 	faults := n.faults.Load()
@@ -105,7 +120,7 @@ func (n *Network) fate(direction cluster.Direction, address net.Addr) (lost bool
 			name = cluster.FrontEnds
 		}
 		switch {
-		case now.Before(fault.begin) || !fault.end.IsZero() && !now.Before(fault.end),
+		case now.Before(fault.begin) || fault.hasEnded(now),
 			fault.Direction != cluster.BothWays && fault.Direction != direction,
 			len(fault.Peers) > 0 && !slices.Contains(fault.Peers, name):
 		case fault.Kind == cluster.Partition:

@@ -1,0 +1,254 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+)
+
+// publishedPort translates as a container's host does: each source keeps the container that it was first sent to.
+// No translation expires, as if somebody always dialled again in time.
+type publishedPort struct {
+	net.PacketConn
+	container atomic.Pointer[Endpoint]
+}
+
+// publishPort relays between a socket and the containers, from a further socket for each source.
+func publishPort(t *testing.T, socket net.PacketConn, container *Endpoint) *publishedPort {
+	p := &publishedPort{PacketConn: socket}
+	p.container.Store(container)
+	var relays sync.WaitGroup
+	t.Cleanup(func() {
+		socket.Close()
+		relays.Wait()
+	})
+
+	type translation struct {
+		inside net.PacketConn
+		to     net.Addr
+	}
+	relays.Go(func() {
+		translations := map[string]translation{}
+		eachDatagram(socket, func(data []byte, source net.Addr) {
+			if _, isKnown := translations[source.String()]; !isKnown {
+				inside, err := besideOf(socket)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				translations[source.String()] = translation{inside, p.container.Load().Addr()}
+				relays.Go(func() { eachDatagram(inside, func(data []byte, _ net.Addr) { socket.WriteTo(data, source) }) })
+			}
+			translations[source.String()].inside.WriteTo(data, translations[source.String()].to)
+		})
+		for _, each := range translations {
+			each.inside.Close()
+		}
+	})
+	return p
+}
+
+func besideOf(socket net.PacketConn) (net.PacketConn, error) {
+	if h, ok := socket.(*host); ok {
+		return h.OpenPort()
+	}
+	return net.ListenPacket("udp", "127.0.0.1:0")
+}
+
+func eachDatagram(socket net.PacketConn, handle func(data []byte, from net.Addr)) {
+	for data := make([]byte, 2*packetBytes); ; {
+		size, from, err := socket.ReadFrom(data)
+		if err != nil {
+			return
+		}
+		handle(data[:size], from)
+	}
+}
+
+// host is a socket of the lab that can open further ports, and knows how many of them are open.
+type host struct {
+	labSocket
+	lab          *lab
+	opened, open atomic.Int32
+}
+
+type labSocket interface {
+	net.PacketConn
+	addressResolver
+	SetReadBuffer(int) error
+	SetWriteBuffer(int) error
+}
+
+type port struct {
+	labSocket
+	of *host
+}
+
+func (p port) Close() error {
+	p.of.open.Add(-1)
+	return p.labSocket.Close()
+}
+
+func (l *lab) host(name string) *host { return &host{labSocket: l.socket(name).(labSocket), lab: l} }
+
+func (h *host) OpenPort() (net.PacketConn, error) {
+	socket, err := h.lab.network.Listen(fmt.Sprint(h.LocalAddr(), ":", h.opened.Add(1)))
+	if err != nil {
+		return nil, err
+	}
+	h.open.Add(1)
+	return port{socket.(labSocket), h}, nil
+}
+
+// startOn opens an endpoint on a host with some address.
+func (l *lab) startOn(address, name string, config Config) (*Endpoint, *host) {
+	h := l.host(address)
+	config.PacketConn, config.Credentials = h, credentials(l.t, l.pki, name)
+	config.DialTimeout, config.IdleTimeout, config.Resolve = 2*time.Second, 2*time.Second, byName
+	endpoint := start(l.t, name, config)
+	endpoint.Serve(answersAs(name))
+	return endpoint, h
+}
+
+func answersAs(name string) *stub {
+	return &stub{status: func(context.Context) (cluster.NodeStatus, error) {
+		return cluster.NodeStatus{ID: cluster.NodeID(name)}, nil
+	}}
+}
+
+// reaches reports whether a client that asks ten times a second gets an answer of n1 within some time.
+func reaches(t *testing.T, replica *Replica, within time.Duration) bool {
+	ctx, cancel := context.WithTimeout(t.Context(), within)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		status, err := replica.Status(ctx)
+		if err == nil && status.ID == "n1" {
+			return true
+		}
+		if err == nil {
+			replica.Redial()
+		}
+	}
+	return false
+}
+
+func TestNodeComesBackBehindAnOldTranslation(t *testing.T) {
+	for _, name := range []string{"n2", "fe1"} {
+		for _, heir := range []string{"nobody", "n3"} {
+			t.Run(name+", old address goes to "+heir, func(t *testing.T) {
+				inLab(t, func(t *testing.T, lab *lab) {
+					old, _ := lab.startOn("old", "n1", Config{})
+					published := publishPort(t, lab.host("n1"), old)
+					caller, callerHost := lab.startOn(name, name, Config{})
+					replica := caller.Peer("n1")
+					if name == "fe1" {
+						replica = caller.Replica("n1")
+					}
+					if !reaches(t, replica, time.Second) || callerHost.opened.Load() != 0 {
+						t.Fatal("the first connection was not made from the server's own port")
+					}
+
+					old.abort()
+					if heir != "nobody" {
+						lab.startOn("old", heir, Config{})
+					}
+					again, _ := lab.startOn("new", "n1", Config{})
+					published.container.Store(again)
+					if !reaches(t, replica, 6*time.Second) {
+						t.Fatal("the node has not come back")
+					}
+
+					time.Sleep(time.Minute)
+					if !reaches(t, replica, time.Millisecond) || callerHost.open.Load() != 1 {
+						t.Errorf("the detour has not lasted, or is not alone: %d ports", callerHost.open.Load())
+					}
+					replica.Close()
+					synctest.Wait()
+					if open := callerHost.open.Load(); open != 0 {
+						t.Errorf("%d ports are left open", open)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestNodeComesBackBehindAnOldTranslationOverUDP(t *testing.T) {
+	old := start(t, "n1", Config{})
+	published := publishPort(t, udp(t, ""), old)
+	replica := start(t, "fe1", Config{DialTimeout: time.Second}).Replica(published.LocalAddr().String())
+	old.Serve(answersAs("n1"))
+	if !reaches(t, replica, time.Minute) {
+		t.Fatal("the node is not reached")
+	}
+
+	again := start(t, "n1", Config{})
+	again.Serve(answersAs("n1"))
+	published.container.Store(again)
+	old.Close()
+	if !reaches(t, replica, time.Minute) {
+		t.Error("the node has not come back")
+	}
+}
+
+// Whenever a node comes back, its peers reach it from their own ports if they can.
+func TestNoDetourIsKeptWithoutNeed(t *testing.T) {
+	for down := 2 * time.Second; down < 4*time.Second; down += 190 * time.Millisecond {
+		inLab(t, func(t *testing.T, lab *lab) {
+			n2, n2Host := lab.startOn("n2", "n2", Config{})
+			replica := n2.Peer("n1")
+			reaches(t, replica, down)
+
+			n1, _ := lab.startOn("n1", "n1", Config{})
+			isReached := reaches(t, replica, 500*time.Millisecond)
+			replica.Redial() // a doubt about the right server
+			time.Sleep(3 * time.Second)
+			if from := n1.CallingNodes()["n2"]; !isReached || from != "n2" || n2Host.open.Load() != 0 {
+				t.Errorf("after %v: reached: %v, from %s, with %d more ports", down, isReached, from, n2Host.open.Load())
+			}
+		})
+	}
+}
+
+func TestNoDetourEvadesAPartition(t *testing.T) {
+	for _, cutAt := range []string{"caller", "called", "called, with a detour open"} {
+		t.Run(cutAt, func(t *testing.T) {
+			inLab(t, func(t *testing.T, lab *lab) {
+				n1, _ := lab.startOn("n1", "n1", Config{Faulty: true, Nodes: allNodes})
+				n2, _ := lab.startOn("n2", "n2", Config{Faulty: true, Nodes: allNodes})
+				replica := n2.Peer("n1")
+				if strings.HasSuffix(cutAt, "open") {
+					lab.network.Partition([]string{"n1"}, []string{"n2"})
+				}
+				if !reaches(t, replica, 5*time.Second) {
+					t.Fatal("n1 is not reached")
+				}
+				lab.network.Heal()
+
+				impaired, peer := n1, "n2"
+				if cutAt == "caller" {
+					impaired, peer = n2, "n1"
+				}
+				fault := cluster.Fault{Kind: cluster.Partition, Peers: []string{peer}, Lasts: 20 * time.Second}
+				if err := impaired.Impair(t.Context(), fault); err != nil {
+					t.Fatal(err)
+				}
+				waitForStart()
+				if reaches(t, replica, 19*time.Second) {
+					t.Error("n1 is reached during the partition")
+				}
+				if !reaches(t, replica, 2*time.Second) {
+					t.Error("n1 is not reached after the partition")
+				}
+			})
+		})
+	}
+}
