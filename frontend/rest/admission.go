@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dems"
@@ -30,6 +31,7 @@ const (
 
 // admission bounds the requests in progress.
 type admission struct {
+	arrivals  atomic.Uint64 // of all requests so far
 	places    *places.Places
 	large     *places.Slots // for answers that can be large
 	snapshots *places.Slots // for backups
@@ -45,6 +47,7 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	if !strings.HasPrefix(x.route.path, "/v1/") {
 		return nil
 	}
+	a.arrivals.Add(1)
 	free := reservedPlaces
 	switch {
 	case x.stranger.IsValid():

@@ -110,7 +110,6 @@ func testFilesBeyondLimits(t *testing.T, s site) {
 		{"too many columns: the limit is 256", workbook(t, `<row><c r="XFD2"><v>1</v></c></row>`, nil)},
 		{"too many cells: the limit is 2000000", workbook(t, repeat(`<row><c r="IV2"><v>1</v></c></row>`, 7900), nil)},
 		{"too many texts: the limit is 200000", workbook(t, "", texts(repeat("<si/>", 200_001)))},
-		{"too many elements: the limit is 500000", workbook(t, "", texts("<si>"+repeat("<r/>", 500_000)+"</si>"))},
 		{"too much text: the limit is 16 MiB", workbook(t, repeat(`<row><c t="s"><v>0</v></c></row>`, 600), echo)},
 		{"too many elements: the limit is 100000", workbook(t, "", map[string]string{
 			"xl/styles.xml": inPart("styleSheet", "<cellXfs>"+repeat("<xf/>", 100_000)+"</cellXfs>"),
@@ -135,17 +134,11 @@ func TestDamagedWorkbooks(t *testing.T) {
 		workbook(t, `<row><c r="ZZZZZZZZZZ2"><v>1</v></c></row>`, nil),
 		workbook(t, `<row><c t="s"><v>7</v></c></row>`, nil),
 		workbook(t, "<row><c>", nil),
+		workbook(t, `<row><c t="inlineStr"><c/><is>`+strings.Repeat("<r/>", 1000)+"</is></c></row>", nil),
 		workbook(t, "", map[string]string{"xl/worksheets/SHEET1.xml": ""}),
 	} {
 		s.expect(400, previewImport, file, "damaged")
 	}
-
-	// The library panics at a colour with a negative index.
-	s.expect(400, previewImport, workbook(t, `<row><c s="1"><v>1</v></c></row>`, map[string]string{
-		"xl/theme/theme1.xml": `<theme xmlns="http://schemas.openxmlformats.org/drawingml/2006/main"/>`,
-		"xl/styles.xml": inPart("styleSheet", `<borders><border><left style="thin"><color indexed="-1"/></left></border>`+
-			`</borders><cellXfs><xf/><xf borderId="0"/></cellXfs>`),
-	}), "damaged", "index out of range")
 }
 
 // TestImportNeedsNoTemporaryFolder imports parts that demsctl would keep on disk.

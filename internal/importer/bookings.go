@@ -1,17 +1,12 @@
 package importer
 
-import "context"
-
 // matchBookings finds the events of the bookings that name none, as they will be after the rows of events.
-func (p *Plan) matchBookings(ctx context.Context) error {
+func (p *Plan) matchBookings() error {
 	var after map[day][]*event
 
 	for _, w := range p.wishes {
 		if w == nil || !w.books() {
 			continue
-		}
-		if err := ctx.Err(); err != nil {
-			return err
 		}
 
 		if !w.named {
@@ -23,6 +18,9 @@ func (p *Plan) matchBookings(ctx context.Context) error {
 		if w.key.ID.Valid() {
 			p.book(w.key, w.customer, w.detailed)
 		}
+		if err := p.file.Proceed(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -31,7 +29,7 @@ func (p *Plan) matchBookings(ctx context.Context) error {
 // own IDs, that is the event of its slot.
 func (p *Plan) findBooked(w *wish, events []*event) {
 	for _, least := range []fit{exact, covered, completes} {
-		fitting := filter(events, func(e *event) bool { return w.fit(e) >= least })
+		fitting := p.filter(events, func(e *event) bool { return w.fit(e) >= least })
 		if len(fitting) == 1 {
 			w.key = fitting[0].Key
 			return
@@ -51,7 +49,7 @@ func (p *Plan) findBooked(w *wish, events []*event) {
 func (p *Plan) eventsAfter() map[day][]*event {
 	after := make(map[day][]*event)
 	for d, events := range p.days {
-		after[d] = filter(unpackAll(events), func(e *event) bool { return !p.isImported(e.Key) })
+		after[d] = p.filter(unpackAll(events), func(e *event) bool { return !p.isImported(e.Key) })
 	}
 
 	for t := range p.validTargets() {

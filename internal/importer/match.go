@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -13,7 +12,7 @@ import (
 
 // matchEvents decides which event each row of events is. A row is the event that its ID names, else the one that
 // it fits, else perhaps one that is similar, and else a new one. No two rows are the same event.
-func (p *Plan) matchEvents(ctx context.Context) error {
+func (p *Plan) matchEvents() error {
 	var days []day // in the order of the file, so that the result does not depend on that of a map
 	open := make(map[day][]*wish)
 
@@ -33,10 +32,6 @@ func (p *Plan) matchEvents(ctx context.Context) error {
 	var doubled []*sheet.Problem
 	known := false
 	for _, d := range days {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-
 		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: unpackAll(p.days[d])}
 		doubled = append(doubled, m.rejectDoubles()...)
 
@@ -47,6 +42,9 @@ func (p *Plan) matchEvents(ctx context.Context) error {
 		m.nameNew()
 		if p.options.SkipInvalid {
 			p.holdIfUnsettled(d, rows)
+		}
+		if err := p.file.Proceed(); err != nil {
+			return err
 		}
 	}
 
@@ -181,7 +179,7 @@ func (m *dayMatcher) matchFitting(least fit) {
 
 	for i, w := range m.rows {
 		// A bare slot agrees with every row in it, so it comes after the events that are similar.
-		choices[i] = filter(m.events, func(e *event) bool {
+		choices[i] = m.filter(m.events, func(e *event) bool {
 			return w.fit(e) >= least && (!e.isBare() || m.options.Similar == Add || len(m.similar(w)) == 0)
 		})
 		for _, e := range choices[i] {
@@ -247,7 +245,7 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 // matchSimilar decides about the rows that are similar to events that no row is.
 func (m *dayMatcher) matchSimilar() {
 	unasked := func(w *wish) []*event {
-		return filter(m.events, func(e *event) bool {
+		return m.filter(m.events, func(e *event) bool {
 			_, sure := w.resembles(e)
 			return sure && e.Key == w.shortKey() && !e.hasSeatsTaken()
 		})
@@ -277,12 +275,12 @@ func (m *dayMatcher) matchSimilar() {
 
 // similar returns the events that a row resembles. If some have its title, the others do not count.
 func (m *dayMatcher) similar(w *wish) []*event {
-	events := filter(m.events, func(e *event) bool {
+	events := m.filter(m.events, func(e *event) bool {
 		similar, _ := w.resembles(e)
 		return similar
 	})
 
-	if titled := filter(events, func(e *event) bool { return w.title != "" && e.title == w.title }); len(titled) > 0 {
+	if titled := m.filter(events, func(e *event) bool { return w.title != "" && e.title == w.title }); len(titled) > 0 {
 		return titled
 	}
 	return events
@@ -361,7 +359,13 @@ func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
 	}
 }
 
-func filter(events []*event, keep func(*event) bool) (kept []*event) {
+// filter returns the events that meet a condition. Each row is compared with each event of its day, so this is where
+// a plan takes its time. Once the time is over, no event is kept, and File.Proceed tells the caller.
+func (p *Plan) filter(events []*event, keep func(*event) bool) (kept []*event) {
+	if len(events) == 0 || p.file.Proceed() != nil {
+		return nil
+	}
+
 	for _, e := range events {
 		if keep(e) {
 			kept = append(kept, e)

@@ -20,6 +20,7 @@ type Options struct {
 
 	// These bound the memory and the time of a plan; 0 is no limit. Beyond one, sheet.IsLimit is true of the error.
 	MaxEvents      int // of the cluster that rows may be about
+	MaxKeptBytes   int // of those events, and of the seats that the customers of the rows have
 	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
 }
 

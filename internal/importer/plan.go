@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -65,6 +66,8 @@ type Plan struct {
 	days   map[day][]*packedEvent // has the days on which rows without an ID are, and no others
 	claims keyIndex[*target]      // the row that each event is
 
+	keptBytes int // of the cluster's events and seats
+
 	booked  map[dems.EventKey]*guests
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
 	parties map[partyKey]*party
@@ -104,11 +107,11 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 
-	if err := p.matchEvents(ctx); err != nil {
+	if err := p.matchEvents(); err != nil {
 		return nil, err
 	}
 	p.checkNewEvents()
-	if err := p.matchBookings(ctx); err != nil {
+	if err := p.matchBookings(); err != nil {
 		return nil, err
 	}
 	p.rejectBrokenParties()
@@ -227,7 +230,7 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		return nil
 	}
 
-	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
+	return p.read(ctx, cluster, query, func(line dems.ExportLine) error {
 		if line.Kind != dems.ExportEvent {
 			return nil
 		}
@@ -242,16 +245,35 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 		}
 
 		e := pack(line.Event)
-		p.events.put(e)
 		if isOnDay {
 			p.days[d] = append(others, e)
 		}
 
-		if most := p.options.MaxEvents; most != 0 && len(p.events) > most {
+		if most := p.options.MaxEvents; most != 0 && len(p.events) >= most {
 			return sheet.Beyond("the days of the file have too many events: the limit is %d; split the file", most)
 		}
-		return nil
+		return p.keepEvent(e)
 	})
+}
+
+// read is Cluster.Read as a part of the work on the file.
+func (p *Plan) read(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
+	return cluster.Read(ctx, query, func(line dems.ExportLine) error { return cmp.Or(each(line), p.file.Proceed()) })
+}
+
+func (p *Plan) keepEvent(e *packedEvent) error {
+	p.events.put(e)
+	p.keptBytes += len(e.details)
+	return p.checkKept()
+}
+
+// checkKept refuses a plan that has kept too much of the cluster.
+func (p *Plan) checkKept() error {
+	if most := p.options.MaxKeptBytes; most != 0 && p.keptBytes > most {
+		return sheet.Beyond("the file is about too large a part of the cluster: the limit is %d MiB of events and "+
+			"bookings; split the file", most>>20)
+	}
+	return nil
 }
 
 // checkDays refuses a day on which too many rows would be compared with too many events.

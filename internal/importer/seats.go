@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"dems"
 )
@@ -81,15 +82,15 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 		return nil
 	}
 
-	return cluster.Read(ctx, query, func(line dems.ExportLine) error {
+	return p.read(ctx, cluster, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
 		case line.Kind == dems.ExportEvent && p.events.get(key) == nil:
-			p.events.put(pack(line.Event))
+			return p.keepEvent(pack(line.Event))
 		case line.Kind == dems.ExportBooking && query.Events[key]:
 			p.noteSeats(guest{key, line.Customer}, line.Party)
 		}
-		return nil
+		return p.checkKept()
 	})
 }
 
@@ -135,6 +136,7 @@ func (p *Plan) noteSeats(g guest, added dems.Party) {
 		p.seats[g] = lots
 	case len(lots) > 0 || added != oneSeat:
 		p.seats[g] = append(lots, added)
+		p.keptBytes += int(unsafe.Sizeof(added)) + len(added.Category) + len(added.OrderID)
 	}
 
 	state.booked = true

@@ -39,11 +39,11 @@ func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
 // staysSettled matches the rows of a day with the events as they will be, and reports whether the result is the same.
 func (p *Plan) staysSettled(d day, rows []*wish) bool {
 	next := &Plan{
-		reading: p.reading, options: p.options, invalid: make([]bool, len(rows)), Causes: make(map[int]string),
-		events: make(keyIndex[*packedEvent]), claims: make(keyIndex[*target]),
+		file: p.file, reading: p.reading, options: p.options, invalid: make([]bool, len(rows)),
+		Causes: make(map[int]string), events: make(keyIndex[*packedEvent]), claims: make(keyIndex[*target]),
 	}
 	isUnclaimed := func(e *event) bool { return p.claims.get(e.Key) == nil }
-	m := &dayMatcher{Plan: next, events: filter(unpackAll(p.days[d]), isUnclaimed)}
+	m := &dayMatcher{Plan: next, events: p.filter(unpackAll(p.days[d]), isUnclaimed)}
 
 	var again []*wish
 	for i, w := range rows {

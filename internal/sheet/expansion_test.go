@@ -3,6 +3,8 @@ package sheet
 import (
 	"archive/zip"
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -87,7 +89,12 @@ func TestWorkbooksThatExpandAreRefused(t *testing.T) {
 			"error: row 2 has too much text: the limit is 1 MiB"},
 		{"a text in a column of cells", repeat(row, 16_000), text("<t>" + long + "</t>"),
 			"error: repeats too much text: the limit is 256 MiB"},
-		{"a text of empty runs", repeat(row, 16_000), text(repeat("<r/>", 32_000)), "error: repeats too much text"},
+		{"a text of empty runs", row, text(repeat("<r/>", 1<<20)), "seminar/TORM040331"},
+		{"a cell in a cell", `<row><c t="inlineStr"><c/><is>` + repeat("<r/>", 1<<20) + "</is></c></row>", nil,
+			"error: a cell is inside another"},
+		{"a row in a row", "<row><row/></row>", nil, "error: a row is inside another"},
+		{"namespaces", "<a " + repeat(`xmlns:a="b" `, maxAttributes+1) + "/>", nil, "error: more than 1000 attributes"},
+		{"encodings", repeat(`<?xml version="1.0" encoding="latin1"?>`, 2), nil, "error: names its encoding twice"},
 		{"a text of many runs", row, text(repeat("<r><t>"+long+"</t></r>", 40)), "error: a text is too large"},
 		{"a text with brackets", row, text("<t><![CDATA[" + repeat("<", 2<<20) + "]]></t>"), "error: a text is too large"},
 		{"a cell of many runs", `<row><c t="inlineStr"><is>` + repeat("<r><t>"+long+"</t></r>", 40) + "</is></c></row>",
@@ -104,7 +111,10 @@ func TestWorkbooksThatExpandAreRefused(t *testing.T) {
 		{"formats", "", styles("<numFmts>" + repeat("<numFmt/>", 10_001) + "</numFmts>"), "error: too many number formats"},
 		{"a format", "", styles(`<numFmts><numFmt formatCode="` + repeat("@", 256) + `"/></numFmts>`),
 			"error: a number format is too long"},
-		{"sheets", "", map[string]string{"xl/workbook.xml": sheetsXML(10_001)}, "error: too many sheets"},
+		{"a later format", "", styles(`<numFmts><numFmt formatCode16="` + repeat("@", 256) + `"/></numFmts>`),
+			"error: a number format is too long"},
+		{"sheets", "", map[string]string{"xl/workbook.xml": strings.ReplaceAll(sheetsXML(10_001), `r:id="a"`, "")},
+			"error: too many sheets"},
 		{"one part as two sheets", "", map[string]string{"xl/workbook.xml": sheetsXML(2)}, "error: two sheets"},
 	} {
 		expect(t, test.name, reading(packed(t, test.rows, test.parts, 64<<10), "", testOptions()), test.want)
@@ -116,4 +126,44 @@ func TestSmallFileMayNotUnpackToMuch(t *testing.T) {
 
 	expect(t, "small", reading(packed(t, blanks, nil, 0), "", testOptions()), "error: more than 200 times its size")
 	expect(t, "larger", reading(packed(t, blanks, nil, 64<<10), "", testOptions()), "")
+}
+
+func TestTextsOfAWorkbook(t *testing.T) {
+	for stored, want := range map[string]string{
+		`<r><rPr><b/></rPr><t>Jazz</t></r> <r><t xml:space="preserve"> night</t></r>`: "Jazz night",
+		`<t>東京</t><rPh sb="0" eb="2"><t>トウキョウ</t></rPh>`:                              "東京",
+		`<t>_x0041__x005F_x0042_ _xD83C__xDFB7_ _x00_</t>`:                            "A_x0042_ 🎷 _x00_",
+	} {
+		texts := map[string]string{"xl/sharedStrings.xml": inPart("sst", "<si/><si>"+stored+"</si>")}
+		for _, title := range []string{`<c t="s"><v>1</v></c>`, `<c t="inlineStr"><is>` + stored + "</is></c>"} {
+			row := `<row><c t="str"><v>TORM040331</v></c>` + title + "</row>"
+			expect(t, stored, reading(packed(t, row, texts, 0), "", testOptions()), "seminar/TORM040331|"+want)
+		}
+	}
+}
+
+// Each of these files takes long and gives no row. The reading has to pause, and to stop, within any of them.
+func TestReadingStopsAnywhere(t *testing.T) {
+	const size, stopAt = 4 << 20, 50
+	filling := strings.Repeat("<r/>", size/4)
+
+	for name, data := range map[string][]byte{
+		"empty lines":  []byte(strings.Repeat("\n", size) + "event\n"),
+		"one cell":     packed(t, `<row><c t="inlineStr"><is>`+filling+"</is></c></row>", nil, 0),
+		"shared texts": packed(t, "", map[string]string{"xl/sharedStrings.xml": inPart("sst", "<si>"+filling+"</si>")}, 0),
+		"styles":       packed(t, "", map[string]string{"xl/styles.xml": inPart("a", "<cellXfs><xf>"+filling+"</xf></cellXfs>")}, 0),
+	} {
+		ctx, stop := context.WithCancel(t.Context())
+		limits, pauses := fileLimits, 0
+		limits.Pause = func() {
+			if pauses++; pauses == stopAt {
+				stop()
+			}
+		}
+
+		if _, err := limits.OpenBytes(ctx, data, "", ""); !errors.Is(err, context.Canceled) || pauses > stopAt+5 {
+			t.Errorf("%s: %v after %d pauses", name, err, pauses)
+		}
+		stop()
+	}
 }

@@ -34,6 +34,7 @@ type File struct {
 	mappings Mappings     // those that Open was given
 	stopped  func() error // the Err of the context
 	tables   []*table
+	causes   []string // of faults, each once: a file can have millions of faults
 	records  spool
 	encoder  *gob.Encoder // writes to records while the file is being read
 	// The text that cells have got from merged cells above them.
@@ -68,7 +69,7 @@ type record struct {
 // fault is the reason why a cell has no value. It matters only if its column is read.
 type fault struct {
 	Index int
-	Cause string
+	Cause int // in File.causes
 }
 
 // Open reads a file to its end. Its content decides the format; the name only helps with NDJSON. Of a
@@ -81,11 +82,11 @@ func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ..
 	var copied spool
 	defer copied.close()
 
-	contents, path, err := seekable(source, &copied)
+	contents, err := seekable(source, &copied)
 	if err != nil {
 		return nil, err
 	}
-	return fileLimits.open(ctx, contents, path, name, sheet, mappings)
+	return fileLimits.open(ctx, contents, name, sheet, mappings)
 }
 
 // OpenBytes is Open with other limits, for a file that is in memory.
@@ -93,48 +94,70 @@ func (l Limits) OpenBytes(ctx context.Context, data []byte, name, sheet string, 
 	if len(data) > l.FileBytes {
 		return nil, l.fileTooLarge()
 	}
-	return l.open(ctx, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), "", name, sheet, mappings)
+	return l.open(ctx, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), name, sheet, mappings)
 }
 
-func (l Limits) open(ctx context.Context, contents *io.SectionReader, path, name, sheet string, mappings Mappings) (*File, error) {
+func (l Limits) open(ctx context.Context, contents *io.SectionReader, name, sheet string, mappings Mappings) (*File, error) {
 	f := &File{name: name, limits: l, mappings: mappings, stopped: ctx.Err, records: spool{neverSpills: l.InMemory}}
 	buffered := bufio.NewWriterSize(&f.records, 64<<10)
 	f.encoder = gob.NewEncoder(buffered)
 
-	if err := cmp.Or(f.read(contents, path, name, sheet), buffered.Flush()); err != nil {
+	contents = io.NewSectionReader(stoppable{contents, f.Proceed}, 0, contents.Size())
+	if err := cmp.Or(f.read(contents, name, sheet), buffered.Flush()); err != nil {
 		f.Close()
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), err)
 	}
 	return f, nil
+}
+
+// stoppable fails when the reading is to stop. Bytes can take time and give no row.
+type stoppable struct {
+	source  io.ReaderAt
+	proceed func() error
+}
+
+func (s stoppable) ReadAt(buffer []byte, offset int64) (int, error) {
+	if err := s.proceed(); err != nil {
+		return 0, err
+	}
+	return s.source.ReadAt(buffer, offset)
+}
+
+// Proceed returns an error once the context of Open has ended. Work on the file calls it between small steps.
+func (f *File) Proceed() error {
+	if f.limits.Pause != nil {
+		f.limits.Pause()
+	}
+	return f.stopped()
 }
 
 // Close removes the copy of the rows.
 func (f *File) Close() { f.records.close() }
 
-// seekable returns the contents of a regular file with its path. It copies any other source.
-func seekable(source io.Reader, copied *spool) (contents *io.SectionReader, path string, err error) {
+// seekable returns the contents of a regular file. It copies any other source.
+func seekable(source io.Reader, copied *spool) (*io.SectionReader, error) {
 	if file, ok := source.(*os.File); ok && file != os.Stdin {
 		info, err := file.Stat()
 		switch {
 		case err != nil:
-			return nil, "", err
+			return nil, err
 		case info.IsDir():
-			return nil, "", errors.New("this is a folder; name a file")
+			return nil, errors.New("this is a folder; name a file")
 		case info.Size() > MaxFileBytes:
-			return nil, "", fileLimits.fileTooLarge()
+			return nil, fileLimits.fileTooLarge()
 		case info.Mode().IsRegular():
-			return io.NewSectionReader(file, 0, info.Size()), file.Name(), nil
+			return io.NewSectionReader(file, 0, info.Size()), nil
 		}
 	}
 
 	size, err := io.Copy(copied, io.LimitReader(source, MaxFileBytes+1))
 	if size > MaxFileBytes {
-		return nil, "", fileLimits.fileTooLarge()
+		return nil, fileLimits.fileTooLarge()
 	}
-	return copied.contents(), "", err
+	return copied.contents(), err
 }
 
-func (f *File) read(contents *io.SectionReader, path, name, sheet string) error {
+func (f *File) read(contents *io.SectionReader, name, sheet string) error {
 	start, err := head(io.NewSectionReader(contents, 0, contents.Size()), 512)
 	if err != nil {
 		return err
@@ -146,7 +169,7 @@ func (f *File) read(contents *io.SectionReader, path, name, sheet string) error 
 		return err
 	case archive:
 		f.Format = XLSX
-		return f.readWorkbook(contents, path, sheet)
+		return f.readWorkbook(contents, sheet)
 	case sheet != "":
 		return errors.New("the file is no workbook, so it has no sheets; leave --sheet out")
 	}
@@ -196,48 +219,49 @@ func (f *File) readLines(source io.Reader) error {
 	}
 }
 
-func (f *File) readWorkbook(contents *io.SectionReader, path, wanted string) (err error) {
-	defer func() { // excelize trusts the indexes that one part has of another
+func (f *File) readWorkbook(contents *io.SectionReader, wanted string) (err error) {
+	defer func() { // excelize gets number formats that may be malformed
 		if cause := recover(); cause != nil {
 			err = damaged(fmt.Errorf("%v", cause))
 		}
 	}()
 
-	book, err := openWorkbook(contents, path, &f.limits, f.stopped)
+	book, err := openWorkbook(contents, &f.limits, f.Proceed)
 	if err != nil {
 		return err
 	}
 	defer book.close()
 
-	names := book.file.GetSheetList()
-	f.Sheets = names
+	for _, sheet := range book.sheets {
+		f.Sheets = append(f.Sheets, sheet.name)
+	}
 	if wanted != "" {
-		at := slices.Index(names, wanted)
+		at := slices.Index(f.Sheets, wanted)
 		if at < 0 {
-			at = slices.IndexFunc(names, func(name string) bool { return foldName(name) == foldName(wanted) })
+			at = slices.IndexFunc(f.Sheets, func(name string) bool { return foldName(name) == foldName(wanted) })
 		}
 		if at < 0 {
-			return fmt.Errorf("there is no sheet %q; the workbook has %q", wanted, names)
+			return fmt.Errorf("there is no sheet %q; the workbook has %q", wanted, f.Sheets)
 		}
-		return f.readSheet(book, names[at], true)
+		return f.readSheet(book, book.sheets[at], true)
 	}
 
-	err = f.readSheets(book, names, false)
+	err = f.readSheets(book, false)
 	if errors.Is(err, errNoHeader) {
-		err = f.readSheets(book, names, true)
+		err = f.readSheets(book, true)
 	}
 	return err
 }
 
 // readSheets reads the visible sheets that have a header. With foreign, its headings may be unknown.
-func (f *File) readSheets(book *workbook, names []string, foreign bool) error {
-	book.cells, book.sharedBytes = 0, 0
+func (f *File) readSheets(book *workbook, foreign bool) error {
+	book.used = usage{}
 
 	var skipped []error
-	for _, name := range names {
-		err := fmt.Errorf("sheet %q: %w", name, errHidden)
-		if visible, _ := book.file.GetSheetVisible(name); visible {
-			err = f.readSheet(book, name, foreign)
+	for _, sheet := range book.sheets {
+		err := fmt.Errorf("sheet %q: %w", sheet.name, errHidden)
+		if !sheet.hidden {
+			err = f.readSheet(book, sheet, foreign)
 		}
 
 		if errors.Is(err, errNoHeader) || errors.Is(err, errHidden) {
@@ -273,8 +297,9 @@ func (f *File) noteSheets(skipped []error) error {
 	return nil
 }
 
-func (f *File) readSheet(book *workbook, name string, foreign bool) error {
-	reader, err := book.openSheet(name)
+func (f *File) readSheet(book *workbook, sheet sheetPart, foreign bool) error {
+	name := sheet.name
+	reader, err := book.openSheet(sheet.part)
 	if err == nil {
 		defer reader.close()
 		err = f.readTable(reader, &table{sheet: name}, foreign)
@@ -283,7 +308,7 @@ func (f *File) readSheet(book *workbook, name string, foreign bool) error {
 		return fmt.Errorf("sheet %q: %w", name, err)
 	}
 
-	if reader.survey.hidden > 0 {
+	if reader.hidden > 0 {
 		f.note("sheet %q has hidden rows; they are read, too", name)
 	}
 	return nil
@@ -296,6 +321,14 @@ func addNote(notes *[]string, format string, arguments ...any) {
 	if !slices.Contains(*notes, text) {
 		*notes = append(*notes, text)
 	}
+}
+
+// causeOf returns the number of a fault's cause. There are only a few different ones.
+func (f *File) causeOf(err error) int {
+	if !slices.Contains(f.causes, err.Error()) {
+		f.causes = append(f.causes, err.Error())
+	}
+	return slices.Index(f.causes, err.Error())
 }
 
 func (f *File) add(r *record) error {
@@ -314,7 +347,7 @@ func (f *File) add(r *record) error {
 		return Beyond("the cells have too much text: the limit is %s; split the file, or remove columns",
 			spellBytes(f.limits.TextBytes))
 	}
-	return cmp.Or(f.stopped(), f.encoder.Encode(r))
+	return cmp.Or(f.Proceed(), f.encoder.Encode(r))
 }
 
 // all returns the records in their order. The next record overwrites a record and its Cells.
@@ -324,7 +357,7 @@ func (f *File) all() iter.Seq2[*record, error] {
 		r := new(record)
 
 		for range f.Rows {
-			if err := f.stopped(); err != nil {
+			if err := f.Proceed(); err != nil {
 				yield(nil, err)
 				return
 			}

@@ -31,6 +31,10 @@ type cell struct {
 	text   string
 	exact  bool // spaces around the text belong to it
 	spaced bool // a space stood between the separator and the text
+
+	// Only a workbook has these.
+	kind   cellKind
+	format int32 // of a number
 }
 
 // trimmed returns the text without spaces that are only layout.

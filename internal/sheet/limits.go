@@ -15,9 +15,7 @@ const (
 	// MaxRows is how many rows, or lines of NDJSON, a file may have. Empty ones do not count.
 	MaxRows = 2_000_000
 
-	// maxLoadedBytes bounds the parts of a workbook that excelize keeps in memory, such as pictures.
-	maxLoadedBytes = 64 << 20
-	// maxSharedStrings bounds the different texts of a workbook. excelize keeps 40 bytes for each.
+	// maxSharedStrings bounds the different texts of a workbook. Each takes 4 bytes of memory.
 	maxSharedStrings = 5_000_000
 	// maxRepeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
 	// The same table would be too large as CSV.
@@ -25,9 +23,7 @@ const (
 	// maxElements bounds the XML elements of the styles, and of each other part that describes a workbook. Excel
 	// has at most 65,490 styles, of a few elements each.
 	maxElements = 500_000
-	// maxFormulas bounds the list of a workbook's formulas. No more real entries fit into maxLoadedBytes.
-	maxFormulas = 4_000_000
-	// maxSheets and maxFormats bound lists that excelize searches from their beginning for each sheet or cell.
+	// maxSheets and maxFormats bound lists that are searched from their beginning for each sheet or cell.
 	maxSheets, maxFormats = 10_000, 10_000
 	// maxSheetCells bounds the cells of all sheets that are read, with the empty ones before the last of each row.
 	// An empty row counts as a cell.
@@ -46,8 +42,12 @@ const (
 	maxFormatCharacters = 255
 	// maxMergedRanges bounds the ranges of merged cells in a sheet. Each takes 16 bytes.
 	maxMergedRanges = 5_000_000
-	// maxDepth bounds the nesting of a workbook's XML.
-	maxDepth = 100
+	// maxDepth bounds the nesting of a workbook's XML, and maxAttributes the attributes of an element.
+	maxDepth, maxAttributes = 100, 1000
+	// maxNameBytes bounds the name of a sheet, for which Excel allows 31 characters, and the ID of its part.
+	maxNameBytes = 256
+	// maxNumberBytes is more than any number in a cell has.
+	maxNumberBytes = 64
 	// maxLineBytes is the longest line that a batch stream takes.
 	maxLineBytes = 64 << 10
 	// headerRows is how many rows, without empty ones, are searched for the header.
@@ -58,6 +58,8 @@ const (
 type Limits struct {
 	// InMemory says that no temporary file is written. The other limits then bound the memory.
 	InMemory bool
+	// Pause is called between small steps of the work on a file, unless it is nil. It may let other work go first.
+	Pause func()
 
 	FileBytes int
 	Rows      int // or lines of NDJSON; empty ones do not count
@@ -73,9 +75,7 @@ type Limits struct {
 	Sheets        int
 	Formats       int // of numbers
 	Elements      int // of the styles, and of each other part that describes the workbook
-	Formulas      int
 	Texts         int // that differ
-	TextElements  int // of those texts together. In memory, excelize makes a struct of each
 }
 
 // fileLimits are those of Open. A limit that it does not need follows from the others.
@@ -84,7 +84,7 @@ var fileLimits = Limits{
 	Cells: maxSheetCells, TextBytes: math.MaxInt,
 
 	UnpackedBytes: MaxUnpackedBytes, Parts: math.MaxInt, Sheets: maxSheets, Formats: maxFormats, Elements: maxElements,
-	Formulas: maxFormulas, Texts: maxSharedStrings, TextElements: math.MaxInt,
+	Texts: maxSharedStrings,
 }
 
 // repeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
@@ -102,6 +102,20 @@ func IsLimit(err error) bool {
 // Beyond returns an error for which IsLimit is true.
 func Beyond(format string, arguments ...any) error {
 	return limitError{fmt.Errorf(format, arguments...)}
+}
+
+// beyond is Beyond for a limit that only workbooks have.
+func beyond(format string, arguments ...any) error {
+	return Beyond(format+"; save the table as CSV", arguments...)
+}
+
+func (l *Limits) tooLargeUnpacked() error {
+	return Beyond("the workbook is too large when unpacked: the limit is %s; split it, or save it as CSV",
+		spellBytes(l.UnpackedBytes))
+}
+
+func (l *Limits) tooManyElements(part string) error {
+	return beyond("the part %s has too many elements: the limit is %d", part, l.Elements)
 }
 
 func (l *Limits) fileTooLarge() error {

@@ -176,7 +176,7 @@ func cause(err error) string {
 func (p *rowParser) checkFaults() {
 	for _, fault := range p.record.Faults {
 		if c := slices.Index(p.index[:], fault.Index); c >= 0 {
-			p.check(column(c), errors.New(fault.Cause)).Without = nil
+			p.check(column(c), errors.New(p.reading.file.causes[fault.Cause])).Without = nil
 		}
 	}
 }

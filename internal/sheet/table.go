@@ -1,7 +1,6 @@
 package sheet
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -63,7 +62,6 @@ func (r *tableReader) addRest() error {
 			return nil
 		}
 
-		err = cmp.Or(err, r.file.stopped()) // rows that are not added take time, too
 		if err == nil && !row.isBlank() {
 			err = r.add(row)
 		}
@@ -96,7 +94,7 @@ func (r *tableReader) add(row line) error {
 		var err error
 		added.Cells[i], err = r.source.value(row, i, as)
 		if err != nil {
-			added.Faults = append(added.Faults, fault{i, err.Error()})
+			added.Faults = append(added.Faults, fault{i, r.file.causeOf(err)})
 		}
 	}
 

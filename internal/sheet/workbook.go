@@ -10,74 +10,60 @@ import (
 	"path"
 	"strconv"
 	"strings"
-
-	"github.com/xuri/excelize/v2"
-	"golang.org/x/text/encoding/htmlindex"
 )
 
 // application is the program that exported workbooks name. Their texts are exact.
 const application = "DEMS"
 
-// streamedBytes is the size from which excelize reads a sheet from a temporary file.
-const streamedBytes = 1 << 20
-
-// workbook is an open xlsx file.
+// workbook is an open xlsx file. A small one can stand for a huge one, because zip packs repetitions and a cell can
+// refer to a shared text. So its parts are read as streams, and all that is kept of them counts against a limit.
 type workbook struct {
-	file     *excelize.File
 	parts    map[string]*zip.File // by their names in lower case
-	sheets   map[string]*zip.File // by the names of the sheets
+	sheets   []sheetPart
+	texts    sharedTexts
+	styles   styles
 	date1904 bool
 	exact    bool // DEMS wrote it
-	limits   *Limits
-	stopped  func() error
 	// Its formulas are to be computed when it is opened. Libraries that cannot compute ask for that, and
 	// store 0 as every result.
 	uncomputed bool
 
-	textSizes []int32 // of the shared texts
-	// Of the sheets that were surveyed:
-	cells       int // with a value, or before one
-	sharedBytes int // that cells get from shared texts
+	limits  *Limits
+	proceed func() error
+	used    usage // by the sheets that were opened
 }
 
-// openWorkbook opens an archive. With the path of the file, excelize need not hold it in memory.
-func openWorkbook(source *io.SectionReader, filePath string, limits *Limits, stopped func() error) (*workbook, error) {
+type sheetPart struct {
+	name   string
+	part   *zip.File // nil if it is missing
+	hidden bool
+}
+
+// openWorkbook opens an archive, and reads what its sheets have in common.
+func openWorkbook(source *io.SectionReader, limits *Limits, proceed func() error) (*workbook, error) {
 	archive, err := zip.NewReader(source, source.Size())
 	if err != nil {
 		return nil, damaged(err)
 	}
 
-	w := &workbook{limits: limits, stopped: stopped, parts: make(map[string]*zip.File)}
+	w := &workbook{limits: limits, proceed: proceed, parts: make(map[string]*zip.File)}
 	if err := w.listParts(archive); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(w.checkKind(), w.checkUnpackedSize(archive), checkPacking(archive, source.Size())); err != nil {
-		return nil, err
-	}
-	if err := w.checkParsedParts(archive); err != nil {
+	if err := cmp.Or(w.checkKind(), w.checkUnpackedSize(archive, source.Size())); err != nil {
 		return nil, err
 	}
 
-	options := excelize.Options{UnzipSizeLimit: int64(limits.UnpackedBytes), UnzipXMLSizeLimit: streamedBytes}
-	if limits.InMemory {
-		options.UnzipXMLSizeLimit = options.UnzipSizeLimit
-	}
-	if filePath != "" {
-		w.file, err = excelize.OpenFile(filePath, options)
-	} else {
-		w.file, err = excelize.OpenReader(source, options)
-	}
-	if err == nil {
-		err = w.readProperties()
-	}
-	if err != nil {
-		w.close()
-		return nil, damaged(err)
+	for _, read := range []func() error{w.readSheetList, w.readApplication, w.readStyles, w.readTexts} {
+		if err := read(); err != nil {
+			w.close()
+			return nil, damaged(err)
+		}
 	}
 	return w, nil
 }
 
-// listParts refuses two parts with one name, since the checks might read one and excelize the other.
+// listParts refuses two parts with one name, since a spreadsheet might show the other.
 func (w *workbook) listParts(archive *zip.Reader) error {
 	if len(archive.File) > w.limits.Parts {
 		return beyond("the workbook has too many parts: the limit is %d", w.limits.Parts)
@@ -96,12 +82,8 @@ func (w *workbook) listParts(archive *zip.Reader) error {
 // partName returns the name of a part as it is compared.
 func partName(name string) string { return strings.ToLower(strings.ReplaceAll(name, `\`, "/")) }
 
-// close removes the temporary files of excelize.
-func (w *workbook) close() {
-	if w.file != nil {
-		_ = w.file.Close()
-	}
-}
+// close removes the temporary copy of the texts.
+func (w *workbook) close() { w.texts.joined.close() }
 
 // damaged explains why a workbook cannot be read, unless a limit is the cause.
 func damaged(cause error) error {
@@ -128,157 +110,132 @@ func (w *workbook) checkKind() error {
 	return errors.New("the file is a zip archive and no workbook; unpack it")
 }
 
-// checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those.
-func (w *workbook) checkUnpackedSize(archive *zip.Reader) error {
-	var all, loaded uint64
+// checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those. It also refuses XML
+// that is packed far better than that of any table.
+func (w *workbook) checkUnpackedSize(archive *zip.Reader, fileBytes int64) error {
+	var all, markup uint64
 	for _, part := range archive.File {
 		size := min(part.UncompressedSize64, MaxUnpackedBytes+1)
 		all += size
-
-		name := strings.ToLower(part.Name)
-		if size <= streamedBytes || name != "xl/sharedstrings.xml" && !strings.HasPrefix(name, "xl/worksheets/sheet") {
-			loaded += size
+		if strings.HasSuffix(partName(part.Name), ".xml") {
+			markup += size
 		}
 	}
 
 	switch {
 	case all > uint64(w.limits.UnpackedBytes):
-		return Beyond("the workbook is too large when unpacked: the limit is %s; split it, or save it as CSV",
-			spellBytes(w.limits.UnpackedBytes))
-	case loaded > maxLoadedBytes:
-		return Beyond("the pictures and small parts of the workbook are too large when unpacked: "+
-			"the limit is %d MiB; save it as CSV", maxLoadedBytes>>20)
+		return w.limits.tooLargeUnpacked()
+	case markup > max(smallUnpackedBytes, maxPacking*uint64(fileBytes)):
+		return beyond("the workbook is too large when unpacked: the limit is %d MiB for one that unpacks to more "+
+			"than %d times its size", smallUnpackedBytes>>20, maxPacking)
 	}
 	return nil
 }
 
-func (w *workbook) readProperties() error {
-	properties, err := w.file.GetWorkbookProps()
+// walk passes on the elements of a part that describes the workbook, until visit fails.
+func (w *workbook) walk(name string, visit func(*partReader, xml.StartElement) error) error {
+	part, err := w.openPart(w.parts[name])
 	if err != nil {
 		return err
 	}
-	w.date1904 = properties.Date1904 != nil && *properties.Date1904
+	defer part.close()
 
-	writer, err := w.file.GetAppProps()
-	w.exact = err == nil && writer.Application == application
-
-	if part := w.parts["xl/sharedstrings.xml"]; part != nil {
-		if err := w.measureTexts(part); err != nil {
-			return err
-		}
-	}
-	return w.locateSheets()
-}
-
-// locateSheets finds the part of each sheet, which excelize does not tell.
-func (w *workbook) locateSheets() error {
-	targets := make(map[string]string)
-	err := w.walk(w.parts["xl/_rels/workbook.xml.rels"], func(token xml.Token) error {
-		if start, ok := token.(xml.StartElement); ok {
-			targets[attribute(start, "Id")] = partName(attribute(start, "Target"))
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-
-	w.sheets = make(map[string]*zip.File)
-	taken, named := make(map[*zip.File]bool), make(map[string]bool)
-	return w.walk(w.parts["xl/workbook.xml"], func(token xml.Token) error {
-		start, ok := token.(xml.StartElement)
-		if ok && start.Name.Local == "calcPr" {
-			w.uncomputed, _ = strconv.ParseBool(attribute(start, "fullCalcOnLoad"))
-		}
-		if !ok || start.Name.Local != "sheet" {
-			return nil
-		}
-
-		target := targets[attribute(start, "id")]
-		part := cmp.Or(w.parts[path.Join("xl", target)], w.parts[strings.TrimPrefix(target, "/")])
-		if part != nil && taken[part] {
-			return fmt.Errorf("two sheets are stored in %s", part.Name)
-		}
-
-		name := attribute(start, "name")
-		folded := strings.ToLower(strings.ToUpper(name)) // excelize finds a sheet in any letter case
-		if named[folded] {
-			return fmt.Errorf("two sheets are called %s", Excerpt(name))
-		}
-
-		w.sheets[name], taken[part], named[folded] = part, true, true
-		return nil
-	})
-}
-
-// walk passes on the tokens of a part, until visit fails. It fails unless the part is whole and well-formed.
-func (w *workbook) walk(part *zip.File, visit func(xml.Token) error) error {
-	if part == nil {
-		return errors.New("a part is missing")
-	}
-	source, err := part.Open()
-	if err != nil {
-		return err
-	}
-	defer source.Close() // only read
-
-	bounded := &tokenLimit{source: source}
-	decoder := xml.NewDecoder(bounded)
-	decoder.CharsetReader = decodeCharset
-
-	for depth := 0; depth <= maxDepth; {
-		token, err := decoder.Token()
+	for range w.limits.Elements + 1 {
+		element, err := part.nextElement()
 		if err == io.EOF {
 			return nil
 		}
-		if err := cmp.Or(err, w.stopped()); err != nil {
-			return fmt.Errorf("%s: %w", part.Name, err)
+		if err == nil {
+			err = visit(part, element)
 		}
-
-		bounded.sinceToken = 0
-		switch token.(type) {
-		case xml.StartElement:
-			depth++
-		case xml.EndElement:
-			depth--
-		}
-		if err := visit(token); err != nil {
+		if err != nil {
 			return err
 		}
 	}
-	return fmt.Errorf("%s is nested too deeply", part.Name)
+	return w.limits.tooManyElements(part.name)
 }
 
-// decodeCharset reads XML that names another encoding than UTF-8.
-func decodeCharset(label string, source io.Reader) (io.Reader, error) {
-	encoding, err := htmlindex.Get(label)
+// readSheetList reads the properties of the workbook, and finds the part of each sheet.
+func (w *workbook) readSheetList() error {
+	targets := make(map[string]*zip.File)
+	err := w.walk("xl/_rels/workbook.xml.rels", func(_ *partReader, element xml.StartElement) error {
+		id, target := attribute(element, "Id"), partName(attribute(element, "Target"))
+		if len(id) <= maxNameBytes {
+			targets[id] = cmp.Or(w.parts[path.Join("xl", target)], w.parts[strings.TrimPrefix(target, "/")])
+		}
+		return nil
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return encoding.NewDecoder().Reader(source), nil
+
+	return w.walk("xl/workbook.xml", func(part *partReader, element xml.StartElement) error {
+		switch name := element.Name.Local; {
+		case name == "workbookPr" && part.depth == 2: // an extension has one, too
+			w.date1904, _ = strconv.ParseBool(attribute(element, "date1904"))
+		case name == "calcPr":
+			w.uncomputed, _ = strconv.ParseBool(attribute(element, "fullCalcOnLoad"))
+		case name == "sheet":
+			state := cmp.Or(attribute(element, "state"), "visible")
+			return w.addSheet(sheetPart{attribute(element, "name"), targets[attribute(element, "id")], state != "visible"})
+		}
+		return nil
+	})
 }
 
-// tokenLimit fails at a text that no cell can have, before a decoder holds all of it in memory.
-type tokenLimit struct {
-	source     io.Reader
-	sinceToken int // bytes
-}
-
-func (t *tokenLimit) Read(buffer []byte) (int, error) {
-	read, err := t.source.Read(buffer)
-
-	t.sinceToken += read
-	if t.sinceToken > maxRowBytes {
-		return 0, errTextSize
+func (w *workbook) addSheet(added sheetPart) error {
+	switch {
+	case len(w.sheets) == w.limits.Sheets:
+		return beyond("the workbook has too many sheets: the limit is %d", w.limits.Sheets)
+	case len(added.name) > maxNameBytes:
+		return fmt.Errorf("the name of sheet %s is too long", Excerpt(added.name))
 	}
-	return read, err
-}
 
-func attribute(element xml.StartElement, name string) string {
-	for _, candidate := range element.Attr {
-		if candidate.Name.Local == name {
-			return candidate.Value
+	for _, other := range w.sheets {
+		if other.part == added.part && added.part != nil {
+			return fmt.Errorf("two sheets are stored in %s", added.part.Name)
+		}
+		if strings.EqualFold(other.name, added.name) {
+			return fmt.Errorf("two sheets are called %s", Excerpt(added.name))
 		}
 	}
-	return ""
+	w.sheets = append(w.sheets, added)
+	return nil
+}
+
+// readApplication finds out whether DEMS has written the workbook. A table can do without that part.
+func (w *workbook) readApplication() error {
+	_ = w.walk("docprops/app.xml", func(part *partReader, element xml.StartElement) error {
+		if element.Name.Local != "Application" {
+			return nil
+		}
+		name, err := part.text()
+		w.exact = name == application
+		return err
+	})
+	return w.proceed()
+}
+
+func (w *workbook) readStyles() error {
+	const name = "xl/styles.xml"
+	if w.parts[name] == nil {
+		return nil
+	}
+	return w.walk(name, func(part *partReader, element xml.StartElement) error {
+		return w.styles.read(part, element, w.limits)
+	})
+}
+
+func (w *workbook) readTexts() error {
+	const name = "xl/sharedstrings.xml"
+	if w.parts[name] == nil {
+		return nil
+	}
+
+	part, err := w.openPart(w.parts[name])
+	if err != nil {
+		return err
+	}
+	defer part.close()
+	return w.texts.read(part, w.limits)
 }

@@ -1,8 +1,10 @@
 package sheet
 
 import (
+	"archive/zip"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -17,69 +19,70 @@ import (
 // on the reader's country, and the way it shows a number may round.
 type sheetReader struct {
 	book   *workbook
-	name   string
-	survey *survey
-
-	raw    *excelize.Rows
-	number int // of the last row of raw
-
-	// The rows as they are shown. They are read only as far as a cell needs them.
-	formatted   *excelize.Rows
-	shownNumber int
-	shownCells  []string
+	parser *sheetParser
+	hidden int            // rows
+	spans  map[int][]span // of merged cells, by the index of their first column, from top to bottom
 }
 
-func (w *workbook) openSheet(name string) (*sheetReader, error) {
-	found, err := w.survey(name)
-	if err != nil {
-		return nil, err
-	}
-
-	rows, err := w.file.Rows(name)
+// openSheet reads a sheet once, because its merged cells come after its rows. That pass keeps no row, so it also
+// refuses a damaged or too large sheet early.
+func (w *workbook) openSheet(part *zip.File) (*sheetReader, error) {
+	whole, err := w.openPart(part)
 	if err != nil {
 		return nil, damaged(err)
 	}
-	return &sheetReader{book: w, name: name, survey: found, raw: rows}, nil
+	defer whole.close()
+
+	first := &sheetParser{book: w, part: whole, used: &w.used, merged: make(map[int][]span)}
+	if err := first.readAll(); err != nil {
+		return nil, damaged(err)
+	}
+	for _, spans := range first.merged {
+		slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.top, b.top) })
+	}
+
+	again, err := w.openPart(part)
+	if err != nil {
+		return nil, damaged(err)
+	}
+	parser := &sheetParser{book: w, part: again, used: new(usage)}
+	return &sheetReader{book: w, parser: parser, hidden: first.hidden, spans: first.merged}, nil
 }
 
-func (r *sheetReader) close() {
-	_ = r.raw.Close() // only read
-	if r.formatted != nil {
-		_ = r.formatted.Close()
-	}
-}
+func (r *sheetReader) close() { r.parser.part.close() }
 
 func (r *sheetReader) next() (line, error) {
-	if !r.raw.Next() {
-		return line{}, cmp.Or(r.raw.Error(), io.EOF)
-	}
-	r.number++
-
-	texts, err := r.raw.Columns(excelize.Options{RawCellValue: true})
-	if err != nil {
+	if err := r.parser.nextRow(); err == io.EOF {
+		return line{}, err
+	} else if err != nil {
 		return line{}, damaged(err)
 	}
 
-	if len(texts) > r.book.limits.Columns {
-		return line{}, r.book.limits.tooManyColumns(r.number)
-	}
-
-	row := line{number: r.number, cells: make([]cell, len(texts))}
-	for i, text := range texts {
+	row := line{number: r.parser.number, cells: make([]cell, r.parser.width())}
+	for _, stored := range r.parser.cells {
+		text, err := stored.text, error(nil)
 		switch {
-		case text == "" && r.survey.kind(r.number, i) == uncomputedCell:
-			text = "=…" // a row of formulas is not empty
-		case !r.book.exact:
+		case stored.shared.size > 0:
+			text, err = r.book.texts.text(stored.shared)
+		case stored.kind == uncomputedCell:
+			text = cmp.Or(text, "=…") // a row of formulas is not empty
+		}
+		if err != nil {
+			return line{}, fmt.Errorf("read the temporary copy of the texts: %w", err)
+		}
+
+		if !r.book.exact {
 			text = plainLineEnds(text)
 		}
-		row.cells[i] = cell{text: text, exact: r.book.exact}
+		row.cells[stored.index] = cell{text: text, exact: r.book.exact, kind: stored.kind, format: stored.format}
 	}
 	return row, nil
 }
 
 func (r *sheetReader) merged(row line) (indexes []int) {
-	for index := range r.survey.merged {
-		if r.survey.continues(row.number, index) {
+	for index, spans := range r.spans {
+		after, _ := slices.BinarySearchFunc(spans, row.number, func(s span, row int) int { return cmp.Compare(s.top, row) })
+		if after > 0 && spans[after-1].bottom >= row.number {
 			indexes = append(indexes, index)
 		}
 	}
@@ -87,8 +90,8 @@ func (r *sheetReader) merged(row line) (indexes []int) {
 }
 
 func (r *sheetReader) value(row line, index int, as column) (string, error) {
-	text := row.cells[index].trimmed()
-	kind := r.survey.kind(row.number, index)
+	c := row.cells[index]
+	text, kind := c.trimmed(), c.kind
 	formatted := kind == formattedCell || kind == momentCell
 	if as == colIgnored && kind == momentCell { // --column may be advised for it
 		as = colDate
@@ -102,14 +105,14 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	case kind == uncomputedCell, kind == zeroFormulaCell && (r.book.uncomputed || isText || isID):
 		return "", errors.New("the result of the formula was not saved; open the file in a spreadsheet and save it")
 	case kind == momentCell && slices.Contains(numberColumns, as): // 4 March 2031 is not 47911 seats
-		shown, _ := r.shown(row.number, index)
+		shown, _ := r.shown(c)
 		return cmp.Or(shown, text), errors.New("the cell is a date or a time; format it as a number and write one")
 	case kind == booleanCell, formatted && isText, kind == momentCell && as == colDuration:
-		return r.shown(row.number, index)
+		return r.shown(c)
 	case isID && kind == longCell:
 		return text, errors.New("a spreadsheet keeps only 15 digits of a number; format the column as text and enter it again")
 	case isID && formatted: // 007 has its zeros, but 48,213 has no comma
-		shown, err := r.shown(row.number, index)
+		shown, err := r.shown(c)
 		if kind == formattedCell && strings.TrimLeft(shown, "0") != text {
 			return text, err
 		}
@@ -129,7 +132,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return spelled, nil
 	}
 	if formatted && slices.Contains(clockColumns, as) { // 24:00, or 19.30 with two decimals
-		return r.shown(row.number, index)
+		return r.shown(c)
 	}
 	return text, nil
 }
@@ -153,26 +156,26 @@ func shorten(text string) string {
 }
 
 // shown returns a cell as a spreadsheet shows it, such as 007 or 100%.
-func (r *sheetReader) shown(number, index int) (text string, err error) {
-	if r.formatted == nil {
-		r.formatted, err = r.book.file.Rows(r.name)
+func (r *sheetReader) shown(c cell) (string, error) {
+	switch {
+	case c.kind == booleanCell && c.text == "1":
+		return "TRUE", nil
+	case c.kind == booleanCell && c.text == "0":
+		return "FALSE", nil
 	}
 
-	for err == nil && r.shownNumber < number && r.formatted.Next() {
-		r.shownNumber++
-		r.shownCells, err = r.formatted.Columns()
-	}
-	if err != nil || r.shownNumber != number || index >= len(r.shownCells) {
+	text, err := r.book.styles.show(c.text, c.format, r.book.date1904)
+	if err != nil {
 		return "", errors.New("the cell cannot be shown in its format; format it as text")
 	}
-	return cell{text: r.shownCells[index]}.trimmed(), nil
+	return cell{text: text}.trimmed(), nil
 }
+
+const secondsPerDay = 24 * 60 * 60
 
 // spellSerial spells the number by which a spreadsheet stores a time of day, or a day of this century
 // with its time.
 func spellSerial(text string, date1904 bool) (string, bool) {
-	const secondsPerDay = 24 * 60 * 60
-
 	serial, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(serial >= 0 && serial < 100_000) {
 		return "", false

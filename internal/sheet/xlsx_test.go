@@ -208,7 +208,6 @@ func TestArchivesAreRefusedBeforeTheyAreUnpacked(t *testing.T) {
 		"(.xlsb)":               {"xl/workbook.bin": 1},
 		"a zip archive":         {"events.csv": 1},
 		"the limit is 1024 MiB": {"xl/workbook.xml": 1, "xl/worksheets/sheet1.xml": MaxUnpackedBytes},
-		"the limit is 64 MiB":   {"xl/workbook.xml": 1, "xl/media/image1.png": maxLoadedBytes},
 		"too large":             {"xl/workbook.xml": 1 << 63, "xl/styles.xml": 1 << 63},
 	} {
 		expect(t, want, reading(archiveOf(t, sizes), "", testOptions()), "error: "+want)

@@ -6,6 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/pace"
 	"dems/internal/wait"
 	"dems/node/internal/resources"
 	"dems/node/internal/votes"
@@ -24,7 +25,7 @@ const (
 func (a *Applier) AuditAgain(ctx context.Context) {
 	interval := a.AuditInterval
 	for pause := interval; wait.For(ctx, pause); {
-		start, pacer := time.Now(), resources.NewPacer(a.State.Applied)
+		start, pacer := time.Now(), pace.New(a.State.Applied)
 		if changed, err := a.audit(ctx, pacer.Pause); err != nil {
 			return // the node stops
 		} else if changed {

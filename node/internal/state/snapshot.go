@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems/fsm"
+	"dems/internal/pace"
 	"dems/node/election"
 	"dems/node/internal/resources"
 	"dems/node/internal/votes"
@@ -109,7 +110,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 func (s *snapshot) persist(sink raft.SnapshotSink) error {
 	defer resources.TakeSpareThread()()
 
-	ctx, pacer := context.Background(), resources.NewPacer(s.of.State.Applied)
+	ctx, pacer := context.Background(), pace.New(s.of.State.Applied)
 	pauseCheck := func() {
 		if s.of.State.Applied() < s.Index()+pacedEntries {
 			pacer.Pause()

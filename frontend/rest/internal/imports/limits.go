@@ -27,6 +27,8 @@ const (
 	// maxEvents bounds the cluster's events that are kept for a comparison, and maxEventsOfDay those that each row
 	// is compared with.
 	maxEvents, maxEventsOfDay = 50_000, 2_000
+	// maxKeptBytes bounds the texts of those events, and the seats that are compared. It is twice the text of a file.
+	maxKeptBytes = 32 << 20
 	// commandsAtOnce is how many commands are handed to the cluster together. It is the size of a batch.
 	commandsAtOnce = 512
 )
@@ -40,11 +42,10 @@ const (
 	maxSentence   = 1000
 )
 
-// fileLimits keep maxRunning imports well within the 1 GiB of a container.
+// fileLimits keep maxRunning imports within 512 MiB.
 var fileLimits = sheet.Limits{
 	InMemory:  true,
 	FileBytes: MaxFileBytes, Rows: 50_000, RowBytes: 64 << 10, Columns: 256, Cells: 2_000_000, TextBytes: 16 << 20,
 
-	UnpackedBytes: 32 << 20, Parts: 2_000, Sheets: 50, Formats: 1_000, Elements: 100_000, Formulas: 100_000,
-	Texts: 200_000, TextElements: 500_000,
+	UnpackedBytes: 32 << 20, Parts: 2_000, Sheets: 50, Formats: 1_000, Elements: 100_000, Texts: 200_000,
 }

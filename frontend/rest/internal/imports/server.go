@@ -14,6 +14,7 @@ import (
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/internal/importer"
+	"dems/internal/pace"
 	"dems/internal/sheet"
 )
 
@@ -34,6 +35,8 @@ type Config struct {
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands
+	// Requests counts those that have come. While it grows, the work on a file leaves most of the processor to them.
+	Requests func() uint64
 }
 
 // Request is a file with its options.
@@ -114,8 +117,11 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 	defer cancel()
 	defer context.AfterFunc(s.config.Running, cancel)()
 
+	limits := fileLimits
+	limits.Pause = pace.New(s.config.Requests).Pause
+
 	j := &job{request: request, session: &session{config: &s.config, user: request.Place.user, verify: request.Verify}}
-	j.file, err = fileLimits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
+	j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
 		request.Query.Get(sheetParameter), options.Columns...)
 	if err != nil {
 		return explain(ctx, fileError{err})
@@ -151,7 +157,7 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 	}
 
 	options.User, options.CityNamed, options.Today = j.session.user, sheet.CityFinder(options.Catalogue.Cities), config.Now()
-	options.MaxEvents, options.MaxEventsOfDay = maxEvents, maxEventsOfDay
+	options.MaxEvents, options.MaxEventsOfDay, options.MaxKeptBytes = maxEvents, maxEventsOfDay, maxKeptBytes
 	options.DryRun = true // an import, too, sends no row that its preview has shown as refused
 	j.session.checker = &batch.Checker{By: options.User, Known: options.Catalogue, Names: config.Names}
 

@@ -1,4 +1,4 @@
-package resources
+package pace
 
 import (
 	"io"
@@ -24,7 +24,7 @@ func TestPacer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var index uint64
-				pacer, start := NewPacer(func() uint64 { return index }), time.Now()
+				pacer, start := New(func() uint64 { return index }), time.Now()
 				paced := pacer.Writer(io.Discard)
 				for step := range steps {
 					if step < test.busy {

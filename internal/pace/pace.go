@@ -1,4 +1,6 @@
-package resources
+// Package pace makes long work leave most of a processor to the requests that a server has meanwhile. It never slows
+// an idle server down, and starts no goroutine.
+package pace
 
 import (
 	"io"
@@ -6,33 +8,34 @@ import (
 )
 
 const (
-	// Work on the whole state goes on for paceSlice, and then rests paceRest times as long. So it takes a
+	// Work goes on for paceSlice, and then rests paceRest times as long. So it takes a
 	// third of one processor, and a request never waits long for it.
 	paceSlice = time.Millisecond
 	paceRest  = 2
 	// maxRest bounds a rest. A slice that took long has waited for the disk or for other processes.
 	maxRest = 10 * time.Millisecond
-	// busyTime is how long after its last entry a node counts as busy. It outlasts a stall of the cluster, which
+	// busyTime is how long after its last request a server counts as busy. It outlasts a stall of the cluster, which
 	// work without rests would prolong.
 	busyTime = 500 * time.Millisecond
 )
 
-// Pacer slows work on the whole state down while the node applies entries. It belongs to one goroutine.
+// Pacer slows long work down while the server is busy. It belongs to one goroutine.
 type Pacer struct {
-	applied func() uint64
+	progress func() uint64
 
-	index  uint64    // that was applied at the end of the last slice
+	index  uint64    // the progress at the end of the last slice
 	busy   time.Time // until then
 	began  time.Time // the present slice
 	rested time.Duration
 }
 
-// NewPacer returns a pacer for work that begins now. Applied returns the index of the last applied entry.
-func NewPacer(applied func() uint64) *Pacer {
-	return &Pacer{applied: applied, index: applied(), began: time.Now()}
+// New returns a pacer for work that begins now. Progress returns a number that changes with the server's other work,
+// such as the index of the last applied entry.
+func New(progress func() uint64) *Pacer {
+	return &Pacer{progress: progress, index: progress(), began: time.Now()}
 }
 
-// Pause rests if a slice is over and the node is busy. The work calls it after each small step.
+// Pause rests if a slice is over and the server is busy. The work calls it after each small step.
 func (p *Pacer) Pause() {
 	now := time.Now()
 	worked := now.Sub(p.began)
@@ -40,7 +43,7 @@ func (p *Pacer) Pause() {
 		return
 	}
 
-	if index := p.applied(); index != p.index {
+	if index := p.progress(); index != p.index {
 		p.index, p.busy = index, now.Add(busyTime)
 	}
 	if now.Before(p.busy) {
