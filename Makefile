@@ -27,9 +27,10 @@ PROCESSES := dems/test dems/test/manual
 SIMULATION := dems/test/simulation
 # The packages whose clusters all run in virtual time. Their tests may get no processor for minutes.
 VIRTUAL_TIME := dems/test/lifecycle $(SIMULATION) dems/test/health dems/test/feed dems/test/boxoffice
-# The tests of test/compare that start etcd and measure it. Neither target runs them, nor those of
-# test/compare/internal/postgres, which need PostgreSQL's server. make reliability runs the latter.
+# The tests of test/compare that start etcd and measure it. Neither target runs them, nor those of PEER_PACKAGES.
 ETCD_TESTS := TestCompare TestLeaderOfEtcdIsKilled
+# The packages of test/compare whose tests need the servers of PostgreSQL and Redis. make reliability runs them.
+PEER_PACKAGES := ./internal/postgres ./internal/redis ./internal/peer
 PACKAGES = $(filter-out $(PROCESSES),$(shell go list -e -find ./...))
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
 PLANTED = $(sort $(dir $(shell grep -rlx --include='*_test.go' '//go:build planted' .)))
@@ -188,7 +189,7 @@ reliability: ## the tests behind docs/internals/testing.md, at full scale, with 
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
 	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test
 	DEMS_RELIABILITY=full go test -count=1 -timeout 30m -v $(TESTFLAGS) ./test/lifecycle ./test/feed
-	cd test/compare && go test -count=1 -v $(TESTFLAGS) ./internal/postgres
+	cd test/compare && go test -count=1 -v $(TESTFLAGS) $(PEER_PACKAGES)
 
 .PHONY: replay
 replay: ## play one seed of the simulation with its whole trace: make replay SEED=7

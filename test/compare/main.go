@@ -3,7 +3,7 @@
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
 // module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS, plots
 // latency against throughput, measures DEMS with many bookings stored, orders beside PostgreSQL,
-// the rush of a sale, and what one caller costs the others.
+// the rush of a sale beside PostgreSQL and Redis, and what one caller costs the others.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes
 // them. Every goroutine ends before its function returns.
@@ -41,6 +41,9 @@ func main() {
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) (err error) {
 	if len(args) > 0 && args[0] == memberCommand {
 		return runMember(ctx, args[1:], stdin, stdout)
+	}
+	if len(args) > 0 && args[0] == restCommand {
+		return runREST(ctx, stdin, stdout)
 	}
 
 	s, err := parseSettings(args, stderr)

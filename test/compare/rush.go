@@ -107,10 +107,15 @@ func (p *programs) system(name, dir string, flags []string) system {
 // runRush measures each shape of the rush in each system, in turns.
 func runRush(ctx context.Context, s settings, dir string, stdout, stderr io.Writer) error {
 	defer debug.SetGCPercent(debug.SetGCPercent(generatorGC))
+	others, err := peerSystems(s, stderr)
+	if err != nil {
+		return err
+	}
 	systems, err := versions(ctx, s, dir, stderr)
 	if err != nil {
 		return err
 	}
+	systems = append(systems, others...)
 
 	turns, err := allInTurns(len(systems), s.rounds, stderr, func(side int, f figures) error {
 		for _, shape := range s.shapes {

@@ -38,6 +38,7 @@ type settings struct {
 
 	rush    bool
 	shapes  shapes
+	peers   []string
 	profile string
 
 	costly bool
@@ -131,6 +132,7 @@ func (s *settings) flags() *flag.FlagSet {
 
 	flags.BoolVar(&s.rush, "rush", false, "measure the rush of a sale, and audit its seats")
 	flags.Var(&s.shapes, "shapes", "the `numbers` of clients of -rush; those of shop3000 come through a shop")
+	flags.Func("peers", "the `stores` beside which -rush measures, of postgres,redis (default none)", s.setPeers)
 	flags.StringVar(&s.profile, "profile", "", "a `folder` for profiles of the servers during -rush or -costly; needs perf")
 
 	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
@@ -183,6 +185,8 @@ func (s *settings) validate() error {
 			"-against also goes with -costly, -rush and -stored")
 	case s.only != nil && (s.against == "" || modes > 0):
 		return errors.New("-only needs -against, without -costly, -rush and -stored")
+	case s.peers != nil && !s.rush:
+		return errors.New("-peers needs -rush")
 	case s.profile != "" && !s.rush && !s.costly:
 		return errors.New("-profile needs -rush or -costly")
 	case (s.roles != nil || s.busy != 0) && !s.costly:

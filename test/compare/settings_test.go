@@ -48,6 +48,8 @@ func TestWrongSettings(t *testing.T) {
 		"-profile here":             "needs -rush",
 		"-costly -cases door/log":   `"door/log" is no role and no case of stranger/search,`,
 		"-busy 2":                   "need -costly",
+		"-rush -peers etcd":         `"etcd" is not one of postgres, redis`,
+		"-peers redis":              "needs -rush",
 		"-only far":                 "needs -against",
 		"-against a -only far,near": `"near" is not one of idle,`,
 		"-against-bin old":          "needs -against",

@@ -284,8 +284,21 @@ func (c *Cluster) ask(ctx context.Context, query string) (holds bool, err error)
 
 // connect opens a connection to the primary. It prepares each statement once.
 func (c *Cluster) connect(ctx context.Context) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, fmt.Sprintf("host=127.0.0.1 port=%s user=%s password=%s dbname=postgres sslmode=disable",
-		c.servers[0].port, superuser, c.password))
+	return pgx.Connect(ctx, c.Address())
+}
+
+// Address returns what Open needs to reach the primary. It has the password.
+func (c *Cluster) Address() string {
+	return fmt.Sprintf("host=127.0.0.1 port=%s user=%s password=%s dbname=postgres sslmode=disable",
+		c.servers[0].port, superuser, c.password)
+}
+
+// Processes returns the process IDs of the servers, without those that they have started.
+func (c *Cluster) Processes() (pids []int) {
+	for _, s := range c.servers {
+		pids = append(pids, s.process.Pid)
+	}
+	return pids
 }
 
 // Stop ends the servers without a checkpoint, waits for them, and removes their folder.

@@ -29,8 +29,9 @@ CREATE TABLE category_seats (
 ) WITH (fillfactor = 50);
 
 CREATE TABLE orders (
-    customer text, -- begins with the home city
-    id       text,
+    customer   text, -- begins with the home city
+    id         text,
+    held_until timestamptz, -- NULL: booked. A held order has its tickets, but does not show them
     PRIMARY KEY (customer, id)
 );
 
@@ -54,14 +55,16 @@ CREATE TABLE answers (
     PRIMARY KEY (sender, key)
 );
 
--- put_order books a new order, all or nothing, and returns the answer as JSON. The three arrays are its items.
+-- put_order books or holds a new order, all or nothing, or books a held one as it is. It returns the answer as JSON.
+-- The three arrays are the items.
 -- It locks the customer first and the counters last, by event and category, so orders cannot deadlock.
 CREATE FUNCTION put_order(
-    sent_by text, sent_key text, buyer text, new_id text, event_names text[], categories text[], seat_counts integer[]
+    sent_by text, sent_key text, buyer text, new_id text, event_names text[], categories text[], seat_counts integer[],
+    hold_seconds integer DEFAULT 0
 ) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     reused    CONSTANT text := '{"code":"idempotency_key_reused"}';
-    request   bigint := hashtextextended(ROW(buyer, new_id, event_names, categories, seat_counts)::text, 0);
+    request   bigint := hashtextextended(ROW(buyer, new_id, event_names, categories, seat_counts, hold_seconds)::text, 0);
     home      text := left(buyer, 3);
     event_ids integer[];
     items     json[];
@@ -81,9 +84,24 @@ BEGIN
     END IF;
 
     BEGIN
-        INSERT INTO orders VALUES (buyer, new_id) ON CONFLICT DO NOTHING;
+        INSERT INTO orders VALUES (buyer, new_id, now() + nullif(hold_seconds, 0) * interval '1 second')
+        ON CONFLICT DO NOTHING;
         IF NOT FOUND THEN
-            RAISE 'order_exists';
+            -- The counters have the held seats already, so a confirmation waits for no other order.
+            UPDATE orders SET held_until = NULL
+            WHERE customer = buyer AND id = new_id AND held_until > now() AND hold_seconds = 0;
+            IF NOT FOUND THEN
+                RAISE 'order_exists';
+            END IF;
+
+            SELECT json_build_object('outcome', 'booked', 'orderID', new_id, 'customerID', buyer, 'items', json_agg(held))
+            INTO reply FROM (
+                SELECT count(*) AS seats, category,
+                    json_agg(json_build_object('ticket', number, 'code', number || '-' || secret)) AS tickets
+                FROM tickets WHERE customer = buyer AND order_id = new_id GROUP BY event, category
+            ) held;
+            INSERT INTO answers VALUES (sent_by, sent_key, request, reply);
+            RETURN reply;
         END IF;
 
         FOR i IN 1 .. cardinality(event_names) LOOP
@@ -113,14 +131,15 @@ BEGIN
                 SELECT item.id, buyer, new_id, categories[i] FROM generate_series(1, seat_counts[i])
                 RETURNING number AS ticket, number || '-' || secret AS code
             )
-            SELECT json_agg(new) INTO issued FROM new;
+            SELECT json_agg(new) INTO issued FROM new WHERE hold_seconds = 0;
 
             event_ids[i] := item.id;
             items[i] := json_build_object(
                 'event', item.name, 'seats', seat_counts[i], 'category', categories[i], 'tickets', issued);
         END LOOP;
 
-        reply := json_build_object('outcome', 'booked', 'orderID', new_id, 'customerID', buyer, 'items', items);
+        reply := json_build_object('outcome', CASE hold_seconds WHEN 0 THEN 'booked' ELSE 'held' END,
+            'orderID', new_id, 'customerID', buyer, 'items', items);
         INSERT INTO answers VALUES (sent_by, sent_key, request, reply);
 
         -- Other orders of the event wait from here to the commit, so nothing else is left to do.
