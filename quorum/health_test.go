@@ -126,6 +126,18 @@ func TestHealthByStatus(t *testing.T) {
 	w.want(t, "+low_disk +low_memory -waiting -no_vote -catching_up")
 }
 
+func TestHealthOfASupersededNode(t *testing.T) {
+	w := newWatched(3)
+	w.peers[2].Status.Ready, w.peers[2].Status.Leader = false, ""
+	w.pass(3)
+	later := []cluster.Member{{ID: "n3", Incarnation: 2, Suffrage: cluster.Nonvoter}}
+
+	w.peers[0].Status.Members = later // one node may be wrong
+	w.want(t, "+ + -catching_upno_leader")
+	w.peers[1].Status.Members = later
+	w.want(t, "+ + -no_vote")
+}
+
 func TestHealthOfOthersSurvivesAWrongNode(t *testing.T) {
 	w := newWatched(3)
 	w.reports["n3"] = cluster.Health{Silent: []cluster.NodeID{"n1", "n2"}}

@@ -117,6 +117,15 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
 	}
 
+	// Such a node never catches up or finds a leader, so no other problem may tell people to wait for that.
+	isLeaderless := !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit
+	if isLeaderless && c.isSuperseded(peers, of) {
+		add(cluster.NoVote, "Its data folder is from before a replacement: its incarnation %d never votes again. "+
+			"Start it with its present folder or, if that is lost, run demsctl cluster replace %s",
+			status.Incarnation, of.ID)
+		return problems
+	}
+
 	empty := lostMajority(peers, status)
 	switch {
 	case len(empty) > 0:
@@ -134,7 +143,7 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		add(cluster.CatchingUp, "It has applied entry %d, a majority %d.", status.Applied, c.Applied(peers))
 	}
 
-	if !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit {
+	if isLeaderless {
 		add(cluster.NoLeader, "It follows no leader.")
 	}
 	if !status.Fresh && !c.Current(of) {
@@ -148,4 +157,18 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		add(cluster.LowMemory, "It has nearly no memory left.")
 	}
 	return problems
+}
+
+// isSuperseded reports whether a later incarnation of a node is a member. The configuration of such a node itself
+// ends before that, so the word of a majority counts, too.
+func (c *Configuration) isSuperseded(peers []Peer, of *Peer) bool {
+	isLater := func(m cluster.Member) bool { return m.ID == of.ID && m.Incarnation > of.Status.Incarnation }
+
+	saying := 0
+	for i := range peers {
+		if peers[i].Answers && slices.ContainsFunc(peers[i].Status.Members, isLater) {
+			saying++
+		}
+	}
+	return slices.ContainsFunc(c.Members, isLater) || saying >= Majority(len(c.electorate(peers)))
 }
