@@ -276,6 +276,15 @@ func (p promises) addUserLog(t *testing.T, programs string, level int, c *member
 			"waitlist leave seminar/TORE100530 --customer MTLC0002",
 			"release seminar/TORE100530 --customer MTLC0001")
 	}
+	if level >= 3 {
+		commands = append(commands,
+			"type add play --label Play",
+			"event add play/TOR:gala --date 2031-02-01 --capacity 9 --seats-per-customer 4 --categories pit=9 --paid",
+			"order put cart play/TOR:gala/pit=2 --customer TORC:ann --hold-seconds 600",
+			"order put cart play/TOR:gala/pit=2 --customer TORC:ann",
+			"order show cart --customer TORC:ann",
+			"order cancel cart --customer TORC:ann")
+	}
 	for _, command := range commands {
 		runTool(t, "", "env", slices.Concat(demsctl, strings.Fields(command))...)
 	}

@@ -21,8 +21,12 @@ import (
 
 // eachRelease runs a test for each release, in parallel.
 func eachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
+	eachOf(t, release.All, test)
+}
+
+func eachOf(t *testing.T, releases []release.Release, test func(t *testing.T, r release.Release)) {
 	t.Parallel()
-	for _, r := range release.All {
+	for _, r := range releases {
 		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
@@ -93,6 +97,9 @@ func openReleasedData(t *testing.T, r release.Release) {
 		if r.Level >= 2 {
 			c.expectCursorOfAnotherCluster(r)
 		}
+		if r.Level >= 3 {
+			c.expectReleasedTickets(r)
+		}
 	}
 
 	t.Run("folders", func(t *testing.T) {
@@ -129,6 +136,9 @@ func openFrozenFolders(t *testing.T, r release.Release) (backup string) {
 
 	c, backup := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
 	c.expectCursorResumes(r)
+	if r.Level >= 3 {
+		c.expectReleasedTickets(r)
+	}
 	return backup
 }
 

@@ -5,15 +5,18 @@ package test
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"dems/test/internal/release"
 )
 
-// TestReleasedClientBesideOwnEvents runs programs with the Go client of each release, which cannot parse own IDs
-// and types, against a cluster that has them.
-func TestReleasedClientBesideOwnEvents(t *testing.T) { eachRelease(t, runBesideOwnEvents) }
+// TestReleasedClientBesideOwnEvents runs programs with the Go client of each release that cannot parse own IDs
+// and types, against a cluster that has them. expectMixedSale has the later ones.
+func TestReleasedClientBesideOwnEvents(t *testing.T) {
+	eachOf(t, release.All[:slices.Index(release.All, release.Introducing(3))], runBesideOwnEvents)
+}
 
 func runBesideOwnEvents(t *testing.T, r release.Release) {
 	c := startDev(t, t.TempDir())

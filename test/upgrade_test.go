@@ -126,6 +126,9 @@ func (c *rollingUpgrade) step(do func()) {
 	if c.from.Level >= 2 {
 		c.expectMixedBoxOffice()
 	}
+	if c.from.Level >= 3 {
+		c.expectMixedSale()
+	}
 	for _, tr := range c.steady {
 		tr.waitFor(300)
 		tr.finish()

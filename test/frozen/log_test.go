@@ -116,7 +116,8 @@ type recorder struct {
 	now             time.Time
 	session, number uint64 // of the last batch
 
-	later laterLevel // nil in the story of level 1
+	later laterLevel                               // nil in the story of level 1
+	parse func(dems.Request) (dems.Command, error) // nil below level 3, whose parser knows own types
 }
 
 // laterLevel does what the recorder cannot do with the code of level 1.

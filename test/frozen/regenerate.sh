@@ -90,12 +90,11 @@ level2_snapshots() {
 
 get() { curl -fsS -H "Authorization: Bearer $(demsd pki token --dir data/pki --user "$1")" "$DEMS_ENDPOINTS$2"; }
 
-# second_page prints the address that continues after the first element of a list, and its answer.
-second_page() {
-	local path
-	path="$2?limit=1&after=$(get "$1" "$2?limit=1" | jq -er '.next | @uri')"
-	get "$1" "$path" | jq -c --arg user "$1" --arg path "$path" '{$user, $path, body: .}'
-}
+# page prints a user, an address, and the answer that the user gets there.
+page() { get "$1" "$2" | jq -c --arg user "$1" --arg path "$2" '{$user, $path, body: .}'; }
+
+# second_page prints the page that continues after the first element of a list.
+second_page() { page "$1" "$2?limit=1&after=$(get "$1" "$2?limit=1" | jq -er '.next | @uri')"; }
 
 # level2_tails makes what the tails of the logs have of level 2, and saves what readers have kept.
 level2_tails() {
@@ -111,6 +110,41 @@ level2_tails() {
 		second_page TORM0001 /v1/events/seminar/TORM100530/bookings
 		second_page VANM0001 /v1/events/seminar/VANE120530/waits
 	} >"$out/pages.ndjson"
+}
+
+gala=play/VAN:gala
+shop() { demsctl --user VANS:web "$@"; }
+order() { get VANS:web "/v1/customers/VANC:$1/orders/$2"; }
+admit() { order "$1" "$2" | jq -er '.order.items[0].tickets[0].code' | demsctl --user VAND:gate check-in $gala; }
+
+# level3_snapshots makes what the snapshots have of level 3: a paid order with a used ticket, and a held order.
+level3_snapshots() {
+	demsctl city add VAN --zone America/Vancouver
+	demsctl settings --monthly-limit 5
+	demsctl --user VANM:eve type add play --label Théâtre
+	demsctl --user VANM:eve event add $gala --date 2031-02-01 --end-date 2031-02-02 --capacity 30 --paid \
+		--seats-per-customer 6 --categories stalls=30,student=5
+	shop order put cart-1 $gala/stalls=3 $gala/student=1 --customer VANC:ann
+	shop order put cart-2 $gala/stalls=2 --customer VANC:bob --hold-seconds 3600
+	admit ann cart-1
+}
+
+# level3_tails makes what the tails of the logs have of level 3.
+level3_tails() {
+	shop order put cart-2 $gala/stalls=2 --customer VANC:bob
+	admit bob cart-2
+	shop ticket cancel "$(order ann cart-1 | jq -er '.order.items[0].tickets[2].ticket')"
+	demsctl --user VANM:eve event add $gala --date 2031-02-02
+}
+
+# level3_pages prints the codes that customers have, and what else level 3 lets them read.
+level3_pages() {
+	page VANS:web /v1/customers/VANC:ann/orders/cart-1
+	page VANS:web /v1/customers/VANC:bob/orders/cart-2
+	page MTLC0005 /v1/customers/MTLC0005/bookings # booked at level 1
+	page VANS:web /v1/events/$gala
+	page VANS:web /v1/types
+	page VANS:web /v1/settings
 }
 
 cd "$work"
@@ -137,6 +171,7 @@ book MTLC0005 TORC0001 OTWC0003 MTLC0002 TORC0004
 demsctl revoke MTLC0666
 demsctl cluster replace n3
 ((level < 2)) || level2_snapshots
+((level < 3)) || level3_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -147,7 +182,9 @@ book OTWC0009 MTLC0007 TORC0008
 demsctl --user TORC0001 cancel seminar/TORM100530
 demsctl --user MTLC0002 swap --from seminar/TORM100530 --to conference/OTWA110530
 demsctl --user MTLC0002 schedule
+((level < 3)) || level3_tails
 ((level < 2)) || level2_tails
+((level < 3)) || level3_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

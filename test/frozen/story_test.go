@@ -92,7 +92,11 @@ func (r *recorder) command(line string) dems.Command {
 		r.later.setParameters(&request, named)
 	}
 
-	command, err := r.machine.Cities().Parse(request)
+	parse := r.machine.Cities().Parse
+	if r.parse != nil {
+		parse = r.parse
+	}
+	command, err := parse(request)
 	if err != nil {
 		r.t.Fatalf("%s: %v", line, err)
 	}

@@ -14,6 +14,7 @@ type Release struct {
 var All = []Release{
 	{Version: "0.1.0", Commit: "fd23ef8", Level: 1},
 	{Version: "0.2.0", Commit: "924a789", Level: 2},
+	{Version: "0.3.0", Commit: "c7bf734b", Level: 3},
 }
 
 // Introducing returns the first release that knows a level. It panics if there is none.
