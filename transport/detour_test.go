@@ -5,73 +5,14 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dems/cluster"
+	"dems/test/faultnet"
 )
-
-// publishedPort translates as a container's host does: each source keeps the container that it was first sent to.
-// No translation expires, as if somebody always dialled again in time.
-type publishedPort struct {
-	net.PacketConn
-	container atomic.Pointer[Endpoint]
-}
-
-// publishPort relays between a socket and the containers, from a further socket for each source.
-func publishPort(t *testing.T, socket net.PacketConn, container *Endpoint) *publishedPort {
-	p := &publishedPort{PacketConn: socket}
-	p.container.Store(container)
-	var relays sync.WaitGroup
-	t.Cleanup(func() {
-		socket.Close()
-		relays.Wait()
-	})
-
-	type translation struct {
-		inside net.PacketConn
-		to     net.Addr
-	}
-	relays.Go(func() {
-		translations := map[string]translation{}
-		eachDatagram(socket, func(data []byte, source net.Addr) {
-			if _, isKnown := translations[source.String()]; !isKnown {
-				inside, err := besideOf(socket)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				translations[source.String()] = translation{inside, p.container.Load().Addr()}
-				relays.Go(func() { eachDatagram(inside, func(data []byte, _ net.Addr) { socket.WriteTo(data, source) }) })
-			}
-			translations[source.String()].inside.WriteTo(data, translations[source.String()].to)
-		})
-		for _, each := range translations {
-			each.inside.Close()
-		}
-	})
-	return p
-}
-
-func besideOf(socket net.PacketConn) (net.PacketConn, error) {
-	if h, ok := socket.(*host); ok {
-		return h.OpenPort()
-	}
-	return net.ListenPacket("udp", "127.0.0.1:0")
-}
-
-func eachDatagram(socket net.PacketConn, handle func(data []byte, from net.Addr)) {
-	for data := make([]byte, 2*packetBytes); ; {
-		size, from, err := socket.ReadFrom(data)
-		if err != nil {
-			return
-		}
-		handle(data[:size], from)
-	}
-}
 
 // host is a socket of the lab that can open further ports, and knows how many of them are open.
 type host struct {
@@ -146,7 +87,9 @@ func TestNodeComesBackBehindAnOldTranslation(t *testing.T) {
 			t.Run(name+", old address goes to "+heir, func(t *testing.T) {
 				inLab(t, func(t *testing.T, lab *lab) {
 					old, _ := lab.startOn("old", "n1", Config{})
-					published := publishPort(t, lab.host("n1"), old)
+					outside := lab.host("n1")
+					published := faultnet.Publish(outside, outside.OpenPort, old.Addr())
+					defer published.Close()
 					caller, callerHost := lab.startOn(name, name, Config{})
 					replica := caller.Peer("n1")
 					if name == "fe1" {
@@ -161,7 +104,7 @@ func TestNodeComesBackBehindAnOldTranslation(t *testing.T) {
 						lab.startOn("old", heir, Config{})
 					}
 					again, _ := lab.startOn("new", "n1", Config{})
-					published.container.Store(again)
+					published.Move(again.Addr())
 					if !reaches(t, replica, 6*time.Second) {
 						t.Fatal("the node has not come back")
 					}
@@ -178,24 +121,6 @@ func TestNodeComesBackBehindAnOldTranslation(t *testing.T) {
 				})
 			})
 		}
-	}
-}
-
-func TestNodeComesBackBehindAnOldTranslationOverUDP(t *testing.T) {
-	old := start(t, "n1", Config{})
-	published := publishPort(t, udp(t, ""), old)
-	replica := start(t, "fe1", Config{DialTimeout: time.Second}).Replica(published.LocalAddr().String())
-	old.Serve(answersAs("n1"))
-	if !reaches(t, replica, time.Minute) {
-		t.Fatal("the node is not reached")
-	}
-
-	again := start(t, "n1", Config{})
-	again.Serve(answersAs("n1"))
-	published.container.Store(again)
-	old.Close()
-	if !reaches(t, replica, time.Minute) {
-		t.Error("the node has not come back")
 	}
 }
 

@@ -2,9 +2,10 @@
 // lost, delayed and reordered, and links cut, in one direction or both, while it runs. It does not
 // interpret the packets.
 //
-// It starts no goroutines but those of timers, which deliver delayed packets. It works inside a
-// testing/synctest bubble, where delays and deadlines cost no real time. (A bubble's clock begins
-// in the year 2000: certificates that are used in it have to be made in it.)
+// It starts no goroutines but those of timers, which deliver delayed packets, and those of a
+// PublishedPort. It works inside a testing/synctest bubble, where delays and deadlines cost no real
+// time. (A bubble's clock begins in the year 2000: certificates that are used in it have to be made
+// in it.)
 package faultnet
 
 import (
