@@ -116,8 +116,8 @@ const (
 	IncidentsQuery   QueryKind = 3
 	RevocationsQuery QueryKind = 4
 	BrowseQuery      QueryKind = 5 // a page of the events as they were a moment ago
-	// ListQuery is the operation that lists events, answered for an index at which other nodes
-	// answer as well, so that a majority agrees however fast events change.
+	// ListQuery is an operation that only reads, answered for the next index at which other nodes
+	// answer as well, so that a majority agrees however fast the data changes.
 	ListQuery QueryKind = 6
 	// CatalogueQuery asks for the types, the zones and the settings. Package transport uses the number 7.
 	CatalogueQuery QueryKind = 8
@@ -131,10 +131,19 @@ type Query struct {
 	Kind    QueryKind
 	Log     bool         // record the operation in the city logs
 	Command dems.Command // OperationQuery and ListQuery only
-	Browse  dems.Browse  // BrowseQuery only
+	Browse  dems.Browse  // BrowseQuery. For a page of a schedule it has only Limit and After
 	// From is the smallest sequence to return (IncidentsQuery), or the index that other nodes have
 	// answered for, 0 if they were not asked yet (BrowseQuery).
 	From uint64
+
+	Brief   bool          // the node declines the query if the answer takes long
+	Period  time.Duration // ListQuery: the time between the indexes at which nodes answer; 0 leaves it to the node
+	Sharers int           // further requests that get the answer; each has a record in the city logs
+}
+
+// IsSchedulePage reports whether the query asks for a part of a schedule.
+func (q *Query) IsSchedulePage() bool {
+	return q.Command.Op == dems.GetBookingSchedule && q.Browse.Limit > 0
 }
 
 // QueryBatch is reads that a front end sends to a node together.
@@ -147,7 +156,18 @@ type QueryBatch struct {
 type Answer struct {
 	Version uint64 // index of the last entry that touched what the answer depends on
 	Result  []byte // one result, a registry, a catalogue, incidents or revocations, encoded
+	// Declined is why there is no result, or 0.
+	Declined Decline
 }
+
+// Decline is a reason for which a node gives no answer to a query.
+type Decline uint8
+
+// The reasons.
+const (
+	DeclinedLong Decline = 1 // the query is brief, and its answer takes long
+	DeclinedNew  Decline = 2 // the node's version does not know the query
+)
 
 // QueryReply holds an answer for each query of a batch, in order.
 type QueryReply struct {

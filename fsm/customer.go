@@ -11,8 +11,8 @@ import (
 // customerTable gives each customer a small number, by which events name it. Like those of events, the
 // numbers are not part of the state.
 type customerTable struct {
-	// Pictures share the table, and read nothing of a customer but its ID. So only a snapshot makes the
-	// machine copy a customer.
+	// Pictures share the table, and read nothing of a customer but its ID. So only Snapshot and Freeze make
+	// the machine copy a customer.
 	packed.Table[customer]
 
 	// departures has, for each group of own IDs, the index of the last entry that forgot one of them. It
@@ -77,7 +77,7 @@ func (c *customer) openClaims() *claims {
 }
 
 // isIdle reports whether the customer has no booking, hold or wait.
-func (c *customer) isIdle() bool { return c.bookings.Len()+c.holds().Len()+c.waits().Len() == 0 }
+func (c *customer) isIdle() bool { return c.entries() == 0 }
 
 func (t *customerTable) hashOf(user dems.UserID) uint64 { return hashOfUser(t.seed, user) }
 

@@ -61,6 +61,7 @@ func (c *comparison) enough() {
 
 // comparison is two machines and the model that are given the same commands.
 type comparison struct {
+	longReads
 	t      *testing.T
 	random *rand.Rand
 	model  *model
@@ -186,6 +187,8 @@ func (c *comparison) step() {
 	c.compareQueries()
 	c.compareBookings()
 	c.comparePages()
+	c.compareSchedulePages()
+	c.compareFrozen()
 	if c.batch%16 == 0 {
 		if err := c.first.CheckInvariants(); err != nil {
 			c.t.Fatal(err)

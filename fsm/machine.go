@@ -13,12 +13,12 @@ import (
 
 // Machine applies the entries of the replicated log to the state. It has many methods because each
 // rule is one, and all of them read the same state. The caller excludes Apply,
-// ApplyConfiguration, Snapshot and Picture from everything else, for example with a sync.RWMutex.
+// ApplyConfiguration, Snapshot, Picture and Freeze from everything else, for example with a sync.RWMutex.
 // All other methods only read, unless they say otherwise, and may run concurrently with each other.
 type Machine struct {
 	state
 	limits     limits
-	generation uint64 // number of snapshots taken; a customer with a lower one is shared with a snapshot
+	generation uint64 // a customer with a lower one is shared with a snapshot or a frozen state
 	pictures   uint64 // number of snapshots and pictures taken; an event with a lower one is shared with one of them
 	failure    error  // the first broken invariant; the machine accepts nothing after it
 	timers     timers

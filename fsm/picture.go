@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"math"
 	"slices"
 
 	"dems"
@@ -25,6 +26,41 @@ func (m *Machine) Picture() *Picture {
 	m.share()
 	return p
 }
+
+// Frozen is the state at one index, as far as some queries need it. It shares memory with the machine, as a Picture
+// does.
+type Frozen struct{ machine *Machine }
+
+// Freeze keeps what the queries need that take more than one step. It takes some microseconds. After it, the first
+// change of each event copies what it changes, and so does that of each customer if a query reads customers. No other
+// method may run meanwhile.
+func (m *Machine) Freeze(queries []cluster.Query) Frozen {
+	frozen := &m.Picture().machine
+	frozen.limits, frozen.codes, frozen.boxOffice = m.limits, m.codes, m.boxOffice
+	frozen.customers.seed = m.customers.seed
+
+	for i := range queries {
+		switch q := &queries[i]; {
+		case q.Kind == cluster.RevocationsQuery:
+			frozen.revocations = revocations{newest: m.revocations.newest, held: *m.revocations.held.Copy()}
+		case q.Command.Op == dems.PreviewRemoval:
+			m.generation++
+		case q.Command.Op == dems.GetBookingSchedule:
+			m.generation++
+
+			// The index of the customers changes in place, so the copy gets one with only those that it needs.
+			c := m.customer(q.Command.Customer)
+			if c != nil && frozen.customer(c.id) == nil {
+				frozen.customers.byID.Add(m.customers.hashOf(c.id), c.number)
+			}
+		}
+	}
+	return Frozen{frozen}
+}
+
+// Query answers one of the queries that take more than one step, as the machine would have at the index. It may run
+// concurrently with everything.
+func (f Frozen) Query(q *cluster.Query) cluster.Answer { return f.machine.Query(q) }
 
 // share makes the machine copy what it changes of the events, and of the tables of customers and orders.
 func (m *Machine) share() {
@@ -51,7 +87,15 @@ func (p *Picture) List(q *cluster.Query) cluster.Answer {
 
 // Browse returns a page of events and, if there are more, the first event of the next page. The
 // version of the answer is the index of the picture.
-func (p *Picture) Browse(b *dems.Browse) cluster.Answer {
+func (p *Picture) Browse(b *dems.Browse) cluster.Answer { return p.browse(b, math.MaxInt32) }
+
+// BrowseBriefly is Browse that declines as soon as the page has taken as long as a brief query may.
+func (p *Picture) BrowseBriefly(b *dems.Browse) cluster.Answer {
+	return p.browse(b, briefSteps*skippedPerStep)
+}
+
+// browse declines once it has had the time to pass over so many events.
+func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
 	wanted := selection{
 		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
 		from: dayOf(b.From), until: dayOf(b.Until),
@@ -63,9 +107,16 @@ func (p *Picture) Browse(b *dems.Browse) cluster.Answer {
 	for e := range p.machine.selected(wanted) {
 		if (!b.Available || !e.full()) && e.matches(query) {
 			result.Events = append(result.Events, e.view())
+			budget -= skippedPerStep
+		} else {
+			budget--
 		}
+
 		if len(result.Events) > b.Limit {
 			break
+		}
+		if budget < 0 {
+			return cluster.Answer{Declined: cluster.DeclinedLong}
 		}
 	}
 	return cluster.Answer{Version: p.Index(), Result: cluster.AppendResults(nil, []dems.Result{result})}

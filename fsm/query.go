@@ -29,7 +29,13 @@ const usualAnswerBytes = 64
 //     the raise to level 3
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
+//
+// It declines a brief query whose answer takes more than briefSteps.
 func (m *Machine) Query(q *cluster.Query) cluster.Answer {
+	if m.declines(q) {
+		return cluster.Answer{Declined: cluster.DeclinedLong}
+	}
+
 	switch q.Kind {
 	case cluster.RegistryQuery:
 		registry := m.Registry()
@@ -55,9 +61,14 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		result.Code = dems.UpgradeRequired
 	}
 	if result.Code == dems.OK {
-		if result.Code = q.Command.Permit(); result.Code == dems.OK {
-			version = m.read(&q.Command, result)
-		}
+		result.Code = q.Command.Permit()
+	}
+	switch {
+	case result.Code != dems.OK:
+	case q.IsSchedulePage():
+		version = max(m.readSchedulePage(q.Command.Customer, &q.Browse, result), m.codes.version)
+	default:
+		version = m.read(&q.Command, result)
 	}
 
 	// Before a raise, or before its type was added, the answer was another refusal.
@@ -119,16 +130,19 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	return e.version
 }
 
-// list returns every city's events of a type in chronological order.
-func (m *Machine) list(eventType typeID) []dems.EventView {
-	count := 0
+// countOf returns how many events of a type all cities have.
+func (m *Machine) countOf(eventType typeID) (count int) {
 	for i := range m.states {
 		if on := m.states[i].shelf(eventType); on != nil {
 			count += on.byID.Len()
 		}
 	}
+	return count
+}
 
-	events := make([]dems.EventView, 0, count)
+// list returns every city's events of a type in chronological order.
+func (m *Machine) list(eventType typeID) []dems.EventView {
+	events := make([]dems.EventView, 0, m.countOf(eventType))
 	for e := range m.selected(selection{eventType: eventType}) {
 		events = append(events, e.briefView())
 	}

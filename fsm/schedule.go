@@ -17,30 +17,100 @@ func (m *Machine) readSchedule(user dems.UserID, result *dems.Result) (version u
 		return version
 	}
 
-	booked, held, awaited := eventsIn(&m.state, &c.bookings), eventsIn(&m.state, c.holds()), eventsIn(&m.state, c.waits())
-	result.Bookings = make([]dems.EventKey, len(booked))
-	for i, e := range booked {
-		result.Bookings[i] = e.key
-	}
-	result.Tickets = m.shownTickets(c, booked...)
+	all := m.scheduleBetween(c, 0, packed.Max48+1)
+	return max(version, m.showSchedule(c, all, result))
+}
 
-	for _, e := range held {
+// readSchedulePage is readSchedule for the first events after a cursor. If more follow, result.Event has the key and
+// the place of the page's last event.
+func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *dems.Result) (version uint64) {
+	result.Customer = user
+	c := m.customer(user)
+	version = m.customerVersion(user, c)
+	if c == nil {
+		return version
+	}
+
+	// A customer's lists are in order by month only, so a page is cut from whole months. Any event of those can
+	// move into the page or out of it.
+	after := position{page.After, placeOf(page.After.Place())}
+	var events []*event
+	month, found := c.firstMonthFrom(after.place.month())
+	for ; found && len(events) <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
+		for _, e := range m.scheduleBetween(c, uint64(month)<<monthShift, uint64(month+1)<<monthShift) {
+			version = max(version, e.captioned)
+			if e.compare(&after) > 0 {
+				events = append(events, e)
+			}
+		}
+	}
+
+	if len(events) > page.Limit {
+		events = events[:page.Limit]
+		last := events[len(events)-1]
+		result.Event = dems.EventView{Key: last.key}
+		if caption := last.caption(); caption != (dems.Caption{}) {
+			result.Event.Details = new(caption.Details())
+		}
+	}
+	return max(version, m.showSchedule(c, events, result))
+}
+
+// firstMonthFrom returns the first month, from some month on, in which a customer has a ticket, a hold or a wait.
+func (c *customer) firstMonthFrom(month int) (first int, found bool) {
+	from := uint64(month) << monthShift
+	key := min(firstKeyFrom(&c.bookings, from), firstKeyFrom(c.holds(), from), firstKeyFrom(c.waits(), from))
+	return int(key >> monthShift), key <= packed.Max48
+}
+
+// firstKeyFrom returns the first key of a list that is not below a key, or one above packed.Max48.
+func firstKeyFrom[V any](list *packed.Map[V], from uint64) uint64 {
+	for key := range list.From(from) {
+		return key
+	}
+	return packed.Max48 + 1
+}
+
+// scheduleBetween returns the events that a customer has booked, holds or waits for under a range of seat keys, in
+// their order and each once.
+func (s *state) scheduleBetween(c *customer, from, until uint64) []*event {
+	events := make([]*event, 0, c.bookings.Rank(until)-c.bookings.Rank(from))
+	events = appendEvents(events, s, &c.bookings, from, until)
+	events = appendEvents(events, s, c.holds(), from, until)
+	events = appendEvents(events, s, c.waits(), from, until)
+
+	slices.SortFunc(events, compareEvents)
+	return slices.Compact(events)
+}
+
+func appendEvents[V any](events []*event, s *state, list *packed.Map[V], from, until uint64) []*event {
+	for seatKey := range eventKeys(list, from, until) {
+		events = append(events, s.eventOf(seatKey))
+	}
+	return events
+}
+
+// showSchedule fills in what a customer has of some events, which are in their order. It returns the last entry that
+// changed what that shows of them.
+func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result) (version uint64) {
+	result.Bookings = make([]dems.EventKey, 0, len(events))
+	for _, e := range events {
+		version = max(version, e.captioned)
+		if c.claims == nil || c.hasBooked(e) {
+			result.Bookings = append(result.Bookings, e.key)
+		}
 		for _, h := range c.holdsOf(e) {
 			result.Holds = append(result.Holds, m.holdView(e, h))
 		}
-	}
-	for _, e := range awaited {
-		number, _ := c.wait(e)
-		w, _ := e.waits.Get(number)
-		version = max(version, e.version) // others move the customer up
-		result.Waits = append(result.Waits, m.waitView(e, w, e.inLine(number)))
+
+		if number, waits := c.wait(e); waits {
+			w, _ := e.waits.Get(number)
+			version = max(version, e.version) // others move the customer up
+			result.Waits = append(result.Waits, m.waitView(e, w, e.inLine(number)))
+		}
 	}
 
-	all := slices.Concat(booked, held, awaited)
-	for _, e := range all {
-		version = max(version, e.captioned)
-	}
-	result.Captions = captionsOf(all)
+	result.Tickets, result.Captions = m.shownTickets(c, events...), captionsOf(events)
 	return version
 }
 
@@ -51,8 +121,9 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 	}
 
 	tickets = slices.Grow(tickets, len(events))
+	var numbers [dems.MaxSeats]uint64
 	for _, e := range events {
-		for _, number := range c.ticketsOf(e) {
+		for _, number := range c.ticketsIn(numbers[:], e) {
 			booking, _ := e.bookings.Get(number)
 			party := s.party(e, booking, 1)
 			tickets = append(tickets, dems.Ticket{
@@ -64,17 +135,6 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 
 	s.codes.fillIn(tickets)
 	return tickets
-}
-
-// eventsIn returns the events of a customer's list, in their order.
-func eventsIn[V any](s *state, list *packed.Map[V]) []*event {
-	events := make([]*event, 0, list.Len())
-	for seatKey := range eventKeys(list, 0, packed.Max48+1) {
-		events = append(events, s.eventOf(seatKey))
-	}
-
-	slices.SortFunc(events, compareEvents)
-	return events
 }
 
 // captionsOf sorts some events, and returns the captions of those that have one, each once.

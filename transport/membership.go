@@ -86,7 +86,7 @@ func (e *Endpoint) admit(who caller, called *call) error {
 	case !own.IsZero():
 		return cluster.NewReplicaError(cluster.OtherCluster,
 			fmt.Errorf("node %s belongs to another cluster, %s", e.config.Credentials.name, own))
-	case who.role == RoleFrontEnd && called.procedure == queryRPC.name: // the answer would be counted
+	case who.role == RoleFrontEnd && isQuery(called.procedure): // the answer would be counted
 		return cluster.NewReplicaError(cluster.NotReady, errors.New("the node does not know its cluster yet"))
 	}
 	return nil

@@ -148,7 +148,6 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 	case cluster.OperationQuery, cluster.ListQuery:
 		cluster.CommandFields(c, &query.Command)
 		c.Check(!query.Command.Op.Mutates(), "an operation that is not a read")
-		c.Check(query.Kind == cluster.OperationQuery || query.IsList(), "an operation that lists no events")
 	case cluster.RegistryQuery, cluster.RevocationsQuery, cluster.CatalogueQuery:
 	case cluster.IncidentsQuery:
 		c.Uint(&query.From)
@@ -178,18 +177,23 @@ func browseFields(c *cluster.Codec, browse *dems.Browse) {
 func ownBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	c.EventID(&browse.ID)
 	c.Flag(&browse.ShortOnly)
-	if !browse.After.ID.IsOwn() {
+	cursorPlaceFields(c, &browse.After)
+}
+
+// cursorPlaceFields follow a cursor. They have the place of an own event.
+func cursorPlaceFields(c *cluster.Codec, cursor *dems.EventKey) {
+	if !cursor.ID.IsOwn() {
 		return
 	}
 
-	place := browse.After.Place()
+	place := cursor.Place()
 	start := int(place.Start)
 	c.Date(&place.Date)
 	cluster.Integer(c, &start, int(dems.NewTimeOfDay(23, 59)))
 	if c.Reading() {
 		place.Start = dems.TimeOfDay(start)
 		place.Slot = place.Start.Slot()
-		browse.After = browse.After.At(place)
+		*cursor = cursor.At(place)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -20,6 +21,8 @@ type Replica struct {
 	connector *connector
 	expected  atomic.Pointer[cluster.ID] // see Expect
 	mark      mark                       // zero, except for Probe
+
+	lacksRead atomic.Pointer[time.Time] // when the node last did not know readRPC
 }
 
 var _ replica.Full = (*Replica)(nil)
@@ -41,27 +44,6 @@ var proposeRPC = unary("propose", entryFields, batchReplyFields, replica.Server.
 
 func (r *Replica) Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 	return proposeRPC.ask(ctx, r, entry)
-}
-
-var queryRPC = unary("query", queriesFields, answersFields,
-	func(handler replica.Server, ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
-		reply, err := handler.Query(ctx, batch)
-		total := 0
-		for i := range reply.Answers {
-			total += len(reply.Answers[i].Result)
-		}
-		if err == nil && total > maxReplyBytes-16*cluster.MaxQueries {
-			err = badRequest("the answers have %d bytes together, too many to send: ask fewer queries at once", total)
-		}
-		return reply, err
-	})
-
-func (r *Replica) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
-	reply, err := queryRPC.ask(ctx, r, batch)
-	if err == nil && len(reply.Answers) != len(batch.Queries) {
-		return cluster.QueryReply{}, malformedReply("%d answers to %d queries", len(reply.Answers), len(batch.Queries))
-	}
-	return reply, err
 }
 
 var votesRPC = streaming("votes", (*cluster.Codec).Uint, votesFields,

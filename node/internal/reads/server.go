@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/wait"
 	"dems/node/citylog"
 	"dems/node/internal/archive"
 	"dems/node/internal/lifecycle"
@@ -31,6 +30,8 @@ type Server struct {
 	Recent  *votes.Recent
 	Past    *votes.PastStates
 	Queries slots.Slots // for the calls that may wait for the state
+	// Long holds a token while a long answer is made. With room for one, they take one processor at most.
+	Long chan struct{}
 	// AppendReads writes into the cities' logs of reads.
 	AppendReads func(context.Context, []citylog.Read) error
 }
@@ -60,49 +61,14 @@ func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 		Node: s.State.Node().Node, Incarnation: s.State.Node().Number,
 		Answers: make([]cluster.Answer, len(batch.Queries)),
 	}
-	cities := s.answer(ctx, &batch, &reply)
+	cities, err := s.answer(ctx, batch.Queries, &reply)
+	if err != nil {
+		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
 	if err := s.Phase.Gone(); err != nil { // perhaps while it was being answered
 		return cluster.QueryReply{}, err
 	}
 	return reply, s.record(ctx, cities, batch.Queries, &reply)
-}
-
-// answer answers queries. Long answers come from pictures of the events, so they do not hold up the
-// entries that follow. It returns the cities of the state that has answered.
-func (s *Server) answer(
-	ctx context.Context, batch *cluster.QueryBatch, reply *cluster.QueryReply,
-) (cities dems.Cities) {
-	answerShort := func(machine *fsm.Machine) {
-		reply.Applied, reply.Topology = machine.Index(), machine.Topology().Index
-		cities = machine.Cities()
-		for i := range batch.Queries {
-			if q := &batch.Queries[i]; q.Kind != cluster.BrowseQuery && !q.IsList() {
-				reply.Answers[i] = machine.Query(q)
-			}
-		}
-	}
-	var present *fsm.Picture
-	if slices.ContainsFunc(batch.Queries, func(q cluster.Query) bool { return q.IsList() }) {
-		present = s.State.Present(answerShort)
-	} else {
-		s.State.View(answerShort)
-	}
-	for i := range batch.Queries {
-		switch q := &batch.Queries[i]; {
-		case q.Kind == cluster.BrowseQuery:
-			reply.Answers[i] = s.State.Picture(q.From).Browse(&q.Browse)
-		case q.Kind == cluster.ListQuery:
-			present = s.State.Picture(0)
-			for present.Index() < batch.MinIndex && wait.For(ctx, state.PicturePeriod/5) {
-				present = s.State.Picture(0)
-			}
-			reply.Applied = present.Index()
-			reply.Answers[i] = present.List(q)
-		case q.IsList():
-			reply.Answers[i] = present.List(q)
-		}
-	}
-	return cities
 }
 
 // MayAnswer returns an error unless front ends may see the node's state.
@@ -128,7 +94,7 @@ func checkQueries(queries []cluster.Query) error {
 		switch q := &queries[i]; {
 		case !isKnown(q.Kind):
 			return fmt.Errorf("query %d is of an unknown kind", i)
-		case q.Kind == cluster.OperationQuery && q.Command.Op.Mutates():
+		case q.Command.Op.Mutates():
 			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
 		}
 	}
@@ -147,7 +113,8 @@ func (s *Server) record(
 	var reads []citylog.Read
 	for i := range queries {
 		q := &queries[i]
-		if !q.Log || q.Kind != cluster.OperationQuery {
+		isOperation := q.Kind == cluster.OperationQuery || q.Kind == cluster.ListQuery
+		if !q.Log || !isOperation || reply.Answers[i].Declined != 0 {
 			continue
 		}
 		results, err := cluster.DecodeResults(reply.Answers[i].Result)
@@ -155,7 +122,10 @@ func (s *Server) record(
 			return cluster.NewReplicaError(cluster.NotReady, fmt.Errorf("answer of query %d: %w", i, err))
 		}
 		results[0].Sequence = reply.Applied
+
+		first := len(reads)
 		reads = archive.AppendRead(reads, cities, &q.Command, &results[0])
+		reads = append(reads, slices.Repeat(reads[first:], q.Sharers)...)
 	}
 	if len(reads) == 0 {
 		return nil

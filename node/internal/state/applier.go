@@ -213,6 +213,7 @@ func (s *State) applyLocked(entry *raft.Log, archive Archive) (applied fsm.Appli
 
 	if err == nil {
 		s.pictures.follow(entry, s.machine)
+		s.meetLocked()
 		archive.Follow(s.machine.History(), applied.Sealed)
 		s.exports.follow(s.machine)
 	}

@@ -20,27 +20,29 @@ const PicturePeriod = 250 * time.Millisecond
 // same events, however fast those change. While nothing changes, a node shows its newest state.
 type pictures struct {
 	last    *fsm.Picture // nil: none since the node has started or installed a snapshot
-	period  period       // of the last entry
+	stamp   stamp        // of the last entry
 	applied time.Time    // when it was applied here
 }
 
-// period is the time of an entry in units of PicturePeriod. It has two clocks, so that neither a
+// stamp is the time of an entry, in Unix milliseconds. It has two clocks, so that neither a
 // leader nor a front end whose clock stands still can keep old events on show.
-type period struct {
+type stamp struct {
 	leader   int64  // when the leader appended the entry
 	commands uint64 // the latest time that front ends gave to commands
 }
 
-func periodOf(entry *raft.Log, machine *fsm.Machine) period {
-	length := PicturePeriod.Milliseconds()
-	return period{entry.AppendedAt.UnixMilli() / length, machine.Clock() / uint64(length)}
+// samePeriod reports whether two entries lie in the same period of some length.
+func (s stamp) samePeriod(other stamp, period time.Duration) bool {
+	length := period.Milliseconds()
+	return s.leader/length == other.leader/length && s.commands/uint64(length) == other.commands/uint64(length)
 }
 
 // follow takes a picture if an entry that was just applied begins a period.
 func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) {
-	p.applied = time.Now()
-	if period := periodOf(entry, machine); period != p.period {
-		p.period, p.last = period, machine.Picture()
+	before := p.stamp
+	p.stamp, p.applied = stamp{entry.AppendedAt.UnixMilli(), machine.Clock()}, time.Now()
+	if !p.stamp.samePeriod(before, PicturePeriod) {
+		p.last = machine.Picture()
 	}
 }
 
@@ -69,12 +71,4 @@ func (s *State) Picture(others uint64) (shown *fsm.Picture) {
 		s.pictures.last = shown
 	}
 	return shown
-}
-
-// Present calls look with the state, like View, and returns the events at the same index.
-func (s *State) Present(look func(*fsm.Machine)) *fsm.Picture {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	look(s.machine)
-	return s.machine.Picture()
 }

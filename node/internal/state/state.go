@@ -42,6 +42,7 @@ type State struct {
 	mu       sync.RWMutex
 	machine  *fsm.Machine
 	pictures pictures
+	meetings []*meeting
 
 	exports exports
 }

@@ -1,0 +1,122 @@
+package reads
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+	"dems/node/internal/state"
+)
+
+// lockedSteps is how many steps of fsm.Machine.Steps one request takes while entries wait: about a millisecond.
+const lockedSteps = 1024
+
+// answering is the making of the answers to one request.
+type answering struct {
+	queries []cluster.Query
+	reply   *cluster.QueryReply
+
+	cities   dems.Cities
+	deferred []int // the queries that did not fit into lockedSteps
+	frozen   fsm.Frozen
+}
+
+// answer answers queries, and returns the cities of the state that has answered. Only short answers are made under
+// the state's lock. The others come from a frozen state of the same index, or from a picture of the events.
+func (s *Server) answer(ctx context.Context, queries []cluster.Query, reply *cluster.QueryReply) (dems.Cities, error) {
+	a := &answering{queries: queries, reply: reply}
+	if err := s.look(ctx, a); err != nil {
+		return nil, err
+	}
+
+	for _, i := range a.deferred {
+		q := queries[i]
+		attempt := func(brief bool) cluster.Answer {
+			q.Brief = brief
+			return a.frozen.Query(&q)
+		}
+		if err := s.answerApart(ctx, a, i, attempt); err != nil {
+			return nil, err
+		}
+	}
+
+	for i := range queries {
+		q := &queries[i]
+		if q.Kind != cluster.BrowseQuery {
+			continue
+		}
+
+		picture := s.State.Picture(q.From)
+		attempt := func(brief bool) cluster.Answer {
+			if brief {
+				return picture.BrowseBriefly(&q.Browse)
+			}
+			return picture.Browse(&q.Browse)
+		}
+		if err := s.answerApart(ctx, a, i, attempt); err != nil {
+			return nil, err
+		}
+	}
+	return a.cities, nil
+}
+
+// look makes the short answers, and freezes the state if there are others.
+func (s *Server) look(ctx context.Context, a *answering) error {
+	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind == cluster.ListQuery }); at >= 0 {
+		return s.State.Meet(ctx, cmp.Or(a.queries[at].Period, state.PicturePeriod), a.answerOrFreeze)
+	}
+
+	s.State.View(a.answerShort)
+	if len(a.deferred) > 0 { // all answers hold at one index, so it begins again
+		s.State.Present(a.answerOrFreeze)
+	}
+	return nil
+}
+
+// answerShort answers the queries that fit into lockedSteps, and defers the others. It leaves out pages of events.
+func (a *answering) answerShort(machine *fsm.Machine) {
+	a.reply.Applied, a.reply.Topology = machine.Index(), machine.Topology().Index
+	a.cities, a.deferred = machine.Cities(), nil
+
+	left := lockedSteps
+	for i := range a.queries {
+		q := &a.queries[i]
+		if q.Kind == cluster.BrowseQuery {
+			continue
+		}
+
+		if steps := machine.Steps(q); steps > max(left, 1) {
+			a.deferred = append(a.deferred, i)
+		} else {
+			a.reply.Answers[i] = machine.Query(q)
+			left -= steps
+		}
+	}
+}
+
+func (a *answering) answerOrFreeze(machine *fsm.Machine) {
+	a.answerShort(machine)
+	if len(a.deferred) > 0 {
+		a.frozen = machine.Freeze(a.queries)
+	}
+}
+
+// answerApart answers a query without the state's lock. A long answer waits until no other is being made.
+func (s *Server) answerApart(ctx context.Context, a *answering, i int, attempt func(brief bool) cluster.Answer) error {
+	a.reply.Answers[i] = attempt(true)
+	if a.reply.Answers[i].Declined == 0 || a.queries[i].Brief {
+		return nil
+	}
+
+	select {
+	case s.Long <- struct{}{}:
+		defer func() { <-s.Long }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	a.reply.Answers[i] = attempt(false)
+	return nil
+}

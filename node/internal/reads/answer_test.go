@@ -1,0 +1,59 @@
+package reads
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm"
+)
+
+// machineWith returns a state with so many seminars.
+func machineWith(t *testing.T, manager dems.UserID, events int) *fsm.Machine {
+	machine := fsm.New(dems.DefaultCities())
+	apply := func(entry cluster.Entry) {
+		if _, err := machine.Apply(machine.Index()+1, cluster.AppendEntry(nil, &entry)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}})
+
+	for i := range events {
+		date := dems.Date{Year: uint8(i / 300), Month: uint8(1 + i%12), Day: uint8(1 + i%300/12)}
+		event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{City: manager.City, Slot: dems.Morning, Date: date}}
+		add := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 1}
+		apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: uint64(i + 1), Commands: []dems.Command{add}}})
+	}
+	return machine
+}
+
+// Neither one long answer nor many short ones are made under the lock.
+func TestWorkUnderTheLockIsBounded(t *testing.T) {
+	manager, _ := dems.ParseUserID("TORM0001")
+	list := cluster.Query{Kind: cluster.OperationQuery, Command: dems.Command{
+		Op: dems.ListEventAvailability, By: manager, Event: dems.EventKey{Type: dems.Seminar},
+	}}
+
+	for _, test := range []struct{ events, lists, deferred int }{{200, 1, 0}, {200, 100, 95}, {lockedSteps, 1, 1}} {
+		machine := machineWith(t, manager, test.events)
+		queries := append(slices.Repeat([]cluster.Query{list}, test.lists), cluster.Query{Kind: cluster.RegistryQuery})
+		a := &answering{queries: queries, reply: &cluster.QueryReply{Answers: make([]cluster.Answer, len(queries))}}
+
+		a.answerOrFreeze(machine)
+		if len(a.deferred) != test.deferred {
+			t.Errorf("%+v: %d are deferred", test, len(a.deferred))
+		}
+
+		for _, i := range a.deferred {
+			a.reply.Answers[i] = a.frozen.Query(&queries[i])
+		}
+		for i := range queries {
+			if !reflect.DeepEqual(a.reply.Answers[i], machine.Query(&queries[i])) {
+				t.Errorf("%+v: answer %d is not the machine's", test, i)
+			}
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package state
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dems/fsm"
+)
+
+// meeting is a read that waits for the first entry of the next period. All nodes find the same entry, so they answer
+// for the same index however fast the state changes.
+type meeting struct {
+	period time.Duration
+	after  stamp // of the last entry when the read came
+	look   func(*fsm.Machine)
+	done   chan struct{} // closed when look has returned
+}
+
+// Present calls look with the state. Unlike View it excludes all others, so look may freeze the state.
+func (s *State) Present(look func(*fsm.Machine)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	look(s.machine)
+}
+
+// Meet is Present after the first entry of the next period. If no entry comes for a period, other nodes have this
+// state too, and look gets it. Either way the state is not older than the call, which keeps reads linearizable.
+//
+// The period has at least a millisecond. After an error, look is not called any more.
+func (s *State) Meet(ctx context.Context, period time.Duration, look func(*fsm.Machine)) error {
+	s.mu.Lock()
+	if time.Since(s.pictures.applied) >= period {
+		defer s.mu.Unlock()
+		look(s.machine)
+		return nil
+	}
+	m := &meeting{period: period, after: s.pictures.stamp, look: look, done: make(chan struct{})}
+	s.meetings = append(s.meetings, m)
+	s.mu.Unlock()
+
+	// If entries go on, the next period begins within one. The second allows for their way to this node.
+	timeout := time.NewTimer(2 * period)
+	defer timeout.Stop()
+	select {
+	case <-m.done:
+		return nil
+	case <-timeout.C:
+	case <-ctx.Done():
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := slices.Index(s.meetings, m)
+	if at < 0 {
+		return nil
+	}
+	s.meetings = slices.Delete(s.meetings, at, at+1)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	look(s.machine)
+	return nil
+}
+
+// meetLocked ends the meetings whose period the last entry has ended.
+func (s *State) meetLocked() {
+	s.meetings = slices.DeleteFunc(s.meetings, func(m *meeting) bool {
+		if s.pictures.stamp.samePeriod(m.after, m.period) {
+			return false
+		}
+		m.look(s.machine)
+		close(m.done)
+		return true
+	})
+}

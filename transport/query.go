@@ -1,0 +1,131 @@
+package transport
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/replica"
+)
+
+const (
+	// olderNodeTime is how long a node that does not know readRPC is asked with queryRPC. It may be upgraded meanwhile.
+	olderNodeTime = time.Second
+	// maxPeriod and maxSharers bound the fields of a query. No front end has so many requests in progress.
+	maxPeriod  = time.Second
+	maxSharers = 1 << 16
+)
+
+// readRPC carries whole queries. Nodes before 0.4.0 know only queryRPC, which has fewer fields.
+var (
+	readRPC  = unary("read", readsFields, readAnswersFields, answerQueries)
+	queryRPC = unary("query", queriesFields, answersFields, answerQueries)
+)
+
+func isQuery(procedure string) bool { return procedure == readRPC.name || procedure == queryRPC.name }
+
+func answerQueries(handler replica.Server, ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	reply, err := handler.Query(ctx, batch)
+	total := 0
+	for i := range reply.Answers {
+		total += len(reply.Answers[i].Result)
+	}
+	if err == nil && total > maxReplyBytes-16*cluster.MaxQueries {
+		err = badRequest("the answers have %d bytes together, too many to send: ask fewer queries at once", total)
+	}
+	return reply, err
+}
+
+// Query implements cluster.Replica.
+func (r *Replica) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	if refused := r.lacksRead.Load(); refused == nil || time.Since(*refused) >= olderNodeTime {
+		reply, err := r.askQueries(ctx, readRPC, batch)
+		if !isUnknownProcedure(err) {
+			return reply, err
+		}
+		r.lacksRead.Store(new(time.Now()))
+	}
+	return r.askOlderNode(ctx, batch)
+}
+
+// isUnknownProcedure reports whether a node has refused a call because its version lacks the procedure. All
+// versions say that in the same words.
+func isUnknownProcedure(err error) bool {
+	return cluster.KindOf(err) == cluster.BadRequest && strings.Contains(err.Error(), "knows no procedure")
+}
+
+// askOlderNode asks with queryRPC. The node answers brief queries whole, and has a common index only for lists of
+// events. It would answer a page of a schedule with all of it, so that query counts as declined.
+func (r *Replica) askOlderNode(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+	asked := batch.Queries
+	batch.Queries = slices.Clone(asked)
+	for i := range batch.Queries {
+		switch q := &batch.Queries[i]; {
+		case q.IsSchedulePage():
+			*q = cluster.Query{Kind: cluster.RegistryQuery} // it keeps the other answers in their places
+		case q.Kind == cluster.ListQuery && !q.IsList():
+			q.Kind = cluster.OperationQuery
+		}
+	}
+
+	reply, err := r.askQueries(ctx, queryRPC, batch)
+	if err != nil {
+		return cluster.QueryReply{}, err
+	}
+	for i := range asked {
+		if asked[i].IsSchedulePage() {
+			reply.Answers[i] = cluster.Answer{Declined: cluster.DeclinedNew}
+		}
+	}
+	return reply, nil
+}
+
+func (r *Replica) askQueries(
+	ctx context.Context, p *procedure[cluster.QueryBatch, cluster.QueryReply], batch cluster.QueryBatch,
+) (cluster.QueryReply, error) {
+	reply, err := p.ask(ctx, r, batch)
+	if err == nil && len(reply.Answers) != len(batch.Queries) {
+		return cluster.QueryReply{}, malformedReply("%d answers to %d queries", len(reply.Answers), len(batch.Queries))
+	}
+	return reply, err
+}
+
+// readsFields are those of queriesFields, and then what that lacks of each query.
+func readsFields(c *cluster.Codec, batch *cluster.QueryBatch) {
+	queriesFields(c, batch)
+	for i := range batch.Queries {
+		query := &batch.Queries[i]
+		c.Flag(&query.Brief)
+		cluster.Integer(c, &query.Sharers, maxSharers)
+
+		if query.Kind == cluster.ListQuery {
+			milliseconds := int(query.Period.Milliseconds())
+			cluster.Integer(c, &milliseconds, int(maxPeriod.Milliseconds()))
+			if c.Reading() {
+				query.Period = time.Duration(milliseconds) * time.Millisecond
+			}
+		}
+		if query.Command.Op == dems.GetBookingSchedule {
+			schedulePageFields(c, &query.Browse)
+		}
+	}
+}
+
+func schedulePageFields(c *cluster.Codec, page *dems.Browse) {
+	cluster.Integer(c, &page.Limit, dems.MaxPage)
+	if page.Limit > 0 {
+		c.Event(&page.After)
+		cursorPlaceFields(c, &page.After)
+	}
+}
+
+// readAnswersFields are those of answersFields, and then for each answer whether it is declined.
+func readAnswersFields(c *cluster.Codec, reply *cluster.QueryReply) {
+	answersFields(c, reply)
+	for i := range reply.Answers {
+		cluster.Integer(c, &reply.Answers[i].Declined, int(cluster.DeclinedLong))
+	}
+}
