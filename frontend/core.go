@@ -88,6 +88,8 @@ type Core struct {
 	sampler     *sampler
 	rollbacks   *rollbackWatch
 	revocations *revocationWatch
+
+	acknowledged *members.Acknowledged
 }
 
 var _ Cluster = (*Core)(nil)
@@ -126,10 +128,10 @@ func assemble(config Config) *Core {
 
 	return &Core{
 		workers: group, metrics: counts, members: tracker, judge: strikes, proposer: writer, reader: asker,
-		revocations: revocations,
-		follower:    follower,
-		guard:       &guard{members: tracker, reads: asker, writes: writer},
-		sampler:     &sampler{watch: writer.Watch(), members: tracker, workers: group},
+		revocations: revocations, acknowledged: acknowledged,
+		follower: follower,
+		guard:    &guard{members: tracker, reads: asker, writes: writer},
+		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
 		saver: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,

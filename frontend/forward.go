@@ -22,6 +22,14 @@ func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
 	return c.guard.Read(ctx, command)
 }
 
+// ReadSchedule is Read for a page of getBookingSchedule: the first events after a cursor, at most limit. If more
+// follow, the Cursor of the result's Event continues. While most nodes are older than 0.4.0, the error is
+// UpgradeRequired.
+func (c *Core) ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (Reply, error) {
+	reply, err := c.reader.ReadPage(ctx, command, after, limit)
+	return Reply(reply), err
+}
+
 // Browse implements Cluster.
 func (c *Core) Browse(ctx context.Context, browse dems.Browse) (Reply, error) {
 	reply, err := c.reader.Browse(ctx, browse)

@@ -19,3 +19,13 @@ func (c *Core) Standing() Standing {
 	view := c.members.View()
 	return Standing{Level: view.Level(), InTouch: view.IsInTouch()}
 }
+
+// LogIndex returns about how far the log has come, through any front end, without asking any node. No majority
+// confirms it.
+func (c *Core) LogIndex() uint64 {
+	index := c.acknowledged.Load()
+	if leader := c.members.View().Leader; leader != nil {
+		index = max(index, leader.Peer().Status.Applied)
+	}
+	return index
+}

@@ -13,7 +13,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/frontend/internal/writes"
 	"dems/test/race"
 )
 
@@ -157,22 +156,24 @@ func TestStreamsKeepTheirOrder(t *testing.T) {
 // The nodes skip the rest of a batch whose results are too large. The stream goes on there.
 func TestStreamGoesOnAfterLargeResults(t *testing.T) {
 	ready(t, 1, func(h *harness) {
-		const events = 17_000 // 128 schedules with them exceed 16 MiB
-		var commands []dems.Command
-		for event := range events {
-			commands = append(commands, addEvent(event, 2), book(1, event))
+		const guests, repeats = 9000, 400 // so many answers to a removal with them exceed 16 MiB
+		commands := []dems.Command{addEvent(1, guests), addEvent(2, 1)}
+		for guest := range guests {
+			commands = append(commands, book(guest, 1))
 		}
 		if _, _, err := h.doAll(commands...); err != nil {
 			t.Fatal(err)
 		}
 
-		commands = append(slices.Repeat([]dems.Command{schedule(1)}, writes.MaxStreamReads), book(2, 1))
+		removal := getEvent(1)
+		removal.Op, removal.Bookings = dems.RemoveEvent, dems.CancelBookings
+		commands = append(slices.Repeat([]dems.Command{keyed(removal, "once")}, repeats), book(2, 2))
 		results, calls, err := h.doAll(commands...)
 		if err != nil || calls != 2 {
 			t.Fatalf("%d calls, %v", calls, err)
 		}
-		equal(t, events, len(results[writes.MaxStreamReads-1].Bookings))
-		equal(t, dems.Booked, results[writes.MaxStreamReads].Outcome)
+		equal(t, guests, len(results[repeats-1].Affected))
+		equal(t, dems.Booked, results[repeats].Outcome)
 	})
 }
 

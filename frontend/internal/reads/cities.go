@@ -46,8 +46,14 @@ func (r *Reader) LatestIndex(ctx context.Context) (uint64, error) {
 	return reply.Sequence, err
 }
 
-// AnyRead returns a read for callers that only need something ordered through the log.
+// AnyRead returns a read for callers that only need something ordered through the log. Its answer is short in any
+// state.
 func AnyRead(cities dems.Cities) dems.Command {
-	anybody := dems.UserID{City: cities[0].City, Role: dems.Customer}
-	return dems.Command{Op: dems.GetBookingSchedule, By: anybody, Customer: anybody, Time: time.Now()}
+	city := cities[0].City
+	anybody := dems.UserID{City: city, Role: dems.Customer}
+	id := dems.EventID{City: city, Slot: dems.Morning, Date: dems.Date{Month: 1, Day: 1}}
+	return dems.Command{
+		Op: dems.GetBooking, By: anybody, Customer: anybody, Event: dems.EventKey{Type: dems.Seminar, ID: id},
+		Time: time.Now(),
+	}
 }

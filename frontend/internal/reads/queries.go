@@ -9,43 +9,51 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
 	"dems/internal/feature"
-	"dems/internal/wait"
 )
 
-// Read executes a command that changes nothing.
-//
-// If the data changes so fast that no majority answers for the same version, the read is ordered through
-// the log like a write. A list is too long for the log.
+// Read executes a command that changes nothing. Callers may share the lists of the result, and must not change them.
 func (r *Reader) Read(ctx context.Context, command dems.Command) (members.Reply, error) {
+	return r.ReadPage(ctx, command, dems.EventKey{}, 0)
+}
+
+// ReadPage is Read for the first events of a schedule after a cursor. With the limit 0 it is Read.
+func (r *Reader) ReadPage(
+	ctx context.Context, command dems.Command, after dems.EventKey, limit int,
+) (members.Reply, error) {
 	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return members.Reply{}, err
 	}
 
-	query := cluster.Query{Kind: cluster.OperationQuery, Log: true, Command: command}
-	encoded, reply, err := r.read(ctx, query)
-	switch {
-	case errors.Is(err, errUndecided) && query.IsList():
-		query.Kind, query.Log = cluster.ListQuery, false // the nodes have recorded it
-		return r.readSettled(ctx, query)
-	case errors.Is(err, errUndecided):
-		r.metrics.Ordered.Inc()
-		return r.readInOrder(ctx, command)
-	case err != nil:
-		return members.Reply{}, err
-	}
-	if reply.Result, err = decodeResult(encoded); err != nil {
-		return members.Reply{}, &dems.Error{Code: dems.Internal}
-	}
-	return reply, nil
+	return r.share(ctx, cluster.Query{
+		Kind: cluster.OperationQuery, Log: true, Command: command, Browse: dems.Browse{After: after, Limit: limit},
+	})
 }
 
-// readSettled does a read that nodes answer for an index that they have in common, so that a
-// majority agrees although the data changes.
-func (r *Reader) readSettled(ctx context.Context, query cluster.Query) (members.Reply, error) {
-	result, reply, err := readAgain(ctx, r, query, decodeResult)
-	reply.Result = result
+// operate answers a query for an operation. If the data changes so fast that no majority answers for the same
+// version, a short read is ordered through the log like a write. The nodes meet at an index for any other.
+func (r *Reader) operate(ctx context.Context, query cluster.Query) (members.Reply, error) {
+	query.Brief = true
+	encoded, reply, err := r.read(ctx, query)
+
+	if errors.Is(err, errUndecided) {
+		query.Log = false // the nodes have recorded it
+		if errors.Is(err, errUndecidedShort) && !query.Command.Op.Describe().Large && !query.IsSchedulePage() {
+			r.metrics.Ordered.Inc()
+			return r.readInOrder(ctx, query.Command)
+		}
+	}
+	if errors.Is(err, errUndecided) || errors.Is(err, cost.ErrLong) {
+		query.Kind, query.Brief, query.Period = cluster.ListQuery, errors.Is(err, errUndecided), firstPeriod
+		encoded, reply, err = r.settle(ctx, query)
+	}
+	if err != nil {
+		return members.Reply{}, err
+	}
+
+	reply.Result, err = decodeAnswer(r, &query, encoded, decodeResult)
 	return reply, err
 }
 
@@ -88,8 +96,8 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 		return members.Reply{}, err
 	}
 
-	reply, err := r.readSettled(ctx, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse})
-	reply.Sequence = reply.Result.Sequence
+	result, reply, err := readAgain(ctx, r, cluster.Query{Kind: cluster.BrowseQuery, Browse: browse}, decodeResult)
+	reply.Result, reply.Sequence = result, result.Sequence
 	return reply, err
 }
 
@@ -126,23 +134,24 @@ func (r *Reader) Revocations(ctx context.Context) ([]cluster.Revocation, error) 
 	return revocations, err
 }
 
-// readAgain repeats a read until a majority agrees, which is soon if the data changes rarely.
+// readAgain answers a query that is no operation. A majority agrees soon, because the data changes rarely or is that of
+// a moment ago.
 func readAgain[T any](
 	ctx context.Context, r *Reader, query cluster.Query, decode func([]byte) (T, error),
 ) (value T, reply members.Reply, err error) {
-	encoded, reply, err := r.read(ctx, query)
-	for errors.Is(err, errUndecided) {
-		if !wait.For(ctx, 10*members.RetryPause) {
-			return value, reply, r.members.Unavailable()
-		}
-		encoded, reply, err = r.read(ctx, query)
+	query.Brief = true
+	encoded, reply, err := r.settle(ctx, query)
+	if err == nil {
+		value, err = decodeAnswer(r, &query, encoded, decode)
 	}
+	return value, reply, err
+}
+
+func decodeAnswer[T any](r *Reader, query *cluster.Query, encoded []byte, decode func([]byte) (T, error)) (T, error) {
+	value, err := decode(encoded)
 	if err != nil {
-		return value, reply, err
-	}
-	if value, err = decode(encoded); err != nil {
 		r.logger.Error("a majority gives an answer that cannot be decoded", "query", query.Kind, "error", err)
-		return value, reply, &dems.Error{Code: dems.Internal}
+		return value, &dems.Error{Code: dems.Internal}
 	}
-	return value, reply, nil
+	return value, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -53,9 +54,11 @@ type Reader struct {
 	log          Orderer
 	acknowledged *members.Acknowledged
 
-	queues  members.Queues[*reading]
-	lists   members.Queues[*reading] // for long reads: one may take as long as a thousand other reads
-	retries chan struct{}            // slots for RetryLimit
+	flights  flights
+	queues   members.Queues[*reading] // for the reads that are not apart
+	retries  chan struct{}            // slots for RetryLimit
+	long     chan struct{}            // slots for maxLong
+	meetings chan struct{}            // slots for maxMeetings
 
 	cities atomic.Pointer[dems.Cities] // nil: not known yet
 }
@@ -80,23 +83,18 @@ func NewReader(
 	r := &Reader{
 		members: tracker, workers: group, metrics: counts, logger: logger,
 		judge: answers, log: log, acknowledged: acknowledged, retries: make(chan struct{}, RetryLimit),
+		flights: flights{latest: map[flightKey]*flight{}},
+		long:    make(chan struct{}, maxLong), meetings: make(chan struct{}, maxMeetings),
 	}
-	queues := func(most int) members.Queues[*reading] {
-		return members.Queues[*reading]{Workers: group, Limit: ReadQueueLimit, Send: r.ask,
-			Next: func(waiting []*reading) (readings, rest []*reading) { return nextReadings(waiting, most) }}
-	}
-	r.queues, r.lists = queues(cluster.MaxQueries), queues(1)
+	r.queues = members.Queues[*reading]{Workers: group, Limit: ReadQueueLimit, Send: r.ask, Next: nextReadings}
 	return r
 }
 
-// isLong reports whether the answer to a query may have megabytes: a list of all events of a type, or
-// a large page of events with descriptions. Such a read cannot be done within ReadTimeout, and asking
-// again only adds to the load.
-func isLong(query *cluster.Query) bool {
-	return query.IsList() || query.Kind == cluster.BrowseQuery && query.Browse.Limit > dems.DefaultPage
-}
-
-var errUndecided = errors.New("no majority gave the same answer for the same version")
+var (
+	errUndecided = errors.New("no majority gave the same answer for the same version")
+	// errUndecidedShort is errUndecided for a read whose answer is known to be short.
+	errUndecidedShort = fmt.Errorf("%w, which is short", errUndecided)
+)
 
 // read returns what a majority answers to a query, and the log index at which that holds.
 func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, reply members.Reply, err error) {
@@ -130,11 +128,14 @@ func (r *Reader) readUnder(
 	for _, n := range view.Voters {
 		r.enqueue(n, q)
 	}
-	timeout := time.NewTimer(ReadTimeout)
+
+	began, timeout := time.Now(), time.NewTimer(ReadTimeout)
 	defer timeout.Stop()
-	if isLong(&query) { // it may wait behind other long reads, so its time starts with the answers
+	isTimed := isAlwaysShort(&query)
+	if !isTimed { // asking again would only add to the load, so its time starts with the answers
 		timeout.Stop()
 	}
+
 	var retrying context.Context // ends with the read
 	for rounds, latest := 0, view; ; {
 		select {
@@ -152,15 +153,19 @@ func (r *Reader) readUnder(
 				}
 				return right.Result, reply, nil
 			}
-			if isLong(&query) {
-				timeout.Reset(members.NodeTimeout)
+			if q.isHopeless() {
+				return nil, members.Reply{}, q.failure()
+			}
+			if !isTimed {
+				isTimed = true
+				timeout.Reset(max(ReadTimeout, time.Since(began)))
 			}
 			lagging := q.lagging(view)
 			if len(lagging) == 0 {
 				continue
 			}
 			if rounds++; rounds > maxRounds {
-				return nil, members.Reply{}, errUndecided
+				return nil, members.Reply{}, q.failure()
 			}
 			if retrying == nil {
 				var cancel context.CancelFunc
@@ -170,7 +175,7 @@ func (r *Reader) readUnder(
 			r.metrics.Rounds.Inc()
 			r.retryLagging(retrying, view, lagging, q)
 		case <-timeout.C:
-			return nil, members.Reply{}, errUndecided
+			return nil, members.Reply{}, q.failure()
 		case <-ctx.Done():
 			return nil, members.Reply{}, r.members.Unavailable()
 		case <-r.workers.Done():
@@ -193,13 +198,11 @@ func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quoru
 	}
 }
 
-// enqueue has a node asked for a read, together with others that wait for the node.
+// enqueue has a node asked for a read, together with others that wait for the node unless the read is apart.
 func (r *Reader) enqueue(n *members.Node, q *reading) {
-	queues := &r.queues
-	if isLong(&q.query) {
-		queues = &r.lists
-	}
-	if !queues.Add(n, q) {
+	if isApart(&q.query) {
+		r.workers.Start(func(ctx context.Context) { r.ask(ctx, n, []*reading{q}) })
+	} else if !r.queues.Add(n, q) {
 		r.metrics.QueueFull.Inc()
 	}
 }
@@ -273,7 +276,7 @@ func (r *Reader) retryLagging(ctx context.Context, v *members.View, lagging []qu
 			query.From = again.Version
 		}
 		timeout := retryTimeout
-		if isLong(&query) {
+		if !query.Brief {
 			timeout = members.NodeTimeout
 		}
 		r.workers.StartLimited(r.retries, func(context.Context) {

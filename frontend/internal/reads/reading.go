@@ -2,10 +2,13 @@ package reads
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"sync"
 
+	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/cost"
 	"dems/frontend/internal/members"
 	"dems/internal/wait"
 	"dems/quorum"
@@ -15,6 +18,13 @@ import (
 // for a node that hangs hold no more than that each.
 const keptBytes = 1 << 10
 
+// shortBytes is the longest result of a read that may be ordered through the log.
+const shortBytes = 16 << 10
+
+// errOlderNodes ends a read that too many nodes decline as new.
+var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
+	"Most nodes are too old for pages of a schedule; upgrade them, or ask without limit and after.")
+
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
@@ -22,17 +32,18 @@ type reading struct {
 	enough   int           // equal answers that decide: a majority
 	answered wait.Signal   // an answer has come, and there are enough to decide
 
-	mu      sync.Mutex
-	decided bool
-	answers quorum.ReadTally
-	right   *cluster.Answer // the majority's, with a shortened result; never changes; nil: there is none
+	mu       sync.Mutex
+	decided  bool
+	answers  quorum.ReadTally
+	declined map[cluster.NodeID]cluster.Decline // of voters that have no answer; may be nil
+	right    *cluster.Answer                    // the majority's, with a shortened result; never changes; nil: there is none
 }
 
-// nextReadings takes the reads for the next request to a node from its queue, at most so many. It
+// nextReadings takes the reads for the next request to a node from its queue. It
 // leaves out reads that are decided, except for some of the last ones; see lateReads.
-func nextReadings(waiting []*reading, most int) (readings, rest []*reading) {
+func nextReadings(waiting []*reading) (readings, rest []*reading) {
 	taken := 0
-	for ; taken < len(waiting) && len(readings) < most; taken++ {
+	for ; taken < len(waiting) && len(readings) < cluster.MaxQueries; taken++ {
 		isLate := len(waiting)-taken <= lateReads
 		if waiting[taken].isWorthAsking(isLate) {
 			readings = append(readings, waiting[taken])
@@ -54,14 +65,66 @@ func (q *reading) isWorthAsking(late bool) bool {
 func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.decided {
+
+	switch {
+	case q.decided && got.Declined != 0:
+		return nil
+	case q.decided:
 		return q.right
+	case got.Declined != 0:
+		q.declineLocked(got.Voter.Node, got.Declined)
+	default:
+		delete(q.declined, got.Voter.Node)
+		q.answers.Add(got)
 	}
-	q.answers.Add(got)
-	if len(q.answers) >= q.enough {
+
+	if len(q.answers)+len(q.declined) >= q.enough {
 		q.answered.Set()
 	}
 	return nil
+}
+
+// declineLocked notes that a node has declined. That replaces its earlier answer.
+func (q *reading) declineLocked(node cluster.NodeID, reason cluster.Decline) {
+	if q.declined == nil {
+		q.declined = map[cluster.NodeID]cluster.Decline{}
+	}
+	q.declined[node] = reason
+	q.answers = slices.DeleteFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == node })
+}
+
+// isHopeless reports whether an undecided read cannot get a majority any more. One wrong node that declines does not
+// make it so.
+func (q *reading) isHopeless() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	haveMissed := q.query.Kind == cluster.ListQuery && len(q.answers)+len(q.declined) == len(q.view.Voters)
+	return haveMissed || len(q.view.Voters)-len(q.declined) < q.enough
+}
+
+// failure returns why the read has no majority.
+func (q *reading) failure() error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	reasons := slices.Collect(maps.Values(q.declined))
+	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
+	switch {
+	case q.query.Brief && slices.Contains(reasons, cluster.DeclinedLong):
+		return cost.ErrLong
+	case len(q.answers) < q.enough && slices.Contains(reasons, cluster.DeclinedNew):
+		return errOlderNodes
+	case isAlwaysShort(&q.query), len(q.answers) >= q.enough && !slices.ContainsFunc(q.answers, isLong):
+		return errUndecidedShort
+	}
+	return errUndecided
+}
+
+// isAlwaysShort reports whether the answer to a query is short in any state.
+func isAlwaysShort(query *cluster.Query) bool {
+	op := query.Command.Op
+	return query.Kind == cluster.OperationQuery && (op == dems.GetEvent || op == dems.GetBooking || op == dems.GetOrder)
 }
 
 // decide ends the read with the majority's answer, or with nil if there is none. It returns all
@@ -97,8 +160,12 @@ func (q *reading) tally(v *members.View) (right cluster.Answer, reply members.Re
 	return right, members.Reply{Sequence: index, Agreeing: agreeing, Asked: len(v.Voters)}, agreeing > 0
 }
 
-// lagging returns the nodes that have to be asked again.
+// lagging returns the nodes that have to be asked again. Nodes that meet at an index are asked again only together.
 func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
+	if q.query.Kind == cluster.ListQuery {
+		return nil
+	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.answers.Lagging(v.Majority())

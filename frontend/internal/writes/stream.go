@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// MaxStreamReads is how many reads of one stream a batch holds. Their results can be large.
+	// MaxStreamReads is how many reads of one stream a batch holds. Each can have dems.MaxSeats tickets.
 	MaxStreamReads = 128
 	// singlesTimeout is how long batches stay small after one with a single request. Such a request
 	// waits for the batches in flight and for its own.
@@ -69,11 +69,16 @@ func Batchable(commands []dems.Command, level cluster.Level) int {
 		}
 
 		reads++
-		if reads > MaxStreamReads || command.Op.Describe().Large || command.Op.Parameters().Has(dems.ParamLimit) {
+		if reads > MaxStreamReads || canBeLong(command.Op) {
 			return i
 		}
 	}
 	return len(commands)
+}
+
+// canBeLong reports whether the answer to a read is a list.
+func canBeLong(op dems.Op) bool {
+	return op == dems.GetBookingSchedule || op.Describe().Large || op.Parameters().Has(dems.ParamLimit)
 }
 
 // batchLimit returns how many commands the batch of some requests may have.

@@ -1,0 +1,133 @@
+package reads
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/cost"
+	"dems/frontend/internal/members"
+	"dems/internal/wait"
+)
+
+// flights lets equal reads of one user share an answer. While one is under way, later callers gather for the next.
+// So each caller gets an answer that was asked for after its call, and shared reads are linearizable.
+type flights struct {
+	mu     sync.Mutex
+	latest map[flightKey]*flight
+}
+
+// flightKey is what equal reads have in common.
+type flightKey struct {
+	command dems.Command // without its time
+	after   dems.EventKey
+	limit   int
+	isBrief bool
+}
+
+// flight is one read for all its callers.
+type flight struct {
+	// These are guarded by flights.mu.
+	hasBegun bool
+	callers  int                // that still wait
+	cancel   context.CancelFunc // ends a flight that has begun and has gathered its callers
+
+	done  wait.Signal // closed when the rest is set
+	reply members.Reply
+	err   error
+}
+
+// share answers a query together with equal ones.
+func (r *Reader) share(ctx context.Context, query cluster.Query) (members.Reply, error) {
+	key := flightKey{
+		command: query.Command, after: query.Browse.After, limit: query.Browse.Limit, isBrief: cost.IsBrief(ctx),
+	}
+	key.command.Time = time.Time{}
+
+	own, before := r.flights.join(key)
+	switch {
+	case before == nil:
+		defer r.flights.land(key, own)
+		return r.operate(ctx, query)
+	case before != own:
+		fly := func(ctx context.Context) { r.flyAfter(ctx, before, own, key, query) }
+		if !r.workers.Start(fly) {
+			own.err = &dems.Error{Code: dems.Unavailable}
+			r.flights.land(key, own)
+		}
+	}
+
+	select {
+	case <-own.done:
+		return own.reply, own.err
+	case <-ctx.Done():
+		r.flights.leave(own)
+		return members.Reply{}, r.members.Unavailable()
+	}
+}
+
+// flyAfter does a read for the callers that gather until another flight is over. It does not wait long for that one,
+// which may need a leader.
+func (r *Reader) flyAfter(ctx context.Context, before, own *flight, key flightKey, query cluster.Query) {
+	defer r.flights.land(key, own)
+	before.done.Wait(ctx, ReadTimeout)
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if key.isBrief {
+		ctx = cost.Briefly(ctx)
+	}
+
+	if callers := r.flights.begin(own, cancel); callers > 0 {
+		query.Sharers = callers - 1
+		own.reply, own.err = r.operate(ctx, query)
+	}
+}
+
+// join returns the flight of a caller, and the latest flight before the call. Without one, the caller flies alone
+// and at once. If both are the same, it has joined others. Otherwise it has to start its flight.
+func (f *flights) join(key flightKey) (own, before *flight) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	own = f.latest[key]
+	before = own
+	if own == nil || own.hasBegun {
+		own = &flight{hasBegun: before == nil, done: make(wait.Signal)}
+		f.latest[key] = own
+	}
+	own.callers++
+	return own, before
+}
+
+// begin closes a flight to further callers, and returns how many it has.
+func (f *flights) begin(own *flight, cancel context.CancelFunc) (callers int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	own.hasBegun, own.cancel = true, cancel
+	return own.callers
+}
+
+// leave notes that a caller has given up. The flight ends with the last.
+func (f *flights) leave(own *flight) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if own.callers--; own.callers == 0 && own.hasBegun {
+		own.cancel()
+	}
+}
+
+// land ends a flight.
+func (f *flights) land(key flightKey, own *flight) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if f.latest[key] == own {
+		delete(f.latest, key)
+	}
+	close(own.done)
+}
