@@ -19,6 +19,13 @@ type fullCluster struct {
 	frontend.StateSaver
 	frontend.Streamer
 	standingTeller
+	scheduleReader
+	progressTeller
+}
+
+type progressTeller interface {
+	// LogIndex returns about how far the log has come, without asking any node.
+	LogIndex() uint64
 }
 
 type standingTeller interface {
@@ -36,6 +43,8 @@ func complete(c frontend.Cluster) *fullCluster {
 		StateSaver:     ability[frontend.StateSaver](c),
 		Streamer:       ability[frontend.Streamer](c),
 		standingTeller: ability[standingTeller](c),
+		scheduleReader: ability[scheduleReader](c),
+		progressTeller: ability[progressTeller](c),
 	}
 }
 
@@ -85,3 +94,10 @@ func (s standIn) DoSome(ctx context.Context, commands []dems.Command) (frontend.
 func (standIn) Standing() frontend.Standing {
 	return frontend.Standing{Level: cluster.Level1, InTouch: true}
 }
+
+func (standIn) ReadSchedule(context.Context, dems.Command, dems.EventKey, int) (frontend.Reply, error) {
+	return frontend.Reply{}, dems.Errorf(dems.UpgradeRequired,
+		"This front end gives no pages of a schedule; ask without limit and after.")
+}
+
+func (standIn) LogIndex() uint64 { return 0 }

@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"net"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,8 +16,8 @@ const (
 	// reservedPlaces are for those who run the cluster. While no majority answers, users' requests
 	// wait and take all others.
 	reservedPlaces = 64
-	// placesOfKnown are not for strangers, so that no crowd of them keeps anybody from booking.
-	placesOfKnown = places.MaxInProgress / 2
+	// placesOfWrites are not for users' reads, so that no crowd of readers keeps anybody from booking or scanning.
+	placesOfWrites = places.MaxInProgress / 2
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
 	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
@@ -35,10 +34,15 @@ type admission struct {
 	places    *places.Places
 	large     *places.Slots // for answers that can be large
 	snapshots *places.Slots // for backups
+	pacer     *places.Pacer
 }
 
-func newAdmission() *admission {
-	return &admission{places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots)}
+// newAdmission returns the admission to a cluster. logIndex returns about how far its log has come.
+func newAdmission(logIndex func() uint64) *admission {
+	return &admission{
+		places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots),
+		pacer: places.NewPacer(logIndex),
+	}
 }
 
 // admit gives a request its place and, if its answer can be large, a slot. Routes for monitoring
@@ -51,9 +55,11 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	free := reservedPlaces
 	switch {
 	case x.stranger.IsValid():
-		free = placesOfKnown
+		free = placesOfWrites
 	case x.route.may&people == 0 || readers.has(x.who.Role):
 		free = 0
+	case x.route.onlyReads():
+		free = placesOfWrites
 	}
 	tenant := x.takePlace(a.places, free)
 	if tenant == nil {
@@ -65,10 +71,10 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	if x.route.stream {
 		among = a.snapshots
 	}
-	x.slot = among.For(tenant)
+	x.slot, x.work = among.For(tenant), a.pacer.For(x.tenantName())
 	x.takeSlot = func() error {
 		err := x.slot.Take(ctx)
-		if err != nil && x.route.method != http.MethodGet {
+		if err != nil && !x.route.onlyReads() {
 			return ctx.Err() // it is done already
 		}
 		return err
@@ -76,14 +82,28 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	if err := x.slot.Serve(ctx); err != nil {
 		return err
 	}
-	if x.route.large {
+
+	switch {
+	case !x.route.large:
+		return nil
+	case x.route.op != 0: // the nodes say whether it is long
 		return x.takeSlot()
 	}
-	return nil
+	return x.beginLongWork(ctx)
+}
+
+// beginLongWork waits until a request may do work that takes long: it needs a slot, and its caller must have rested.
+func (x *exchange) beginLongWork(ctx context.Context) error {
+	x.slot.StandAside()
+	if err := x.takeSlot(); err != nil {
+		return err
+	}
+	return x.work.Begin(ctx)
 }
 
 // release gives back the slot and the place of a request, if it has them.
 func (a *admission) release(x *exchange) {
+	x.work.End()
 	if x.slot != nil {
 		x.slot.Leave()
 		a.places.Leave(x.slot.Tenant())

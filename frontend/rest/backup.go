@@ -76,7 +76,7 @@ type stream struct{ response *response }
 // Write implements io.Writer.
 func (s stream) Write(data []byte) (int, error) {
 	s.response.output = data
-	err := s.response.send()
+	err := s.response.sendAndRest()
 	s.response.output = nil
 	return len(data), err
 }

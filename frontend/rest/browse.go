@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"net/http"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
@@ -29,13 +30,66 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	browse.ShortOnly = api.IsReleasedClient(x.request)
-	reply, body, err := b.pages.Get(ctx, browse)
+	key := x.pageKey()
+	browse.ShortOnly = key.ShortOnly
+	get := func(ctx context.Context) (*pages.Page, error) { return b.pages.Get(ctx, key, browse) }
+	page, err := api.ReadByCost(ctx, get, x.beginLongWork)
 	if err != nil {
 		return err
 	}
-	x.describe(reply)
-	x.header.Set("Content-Type", jsonType)
-	_, err = x.Write(body)
-	return err
+
+	if len(page.Body) > api.PieceBytes {
+		if err := x.takeSlot(); err != nil {
+			return err
+		}
+	}
+	x.showPage(page)
+	return nil
+}
+
+// browseAtOnce serves a short page that another request has just asked for, and reports whether there was one. Such a
+// request waits for nothing and holds no memory of its own, so it needs no place.
+func (b *browser) browseAtOnce(x *exchange) bool {
+	if x.request.ContentLength != 0 || b.authenticator.checkUser(x) != nil {
+		return false
+	}
+
+	page := b.pages.AtHand(x.pageKey())
+	if page == nil || len(page.Body) > api.PieceBytes {
+		return false
+	}
+	x.showPage(page)
+	return true
+}
+
+func (x *exchange) pageKey() pages.Key {
+	return pages.Key{Query: x.request.URL.RawQuery, ShortOnly: api.IsReleasedClient(x.request)}
+}
+
+// showPage makes a page the response.
+func (x *exchange) showPage(page *pages.Page) {
+	if page.Sequence != nil {
+		x.header["Dems-Sequence"] = page.Sequence
+	}
+	if page.Votes != nil {
+		x.header["Dems-Votes"] = page.Votes
+	}
+	x.showTagged(page.Body, page.Tag)
+}
+
+// showTagged makes some JSON the response of a public route, unless the client has it already. It does not change the
+// body, which may be shared.
+func (x *exchange) showTagged(body []byte, tag []string) {
+	x.header["Etag"] = tag
+	if x.stranger.IsValid() && !api.IsReleasedClient(x.request) {
+		// A cache must not answer a caller whose token may be void, nor a page of another origin.
+		x.header.Set("Cache-Control", "public, max-age=1")
+		x.header.Set("Vary", "Authorization, Dems-User, Origin")
+	}
+
+	if api.HasTag(x.request.Header["If-None-Match"], tag[0]) {
+		x.status = http.StatusNotModified
+		return
+	}
+	x.header["Content-Type"], x.output = jsonTypes, body[:len(body):len(body)]
 }

@@ -170,7 +170,7 @@ func (c *consumer) hasLeft() bool { return c.x.request.Context().Err() != nil }
 // next returns the page after the last one, if the token is still valid then.
 func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.ChangePage, error) {
 	c.query.Wait = min(patience, recheckInterval)
-	page, err := c.feed.Changes(ctx, c.query)
+	page, err := c.fetch(ctx)
 	if !page.Cluster.IsZero() && !c.x.begun {
 		c.x.header.Set("Dems-Cluster", page.Cluster.String())
 	}
@@ -191,6 +191,20 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 	return page, c.authenticator.verifyAgain(ctx, c.x)
 }
 
+// fetch asks for the next page. Catching up is long work. Following the newest changes is not.
+func (c *consumer) fetch(ctx context.Context) (frontend.ChangePage, error) {
+	c.x.work.End()
+	if err := c.x.work.Begin(ctx); err != nil {
+		return frontend.ChangePage{}, err
+	}
+
+	page, err := c.feed.Changes(ctx, c.query)
+	if !page.More {
+		c.x.work.Waive()
+	}
+	return page, err
+}
+
 // write adds a change, as the consumer may see it, and a text after it. It sends the output whenever that has
 // reached api.PieceBytes, also within a change.
 func (c *consumer) write(ctx context.Context, change *dems.Change, after string) error {
@@ -203,6 +217,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 		if c.broken == nil {
 			c.broken = c.x.flushUntil(ctx)
 		}
+		_ = c.x.work.Begin(ctx) // more follows; if ctx has ended, the next page or flush fails
 		return output[:0]
 	}
 	c.x.output = spill(append(c.seen(change).AppendJSON(c.x.output, spill), after...))

@@ -62,7 +62,7 @@ type Config struct {
 	// address other than loopback may have 1,024 connections.
 	SharedAddress bool
 	// PublicEvents lets anybody browse events and types without a token, 50 times a second from one address.
-	// With SharedAddress, that is the last address in X-Forwarded-For. Default false.
+	// With SharedAddress or from loopback, that is the last address in X-Forwarded-For. Default false.
 	PublicEvents bool
 	// EnableFaults has /v1/faults served, for drills: operators can then make nodes misbehave that
 	// were started for drills, too. Default false.

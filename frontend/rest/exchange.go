@@ -19,6 +19,9 @@ import (
 
 const jsonType = "application/json"
 
+// Values of headers that many responses share.
+var jsonTypes, noStore = []string{jsonType}, []string{"no-store"}
+
 // exchange is one request and the response to it. One goroutine uses it.
 type exchange struct {
 	response
@@ -31,6 +34,7 @@ type exchange struct {
 	by        string       // the subject of who or, while authentication is off, the header Dems-User, unchecked
 	stranger  netip.Prefix // the address of a request that publicAccess covers
 	body      any          // nil where the route takes no body
+	isRead    bool         // the body has been read to its end
 	query     url.Values   // of the parameters that the route has
 	failure   error        // why the request failed, for the audit trail; may be nil
 	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
@@ -57,7 +61,7 @@ func (x *exchange) readBody() error {
 		return x.readNothing()
 	}
 	if x.route.mayLackBody && x.lacksBody() {
-		x.body = x.route.body()
+		x.body, x.isRead = x.route.body(), true
 		return nil
 	}
 	wide, err := checkMediaType(x.request.Header)
@@ -83,6 +87,7 @@ func (x *exchange) readBody() error {
 		return api.Malformed("The body ended early, or is not as long as the header says; send it again.")
 	}
 
+	x.isRead = true
 	if wide && utf8.Valid(data) { // no byte order mark of UTF-16 or UTF-32 is valid UTF-8
 		return dems.Errorf(dems.UnsupportedMediaType,
 			"The charset is UTF-16 or UTF-32, but the body lacks its byte order mark; send UTF-8.")
@@ -114,6 +119,7 @@ func (x *exchange) readNothing() error {
 		return nil
 	}
 	if count, _ := io.ReadFull(x.request.Body, make([]byte, 1)); count == 0 && x.request.ContentLength < 0 {
+		x.isRead = true
 		return nil
 	}
 	x.header.Set("Connection", "close")

@@ -35,6 +35,10 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		return err
 	}
 
+	if err := x.work.Begin(timely); err != nil {
+		return err
+	}
+
 	// With the slot, a reader that stalls is cut off when others wait. The handler must not give it back again.
 	x.slot = held
 	defer func() { x.slot = nil }()

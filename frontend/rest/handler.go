@@ -33,6 +33,7 @@ type Handler struct {
 	config  Config
 	router  *mux.Router
 	routes  map[*mux.Route]*route
+	polled  map[string]*route // by path: the routes with atOnce, which the router would find among the last
 	metrics *restMetrics
 	audit   *auditTrail
 	stop    context.CancelFunc // tells long requests that the server begins to shut down
@@ -64,7 +65,7 @@ type Handler struct {
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins) // Validate has returned the error
-	cities, admitted, advice := newKnownCities(c), newAdmission(), &adviser{cluster: c}
+	cities, admitted, advice := newKnownCities(c), newAdmission(c.LogIndex), &adviser{cluster: c}
 	names := newKnownCatalogue(c, cities)
 	callers := &authenticator{
 		check: config.Verify, signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
@@ -72,7 +73,8 @@ func assemble(c *fullCluster, config Config) *Handler {
 	}
 
 	streams := batch.NewServer(batch.Config{
-		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large,
+		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large, Pacer: admitted.pacer,
+
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
@@ -90,6 +92,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
+		polled:  make(map[string]*route),
 		metrics: newRESTMetrics(config.Registry, admitted.places.Count), audit: newAuditTrail(config), stop: stop,
 
 		origins: &originPolicy{
@@ -97,7 +100,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		},
 		authenticator: callers, public: newPublicAccess(&config), admission: admitted, adviser: advice,
 
-		operations: &operations{cluster: c.Cluster, catalogue: names, adviser: advice},
+		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},
@@ -129,6 +132,9 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 			methods = append(methods, http.MethodHead)
 		}
 		h.routes[h.router.MatcherFunc(resembles(r.path)).Path(r.path).Methods(methods...)] = &r
+		if r.atOnce != nil {
+			h.polled[r.path] = &r
+		}
 	}
 	return h
 }
@@ -152,11 +158,14 @@ func (h *Handler) Flush() { h.audit.flush() }
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{
-		request: r, start: h.config.Now(), response: response{writer: w, header: w.Header(), status: http.StatusOK},
+		request: r, start: h.config.Now(), isRead: r.ContentLength == 0,
+		response: response{writer: w, alive: r.Context(), header: w.Header(), status: http.StatusOK},
 	}
 	defer h.finish(x)
 	if err := h.dispatch(x); err != nil {
-		if x.body == nil { // net/http waits for the body of a refused request, so that the connection can stay
+		// net/http waits for the body of a refused request, so that the connection can stay. After the body it reads
+		// ahead, and a deadline that passed then would cancel every later request of the connection.
+		if !x.isRead {
 			_ = http.NewResponseController(x.writer).SetReadDeadline(time.Now().Add(refusedTimeout))
 		}
 		h.fail(x, err)
@@ -176,10 +185,13 @@ func (h *Handler) dispatch(x *exchange) error {
 		return err
 	}
 	if x.route.method == http.MethodGet {
-		x.header.Set("Cache-Control", "no-store")
+		x.header["Cache-Control"] = noStore
 	}
 	if err := h.identify(x); err != nil {
 		return err
+	}
+	if x.route.atOnce != nil && x.route.atOnce(x) {
+		return nil
 	}
 	if x.route.console {
 		x.request.URL.RawQuery = ""
@@ -221,6 +233,11 @@ func (h *Handler) identify(x *exchange) error {
 
 // findRoute finds the route of a request and the variables in its path.
 func (h *Handler) findRoute(x *exchange) error {
+	if r := h.polled[x.request.URL.Path]; r != nil && r.method == x.request.Method && x.request.URL.RawPath == "" {
+		x.route = r
+		return nil
+	}
+
 	var match mux.RouteMatch
 	if h.router.Match(x.request, &match) {
 		x.route, x.variables = h.routes[match.Route], match.Vars

@@ -59,6 +59,7 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	if err != nil {
 		return x.closeAfter(err)
 	}
+	x.isRead = true
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
 	answer, err := work(imports.Request{Place: place, File: file, Query: x.query, Verify: verify})

@@ -191,6 +191,10 @@ func checkDocumented(t *testing.T, h *Handler, c call, response *http.Response, 
 		return
 	}
 	media, _, _ := strings.Cut(response.Header.Get("Content-Type"), ";")
+	if media+body == "" && dig(described, "content") == nil {
+		checkHeaders(t, c, response, described)
+		return
+	}
 	content, ok := dig(described, "content", media, "schema").(object)
 	if !ok {
 		t.Errorf("%s %s: %d: media type %q is not documented", c.method, c.target, response.StatusCode, media)

@@ -19,6 +19,7 @@ const usualAnswerBytes = 512
 // operations serves the routes that a dems.Op describes.
 type operations struct {
 	cluster   executor
+	schedules scheduleReader
 	catalogue *knownCatalogue
 	adviser   *adviser
 }
@@ -38,14 +39,38 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	command.Time = x.start.UTC().Truncate(time.Millisecond)
 	var reply frontend.Reply
 	if command.Op.Mutates() {
-		reply, err = o.doChange(ctx, x, command)
+		reply, err = o.change(ctx, x, command)
 	} else {
-		reply, err = o.cluster.Read(ctx, command)
+		reply, err = o.read(ctx, x, command)
 	}
 	if err != nil {
 		return err
 	}
 	return o.reply(x, &command, &reply)
+}
+
+// change does a command that changes something. One that has visited many seats counts as long work.
+func (o *operations) change(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
+	if api.CanBeLongChange(&command) {
+		if err := x.work.Begin(ctx); err != nil {
+			return frontend.Reply{}, err
+		}
+	}
+
+	reply, err := o.doChange(ctx, x, command)
+	if !api.WasLongChange(&command, &reply.Result) {
+		x.work.Waive()
+	}
+	return reply, err
+}
+
+// read does a command that changes nothing.
+func (o *operations) read(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
+	read, err := o.readerFor(x, command)
+	if err != nil {
+		return frontend.Reply{}, err
+	}
+	return api.ReadByCost(ctx, read, x.beginLongWork)
 }
 
 // parse checks the syntax of an operation.
@@ -92,6 +117,10 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.header.Set("Content-Type", jsonType)
 		x.output = api.AppendFrequent(slices.Grow(x.output, usualAnswerBytes), result)
 		return nil
+	}
+	if command.Op == dems.GetBookingSchedule {
+		x.header.Set("Content-Type", jsonType)
+		return api.WriteSchedule(x, make([]byte, 0, usualAnswerBytes), result)
 	}
 
 	body := api.ResultBody(command.Op, result)

@@ -23,6 +23,9 @@ func operationRoute(op dems.Op) route {
 	for p := range places.Query.All() {
 		r.parameters = append(r.parameters, p.String())
 	}
+	if op == dems.GetBookingSchedule {
+		r.parameters = scheduleParameters
+	}
 	if places.Body != 0 {
 		body := bodyType(places.Body)
 		r.body = func() any { return reflect.New(body).Interface() }

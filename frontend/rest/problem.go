@@ -21,7 +21,7 @@ func (x *exchange) problem(detail string, refusal *dems.Result) {
 	}
 	problem := code.Problem(x.status, detail).With(refusal)
 	problem.Sequence = refusal.Sequence
-	x.output = x.output[:0]
+	x.output = nil         // it may be shared
 	_ = x.encode(&problem) // texts and numbers always have a JSON form
 	x.header.Set("Content-Type", "application/problem+json")
 }

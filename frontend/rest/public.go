@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -16,6 +17,8 @@ const (
 	publicRate = 50
 	// maxPublicAddresses is how many addresses are served in a second. It bounds the memory for counting.
 	maxPublicAddresses = 1 << 16
+	// proxyWarningPeriod is the least time between two warnings that a proxy may hide its visitors.
+	proxyWarningPeriod = time.Minute
 )
 
 // publicAccess lets strangers, who do not say who they are, use the routes that are marked public.
@@ -23,15 +26,18 @@ type publicAccess struct {
 	isOpen        bool // Config.PublicEvents
 	authenticates bool
 	behindProxy   bool // Config.SharedAddress
+	logger        *slog.Logger
 
 	mu     sync.Mutex
 	since  time.Time // the beginning of the second that is counted
 	counts map[netip.Prefix]int
+	warned time.Time // when the log last said that a proxy hides its visitors
 }
 
 func newPublicAccess(config *Config) *publicAccess {
 	return &publicAccess{
 		isOpen: config.PublicEvents, authenticates: config.Verify != nil, behindProxy: config.SharedAddress,
+		logger: config.Logger,
 	}
 }
 
@@ -48,14 +54,34 @@ func (p *publicAccess) covers(x *exchange) bool {
 
 // enter counts the request of a stranger, and refuses it if its address has sent too many.
 func (p *publicAccess) enter(x *exchange) error {
-	x.stranger = p.networkOf(x.request)
+	var isForwarded bool
+	x.stranger, isForwarded = p.networkOf(x.request)
 	if p.count(x.stranger, time.Now()) {
 		return nil
 	}
 
+	if !isForwarded {
+		p.warnOfProxy(x.stranger)
+	}
 	wait.For(x.request.Context(), refusalPause)
 	return dems.Errorf(dems.RateLimited,
 		"Without a token, an address may send %d requests a second; ask again in a moment.", publicRate)
+}
+
+// warnOfProxy logs what to set if the address that has sent too much is a proxy's, unless it has just been logged.
+func (p *publicAccess) warnOfProxy(network netip.Prefix) {
+	p.mu.Lock()
+	isDue := time.Since(p.warned) >= proxyWarningPeriod
+	if isDue {
+		p.warned = time.Now()
+	}
+	p.mu.Unlock()
+
+	if isDue {
+		p.logger.Warn("visitors without a token are refused, because one address sends too many requests; "+
+			"if it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http "+
+			"unless the proxy is on this machine", "address", network.Addr(), "perSecond", publicRate)
+	}
 }
 
 // count reports whether a network may send one more request.
@@ -75,13 +101,15 @@ func (p *publicAccess) count(network netip.Prefix, now time.Time) bool {
 	return true
 }
 
-// networkOf returns the address of a client. For IPv6 it is the first 64 bits, because one client has all of those
-// addresses. A proxy appends the address that it sees to X-Forwarded-For; a client can make up the ones before.
-func (p *publicAccess) networkOf(request *http.Request) netip.Prefix {
+// networkOf returns the address of a client, and whether a proxy has named it. For IPv6 it is the first 64 bits, because
+// one client has all of those addresses. A proxy appends the address that it sees to X-Forwarded-For; a client can make
+// up the ones before. Visitors who arrive from this machine come through a proxy.
+func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, isForwarded bool) {
 	address := parseAddress(request.RemoteAddr)
-	if forwarded := strings.Join(request.Header["X-Forwarded-For"], ","); p.behindProxy {
+	if p.behindProxy || address.IsLoopback() {
+		forwarded := strings.Join(request.Header["X-Forwarded-For"], ",")
 		last := parseAddress(strings.TrimSpace(forwarded[strings.LastIndexByte(forwarded, ',')+1:]))
-		if last.IsValid() {
+		if isForwarded = last.IsValid(); isForwarded {
 			address = last
 		}
 	}
@@ -89,8 +117,8 @@ func (p *publicAccess) networkOf(request *http.Request) netip.Prefix {
 	if !address.IsValid() {
 		address = netip.IPv6Unspecified()
 	}
-	network, _ := address.Prefix(min(address.BitLen(), 64))
-	return network
+	network, _ = address.Prefix(min(address.BitLen(), 64))
+	return network, isForwarded
 }
 
 // parseAddress parses an IP address with or without a port. It returns the zero Addr for anything else.

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
@@ -55,6 +56,8 @@ func TestRateOfStrangers(t *testing.T) {
 		"IPv6": {false, origin{"[2001:db8::1]:1", ""}, origin{"[2001:db8::2]:1", ""}, origin{"[2001:db8:1::1]:1", ""}},
 		"proxy": {true, origin{"192.0.2.1:1", "192.0.2.7"}, origin{"192.0.2.1:1", "192.0.2.9, 192.0.2.7:80"},
 			origin{"192.0.2.1:1", "192.0.2.7, 192.0.2.8"}},
+		"proxy on this machine": {false, origin{"127.0.0.1:1", "192.0.2.7"}, origin{"[::1]:2", "192.0.2.9, 192.0.2.7"},
+			origin{"127.0.0.1:1", "192.0.2.8"}},
 		"silent proxy": {true, origin{"192.0.2.1:1", ""}, origin{"192.0.2.1:2", "unknown"}, origin{"192.0.2.2:1", ""}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -76,6 +79,55 @@ func TestRateOfStrangers(t *testing.T) {
 			time.Sleep(time.Second)
 			expect(200, test.first)
 		})
+	}
+}
+
+func TestLogSaysWhatAProxyHasToSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		h := newRESTTest(new(restFake), withTokens, withPublicEvents, func(c *Config) {
+			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		})
+
+		for range publicRate + 2 {
+			browseFrom(h, "127.0.0.1:1", "192.0.2.7")
+		}
+		if log.Len() > 0 {
+			t.Errorf("a visitor whom the proxy names is logged: %s", &log)
+		}
+
+		time.Sleep(time.Second)
+		for range publicRate + 2 {
+			browseFrom(h, "127.0.0.1:1", "")
+		}
+		if text := log.String(); strings.Count(text, "X-Forwarded-For") != 1 || !strings.Contains(text, "--plain-http") {
+			t.Errorf("the log has: %s", text)
+		}
+	})
+}
+
+func TestPublicPagesCanBeCached(t *testing.T) {
+	for _, name := range []string{"browseEvents", "getTypes"} {
+		h := newRESTTest(new(restFake), withTokens, withPublicEvents)
+		stranger := validCalls[name].with(func(c *call) { c.user = "" })
+
+		first, _ := send(t, h, stranger)
+		tag := first.Header.Get("ETag")
+		if first.Header.Get("Cache-Control") != "public, max-age=1" || !strings.Contains(first.Header.Get("Vary"), "Authorization") {
+			t.Errorf("%s: %v", name, first.Header)
+		}
+
+		strong, compressed := strings.TrimPrefix(tag, "W/"), strings.TrimSuffix(tag, `"`)+`-gzip"`
+		for sent, want := range map[string]int{tag: 304, strong: 304, compressed: 304, `"1", ` + tag: 304, `W/"1"`: 200} {
+			again, body := send(t, h, stranger.with(func(c *call) { c.headers = []string{"If-None-Match", sent} }))
+			if again.StatusCode != want || (body == "") != (want == 304) || again.Header.Get("ETag") != tag {
+				t.Errorf("%s with %s: %d %v %s", name, sent, again.StatusCode, again.Header, body)
+			}
+		}
+
+		if known, _ := send(t, h, validCalls[name].bearing("customer-token")); known.Header.Get("Cache-Control") != "no-store" {
+			t.Errorf("%s with a token: %v", name, known.Header)
+		}
 	}
 }
 

@@ -12,8 +12,11 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// quietZone is the light margin that the standard demands around a QR code, in modules.
-const quietZone = 4
+const (
+	qrCodesPath = "/v1/qr-codes"
+	// quietZone is the light margin that the standard demands around a QR code, in modules.
+	quietZone = 4
+)
 
 // qrCodes draws the codes of tickets. It asks no node, so it does not check that a ticket exists.
 type qrCodes struct {
@@ -34,7 +37,7 @@ type qrCode struct {
 // routes returns a route for the roles that see codes. It is large because drawing takes time.
 func (q *qrCodes) routes() []route {
 	return []route{
-		{method: http.MethodPost, path: "/v1/qr-codes", may: customers | managers | shops, large: true,
+		{method: http.MethodPost, path: qrCodesPath, may: customers | managers | shops, large: true,
 			body: bodyOf[qrRequest], serve: q.draw},
 	}
 }

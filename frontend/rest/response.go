@@ -20,6 +20,7 @@ import (
 // then, even a panic, can still become a problem. More is sent while it is being made.
 type response struct {
 	writer   http.ResponseWriter
+	alive    context.Context // ends when the client is gone
 	header   http.Header
 	status   int
 	code     dems.Code
@@ -28,6 +29,7 @@ type response struct {
 	sent     int64  // bytes
 	slot     *places.Slot
 	takeSlot func() error // takes the slot; nil: none is needed
+	work     places.Work  // making a large answer is long work, and waiting for the client is not
 }
 
 // encode makes a value the response, as JSON.
@@ -61,11 +63,20 @@ func (r *response) Write(data []byte) (int, error) {
 			return 0, err
 		}
 	}
-	return len(data), r.send()
+	return len(data), r.sendAndRest()
+}
+
+// sendAndRest is send for an answer that goes on. It returns when the caller has rested.
+func (r *response) sendAndRest() error {
+	if err := r.send(); err != nil {
+		return err
+	}
+	return r.work.Begin(r.alive)
 }
 
 // send sends what has been written.
 func (r *response) send() error {
+	r.work.End()
 	if !r.begun {
 		r.begun = true
 		r.writer.WriteHeader(r.status)

@@ -45,7 +45,12 @@ type route struct {
 	console     bool       // a file of the console; any query is allowed, for the browser
 	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
 	serve       func(ctx context.Context, x *exchange) error
+	// atOnce serves a request that needs neither its query read nor a place, and reports whether it has. May be nil.
+	atOnce func(x *exchange) bool
 }
+
+// onlyReads reports whether the route changes nothing.
+func (r *route) onlyReads() bool { return r.method == http.MethodGet || r.path == qrCodesPath }
 
 // faultsPath is served only where Config.EnableFaults.
 const faultsPath = "/v1/faults"
@@ -72,6 +77,7 @@ func (h *Handler) routeTable() []route {
 func (h *Handler) otherRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, public: true, serve: h.browser.browse,
+			atOnce:     h.browser.browseAtOnce,
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/go-json-experiment/json"
+
 	"dems"
 	"dems/cluster"
 	"dems/frontend/rest/internal/api"
@@ -38,7 +40,16 @@ func (c *catalogueRoutes) types(ctx context.Context, x *exchange) error {
 	}
 
 	state, err := c.catalogue.fresh(ctx)
-	return x.answer(map[string][]dems.NamedType{"types": state.Types}, err)
+	if err != nil {
+		return err
+	}
+	body, err := json.Marshal(map[string][]dems.NamedType{"types": state.Types})
+	if err != nil {
+		return err
+	}
+
+	x.showTagged(body, []string{api.ContentTag(body, nil)})
+	return nil
 }
 
 // settings serves the settings.

@@ -204,6 +204,20 @@ func (c *Cluster) replyLocked(encoded []byte) (frontend.Reply, error) {
 	return frontend.Reply{Result: results[0], Sequence: sequence, Agreeing: 3, Asked: 3}, nil
 }
 
+// ReadSchedule is frontend.Core.ReadSchedule.
+func (c *Cluster) ReadSchedule(
+	_ context.Context, command dems.Command, after dems.EventKey, limit int,
+) (frontend.Reply, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.failureLocked(); err != nil {
+		return frontend.Reply{}, err
+	}
+
+	query := cluster.Query{Kind: cluster.OperationQuery, Command: command, Browse: dems.Browse{After: after, Limit: limit}}
+	return c.replyLocked(c.machine.Query(&query).Result)
+}
+
 // Browse implements frontend.Cluster.
 func (c *Cluster) Browse(_ context.Context, browse dems.Browse) (frontend.Reply, error) {
 	c.mu.Lock()

@@ -69,16 +69,18 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendTicket(dst, &item.Tickets[i])
+		dst = appendTicket(dst, &item.Tickets[i], "", "")
 	}
 	return append(dst, "]}"...)
 }
 
-func appendTicket(dst []byte, ticket *dems.Ticket) []byte {
+// appendTicket appends a ticket, with a category and an order unless they are empty.
+func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), ticket.Number, 10)
 	if ticket.Code != (dems.TicketCode{}) {
 		dst = append(ticket.Code.AppendText(append(dst, `,"code":"`...)), '"')
 	}
+	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
 	return append(appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn), '}')
 }
 

@@ -1,6 +1,9 @@
 package api
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"regexp"
 	"slices"
 	"strconv"
@@ -50,4 +53,25 @@ func ReadIfMatch(value string) (single string, revisions []uint64) {
 	slices.Sort(revisions)
 	slices.Reverse(revisions)
 	return dems.ETag(revisions[0]), slices.Compact(revisions)
+}
+
+// ContentTag returns a weak ETag for a body. It disregards the last occurrence of some text in it, which may be nil.
+func ContentTag(body, disregarded []byte) string {
+	hash := sha256.New()
+	if at := bytes.LastIndex(body, disregarded); at >= 0 {
+		hash.Write(body[:at])
+		body = body[at+len(disregarded):]
+	}
+	hash.Write(body)
+	return `W/"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`
+}
+
+// HasTag reports whether the values of If-None-Match name a tag, also in a form that a proxy has given it.
+func HasTag(values []string, tag string) bool {
+	if len(values) == 0 {
+		return false
+	}
+
+	value := strings.Join(values, ",")
+	return value == tag || strings.TrimSpace(value) == "*" || slices.Contains(OriginalTags(value), OriginalTags(tag)[0])
 }

@@ -11,6 +11,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/places"
 	"dems/internal/wait"
 )
 
@@ -23,10 +24,15 @@ type lineExecutor struct {
 	answers  answerEncoder
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
+	slot     *places.Slot
+	work     places.Work // a step lasts until its answers are encoded
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
-	return &lineExecutor{stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor}}
+	return &lineExecutor{
+		stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor},
+		slot: s.config.Large.For(s.request.Tenant), work: s.config.Pacer.For(s.request.By),
+	}
 }
 
 // endsStream reports whether an error is the last answer of its stream. The line may be sent again,
@@ -150,16 +156,14 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		return frontend.Replies{}, err
 	}
 
-	isLarge := func(command dems.Command) bool { return command.Op.Describe().Large }
-	if isLarge(commands[0]) {
-		large := e.stream.config.Large.For(e.stream.request.Tenant)
-		if err := large.Take(ctx); err != nil {
+	defer e.slot.Leave()
+	if commands[0].Op.Describe().Large {
+		if err := e.slot.Take(ctx); err != nil {
 			return frontend.Replies{}, err
 		}
-		defer large.Leave()
 		commands = commands[:1]
 	}
-	if at := slices.IndexFunc(commands, isLarge); at > 0 {
+	if at := slices.IndexFunc(commands, func(c dems.Command) bool { return c.Op.Describe().Large }); at > 0 {
 		commands = commands[:at]
 	}
 
@@ -168,9 +172,47 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		commands[i].Time = now
 	}
 
-	replies, err := e.stream.config.Cluster.DoSome(ctx, commands)
+	replies, err := e.doByCost(ctx, commands)
 	e.sequence = max(e.sequence, replies.Sequence)
 	return replies, err
+}
+
+// doByCost executes the first commands. Long work among them counts as that of single requests does.
+func (e *lineExecutor) doByCost(ctx context.Context, commands []dems.Command) (replies frontend.Replies, err error) {
+	do := func(ctx context.Context) (frontend.Replies, error) {
+		return e.stream.config.Cluster.DoSome(ctx, commands)
+	}
+
+	isLongChange := func(command dems.Command) bool { return api.CanBeLongChange(&command) }
+	if slices.ContainsFunc(commands, isLongChange) {
+		if err := e.work.Begin(ctx); err != nil {
+			return frontend.Replies{}, err
+		}
+	}
+
+	// Only a read that is executed alone can turn out to be long, so nothing is done twice.
+	if commands[0].Op.Mutates() {
+		replies, err = do(ctx)
+	} else {
+		replies, err = api.ReadByCost(ctx, do, e.beginLongWork)
+	}
+
+	wasLong := e.slot.IsTaken()
+	for i := range replies.Results {
+		wasLong = wasLong || api.WasLongChange(&commands[i], &replies.Results[i])
+	}
+	if !wasLong {
+		e.work.Waive()
+	}
+	return replies, err
+}
+
+// beginLongWork waits until a line may do work that takes long: it needs a slot, and its caller must have rested.
+func (e *lineExecutor) beginLongWork(ctx context.Context) error {
+	if err := e.slot.Take(ctx); err != nil {
+		return err
+	}
+	return e.work.Begin(ctx)
 }
 
 // browse answers a line with a page of events that shows the lines before it.
@@ -181,9 +223,13 @@ func (e *lineExecutor) browse(l line) error {
 		return err
 	}
 
+	defer e.slot.Leave()
 	l.browse.ShortOnly = e.stream.isReleasedClient
+	browse := func(ctx context.Context) (frontend.Reply, error) {
+		return e.stream.config.Cluster.Browse(ctx, *l.browse)
+	}
 	for {
-		reply, err := e.stream.config.Cluster.Browse(ctx, *l.browse)
+		reply, err := api.ReadByCost(ctx, browse, e.beginLongWork)
 		if err != nil {
 			return err
 		}
@@ -219,6 +265,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 
 // send moves the answers to the outbox.
 func (e *lineExecutor) send() {
+	e.work.End()
 	e.stream.lines.Add(float64(e.answers.count))
 	e.stream.outbox.put(e.stream.alive, e.answers.output)
 	e.answers.reset()

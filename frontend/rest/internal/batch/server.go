@@ -59,6 +59,7 @@ type Config struct {
 	// Verify returns an error once a token is no longer valid. Nil: authentication is off.
 	Verify   func(token string) (access.Identity, error)
 	Large    *places.Slots    // for answers that can be large
+	Pacer    *places.Pacer    // of long work
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
@@ -14,7 +15,7 @@ import (
 // responseTexts is what the source says about a response.
 type responseTexts struct {
 	Body    bodyTexts `json:",embed"`
-	Headers []string  `json:"headers"` // beside those that follow from the operation
+	Headers []string  `json:"headers"` // beside those that follow from the operation; NAME or NAME=COMPONENT
 	Shared  string    `json:"shared"`  // of a route: it has the shared response of this name
 
 	// A shared response stands for the errors of any route that has exactly these codes under one
@@ -42,7 +43,8 @@ func (g *generator) responses(r *Route, texts *routeTexts) object {
 		if all[status] != nil {
 			continue
 		}
-		if own.Body.Description == "" || own.Body.content() == nil {
+		lacksBody := own.Body.content() == nil && status != strconv.Itoa(http.StatusNotModified)
+		if own.Body.Description == "" || lacksBody {
 			g.fail(r.key(), "the response %s needs a description and a body", status)
 		}
 
@@ -160,15 +162,19 @@ func (g *generator) codes(at string, names []string, others ...dems.Code) []dems
 
 func response(description string, headerNames []string, content object) object {
 	var headers object
-	for _, name := range headerNames {
-		headers = headers.with(name, reference("headers", name))
+	for _, text := range headerNames {
+		name, component, _ := strings.Cut(text, "=")
+		headers = headers.with(name, reference("headers", cmp.Or(component, name)))
 	}
 
 	described := object{{"description", description}}
 	if headers != nil {
 		described = described.with("headers", headers)
 	}
-	return described.with("content", content)
+	if content != nil {
+		described = described.with("content", content)
+	}
+	return described
 }
 
 // problem returns the content of an error response.

@@ -2,6 +2,8 @@ package pages
 
 import (
 	"context"
+	"errors"
+	"strconv"
 	"sync"
 	"time"
 
@@ -9,12 +11,16 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/internal/cost"
+	"dems/frontend/rest/internal/api"
 )
 
 const (
-	// pageLifetime is how long a page of events is shown from when it was asked for. The nodes
-	// answer with events of up to half a second ago, and no page may be older than a second.
-	pageLifetime = 200 * time.Millisecond
+	// renewalAge is the age at which a page is asked for again, counted from when it was asked for.
+	renewalAge = 200 * time.Millisecond
+	// maxAge is the age until which others get it meanwhile. The nodes answer with events of up to half a second ago,
+	// and no page may be older than a second.
+	maxAge = 450 * time.Millisecond
 	// maxPages is how many pages are kept. The largest have 170 KB, or some megabytes with descriptions.
 	maxPages = 128
 )
@@ -26,7 +32,7 @@ type Cache struct {
 	deadline time.Duration
 
 	mu   sync.Mutex
-	held map[dems.Browse]*page
+	held map[Key]*entry
 }
 
 // Source is the part of a frontend.Cluster that gives pages.
@@ -34,78 +40,176 @@ type Source interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 
-// NewCache returns an empty cache. The source has the deadline for each page.
-func NewCache(source Source, deadline time.Duration) *Cache {
-	return &Cache{source: source, deadline: deadline, held: map[dems.Browse]*page{}}
+// Key names a page as a request does, so that finding it needs no parsing.
+type Key struct {
+	Query     string // of the URL
+	ShortOnly bool
 }
 
-// Get returns a page as JSON, and the reply without its result. Callers share both and must not change them.
-func (p *Cache) Get(ctx context.Context, browse dems.Browse) (*frontend.Reply, []byte, error) {
-	found, isNew := p.find(browse)
+// Page is a page of events, ready to be sent. Callers share it, and must not change it.
+type Page struct {
+	Body            []byte   // JSON
+	Sequence, Votes []string // values of the headers
+	Tag             []string // an ETag that changes with the events, and not with the sequence
+}
+
+// entry is the last attempt to get a page.
+type entry struct {
+	asked   time.Time
+	isBrief bool
+	before  *entry // the one that it renews, until it is ready; Cache.mu guards it
+	shared  bool   // a second request has found it or one before it; Cache.mu guards it
+
+	ready chan struct{} // closed when the rest is set
+	page  *Page
+	err   error
+}
+
+// NewCache returns an empty cache. The source has the deadline for each page.
+func NewCache(source Source, deadline time.Duration) *Cache {
+	return &Cache{source: source, deadline: deadline, held: map[Key]*entry{}}
+}
+
+// AtHand returns a page that can be shown without waiting, or nil.
+func (p *Cache) AtHand(key Key) *Page {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	found := p.held[key]
+	if found == nil {
+		return nil
+	}
+
+	found.shared = true
+	switch {
+	case found.before != nil && time.Since(found.before.asked) < maxAge:
+		return found.before.page
+	case found.isReady() && time.Since(found.asked) < renewalAge:
+		return found.page
+	}
+	return nil
+}
+
+// Get returns a page, and asks for it unless another request has. The error is cost.ErrLong only under a brief context.
+func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, error) {
+	found, isNew := p.find(key, cost.IsBrief(ctx))
 	if isNew {
-		p.fill(ctx, found, browse)
+		p.fill(ctx, key, found, browse)
 	}
 
 	select {
 	case <-found.ready:
-		return &found.reply, found.body, found.err
+		return found.page, found.err
 	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+		return nil, ctx.Err()
 	}
 }
 
-// page is a page of events that is known once ready is closed.
-type page struct {
-	asked time.Time
-	ready chan struct{}
-	reply frontend.Reply // without its result
-	body  []byte         // JSON
-	err   error
-}
-
-// isOld reports whether a page may not be shown any more. One that is still awaited will be new.
-func (p *page) isOld() bool {
+func (e *entry) isReady() bool {
 	select {
-	case <-p.ready:
-		// A search that follows the raise must not get the refusal of one that came before it.
-		return time.Since(p.asked) >= pageLifetime || dems.CodeOf(p.err) == dems.UpgradeRequired
+	case <-e.ready:
+		return true
 	default:
 		return false
 	}
 }
 
-// find returns the page for a request, and whether the caller has to fill it.
-func (p *Cache) find(browse dems.Browse) (found *page, isNew bool) {
+// serves reports whether a request can take the entry's outcome. One that is still awaited will be new.
+func (e *entry) serves(isBrief bool) bool {
+	if !e.isReady() {
+		return isBrief || !e.isBrief
+	}
+
+	isDeclined := !isBrief && errors.Is(e.err, cost.ErrLong)
+	mayBeRaised := dems.CodeOf(e.err) == dems.UpgradeRequired // a search after the raise must not get the refusal
+	return time.Since(e.asked) < renewalAge && !isDeclined && !mayBeRaised
+}
+
+// find returns the entry for a request, and whether the caller has to fill it.
+func (p *Cache) find(key Key, isBrief bool) (found *entry, isNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if found = p.held[browse]; found != nil && !found.isOld() {
-		return found, false
+
+	last := p.held[key]
+	if last != nil && last.serves(isBrief) {
+		last.shared = true
+		return last, false
 	}
-	found = &page{asked: time.Now(), ready: make(chan struct{})}
-	if len(p.held) < maxPages {
-		p.held[browse] = found
+
+	found = &entry{asked: time.Now(), isBrief: isBrief, ready: make(chan struct{}), shared: last != nil}
+	if last != nil && last.isReady() {
+		found.before = last
+	}
+	if last != nil || p.makeRoomLocked() {
+		p.held[key] = found
 	}
 	return found, true
 }
 
-// forget drops a page.
-func (p *Cache) forget(browse dems.Browse, old *page) {
+// makeRoomLocked reports whether another page can be kept. It drops one that only a single request has wanted, so
+// that a client with ever new queries does not keep a crowd from sharing.
+func (p *Cache) makeRoomLocked() bool {
+	if len(p.held) < maxPages {
+		return true
+	}
+
+	for key, held := range p.held {
+		if !held.shared {
+			delete(p.held, key)
+			return true
+		}
+	}
+	return false
+}
+
+// forget drops an entry, unless another has replaced it.
+func (p *Cache) forget(key Key, old *entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.held[browse] == old {
-		delete(p.held, browse)
+	if p.held[key] == old {
+		delete(p.held, key)
 	}
 }
 
 // fill asks the cluster for a page. Others may wait for it, so it does not end with the request.
-func (p *Cache) fill(ctx context.Context, found *page, browse dems.Browse) {
+func (p *Cache) fill(ctx context.Context, key Key, found *entry, browse dems.Browse) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.deadline)
 	defer cancel()
-	defer close(found.ready)
+	defer p.finish(key, found)
 	found.err = &dems.Error{Code: dems.Internal} // unless it returns
-	defer func() { time.AfterFunc(pageLifetime-time.Since(found.asked), func() { p.forget(browse, found) }) }()
-	if found.reply, found.err = p.source.Browse(ctx, browse); found.err == nil {
-		found.body, found.err = json.Marshal(found.reply.Result.PageBody(browse.Limit))
-		found.reply.Result = dems.Result{}
+
+	reply, err := p.source.Browse(ctx, browse)
+	if err == nil {
+		found.page, err = newPage(&reply, browse.Limit)
 	}
+	found.err = err
+}
+
+// finish makes an entry ready. It stays as long as a crowd could renew it.
+func (p *Cache) finish(key Key, found *entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	found.before = nil
+	close(found.ready)
+	time.AfterFunc(maxAge-time.Since(found.asked), func() { p.forget(key, found) })
+}
+
+func newPage(reply *frontend.Reply, limit int) (*Page, error) {
+	content := reply.Result.PageBody(limit)
+	body, err := json.Marshal(content)
+	if err != nil {
+		return nil, err
+	}
+
+	// The sequence is the only member that changes while the events do not.
+	member := strconv.AppendUint([]byte(`"sequence":`), content.Sequence, 10)
+	page := &Page{Body: body, Tag: []string{api.ContentTag(body, member)}}
+	if reply.Sequence > 0 {
+		page.Sequence = []string{strconv.FormatUint(reply.Sequence, 10)}
+	}
+	if reply.Asked > 0 {
+		page.Votes = []string{strconv.Itoa(reply.Agreeing) + "/" + strconv.Itoa(reply.Asked)}
+	}
+	return page, nil
 }

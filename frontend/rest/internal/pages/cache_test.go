@@ -1,24 +1,127 @@
 package pages
 
 import (
+	"context"
+	"errors"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"dems"
+	"dems/frontend"
+	"dems/frontend/internal/cost"
 )
+
+// source counts how often it is asked. Its pages have that count as their sequence.
+type source struct {
+	asked  atomic.Uint64
+	answer func(ctx context.Context) error
+}
+
+func (s *source) Browse(ctx context.Context, _ dems.Browse) (frontend.Reply, error) {
+	number := s.asked.Add(1)
+	return frontend.Reply{Result: dems.Result{Sequence: number}, Sequence: number}, s.answer(ctx)
+}
+
+func newCache(answer func(context.Context) error) (*Cache, *source) {
+	s := &source{answer: answer}
+	return NewCache(s, time.Minute), s
+}
+
+var hot, browse = Key{Query: "hot"}, dems.Browse{Limit: 1}
 
 func TestRefusalForTheLevelIsNotKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for code, isKept := range map[dems.Code]bool{dems.Unavailable: true, dems.UpgradeRequired: false} {
-			kept, search := Cache{held: map[dems.Browse]*page{}}, dems.Browse{Limit: 1, Query: "go"}
-
-			first, _ := kept.find(search)
-			first.err = &dems.Error{Code: code}
-			close(first.ready)
-
-			if _, isNew := kept.find(search); isNew == isKept {
-				t.Errorf("after %s the cluster is asked again: %t", code, isNew)
+		for code, want := range map[dems.Code]uint64{dems.Unavailable: 1, dems.UpgradeRequired: 2} {
+			cache, s := newCache(func(context.Context) error { return &dems.Error{Code: code} })
+			for range 2 {
+				if _, err := cache.Get(t.Context(), hot, browse); dems.CodeOf(err) != code || cache.AtHand(hot) != nil {
+					t.Errorf("%v, want %s", err, code)
+				}
 			}
+
+			if s.asked.Load() != want {
+				t.Errorf("after %s the cluster was asked %d times", code, s.asked.Load())
+			}
+		}
+	})
+}
+
+func TestPageIsShownWhileItIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var delay time.Duration
+		cache, _ := newCache(func(context.Context) error { time.Sleep(delay); return nil })
+		first, _ := cache.Get(t.Context(), hot, browse)
+		if cache.AtHand(hot) != first {
+			t.Error("a new page is not at hand")
+		}
+
+		time.Sleep(renewalAge)
+		if cache.AtHand(hot) != nil {
+			t.Error("nobody is made to renew the page")
+		}
+
+		delay = time.Second
+		renewed := make(chan *Page)
+		go func() {
+			page, _ := cache.Get(t.Context(), hot, browse)
+			renewed <- page
+		}()
+
+		time.Sleep(maxAge - renewalAge - 1)
+		if cache.AtHand(hot) != first {
+			t.Error("others wait for the renewal")
+		}
+		time.Sleep(1)
+		if cache.AtHand(hot) != nil {
+			t.Error("a page is shown for too long")
+		}
+
+		if second := <-renewed; second.Sequence[0] != "2" || second.Tag[0] != first.Tag[0] {
+			t.Errorf("the same events have the sequence %s and the tag %s, after %s", second.Sequence, second.Tag, first.Tag)
+		}
+	})
+}
+
+func TestLongPageIsSharedOnceItIsMade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, s := newCache(func(ctx context.Context) error {
+			if cost.IsBrief(ctx) {
+				return cost.ErrLong
+			}
+			return nil
+		})
+
+		brief := cost.Briefly(t.Context())
+		for step, ctx := range []context.Context{brief, brief, t.Context(), brief} {
+			if _, err := cache.Get(ctx, hot, browse); errors.Is(err, cost.ErrLong) != (step < 2) {
+				t.Errorf("request %d: %v", step, err)
+			}
+		}
+		if s.asked.Load() != 2 {
+			t.Errorf("the cluster was asked %d times", s.asked.Load())
+		}
+	})
+}
+
+func TestEverNewQueriesDisplaceNoCrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, _ := newCache(func(context.Context) error { return nil })
+		flood := func(prefix string) {
+			for i := range 2 * maxPages {
+				_, _ = cache.Get(t.Context(), Key{Query: prefix + strconv.Itoa(i)}, browse)
+			}
+		}
+
+		flood("before")
+		page, _ := cache.Get(t.Context(), hot, browse)
+		shared := cache.AtHand(hot)
+		flood("after")
+
+		if shared != page || cache.AtHand(hot) != page || len(cache.held) > maxPages {
+			t.Errorf("the page is not shared, or %d are kept", len(cache.held))
 		}
 	})
 }

@@ -24,6 +24,8 @@ const (
 	MaxOfMany = MaxInProgress - MaxOfOne
 	// maxLargeOfOne is how many of them may be of one identity. More wait.
 	maxLargeOfOne = 4
+	// maxLargeOfMany replaces it for an identity that stands for many people. It leaves some slots to others.
+	maxLargeOfMany = 12
 	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
 	StallTimeout = time.Second
 )
@@ -62,7 +64,7 @@ func (p *Places) Take(name string, free int) *Tenant {
 
 // TakeForMany is Take for an identity that stands for many people, as a shop does for its customers.
 func (p *Places) TakeForMany(name string, free int) *Tenant {
-	return p.take(name, free, limits{inProgress: MaxOfMany, served: MaxOfMany, large: MaxOfMany})
+	return p.take(name, free, limits{inProgress: MaxOfMany, served: MaxOfMany, large: maxLargeOfMany})
 }
 
 // limits are those of one tenant.
@@ -178,12 +180,18 @@ func (s *Slot) Take(ctx context.Context) error {
 	}
 }
 
-// Leave gives back what was taken.
-func (s *Slot) Leave() {
+// StandAside lets another request of the tenant be served. It is for a request that has little memory yet, and may
+// wait long.
+func (s *Slot) StandAside() {
 	if s.served {
 		s.served = false
 		<-s.tenant.served
 	}
+}
+
+// Leave gives back what was taken.
+func (s *Slot) Leave() {
+	s.StandAside()
 	if s.taken {
 		s.taken = false
 		<-s.slots.held

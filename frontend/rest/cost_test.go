@@ -1,0 +1,178 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/internal/cost"
+	"dems/frontend/rest/internal/places"
+	"dems/internal/wait"
+)
+
+// A deadline that passes after the refusal of a request without a body would cancel the connection's context.
+func TestRefusalLeavesItsConnectionSound(t *testing.T) {
+	const refused = "GET /v1/nothing HTTP/1.1\r\nHost: localhost\r\n\r\n"
+	synctest.Test(t, func(t *testing.T) {
+		w := serve(t, &restFake{answer: func(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+			return agreed(command), ctx.Err()
+		}}, Config{})()
+
+		w.write(refused)
+		time.Sleep(2 * refusedTimeout) // the answer waits for the client
+		if status, _, body := w.read("GET"); status != 404 {
+			t.Fatalf("%d %s", status, body)
+		}
+
+		w.write(bookText())
+		if status, _, body := w.read("POST"); status != 201 {
+			t.Errorf("the next request: %d %s", status, body)
+		}
+	})
+}
+
+func TestReadsGiveWayToWrites(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	takePlaces(h, places.MaxInProgress-placesOfWrites)
+
+	synctest.Test(t, func(t *testing.T) {
+		for name, want := range map[string]int{
+			"browseEvents": 429, "getEvent": 429, "getBookingSchedule": 429,
+			"bookEvent": 201, "putOrder": 201, "checkIn": 201, "getCluster": 200,
+		} {
+			expectStatus(t, h, validCalls[name], want)
+		}
+	})
+}
+
+func TestPageAtHandNeedsNoPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(new(restFake), withTokens)
+		page := validCalls["browseEvents"]
+		expectStatus(t, h, page.bearing("customer-token"), 200)
+
+		takePlaces(h, places.MaxInProgress)
+		expectStatus(t, h, page.bearing("customer-token"), 200)
+		expectStatus(t, h, page.bearing("expired"), 401)
+
+		time.Sleep(time.Second)
+		expectStatus(t, h, page.bearing("customer-token"), 429)
+	})
+}
+
+// longWork is how long the nodes of a costlyFake work on what is long.
+const longWork = 50 * time.Millisecond
+
+// costlyFake is a cluster in which all that the user TORM0001 asks for is long.
+type costlyFake struct {
+	*restFake
+	entriesPerSecond int
+	began            time.Time
+
+	turn   chan struct{} // the nodes do one at a time
+	worked atomic.Int64
+}
+
+func (f *costlyFake) LogIndex() uint64 {
+	return uint64(time.Since(f.began).Seconds() * float64(f.entriesPerSecond))
+}
+
+func (f *costlyFake) work(ctx context.Context) error {
+	if cost.IsBrief(ctx) {
+		return cost.ErrLong
+	}
+
+	f.turn <- struct{}{}
+	defer func() { <-f.turn }()
+	time.Sleep(longWork)
+	f.worked.Add(int64(longWork))
+	return nil
+}
+
+func (f *costlyFake) Read(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+	if command.By.Number != 1 {
+		return agreed(command), nil
+	}
+	return agreed(command), f.work(ctx)
+}
+
+func (f *costlyFake) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+	reply := agreed(command)
+	if command.By.Number != 1 {
+		return reply, nil
+	}
+	reply.Result.Event.Capacity, reply.Result.Event.Booked = 100_000, 100_000
+	return reply, f.work(ctx)
+}
+
+func (f *costlyFake) Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error) {
+	if err := f.work(ctx); err != nil {
+		return frontend.Reply{}, err
+	}
+	return f.restFake.Browse(ctx, browse)
+}
+
+// One caller asks for long work over many connections. While others write, it gets a third of the time.
+func TestCallersAreLimitedByWhatTheyCost(t *testing.T) {
+	const duration = 15 * time.Second
+	var searches atomic.Int64
+	line := func(text string) call {
+		return call{method: "POST", target: "/v1/batch", contentType: "application/x-ndjson", body: text + "\n"}
+	}
+
+	for name, costly := range map[string]func() call{
+		"schedule": func() call { return validCalls["getBookingSchedule"] },
+		"search":   func() call { return call{method: "GET", target: fmt.Sprint("/v1/events?q=", searches.Add(1))} },
+		"change of an event": func() call {
+			return validCalls["addEvent"].with(func(c *call) { c.body = `{"venue":"Elsewhere"}` })
+		},
+		"schedule in a stream": func() call { return line(`{"op":"getBookingSchedule","customerID":"MTLC0001"}`) },
+		"search in a stream":   func() call { return line(`{"op":"browseEvents","q":"missing"}`) },
+	} {
+		for entriesPerSecond, want := range map[int]float64{1: 1, 1000: 1.0 / 3} {
+			synctest.Test(t, func(t *testing.T) {
+				fake := &costlyFake{
+					restFake: new(restFake), entriesPerSecond: entriesPerSecond, began: time.Now(), turn: make(chan struct{}, 1),
+				}
+				h := NewHandler(fake, Config{})
+				ctx, cancel := context.WithTimeout(t.Context(), duration)
+				defer cancel()
+
+				var asking sync.WaitGroup
+				for range 8 {
+					asking.Go(func() {
+						for ctx.Err() == nil {
+							response, body := send(t, h, costly().with(func(c *call) { c.user = "TORM0001" }))
+							if response.StatusCode > 201 || strings.Contains(body, `"code":"`+dems.RateLimited.String()) {
+								t.Errorf("%s: %d %s", name, response.StatusCode, body)
+								return
+							}
+						}
+					})
+				}
+
+				for wait.For(ctx, time.Second) {
+					began := time.Now()
+					expectStatus(t, h, validCalls["getEvent"], 200)
+					expectStatus(t, h, validCalls["bookEvent"].with(func(c *call) { c.user = "TORM2345" }), 201)
+					if took := time.Since(began); took > 0 {
+						t.Errorf("%s: another caller has waited for %v", name, took)
+					}
+				}
+
+				share := float64(fake.worked.Load()) / float64(duration)
+				if share < 0.9*want || share > 1.1*want {
+					t.Errorf("%s at %d entries a second: the caller had %.2f of the time, want %.2f", name, entriesPerSecond, share, want)
+				}
+				asking.Wait()
+			})
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package api
+
+import (
+	"io"
+	"strconv"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+)
+
+// WriteSchedule writes the JSON of Result.Body for getBookingSchedule, and the member next if the result is a page that
+// others follow. It takes a fraction of the library's time, and writes a long schedule in pieces, so the whole text is
+// never in memory. It uses the memory of buffer.
+func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
+	captions := make(map[dems.EventKey]*dems.Caption, len(result.Captions))
+	for i := range result.Captions {
+		captions[result.Captions[i].Event] = &result.Captions[i].Caption
+	}
+
+	dst := append(result.Customer.AppendText(append(buffer[:0], `{"customerID":"`...)), `","bookings":[`...)
+	tickets := result.Tickets
+	for i, event := range result.Bookings {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+
+		var own []dems.Ticket
+		own, tickets = ticketsOf(event, tickets)
+		dst = appendScheduled(dst, event, captions[event], own)
+
+		if len(dst) > PieceBytes {
+			if _, err := w.Write(dst); err != nil {
+				return err
+			}
+			dst = dst[:0]
+		}
+	}
+
+	dst, err := appendClaims(append(dst, ']'), result)
+	if err != nil {
+		return err
+	}
+	if last := &result.Event; last.Key != (dems.EventKey{}) {
+		next, _ := last.Cursor().MarshalText() // it never fails
+		dst = appendText(dst, `,"next":`, string(next))
+	}
+
+	_, err = w.Write(append(dst, '}'))
+	return err
+}
+
+// ticketsOf returns the tickets of an event, and those after them. Nodes list tickets in the order of the bookings,
+// and Shorten may have left out some bookings. Below level 3 there are no tickets.
+func ticketsOf(event dems.EventKey, tickets []dems.Ticket) (own, rest []dems.Ticket) {
+	for len(tickets) > 0 && tickets[0].Event != event {
+		tickets = tickets[1:]
+	}
+
+	count := 0
+	for count < len(tickets) && tickets[count].Event == event {
+		count++
+	}
+	return tickets[:count], tickets[count:]
+}
+
+// appendScheduled appends a booked event. The caption may be nil.
+func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tickets []dems.Ticket) []byte {
+	dst = append(event.ID.AppendText(append(dst, `{"eventID":"`...)), '"')
+	dst = appendWord(dst, `,"eventType":"`, event.TypeString())
+	dst = append(append(append(dst, `,"city":"`...), event.ID.City[:]...), '"')
+
+	if caption != nil {
+		dst = appendText(dst, `,"title":`, caption.Title)
+		dst = appendText(dst, `,"venue":`, caption.Venue)
+		dst = appendWord(dst, `,"startTime":"`, caption.StartTime.String())
+		dst = appendWord(dst, `,"endTime":"`, caption.EndTime.String())
+		dst = appendWord(dst, `,"date":"`, caption.Date.String())
+		dst = appendWord(dst, `,"endDate":"`, caption.EndDate.String())
+	}
+	if len(tickets) > 0 {
+		dst = appendTickets(dst, tickets)
+	}
+	return append(dst, '}')
+}
+
+// appendTickets appends the members for the tickets of one event. The booking has a category or an order if all its
+// tickets have the same.
+func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
+	category, order := tickets[0].Category, tickets[0].OrderID
+	for i := range tickets {
+		if tickets[i].Category != category {
+			category = ""
+		}
+		if tickets[i].OrderID != order {
+			order = ""
+		}
+	}
+	dst = strconv.AppendInt(append(dst, `,"seats":`...), int64(len(tickets)), 10)
+	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
+
+	dst = append(dst, `,"tickets":[`...)
+	for i := range tickets {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = appendTicket(dst, &tickets[i], tickets[i].Category, tickets[i].OrderID)
+	}
+	return append(dst, ']')
+}
+
+// appendClaims appends the members for holds and waits. Few schedules have any, so the library writes them.
+func appendClaims(dst []byte, result *dems.Result) ([]byte, error) {
+	if len(result.Holds)+len(result.Waits) == 0 {
+		return append(dst, `,"holds":[],"waits":[]`...), nil
+	}
+
+	claims := dems.Result{Holds: result.Holds, Waits: result.Waits, Captions: result.Captions}
+	body := claims.Body(dems.GetBookingSchedule)
+	text, err := json.Marshal(dems.ResultBody{Holds: body.Holds, Waits: body.Waits}, jsontext.AllowInvalidUTF8(true))
+	if err != nil {
+		return nil, err
+	}
+	return append(append(dst, ','), text[1:len(text)-1]...), nil
+}
+
+// appendText appends a member whose value may need escaping, unless that is empty.
+func appendText(dst []byte, before, text string) []byte {
+	if text == "" {
+		return dst
+	}
+
+	dst, _ = jsontext.AppendQuote(append(dst, before...), text) // it replaces invalid UTF-8, which is its only error
+	return dst
+}

@@ -1,0 +1,75 @@
+package api
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"pgregory.net/rapid"
+
+	"dems"
+)
+
+// drawSchedule draws a result as nodes make it. It fills every field that a schedule shows.
+func drawSchedule(t *rapid.T) dems.Result {
+	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
+	result := dems.Result{Customer: dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}}
+	word, sometimes := rapid.SampledFrom([]string{"", "a", "b"}), func() bool { return rapid.Bool().Draw(t, "has") }
+
+	for day := range uint8(rapid.IntRange(0, 6).Draw(t, "events")) {
+		date := dems.Date{Year: 31, Month: 5, Day: 1 + day}
+		event := dems.KeyOf("seminar", dems.EventID{City: toronto, Slot: dems.Morning, Date: date})
+		if sometimes() {
+			event = dems.KeyOf("play", dems.EventID{City: toronto, Name: date.String()})
+		}
+
+		if sometimes() {
+			caption := dems.Caption{
+				Title: rapid.String().Draw(t, "title"), Venue: rapid.String().Draw(t, "venue"),
+				StartTime: dems.NewTimeOfDay(0, 0), EndTime: dems.NewTimeOfDay(9, 30), Date: date, EndDate: date,
+			}
+			result.Captions = append(result.Captions, dems.EventCaption{Event: event, Caption: caption})
+		}
+		if sometimes() {
+			result.Holds = append(result.Holds, dems.Hold{Customer: result.Customer, Event: event, Expires: at})
+			result.Waits = append(result.Waits, dems.Wait{Customer: result.Customer, Event: event, Position: 2})
+		}
+
+		if sometimes() { // else it is left out for a released client, and its tickets stay
+			result.Bookings = append(result.Bookings, event)
+		}
+		for number := range uint64(rapid.IntRange(1, 3).Draw(t, "tickets")) {
+			ticket := dems.Ticket{Number: number + 1, Event: event, Category: word.Draw(t, "category"), OrderID: word.Draw(t, "order")}
+			if sometimes() {
+				ticket.Code, ticket.CheckedIn = dems.TicketCode{0xff, 15: 7}, at
+			}
+			result.Tickets = append(result.Tickets, ticket)
+		}
+	}
+
+	if sometimes() { // below level 3
+		result.Tickets = nil
+	}
+	return result
+}
+
+func TestSchedulesAreThoseOfTheLibrary(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		result := drawSchedule(t)
+		var text bytes.Buffer
+		if err := WriteSchedule(&text, nil, &result); err != nil {
+			t.Fatal(err)
+		}
+		library, err := json.Marshal(result.Body(dems.GetBookingSchedule))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var got, want any // the library puts an own type last
+		if json.Unmarshal(text.Bytes(), &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got  %s\nwant %s", &text, library)
+		}
+	})
+}
