@@ -21,28 +21,67 @@ func (p *program) scheduleCommand() *cobra.Command {
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001
   demsctl --user MTLC0001 schedule --tickets
+  demsctl --user MTLC0001 schedule --limit 20
   demsctl --user MTLC0001 schedule --ics`, func(*dems.Command, []string) error { return nil })
 	ics := command.Flags().Bool("ics", false, "write the bookings as iCalendar, for calendar programs")
+	limit := command.Flags().Int("limit", 0, "show a page with at most so many `events`, up to 1000")
+	after := command.Flags().String("after", "", "show the page after this `cursor`, which the page before has printed")
+	command.MarkFlagsMutuallyExclusive("ics", "limit")
+	command.MarkFlagsMutuallyExclusive("ics", "after")
 	p.addTicketsFlag(command)
 
 	table := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		if !*ics {
-			return table(command, arguments)
+		switch {
+		case *ics:
+			return p.printCalendar(command)
+		case command.Flags().Changed("limit") && (*limit < 1 || *limit > dems.MaxPage):
+			return fmt.Errorf("--limit is a whole number from 1 to %d", dems.MaxPage)
+		case *limit > 0 || *after != "":
+			return p.printSchedulePage(command, *after, *limit)
 		}
-		return p.printCalendar(command)
+		return table(command, arguments)
 	}
 	return command
 }
 
-// printCalendar prints a customer's bookings as iCalendar.
-func (p *program) printCalendar(command *cobra.Command) error {
+// connectForCustomer returns the client of this invocation, and the customer whose schedule it asks for.
+func (p *program) connectForCustomer(command *cobra.Command) (*client.Client, dems.UserID, error) {
 	api, err := p.connectUser(command.Context())
+	if err != nil {
+		return nil, dems.UserID{}, err
+	}
+
+	named, _ := given(command.Flags(), "customer")
+	customer, err := parseCustomer(named, api.User())
+	return api, customer, err
+}
+
+// printSchedulePage prints a page of a schedule, and how to get the next.
+func (p *program) printSchedulePage(command *cobra.Command, after string, limit int) error {
+	api, customer, err := p.connectForCustomer(command)
 	if err != nil {
 		return err
 	}
-	named, _ := given(command.Flags(), "customer")
-	customer, err := parseCustomer(named, api.User())
+	found, err := api.BrowseSchedule(command.Context(), customer, after, limit)
+	if err != nil {
+		return err
+	}
+
+	result := &client.Result{Reply: found.Reply}
+	result.Bookings, result.Holds, result.Waits = found.Bookings, found.Holds, found.Waits
+	return p.emitText(found.Body, func(page io.Writer) {
+		writeSchedule(page, customer, result)
+		p.writeScheduledTickets(page, result)
+		if found.Next != "" {
+			fmt.Fprintf(page, "\nMore follow: add --after %q\n", found.Next)
+		}
+	})
+}
+
+// printCalendar prints a customer's bookings as iCalendar.
+func (p *program) printCalendar(command *cobra.Command) error {
+	api, customer, err := p.connectForCustomer(command)
 	if err != nil {
 		return err
 	}
