@@ -31,6 +31,6 @@ contents:
   - {src: CHANGELOG.md, dst: /usr/share/doc/dems/CHANGELOG.md, file_info: {mode: 0644}}
   - {src: SECURITY.md, dst: /usr/share/doc/dems/SECURITY.md, file_info: {mode: 0644}}
   - {src: test/compare/README.md, dst: /usr/share/doc/dems/test/compare/README.md, file_info: {mode: 0644}}
-  - {src: test/compare/internal/postgres/schema.sql, dst: /usr/share/doc/dems/test/compare/internal/postgres/schema.sql, file_info: {mode: 0644}}
+  - {src: test/compare/internal/, dst: /usr/share/doc/dems/test/compare/internal, file_info: {mode: 0644}}
   - {src: test/simulation/claims_test.go, dst: /usr/share/doc/dems/test/simulation/claims_test.go, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}
