@@ -30,6 +30,9 @@ func drawSchedule(t *rapid.T) dems.Result {
 				Title: rapid.String().Draw(t, "title"), Venue: rapid.String().Draw(t, "venue"),
 				StartTime: dems.NewTimeOfDay(0, 0), EndTime: dems.NewTimeOfDay(9, 30), Date: date, EndDate: date,
 			}
+			if fields := reflect.TypeOf(caption).NumField(); fields != 6 {
+				t.Fatalf("a caption has %d fields: give the new one a value here", fields)
+			}
 			result.Captions = append(result.Captions, dems.EventCaption{Event: event, Caption: caption})
 		}
 		if sometimes() {
