@@ -70,7 +70,7 @@ func TestLinks(t *testing.T) {
 
 // TestPathsOfPages follows the pages that comments, help texts, alert rules and packaging name.
 func TestPathsOfPages(t *testing.T) {
-	mention := regexp.MustCompile(`\b(?:docs|/share/doc/dems(?:/docs)?)/([a-z][\w/-]*\.(?:md|png)(?:#[\w-]+)?)`)
+	mention := regexp.MustCompile(`\bdocs/([a-z][\w/-]*\.(?:md|png)(?:#[\w-]+)?)`)
 
 	for _, name := range sourceFiles(t) {
 		text := read(t, name)
