@@ -116,7 +116,7 @@ func (n *Node) assembleReads() *reads.Server {
 	n.queries = slots.New(n.config.MaxQueries)
 	return &reads.Server{
 		State: n.state, Phase: n.phase, Raft: n.raft, Recent: n.applier.Recent, Past: n.applier.Past,
-		Queries: n.queries, Long: make(chan struct{}, 1), AppendReads: n.archive.AppendReads,
+		Queries: n.queries, AppendReads: n.archive.AppendReads,
 	}
 }
 

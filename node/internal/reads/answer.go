@@ -111,12 +111,5 @@ func (s *Server) answerApart(ctx context.Context, a *answering, i int, attempt f
 		return nil
 	}
 
-	select {
-	case s.Long <- struct{}{}:
-		defer func() { <-s.Long }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	a.reply.Answers[i] = attempt(false)
-	return nil
+	return s.State.WorkLong(ctx, func() { a.reply.Answers[i] = attempt(false) })
 }

@@ -30,8 +30,6 @@ type Server struct {
 	Recent  *votes.Recent
 	Past    *votes.PastStates
 	Queries slots.Slots // for the calls that may wait for the state
-	// Long holds a token while a long answer is made. With room for one, they take one processor at most.
-	Long chan struct{}
 	// AppendReads writes into the cities' logs of reads.
 	AppendReads func(context.Context, []citylog.Read) error
 }

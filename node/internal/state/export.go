@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -225,12 +226,21 @@ func (s *State) describeExport(
 		return err
 	}
 
-	for lines := range exportParts(kept.picture.Export(kept.request.City)) {
-		if ctx.Err() != nil {
-			return cluster.NewReplicaError(cluster.NotReady, ctx.Err())
+	next, stop := iter.Pull(exportParts(kept.picture.Export(kept.request.City)))
+	defer stop()
+	for {
+		var part cluster.ExportPart
+		err := s.WorkLong(ctx, func() {
+			lines, _ := next()
+			part = cluster.ExportPart{Bytes: uint64(len(lines)), Digest: cluster.DigestOf(lines)}
+		})
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return cluster.NewReplicaError(cluster.NotReady, err)
 		}
 
-		part := cluster.ExportPart{Bytes: uint64(len(lines)), Digest: cluster.DigestOf(lines)}
+		if part.Bytes == 0 {
+			break
+		}
 		if err := send(cluster.ExportProgress{Part: part}); err != nil {
 			return err
 		}
@@ -254,8 +264,10 @@ func (s *State) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, 
 		return nil, cluster.NewReplicaError(cluster.NotReady, errNoExport)
 	}
 
-	lines, err := kept.part(ctx, number)
-	if err != nil {
+	var lines []byte
+	var failure error
+	err := s.WorkLong(ctx, func() { lines, failure = kept.part(ctx, number) })
+	if err = cmp.Or(err, failure); err != nil {
 		return nil, cluster.NewReplicaError(cluster.NotReady, err)
 	}
 	return lines, nil

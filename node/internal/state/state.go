@@ -45,13 +45,14 @@ type State struct {
 	meetings []*meeting
 
 	exports exports
+	long    chan struct{} // full during WorkLong
 }
 
 // New returns the empty state of a node. Applier.Load fills it.
 func New(node cluster.Incarnation, cities dems.Cities, backup cluster.BackupID, phase *lifecycle.Phase) *State {
 	return &State{
 		node: node, phase: phase, backup: backup.Index, machine: fsm.New(cities),
-		applied: appliedIndex{advanced: wait.NewSignal()},
+		applied: appliedIndex{advanced: wait.NewSignal()}, long: make(chan struct{}, 1),
 	}
 }
 
@@ -108,6 +109,20 @@ func (s *State) View(look func(*fsm.Machine)) {
 func (s *State) ViewForAnswer(look func(*fsm.Machine)) error {
 	s.View(look)
 	return s.phase.Gone()
+}
+
+// WorkLong does work for a reader that takes long, and needs no lock. Callers take turns, so together they use one
+// processor at most. It returns an error, and does nothing, if ctx ends first.
+func (s *State) WorkLong(ctx context.Context, work func()) error {
+	select {
+	case s.long <- struct{}{}:
+		defer func() { <-s.long }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	work()
+	return nil
 }
 
 // Roster returns the members and their statuses, as this node has applied them.
