@@ -16,8 +16,9 @@ const (
 	// reservedPlaces are for those who run the cluster. While no majority answers, users' requests
 	// wait and take all others.
 	reservedPlaces = 64
-	// placesOfWrites are not for users' reads, so that no crowd of readers keeps anybody from booking or scanning.
-	placesOfWrites = places.MaxInProgress / 2
+	// readPatience is how long a user's read waits while half of the places are taken. The other half is for writes,
+	// so that no crowd of readers keeps anybody from booking or scanning.
+	readPatience = 2 * time.Second
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
 	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
@@ -52,16 +53,7 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 		return nil
 	}
 	a.arrivals.Add(1)
-	free := reservedPlaces
-	switch {
-	case x.stranger.IsValid():
-		free = placesOfWrites
-	case x.route.may&people == 0 || readers.has(x.who.Role):
-		free = 0
-	case x.route.onlyReads():
-		free = placesOfWrites
-	}
-	tenant := x.takePlace(a.places, free)
+	tenant := a.enter(ctx, x)
 	if tenant == nil {
 		wait.For(ctx, refusalPause)
 		return &dems.Error{Code: dems.RateLimited}
@@ -90,6 +82,19 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 		return x.takeSlot()
 	}
 	return x.beginLongWork(ctx)
+}
+
+// enter takes a place for a request. It returns nil if there is none.
+func (a *admission) enter(ctx context.Context, x *exchange) (tenant *places.Tenant) {
+	switch {
+	case x.route.may&people == 0 || readers.has(x.who.Role):
+		return x.takePlace(a.places, 0)
+	case !x.route.onlyReads():
+		return x.takePlace(a.places, reservedPlaces)
+	}
+
+	a.places.AwaitRoom(ctx, readPatience, func() { tenant = x.takePlace(a.places, reservedPlaces) })
+	return tenant
 }
 
 // beginLongWork waits until a request may do work that takes long: it needs a slot, and its caller must have rested.

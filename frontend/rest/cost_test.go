@@ -39,16 +39,32 @@ func TestRefusalLeavesItsConnectionSound(t *testing.T) {
 }
 
 func TestReadsGiveWayToWrites(t *testing.T) {
-	h := newRESTTest(new(restFake))
-	takePlaces(h, places.MaxInProgress-placesOfWrites)
-
 	synctest.Test(t, func(t *testing.T) {
-		for name, want := range map[string]int{
-			"browseEvents": 429, "getEvent": 429, "getBookingSchedule": 429,
-			"bookEvent": 201, "putOrder": 201, "checkIn": 201, "getCluster": 200,
-		} {
+		h := newRESTTest(new(restFake))
+		takePlaces(h, places.Crowded-1)
+		last := h.admission.places.Take("last", 0)
+
+		began := time.Now()
+		for name, want := range map[string]int{"bookEvent": 201, "putOrder": 201, "checkIn": 201, "getCluster": 200} {
 			expectStatus(t, h, validCalls[name], want)
 		}
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("writes have waited for %v", waited)
+		}
+
+		reads := []string{"browseEvents", "getEvent", "getBookingSchedule"}
+		for _, name := range reads {
+			expectStatus(t, h, validCalls[name], 429)
+		}
+
+		// Reads that wait are served one after the other when a place is free.
+		var reading sync.WaitGroup
+		for _, name := range reads {
+			reading.Go(func() { expectStatus(t, h, validCalls[name], 200) })
+		}
+		time.Sleep(readPatience / 2)
+		h.admission.places.Leave(last)
+		reading.Wait()
 	})
 }
 

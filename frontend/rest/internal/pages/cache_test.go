@@ -70,11 +70,11 @@ func TestPageIsShownWhileItIsRenewed(t *testing.T) {
 			renewed <- page
 		}()
 
-		time.Sleep(maxAge - renewalAge - 1)
+		time.Sleep(maxAge - renewalAge - time.Nanosecond)
 		if cache.AtHand(hot) != first {
 			t.Error("others wait for the renewal")
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if cache.AtHand(hot) != nil {
 			t.Error("a page is shown for too long")
 		}

@@ -14,8 +14,8 @@ const (
 	restRatio = 2
 	// minRest is the shortest rest. Shorter ones add up, because a timer would make them longer.
 	minRest = 2 * time.Millisecond
-	// maxCharge bounds what one step of work counts. A step that took longer has waited for the nodes.
-	maxCharge = time.Second
+	// maxCharge bounds what one step of work counts. So a rest ends before the nodes give up a stream.
+	maxCharge = 3 * time.Second
 
 	// The cluster is busy for busyTime once its log has grown by busyEntries within that time. The front end's
 	// own entries are fewer. It learns of those of other front ends every second.
