@@ -5,6 +5,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // Cities implements Cluster.
@@ -19,15 +20,21 @@ func (c *Core) Do(ctx context.Context, command dems.Command) (Reply, error) {
 
 // Read implements Cluster.
 func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
-	return c.guard.Read(ctx, command)
+	return asReply(c.reader.ReadPage(ctx, &command, dems.EventKey{}, 0))
 }
 
 // ReadSchedule is Read for a page of getBookingSchedule: the first events after a cursor, at most limit. If more
 // follow, the Cursor of the result's Event continues. While most nodes are older than 0.4.0, the error is
 // UpgradeRequired.
 func (c *Core) ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (Reply, error) {
-	reply, err := c.reader.ReadPage(ctx, command, after, limit)
-	return Reply(reply), err
+	return asReply(c.reader.ReadPage(ctx, &command, after, limit))
+}
+
+func asReply(shared *members.Reply, err error) (Reply, error) {
+	if err != nil {
+		return Reply{}, err
+	}
+	return Reply(*shared), nil
 }
 
 // Browse implements Cluster.

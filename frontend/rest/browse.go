@@ -77,8 +77,7 @@ func (x *exchange) showPage(page *pages.Page) {
 	x.showTagged(page.Body, page.Tag)
 }
 
-// showTagged makes some JSON the response of a public route, unless the client has it already. It does not change the
-// body, which may be shared.
+// showTagged makes some JSON the response of a public route, unless the client has it already.
 func (x *exchange) showTagged(body []byte, tag []string) {
 	x.header["Etag"] = tag
 	if x.stranger.IsValid() && !api.IsReleasedClient(x.request) {
@@ -91,5 +90,5 @@ func (x *exchange) showTagged(body []byte, tag []string) {
 		x.status = http.StatusNotModified
 		return
 	}
-	x.header["Content-Type"], x.output = jsonTypes, body[:len(body):len(body)]
+	x.showShared(body)
 }

@@ -6,7 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
 	"dems/frontend"
@@ -22,6 +26,14 @@ type operations struct {
 	schedules scheduleReader
 	catalogue *knownCatalogue
 	adviser   *adviser
+
+	polled atomic.Pointer[polledEvent] // the last answer to getEvent
+}
+
+// polledEvent is an event with its JSON. The requests that have shared a read have equal views, so they share that, too.
+type polledEvent struct {
+	view dems.EventView
+	body []byte
 }
 
 type executor interface {
@@ -118,6 +130,9 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.output = api.AppendFrequent(slices.Grow(x.output, usualAnswerBytes), result)
 		return nil
 	}
+	if command.Op == dems.GetEvent {
+		return o.showEvent(x, result)
+	}
 	if command.Op == dems.GetBookingSchedule {
 		x.header.Set("Content-Type", jsonType)
 		return api.WriteSchedule(x, make([]byte, 0, usualAnswerBytes), result)
@@ -126,6 +141,22 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 	body := api.ResultBody(command.Op, result)
 	result.Events = nil // the body has them packed, and a client may read it slowly
 	return x.encode(body)
+}
+
+// showEvent makes the answer to getEvent the response.
+func (o *operations) showEvent(x *exchange, result *dems.Result) error {
+	polled := o.polled.Load()
+	if polled == nil || polled.view != result.Event {
+		body, err := json.Marshal(api.ResultBody(dems.GetEvent, result), jsontext.AllowInvalidUTF8(true))
+		if err != nil {
+			return err
+		}
+		polled = &polledEvent{view: result.Event, body: body}
+		o.polled.Store(polled)
+	}
+
+	x.showShared(polled.body)
+	return nil
 }
 
 // locationOf returns the address of what a command has made.

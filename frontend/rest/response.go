@@ -38,6 +38,11 @@ func (r *response) encode(value any) error {
 	return json.MarshalWrite(r, value, jsontext.AllowInvalidUTF8(true))
 }
 
+// showShared makes some JSON the whole response. It neither copies nor changes it, so requests can share it.
+func (r *response) showShared(body []byte) {
+	r.header["Content-Type"], r.output = jsonTypes, slices.Clip(body)
+}
+
 // stateLength says how long a body of lines is. Proxies may drop Content-Length, and end an answer that broke off
 // as if it were whole. They pass Dems-Length on.
 func (r *response) stateLength(bytes int64) {

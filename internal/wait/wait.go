@@ -14,13 +14,17 @@ func For(ctx context.Context, duration time.Duration) bool { return Signal(nil).
 // While repeats try as long as it returns the transient error, for at most a duration or until ctx
 // ends.
 func While(ctx context.Context, transient error, duration time.Duration, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, duration)
-	defer cancel()
-	for {
-		if err := try(); !errors.Is(err, transient) || !For(ctx, duration/100) {
-			return err
-		}
+	began, err := time.Now(), try()
+	if !errors.Is(err, transient) { // the usual case needs no timer
+		return err
 	}
+
+	ctx, cancel := context.WithDeadline(ctx, began.Add(duration))
+	defer cancel()
+	for errors.Is(err, transient) && For(ctx, duration/100) {
+		err = try()
+	}
+	return err
 }
 
 // Signal wakes one waiting goroutine. It holds one token, so a Set between two waits is not lost.

@@ -29,6 +29,9 @@ type flightKey struct {
 
 // flight is one read for all its callers.
 type flight struct {
+	key      flightKey
+	received time.Time // the time of its first caller's command
+
 	// These are guarded by flights.mu.
 	hasBegun bool
 	callers  int                // that still wait
@@ -39,64 +42,68 @@ type flight struct {
 	err   error
 }
 
-// share answers a query together with equal ones.
-func (r *Reader) share(ctx context.Context, query cluster.Query) (members.Reply, error) {
-	key := flightKey{
-		command: query.Command, after: query.Browse.After, limit: query.Browse.Limit, isBrief: cost.IsBrief(ctx),
-	}
-	key.command.Time = time.Time{}
-
-	own, before := r.flights.join(key)
+// share answers a read together with equal ones.
+func (r *Reader) share(ctx context.Context, key *flightKey, received time.Time) (*members.Reply, error) {
+	own, before := r.flights.join(key, received)
 	switch {
 	case before == nil:
-		defer r.flights.land(key, own)
-		return r.operate(ctx, query)
+		defer r.flights.land(own)
+		r.fly(ctx, own, 0)
+		return &own.reply, own.err
 	case before != own:
-		fly := func(ctx context.Context) { r.flyAfter(ctx, before, own, key, query) }
-		if !r.workers.Start(fly) {
+		if !r.workers.Start(func(ctx context.Context) { r.flyAfter(ctx, before, own) }) {
 			own.err = &dems.Error{Code: dems.Unavailable}
-			r.flights.land(key, own)
+			r.flights.land(own)
 		}
 	}
 
 	select {
 	case <-own.done:
-		return own.reply, own.err
+		return &own.reply, own.err
 	case <-ctx.Done():
 		r.flights.leave(own)
-		return members.Reply{}, r.members.Unavailable()
+		return nil, r.members.Unavailable()
 	}
 }
 
 // flyAfter does a read for the callers that gather until another flight is over. It does not wait long for that one,
 // which may need a leader.
-func (r *Reader) flyAfter(ctx context.Context, before, own *flight, key flightKey, query cluster.Query) {
-	defer r.flights.land(key, own)
+func (r *Reader) flyAfter(ctx context.Context, before, own *flight) {
+	defer r.flights.land(own)
 	before.done.Wait(ctx, ReadTimeout)
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if key.isBrief {
+	if own.key.isBrief {
 		ctx = cost.Briefly(ctx)
 	}
 
 	if callers := r.flights.begin(own, cancel); callers > 0 {
-		query.Sharers = callers - 1
-		own.reply, own.err = r.operate(ctx, query)
+		r.fly(ctx, own, callers-1)
 	}
+}
+
+// fly does the read of a flight, for its first caller and some sharers.
+func (r *Reader) fly(ctx context.Context, own *flight, sharers int) {
+	query := cluster.Query{
+		Kind: cluster.OperationQuery, Log: true, Sharers: sharers,
+		Command: own.key.command, Browse: dems.Browse{After: own.key.after, Limit: own.key.limit},
+	}
+	query.Command.Time = own.received
+	own.reply, own.err = r.operate(ctx, query)
 }
 
 // join returns the flight of a caller, and the latest flight before the call. Without one, the caller flies alone
 // and at once. If both are the same, it has joined others. Otherwise it has to start its flight.
-func (f *flights) join(key flightKey) (own, before *flight) {
+func (f *flights) join(key *flightKey, received time.Time) (own, before *flight) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	own = f.latest[key]
+	own = f.latest[*key]
 	before = own
 	if own == nil || own.hasBegun {
-		own = &flight{hasBegun: before == nil, done: make(wait.Signal)}
-		f.latest[key] = own
+		own = &flight{key: *key, received: received, hasBegun: before == nil, done: make(wait.Signal)}
+		f.latest[*key] = own
 	}
 	own.callers++
 	return own, before
@@ -122,12 +129,12 @@ func (f *flights) leave(own *flight) {
 }
 
 // land ends a flight.
-func (f *flights) land(key flightKey, own *flight) {
+func (f *flights) land(own *flight) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	if f.latest[key] == own {
-		delete(f.latest, key)
+	if f.latest[own.key] == own {
+		delete(f.latest, own.key)
 	}
 	close(own.done)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -16,20 +17,25 @@ import (
 
 // Read executes a command that changes nothing. Callers may share the lists of the result, and must not change them.
 func (r *Reader) Read(ctx context.Context, command dems.Command) (members.Reply, error) {
-	return r.ReadPage(ctx, command, dems.EventKey{}, 0)
-}
-
-// ReadPage is Read for the first events of a schedule after a cursor. With the limit 0 it is Read.
-func (r *Reader) ReadPage(
-	ctx context.Context, command dems.Command, after dems.EventKey, limit int,
-) (members.Reply, error) {
-	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+	reply, err := r.ReadPage(ctx, &command, dems.EventKey{}, 0)
+	if err != nil {
 		return members.Reply{}, err
 	}
+	return *reply, nil
+}
 
-	return r.share(ctx, cluster.Query{
-		Kind: cluster.OperationQuery, Log: true, Command: command, Browse: dems.Browse{After: after, Limit: limit},
-	})
+// ReadPage is Read for the first events of a schedule after a cursor, or with the limit 0 for any command. Callers may
+// share the reply. Thousands wait here at once, so it keeps large values off their stacks.
+func (r *Reader) ReadPage(
+	ctx context.Context, command *dems.Command, after dems.EventKey, limit int,
+) (*members.Reply, error) {
+	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(command)); err != nil {
+		return nil, err
+	}
+
+	key := flightKey{command: *command, after: after, limit: limit, isBrief: cost.IsBrief(ctx)}
+	key.command.Time = time.Time{}
+	return r.share(ctx, &key, command.Time)
 }
 
 // operate answers a query for an operation. If the data changes so fast that no majority answers for the same
