@@ -60,6 +60,8 @@ func (c *Change) parameters() ParameterSet {
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
 		return c.Op.Parameters().With(ParamCapacity)
+	case c.Party == Party{}: // to find each of its members empty takes a tenth of the time
+		return c.Op.LoggedParameters() &^ partyParameters
 	}
 	return c.Op.LoggedParameters() | partyParameters
 }

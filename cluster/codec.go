@@ -101,6 +101,11 @@ func (c *Codec) Uint(value *uint64) {
 		c.data = binary.AppendUvarint(c.data, *value)
 		return
 	}
+	if len(c.data) > 0 && c.data[0] < 0x80 { // most numbers are small, and after an error there is no data
+		*value, c.data = uint64(c.data[0]), c.data[1:]
+		return
+	}
+
 	number, size := binary.Uvarint(c.data)
 	c.Check(size == 1 || size > 1 && c.data[size-1] != 0, "bad varint")
 	if c.err == nil {

@@ -22,6 +22,8 @@ import (
 const (
 	// maxExports is how many exports may be under way. Each makes the nodes keep an old state in memory.
 	maxExports = 8
+	// usualChangeBytes is more than most changes take as JSON.
+	usualChangeBytes = 512
 	// recheckInterval is how often the token of a consumer that waits is checked again.
 	recheckInterval = time.Second
 )
@@ -126,6 +128,7 @@ func (c *consumer) servePage(ctx context.Context) error {
 		c.x.header.Set("Dems-More", "true")
 	}
 
+	c.x.output = slices.Grow(c.x.output, min(page.Count*usualChangeBytes, api.PieceBytes+usualChangeBytes))
 	for change, err := range page.Changes {
 		if err != nil {
 			c.x.header.Del("Dems-Position") // a problem may still take the page's place

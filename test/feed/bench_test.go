@@ -111,7 +111,8 @@ func (s *bench) book(count *atomic.Int64) (stop func()) {
 }
 
 // BenchmarkHistory reads a long history over REST: all of it, single pages that the front end has to fetch, and
-// filtered pages without a match. CatchUp also reports how many times faster it is than single bookings.
+// filtered pages without a match. CatchUp also reports how many times faster it is than single bookings, and
+// the processor time of a change, with that of the client and the nodes.
 func BenchmarkHistory(b *testing.B) {
 	s := startBench(b)
 	s.makeHistory()
@@ -133,11 +134,14 @@ func BenchmarkHistory(b *testing.B) {
 	positions := catchUp()
 
 	b.Run("CatchUp", func(b *testing.B) {
+		processor := processorSeconds(b)
 		for b.Loop() {
 			catchUp()
 		}
 
-		rate := float64(b.N) * float64(historyChanges+single.Load()) / b.Elapsed().Seconds()
+		changes := float64(b.N) * float64(historyChanges+single.Load())
+		rate := changes / b.Elapsed().Seconds()
+		b.ReportMetric((processorSeconds(b)-processor)/changes*1e6, "µs/change")
 		b.ReportMetric(rate, "changes/s")
 		b.ReportMetric(rate/singleRate, "times")
 	})

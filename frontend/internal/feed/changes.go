@@ -16,9 +16,12 @@ import (
 const (
 	// maxScanned is how many facts a filtered request looks at, give or take a segment.
 	maxScanned = 100_000
-	// ChangesAtOnce is how many changes a page holds in memory. A longer page is read twice: once to find its
-	// end, and once while its consumer takes it.
+	// ChangesAtOnce is how many changes a page holds in memory at most. A longer page is read twice: once to find
+	// its end, and once while its consumer takes it.
 	ChangesAtOnce = 256
+	// unfilteredAtOnce takes its place in a page without a filter. To read that twice costs less than the memory for
+	// more changes.
+	unfilteredAtOnce = 16
 )
 
 // Changes is frontend.Feed.Changes.
@@ -167,6 +170,7 @@ func (f *Follower) beforeRecent(
 		if err != nil {
 			return dems.Position{}, err
 		}
+		defer f.segments.release(cached) // the loop ends within maxScanned facts
 		changes = cached.changes
 	}
 }
@@ -182,7 +186,7 @@ type scan struct {
 	moved   bool          // it has looked at a change
 	scanned uint64        // facts in sealed segments
 	count   int           // changes that match
-	first   []dems.Change // of them, up to ChangesAtOnce; copies, so that a consumer keeps no segment in memory
+	first   []dems.Change // of them, up to atOnce; copies, so that a consumer keeps no segment in memory
 }
 
 // scan goes on with a search, until it stops or reaches the end of a history.
@@ -204,6 +208,7 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 
 		s.scanned += sealed[0].Records
 		s.look(cached.changes)
+		f.segments.release(cached)
 	}
 
 	s.look(history.changes)
@@ -224,19 +229,37 @@ func (s *scan) isOver() bool { return s.count == s.limit || s.bounded && s.scann
 // stopsShort reports whether a history has changes at which the search has not looked.
 func (s *scan) stopsShort(history *knownHistory) bool { return s.at.Compare(history.end) < 0 }
 
+// atOnce returns how many changes the search holds.
+func (s *scan) atOnce() int {
+	if s.filter.IsZero() {
+		return unfilteredAtOnce
+	}
+	return ChangesAtOnce
+}
+
 // look takes the changes of one segment that are new and match, until the page is full.
 func (s *scan) look(changes []dems.Change) {
 	changes = changesAfter(changes, s.at)
-	for i := 0; i < len(changes) && s.count < s.limit; i++ {
-		s.at, s.atTime, s.moved = changes[i].ID, changes[i].Time, true
-		if !s.filter.Matches(&changes[i]) {
+	atOnce, looked := s.atOnce(), 0
+
+	if s.filter.IsZero() { // all match, so most need no look
+		looked = min(len(changes), s.limit-s.count)
+		s.count += looked
+		s.first = append(s.first, changes[:min(looked, atOnce-len(s.first))]...)
+	}
+	for ; looked < len(changes) && s.count < s.limit; looked++ {
+		if !s.filter.Matches(&changes[looked]) {
 			continue
 		}
 
 		s.count++
-		if len(s.first) < ChangesAtOnce {
-			s.first = append(s.first, changes[i])
+		if len(s.first) < atOnce {
+			s.first = append(s.first, changes[looked])
 		}
+	}
+
+	if looked > 0 {
+		s.at, s.atTime, s.moved = changes[looked-1].ID, changes[looked-1].Time, true
 	}
 }
 
@@ -268,7 +291,7 @@ func (f *Follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.C
 			}
 
 			next := &scan{filter: found.filter, at: some[len(some)-1].ID, first: buffer[:0]}
-			next.limit = min(left, ChangesAtOnce)
+			next.limit = min(left, next.atOnce())
 			err := f.scan(ctx, f.known.Load(), next)
 			if err == nil && next.count < next.limit {
 				err = errWentBack(found.at)

@@ -114,3 +114,23 @@ func TestCacheDropsTheSegmentThatWasUsedLongestAgo(t *testing.T) {
 		t.Errorf("a cleared cache has %d segments and %d bytes", len(cache.held), cache.bytes)
 	}
 }
+
+func TestChangesThatAreBeingReadAreNotOverwritten(t *testing.T) {
+	for _, isReleased := range []bool{false, true} {
+		cache := newSegmentCache(nil, work.NewGroup(), nil)
+		for number := range uint64(2) {
+			cache.held[number] = loaded(make([]dems.Change, 1))
+			cache.held[number].size = segmentCacheBytes
+			cache.keep(number, cache.held[number])
+
+			cached, err := cache.get(t.Context(), &cluster.Segment{Number: number})
+			if err == nil && isReleased {
+				cache.release(cached)
+			}
+		}
+
+		if isReused := cache.spare != nil; isReused != isReleased || len(cache.held) != 1 {
+			t.Errorf("released: %v, reused: %v, %d segments", isReleased, isReused, len(cache.held))
+		}
+	}
+}

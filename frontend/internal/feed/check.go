@@ -42,6 +42,7 @@ func (f *Follower) verify(
 		cached, err := f.segments.get(ctx, segment)
 		switch {
 		case err == nil:
+			defer f.segments.release(cached)
 			changes = cached.changes
 		case at != segment.LastChange:
 			return "", f.whyMissing(ctx, at, err)

@@ -48,6 +48,9 @@ type segmentCache struct {
 	held  map[uint64]*cachedSegment // by number
 	used  list.List                 // of the numbers of loaded segments, the longest unused first
 	bytes int
+	// spare is the memory for changes of a segment that was dropped. Fresh memory for each segment would take a quarter
+	// of the time of a consumer that catches up.
+	spare []dems.Change
 }
 
 // cachedSegment is a segment that has its contents, or an error, once ready is closed.
@@ -59,11 +62,15 @@ type cachedSegment struct {
 	size    int // about how much memory facts and changes take
 	err     error
 	use     *list.Element // nil until it is loaded; the cache's lock guards it
+	readers int           // that have got it and not released it; likewise
 }
 
-// decode fills in the changes and the size. Keys, names and texts take as much memory as their facts.
+// decode fills in the changes and the size. It reuses the memory of the changes if that fits. Keys, names and texts
+// take as much memory as their facts.
 func (s *cachedSegment) decode(records uint64) error {
-	s.changes = make([]dems.Change, 0, records)
+	if room := uint64(cap(s.changes)); room < records || room > 2*records {
+		s.changes = make([]dems.Change, 0, records+records/16) // the next segment may have a few more
+	}
 	s.size = 2*len(s.facts) + bytesOf(s.changes)
 
 	for fact, err := range cluster.Facts(s.facts) {
@@ -75,6 +82,8 @@ func (s *cachedSegment) decode(records uint64) error {
 			s.size += attachedBytes(&change)
 		}
 	}
+
+	clear(s.changes[len(s.changes):cap(s.changes)]) // former changes would keep what they point to
 	return nil
 }
 
@@ -108,7 +117,7 @@ func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.L
 	}
 }
 
-// get returns the segment that a majority has described.
+// get returns the segment that a majority has described. Its changes stay valid until the caller releases it.
 func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*cachedSegment, error) {
 	cached := c.find(described)
 	select {
@@ -121,6 +130,14 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*ca
 	}
 }
 
+// release says that the caller of get reads the changes no more. Copies of them stay valid. Without the call, their
+// memory is only not reused.
+func (c *segmentCache) release(cached *cachedSegment) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cached.readers--
+}
+
 // find returns the entry of a segment. It has a new one loaded, also if the caller leaves.
 func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
 	c.mu.Lock()
@@ -131,13 +148,15 @@ func (c *segmentCache) find(described *cluster.Segment) *cachedSegment {
 		if cached.use != nil {
 			c.used.MoveToBack(cached.use)
 		}
+		cached.readers++
 		return cached
 	}
 	if cached != nil && cached.use != nil {
 		c.dropLocked(cached.use)
 	}
 
-	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest}
+	cached = &cachedSegment{ready: make(chan struct{}), digest: described.Digest, changes: c.spare[:0], readers: 1}
+	c.spare = nil
 	c.held[described.Number] = cached
 	c.workers.Start(func(ctx context.Context) {
 		cached.err = c.load(ctx, described, cached)
@@ -170,6 +189,7 @@ func (c *segmentCache) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.shrinkLocked(0)
+	c.spare = nil
 }
 
 func (c *segmentCache) shrinkLocked(bytes int) {
@@ -180,8 +200,13 @@ func (c *segmentCache) shrinkLocked(bytes int) {
 
 func (c *segmentCache) dropLocked(use *list.Element) {
 	number := c.used.Remove(use).(uint64)
-	c.bytes -= c.held[number].size
+	dropped := c.held[number]
+	c.bytes -= dropped.size
 	delete(c.held, number)
+
+	if dropped.readers == 0 {
+		c.spare = dropped.changes
+	}
 }
 
 // load takes a segment from any node whose copy has the confirmed digest.
