@@ -80,7 +80,8 @@ func assemble(c *fullCluster, config Config) *Handler {
 
 	uploads := imports.NewServer(imports.Config{
 		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
-		Deadline: config.Deadline, Running: running, Now: config.Now, Requests: admitted.arrivals.Load,
+		Deadline: config.Deadline, Running: running, Now: config.Now,
+		Requests: admitted.arrivals.Load, InProgress: admitted.places.Count,
 	})
 
 	consumers := &feeds{

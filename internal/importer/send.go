@@ -146,9 +146,9 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 // sender bounds how many are on their way.
 type stepQueue struct {
 	mu        sync.Mutex
-	steps     []Step // that were sent, and between them those that are refused without that
-	unchanged int    // rows that were not sent, since the last take
-	err       error  // of the plan
+	steps     []*Step // that were sent, and between them those that are refused without that
+	unchanged int     // rows that were not sent, since the last take
+	err       error   // of the plan
 }
 
 // commands returns the commands of the steps that change something.
@@ -178,7 +178,7 @@ func (q *stepQueue) put(step Step, err error) {
 	case step.Unchanged:
 		q.unchanged += step.Rows()
 	default:
-		q.steps = append(q.steps, step)
+		q.steps = append(q.steps, new(step))
 	}
 }
 
@@ -189,7 +189,8 @@ func (q *stepQueue) take(tally *Tally) (Step, error) {
 
 	tally.Unchanged, q.unchanged = tally.Unchanged+q.unchanged, 0
 	for len(q.steps) > 0 {
-		step := q.steps[0]
+		step := *q.steps[0]
+		q.steps[0] = nil
 		q.steps = q.steps[1:]
 		if step.Refusal == nil {
 			return step, nil

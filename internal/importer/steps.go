@@ -109,6 +109,7 @@ func (p *Plan) KeepSteps() error {
 	}
 
 	p.kept = kept
+	p.booked, p.seats, p.parties, p.wishes = nil, nil, nil, nil // they only serve to make steps
 	return nil
 }
 

@@ -21,7 +21,7 @@ var separatorLine = regexp.MustCompile(`(?i)^"?sep=([\t!#-/:-@|^~])"?[,;\t ]*[\r
 
 // findSeparator returns the separator that a file names, or else the one that gives the best header.
 // Counting characters would not do: titles above the header and descriptions have commas, too.
-func findSeparator(sample []byte, mappings Mappings) byte {
+func (f *File) findSeparator(sample []byte) byte {
 	if named := separatorLine.FindSubmatch(sample); named != nil {
 		return named[1][0]
 	}
@@ -32,11 +32,11 @@ func findSeparator(sample []byte, mappings Mappings) byte {
 		rows, _ := firstRows(reader) // the reader that follows reports errors
 
 		for _, row := range rows {
-			if known := mappings.countKnown(row.cells); known > most {
+			if known := f.mappings.countKnown(row.cells); known > most {
 				best, most = separator, known
 			}
 		}
-		if at := findForeignHeader(rows); most == 0 && at >= 0 && len(rows[at].cells) > widest {
+		if at := f.findForeignHeader(rows); most == 0 && at >= 0 && len(rows[at].cells) > widest {
 			best, widest = separator, len(rows[at].cells)
 		}
 	}

@@ -103,7 +103,7 @@ func (l Limits) open(ctx context.Context, contents *io.SectionReader, name, shee
 	f.encoder = gob.NewEncoder(buffered)
 
 	contents = io.NewSectionReader(stoppable{contents, f.Proceed}, 0, contents.Size())
-	if err := cmp.Or(f.read(contents, name, sheet), buffered.Flush()); err != nil {
+	if err := cmp.Or(f.read(contents, name, sheet), buffered.Flush(), ctx.Err()); err != nil {
 		f.Close()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
@@ -127,6 +127,9 @@ func (s stoppable) ReadAt(buffer []byte, offset int64) (int, error) {
 func (f *File) Proceed() error {
 	if f.limits.Pause != nil {
 		f.limits.Pause()
+	}
+	if f.stopped == nil {
+		return nil
 	}
 	return f.stopped()
 }
@@ -198,7 +201,7 @@ func (f *File) readText(decoded text, name string) error {
 		return f.readLines(decoded.open())
 	}
 
-	separator := findSeparator(sample, f.mappings)
+	separator := f.findSeparator(sample)
 	reader := &csvReader{source: decoded.open(), separator: separator, limits: &f.limits}
 	return f.readTable(reader, &table{separator: separator}, true)
 }

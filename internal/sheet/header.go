@@ -69,14 +69,17 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 
 // findForeignHeader returns the position of a header whose headings say nothing about events: the first of the
 // widest rows above the first date. It returns -1 if there is none.
-func findForeignHeader(rows []line) int {
+func (f *File) findForeignHeader(rows []line) int {
+	// Reading a date takes long. Once the work is to stop, no header is found, and Open gives the cause.
+	showsEvent := func(c cell) bool { return f.Proceed() == nil && isDateOrID(c) }
+
 	best, most := -1, 1
 	for i, row := range rows {
 		width := len(slices.DeleteFunc(slices.Clone(row.cells), func(c cell) bool { return !filled(c) }))
-		if best >= 0 && slices.ContainsFunc(row.cells, isDateOrID) {
+		switch hasEvent := (best >= 0 || width > most) && slices.ContainsFunc(row.cells, showsEvent); {
+		case hasEvent && best >= 0:
 			return best
-		}
-		if width > most && !slices.ContainsFunc(row.cells, isDateOrID) {
+		case !hasEvent && width > most:
 			best, most = i, width
 		}
 	}

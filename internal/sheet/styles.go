@@ -12,9 +12,6 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// firstCustomFormat is the lowest number of a format that is not built in.
-const firstCustomFormat = 164
-
 // styles are the number formats of a workbook. Nothing else of its styles matters to a table.
 type styles struct {
 	formats []int32 // of each style of cells
@@ -95,7 +92,7 @@ func (s *styles) ofNumber(style string) (int32, cellKind) {
 		return format, custom.kind
 	case format >= 14 && format <= 22, format >= 45 && format <= 47:
 		return format, momentCell
-	case format > 0 && format < firstCustomFormat:
+	case format >= 1 && format <= 4, format >= 9 && format <= 13, format >= 27 && format <= 62, format >= 67 && format <= 81:
 		return format, formattedCell
 	}
 	return 0, plainCell

@@ -27,8 +27,10 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 	}
 
 	at, err := f.mappings.findHeader(rows)
-	if err != nil && foreign && findForeignHeader(rows) >= 0 {
-		at, err = findForeignHeader(rows), nil
+	if err != nil && foreign {
+		if at = f.findForeignHeader(rows); at >= 0 {
+			err = nil
+		}
 	}
 	if err != nil {
 		return err

@@ -37,6 +37,8 @@ type Config struct {
 	Now      func() time.Time // stamps commands
 	// Requests counts those that have come. While it grows, the work on a file leaves most of the processor to them.
 	Requests func() uint64
+	// InProgress counts those that are being served.
+	InProgress func() float64
 }
 
 // Request is a file with its options.
@@ -50,12 +52,15 @@ type Request struct {
 
 // Server previews and imports files. It is safe for concurrent use.
 type Server struct {
-	config Config
-	gate   *gate
+	config  Config
+	gate    *gate
+	garbage collector
 }
 
 // NewServer returns a server without uploads.
-func NewServer(config Config) *Server { return &Server{config: config, gate: newGate()} }
+func NewServer(config Config) *Server {
+	return &Server{config: config, gate: newGate(), garbage: collector{inProgress: config.InProgress}}
+}
 
 // Enter gives a manager a place for one file, unless there are too many.
 func (s *Server) Enter(user dems.UserID) (*Place, error) { return s.gate.enter(user) }
@@ -112,6 +117,7 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 		return err
 	}
 	defer done()
+	defer s.garbage.watch()()
 
 	ctx, cancel := context.WithTimeoutCause(ctx, planTimeout, errPlanTime)
 	defer cancel()
