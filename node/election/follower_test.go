@@ -78,7 +78,7 @@ func foundedLog(t *testing.T) *raft.InmemStore {
 
 func startFollower(t *testing.T, log Log) *follower {
 	config, _, stop := alone(t)
-	layer := &pipes{make(chan net.Conn), make(chan struct{})}
+	layer := newPipes("n1")
 	state := &forwardOnly{persist: make(chan struct{})}
 	member, err := Start(config, state, log, raft.NewInmemSnapshotStore(), layer)
 	if err != nil {

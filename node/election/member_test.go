@@ -193,7 +193,7 @@ func (d dialling) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 func TestMisledCandidateVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config, _, stop := alone(t)
-		log, layer := &disk{InmemStore: raft.NewInmemStore()}, &pipes{make(chan net.Conn), make(chan struct{})}
+		log, layer := &disk{InmemStore: raft.NewInmemStore()}, newPipes("n1")
 		if err := Bootstrap(log, raft.NewInmemSnapshotStore(), FirstConfiguration([]cluster.NodeID{"n1", "n2", "n3"})); err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +233,7 @@ func TestMisledCandidateVotes(t *testing.T) {
 func TestTermNeverGoesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config, log, stop := alone(t)
-		layer := &pipes{make(chan net.Conn), make(chan struct{})}
+		layer := newPipes("n1")
 		m, err := Start(config, machine{}, log, raft.NewInmemSnapshotStore(), layer)
 		if err != nil {
 			t.Fatal(err)

@@ -31,6 +31,7 @@ type stage struct {
 	mu        sync.Mutex
 	actors    map[string]*actor
 	listening []string
+	leaders   map[uint64]string // by their terms
 }
 
 // actor is a member with its disk. It is the member's state machine and Guard.
@@ -50,8 +51,8 @@ type actor struct {
 
 // newStage starts a cluster of some voters, whose leader n1.1 has committed its first entry.
 func newStage(t *testing.T, voters int) *stage {
-	s := &stage{t: t, actors: make(map[string]*actor)}
-	s.hand = raft.NewNetworkTransport(wires{newPipes(), s}, 0, time.Minute, io.Discard)
+	s := &stage{t: t, actors: make(map[string]*actor), leaders: make(map[uint64]string)}
+	s.hand = raft.NewNetworkTransport(wires{newPipes("hand"), s}, 0, time.Minute, io.Discard)
 	t.Cleanup(func() {
 		s.must(s.hand.Close())
 		for _, a := range s.actors {
@@ -234,11 +235,11 @@ func (a *actor) start() {
 	settings.HeartbeatTimeout, settings.LeaderLease, settings.SnapshotInterval = time.Hour, time.Hour, time.Hour
 	settings.TrailingLogs, settings.TrailingBytes = 1, 0
 	work, stop := context.WithCancel(a.stage.t.Context())
-	layer := newPipes()
+	layer := newPipes(string(node.Node))
 
 	member, err := Start(Config{
 		Settings: settings, Node: node, MaxCalls: 1, Logger: slog.New(slog.DiscardHandler), Work: work, Guard: a,
-		IsConvicted: func(cluster.NodeID) bool { return false }, Leads: func(uint64) {},
+		IsConvicted: func(cluster.NodeID) bool { return false }, Leads: a.noteTerm,
 	}, a, a.log, a.snapshots, wires{layer, a.stage})
 	a.stage.must(err)
 
@@ -249,6 +250,17 @@ func (a *actor) start() {
 		stop()
 		member.Stop()
 	}
+}
+
+// noteTerm notes that the member leads, and fails the test if another one has led in the term.
+func (a *actor) noteTerm(term uint64) {
+	a.stage.mu.Lock()
+	defer a.stage.mu.Unlock()
+
+	if other := a.stage.leaders[term]; other != "" && other != a.name {
+		a.stage.t.Errorf("%s and %s lead in term %d", other, a.name, term)
+	}
+	a.stage.leaders[term] = a.name
 }
 
 // restart keeps only the disk.
@@ -312,8 +324,6 @@ func (a *actor) checkListening() error {
 	return nil
 }
 
-func newPipes() *pipes { return &pipes{make(chan net.Conn), make(chan struct{})} }
-
 // wires is the stream layer of a member on a stage. A stream ends when either side stops.
 type wires struct {
 	*pipes
@@ -340,4 +350,28 @@ func (w wires) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, erro
 		_, _ = client.Close(), server.Close() // always nil
 	}()
 	return client, nil
+}
+
+// TestOneLeaderInATerm has two members campaign in one term. The third has one vote for them.
+func TestOneLeaderInATerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, 3)
+		s.listen()
+		first, second, term := s.actor("n2.1"), s.actor("n3.1"), s.leader.Term()
+
+		// Neither learns of the other before it has voted for itself.
+		hang := make(chan struct{})
+		for _, a := range []*actor{first, second} {
+			a.log.hangs.Store(&hang)
+			a.election.campaign(t.Context(), term)
+		}
+		synctest.Wait()
+		close(hang)
+		s.settle()
+
+		if first.IsLeader() == second.IsLeader() || first.Term() != term+1 || second.Term() != term+1 {
+			t.Errorf("n2 is %v in term %d, n3 is %v in term %d", first.raft.State(), first.Term(), second.raft.State(),
+				second.Term())
+		}
+	})
 }
