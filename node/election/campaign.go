@@ -36,6 +36,7 @@ type election struct {
 	raft      *raft.Raft
 	transport *raftTransport
 	watchdog  *watchdog
+	patience  *patience
 	detector  *failureDetector
 }
 
@@ -83,13 +84,14 @@ func (e *election) opinion(ctx context.Context, s cluster.Suspicion) (cluster.Op
 			return opinion, nil
 		}
 	}
-	return cluster.Opinion{Term: e.raft.CurrentTerm()}, nil
+	return cluster.Opinion{Term: e.patience.entering.Load()}, nil
 }
 
 // follows reports whether this node is in the term of a suspicion and has no newer leader than the
-// suspected one.
+// suspected one. A node that is still writing the next term has left this one.
 func (e *election) follows(s cluster.Suspicion) bool {
-	return e.raft.CurrentTerm() == s.Term && e.detector.observe() == s
+	isInTerm := e.raft.CurrentTerm() == s.Term && e.patience.entering.Load() == s.Term
+	return isInTerm && e.detector.observe() == s
 }
 
 // lastEntry returns term and index of the last entry in the log.
@@ -150,6 +152,9 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 	defer cancel()
 	agreeing := []quorum.Candidate{{Node: e.config.Node.Node, Opinion: own}}
 	for id, opinion := range e.ask(ctx, s, others) {
+		if opinion.Term > s.Term {
+			return nil // an election has begun, and a second candidate would split the vote
+		}
 		if !opinion.Agrees {
 			continue
 		}
@@ -188,25 +193,43 @@ func (m *Member) ForceElection(ctx context.Context, instead cluster.Suspicion) {
 }
 
 func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
-	ctx, cancel := context.WithTimeout(ctx, 2*e.config.HeartbeatTimeout)
-	defer cancel()
 	changes, stop := observeLeaders(e.raft)
 	defer stop()
 	started := time.Now()
 	if !e.campaign(ctx, instead.Term) {
 		return
 	}
-	select {
-	case <-ctx.Done():
+
+	elected := e.awaitLeader(ctx, changes, started)
+	if elected == "" {
 		e.config.Logger.Warn("nobody has been elected in place of the leader that does not answer", "leader",
 			instead.Leader, "term", instead.Term)
-	case change := <-changes:
-		elected := leaderIn(change)
-		e.config.Logger.Warn("the leader that does not answer was replaced", "leader", instead.Leader, "term",
-			instead.Term, "by", elected, "after", time.Since(started))
-		if elected == e.config.Node.Node {
-			silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}
-			e.config.Replaces(silent, instead.Term)
+		return
+	}
+
+	e.config.Logger.Warn("the leader that does not answer was replaced", "leader", instead.Leader, "term",
+		instead.Term, "by", elected, "after", time.Since(started))
+	if elected == e.config.Node.Node {
+		silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}
+		e.config.Replaces(silent, instead.Term)
+	}
+}
+
+// awaitLeader returns the next leader, or "" if a campaign that has begun at some time has failed. The
+// election timeout grows meanwhile if the campaign's writes are slow.
+func (e *election) awaitLeader(ctx context.Context, changes <-chan raft.Observation, began time.Time) cluster.NodeID {
+	for {
+		remaining := 2*e.patience.electionTimeout() - time.Since(began)
+		if remaining <= 0 {
+			return ""
+		}
+
+		select {
+		case change := <-changes:
+			return leaderIn(change)
+		case <-ctx.Done():
+			return ""
+		case <-time.After(remaining):
 		}
 	}
 }
@@ -214,6 +237,8 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 // campaign has Raft campaign while it follows in a term, and reports whether Raft took the message.
 // A leader that hands over sends the same message; this one comes from within.
 func (e *election) campaign(ctx context.Context, term uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*e.patience.electionTimeout())
+	defer cancel()
 	message := campaignMessage(e.config.header())
 	ticker := time.NewTicker(campaignRetry)
 	defer ticker.Stop()

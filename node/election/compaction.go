@@ -37,6 +37,7 @@ type compaction struct {
 	config    *Config
 	log       raft.LogStore
 	snapshots raft.SnapshotStore
+	reloader  reloader
 	raft      atomic.Pointer[raft.Raft] // nil until Raft has started
 	grown     wait.Signal               // is set while a snapshot is due
 	applied   atomic.Uint64             // bytes of the entries that no snapshot covers
@@ -177,9 +178,7 @@ func (c *compaction) limitLog() error {
 		trailing = max(trailing, c.fitting(last, wanted, limit))
 	}
 
-	settings := running.ReloadableConfig()
-	settings.TrailingLogs = trailing
-	return running.ReloadConfig(settings)
+	return c.reloader.reload(running, func(settings *raft.ReloadableConfig) { settings.TrailingLogs = trailing })
 }
 
 // fitting returns how many of the last entries of the log fit into some bytes, at most limit.

@@ -14,6 +14,8 @@
 //   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
 //   - turns.go: all members would take their snapshots at once
 //   - watchdog.go: failed writes, and a leader that cannot write
+//   - pace.go: how fast the disks are, and a write that changes nothing
+//   - patience.go: an election timeout that is too short for slow disks, and how a running one is changed
 //   - handover.go: a transfer of leadership that cannot be stopped
 //   - announcer.go: followers learn late what is committed
 //   - early_commit.go: a leader stores entries before it sends them, and a follower before it commits them
@@ -25,7 +27,8 @@
 // The package never decides which node is wrong or replaced.
 //
 // Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
-// for the failure detector, one that acts on suspicions, one that watches the writes, one that takes
-// snapshots, one that hands over, and one for each peer that announces commits to it. One more reads
-// each snapshot that is not needed, and one sends each message of a handover. Stop waits for all of them.
+// for the failure detector, one that acts on suspicions, one that watches the writes, one that tries a
+// slow disk, one that takes snapshots, one that hands over, and one for each peer that announces commits to
+// it. One more reads each snapshot that is not needed, and one sends each message of a handover. Stop waits
+// for all of them.
 package election

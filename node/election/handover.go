@@ -34,7 +34,8 @@ var (
 // goroutine that replicates to the successor responds, and that one waits while the successor is down.
 //
 // A handover pauses the calls, waits until a successor has the whole log, and tells it to campaign.
-// Each wait has a timeout, so the pause ends after one and a half election timeouts at the latest.
+// Each wait has a timeout, so the pause ends after one and a half heartbeat timeouts at the latest.
+// On a slow disk, each wait also has the time of a commit.
 type handover struct {
 	member   *Member
 	requests chan handoverRequest
@@ -107,7 +108,7 @@ func (h *handover) run() {
 
 		// Writes get their turn, however many requests wait.
 		select {
-		case <-time.After(m.config.HeartbeatTimeout):
+		case <-time.After(m.Patience(m.config.HeartbeatTimeout)):
 		case <-m.stopped:
 		}
 	}
@@ -125,7 +126,7 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 	defer h.paused.Store(false)
 
 	// A call that Raft has taken may not be in the log yet. Its entry would cost the successor votes.
-	awaitCondition(settleTimeout, func() bool { return m.Calls() == 0 })
+	awaitCondition(m.Patience(settleTimeout), func() bool { return m.Calls() == 0 })
 
 	successor, err := h.awaitSuccessor(successors, term)
 	if err == nil {
@@ -146,7 +147,7 @@ func (h *handover) leadsIn(term uint64) bool { return h.member.IsLeader() && h.m
 
 // awaitSuccessor returns the first of some voters that has the whole log.
 func (h *handover) awaitSuccessor(voters []cluster.Incarnation, term uint64) (cluster.Incarnation, error) {
-	limit := h.member.config.HeartbeatTimeout / 2
+	limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)
 	if planted.Has(planted.StuckTransfer) {
 		limit = time.Minute
 	}
@@ -207,7 +208,9 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 			new(raft.TimeoutNowResponse))
 	})
 
-	if !awaitCondition(m.config.HeartbeatTimeout, isDeposed) {
+	// The successor writes its term, and perhaps its vote, before it asks. Its disk may be the slower one.
+	writing := commitWrites * max(m.watchdog.slowest(), m.transport.followers.slowest(ServerID(successor)))
+	if !awaitCondition(m.config.HeartbeatTimeout+writing, isDeposed) {
 		return errNotElected
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"dems/cluster"
 	"dems/internal/planted"
 
 	"github.com/hashicorp/raft"
@@ -21,6 +22,7 @@ type inbox struct {
 	misled   func() bool
 	guard    guarding
 	early    *earlyCommit
+	patience *patience
 	readers  *sync.WaitGroup // goroutines that discard snapshots
 }
 
@@ -49,6 +51,12 @@ func (in *inbox) deliver(message raft.RPC) {
 		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
 
 	case *raft.RequestPreVoteRequest:
+		in.settle() // Raft may be writing a vote
+		if in.patience.awaitsOther(cluster.NodeID(request.Addr)) {
+			message.Respond(&raft.RequestPreVoteResponse{Term: in.raft.CurrentTerm()}, nil)
+			return
+		}
+
 		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
 
 		// A late heartbeat can leave a candidate with the name of a leader that is gone. It would

@@ -47,18 +47,25 @@ func (s streams) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// disk is a log in memory that can fail and hang.
+// disk is a log in memory that can fail, hang and be slow.
 type disk struct {
 	*raft.InmemStore
 	full  atomic.Bool
 	hangs atomic.Pointer[chan struct{}] // until it is closed
+	takes atomic.Int64                  // the time.Duration of a write
 
 	cannotDelete atomic.Bool
 }
 
 var errFull = errors.New("no space left on device")
 
+func (d *disk) Set(key, value []byte) error {
+	time.Sleep(time.Duration(d.takes.Load()))
+	return d.InmemStore.Set(key, value)
+}
+
 func (d *disk) StoreLogs(entries []*raft.Log) error {
+	time.Sleep(time.Duration(d.takes.Load()))
 	if until := d.hangs.Load(); until != nil {
 		<-*until
 	}
@@ -76,6 +83,7 @@ func (d *disk) DeleteRange(first, last uint64) error {
 }
 
 func (d *disk) SetUint64(key []byte, value uint64) error {
+	time.Sleep(time.Duration(d.takes.Load()))
 	if until := d.hangs.Load(); until != nil {
 		<-*until
 	}

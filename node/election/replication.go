@@ -17,7 +17,8 @@ const (
 	repeatInterval = time.Second
 )
 
-// replication is the transport as a leader uses it. It makes three changes.
+// replication is the transport as Raft uses it. It makes three changes for a leader, and patience.go has
+// those for a candidate.
 //
 // Nothing is sent for a term that is over. Raft's goroutine for a follower can outlive the term,
 // and would send the entries and snapshots of the next leader under the old term.
@@ -32,6 +33,7 @@ type replication struct {
 	*raftTransport
 	logger        hclog.Logger
 	compaction    *compaction
+	patience      *patience
 	commitTimeout time.Duration
 	raft          atomic.Pointer[raft.Raft] // nil until Raft has started
 	failures      atomic.Uint64             // of messages outside pipelines, such as heartbeats

@@ -3,6 +3,7 @@ package election
 import (
 	"errors"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,7 +26,7 @@ type Settings struct {
 	// HeartbeatTimeout, times 1 to 2, is how long a follower waits for the leader before it
 	// campaigns. The leader sends ten heartbeats in that time. Default 500 ms. Danger: if the
 	// machine ever pauses for longer (disk, scheduling, garbage collection), leaders are replaced
-	// without need.
+	// without need. It is also the election timeout, unless the disks need more.
 	HeartbeatTimeout time.Duration
 	// LeaderLease is how long a leader goes on without hearing from a majority. At most
 	// HeartbeatTimeout. Default 400 ms.
@@ -34,8 +35,8 @@ type Settings struct {
 	// that a follower has missed. Default 50 ms.
 	CommitTimeout time.Duration
 	// StallTimeout is how long one write to the Raft log may take. After it the disk counts as
-	// hanging, and the node stops behaving as a leader. Default 1 s. Danger: shorter than the
-	// slowest write of a disk that works.
+	// hanging, and the node stops behaving as a leader. A disk that was slow in its last writes has
+	// three times the slowest of them. Default 1 s. Danger: shorter than the hiccups of a disk that works.
 	StallTimeout time.Duration
 
 	// SnapshotInterval is how often the node checks whether enough entries make a snapshot due. The
@@ -102,4 +103,16 @@ func (c *Config) raftConfig() *raft.Config {
 	config.NoLegacyTelemetry = true
 	config.Logger = newLogger(c.Logger, c.Work.Done())
 	return config
+}
+
+// reloader changes some settings of a running Raft, which takes them only all at once.
+type reloader struct{ mu sync.Mutex }
+
+func (r *reloader) reload(running *raft.Raft, change func(*raft.ReloadableConfig)) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	settings := running.ReloadableConfig()
+	change(&settings)
+	return running.ReloadConfig(settings)
 }

@@ -39,7 +39,7 @@ func (silentPipeline) Close() error                       { return nil }
 // takes answers until it gets a refusal.
 func TestFailedReadEndsPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipeline(silentPipeline{}, func() bool { return false })
+		p := newPipeline(silentPipeline{}, func() bool { return false }, new(followerPaces), "n2.1")
 
 		var sending sync.WaitGroup
 		sending.Go(func() {

@@ -2,6 +2,9 @@ package election
 
 import (
 	"errors"
+	"time"
+
+	"dems/cluster"
 
 	"github.com/hashicorp/raft"
 )
@@ -78,22 +81,29 @@ func (s forwardSink) Close() error {
 // changes the vote of a term that is over: Raft has stored the new term as the current one before.
 type orderedVotes struct {
 	raft.StableStore
-	term uint64 // of the vote that is being written
+	patience *patience // is told of terms and votes
+	term     uint64    // of the vote that is being written
 }
 
 func (v *orderedVotes) SetUint64(key []byte, value uint64) error {
-	if string(key) != KeyVoteTerm {
-		return v.StableStore.SetUint64(key, value)
+	switch string(key) {
+	case KeyVoteTerm:
+		v.term = value
+		return nil
+	case KeyTerm:
+		v.patience.entering.Store(value)
 	}
-
-	v.term = value
-	return nil
+	return v.StableStore.SetUint64(key, value)
 }
 
 func (v *orderedVotes) Set(key, value []byte) error {
+	began := time.Now()
 	err := v.StableStore.Set(key, value)
 	if err != nil || string(key) != KeyVote {
 		return err
 	}
-	return v.StableStore.SetUint64([]byte(KeyVoteTerm), v.term)
+
+	err = v.StableStore.SetUint64([]byte(KeyVoteTerm), v.term)
+	v.patience.voted(cluster.NodeID(value), time.Since(began))
+	return err
 }

@@ -13,18 +13,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// refusalFactor times the limit of a write is how long a leader may refuse every call. It is longer
-// than a handover that fails.
-const refusalFactor = 2
+const (
+	// refusalFactor times the limit of a write is how long a leader may refuse every call. It is longer
+	// than a handover that fails.
+	refusalFactor = 2
+	// On a slow disk, the limit of a write is stallFactor times the slowest recent one.
+	stallFactor = 3
+	// longestWrite is the most that one write counts for. No request would succeed with longer ones, and a
+	// disk that has hung for an hour must not stretch the timeouts to days.
+	longestWrite = 3 * time.Second
+)
 
 // watchdog knows whether this node can write: how long the current write to the Raft log has taken,
-// and how long it has refused calls. It is safe for concurrent use.
+// how long the last ones took, and how long it has refused calls. It is safe for concurrent use.
 type watchdog struct {
-	limit time.Duration
+	limit   time.Duration // of a write, on a fast disk
+	written func()        // is called after each write; may be nil
 
 	mu       sync.Mutex
 	writing  int       // writes that wait or run; the store does one after the other
 	since    time.Time // when the first of them began, or the one before it ended
+	pace     pace
 	refusals refusals
 }
 
@@ -37,18 +46,57 @@ func (w *watchdog) write(do func() error) error {
 	w.mu.Unlock()
 	defer func() {
 		w.mu.Lock()
+		now := time.Now()
+		w.pace.add(now, min(now.Sub(w.since), longestWrite))
 		w.writing--
-		w.since = time.Now()
+		w.since = now
 		w.mu.Unlock()
+
+		if w.written != nil {
+			w.written()
+		}
 	}()
 	return do()
+}
+
+// limitLocked returns how long a write may take.
+func (w *watchdog) limitLocked() time.Duration {
+	return max(w.limit, stallFactor*w.pace.recent.slowest())
+}
+
+// slowest returns how long the slowest recent write took.
+func (w *watchdog) slowest() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.pace.recent.slowest()
+}
+
+// slowDisk returns how long a write usually takes if the disk is slow, else 0.
+func (w *watchdog) slowDisk() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.pace.isSlow {
+		return 0
+	}
+	return w.pace.recent.median()
+}
+
+// untilTrial returns when to try the disk, or to ask again.
+func (w *watchdog) untilTrial() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	rest, isInDoubt := w.pace.rest()
+	if !isInDoubt || w.writing > 0 {
+		return w.limit
+	}
+	return min(rest-time.Since(w.since), w.limit)
 }
 
 // refused notes that the leader has refused a call through its own fault.
 func (w *watchdog) refused() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.refusals.add(time.Now(), refusalFactor*w.limit)
+	w.refusals.add(time.Now(), refusalFactor*w.limitLocked())
 }
 
 // succeeded notes that a call has succeeded.
@@ -63,11 +111,11 @@ func (w *watchdog) fault() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	now := time.Now()
+	now, limit := time.Now(), w.limitLocked()
 	switch {
-	case w.writing > 0 && now.Sub(w.since) >= w.limit:
+	case w.writing > 0 && now.Sub(w.since) >= limit:
 		return errStalled
-	case w.refusals.areLasting(now, refusalFactor*w.limit):
+	case w.refusals.areLasting(now, refusalFactor*limit):
 		return errRefusing
 	}
 	return nil
@@ -83,7 +131,7 @@ func (w *watchdog) remaining() time.Duration {
 	if w.writing == 0 {
 		return w.limit
 	}
-	return w.limit - time.Since(w.since)
+	return min(w.limitLocked()-time.Since(w.since), w.limit)
 }
 
 // watchedLog is the Raft log as Raft uses it. It must be used by Raft's goroutines only.

@@ -1,0 +1,196 @@
+package election
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// recentWrites is how many of the last writes show how fast a disk is.
+	recentWrites = 8
+	// A disk is slow once more than half of these have taken slowWrite or longer, for slowSpell. It is fast
+	// again when at most a quarter have. So neither a hiccup nor a disk near the limit changes much.
+	slowWrite = 100 * time.Millisecond
+	slowSpell = 3 * time.Second
+	// A follower is faster than its leader if its slowest recent write, with the way there and back, is
+	// fasterFactor times as fast as the leader's usual one.
+	fasterFactor = 3
+	// A follower whose disk holds entries up for busyWrite gets one message at a time.
+	busyWrite = 2 * slowWrite
+	// An idle disk that was slow is tried again after trialRest times its last write, and at least
+	// minTrialRest. So few writes have to wait for a trial.
+	trialRest    = 5
+	minTrialRest = 250 * time.Millisecond
+)
+
+// durations are those of the last writes, oldest first.
+type durations []time.Duration
+
+func (d *durations) add(took time.Duration) {
+	if len(*d) == recentWrites {
+		*d = slices.Delete(*d, 0, 1)
+	}
+	*d = append(*d, took)
+}
+
+func (d durations) slowest() time.Duration {
+	if len(d) == 0 {
+		return 0
+	}
+	return slices.Max(d)
+}
+
+func (d durations) last() time.Duration {
+	if len(d) == 0 {
+		return 0
+	}
+	return d[len(d)-1]
+}
+
+func (d durations) median() time.Duration { return slices.Sorted(slices.Values(d))[len(d)/2] }
+
+// slow returns how many of the writes were slow, and how long these took together.
+func (d durations) slow() (count int, sum time.Duration) {
+	for _, took := range d {
+		if took >= slowWrite {
+			count, sum = count+1, sum+took
+		}
+	}
+	return count, sum
+}
+
+// pace is how fast this node's disk writes. The zero value knows no write.
+type pace struct {
+	recent    durations
+	slowSince time.Time // zero unless most writes are slow
+	isSlow    bool
+}
+
+// add notes a write that has just ended.
+func (p *pace) add(now time.Time, took time.Duration) {
+	p.recent.add(took)
+
+	switch count, sum := p.recent.slow(); {
+	case count <= recentWrites/4:
+		p.slowSince, p.isSlow = time.Time{}, false
+	case count <= len(p.recent)/2:
+	case p.slowSince.IsZero():
+		p.slowSince = now.Add(-sum)
+		fallthrough
+	default:
+		p.isSlow = p.isSlow || now.Sub(p.slowSince) >= slowSpell
+	}
+}
+
+// rest returns how long the disk may be idle before it is tried. It reports false if the disk is known
+// to be fast.
+func (p *pace) rest() (rest time.Duration, isInDoubt bool) {
+	if p.recent.slowest() < slowWrite {
+		return 0, false
+	}
+	return max(trialRest*p.recent.last(), minTrialRest), true
+}
+
+// tryDisk writes to an idle disk that was slow, until the node is to stop. Otherwise an idle cluster
+// would never learn that the disk is fast again, and would keep its long timeouts.
+func (m *Member) tryDisk(log raft.LogStore) {
+	for wait.For(m.config.Work, m.watchdog.untilTrial()) {
+		if m.watchdog.untilTrial() <= 0 {
+			// No entry has index 0, but the store commits as for any write. It reports a failure itself.
+			_ = m.watchdog.write(func() error { return log.DeleteRange(0, 0) })
+		}
+	}
+}
+
+// followerPaces are the times that followers take to store this node's entries. A leader measures them
+// itself, so they are known of every version. It is safe for concurrent use.
+type followerPaces struct {
+	mu   sync.Mutex
+	term uint64
+	of   map[raft.ServerID]followerPace // in that term
+}
+
+type followerPace struct {
+	recent    durations     // with the way there and back
+	roundTrip time.Duration // of the last heartbeat, which waits for no disk
+}
+
+// note takes the answer to a request that was sent at some time.
+func (f *followerPaces) note(
+	id raft.ServerID, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse, sent time.Time,
+) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	if !response.Success || request.Term < f.term {
+		return
+	}
+	if request.Term > f.term || f.of == nil {
+		f.term, f.of = request.Term, make(map[raft.ServerID]followerPace)
+	}
+
+	follower := f.of[id]
+	switch {
+	case len(request.Entries) > 0:
+		follower.recent.add(time.Since(sent))
+	case request.PrevLogEntry == 0:
+		follower.roundTrip = time.Since(sent)
+	}
+	f.of[id] = follower
+}
+
+// isBusy reports whether a follower's last entries have waited long for its disk.
+func (f *followerPaces) isBusy(id raft.ServerID) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	follower := f.of[id]
+	return follower.recent.last()-follower.roundTrip >= busyWrite
+}
+
+// slowest returns how long a follower took for the slowest of its last entries.
+func (f *followerPaces) slowest(id raft.ServerID) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return min(f.of[id].recent.slowest(), longestWrite)
+}
+
+// within returns the followers that have stored their last entries of a term within a time each.
+func (f *followerPaces) within(term uint64, limit time.Duration) (nodes []cluster.NodeID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	for _, id := range slices.Sorted(maps.Keys(f.of)) {
+		recent := f.of[id].recent
+		if f.term == term && len(recent) >= recentWrites/2 && recent.slowest() <= limit {
+			node, _ := cluster.ParseIncarnation(string(id)) // ServerID wrote it
+			nodes = append(nodes, node.Node)
+		}
+	}
+	return nodes
+}
+
+// SlowDisk returns how long a write to the Raft log usually takes if this node's disk is slow, else 0.
+func (m *Member) SlowDisk() time.Duration {
+	if m == nil {
+		return 0
+	}
+	return m.watchdog.slowDisk()
+}
+
+// FasterFollowers returns the followers that write much faster than this node, if it leads and its disk
+// is slow.
+func (m *Member) FasterFollowers() []cluster.NodeID {
+	usual := m.SlowDisk()
+	if usual == 0 || !m.IsLeader() {
+		return nil
+	}
+	return m.transport.followers.within(m.Term(), usual/fasterFactor)
+}

@@ -1,0 +1,153 @@
+package election
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestSlowDisk(t *testing.T) {
+	// A dot is a fast write, s one of 130 ms, S one of 1 s. Below it is ! if the disk is slow afterwards.
+	took := map[rune]time.Duration{'.': time.Millisecond, 's': 130 * time.Millisecond, 'S': time.Second}
+	for name, c := range map[string]struct{ writes, want string }{
+		"hiccups":             {"........S...SS......S.S.S.S.", "                            "},
+		"a short spell":       {"........ssssssssssss........", "                            "},
+		"a long spell":        {"........ssssssssssssssssssssssssss", "                               !!!"},
+		"slow, then fast":     {"........SSSSSSSS........", "            !!!!!!!!!   "},
+		"slow from the start": {"SSSS", "  !!"},
+		"mostly slow":         {"........SS.SS.SS.SS.", "              !!!!!!"},
+	} {
+		var p pace
+		now, got := time.Now(), ""
+		for _, write := range c.writes {
+			now = now.Add(took[write])
+			p.add(now, took[write])
+			got += map[bool]string{false: " ", true: "!"}[p.isSlow]
+		}
+		if got != c.want {
+			t.Errorf("%s:\n%q\n%q, want\n%q", name, c.writes, got, c.want)
+		}
+	}
+}
+
+// TestStallLimitFollowsDisk has a disk that is slow but works, and one that has hung for long.
+func TestStallLimitFollowsDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &watchdog{limit: time.Second}
+		write := func(takes time.Duration, wantStalled bool) {
+			t.Helper()
+			_ = w.write(func() error {
+				time.Sleep(takes)
+				if w.stalled() != wantStalled {
+					t.Errorf("a write of %v after %v: stalled is %t", takes, w.pace.recent, !wantStalled)
+				}
+				return nil
+			})
+		}
+
+		write(1200*time.Millisecond, true)
+		write(1500*time.Millisecond, false)
+		write(time.Hour, true)
+		write(stallFactor*longestWrite, true)
+		for range recentWrites {
+			write(time.Millisecond, false)
+		}
+		write(time.Second, true)
+	})
+}
+
+func TestFollowerPaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var paces followerPaces
+		answer := func(id raft.ServerID, term uint64, entries, times int, took time.Duration) {
+			request := &raft.AppendEntriesRequest{Term: term, Entries: make([]*raft.Log, entries)}
+			for range times {
+				paces.note(id, request, &raft.AppendEntriesResponse{Success: true}, time.Now().Add(-took))
+			}
+		}
+
+		answer("fast.1", 2, 1, recentWrites, time.Millisecond)
+		answer("uneven.1", 2, 1, 1, time.Second)
+		answer("uneven.1", 2, 1, recentWrites-1, time.Millisecond)
+		answer("unknown.1", 2, 1, 1, time.Millisecond)
+		answer("unknown.1", 2, 0, recentWrites, time.Millisecond)
+		answer("slow.1", 2, 1, recentWrites, time.Second)
+		answer("slow.1", 1, 1, recentWrites, time.Millisecond) // late answers of an earlier term
+		answer("far.1", 2, 0, 1, time.Second)
+		answer("far.1", 2, 1, recentWrites, time.Second)
+
+		if got := paces.within(2, slowWrite); !slices.Equal(got, []cluster.NodeID{"fast"}) {
+			t.Errorf("fast are %v", got)
+		}
+		if got := paces.within(3, slowWrite); got != nil {
+			t.Errorf("in the next term, fast are %v", got)
+		}
+		if !paces.isBusy("slow.1") || paces.isBusy("far.1") || paces.isBusy("uneven.1") {
+			t.Errorf("only the slow follower is busy, of %v", paces.of)
+		}
+	})
+}
+
+// TestSlowFollowerGetsEntriesTogether has a fast leader append entries one by one. Its followers must not
+// need a write for each.
+func TestSlowFollowerGetsEntriesTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const write = 500 * time.Millisecond
+		s := newStage(t, 3)
+		s.actor("n2.1").log.takes.Store(int64(write))
+		s.actor("n3.1").log.takes.Store(int64(write))
+		s.book()
+
+		var committing sync.WaitGroup
+		defer committing.Wait()
+		for range 2 * messagesInFlight {
+			time.Sleep(time.Millisecond)
+			committing.Go(func() {
+				began := time.Now()
+				err := s.leader.raft.Barrier(0).Error()
+				if took := time.Since(began); err != nil || took > 2*write {
+					t.Errorf("a commit takes %v: %v", took, err)
+				}
+			})
+		}
+	})
+}
+
+// TestVoterAwaitsItsCandidate asks a member with a slow disk for its support while the candidate for which
+// it has voted may still win, and later.
+func TestVoterAwaitsItsCandidate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const write = time.Second
+		log := &disk{InmemStore: foundedLog(t)}
+		log.takes.Store(int64(write))
+		f := startFollower(t, log)
+		header := func(node cluster.NodeID) raft.RPCHeader {
+			return (&Config{Node: cluster.Incarnation{Node: node, Number: 1}}).header()
+		}
+		supports := func(node cluster.NodeID) bool {
+			var response raft.RequestPreVoteResponse
+			request := raft.RequestPreVoteRequest{RPCHeader: header(node), Term: 3, LastLogIndex: 1, LastLogTerm: 1}
+			return f.peer.RequestPreVote("n1.1", "n1", &request, &response) == nil && response.Granted
+		}
+
+		var vote raft.RequestVoteResponse
+		request := raft.RequestVoteRequest{RPCHeader: header("n2"), Term: 2, LastLogIndex: 1, LastLogTerm: 1}
+		if err := f.peer.RequestVote("n1.1", "n1", &request, &vote); err != nil || !vote.Granted {
+			t.Fatalf("%+v, %v", vote, err)
+		}
+		if supports("n3") || !supports("n2") {
+			t.Error("right after its vote, it has to support only the same candidate")
+		}
+
+		time.Sleep(loyaltyFactor * 2 * write)
+		if !supports("n3") {
+			t.Error("it waits for its candidate for ever")
+		}
+	})
+}
