@@ -34,13 +34,14 @@ const (
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
+	SlowDisk         ProblemCode = "slow_disk" // most of its writes to the Raft log take long
 )
 
 // ProblemCodes returns the codes that this version knows.
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
-		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack,
+		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk,
 	}
 }
 

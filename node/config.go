@@ -77,6 +77,8 @@ type Hooks struct {
 	// Applied is called with every entry that the node applies, before anybody can learn of it. The
 	// node applies nothing else until Applied returns. Nil: nothing.
 	Applied func(AppliedEntry)
+	// Writing is called before each write to the Raft log. It may block, as a slow disk does. Nil: nothing.
+	Writing func()
 }
 
 // AppliedEntry is an entry of the log as one node has applied it.

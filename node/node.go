@@ -104,7 +104,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	phase, measured := lifecycle.NewPhase(), newMetrics()
 	n := &Node{config: &config, metrics: measured, phase: phase, raft: lifecycle.NewRaft(phase)}
 	settings := config.storageConfig()
-	settings.Fail = phase.Fail
+	settings.Fail, settings.Writing = phase.Fail, config.Writing
 	settings.Observe = func(took time.Duration) { measured.store.Observe(took.Seconds()) }
 
 	var err error

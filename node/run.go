@@ -117,6 +117,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.contact.Keep(n.phase.Work) })
 	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
+	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
 	background.Go(func() { n.timekeeper.Run(n.phase.Work) })
 	background.Go(func() { n.joiner.CatchUp(n.phase.Work, goal) })
 	background.Go(func() {
@@ -154,7 +155,7 @@ func (n *Node) handOver(member *election.Member) {
 		return
 	}
 
-	looking, cancel := context.WithTimeout(context.Background(), n.config.HeartbeatTimeout)
+	looking, cancel := context.WithTimeout(context.Background(), member.Patience(n.config.HeartbeatTimeout))
 	defer cancel()
 
 	successor, err := n.followers.FindSuccessor(looking, "")

@@ -39,6 +39,8 @@ type Config struct {
 	Fail func(error)
 	// Observe is called with the duration of each write of log entries. Nil: nothing.
 	Observe func(time.Duration)
+	// Writing is called before each write to the Raft log. Tests block in it, as a slow disk does. Nil: nothing.
+	Writing func()
 }
 
 // Folder is an open data folder. No other process has it open.
@@ -62,6 +64,9 @@ func (f *Folder) Fresh() bool { return f.Extent.Last == 0 && f.Newest == nil || 
 func Open(ctx context.Context, config Config) (*Folder, error) {
 	if config.Observe == nil {
 		config.Observe = func(time.Duration) {}
+	}
+	if config.Writing == nil {
+		config.Writing = func() {}
 	}
 	if err := RefuseLegacy(config.Dir); err != nil {
 		return nil, err
@@ -120,7 +125,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	folder.Log = &Log{bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe}
+	folder.Log = &Log{
+		bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe, writing: config.Writing,
+	}
 	folder.Log.noteRaise(folder.Extent.raise)
 	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
 	if err = folder.begin(&config, marked, restored); err != nil {

@@ -26,6 +26,7 @@ type Log struct {
 	dir     string
 	fail    func(error)
 	observe func(time.Duration)
+	writing func()
 	marking *marking
 	raise   atomic.Pointer[loggedRaise]
 }
@@ -110,6 +111,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 		copies[i].Extensions = checksum(entry)
 		sealed[i] = &copies[i]
 	}
+	l.writing()
 	err := l.bolt.StoreLogs(sealed)
 	l.observe(time.Since(start))
 	return l.written("raft log", err)
@@ -117,10 +119,12 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 
 func (l *Log) DeleteRange(first, last uint64) error {
 	l.forgetRaise(first, last)
+	l.writing()
 	return l.written("raft log", l.bolt.DeleteRange(first, last))
 }
 
 func (l *Log) Set(key, value []byte) error {
+	l.writing()
 	return l.written("raft term and vote", l.bolt.Set(key, sealValue(key, value)))
 }
 

@@ -21,6 +21,8 @@ const (
 	// the answer, before the batch is proposed again. It is also how long a split vote waits for
 	// results.
 	LeaderTimeout = time.Second
+	// longestTimeouts times LeaderTimeout or SessionTimeout is the most that slow nodes get instead.
+	longestTimeouts = 4
 	// askPause is the least time between two questions to a node for its results of one batch.
 	askPause = 20 * time.Millisecond
 	// askTimeout bounds one such question.
@@ -103,7 +105,7 @@ func newBatchRun(ctx context.Context, s *session, b *Batch, earlier flight, d di
 	ctx, cancel := context.WithCancel(ctx)
 	return &batchRun{
 		session: s, proposer: s.proposer, batch: b, earlier: earlier, distance: d, ctx: ctx, cancel: cancel,
-		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: LeaderTimeout,
+		ended: make(chan *attempt), timer: time.NewTimer(time.Hour), timeout: firstTimeout(s.window.lastTook()),
 	}
 }
 
@@ -116,6 +118,12 @@ func (r *batchRun) close() {
 
 // run proposes the batch until it is decided, and answers its requests. It ends the vote only after the
 // earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
+// firstTimeout returns how long the first attempt may take, given the time of the last batch. On slow disks
+// every batch would otherwise be proposed twice, and the copy would hold up the next one.
+func firstTimeout(last time.Duration) time.Duration {
+	return min(max(LeaderTimeout, 2*last), longestTimeouts*LeaderTimeout)
+}
+
 func (r *batchRun) run() {
 	p, started := r.proposer, time.Now()
 	ticker := time.NewTicker(VoteTimeout)

@@ -155,18 +155,23 @@ func (p *Proposer) openSession(ctx context.Context) *session {
 	registration := p.self
 	registration.Session, registration.Time = rand.Uint64()|1, time.Now() // 0 is no session
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
+	timeout := SessionTimeout
 	for {
 		view, ok := p.members.Await(ctx, func(v *members.View) bool { return v.HasLeader() && v.HasVoters() })
 		if !ok {
 			return nil
 		}
 		to := p.targets.Choose(view)
-		err := p.register(ctx, to, entry)
+		began := time.Now()
+		err := p.register(ctx, to, entry, timeout)
 		if err == nil {
 			p.logger.Info("session open", "session", registration.Session)
 			return newSession(p, registration.Session, to)
 		}
 		p.logger.Debug("open session", "node", to.Node.Address, "error", err)
+		if time.Since(began) >= timeout { // the disks may be slow
+			timeout = min(2*timeout, longestTimeouts*SessionTimeout)
+		}
 		p.targets.refused(to)
 		view.AwaitChange(ctx)
 	}
@@ -174,8 +179,8 @@ func (p *Proposer) openSession(ctx context.Context) *session {
 
 // register submits a registration. It gives up when another node leads, or when the leader turns
 // out to be reachable only through a relay.
-func (p *Proposer) register(ctx context.Context, to Target, entry []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, SessionTimeout)
+func (p *Proposer) register(ctx context.Context, to Target, entry []byte, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() {

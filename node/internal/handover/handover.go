@@ -1,14 +1,15 @@
 // Package handover lets a leader look at its followers before it relies on them: before it hands over to one, and
 // before the cluster loses a voter. Writes go on meanwhile.
 //
-// It owns the choice of a successor that is fit to lead. It never changes the members and proposes nothing. Its
-// goroutines have ended when a call returns.
+// It owns the choice of a successor that is fit to lead, and hands over when the leader's disk is slow. It never
+// changes the members and proposes nothing. Its goroutines have ended when a call returns. The caller runs Relieve.
 package handover
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -24,10 +25,14 @@ import (
 )
 
 const (
-	// followTimeout is how long a follower has to apply what its leader had applied.
+	// followTimeout is how long a follower has to apply what its leader had applied, on fast disks.
 	followTimeout = time.Second
 	// followInterval is how often the follower is asked meanwhile.
 	followInterval = 5 * time.Millisecond
+	// reliefInterval is how often a leader checks whether its disk holds the cluster up.
+	reliefInterval = time.Second
+	// reliefPause is the pause after it has tried to hand over for that reason.
+	reliefPause = 10 * time.Second
 )
 
 var errSilent = errors.New("it does not answer the leader")
@@ -55,7 +60,7 @@ func (f *Followers) awaitFollowing(ctx context.Context, voter cluster.Incarnatio
 		return errSilent
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, followTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(followTimeout))
 	defer cancel()
 
 	goal, reason := f.State.Applied(), errSilent
@@ -192,7 +197,27 @@ func (f *Followers) Transfer(ctx context.Context, to cluster.NodeID) error {
 
 // HandOver is Transfer for the node's own reasons, which may not take long.
 func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
 	return f.transfer(ctx, f.Raft.Member(), to)
+}
+
+// Relieve hands over whenever this node leads with a slow disk and a voter is much faster, until ctx ends. Every
+// write waits for the leader's disk, but only for the faster followers. If all are slow, the leader stays.
+func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
+	for wait.For(ctx, reliefInterval) {
+		member := f.Raft.Member()
+		for _, faster := range member.FasterFollowers() {
+			if _, err := f.FindSuccessor(ctx, faster); err != nil {
+				continue
+			}
+
+			logger.Warn("this node's disk is slow; handing leadership over", "to", faster, "write", member.SlowDisk())
+			if err := member.Transfer(ctx, faster); err != nil {
+				logger.Info("leadership could not be handed over", "error", err)
+			}
+			wait.For(ctx, reliefPause)
+			break
+		}
+	}
 }

@@ -79,6 +79,11 @@ func (w *Watch) localProblems() []cluster.Problem {
 			"run demsd pki renew.", expiry.UTC().Format(time.RFC3339))
 	}
 
+	if write := w.Raft.Member().SlowDisk(); write > 0 {
+		add(cluster.SlowDisk, "Its disk is slow: a write to the Raft log takes %v. That delays every booking and "+
+			"election that needs this node; check the disk of its data folder.", write.Round(time.Millisecond))
+	}
+
 	problems = append(problems, w.rollbackProblems()...)
 	problems = append(problems, w.Archive.Problems()...)
 

@@ -84,7 +84,7 @@ func (f *Founders) Finish(ctx context.Context, order func(context.Context, clust
 			return
 		}
 
-		attempt, cancel := context.WithTimeout(ctx, contactInterval)
+		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(contactInterval))
 		if len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load() {
 			if err := order(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
 				f.Logger.Info("the cluster's level is not ordered yet", "error", err)

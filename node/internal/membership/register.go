@@ -53,7 +53,7 @@ func (j *Joiner) proposeRegistration(ctx context.Context, registration cluster.R
 	if leader == nil {
 		return cluster.ErrNoLeader
 	}
-	asking, cancel := context.WithTimeout(ctx, directory.AskTimeout)
+	asking, cancel := context.WithTimeout(ctx, j.Raft.Member().Patience(directory.AskTimeout))
 	defer cancel()
 	reply, err := leader.Propose(asking, cluster.AppendEntry(nil, &cluster.Entry{
 		Kind: cluster.RegisterNodeEntry, Registration: registration,

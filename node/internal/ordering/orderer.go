@@ -98,9 +98,9 @@ func (o *Orderer) ReadIndex(ctx context.Context) (uint64, error) {
 
 // LeaderIndex asks the leader for an index that covers everything acknowledged.
 func (o *Orderer) LeaderIndex(ctx context.Context) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout)
-	defer cancel()
 	member := o.Raft.Member()
+	ctx, cancel := context.WithTimeout(ctx, member.Patience(directory.AskTimeout))
+	defer cancel()
 	if leader := o.Peers.Peer(member.Leader()); !member.IsLeader() && leader != nil {
 		return leader.ReadIndex(ctx)
 	}
