@@ -35,6 +35,7 @@ func (s *simulation) injectFaults(ctx context.Context, o *office) {
 	} else if s.rebuild(ctx) {
 		steps /= 3
 	}
+	s.burdenDisks()
 	for step := range steps {
 		random := rand.New(rand.NewPCG(s.options.Seed, uint64(1000+step)))
 		time.Sleep(time.Duration(random.Int64N(int64(2 * faultInterval))))
@@ -264,10 +265,11 @@ func (s *simulation) heal() {
 	s.Network.SetAll(s.distance)
 }
 
-// endFaults ends every fault: the network is perfect, and every node runs. Altered states stay
+// endFaults ends every fault: network and disks are perfect, and every node runs. Altered states stay
 // altered.
 func (s *simulation) endFaults(ctx context.Context) {
 	s.distance = faultnet.Link{}
+	s.disks.set(0)
 	s.heal()
 	for id := range s.lying {
 		s.stop(id, false)

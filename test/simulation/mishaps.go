@@ -44,6 +44,8 @@ const (
 	stopStream
 	programmeStream
 	shopStream
+	burdenStream
+	slowDiskStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

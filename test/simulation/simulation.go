@@ -3,7 +3,8 @@
 // bubble. During a run nodes crash, are cut off and become wrong, and leaders change. Meanwhile an
 // operator raises the level, adds, moves and removes nodes, and adds and renames cities. After the
 // last fault the cluster has RecoveryTime to become healthy again. Then an operator may aim commands
-// at the wrong nodes, and the cluster may have one of the mishaps in mishaps.go. Last, a node is killed while all are called healthy.
+// at the wrong nodes, disks may turn slow, and the cluster may have one of the mishaps in mishaps.go. Last, a
+// node is killed while all are called healthy.
 //
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
@@ -97,6 +98,7 @@ type simulation struct {
 	clients   int                     // started so far
 	probes    int                     // sent so far
 
+	disks      disks
 	wrongClock atomic.Pointer[wrongClock] // nil: all nodes' clocks are right
 }
 
@@ -157,6 +159,7 @@ func (s *simulation) configure(config *node.Config) {
 	config.EnableFaults, config.Verifier = true, s.verifier
 	id := config.ID
 	config.Now = func() time.Time { return s.now(id) }
+	config.Writing = s.disks.writer(id)
 	config.Applied = func(entry node.AppliedEntry) { s.history.applied(id, entry) }
 }
 
@@ -212,6 +215,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	if err := s.playMistakes(ctx); err != nil {
+		return 0, err
+	}
+	if err := s.playSlowDisks(ctx); err != nil {
 		return 0, err
 	}
 	return recovery, s.playMishap(ctx)

@@ -62,6 +62,7 @@ var events = []string{
 	"copies of the folders are started", "an address changes hands",
 	"most folders return", "some folders return", "acknowledged entries are lost",
 	"the servers are far apart", `"batches in flight" on=fe1 depth=4`,
+	"a disk is slow among", "all disks are slow among", "the leader's disk turns slow", "all disks turn slow",
 	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",

@@ -1,0 +1,202 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/access"
+	"dems/cluster"
+	"dems/test/faultnet"
+)
+
+// playStory plays a fixed story on nodes that are not started yet, with the checks of a run.
+func playStory(t *testing.T, nodes int, story func(context.Context, *simulation) error) (trace string) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		lines, handler := newTrace(level)
+		s := newSimulation(t, Options{Seed: plainSeed, Nodes: nodes}, handler)
+		err := story(t.Context(), s)
+		trace = lines.String()
+		if err = errors.Join(s.history.check(), err); err != nil {
+			t.Errorf("%s\n%v", trace, err)
+		}
+		for _, id := range s.running() {
+			s.stop(id, true)
+		}
+	})
+	return trace
+}
+
+// plainSeed has one front end, and founds its cluster at level 3 without an interruption.
+const plainSeed = 0
+
+// playOnHealthy plays a story on a cluster that was founded on fast disks.
+func playOnHealthy(t *testing.T, nodes int, story func(context.Context, *simulation) error) (trace string) {
+	return playStory(t, nodes, func(ctx context.Context, s *simulation) error {
+		s.found()
+		if err := errors.Join(s.awaitHealth(ctx, startTimeout), s.probe(ctx)); err != nil {
+			return err
+		}
+		return story(ctx, s)
+	})
+}
+
+func TestElectionOnSlowDisks(t *testing.T) {
+	least, most := slices.Min(slowSyncs), slices.Max(slowSyncs)
+	for _, c := range []struct {
+		nodes    int
+		sync     time.Duration
+		why      upheaval
+		isSudden bool
+	}{
+		{3, least, leaderRestarts, false},
+		{3, most, leaderKilled, false},
+		{3, most, leaderKilled, true},
+		{3, most, allRestart, true},
+		{3, most, handedOver, false},
+		{3, most, handedOver, true},
+		{5, most, leaderRestarts, true},
+	} {
+		t.Run(fmt.Sprintf("%d nodes, %v, %s, sudden %t", c.nodes, c.sync, c.why, c.isSudden), func(t *testing.T) {
+			playOnHealthy(t, c.nodes, func(ctx context.Context, s *simulation) error {
+				return s.electOnSlowDisks(ctx, c.sync, c.why, c.isSudden)
+			})
+		})
+	}
+}
+
+// TestFoundingOnSlowDisks founds a cluster and replaces a node. Both need entries that are committed in time.
+func TestFoundingOnSlowDisks(t *testing.T) {
+	playStory(t, 3, func(ctx context.Context, s *simulation) error {
+		s.disks.set(slices.Max(slowSyncs))
+		s.found()
+		if err := errors.Join(s.awaitSteady(ctx), s.awaitHealth(ctx, startTimeout)); err != nil {
+			return err
+		}
+
+		id := s.IDs()[(slices.Index(s.IDs(), s.WaitLeader())+1)%3]
+		s.replace(ctx, id)
+		if !s.await(RecoveryTime, pollInterval, func() bool { return s.statusOf(ctx, id).Incarnation == 2 }) {
+			return fmt.Errorf("%s is not replaced", id)
+		}
+		return errors.Join(s.awaitHealth(ctx, RecoveryTime), s.awaitSteady(ctx))
+	})
+}
+
+// TestElectionWithFastMinority has candidates whose own disks do not tell them that a majority is slow.
+func TestElectionWithFastMinority(t *testing.T) {
+	for _, nodes := range []int{3, 5} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			playOnHealthy(t, nodes, func(ctx context.Context, s *simulation) error {
+				for _, id := range s.IDs() {
+					s.stop(id, true)
+				}
+				s.disks.set(slices.Max(slowSyncs), s.IDs()[nodes/2:]...)
+				s.startAll()
+
+				// A leader with a slow disk hands over to one of the fast nodes.
+				isLedFast := s.await(slowElectionTime, writeInterval, func() bool {
+					return s.write(ctx) == nil && s.disks.syncOf(s.WaitLeader()) == 0
+				})
+				if !isLedFast {
+					return errors.New("no node with a fast disk leads")
+				}
+				return s.awaitSteady(ctx)
+			})
+		})
+	}
+}
+
+func TestSlowLeaderHandsOver(t *testing.T) {
+	for _, sync := range slowSyncs {
+		t.Run(sync.String(), func(t *testing.T) {
+			trace := playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error { return s.slowLeader(ctx, sync) })
+			if !strings.Contains(trace, "code=slow_disk") {
+				t.Errorf("no node logs that its disk is slow:\n%s", trace)
+			}
+		})
+	}
+}
+
+// TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk.
+func TestLeadershipComesBack(t *testing.T) {
+	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+		const sync = 300 * time.Millisecond
+		slow := s.besides([]cluster.NodeID{s.WaitLeader()})[0]
+		s.disks.set(sync, slow)
+		if err := s.checkSteady(ctx); err != nil {
+			return err
+		}
+
+		time.Sleep(steadyWrites * syncsPerWrite * sync) // it catches up
+		if err := s.frontEnds[0].Transfer(access.WithBearer(ctx, s.token), slow); err != nil {
+			return err
+		}
+		return s.slowLeader(ctx, sync)
+	})
+}
+
+// TestLeaderStays has disks on which a handover would gain nothing.
+func TestLeaderStays(t *testing.T) {
+	const slow = 300 * time.Millisecond
+	for name, c := range map[string]struct {
+		syncOf    func(write int) time.Duration
+		areAll    bool // else only the leader's disk is slow
+		wantNamed int
+	}{
+		"all are slow":      {func(int) time.Duration { return slow }, true, 3},
+		"it is a bit slow":  {func(int) time.Duration { return slow / 10 }, false, 0},
+		"it has hiccups":    {func(write int) time.Duration { return slow * time.Duration(write%4/3) }, false, 0},
+		"it is slow, twice": {func(write int) time.Duration { return slow * time.Duration(write%8/6) }, false, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+				leader := s.WaitLeader()
+				term, victims := s.statusOf(ctx, leader).Term, s.IDs()
+				if !c.areAll {
+					victims = []cluster.NodeID{leader}
+				}
+
+				for write := range 16 {
+					s.disks.set(c.syncOf(write), victims...)
+					if err := s.write(ctx); err != nil {
+						return err
+					}
+				}
+
+				if now, named := s.statusOf(ctx, leader), s.namedSlow(ctx); now.Term != term || len(named) != c.wantNamed {
+					return fmt.Errorf("term %d after %d, and the status names the disks of %v", now.Term, term, named)
+				}
+				return nil
+			})
+		})
+	}
+}
+
+// TestPauseAfterSlowDisks kills the leader of a cluster whose disks were slow. The limit is that of
+// TestPauseOfKilledLeader.
+func TestPauseAfterSlowDisks(t *testing.T) {
+	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+		s.Network.SetAll(faultnet.Link{Delay: 500 * time.Microsecond}) // answers that take no time teach nothing
+		s.disks.set(slices.Max(slowSyncs))
+		if err := s.awaitSteady(ctx); err != nil {
+			return err
+		}
+
+		if err := s.speedUpDisks(ctx); err != nil {
+			return err
+		}
+		if err := s.awaitSteady(ctx); err != nil {
+			return err
+		}
+		pause := s.measurePause(ctx, func() { s.stop(s.WaitLeader(), true) })
+		expectWithin(t, "slowest write", pause, 150*time.Millisecond)
+		return nil
+	})
+}
