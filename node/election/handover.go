@@ -209,7 +209,7 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 	})
 
 	// The successor writes its term, and perhaps its vote, before it asks. Its disk may be the slower one.
-	writing := commitWrites * max(m.watchdog.slowest(), m.transport.followers.slowest(ServerID(successor)))
+	writing := commitWrites * max(m.watchdog.slowest(), m.transport.followers.least(ServerID(successor)))
 	if !awaitCondition(m.config.HeartbeatTimeout+writing, isDeposed) {
 		return errNotElected
 	}

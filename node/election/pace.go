@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// recentWrites is how many of the last writes show how fast a disk is.
+	// recentWrites is how many of the last writes show how fast a disk is. Less than fewWrites say nothing
+	// about a follower.
 	recentWrites = 8
+	fewWrites    = 4
 	// A disk is slow once more than half of these have taken slowWrite or longer, for slowSpell. It is fast
 	// again when at most a quarter have. So neither a hiccup nor a disk near the limit changes much.
 	slowWrite = 100 * time.Millisecond
@@ -155,11 +157,17 @@ func (f *followerPaces) isBusy(id raft.ServerID) bool {
 	return follower.recent.last()-follower.roundTrip >= busyWrite
 }
 
-// slowest returns how long a follower took for the slowest of its last entries.
-func (f *followerPaces) slowest(id raft.ServerID) time.Duration {
+// least returns the least time that a follower took for its last few entries, 0 if it has stored fewer.
+// Single slow answers say nothing about its disk: the network may have been cut.
+func (f *followerPaces) least(id raft.ServerID) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return min(f.of[id].recent.slowest(), longestWrite)
+
+	recent := f.of[id].recent
+	if len(recent) < fewWrites {
+		return 0
+	}
+	return min(slices.Min(recent[len(recent)-fewWrites:]), longestWrite)
 }
 
 // within returns the followers that have stored their last entries of a term within a time each.
@@ -169,7 +177,7 @@ func (f *followerPaces) within(term uint64, limit time.Duration) (nodes []cluste
 
 	for _, id := range slices.Sorted(maps.Keys(f.of)) {
 		recent := f.of[id].recent
-		if f.term == term && len(recent) >= recentWrites/2 && recent.slowest() <= limit {
+		if f.term == term && len(recent) >= fewWrites && recent.slowest() <= limit {
 			node, _ := cluster.ParseIncarnation(string(id)) // ServerID wrote it
 			nodes = append(nodes, node.Node)
 		}

@@ -88,6 +88,9 @@ func TestFollowerPaces(t *testing.T) {
 		if got := paces.within(3, slowWrite); got != nil {
 			t.Errorf("in the next term, fast are %v", got)
 		}
+		if paces.least("slow.1") != time.Second || paces.least("uneven.1") != time.Millisecond || paces.least("unknown.1") != 0 {
+			t.Errorf("the least times are wrong, of %v", paces.of)
+		}
 		if !paces.isBusy("slow.1") || paces.isBusy("far.1") || paces.isBusy("uneven.1") {
 			t.Errorf("only the slow follower is busy, of %v", paces.of)
 		}

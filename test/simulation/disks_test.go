@@ -124,18 +124,21 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 	}
 }
 
-// TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk.
+// TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk. That is n1,
+// which writes its own vote before it asks for others. The fast nodes would not wait for a later one's.
 func TestLeadershipComesBack(t *testing.T) {
 	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
-		const sync = 300 * time.Millisecond
-		slow := s.besides([]cluster.NodeID{s.WaitLeader()})[0]
+		const slow, sync = "n1", 300 * time.Millisecond
+		s.transfer(ctx, "n2")
 		s.disks.set(sync, slow)
 		if err := s.checkSteady(ctx); err != nil {
 			return err
 		}
 
 		time.Sleep(steadyWrites * syncsPerWrite * sync) // it catches up
-		if err := s.frontEnds[0].Transfer(access.WithBearer(ctx, s.token), slow); err != nil {
+		asking, cancel := context.WithTimeout(access.WithBearer(ctx, s.token), commandTimeout)
+		defer cancel()
+		if err := s.frontEnds[0].Transfer(asking, slow); err != nil {
 			return err
 		}
 		return s.slowLeader(ctx, sync)
