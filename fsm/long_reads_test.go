@@ -134,7 +134,7 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 	expect(0)
 
 	for i := range 1100 {
-		s.want(dems.OK, s.event(fmt.Sprint("e", i), 1, dems.Details{}))
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 1, dems.Details{Date: dems.Date{Year: 31, Month: uint8(1 + i%12), Day: 1}}))
 	}
 	for i := range 300 {
 		s.want(dems.OK, s.seats(dems.BookEvent, "ann", fmt.Sprint("e", i)))
@@ -144,6 +144,13 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 		s.want(dems.OK, s.seats(dems.JoinWaitlist, fmt.Sprint("late", i), "hall"))
 	}
 	expect(cluster.DeclinedLong)
+
+	for limit, want := range map[int]cluster.Decline{dems.DefaultPage: 0, dems.MaxPage: cluster.DeclinedLong} {
+		page := cluster.Query{Kind: cluster.OperationQuery, Command: reads[0], Browse: dems.Browse{Limit: limit}, Brief: true}
+		if got := s.machine.Query(&page).Declined; got != want {
+			t.Errorf("%d events of a long schedule are declined with %d, want %d", limit, got, want)
+		}
+	}
 
 	usual := dems.Browse{Limit: dems.DefaultPage}
 	if answer := s.machine.Picture().BrowseBriefly(&usual); !reflect.DeepEqual(answer, s.machine.Picture().Browse(&usual)) {

@@ -74,7 +74,7 @@ func firstKeyFrom[V any](list *packed.Map[V], from uint64) uint64 {
 // scheduleBetween returns the events that a customer has booked, holds or waits for under a range of seat keys, in
 // their order and each once.
 func (s *state) scheduleBetween(c *customer, from, until uint64) []*event {
-	events := make([]*event, 0, c.bookings.Rank(until)-c.bookings.Rank(from))
+	events := make([]*event, 0, countBetween(&c.bookings, from, until))
 	events = appendEvents(events, s, &c.bookings, from, until)
 	events = appendEvents(events, s, c.holds(), from, until)
 	events = appendEvents(events, s, c.waits(), from, until)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 )
 
 // The cost of an answer is counted in steps. A step is one element of the answer, and takes about a microsecond.
@@ -13,7 +14,7 @@ const (
 	skippedPerStep = 4
 )
 
-// Steps returns about how many microseconds Query takes. It visits no element itself.
+// Steps returns about how many microseconds Query takes. It is brief itself.
 func (m *Machine) Steps(q *cluster.Query) int {
 	if m.declines(q) {
 		return 1
@@ -29,12 +30,13 @@ func (m *Machine) stepsOfAnswer(q *cluster.Query) int {
 	case cluster.RevocationsQuery:
 		return 1 + m.revocations.held.Len()
 	case cluster.OperationQuery, cluster.ListQuery:
-		return 1 + m.stepsOfRead(&q.Command)
+		return 1 + m.stepsOfRead(q)
 	}
 	return 1
 }
 
-func (m *Machine) stepsOfRead(command *dems.Command) int {
+func (m *Machine) stepsOfRead(q *cluster.Query) int {
+	command := &q.Command
 	switch command.Op {
 	case dems.GetBookingSchedule, dems.ListEventAvailability, dems.ListBookings, dems.ListWaitlist, dems.PreviewRemoval:
 	default:
@@ -44,10 +46,12 @@ func (m *Machine) stepsOfRead(command *dems.Command) int {
 		return 0
 	}
 
-	switch command.Op {
-	case dems.GetBookingSchedule:
+	switch {
+	case q.IsSchedulePage():
+		return m.customer(command.Customer).entriesOfPage(&q.Browse)
+	case command.Op == dems.GetBookingSchedule:
 		return m.customer(command.Customer).entries()
-	case dems.ListEventAvailability:
+	case command.Op == dems.ListEventAvailability:
 		return m.countOf(typeOf(command.Event))
 	}
 
@@ -69,4 +73,34 @@ func (c *customer) entries() int {
 		return 0
 	}
 	return c.bookings.Len() + c.holds().Len() + c.waits().Len()
+}
+
+// entriesOfPage returns how many entries the months have from which readSchedulePage cuts a page, or more. It visits no
+// more than briefSteps. The receiver may be nil.
+func (c *customer) entriesOfPage(page *dems.Browse) (entries int) {
+	if c == nil {
+		return 0
+	}
+
+	first, later := placeOf(page.After.Place()).month(), 0 // booked events that are certain to follow the cursor
+	month, found := c.firstMonthFrom(first)
+	for ; found && later <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
+		from, until := uint64(month)<<monthShift, uint64(month+1)<<monthShift
+		entries += countBetween(&c.bookings, from, until) + countBetween(c.holds(), from, until) +
+			countBetween(c.waits(), from, until)
+		if entries > briefSteps {
+			return c.entries()
+		}
+
+		if month > first {
+			for range eventKeys(&c.bookings, from, until) {
+				later++
+			}
+		}
+	}
+	return entries
+}
+
+func countBetween[V any](list *packed.Map[V], from, until uint64) int {
+	return list.Rank(until) - list.Rank(from)
 }
