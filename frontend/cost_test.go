@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,29 @@ func TestLongReadDelaysNoOther(t *testing.T) {
 
 		equal(t, manyBookings, len(h.await(long, 2*reads.ReadTimeout).Result.Bookings))
 		equal(t, length, h.w.length())
+	})
+}
+
+func TestCallersWhoGiveUpDoNotPileLongReadsUp(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		h.bookMany()
+		var working atomic.Int32
+		h.allLie(lies{answer: func(q *cluster.Query, _ *cluster.Answer) {
+			if !q.Brief {
+				if at := working.Add(1); at > 3 {
+					h.t.Errorf("three nodes work on %d long answers for one caller", at)
+				}
+				time.Sleep(100 * time.Millisecond)
+				working.Add(-1)
+			}
+		}})
+
+		for range 10 {
+			ctx, cancel := context.WithTimeout(h.t.Context(), 10*time.Millisecond)
+			_, _ = h.core.Read(ctx, schedule(1)) // it may succeed all the same
+			cancel()
+			synctest.Wait()
+		}
 	})
 }
 

@@ -69,5 +69,16 @@ func (r *Reader) readInTurn(ctx context.Context, query cluster.Query) ([]byte, m
 	case <-ctx.Done():
 		return nil, members.Reply{}, r.members.Unavailable()
 	}
-	return r.read(ctx, query)
+	if query.Brief {
+		return r.read(ctx, query)
+	}
+
+	// A node cannot stop halfway. So a caller that gives up still waits for the work, and pays for it.
+	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		wait.For(lasting, members.NodeTimeout)
+		cancel()
+	})()
+	return r.read(lasting, query)
 }

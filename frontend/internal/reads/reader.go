@@ -125,6 +125,11 @@ func (r *Reader) readUnder(
 		q.enough = 1
 	}
 	defer q.decide(nil)
+	if isApart(&query) { // a node that is behind is spared what nobody waits for
+		var cancel context.CancelFunc
+		q.apart, cancel = r.workers.Bind(ctx)
+		defer cancel()
+	}
 	for _, n := range view.Voters {
 		r.enqueue(n, q)
 	}
@@ -200,8 +205,8 @@ func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quoru
 
 // enqueue has a node asked for a read, together with others that wait for the node unless the read is apart.
 func (r *Reader) enqueue(n *members.Node, q *reading) {
-	if isApart(&q.query) {
-		r.workers.Start(func(ctx context.Context) { r.ask(ctx, n, []*reading{q}) })
+	if q.apart != nil {
+		r.workers.Start(func(context.Context) { r.ask(q.apart, n, []*reading{q}) })
 	} else if !r.queues.Add(n, q) {
 		r.metrics.QueueFull.Inc()
 	}
@@ -222,6 +227,9 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 	defer cancel()
 	reply, err := n.Replica.Query(request, batch)
 	if err == nil && r.receive(n, &reply, readings) {
+		return
+	}
+	if ctx.Err() != nil {
 		return
 	}
 	r.logger.Debug("query failed", "node", n.Address, "error", err)

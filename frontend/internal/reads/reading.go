@@ -2,6 +2,7 @@ package reads
 
 import (
 	"bytes"
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -28,9 +29,10 @@ var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
-	view     *members.View // its voters decide
-	enough   int           // equal answers that decide: a majority
-	answered wait.Signal   // an answer has come, and there are enough to decide
+	view     *members.View   // its voters decide
+	enough   int             // equal answers that decide: a majority
+	answered wait.Signal     // an answer has come, and there are enough to decide
+	apart    context.Context // of its requests, if it has its own; else nil
 
 	mu       sync.Mutex
 	decided  bool
@@ -111,11 +113,13 @@ func (q *reading) failure() error {
 	reasons := slices.Collect(maps.Values(q.declined))
 	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
 	switch {
+	case isAlwaysShort(&q.query):
+		return errUndecidedShort
 	case q.query.Brief && slices.Contains(reasons, cluster.DeclinedLong):
 		return cost.ErrLong
 	case len(q.answers) < q.enough && slices.Contains(reasons, cluster.DeclinedNew):
 		return errOlderNodes
-	case isAlwaysShort(&q.query), len(q.answers) >= q.enough && !slices.ContainsFunc(q.answers, isLong):
+	case len(q.answers) >= q.enough && !slices.ContainsFunc(q.answers, isLong):
 		return errUndecidedShort
 	}
 	return errUndecided
