@@ -16,8 +16,10 @@ const (
 	// reservedPlaces are for those who run the cluster. While no majority answers, users' requests
 	// wait and take all others.
 	reservedPlaces = 64
-	// readPatience is how long a user's read waits while half of the places are taken. The other half is for writes,
-	// so that no crowd of readers keeps anybody from booking or scanning.
+	// maxReads is how many of the places users' reads may have. The others are for writes, so that no crowd of
+	// readers keeps anybody from booking or scanning.
+	maxReads = places.MaxInProgress / 2
+	// readPatience is how long a further read waits for its turn.
 	readPatience = 2 * time.Second
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
@@ -36,13 +38,14 @@ type admission struct {
 	large     *places.Slots // for answers that can be large
 	snapshots *places.Slots // for backups
 	pacer     *places.Pacer
+	reads     chan struct{} // holds one for each read of maxReads
 }
 
 // newAdmission returns the admission to a cluster. logIndex returns about how far its log has come.
 func newAdmission(logIndex func() uint64) *admission {
 	return &admission{
 		places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots),
-		pacer: places.NewPacer(logIndex),
+		pacer: places.NewPacer(logIndex), reads: make(chan struct{}, maxReads),
 	}
 }
 
@@ -79,28 +82,51 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	case !x.route.large:
 		return nil
 	case x.route.op != 0: // the nodes say whether it is long
-		return x.takeSlot()
+		return x.slot.TakeRested(ctx, &x.work)
 	}
 	return x.beginLongWork(ctx)
 }
 
 // enter takes a place for a request. It returns nil if there is none.
-func (a *admission) enter(ctx context.Context, x *exchange) (tenant *places.Tenant) {
-	switch {
-	case x.route.may&people == 0 || readers.has(x.who.Role):
+func (a *admission) enter(ctx context.Context, x *exchange) *places.Tenant {
+	if x.route.may&people == 0 || readers.has(x.who.Role) {
 		return x.takePlace(a.places, 0)
-	case !x.route.onlyReads():
-		return x.takePlace(a.places, reservedPlaces)
 	}
 
-	a.places.AwaitRoom(ctx, readPatience, func() { tenant = x.takePlace(a.places, reservedPlaces) })
+	if x.route.onlyReads() {
+		if x.isAmongReads = a.awaitRead(ctx); !x.isAmongReads {
+			return nil
+		}
+	}
+	tenant := x.takePlace(a.places, reservedPlaces)
+	if tenant == nil {
+		a.release(x)
+	}
 	return tenant
+}
+
+// awaitRead counts a read among maxReads, and reports whether its turn has come in time.
+func (a *admission) awaitRead(ctx context.Context) bool {
+	select {
+	case a.reads <- struct{}{}: // the usual case needs no timer
+		return true
+	default:
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, readPatience)
+	defer cancel()
+	select {
+	case a.reads <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // beginLongWork waits until a request may do work that takes long: it needs a slot, and its caller must have rested.
 func (x *exchange) beginLongWork(ctx context.Context) error {
 	x.slot.StandAside()
-	if err := x.takeSlot(); err != nil {
+	if err := x.slot.TakeRested(ctx, &x.work); err != nil {
 		return err
 	}
 	return x.work.Begin(ctx)
@@ -109,6 +135,10 @@ func (x *exchange) beginLongWork(ctx context.Context) error {
 // release gives back the slot and the place of a request, if it has them.
 func (a *admission) release(x *exchange) {
 	x.work.End()
+	if x.isAmongReads {
+		x.isAmongReads = false
+		<-a.reads
+	}
 	if x.slot != nil {
 		x.slot.Leave()
 		a.places.Leave(x.slot.Tenant())

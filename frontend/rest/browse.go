@@ -47,19 +47,19 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// browseAtOnce serves a short page that another request has just asked for, and reports whether there was one. Such a
-// request waits for nothing and holds no memory of its own, so it needs no place.
-func (b *browser) browseAtOnce(x *exchange) bool {
+// join serves a short page that another request has asked for, and reports whether there was one. Such a request makes
+// no work for the nodes and holds no memory of its own, so it needs no place.
+func (b *browser) join(x *exchange) (isServed bool, err error) {
 	if x.request.ContentLength != 0 || b.authenticator.checkUser(x) != nil {
-		return false
+		return false, nil
 	}
 
-	page := b.pages.AtHand(x.pageKey())
+	page, err := b.pages.Join(x.request.Context(), x.pageKey())
 	if page == nil || len(page.Body) > api.PieceBytes {
-		return false
+		return false, err
 	}
 	x.showPage(page)
-	return true
+	return true, nil
 }
 
 func (x *exchange) pageKey() pages.Key {

@@ -107,6 +107,9 @@ func (f *feeds) changes(ctx context.Context, x *exchange) error {
 	defer cancel()
 	defer context.AfterFunc(f.running, cancel)()
 
+	// An export or a search must not hold back the changes of the same caller, so the feed has an account of its own.
+	x.work = f.admission.pacer.For(x.tenantName() + " changes")
+
 	c := &consumer{x: x, authenticator: f.authenticator, running: f.running, feed: f.feed, query: query}
 	if acceptsEvents(x.request.Header) {
 		return c.serveEvents(ctx)

@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -38,37 +39,92 @@ func TestRefusalLeavesItsConnectionSound(t *testing.T) {
 	})
 }
 
+// A shop's polls wait for the nodes, and there are more of them than places.
 func TestReadsGiveWayToWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newRESTTest(new(restFake))
-		takePlaces(h, places.Crowded-1)
-		last := h.admission.places.Take("last", 0)
+		answered := make(chan struct{})
+		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+			if command.Op == dems.GetEvent {
+				<-answered
+			}
+			return agreed(command), nil
+		}})
+
+		var polling sync.WaitGroup
+		var refused atomic.Int32
+		poll := func() {
+			response := httptest.NewRecorder()
+			h.ServeHTTP(response, validCalls["getEvent"].with(func(c *call) { c.user = "TORS:shop" }).request())
+			if response.Code != 200 {
+				refused.Add(1)
+			}
+		}
+		for range places.MaxInProgress {
+			polling.Go(poll)
+		}
+		synctest.Wait()
 
 		began := time.Now()
-		for name, want := range map[string]int{"bookEvent": 201, "putOrder": 201, "checkIn": 201, "getCluster": 200} {
+		expectStatus(t, h, validCalls["putOrder"].with(func(c *call) { c.user = "TORS:shop" }), 201)
+		for name, want := range map[string]int{"bookEvent": 201, "checkIn": 201, "getCluster": 200} {
 			expectStatus(t, h, validCalls[name], want)
 		}
 		if waited := time.Since(began); waited > 0 {
 			t.Errorf("writes have waited for %v", waited)
 		}
 
-		reads := []string{"browseEvents", "getEvent", "getBookingSchedule"}
-		for _, name := range reads {
-			expectStatus(t, h, validCalls[name], 429)
-		}
-
-		// Reads that wait are served one after the other when a place is free.
-		var reading sync.WaitGroup
-		for _, name := range reads {
-			reading.Go(func() { expectStatus(t, h, validCalls[name], 200) })
-		}
+		// Those that have waited too long are refused, and a later one gets its turn.
 		time.Sleep(readPatience / 2)
-		h.admission.places.Leave(last)
-		reading.Wait()
+		polling.Go(poll)
+		time.Sleep(readPatience/2 + refusalPause)
+		close(answered)
+		polling.Wait()
+
+		if refused.Load() != places.MaxInProgress-maxReads || len(h.admission.reads) != 0 {
+			t.Errorf("%d polls were refused, and %d are still counted", refused.Load(), len(h.admission.reads))
+		}
 	})
 }
 
-func TestPageAtHandNeedsNoPlace(t *testing.T) {
+// Without a leader, a shop's orders take all places that it may have. Others still read.
+func TestWritesThatWaitStopNoRead(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	for range places.MaxOfMany {
+		h.admission.places.TakeForMany("TORS:shop", reservedPlaces)
+	}
+	expectStatus(t, h, validCalls["getBookingSchedule"], 200)
+}
+
+func TestStreamChangesAnEventOnceInAnEntry(t *testing.T) {
+	fake := &countingFake{restFake: new(restFake)}
+	var lines strings.Builder
+	for _, day := range []string{"10", "11", "12", "10", "10"} {
+		fmt.Fprintf(&lines, `{"op":"addEvent","eventType":"seminar","eventID":"TORM%s0519","venue":"Elsewhere"}`+"\n", day)
+	}
+
+	stream := call{method: "POST", target: "/v1/batch", user: "TORM0001", contentType: "application/x-ndjson", body: lines.String()}
+	if _, body := send(t, NewHandler(fake, Config{}), stream); strings.Count(body, `"status":20`) != 5 || fake.repeats > 0 {
+		t.Errorf("%d changes were repeated within an entry: %s", fake.repeats, body)
+	}
+}
+
+// countingFake executes all commands of a call, and counts those whose event it has had in that call.
+type countingFake struct {
+	*restFake
+	repeats int
+}
+
+func (f *countingFake) DoSome(_ context.Context, commands []dems.Command) (replies frontend.Replies, _ error) {
+	events := map[dems.EventKey]bool{}
+	for _, command := range commands {
+		events[command.Event] = true
+		replies.Results = append(replies.Results, agreed(command).Result)
+	}
+	f.repeats += len(commands) - len(events)
+	return replies, nil
+}
+
+func TestSharedPageNeedsNoPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(new(restFake), withTokens)
 		page := validCalls["browseEvents"]

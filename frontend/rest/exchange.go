@@ -38,6 +38,8 @@ type exchange struct {
 	query     url.Values   // of the parameters that the route has
 	failure   error        // why the request failed, for the audit trail; may be nil
 	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
+
+	isAmongReads bool // it counts towards maxReads
 }
 
 // read reads and checks the conditions, the body and the query.

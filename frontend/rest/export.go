@@ -31,7 +31,7 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 	defer held.Leave()
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
-	if err := held.Take(timely); err != nil {
+	if err := held.TakeRested(timely, &x.work); err != nil {
 		return err
 	}
 

@@ -33,7 +33,7 @@ type Handler struct {
 	config  Config
 	router  *mux.Router
 	routes  map[*mux.Route]*route
-	polled  map[string]*route // by path: the routes with atOnce, which the router would find among the last
+	polled  map[string]*route // by path: the routes with join, which the router would find among the last
 	metrics *restMetrics
 	audit   *auditTrail
 	stop    context.CancelFunc // tells long requests that the server begins to shut down
@@ -133,7 +133,7 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 			methods = append(methods, http.MethodHead)
 		}
 		h.routes[h.router.MatcherFunc(resembles(r.path)).Path(r.path).Methods(methods...)] = &r
-		if r.atOnce != nil {
+		if r.join != nil {
 			h.polled[r.path] = &r
 		}
 	}
@@ -191,8 +191,10 @@ func (h *Handler) dispatch(x *exchange) error {
 	if err := h.identify(x); err != nil {
 		return err
 	}
-	if x.route.atOnce != nil && x.route.atOnce(x) {
-		return nil
+	if x.route.join != nil {
+		if isServed, err := x.route.join(x); isServed || err != nil {
+			return err
+		}
 	}
 	if x.route.console {
 		x.request.URL.RawQuery = ""

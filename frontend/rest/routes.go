@@ -45,8 +45,9 @@ type route struct {
 	console     bool       // a file of the console; any query is allowed, for the browser
 	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
 	serve       func(ctx context.Context, x *exchange) error
-	// atOnce serves a request that needs neither its query read nor a place, and reports whether it has. May be nil.
-	atOnce func(x *exchange) bool
+	// join serves a request with the answer to an equal one, and reports whether it has. It comes before the query is
+	// read and a place is taken. May be nil.
+	join func(x *exchange) (bool, error)
 }
 
 // onlyReads reports whether the route changes nothing.
@@ -77,7 +78,7 @@ func (h *Handler) routeTable() []route {
 func (h *Handler) otherRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events", may: known, public: true, serve: h.browser.browse,
-			atOnce:     h.browser.browseAtOnce,
+			join:       h.browser.join,
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},
 		{method: http.MethodGet, path: "/v1/cluster", may: readers, serve: h.overview.status},

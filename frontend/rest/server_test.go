@@ -304,7 +304,7 @@ func TestPanic(t *testing.T) {
 			return agreed(command), nil
 		}}
 		h := newRESTTest(fake, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-		takePlaces(h, places.Crowded-1) // one is left for reads
+		takePlaces(h, places.MaxInProgress-reservedPlaces-1)
 		w := serveHandler(t, h, Config{})()
 		for range 2 {
 			w.write(bookText())

@@ -158,7 +158,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 
 	defer e.slot.Leave()
 	if commands[0].Op.Describe().Large {
-		if err := e.slot.Take(ctx); err != nil {
+		if err := e.slot.TakeRested(ctx, &e.work); err != nil {
 			return frontend.Replies{}, err
 		}
 		commands = commands[:1]
@@ -166,6 +166,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	if at := slices.IndexFunc(commands, func(c dems.Command) bool { return c.Op.Describe().Large }); at > 0 {
 		commands = commands[:at]
 	}
+	commands = commands[:beforeRepeatedChange(commands)]
 
 	now := e.stream.config.Now().UTC().Truncate(time.Millisecond)
 	for i := range commands {
@@ -175,6 +176,24 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	replies, err := e.doByCost(ctx, commands)
 	e.sequence = max(e.sequence, replies.Sequence)
 	return replies, err
+}
+
+// beforeRepeatedChange counts the commands before the first that can visit the seats of an event a second time. So one
+// log entry never visits more seats than there are.
+func beforeRepeatedChange(commands []dems.Command) int {
+	changed := map[dems.EventKey]bool{}
+	for i := range commands {
+		command := &commands[i]
+		if !api.CanBeLongChange(command) {
+			continue
+		}
+
+		if changed[command.Event] {
+			return i
+		}
+		changed[command.Event] = true
+	}
+	return len(commands)
 }
 
 // doByCost executes the first commands. Long work among them counts as that of single requests does.
@@ -209,7 +228,7 @@ func (e *lineExecutor) doByCost(ctx context.Context, commands []dems.Command) (r
 
 // beginLongWork waits until a line may do work that takes long: it needs a slot, and its caller must have rested.
 func (e *lineExecutor) beginLongWork(ctx context.Context) error {
-	if err := e.slot.Take(ctx); err != nil {
+	if err := e.slot.TakeRested(ctx, &e.work); err != nil {
 		return err
 	}
 	return e.work.Begin(ctx)

@@ -70,8 +70,23 @@ func NewCache(source Source, deadline time.Duration) *Cache {
 	return &Cache{source: source, deadline: deadline, held: map[Key]*entry{}}
 }
 
-// AtHand returns a page that can be shown without waiting, or nil.
-func (p *Cache) AtHand(key Key) *Page {
+// Join returns the page that another request has asked for, and waits for it if that is still under way. Without a page
+// and an error, the caller has to Get it.
+func (p *Cache) Join(ctx context.Context, key Key) (*Page, error) {
+	found := p.joinable(key)
+	if found == nil {
+		return nil, nil
+	}
+
+	page, err := found.await(ctx)
+	if errors.Is(err, cost.ErrLong) {
+		return nil, nil
+	}
+	return page, err
+}
+
+// joinable returns the entry that a request can share, or nil.
+func (p *Cache) joinable(key Key) *entry {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -81,11 +96,11 @@ func (p *Cache) AtHand(key Key) *Page {
 	}
 
 	found.shared = true
-	switch {
-	case found.before != nil && time.Since(found.before.asked) < maxAge:
-		return found.before.page
-	case found.isReady() && time.Since(found.asked) < renewalAge:
-		return found.page
+	switch before := found.before; {
+	case before != nil && before.page != nil && time.Since(before.asked) < maxAge:
+		return before
+	case found.serves(true):
+		return found
 	}
 	return nil
 }
@@ -96,13 +111,18 @@ func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, er
 	if isNew {
 		p.fill(ctx, key, found, browse)
 	}
+	return found.await(ctx)
+}
 
-	select {
-	case <-found.ready:
-		return found.page, found.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
+func (e *entry) await(ctx context.Context) (*Page, error) {
+	if !e.isReady() {
+		select {
+		case <-e.ready:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
+	return e.page, e.err
 }
 
 func (e *entry) isReady() bool {

@@ -30,6 +30,14 @@ func newCache(answer func(context.Context) error) (*Cache, *source) {
 	return NewCache(s, time.Minute), s
 }
 
+// atHand returns the page that Join gives without waiting, or nil.
+func (p *Cache) atHand(key Key) *Page {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	page, _ := p.Join(ctx, key)
+	return page
+}
+
 var hot, browse = Key{Query: "hot"}, dems.Browse{Limit: 1}
 
 func TestRefusalForTheLevelIsNotKept(t *testing.T) {
@@ -37,7 +45,7 @@ func TestRefusalForTheLevelIsNotKept(t *testing.T) {
 		for code, want := range map[dems.Code]uint64{dems.Unavailable: 1, dems.UpgradeRequired: 2} {
 			cache, s := newCache(func(context.Context) error { return &dems.Error{Code: code} })
 			for range 2 {
-				if _, err := cache.Get(t.Context(), hot, browse); dems.CodeOf(err) != code || cache.AtHand(hot) != nil {
+				if _, err := cache.Get(t.Context(), hot, browse); dems.CodeOf(err) != code || cache.atHand(hot) != nil {
 					t.Errorf("%v, want %s", err, code)
 				}
 			}
@@ -54,12 +62,12 @@ func TestPageIsShownWhileItIsRenewed(t *testing.T) {
 		var delay time.Duration
 		cache, _ := newCache(func(context.Context) error { time.Sleep(delay); return nil })
 		first, _ := cache.Get(t.Context(), hot, browse)
-		if cache.AtHand(hot) != first {
+		if cache.atHand(hot) != first {
 			t.Error("a new page is not at hand")
 		}
 
 		time.Sleep(renewalAge)
-		if cache.AtHand(hot) != nil {
+		if cache.atHand(hot) != nil {
 			t.Error("nobody is made to renew the page")
 		}
 
@@ -71,15 +79,16 @@ func TestPageIsShownWhileItIsRenewed(t *testing.T) {
 		}()
 
 		time.Sleep(maxAge - renewalAge - time.Nanosecond)
-		if cache.AtHand(hot) != first {
+		if cache.atHand(hot) != first {
 			t.Error("others wait for the renewal")
 		}
 		time.Sleep(time.Nanosecond)
-		if cache.AtHand(hot) != nil {
+		if cache.atHand(hot) != nil {
 			t.Error("a page is shown for too long")
 		}
 
-		if second := <-renewed; second.Sequence[0] != "2" || second.Tag[0] != first.Tag[0] {
+		joined, _ := cache.Join(t.Context(), hot)
+		if second := <-renewed; joined != second || second.Sequence[0] != "2" || second.Tag[0] != first.Tag[0] {
 			t.Errorf("the same events have the sequence %s and the tag %s, after %s", second.Sequence, second.Tag, first.Tag)
 		}
 	})
@@ -117,10 +126,10 @@ func TestEverNewQueriesDisplaceNoCrowd(t *testing.T) {
 
 		flood("before")
 		page, _ := cache.Get(t.Context(), hot, browse)
-		shared := cache.AtHand(hot)
+		shared := cache.atHand(hot)
 		flood("after")
 
-		if shared != page || cache.AtHand(hot) != page || len(cache.held) > maxPages {
+		if shared != page || cache.atHand(hot) != page || len(cache.held) > maxPages {
 			t.Errorf("the page is not shared, or %d are kept", len(cache.held))
 		}
 	})

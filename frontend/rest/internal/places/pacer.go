@@ -125,11 +125,22 @@ func (w *Work) Begin(ctx context.Context) error {
 	if w.pacer == nil || !w.began.IsZero() {
 		return nil
 	}
-	if rest := w.pacer.restOf(w.name); rest >= minRest && !wait.For(ctx, rest) {
-		return errCostly
+	if err := w.rest(ctx); err != nil {
+		return err
 	}
 
 	w.began = time.Now()
+	return nil
+}
+
+// rest waits until the identity has rested.
+func (w *Work) rest(ctx context.Context) error {
+	if w.pacer == nil {
+		return nil
+	}
+	if rest := w.pacer.restOf(w.name); rest >= minRest && !wait.For(ctx, rest) {
+		return errCostly
+	}
 	return nil
 }
 

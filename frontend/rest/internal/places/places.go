@@ -1,7 +1,6 @@
 package places
 
 import (
-	"container/list"
 	"context"
 	"net/http"
 	"sync"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"dems"
-	"dems/internal/wait"
 )
 
 const (
@@ -24,12 +22,10 @@ const (
 	// MaxOfMany replaces MaxOfOne for an identity that stands for many people. It leaves others as many places as
 	// one of them may have. All of its requests are served at once.
 	MaxOfMany = MaxInProgress - MaxOfOne
-	// Crowded is how many places are taken when requests that can give way begin to wait; see AwaitRoom.
-	Crowded = MaxInProgress / 2
 	// maxLargeOfOne is how many of them may be of one identity. More wait.
 	maxLargeOfOne = 4
 	// maxLargeOfMany replaces it for an identity that stands for many people. It leaves some slots to others.
-	maxLargeOfMany = 12
+	maxLargeOfMany = 8
 	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
 	StallTimeout = time.Second
 )
@@ -39,9 +35,6 @@ type Places struct {
 	mu    sync.Mutex
 	taken int
 	of    map[string]share // by the tenant's name
-
-	waiting list.List // of chan struct{}, closed for the request of AwaitRoom whose turn it is
-	called  int       // requests whose turn it is, and that have not tried to take their place yet
 }
 
 // New returns MaxInProgress free places.
@@ -74,54 +67,6 @@ func (p *Places) TakeForMany(name string, free int) *Tenant {
 	return p.take(name, free, limits{inProgress: MaxOfMany, served: MaxOfMany, large: maxLargeOfMany})
 }
 
-// AwaitRoom waits until fewer than Crowded places are taken, and then calls take, which may take one. Callers get their
-// turns in the order of their calls. It does not call take if ctx ends first, or a duration passes.
-func (p *Places) AwaitRoom(ctx context.Context, atMost time.Duration, take func()) {
-	p.mu.Lock()
-	if p.waiting.Len() == 0 && p.taken+p.called < Crowded {
-		p.called++
-		p.mu.Unlock()
-	} else {
-		turn := make(chan struct{})
-		queued := p.waiting.PushBack(turn)
-		p.mu.Unlock()
-
-		wait.Signal(turn).Wait(ctx, atMost)
-		if p.withdraw(queued) {
-			return
-		}
-	}
-
-	take()
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.called--
-	p.callLocked()
-}
-
-// withdraw removes a request from those that wait. It reports false if its turn has come.
-func (p *Places) withdraw(queued *list.Element) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	select {
-	case <-queued.Value.(chan struct{}):
-		return false
-	default:
-		p.waiting.Remove(queued)
-		return true
-	}
-}
-
-// callLocked gives the room that there is to the requests that wait for it.
-func (p *Places) callLocked() {
-	for p.waiting.Len() > 0 && p.taken+p.called < Crowded {
-		p.called++
-		close(p.waiting.Remove(p.waiting.Front()).(chan struct{}))
-	}
-}
-
 // limits are those of one tenant.
 type limits struct{ inProgress, served, large int }
 
@@ -148,8 +93,6 @@ func (p *Places) Leave(t *Tenant) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.taken--
-	p.callLocked()
-
 	of := p.of[t.name]
 	if of.taken--; of.taken == 0 {
 		delete(p.of, t.name)
@@ -214,7 +157,10 @@ func (s *Slot) Serve(ctx context.Context) error {
 }
 
 // Take waits for the slot, unless it is taken.
-func (s *Slot) Take(ctx context.Context) error {
+func (s *Slot) Take(ctx context.Context) error { return s.TakeRested(ctx, &Work{}) }
+
+// TakeRested is Take for work that is about to begin. Until its identity has rested, it leaves the slot to others.
+func (s *Slot) TakeRested(ctx context.Context, work *Work) error {
 	if s.taken {
 		return nil
 	}
@@ -227,6 +173,11 @@ func (s *Slot) Take(ctx context.Context) error {
 	case <-ctx.Done():
 		return &dems.Error{Code: dems.RateLimited}
 	}
+	if err := work.rest(ctx); err != nil {
+		<-s.tenant.large
+		return err
+	}
+
 	s.slots.waiting.Add(1)
 	defer s.slots.waiting.Add(-1)
 	select {
