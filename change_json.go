@@ -60,10 +60,17 @@ func (c *Change) parameters() ParameterSet {
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
 		return c.Op.Parameters().With(ParamCapacity)
-	case c.Party == Party{}: // to find each of its members empty takes a tenth of the time
-		return c.Op.LoggedParameters() &^ partyParameters
 	}
-	return c.Op.LoggedParameters() | partyParameters
+
+	// Most changes lack these, and writing a member only to take it back takes long.
+	set := c.Op.LoggedParameters() | partyParameters
+	if c.OrderID == "" {
+		set &^= 1 << ParamOrderID
+	}
+	if c.Category == "" {
+		set &^= 1 << ParamCategory
+	}
+	return set
 }
 
 // appendOrders appends the member order, or orders if cancelEvent has changed several.
