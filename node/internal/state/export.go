@@ -13,6 +13,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
+	"dems/node/internal/resources"
 )
 
 const (
@@ -225,6 +226,8 @@ func (s *State) describeExport(
 	if err := s.phase.Gone(); err != nil {
 		return err
 	}
+
+	defer resources.TakeSpareThread()() // so that not each part changes the number of threads
 
 	next, stop := iter.Pull(exportParts(kept.picture.Export(kept.request.City)))
 	defer stop()

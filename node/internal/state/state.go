@@ -13,6 +13,7 @@ import (
 	"dems/fsm"
 	"dems/internal/wait"
 	"dems/node/internal/lifecycle"
+	"dems/node/internal/resources"
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
@@ -121,6 +122,7 @@ func (s *State) WorkLong(ctx context.Context, work func()) error {
 		return ctx.Err()
 	}
 
+	defer resources.TakeSpareThread()()
 	work()
 	return nil
 }
