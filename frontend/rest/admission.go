@@ -37,16 +37,20 @@ type admission struct {
 	places    *places.Places
 	large     *places.Slots // for answers that can be large
 	snapshots *places.Slots // for backups
-	pacer     *places.Pacer
+	pacer     *places.Pacer // of long work, while the log grows
+	bulk      *places.Pacer // of full batch streams, while single writes come
+	writes    atomic.Uint64 // counts the single writes
 	reads     chan struct{} // holds one for each read of maxReads
 }
 
 // newAdmission returns the admission to a cluster. logIndex returns about how far its log has come.
 func newAdmission(logIndex func() uint64) *admission {
-	return &admission{
+	a := &admission{
 		places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots),
 		pacer: places.NewPacer(logIndex), reads: make(chan struct{}, maxReads),
 	}
+	a.bulk = places.NewPacer(a.writes.Load)
+	return a
 }
 
 // admit gives a request its place and, if its answer can be large, a slot. Routes for monitoring
@@ -82,7 +86,7 @@ func (a *admission) admit(ctx context.Context, x *exchange) error {
 	case !x.route.large:
 		return nil
 	case x.route.op != 0: // the nodes say whether it is long
-		return x.slot.TakeRested(ctx, &x.work)
+		return x.takeSlot()
 	}
 	return x.beginLongWork(ctx)
 }
@@ -93,6 +97,9 @@ func (a *admission) enter(ctx context.Context, x *exchange) *places.Tenant {
 		return x.takePlace(a.places, 0)
 	}
 
+	if x.route.op.Mutates() {
+		a.writes.Add(1)
+	}
 	if x.route.onlyReads() {
 		if x.isAmongReads = a.awaitRead(ctx); !x.isAmongReads {
 			return nil
@@ -126,10 +133,7 @@ func (a *admission) awaitRead(ctx context.Context) bool {
 // beginLongWork waits until a request may do work that takes long: it needs a slot, and its caller must have rested.
 func (x *exchange) beginLongWork(ctx context.Context) error {
 	x.slot.StandAside()
-	if err := x.slot.TakeRested(ctx, &x.work); err != nil {
-		return err
-	}
-	return x.work.Begin(ctx)
+	return x.slot.BeginLong(ctx, &x.work)
 }
 
 // release gives back the slot and the place of a request, if it has them.

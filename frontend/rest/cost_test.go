@@ -108,6 +108,47 @@ func TestStreamChangesAnEventOnceInAnEntry(t *testing.T) {
 	}
 }
 
+// slowStreamer takes longWork for the lines of a call.
+type slowStreamer struct{ countingFake }
+
+func (f *slowStreamer) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
+	time.Sleep(longWork)
+	return f.countingFake.DoSome(ctx, commands[:min(len(commands), 100)])
+}
+
+func TestFullStreamGivesWayToSingleWrites(t *testing.T) {
+	line := `{"op":"bookEvent","customerID":"MTLC0001","eventType":"seminar","eventID":"TORM100519"}` + "\n"
+	stream := call{method: "POST", target: "/v1/batch", user: "TORM0001", contentType: "application/x-ndjson", body: strings.Repeat(line, 4000)}
+
+	synctest.Test(t, func(t *testing.T) {
+		h := NewHandler(&slowStreamer{countingFake{restFake: new(restFake)}}, Config{})
+		timeOfStream := func() time.Duration {
+			began, response := time.Now(), httptest.NewRecorder()
+			h.ServeHTTP(response, stream.request())
+			if booked := strings.Count(response.Body.String(), `"status":201`); booked != 4000 {
+				t.Errorf("%d lines are booked", booked)
+			}
+			return time.Since(began)
+		}
+		alone := timeOfStream()
+
+		ctx, stop := context.WithCancel(t.Context())
+		var booking sync.WaitGroup
+		booking.Go(func() {
+			for wait.For(ctx, 10*time.Millisecond) {
+				h.ServeHTTP(httptest.NewRecorder(), validCalls["bookEvent"].request())
+			}
+		})
+		beside := timeOfStream()
+		stop()
+		booking.Wait()
+
+		if alone > 45*longWork || beside < 5*alone/2 || beside > 7*alone/2 {
+			t.Errorf("the stream takes %v alone, and %v beside single writes", alone, beside)
+		}
+	})
+}
+
 // countingFake executes all commands of a call, and counts those whose event it has had in that call.
 type countingFake struct {
 	*restFake

@@ -29,13 +29,10 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 
 	held := f.exports.For(tenant)
 	defer held.Leave()
+	defer x.work.End()
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
-	if err := held.TakeRested(timely, &x.work); err != nil {
-		return err
-	}
-
-	if err := x.work.Begin(timely); err != nil {
+	if err := held.BeginLong(timely, &x.work); err != nil {
 		return err
 	}
 

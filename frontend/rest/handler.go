@@ -73,7 +73,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	}
 
 	streams := batch.NewServer(batch.Config{
-		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large, Pacer: admitted.pacer,
+		Cluster: c, Adviser: advice, Names: names, Verify: config.Verify, Large: admitted.large, Pacer: admitted.pacer, Bulk: admitted.bulk,
 
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)

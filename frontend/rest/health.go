@@ -23,8 +23,7 @@ var openAPIDocument []byte
 
 // serveOpenAPI serves the description of the interface.
 func serveOpenAPI(_ context.Context, x *exchange) error {
-	x.header.Set("Content-Type", jsonType)
-	x.output = append(x.output, openAPIDocument...)
+	x.showShared(openAPIDocument)
 	return nil
 }
 

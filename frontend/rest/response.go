@@ -82,6 +82,10 @@ func (r *response) sendAndRest() error {
 // send sends what has been written.
 func (r *response) send() error {
 	r.work.End()
+	if r.slot != nil {
+		r.slot.EndTurn()
+	}
+
 	if !r.begun {
 		r.begun = true
 		r.writer.WriteHeader(r.status)

@@ -18,6 +18,10 @@ import (
 // browsePause is how long a line waits for a newer page of events. Nodes make four a second.
 const browsePause = 50 * time.Millisecond
 
+// bulkCommands is the number of waiting commands from which a stream gives way to single writes. Those would wait
+// for its log entries, which take many times as long as their own.
+const bulkCommands = 64
+
 // lineExecutor has the lines in the inbox executed in their order, and puts the answers into the outbox.
 type lineExecutor struct {
 	stream   *stream
@@ -26,12 +30,14 @@ type lineExecutor struct {
 	sequence uint64 // a log index at which all answered lines have been executed
 	slot     *places.Slot
 	work     places.Work // a step lasts until its answers are encoded
+	bulk     places.Work // likewise
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
 	return &lineExecutor{
 		stream: s, answers: answerEncoder{advise: s.config.Adviser.AdviceFor},
 		slot: s.config.Large.For(s.request.Tenant), work: s.config.Pacer.For(s.request.By),
+		bulk: s.config.Bulk.For(s.request.By),
 	}
 }
 
@@ -158,7 +164,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 
 	defer e.slot.Leave()
 	if commands[0].Op.Describe().Large {
-		if err := e.slot.TakeRested(ctx, &e.work); err != nil {
+		if err := e.slot.Take(ctx); err != nil {
 			return frontend.Replies{}, err
 		}
 		commands = commands[:1]
@@ -202,6 +208,12 @@ func (e *lineExecutor) doByCost(ctx context.Context, commands []dems.Command) (r
 		return e.stream.config.Cluster.DoSome(ctx, commands)
 	}
 
+	if len(commands) >= bulkCommands {
+		if err := e.bulk.Begin(ctx); err != nil {
+			return frontend.Replies{}, err
+		}
+	}
+
 	isLongChange := func(command dems.Command) bool { return api.CanBeLongChange(&command) }
 	if slices.ContainsFunc(commands, isLongChange) {
 		if err := e.work.Begin(ctx); err != nil {
@@ -228,10 +240,7 @@ func (e *lineExecutor) doByCost(ctx context.Context, commands []dems.Command) (r
 
 // beginLongWork waits until a line may do work that takes long: it needs a slot, and its caller must have rested.
 func (e *lineExecutor) beginLongWork(ctx context.Context) error {
-	if err := e.slot.TakeRested(ctx, &e.work); err != nil {
-		return err
-	}
-	return e.work.Begin(ctx)
+	return e.slot.BeginLong(ctx, &e.work)
 }
 
 // browse answers a line with a page of events that shows the lines before it.
@@ -285,6 +294,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 // send moves the answers to the outbox.
 func (e *lineExecutor) send() {
 	e.work.End()
+	e.bulk.End()
 	e.stream.lines.Add(float64(e.answers.count))
 	e.stream.outbox.put(e.stream.alive, e.answers.output)
 	e.answers.reset()

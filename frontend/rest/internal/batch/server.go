@@ -60,6 +60,7 @@ type Config struct {
 	Verify   func(token string) (access.Identity, error)
 	Large    *places.Slots    // for answers that can be large
 	Pacer    *places.Pacer    // of long work
+	Bulk     *places.Pacer    // of streams that have more lines than they get answered
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands

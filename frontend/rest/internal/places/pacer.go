@@ -17,24 +17,24 @@ const (
 	// maxCharge bounds what one step of work counts. So a rest ends before the nodes give up a stream.
 	maxCharge = 3 * time.Second
 
-	// The cluster is busy for busyTime once its log has grown by busyEntries within that time. The front end's
-	// own entries are fewer. It learns of those of other front ends every second.
-	busyEntries = 10
-	busyTime    = 2 * time.Second
+	// Others are busy for busyTime once they have made busyWrites within that time. A front end orders fewer entries
+	// for itself, and learns of those of other front ends every second.
+	busyWrites = 10
+	busyTime   = 2 * time.Second
 )
 
 // errCostly refuses a request whose time is over before its caller has rested.
 var errCostly = dems.Errorf(dems.RateLimited,
 	"This caller's earlier requests were costly, and others are booking; ask for less at once, or again later.")
 
-// Pacer limits each identity by what its long work costs, while others write. In a cluster that is not busy, nobody
+// Pacer limits each identity by what its long work costs, while others write. Otherwise nobody
 // rests. Its methods are safe for concurrent use.
 type Pacer struct {
-	logIndex func() uint64
+	written func() uint64
 
 	mu       sync.Mutex
 	accounts map[string]*account // of those who have not rested yet
-	index    uint64              // of the log at the time counted
+	index    uint64              // of written at the time counted
 	counted  time.Time
 	busy     time.Time // until then
 }
@@ -45,18 +45,18 @@ type account struct {
 	rested  time.Time // it may go on then
 }
 
-// NewPacer returns a pacer for a cluster. logIndex returns about how far its log has come.
-func NewPacer(logIndex func() uint64) *Pacer {
-	return &Pacer{logIndex: logIndex, accounts: map[string]*account{}, counted: time.Now()}
+// NewPacer returns a pacer that gives way to some writes. The function counts them, as a log index does.
+func NewPacer(written func() uint64) *Pacer {
+	return &Pacer{written: written, accounts: map[string]*account{}, counted: time.Now()}
 }
 
 // For returns the work of one request of an identity. It has not begun.
 func (p *Pacer) For(name string) Work { return Work{pacer: p, name: name} }
 
-// isBusyLocked reports whether many entries are ordered.
+// isBusyLocked reports whether many writes are made.
 func (p *Pacer) isBusyLocked(now time.Time) bool {
-	index, passed := p.logIndex(), now.Sub(p.counted)
-	hasGrown := index > p.index && index-p.index >= busyEntries*uint64(1+passed/busyTime)
+	index, passed := p.written(), now.Sub(p.counted)
+	hasGrown := index > p.index && index-p.index >= busyWrites*uint64(1+passed/busyTime)
 	if hasGrown {
 		p.busy = now.Add(busyTime)
 	}

@@ -51,6 +51,7 @@ type Tenant struct {
 	name    string
 	served  chan struct{} // holds one for each request that is served
 	large   chan struct{} // holds one for each slot that is taken
+	turn    chan struct{} // full while one of those requests waits for the beginning of its long answer
 	waiting atomic.Int32  // for one of them or for a slot
 
 	Watchers atomic.Int32 // of /v1/votes
@@ -77,6 +78,7 @@ func (p *Places) take(name string, free int, most limits) *Tenant {
 	if of.tenant == nil {
 		of.tenant = &Tenant{
 			name: name, served: make(chan struct{}, most.served), large: make(chan struct{}, most.large),
+			turn: make(chan struct{}, 1),
 		}
 	}
 	if p.taken >= MaxInProgress-free || of.taken >= most.inProgress {
@@ -137,6 +139,7 @@ type Slot struct {
 	tenant *Tenant
 	served bool // the request is one of MaxServedOfOne
 	taken  bool
+	inTurn bool // it has the tenant's turn
 }
 
 // Tenant returns whose slot it is.
@@ -157,10 +160,49 @@ func (s *Slot) Serve(ctx context.Context) error {
 }
 
 // Take waits for the slot, unless it is taken.
-func (s *Slot) Take(ctx context.Context) error { return s.TakeRested(ctx, &Work{}) }
+func (s *Slot) Take(ctx context.Context) error { return s.take(ctx, func() error { return nil }) }
 
-// TakeRested is Take for work that is about to begin. Until its identity has rested, it leaves the slot to others.
-func (s *Slot) TakeRested(ctx context.Context, work *Work) error {
+// BeginLong takes the slot and begins long work. The requests of a tenant take turns until their answers begin, so
+// its work comes in short bursts. While the tenant rests, the slot is left to others.
+func (s *Slot) BeginLong(ctx context.Context, work *Work) error {
+	awaitTurn := func() error {
+		s.awaitTurn(ctx)
+		return work.rest(ctx)
+	}
+
+	if s.taken {
+		s.awaitTurn(ctx)
+	} else if err := s.take(ctx, awaitTurn); err != nil {
+		return err
+	}
+	return work.Begin(ctx)
+}
+
+// awaitTurn waits for the tenant's turn, but not for a request that is stuck.
+func (s *Slot) awaitTurn(ctx context.Context) {
+	if s.inTurn {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, maxCharge)
+	defer cancel()
+	select {
+	case s.tenant.turn <- struct{}{}:
+		s.inTurn = true
+	case <-ctx.Done():
+	}
+}
+
+// EndTurn lets the tenant's next request begin long work.
+func (s *Slot) EndTurn() {
+	if s.inTurn {
+		s.inTurn = false
+		<-s.tenant.turn
+	}
+}
+
+// take waits for one of the tenant's slots, then for ready, and then for one of all slots.
+func (s *Slot) take(ctx context.Context, ready func() error) error {
 	if s.taken {
 		return nil
 	}
@@ -173,7 +215,7 @@ func (s *Slot) TakeRested(ctx context.Context, work *Work) error {
 	case <-ctx.Done():
 		return &dems.Error{Code: dems.RateLimited}
 	}
-	if err := work.rest(ctx); err != nil {
+	if err := ready(); err != nil {
 		<-s.tenant.large
 		return err
 	}
@@ -202,6 +244,7 @@ func (s *Slot) StandAside() {
 // Leave gives back what was taken.
 func (s *Slot) Leave() {
 	s.StandAside()
+	s.EndTurn()
 	if s.taken {
 		s.taken = false
 		<-s.slots.held
