@@ -16,10 +16,10 @@ const (
 
 // Steps returns about how many microseconds Query takes. It is brief itself.
 func (m *Machine) Steps(q *cluster.Query) int {
-	if m.declines(q) {
-		return 1
+	if steps := m.stepsOfAnswer(q); !q.Brief || steps <= briefSteps {
+		return steps
 	}
-	return m.stepsOfAnswer(q)
+	return 1
 }
 
 // declines reports whether a query is brief and its answer is not. Nodes with the same state decline the same.
@@ -42,15 +42,16 @@ func (m *Machine) stepsOfRead(q *cluster.Query) int {
 	default:
 		return 0 // a booking and an order have at most dems.MaxSeats tickets
 	}
-	if m.check(command) != dems.OK || command.Permit() != dems.OK {
-		return 0
-	}
 
 	switch {
+	case command.Permit() != dems.OK:
+		return 0
 	case q.IsSchedulePage():
 		return m.customer(command.Customer).entriesOfPage(&q.Browse)
 	case command.Op == dems.GetBookingSchedule:
 		return m.customer(command.Customer).entries()
+	case m.check(command) != dems.OK: // the city may be unknown
+		return 0
 	case command.Op == dems.ListEventAvailability:
 		return m.countOf(typeOf(command.Event))
 	}

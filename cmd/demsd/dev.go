@@ -463,5 +463,7 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 		}
 		return append(args, d.admission.admissionArgs()...)
 	}
-	return process{name: d.frontEndID(i), dir: dir, args: args}
+
+	// A crowd's polls are work for the front end alone, so one thread would leave the other processor idle.
+	return process{name: d.frontEndID(i), dir: dir, args: args, leastThreads: min(2, runtime.GOMAXPROCS(0))}
 }

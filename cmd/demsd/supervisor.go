@@ -45,6 +45,8 @@ type process struct {
 	name string
 	dir  string          // gets its log, as a file named log
 	args func() []string // for the next start
+
+	leastThreads int // it gets so many, even if its share is less
 }
 
 // supervisor starts processes of this program again when they die.
@@ -190,7 +192,7 @@ func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd,
 
 	command.Env = append(os.Environ(), lifelineVariable+"=stdin")
 	if s.threads > 0 && os.Getenv("GOMAXPROCS") == "" {
-		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(s.threads))
+		command.Env = append(command.Env, "GOMAXPROCS="+strconv.Itoa(max(s.threads, p.leastThreads)))
 	}
 	lifeline, err = command.StdinPipe()
 	return command, lifeline, err

@@ -33,6 +33,10 @@ func (l *Logs) OfferReads(reads []Read) {
 	}
 }
 
+// readsPause is the least time between two writes of few reads. Each write wakes threads, which costs more than the
+// reads themselves.
+const readsPause = 20 * time.Millisecond
+
 // readLog holds the records of one city's reads.
 type readLog struct {
 	path    string
@@ -52,9 +56,13 @@ func (l *Logs) writeReads(ctx context.Context) {
 		}
 	}()
 
-	for failed := false; ctx.Err() == nil || len(l.reads) > 0; {
+	var paused <-chan time.Time // not nil for readsPause after a write
+	for failed, isLast := false, false; !isLast; {
 		select {
 		case <-ctx.Done():
+			isLast = len(l.reads) == 0
+		case <-paused:
+			paused = nil
 		case reads := <-l.reads:
 			for _, read := range reads {
 				if !read.City.Valid() { // it becomes the name of a file
@@ -69,8 +77,14 @@ func (l *Logs) writeReads(ctx context.Context) {
 				log.waiting = append(log.waiting, read.Line...)
 			}
 		}
+
+		isDue := isLast || paused == nil && len(l.reads) == 0
 		for _, log := range logs {
-			if len(log.waiting) > 0 && (len(l.reads) == 0 || len(log.waiting) >= bufferBytes) {
+			if len(log.waiting) > 0 && (isDue || len(log.waiting) >= bufferBytes) {
+				if paused == nil {
+					paused = time.After(readsPause)
+				}
+
 				err := log.write()
 				if err != nil && !failed {
 					l.config.Logger.Warn("reads are not recorded", "error", err)

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -57,6 +58,8 @@ func (q *Queues[T]) Add(n *Node, item T) bool {
 // drain sends what waits for a node until nothing does.
 func (q *Queues[T]) drain(ctx context.Context, n *Node, queue *nodeQueue[T]) {
 	for {
+		runtime.Gosched() // goroutines that are about to add something go first, so requests are fewer and fuller
+
 		q.mu.Lock()
 		request, rest := q.Next(queue.waiting)
 		queue.waiting = rest

@@ -29,14 +29,19 @@ func ValueText(kind jsontext.Kind, raw string) string {
 
 // ResultBody returns a value with the JSON of dems.Result.Body.
 func ResultBody(op dems.Op, result *dems.Result) any {
-	if op != dems.ListEventAvailability {
-		return result.Body(op)
-	}
+	switch op {
+	case dems.GetEvent: // the library takes as long to find the other members empty
+		return &struct {
+			Event dems.EventBody `json:"event"`
+		}{result.Event.Body()}
 
-	return struct {
-		Type   string    `json:"eventType"`
-		Events eventList `json:"events"`
-	}{dems.EventKey{Type: result.Type, TypeName: result.TypeName}.TypeString(), newEventList(result.Events)}
+	case dems.ListEventAvailability:
+		return struct {
+			Type   string    `json:"eventType"`
+			Events eventList `json:"events"`
+		}{dems.EventKey{Type: result.Type, TypeName: result.TypeName}.TypeString(), newEventList(result.Events)}
+	}
+	return result.Body(op)
 }
 
 // eventsAtOnce is how many events of a list are unpacked together.
