@@ -39,7 +39,7 @@ type admission struct {
 	snapshots *places.Slots // for backups
 	pacer     *places.Pacer // of long work, while the log grows
 	bulk      *places.Pacer // of full batch streams, while single writes come
-	writes    atomic.Uint64 // counts the single writes
+	writes    writeWatch
 	reads     chan struct{} // holds one for each read of maxReads
 }
 
@@ -47,9 +47,9 @@ type admission struct {
 func newAdmission(logIndex func() uint64) *admission {
 	a := &admission{
 		places: places.New(), large: places.NewSlots(maxLarge), snapshots: places.NewSlots(maxSnapshots),
-		pacer: places.NewPacer(logIndex), reads: make(chan struct{}, maxReads),
+		pacer: places.NewPacer((&logWatch{logIndex: logIndex}).isBusy), reads: make(chan struct{}, maxReads),
 	}
-	a.bulk = places.NewPacer(a.writes.Load)
+	a.bulk = places.NewPacer(a.writes.isBusy)
 	return a
 }
 
@@ -98,7 +98,7 @@ func (a *admission) enter(ctx context.Context, x *exchange) *places.Tenant {
 	}
 
 	if x.route.op.Mutates() {
-		a.writes.Add(1)
+		a.writes.note()
 	}
 	if x.route.onlyReads() {
 		if x.isAmongReads = a.awaitRead(ctx); !x.isAmongReads {

@@ -33,7 +33,7 @@ type Handler struct {
 	config  Config
 	router  *mux.Router
 	routes  map[*mux.Route]*route
-	polled  map[string]*route // by path: the routes with join, which the router would find among the last
+	recent  recentRoutes
 	metrics *restMetrics
 	audit   *auditTrail
 	stop    context.CancelFunc // tells long requests that the server begins to shut down
@@ -93,7 +93,6 @@ func assemble(c *fullCluster, config Config) *Handler {
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
 	return &Handler{
 		config: config, router: mux.NewRouter().UseEncodedPath(), routes: make(map[*mux.Route]*route),
-		polled:  make(map[string]*route),
 		metrics: newRESTMetrics(config.Registry, admitted.places.Count), audit: newAuditTrail(config), stop: stop,
 
 		origins: &originPolicy{
@@ -133,9 +132,6 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 			methods = append(methods, http.MethodHead)
 		}
 		h.routes[h.router.MatcherFunc(resembles(r.path)).Path(r.path).Methods(methods...)] = &r
-		if r.join != nil {
-			h.polled[r.path] = &r
-		}
 	}
 	return h
 }
@@ -236,8 +232,7 @@ func (h *Handler) identify(x *exchange) error {
 
 // findRoute finds the route of a request and the variables in its path.
 func (h *Handler) findRoute(x *exchange) error {
-	if r := h.polled[x.request.URL.Path]; r != nil && r.method == x.request.Method && x.request.URL.RawPath == "" {
-		x.route = r
+	if h.recent.find(x) {
 		return nil
 	}
 
@@ -247,6 +242,7 @@ func (h *Handler) findRoute(x *exchange) error {
 		for name, value := range match.Vars {
 			match.Vars[name], _ = url.PathUnescape(value) // net/http has checked it
 		}
+		h.recent.keep(x)
 		return nil
 	}
 

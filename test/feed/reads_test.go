@@ -20,14 +20,17 @@ func TestReadsOfAStreamAreRecorded(t *testing.T) {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			run(t, level, func(s *site) {
 				customer, _ := dems.ParseUserID("TORC0001")
-				read := dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer, Time: time.Now()}
+				event, _ := dems.ParseEventID("TORM100531")
+				read := dems.Command{
+					Op: dems.GetBooking, By: customer, Customer: customer, Event: dems.EventKey{ID: event}, Time: time.Now(),
+				}
 				ctx := s.t.Context()
 
 				replies, err := s.core.DoSome(ctx, []dems.Command{read, read})
 				if err != nil || len(replies.Results) != 2 {
 					s.t.Fatal(replies, err)
 				}
-				if reply, err := s.core.Do(ctx, read); err != nil || reply.Result.Code != dems.OK {
+				if reply, err := s.core.Do(ctx, read); err != nil || reply.Result.Code != dems.NotBooked {
 					s.t.Fatal(reply, err)
 				}
 
@@ -37,7 +40,7 @@ func TestReadsOfAStreamAreRecorded(t *testing.T) {
 				s.WaitReady("n1")
 				time.Sleep(time.Second)
 
-				record := fmt.Appendf(nil, `"seq":%d,"op":"getBookingSchedule","by":"TORC0001"`, replies.Sequence)
+				record := fmt.Appendf(nil, `"seq":%d,"op":"getBooking","by":"TORC0001"`, replies.Sequence)
 				for _, id := range s.IDs() {
 					s.Eventually(string(id)+" has the two records", func(context.Context) error {
 						data, err := os.ReadFile(filepath.Join(s.Dir(id), "logs", "TOR.reads.log"))

@@ -16,11 +16,8 @@ const (
 	minRest = 2 * time.Millisecond
 	// maxCharge bounds what one step of work counts. So a rest ends before the nodes give up a stream.
 	maxCharge = 3 * time.Second
-
-	// Others are busy for busyTime once they have made busyWrites within that time. A front end orders fewer entries
-	// for itself, and learns of those of other front ends every second.
-	busyWrites = 10
-	busyTime   = 2 * time.Second
+	// forgetPeriod is how often an account is looked at until it has rested.
+	forgetPeriod = 2 * time.Second
 )
 
 // errCostly refuses a request whose time is over before its caller has rested.
@@ -30,13 +27,10 @@ var errCostly = dems.Errorf(dems.RateLimited,
 // Pacer limits each identity by what its long work costs, while others write. Otherwise nobody
 // rests. Its methods are safe for concurrent use.
 type Pacer struct {
-	written func() uint64
+	isBusy func() bool
 
 	mu       sync.Mutex
 	accounts map[string]*account // of those who have not rested yet
-	index    uint64              // of written at the time counted
-	counted  time.Time
-	busy     time.Time // until then
 }
 
 // account is the long work of an identity.
@@ -45,42 +39,29 @@ type account struct {
 	rested  time.Time // it may go on then
 }
 
-// NewPacer returns a pacer that gives way to some writes. The function counts them, as a log index does.
-func NewPacer(written func() uint64) *Pacer {
-	return &Pacer{written: written, accounts: map[string]*account{}, counted: time.Now()}
+// NewPacer returns a pacer. It calls isBusy when work begins and ends, which reports whether others write.
+func NewPacer(isBusy func() bool) *Pacer {
+	return &Pacer{isBusy: isBusy, accounts: map[string]*account{}}
 }
 
 // For returns the work of one request of an identity. It has not begun.
 func (p *Pacer) For(name string) Work { return Work{pacer: p, name: name} }
 
-// isBusyLocked reports whether many writes are made.
-func (p *Pacer) isBusyLocked(now time.Time) bool {
-	index, passed := p.written(), now.Sub(p.counted)
-	hasGrown := index > p.index && index-p.index >= busyWrites*uint64(1+passed/busyTime)
-	if hasGrown {
-		p.busy = now.Add(busyTime)
-	}
-	if hasGrown || passed >= busyTime {
-		p.index, p.counted = index, now
-	}
-	return now.Before(p.busy)
-}
-
 // charge counts the work of an identity from some time until now.
 func (p *Pacer) charge(name string, began time.Time) {
+	if !p.isBusy() {
+		return
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	now := time.Now()
-	if !p.isBusyLocked(now) {
-		return
-	}
-
 	a := p.accounts[name]
 	if a == nil {
 		a = new(account)
 		p.accounts[name] = a
-		time.AfterFunc(busyTime, func() { p.forget(name) })
+		time.AfterFunc(forgetPeriod, func() { p.forget(name) })
 	}
 
 	worked := min(now.Sub(began), now.Sub(a.charged), maxCharge)
@@ -96,7 +77,7 @@ func (p *Pacer) forget(name string) {
 	defer p.mu.Unlock()
 
 	if time.Now().Before(p.accounts[name].rested) {
-		time.AfterFunc(busyTime, func() { p.forget(name) })
+		time.AfterFunc(forgetPeriod, func() { p.forget(name) })
 		return
 	}
 	delete(p.accounts, name)
@@ -129,6 +110,7 @@ func (w *Work) Begin(ctx context.Context) error {
 		return err
 	}
 
+	w.pacer.isBusy() // so that it sees what is written during the step
 	w.began = time.Now()
 	return nil
 }
