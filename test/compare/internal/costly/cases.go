@@ -123,7 +123,15 @@ var programme = sync.OnceValue(func() string {
 	return "Date,Seats,Title\n" + lines(0, 50_000, func(n int) string { return fmt.Sprintf("%s,100,Reading %d", day(n), n) })
 })
 
+// previews has the request of each token. Copying its megabytes for each attempt would delay this program's orders.
+var previews sync.Map
+
 func importPreview(token string, _ int) caller.Request {
-	return caller.NewRequest(http.MethodPost, "/v1/import/preview?type=seminar&ids=own", token, programme(),
-		"Content-Type: text/csv")
+	made, found := previews.Load(token)
+	if !found {
+		made = caller.NewRequest(http.MethodPost, "/v1/import/preview?type=seminar&ids=own", token, programme(),
+			"Content-Type: text/csv")
+		previews.Store(token, made)
+	}
+	return made.(caller.Request)
 }
