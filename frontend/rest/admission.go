@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,8 @@ const (
 	maxReads = places.MaxInProgress / 2
 	// readPatience is how long a further read waits for its turn.
 	readPatience = 2 * time.Second
+	// bulkSeats is the size from which an order costs the nodes as much as ten usual ones.
+	bulkSeats = 50
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
 	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
@@ -38,7 +41,7 @@ type admission struct {
 	large     *places.Slots // for answers that can be large
 	snapshots *places.Slots // for backups
 	pacer     *places.Pacer // of long work, while the log grows
-	bulk      *places.Pacer // of full batch streams, while single writes come
+	bulk      *places.Pacer // of full batch streams and large orders, while other writes come
 	writes    writeWatch
 	reads     chan struct{} // holds one for each read of maxReads
 }
@@ -97,9 +100,6 @@ func (a *admission) enter(ctx context.Context, x *exchange) *places.Tenant {
 		return x.takePlace(a.places, 0)
 	}
 
-	if x.route.op.Mutates() {
-		a.writes.note()
-	}
 	if x.route.onlyReads() {
 		if x.isAmongReads = a.awaitRead(ctx); !x.isAmongReads {
 			return nil
@@ -134,6 +134,32 @@ func (a *admission) awaitRead(ctx context.Context) bool {
 func (x *exchange) beginLongWork(ctx context.Context) error {
 	x.slot.StandAside()
 	return x.slot.BeginLong(ctx, &x.work)
+}
+
+// bulkOf returns the work of a write. It is bulk if the write is a large order. Any other write is one that bulk gives
+// way to.
+func (a *admission) bulkOf(x *exchange, command *dems.Command) places.Work {
+	seats := uint32(0)
+	for _, item := range command.OrderItems() {
+		seats += item.Seats
+	}
+
+	if seats >= bulkSeats {
+		return a.bulk.For(x.tenantName())
+	}
+	a.writes.note()
+	return places.Work{}
+}
+
+// serveOpenAPI serves the document. It needs no place, but sending it costs as much as a dozen polls.
+func (a *admission) serveOpenAPI(ctx context.Context, x *exchange) error {
+	sending := a.pacer.For(x.tenantName() + " documents")
+	_ = sending.Begin(ctx) // if the time is over, the caller has rested long enough
+	defer sending.End()
+
+	x.showShared(openAPIDocument)
+	x.header.Set("Content-Length", strconv.Itoa(len(openAPIDocument)))
+	return x.send()
 }
 
 // release gives back the slot and the place of a request, if it has them.

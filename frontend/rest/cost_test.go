@@ -149,6 +149,29 @@ func TestFullStreamGivesWayToSingleWrites(t *testing.T) {
 	})
 }
 
+func TestLargeOrdersGiveWayToSmallOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+			time.Sleep(10 * time.Millisecond)
+			return agreed(command), nil
+		}})
+		timeOfTen := func(seats int) time.Duration {
+			began := time.Now()
+			for range 10 {
+				expectStatus(t, h, validCalls["putOrder"].with(func(c *call) {
+					c.body = fmt.Sprintf(`{"items":[{"eventType":"seminar","eventID":"TORM100519","seats":%d}]}`, seats)
+				}), 201)
+			}
+			return time.Since(began)
+		}
+
+		alone, small, beside := timeOfTen(bulkSeats), timeOfTen(bulkSeats-1), timeOfTen(bulkSeats)
+		if alone != 100*time.Millisecond || small != alone || beside < 2*alone {
+			t.Errorf("large orders take %v alone, small ones %v, and large ones after those %v", alone, small, beside)
+		}
+	})
+}
+
 // countingFake executes all commands of a call, and counts those whose event it has had in that call.
 type countingFake struct {
 	*restFake

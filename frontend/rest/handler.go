@@ -100,7 +100,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		},
 		authenticator: callers, public: newPublicAccess(&config), admission: admitted, adviser: advice,
 
-		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
+		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice, admission: admitted},
 		browser:    &browser{pages: pages.NewCache(c, config.Deadline), catalogue: names, authenticator: callers},
 		batches:    &batchRoute{streams: streams, catalogue: names, deadline: config.Deadline},
 		imports:    &importRoutes{server: uploads, catalogue: names, authenticator: callers, deadline: config.Deadline},

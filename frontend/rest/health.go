@@ -21,12 +21,6 @@ import (
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// serveOpenAPI serves the description of the interface.
-func serveOpenAPI(_ context.Context, x *exchange) error {
-	x.showShared(openAPIDocument)
-	return nil
-}
-
 // serveLive says that the process answers.
 func serveLive(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")

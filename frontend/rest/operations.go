@@ -26,6 +26,7 @@ type operations struct {
 	schedules scheduleReader
 	catalogue *knownCatalogue
 	adviser   *adviser
+	admission *admission
 
 	polled atomic.Pointer[polledEvent] // the last answer to getEvent
 }
@@ -63,6 +64,12 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 
 // change does a command that changes something. One that has visited many seats counts as long work.
 func (o *operations) change(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
+	bulk := o.admission.bulkOf(x, &command)
+	if err := bulk.Begin(ctx); err != nil {
+		return frontend.Reply{}, err
+	}
+	defer bulk.End()
+
 	if api.CanBeLongChange(&command) {
 		if err := x.work.Begin(ctx); err != nil {
 			return frontend.Reply{}, err
