@@ -30,10 +30,16 @@ type Spreadsheet struct {
 	Shorten     bool     // cuts texts that are too long
 	OwnIDs      bool     // gives every new event an own ID
 	SkipInvalid bool     // leaves out the rows that have problems
+
+	Set      []string // each a column, = and its value in all rows, as in date=2031-03-04
+	Only     []string // each a heading, = and the values that choose rows, as in Status=Paid,Attending
+	TwoYears bool     // the dates without a year run from Year into the next
+	Earliest *int     // the hour before which a start without AM or PM is after noon; 0 for a clock of 24 hours
+	Zones    string   // keep or convert: what becomes of times that name another zone than the city's
 }
 
 func (s *Spreadsheet) query() url.Values {
-	query := url.Values{"column": s.Columns}
+	query := url.Values{"column": s.Columns, "set": s.Set, "only": s.Only}
 	set := func(name, value string, given bool) {
 		if given {
 			query.Set(name, value)
@@ -46,6 +52,11 @@ func (s *Spreadsheet) query() url.Values {
 	set("capacity", strconv.FormatUint(uint64(s.Capacity), 10), s.Capacity != 0)
 	set("date-order", s.DateOrder, s.DateOrder != "")
 	set("year", strconv.Itoa(s.Year), s.Year != 0)
+	set("two-years", "true", s.TwoYears)
+	set("zones", s.Zones, s.Zones != "")
+	if s.Earliest != nil {
+		query.Set("earliest", strconv.Itoa(*s.Earliest))
+	}
 	set("similar", s.Similar, s.Similar != "")
 	set("add-types", "true", s.AddTypes)
 	set("shorten", "true", s.Shorten)

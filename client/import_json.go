@@ -22,6 +22,7 @@ type ImportPreview struct {
 	HeaderProblems []ImportProblem  `json:"headerProblems"` // with one of these, no row was read
 	Problems       []ImportProblems `json:"problems"`       // by cause
 	Advice         []ImportAdvice   `json:"advice"`
+	Trial          *ImportTrial     `json:"trial"` // nil with a Plan, without advice, and while the columns are not clear
 
 	ImportResult
 	Changes   []ImportChange `json:"changes"`   // the first 100 that update an event, and the first 100 others
@@ -39,6 +40,15 @@ type ImportCounts struct {
 	Refused   int `json:"refused"`
 	Cancelled int `json:"cancelled"` // the file says so
 	Invalid   int `json:"invalid"`   // have problems
+	Unchosen  int `json:"unchosen"`  // Spreadsheet.Only leaves them out
+}
+
+// ImportTrial is what a preview with the advised options has shown.
+type ImportTrial struct {
+	Arriving int          `json:"arriving"` // rows that would be in the cluster afterwards
+	Counts   ImportCounts `json:"counts"`
+	First    string       `json:"first"`   // how the first of them is read, or ""
+	Refusal  string       `json:"refusal"` // of the first refused row, or ""
 }
 
 // ImportTable is a header with the rows below it.

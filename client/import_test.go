@@ -38,3 +38,19 @@ func TestImport(t *testing.T) {
 	_, err = s.Import(t.Context(), file, preview.Plan)
 	wantError(t, err, dems.PreconditionFailed)
 }
+
+func TestImportTakesAnswers(t *testing.T) {
+	s, _ := startRaised(t, nil)
+	file := &client.Spreadsheet{
+		Content: []byte("Date,Time,Title,Room\n20 Dec,7:30,Trio,A\n5 Jan,9 PM PST,Duo,A\n6 Jan,9 PM,Solo,B\n"),
+		Set:     []string{"type=seminar", "seats=80"}, Only: []string{"Room=A"}, Year: 2031,
+	}
+
+	preview, err := s.PreviewImport(t.Context(), file)
+	check(t, err, 2, preview.Trial.Arriving)
+
+	file.TwoYears, file.Earliest, file.Zones = true, new(12), "keep"
+	preview, err = s.PreviewImport(t.Context(), file)
+	check(t, err, client.ImportCounts{Created: 2, Unchosen: 1}, preview.Counts)
+	check(t, nil, "19:30 2032-01-05", preview.Changes[0].StartTime.String()+" "+preview.LastDate.String())
+}

@@ -13,13 +13,10 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/importer"
 	"dems/internal/sheet"
 	"dems/internal/wait"
 )
-
-// incompleteLine ends a table that broke off after some rows were written. Its open quote is neither CSV nor JSON,
-// so import refuses the file.
-const incompleteLine = "\"INCOMPLETE: the export broke off here\n"
 
 // exportFlags are the flags of export.
 type exportFlags struct {
@@ -35,7 +32,7 @@ func (p *program) exportCommand() *cobra.Command {
 an auditor or an operator all cities. Holds, waiting lists, check-ins and the numbers and codes of
 tickets are not included. The last columns are there only if a row needs them: date, endDate,
 seatsPerCustomer, categories and paid for events; seats, category and orderID for bookings.
-NDJSON has the own types, too.
+NDJSON has the own types, too. A warning names the bookings that today's rules would refuse.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
@@ -126,17 +123,33 @@ func (p *program) exportTable(ctx context.Context, kind dems.ExportKind, argumen
 		Writer: writer, output: output, format: format, kind: kind,
 		kinds: map[string]bool{}, fields: map[string]bool{},
 	}
-	err = readExported(ctx, api, kind, only, table.write)
+
+	// Without the settings, the audit only misses the monthly limit, which is no reason to withhold the export.
+	var settings dems.Settings
+	if kind == dems.ExportBooking {
+		settings, _ = readSettings(ctx, api)
+	}
+
+	audit := importer.NewAudit(settings)
+	err = readExported(ctx, api, kind, only, func(line client.ExportedLine) error {
+		if kind == dems.ExportBooking {
+			audit.Add(&line.ExportLine)
+		}
+		return table.write(line)
+	})
 	if err == nil {
 		err = writer.Finish()
 	} else if isLong := output.bytes > 0 || writer.HoldsMuch(); isLong && format != sheet.XLSX && writer.Finish() == nil {
-		_, _ = io.WriteString(output, incompleteLine) // the first error says more
+		_, _ = io.WriteString(output, sheet.IncompleteLine) // the first error says more
 	}
 
 	if err != nil {
 		return err
 	}
 
+	for _, warning := range audit.Warnings() {
+		p.note(warning)
+	}
 	if table.rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes {
 		p.note("this is more than import reads at once: split the file before you import it")
 	}

@@ -56,6 +56,7 @@ An empty cell keeps the value. Rows that a column marks as cancelled are skipped
 
 Bookings may have seats, category and orderID. The rows of one customer and orderID are one order,
 which is booked whole or not at all. In a guest list with a column ticket, a customer's rows add up.
+The guest list of another program needs its event, as in --set event=seminar/TORE040331.
 Import never changes the seats that a customer has: a row that says otherwise is refused.
 
 The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
@@ -67,16 +68,22 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
 		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
   demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy
-  demsctl --user TORM2345 import programme.csv --column 'description=ignore' --rejects rejects.csv`,
+  demsctl --user TORM2345 import programme.csv --column 'description=ignore' --rejects rejects.csv
+  demsctl --user TORM2345 import guests.csv --set event=seminar/TORM100519 --only Status=Paid`,
 	}
 
-	job, flags := &importJob{}, command.Flags()
+	job, flags := &importJob{repeated: make(map[string]*repeatedFlag)}, command.Flags()
 	flags.String(sheet.FlagType, "", "the `type` of rows without one")
 	flags.String(sheet.FlagCapacity, "",
 		"seats of all events if there is no such column, else of new events whose cell is empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
-	flags.Var(&job.columns, sheet.FlagColumn, "`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
+	flags.Var(job.repeatable(sheet.FlagColumn), sheet.FlagColumn, "`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Var(job.repeatable(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
+	flags.Var(job.repeatable(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
+	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")
+	flags.String(sheet.FlagZones, "", "keep times that name another zone as they are written, or convert them")
 	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
 	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and make spaces of characters that they cannot have")
 	flags.String(importer.FlagSimilar, "", "update the event that a row is similar to, or add a new one")
@@ -106,7 +113,7 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 type importJob struct {
 	path, sheet, rejects string
 	dryRun               bool
-	columns              columnFlags
+	repeated             map[string]*repeatedFlag
 	commandLine          []string
 
 	meter   *meter

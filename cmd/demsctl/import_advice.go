@@ -36,12 +36,24 @@ func (j *importJob) explain(ctx context.Context) error {
 		words, lines = append(words, flag.String()), append(lines, fmt.Sprintf("  %s: %s", &flag, flag.Why))
 	}
 
-	outcome := "With them, this imports it:"
-	switch left := advice.Left; {
-	case len(left.Headers) > 0 || left.Rows == j.file.Rows:
-		outcome = "Mend the file, and then give this:"
-	case left.Rows > 0:
-		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", left.Rows)
+	lines = append(lines, "")
+	trial := advice.Trial
+	if trial != nil {
+		lines = append(lines, fmt.Sprintf("In a dry run with them, %d of %d rows arrive: %s.",
+			trial.Arriving, j.file.Rows, describeCounts(trial.Counts)))
+		for _, example := range []string{trial.First, trial.Refusal} {
+			if example != "" {
+				lines = append(lines, "  "+example)
+			}
+		}
 	}
-	return errors.New(strings.Join(append(lines, "", outcome, "  "+strings.Join(words, " ")), "\n"))
+
+	outcome := "With them, this imports it:"
+	switch {
+	case trial == nil || trial.Counts.Invalid > 0 && trial.Arriving == 0:
+		outcome = "Mend the file, and then give this:"
+	case trial.Counts.Invalid+trial.Counts.Refused > 0:
+		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", trial.Counts.Invalid+trial.Counts.Refused)
+	}
+	return errors.New(strings.Join(append(lines, outcome, "  "+strings.Join(words, " ")), "\n"))
 }

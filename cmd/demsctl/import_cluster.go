@@ -35,6 +35,10 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 		err = c.tryOwnID(ctx)
 	}
 
+	if err == nil {
+		options.Catalogue.Settings, err = readSettings(ctx, c.api)
+	}
+
 	options.Level = feature.Catalogue.Level()
 	if dems.CodeOf(err) != dems.UpgradeRequired {
 		return err
@@ -51,6 +55,18 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 		options.Level = 1
 	}
 	return nil
+}
+
+// readSettings returns the settings of a cluster of any level.
+func readSettings(ctx context.Context, api *client.Client) (dems.Settings, error) {
+	view, err := api.Settings(ctx)
+	switch {
+	case dems.CodeOf(err) == dems.UpgradeRequired:
+		return dems.DefaultSettings(), nil
+	case err != nil:
+		return dems.Settings{}, err
+	}
+	return view.Settings, nil
 }
 
 // tryOwnID returns the error UpgradeRequired below level 3. The level itself is shown to operators only.
@@ -109,7 +125,7 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	return nil
 }
 
-// Ask reads the bookings that the user cannot list, and orders.
+// Ask reads what the user cannot list.
 func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *importer.Answer)) error {
 	for answer, err := range c.api.Batch(ctx, slices.Values(questions)) {
 		if err != nil {

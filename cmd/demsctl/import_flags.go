@@ -12,16 +12,22 @@ import (
 	"dems/internal/sheet"
 )
 
-// columnFlags are the values of --column. It is no list of pflag, since a heading may have commas and spaces.
-type columnFlags []string
+// repeatedFlag has the values of a flag such as --column. It is no list of pflag, since a value may have commas and spaces.
+type repeatedFlag []string
 
-func (c *columnFlags) Set(text string) error {
-	*c = append(*c, text)
+func (r *repeatedFlag) Set(text string) error {
+	*r = append(*r, text)
 	return nil
 }
 
-func (c *columnFlags) String() string { return strings.Join(*c, ",") }
-func (c *columnFlags) Type() string   { return "mapping" }
+func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
+func (r *repeatedFlag) Type() string   { return "mapping" }
+
+// repeatable returns the value of a flag that may be given several times.
+func (j *importJob) repeatable(name string) *repeatedFlag {
+	j.repeated[name] = new(repeatedFlag)
+	return j.repeated[name]
+}
 
 // givenFlags returns the flags that differ from their defaults, one for each value.
 func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
@@ -30,8 +36,8 @@ func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
 		if list, ok := flag.Value.(pflag.SliceValue); ok {
 			values = list.GetSlice()
 		}
-		if flag.Name == sheet.FlagColumn {
-			values = j.columns
+		if list := j.repeated[flag.Name]; list != nil {
+			values = *list
 		}
 
 		for _, value := range values {

@@ -210,9 +210,8 @@ func (r *importReport) typeLines() []string {
 	return []string{"Added these types: " + strings.Join(names, ", ") + "."}
 }
 
-func (r *importReport) summary(complete bool) string {
-	t := r.tally
-
+// describeCounts lists the counts that are not 0.
+func describeCounts(t importer.Counts) string {
 	var parts []string
 	for _, part := range []struct {
 		count int
@@ -220,21 +219,24 @@ func (r *importReport) summary(complete bool) string {
 	}{
 		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"},
 		{t.Unchanged, "unchanged"}, {t.Refused, "refused"},
-		{t.Cancelled, "cancelled and skipped"}, {t.Invalid, "invalid and skipped"},
+		{t.Cancelled, "cancelled and skipped"}, {t.Unchosen, "not chosen"}, {t.Invalid, "invalid and skipped"},
 	} {
 		if part.count > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", part.count, part.word))
 		}
 	}
-	counts := cmp.Or(strings.Join(parts, ", "), "no rows")
+	return cmp.Or(strings.Join(parts, ", "), "no rows")
+}
 
-	switch {
+func (r *importReport) summary(complete bool) string {
+	switch counts := describeCounts(r.tally.Counts); {
 	case !complete:
 		return "Not finished: " + counts + " so far."
 	case r.dryRun:
 		return "Dry run, nothing was sent. It would be: " + counts + "."
+	default:
+		return "Imported: " + counts + "."
 	}
-	return "Imported: " + counts + "."
 }
 
 func outputError(err error) error {

@@ -146,7 +146,7 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil {
 		t.Fatalf("%v in %s", err, stdout)
 	}
-	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1 0 0} true [{4 TORC0002 event_full}]}" || stderr != "" {
+	if got := fmt.Sprint(report); got != "{{0 0 2 0 0 1 0 0 0} true [{4 TORC0002 event_full}]}" || stderr != "" {
 		t.Errorf("got %s and %q", got, stderr)
 	}
 
@@ -303,6 +303,10 @@ func TestSheetExamples(t *testing.T) {
 	}
 	t.Chdir(t.TempDir())
 	if err := os.Symlink(programme, "programme.csv"); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := os.WriteFile("guests.csv", []byte("Attendee #,Status\n17,Paid\n18,Pending\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 

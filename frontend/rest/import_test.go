@@ -51,6 +51,20 @@ func TestPreviewAdvisesOptions(t *testing.T) {
 	s.expect(200, "GET /v1/export", "", `"title":"Zoë Trio"`, `"capacity":80`)
 }
 
+func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
+	const guests = "Member ID,RSVP,Quantity\n17,Yes,2\n18,Maybe,1\n19,Yes,3\n20,Yes,2\n"
+	const event = "set=event%3Dseminar/TOR:gala"
+	s := newSite(t, 3)
+	s.expect(201, "PUT /v1/events/seminar/TOR:gala", `{"capacity":3,"date":"2031-03-04","seatsPerCustomer":2}`)
+
+	s.expect(200, previewImport, guests, `!"plan"`, `"name":"set","value":"event=TYPE/ID"`)
+	s.expect(200, previewImport+event, guests, `!"plan"`, `"name":"only","value":"RSVP=Yes"`, `"trial":{"arriving":1,`,
+		`"first":"row 2 is 2 seats for TORC:17, at seminar/TOR:gala"`)
+
+	outcome := []string{`"booked":1`, `"refused":2`, `"unchosen":1`, `"code":"too_many_seats"`, `"code":"event_full"`}
+	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
+}
+
 func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 	s := newSite(t, 3)
 	s.expect(201, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":5,"date":"2031-03-04","title":"Amleth"}`)
@@ -104,7 +118,7 @@ func TestImportHasTheRightsOfSingleRequests(t *testing.T) {
 	// A manager books in any city.
 	const guests = "Customer,City,Type,Date,Time,Order ID\nann,MTL,seminar,2031-03-04,9:00,a\nbob,MTL,seminar,2031-03-04,9:00,\n"
 	s.expect(200, s.confirmation("", guests), guests, `"booked":1`, `"code":"event_full"`, `"row":3`)
-	s.confirmation("", guests, `"booked":1`, `"unchanged":1`)
+	s.confirmation("", guests, `"refused":1`, `"unchanged":1`)
 
 	for _, user := range []string{"TORC0001", "TORS:web", "TORD:gate"} {
 		s.as(user).expect(403, previewImport, twoShows, "forbidden_role")

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -13,6 +14,9 @@ type Advice struct {
 	Flags []sheet.Flag
 	// Left are the problems that remain with these flags.
 	Left *Problems
+	// Trial is the dry run with them. It is nil without flags, if the columns are still not clear, and if the file
+	// can do without them.
+	Trial *Trial
 }
 
 // Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next, as a year does
@@ -30,7 +34,7 @@ func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 		}
 		tried = append(tried, flags...)
 
-		next, err := plan.with(ctx, flags, cluster)
+		next, err := plan.with(ctx, flags, false, cluster)
 		if err != nil {
 			return nil, err
 		}
@@ -44,13 +48,42 @@ func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 		}
 	}
 
-	left := &plan.Problems
-	if len(left.Headers) == 0 && left.Rows > 0 && left.Rows+plan.cancelled < p.file.Rows && !p.options.SkipInvalid {
-		advised = append(advised, sheet.Flag{
+	advice := &Advice{Flags: advised, Left: &plan.Problems}
+	if left := advice.Left; len(left.Headers) > 0 {
+		return advice, nil
+	} else if left.Rows > 0 && left.Rows+plan.cancelled+plan.unchosen < p.file.Rows && !p.options.SkipInvalid {
+		advice.Flags = append(advised, sheet.Flag{
 			Name: FlagSkipInvalid, Why: "imports the other rows; --rejects FILE writes those that are left out",
 		})
 	}
-	return &Advice{Flags: advised, Left: left}, nil
+	if len(advice.Flags) == 0 || !p.Blocked() {
+		return advice, nil
+	}
+	return advice, p.tryOut(ctx, advice, plan.reading.CategoryFlag, cluster)
+}
+
+// tryOut gives advice its trial. It adds the flag for categories, which may be nil, if more rows arrive with it.
+func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Flag, cluster Cluster) error {
+	try := func(flags []sheet.Flag) (*Trial, error) {
+		blank := slices.ContainsFunc(flags, hasBlank)
+		plan, err := p.with(ctx, flags, !blank, cluster)
+		if err != nil {
+			return nil, err
+		}
+		return plan.try(blank)
+	}
+
+	var err error
+	if advice.Trial, err = try(advice.Flags); err != nil || !advice.Trial.lacksCategory || categories == nil {
+		return err
+	}
+
+	flags := append(advice.Flags, *categories)
+	trial, err := try(flags)
+	if err == nil && trial.Arriving > advice.Trial.Arriving && trial.Counts.Invalid == advice.Trial.Counts.Invalid {
+		advice.Flags, advice.Trial = flags, trial
+	}
+	return err
 }
 
 // takesOtherEvents reports whether flags make IDs of keys that seem to be those of other events, from another file.
@@ -94,11 +127,12 @@ func (p *Plan) isIDFlag(flag sheet.Flag) bool {
 }
 
 // with plans again with more flags.
-func (p *Plan) with(ctx context.Context, flags []sheet.Flag, cluster Cluster) (*Plan, error) {
+func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluster Cluster) (*Plan, error) {
 	options := p.options
-	options.KeepCauses, options.DryRun = false, false
+	options.KeepCauses, options.DryRun = false, dryRun
 
 	for _, flag := range flags {
+		flag.Value = cmp.Or(flag.StandIn, flag.Value)
 		if err := options.Set(flag); err != nil {
 			return nil, err
 		}
@@ -124,7 +158,7 @@ func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 		var flags []sheet.Flag
 		for _, flag := range candidates {
 			isSame := func(other sheet.Flag) bool {
-				return other.Name == flag.Name && (flag.Name != sheet.FlagColumn || other.Value == flag.Value)
+				return other.Name == flag.Name && (!slices.Contains(sheet.Repeatable, flag.Name) || other.Value == flag.Value)
 			}
 			if !slices.ContainsFunc(tried, isSame) && !slices.ContainsFunc(flags, isSame) {
 				flags = append(flags, flag)

@@ -43,9 +43,9 @@ type target struct {
 	key   dems.EventKey // without an ID until the event is known
 	named bool          // the row itself says which ID
 
-	city        dems.City
-	date        dems.Date
-	hasCapacity bool
+	city                       dems.City
+	date                       dems.Date
+	hasCapacity, hasCategories bool
 }
 
 func targetOf(row *sheet.Row) target {
@@ -53,6 +53,7 @@ func targetOf(row *sheet.Row) target {
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0,
+		hasCategories: row.Details.Categories != "",
 	}
 }
 

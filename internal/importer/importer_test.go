@@ -344,7 +344,7 @@ func TestLongTableAsksForAllEvents(t *testing.T) {
 		cluster := &queryRecorder{model: newModel(t, 3)}
 		cluster.run(table)
 		plan := cluster.plan(table, "type=seminar")
-		plan, err := plan.with(t.Context(), nil, cluster)
+		plan, err := plan.with(t.Context(), nil, false, cluster)
 		cluster.must(err)
 
 		if got := cluster.query; got.AllEvents != wantsAll || len(got.Events) != maxListed {
@@ -370,4 +370,24 @@ func TestKeysOfOtherEventsAreNotAdvisedAsIDs(t *testing.T) {
 			t.Errorf("a7 is %q: got %v", title, advice.Flags)
 		}
 	}
+}
+
+func TestKeysUnderForeignHeadingsTellDoublesApart(t *testing.T) {
+	m := newModel(t, 3)
+	plan := m.plan("Tunnus,"+header+"4711,"+chess+"4790,"+chess, "type=seminar", "capacity=9")
+	advice, err := plan.Advise(t.Context(), m)
+	m.must(err)
+
+	if len(advice.Flags) != 1 || advice.Flags[0].Value != "Tunnus=eventID" || advice.Trial.Arriving != 2 {
+		t.Errorf("got %v and %+v", advice.Flags, advice.Trial)
+	}
+}
+
+func TestLaterRefusalOfAGuestIsNamed(t *testing.T) {
+	m := newModel(t, 3)
+	m.run(header + chess)
+
+	m.expect("customer,RSVP\n17,Yes\n17,No", `problems: row 2, value "TORC:17": row 3 says that this guest does not come`,
+		"set=event=TORE040331")
+	m.expect("customer,RSVP\n17,No\n17,Yes", "booked TORE040331", "set=event=TORE040331")
 }

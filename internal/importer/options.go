@@ -26,10 +26,11 @@ type Options struct {
 
 // CheckFormat refuses the options that cannot change what a line of NDJSON does.
 func (o *Options) CheckFormat(format sheet.Format) error {
-	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten
+	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
+		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
 	if format == sheet.NDJSON && (forCells || o.Similar != "" || o.OwnIDs) {
 		return errors.New("--type, --capacity and --date-order are for tables, as are --year, --column, --shorten, " +
-			"--similar and --ids, and this is NDJSON: leave them out")
+			"--set, --only, --two-years, --earliest, --zones, --similar and --ids, and this is NDJSON: leave them out")
 	}
 	return nil
 }
@@ -53,7 +54,8 @@ const (
 // Flags has the names of all flags that Set takes.
 var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
-	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid,
+	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
+	sheet.FlagZones, sheet.FlagTwoYears,
 }
 
 // Set takes a flag. A copy of the options that was made before stays as it is.

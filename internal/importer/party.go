@@ -165,6 +165,7 @@ func (o *party) items() (items []dems.Item) {
 // partyStep returns the step of a party.
 func (p *Plan) partyStep(o *party) Step {
 	step := Step{Place: o.parts[0].Place, Index: o.parts[0].Index, Parts: o.parts, Expected: dems.Booked}
+	step.categoryFlag = p.reading.CategoryFlag
 	step.Command = dems.Command{Op: dems.BookEvent, Customer: o.customer, Party: dems.Party{OrderID: o.orderID}}
 
 	var lost *dems.Error
@@ -191,7 +192,8 @@ func (p *Plan) partyStep(o *party) Step {
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
-		step.Refusal = p.foresee(&step, nil)
+		isPresent := func(item dems.Item) bool { return slices.Contains(o.present, item) }
+		step.Refusal = p.foresee(&step, nil, slices.DeleteFunc(o.items(), isPresent))
 	}
 	return step
 }
@@ -273,6 +275,9 @@ func (s *Step) Split() iter.Seq[Step] {
 func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	if code == dems.TooManySeats {
 		detail += " The event's seatsPerCustomer sets that limit."
+	}
+	if code == dems.UnknownCategory && s.categoryFlag != nil {
+		detail += fmt.Sprintf(" If the file has them, give %s.", s.categoryFlag)
 	}
 	if len(s.Parts) < 2 || s.Command.Op != dems.PutOrder {
 		return detail

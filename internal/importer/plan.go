@@ -15,7 +15,7 @@ import (
 type Cluster interface {
 	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
 	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
-	// Ask answers commands of the operations getBooking and getOrder, and passes on the bodies of those that find one.
+	// Ask answers commands that read, and passes on the bodies of those that find something.
 	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
 }
 
@@ -60,6 +60,7 @@ type Plan struct {
 	targets   []*target       // of the rows of events, in their order
 	wishes    []*wish         // for each row; nil unless its values may be compared with others to find an event
 	cancelled int             // rows
+	unchosen  int             // rows
 	usedTypes map[string]bool // the own types of the rows that are imported
 
 	events keyIndex[*packedEvent] // of the cluster, as far as rows may be about them
@@ -72,6 +73,8 @@ type Plan struct {
 	seats   map[guest][]dems.Party // what a guest has, unless that is one seat without category and order
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
+
+	ledger *ledger // nil unless it is a dry run of a table
 
 	kept []*Step // nil without KeepSteps
 }
@@ -115,7 +118,10 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.rejectBrokenParties()
-	return p, p.readBookings(ctx, cluster)
+	if err := p.readBookings(ctx, cluster); err != nil || !options.DryRun || file.Format == sheet.NDJSON {
+		return p, err
+	}
+	return p, p.ask(ctx, cluster, p.openLedger())
 }
 
 // Notes name what is left out or assumed, beside the notes of the file.
@@ -139,7 +145,8 @@ func (p *Plan) Blocked() bool {
 
 // collect keeps what is needed of each row to find its event.
 func (p *Plan) collect() error {
-	hasBookings := p.reading.HasBookings()
+	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent()
+	retracted := make(map[guest]sheet.Row) // by the last row that says no after one that said yes
 
 	for row, err := range p.reading.Rows() {
 		if err != nil {
@@ -155,10 +162,20 @@ func (p *Plan) collect() error {
 		case len(row.Problems) > 0:
 			p.reject(row.Index, row.Problems...)
 		case row.Cancelled:
-			p.cancelled++
+			if row.Unchosen {
+				p.unchosen++
+			} else {
+				p.cancelled++
+			}
+			if p.hasAnswered(command) {
+				retracted[guest{command.Event, command.Customer}] = sheet.Row{Place: row.Place, Index: row.Index}
+			}
 		case p.file.Format == sheet.NDJSON:
 			p.usedTypes[command.Event.TypeName] = true
 		case command.Op == dems.BookEvent && command.Event.ID.Valid():
+			if isForeignList && p.hasAnswered(command) {
+				p.note("%s has the guest of an earlier row, and adds no seat", row.Place)
+			}
 			p.book(command.Event, command.Customer, isDetailed(command))
 		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
 			p.targets = append(p.targets, new(targetOf(row)))
@@ -168,6 +185,37 @@ func (p *Plan) collect() error {
 			if !w.books() {
 				p.targets = append(p.targets, &w.target)
 			}
+		}
+	}
+	return p.rejectRetracted(retracted)
+}
+
+// isAnswer reports whether a row is all that a customer says about an event, and not one of several orders or tickets.
+func isAnswer(command *dems.Command) bool {
+	return command.Op == dems.BookEvent && command.OrderID == "" && command.Ticket == 0
+}
+
+// hasAnswered reports whether a row is an answer, and an earlier one books its customer for its event.
+func (p *Plan) hasAnswered(command *dems.Command) bool {
+	_, found := p.booked[command.Event].get(command.Customer)
+	return found && isAnswer(command)
+}
+
+// rejectRetracted refuses the rows of guests who say no further down, as those do who fill in a form again.
+func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
+	if len(retracted) == 0 {
+		return nil
+	}
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return err
+		}
+
+		later := retracted[guest{row.Command.Event, row.Command.Customer}]
+		if row.Index < later.Index && !row.Cancelled && !p.invalid[row.Index] && isAnswer(&row.Command) {
+			p.reject(row.Index, &sheet.Problem{Place: row.Place, Value: row.Command.Customer.String(), Kind: "retracted",
+				Cause: fmt.Sprintf("%s says that this guest does not come; remove the row that is out of date", later.Place)})
 		}
 	}
 	return nil
@@ -320,8 +368,9 @@ func (p *Plan) checkNewEvents() {
 			problems = append(problems, problem)
 		}
 		if isNew && !t.date.Valid() && p.options.HasCatalogue() {
-			problems = append(problems, p.reading.Blame(t.place, "eventID", t.key.ID.Name,
-				"there is no event with this ID, and a new one needs a date"))
+			problem := p.reading.Blame(t.place, "eventID", t.key.ID.Name, "there is no event with this ID, and a new one needs a date")
+			problem.Fix = p.reading.DateFlag
+			problems = append(problems, problem)
 		}
 
 		if len(problems) > 0 {

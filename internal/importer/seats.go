@@ -16,7 +16,7 @@ type guest struct {
 	customer dems.UserID
 }
 
-// Answer is what a plan reads of the body of getBooking or getOrder. It has no codes.
+// Answer is what a plan reads of the body of getBooking, getOrder, getEvent or getBookingSchedule. It has no codes.
 type Answer struct {
 	Booking struct {
 		Tickets []struct {
@@ -34,6 +34,25 @@ type Answer struct {
 			Category string       `json:"category"`
 		} `json:"items"`
 	} `json:"order"`
+
+	Event struct {
+		Capacity   uint32           `json:"capacity"`
+		Booked     uint32           `json:"booked"`
+		Held       uint32           `json:"held"`
+		ByCategory *dems.ByCategory `json:"byCategory"`
+		dems.Details
+	} `json:"event"`
+
+	Bookings []scheduled `json:"bookings"`
+	Holds    []scheduled `json:"holds"`
+}
+
+// scheduled is a booking or a hold in a schedule.
+type scheduled struct {
+	Type string       `json:"eventType"`
+	ID   dems.EventID `json:"eventID"`
+	Date dems.Date    `json:"date"`
+	dems.Party
 }
 
 // isDetailed reports whether a row of bookings says more than that the customer comes.
@@ -73,10 +92,8 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 		}
 	}
 
-	if len(questions) > 0 {
-		if err := cluster.Ask(ctx, questions, p.noteAnswer); err != nil {
-			return err
-		}
+	if err := p.ask(ctx, cluster, questions); err != nil {
+		return err
 	}
 	if len(query.Events) == 0 {
 		return nil
@@ -94,12 +111,29 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 	})
 }
 
-func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
-	if question.Op == dems.GetOrder {
-		p.parties[partyKey{customer: question.Customer, orderID: question.OrderID}].noteOrder(answer)
-		return
+func (p *Plan) ask(ctx context.Context, cluster Cluster, questions []dems.Command) error {
+	if len(questions) == 0 {
+		return nil
 	}
+	return cluster.Ask(ctx, questions, p.noteAnswer)
+}
 
+func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
+	switch e := &answer.Event; question.Op {
+	case dems.GetOrder:
+		p.parties[partyKey{customer: question.Customer, orderID: question.OrderID}].noteOrder(answer)
+	case dems.GetBookingSchedule:
+		p.ledger.noteSchedule(question.Customer, answer)
+	case dems.GetEvent:
+		p.ledger.stocks[question.Event] = newStock(dems.EventView{
+			Key: question.Event, Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Details: &e.Details, ByCategory: e.ByCategory,
+		})
+	default:
+		p.noteBooking(question, answer)
+	}
+}
+
+func (p *Plan) noteBooking(question *dems.Command, answer *Answer) {
 	g := guest{question.Event, question.Customer}
 	for _, ticket := range answer.Booking.Tickets {
 		p.noteSeats(g, dems.Party{Category: ticket.Category, OrderID: ticket.OrderID})

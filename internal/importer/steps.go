@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"slices"
 
 	"dems"
 	"dems/internal/feature"
@@ -29,9 +28,10 @@ type Step struct {
 	// Present has the key, the capacity, the booked and held seats and the details that the event has now, if they
 	// are known.
 	Present dems.EventView
-	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse
-	// it, as far as that does not depend on seats, windows and limits.
+	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse it.
 	Refusal *dems.Error
+
+	categoryFlag *sheet.Flag // see sheet.Reading
 }
 
 // Rows returns the number of rows that the step stands for.
@@ -45,13 +45,14 @@ type Counts struct {
 	Other     int `json:"other"` // operations of NDJSON that succeeded in another way
 	Unchanged int `json:"unchanged"`
 	Refused   int `json:"refused"`
-	Cancelled int `json:"cancelled"` // the file says so
-	Invalid   int `json:"invalid"`   // left out for their problems
+	Cancelled int `json:"cancelled"`         // the file says so
+	Invalid   int `json:"invalid"`           // left out for their problems
+	Unchosen  int `json:"unchosen,omitzero"` // left out by --only
 }
 
 // Total returns the number of rows.
 func (c *Counts) Total() int {
-	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid
+	return c.Created + c.Updated + c.Booked + c.Other + c.Unchanged + c.Refused + c.Cancelled + c.Invalid + c.Unchosen
 }
 
 // Done counts rows that have succeeded.
@@ -69,7 +70,9 @@ func (c *Counts) Done(outcome dems.Outcome, rows int) {
 }
 
 // Skipped returns the counts of the rows that have no step.
-func (p *Plan) Skipped() Counts { return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows} }
+func (p *Plan) Skipped() Counts {
+	return Counts{Cancelled: p.cancelled, Invalid: p.Problems.Rows, Unchosen: p.unchosen}
+}
 
 // NewTypes returns the types to add before the steps, in their order.
 func (p *Plan) NewTypes() (types []dems.NamedType) {
@@ -158,7 +161,7 @@ func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
 }
 
 func (p *Plan) step(row *sheet.Row) Step {
-	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
+	step := Step{Place: row.Place, Index: row.Index, Command: row.Command, categoryFlag: p.reading.CategoryFlag}
 	w := p.wishes[row.Index]
 	if w != nil {
 		step.Command.Event = w.key
@@ -181,7 +184,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
-		step.Refusal = p.foresee(&step, w)
+		step.Refusal = p.foresee(&step, w, []dems.Item{{Event: key, Seats: step.Command.Count(), Category: step.Command.Category}})
 	}
 	return step
 }
@@ -189,7 +192,8 @@ func (p *Plan) step(row *sheet.Row) Step {
 // noEvent returns the refusal of a booking that fits no event.
 func (w *wish) noEvent() *dems.Error {
 	return &dems.Error{Code: dems.EventNotFound,
-		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID.", w.date, w)}
+		Detail: fmt.Sprintf("No event on %s fits the row (%s); write its ID in a column eventID, or give --set event=TYPE/ID.",
+			w.date, w)}
 }
 
 // putEvent completes the step of a row of events. The wish is nil only if the row has an ID.
@@ -227,8 +231,9 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	}
 }
 
-// foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand.
-func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
+// foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand. The items
+// are the new seats of a booking.
+func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	command, user := &step.Command, p.options.User
 	key := command.Event
 
@@ -243,6 +248,7 @@ func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 	after.Date = cmp.Or(after.Date, key.ID.Date)
 
 	var code dems.Code
+	var item *int
 	switch {
 	case command.Level() > p.options.Level:
 		code = dems.UpgradeRequired
@@ -250,25 +256,23 @@ func (p *Plan) foresee(step *Step, w *wish) *dems.Error {
 		code = dems.ForbiddenCustomer
 	case step.Expected == dems.Created && !p.manages(key.ID.City):
 		code = dems.ForbiddenCity
-	case step.Expected == dems.Booked && p.file.Format != sheet.NDJSON && p.lacksEvent(command):
-		code = dems.EventNotFound
 	case after.Validate() != nil: // the row's closes or endDate does not fit the event's opens or date, or the reverse
 		code = dems.MalformedRequest
 	case command.Capacity != 0 && command.Capacity < step.Present.Booked+step.Present.Held:
 		code = dems.CapacityBelowBooked
+	case p.ledger == nil:
+	case command.Op == dems.AddEvent:
+		code = p.enterEvent(step)
 	default:
+		var culprit dems.Item
+		code, culprit = p.enterSeats(step, items)
+		item = new(indexOfItem(command.OrderItems(), culprit))
+	}
+
+	if code == dems.OK {
 		return nil
 	}
-	return &dems.Error{Code: code, Detail: command.Advice(code)}
-}
-
-// lacksEvent reports whether a command books an event that is known not to exist, even after the rows of events.
-func (p *Plan) lacksEvent(command *dems.Command) bool {
-	isMissing := func(item dems.Item) bool {
-		willExist := p.events.get(item.Event) != nil || p.isImported(item.Event)
-		return p.manages(item.Event.ID.City) && !willExist
-	}
-	return isMissing(dems.Item{Event: command.Event}) || slices.ContainsFunc(command.OrderItems(), isMissing)
+	return &dems.Error{Code: code, Detail: step.Explain(code, command.Advice(code), item)}
 }
 
 // explainLevel returns the subject of a sentence that says why a command needs a higher level.

@@ -39,7 +39,7 @@ func (r *Reading) Tables() (tables []Table) {
 
 func (l *layout) describe(index int) Column {
 	meaning := colIgnored
-	if slices.Contains(l.index[:], index) || l.meanings[index].standing == mapped {
+	if l.isRead(index) && (l.chosen[index] == nil || slices.Contains(l.index[:], index)) {
 		meaning = l.meanings[index].column
 	}
 

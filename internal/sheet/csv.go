@@ -3,10 +3,12 @@ package sheet
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -31,10 +33,8 @@ func (f *File) findSeparator(sample []byte) byte {
 		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator, limits: &fileLimits}
 		rows, _ := firstRows(reader) // the reader that follows reports errors
 
-		for _, row := range rows {
-			if known := f.mappings.countKnown(row.cells); known > most {
-				best, most = separator, known
-			}
+		if _, known := f.mappings.findUndatedHeader(append(rows, line{})); known > most {
+			best, most = separator, known
 		}
 		if at := f.findForeignHeader(rows); most == 0 && at >= 0 && len(rows[at].cells) > widest {
 			best, widest = separator, len(rows[at].cells)
@@ -55,6 +55,8 @@ type csvReader struct {
 	buffer []byte // the cell so far
 	width  int    // cells of the row before it
 
+	again []byte // what a stray quote has swallowed; it is read before the source
+
 	endsWithCR bool // the last row that had a line end
 }
 
@@ -62,7 +64,7 @@ type csvReader struct {
 const endOfFile = -1
 
 func (r *csvReader) next() (line, error) {
-	if _, err := r.source.Peek(1); err != nil {
+	if _, err := r.source.Peek(1); err != nil && len(r.again) == 0 {
 		return line{}, err
 	}
 	r.number++
@@ -70,7 +72,11 @@ func (r *csvReader) next() (line, error) {
 
 	row := line{number: r.number, cells: make([]cell, 0, r.width)}
 	for {
-		next, end, err := r.readCell()
+		next, end, err := r.readCell(len(row.cells))
+		if stray, ok := err.(strayQuote); ok {
+			row.problem = &Problem{Column: columnLetters(len(row.cells)), Value: next.text, Cause: string(stray)}
+			err = nil
+		}
 		if err != nil {
 			return line{}, &Problem{Place: Place{Row: r.number}, Column: columnLetters(len(row.cells)),
 				Value: string(r.buffer), Cause: err.Error()}
@@ -81,7 +87,9 @@ func (r *csvReader) next() (line, error) {
 		row.cells = append(row.cells, next)
 
 		if end != int(r.separator) {
-			r.width = len(row.cells)
+			if row.problem == nil {
+				r.width = len(row.cells)
+			}
 			r.endRow(row, end)
 			return row, nil
 		}
@@ -104,8 +112,18 @@ func (r *csvReader) endRow(row line, end int) {
 	}
 }
 
-// readCell returns a cell and the byte that ended it.
-func (r *csvReader) readCell() (cell, int, error) {
+// strayQuote is the error of a cell whose quote does not enclose it. It costs only its own row.
+type strayQuote string
+
+func (s strayQuote) Error() string { return string(s) }
+
+const (
+	neverClosed    strayQuote = "the quote that opens this cell is never closed"
+	textAfterQuote strayQuote = "text follows the closing quote; put the whole cell in quotes, and double those in it"
+)
+
+// readCell returns the cell with an index, and the byte that ended it.
+func (r *csvReader) readCell(index int) (cell, int, error) {
 	r.buffer = r.buffer[:0]
 
 	spaced := false
@@ -115,8 +133,15 @@ func (r *csvReader) readCell() (cell, int, error) {
 
 	quoted := r.skip('"')
 	if quoted {
-		if err := r.readQuoted(); err != nil {
+		switch err := r.readQuoted(); {
+		case err == neverClosed && bytes.HasPrefix(r.buffer, []byte(strings.Trim(IncompleteLine, "\"\n"))):
+			return cell{}, 0, errors.New("the export broke off here; export again")
+		case err == neverClosed, err != nil && r.size > r.limits.RowBytes && r.hasSwallowedRows(index):
+			return r.giveBack(len(r.buffer), "", neverClosed)
+		case err != nil:
 			return cell{}, 0, err
+		case r.hasSwallowedRows(index):
+			return r.giveBack(len(r.buffer), `"`, neverClosed)
 		}
 	}
 
@@ -137,7 +162,46 @@ func (r *csvReader) readCell() (cell, int, error) {
 		// TSV and typed files have no quoting, so the quotes of `"Hamlet" live` are text.
 		return cell{text: `"` + string(inside) + `"` + string(after)}, end, nil
 	}
-	return cell{}, 0, errors.New(`text follows the closing quote; put the whole cell in quotes, and double those in it`)
+
+	tail := `"` + string(after)
+	if end != endOfFile {
+		tail += string(rune(end))
+	}
+	return r.giveBack(inner, tail, textAfterQuote)
+}
+
+// hasSwallowedRows reports whether the lines of a quoted cell are rather whole rows. In prose, a space follows a comma.
+func (r *csvReader) hasSwallowedRows(index int) bool {
+	const fewestColumns = 3
+
+	end := bytes.IndexAny(r.buffer, "\r\n")
+	if end < 0 || r.width < fewestColumns {
+		return false
+	}
+	count := func(text []byte) int {
+		return bytes.Count(text, []byte{r.separator}) - bytes.Count(text, []byte{r.separator, ' '})
+	}
+
+	second, wanted := bytes.TrimLeft(r.buffer[end:], "\r\n"), max(index, 1)
+	if next := bytes.IndexAny(second, "\r\n"); next >= 0 {
+		second, wanted = second[:next], r.width-1
+	}
+	return index+count(r.buffer[:end]) >= r.width-1 && count(second) >= wanted
+}
+
+// giveBack ends a row with the line on which a stray quote stands, and has the lines after it read again. The quote has
+// opened so many bytes of the buffer, and the tail was read after them.
+func (r *csvReader) giveBack(quoted int, tail string, cause strayQuote) (cell, int, error) {
+	r.again = slices.Concat(bytes.ReplaceAll(r.buffer[:quoted], []byte(`"`), []byte(`""`)), []byte(tail), r.again)
+	r.buffer, r.size = append(r.buffer[:0], '"'), 0
+
+	for {
+		end, err := r.readPlain()
+		if err != nil || end != int(r.separator) {
+			return cell{text: string(r.buffer)}, end, cmp.Or(err, error(cause))
+		}
+		r.buffer = append(r.buffer, r.separator)
+	}
 }
 
 // readQuoted reads up to and including the closing quote.
@@ -148,7 +212,7 @@ func (r *csvReader) readQuoted() error {
 		case err != nil:
 			return err
 		case next == endOfFile:
-			return errors.New("the quote that opens this cell is never closed")
+			return neverClosed
 		case next == '"' && !r.skip('"'):
 			return nil
 		}
@@ -173,6 +237,12 @@ func (r *csvReader) readByte() (int, error) {
 		return 0, fmt.Errorf("the row is too long: the limit is %s; is a quote not closed?", spellBytes(r.limits.RowBytes))
 	}
 
+	if len(r.again) > 0 {
+		next := r.again[0]
+		r.again = r.again[1:]
+		return int(next), nil
+	}
+
 	next, err := r.source.ReadByte()
 	if err == io.EOF {
 		return endOfFile, nil
@@ -182,6 +252,12 @@ func (r *csvReader) readByte() (int, error) {
 
 // skip consumes the next byte if it is the wanted one.
 func (r *csvReader) skip(wanted byte) bool {
+	if len(r.again) > 0 {
+		rest, found := bytes.CutPrefix(r.again, []byte{wanted})
+		r.again = rest
+		return found
+	}
+
 	next, _ := r.source.Peek(1) // the next read reports an error again
 	if len(next) == 0 || next[0] != wanted {
 		return false

@@ -108,7 +108,7 @@ func TestTables(t *testing.T) {
 		"event,seats,title\nTORM040331,1,200,":      `error: value "200": the row has more cells`,
 		"event,title,room\nTORM040331,Jazz, Blues,": `error: value "Blues": the row has more cells`,
 		"event,capacity,seats\n":                    "error: both give the capacity",
-		"event,seats\nTORM040331,3\nTotal,3":        `error: row 3, column event, value "Total"`,
+		"event,seats\nTORM040331,3\nTotal,3":        `error: row 3, column A, value "Total": this is a row of totals`,
 		"event,title\nTORM040331,\"a\nTORE040331,b": "error: the quote that opens this cell is never closed",
 		"event,title\nTORM040331,\"a \"b\"\"":       "error: text follows the closing quote",
 		"event,title\nTORM040331,\"a\nb\"":          `error: row 2, column title, value "a\nb": title is text`,

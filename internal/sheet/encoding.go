@@ -86,14 +86,17 @@ var (
 	accidentalUTF8 = regexp.MustCompile(`(?:[A-Z]{2}[ÈÉËÓÖÚÜ]|[a-z]ß)[…‘’“”–—\x{a0}«»®]`)
 	// otherCodePage matches what is left when another code page is read as Windows-1252: undefined
 	// bytes, the accents of Mac Roman and DOS, and words of another alphabet.
-	otherCodePage = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}]|\p{Ll}[Ž‚ƒˆŠ]|\pL[‡„]\pL|[À-ÖØ-öø-ÿ]{5}`)
+	otherCodePage = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}]|\p{Ll}[Ž‚ƒˆŠ]|\pL[‡„]\pL|[À-ÖØ-öø-ÿ]{5}|` +
+		`Ò\S*Ó|\p{Ll}[ÉÐÑ]|(?:^|[ \d])[ÐÑ][ \d]`)
+	// macQuotes matches the quotes and the apostrophe of Mac Roman, read as Windows-1252.
+	macQuotes = regexp.MustCompile(`Ò.*[\p{Ll}\d.,!?]Ó|\p{Ll}Õ|Õs\b`)
 )
 
-// narrowEncoding tells UTF-8 from Windows-1252. It reads the whole file, since the first accent may
+// narrowEncoding tells UTF-8 from Windows-1252 and Mac Roman. It reads the whole file, since the first accent may
 // be on the last line. A file that has both is refused: one part would be misread.
 func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 	var firstUTF8, firstOther, firstUnknown int
-	accidents := false
+	accidents, isOfMac := false, false
 
 	lines := newLineScanner(source, maxRowBytes)
 	number := 1
@@ -116,6 +119,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		if firstUTF8 == 0 && typicalUTF8.Match(line) {
 			firstUTF8 = number
 		}
+		isOfMac = isOfMac || macQuotes.Match(fromWindows1252(line))
 		if firstUnknown == 0 && otherCodePage.Match(fromWindows1252(line)) {
 			firstUnknown = number
 		}
@@ -131,6 +135,8 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 	case firstUTF8 != 0:
 		return nil, fmt.Errorf("the file mixes encodings: line %d has UTF-8, and line %d has bytes that are not; %s",
 			firstUTF8, firstOther, saveAsUTF8)
+	case isOfMac:
+		return charmap.Macintosh, nil
 	case firstUnknown != 0:
 		return nil, fmt.Errorf("line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
 	}

@@ -183,6 +183,8 @@ func (f *File) read(contents *io.SectionReader, name, sheet string) error {
 	}
 	if decoded.encoding == charmap.Windows1252 {
 		f.note("the file is not UTF-8 and is read as Windows-1252")
+	} else if decoded.encoding == charmap.Macintosh {
+		f.note("the file is not UTF-8 and is read as Mac Roman")
 	}
 	return f.readText(decoded, name)
 }

@@ -38,8 +38,11 @@ var signatures = []struct{ start, what string }{
 var (
 	jsonObject = regexp.MustCompile(`^\s*\{\s*["}]`)
 	jsonArray  = regexp.MustCompile(`^\s*\[\s*[{\]]`)
-	markup     = regexp.MustCompile(`(?i)^\s*<(\?xml|!doctype|html|table|meta)`)
-	iCalendar  = regexp.MustCompile(`(?i)^\s*BEGIN:VCALENDAR`)
+	// jsonDocument matches an object that spans lines or holds a list of objects, and does not begin as an operation.
+	jsonDocument = regexp.MustCompile(`^\s*\{[ \t]*(?:[\r\n]|(?:"[^"]*"\s*:[^\n\[{]*)?[\[{][ \t]*[\r\n{])`)
+	yaml         = regexp.MustCompile(`^(?:---\s+)?(?:\w+:\s+)?- \w+: .*\n +\w+:`)
+	markup       = regexp.MustCompile(`(?i)^\s*<(\?xml|!doctype|html|table|meta)`)
+	iCalendar    = regexp.MustCompile(`(?i)^\s*BEGIN:VCALENDAR`)
 )
 
 // head returns the first bytes of a stream.
@@ -64,6 +67,11 @@ func textFormat(name string, start []byte) (Format, error) {
 	switch {
 	case jsonArray.Match(start):
 		return "", errors.New("the file is a JSON array; write NDJSON, one object a line, as jq -c '.[]' does")
+	case jsonDocument.Match(start) && !bytes.Contains(start, []byte(`"op"`)):
+		return "", errors.New("the file is a JSON document, which is not read; make a table of its list, as " +
+			`jq -r '.events[] | [.title, .date, .time] | @csv' does, and add a header`)
+	case yaml.Match(start):
+		return "", errors.New("the file is YAML, which is not read; make a table of its list, as yq -o csv does")
 	case markup.Match(start):
 		return "", errors.New("the file is HTML or XML; open it in a spreadsheet and " + saveAs)
 	case iCalendar.Match(start):

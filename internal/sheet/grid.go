@@ -23,8 +23,9 @@ type grid interface {
 
 // line is a row of a grid.
 type line struct {
-	number int // from 1
-	cells  []cell
+	number  int // from 1
+	cells   []cell
+	problem *Problem // why its cells cannot be told apart, or nil
 }
 
 type cell struct {

@@ -68,7 +68,7 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 }
 
 // findForeignHeader returns the position of a header whose headings say nothing about events: the first of the
-// widest rows above the first date. It returns -1 if there is none.
+// widest rows above the first date or time. It returns -1 if there is none.
 func (f *File) findForeignHeader(rows []line) int {
 	// Reading a date takes long. Once the work is to stop, no header is found, and Open gives the cause.
 	showsEvent := func(c cell) bool { return f.Proceed() == nil && isDateOrID(c) }
@@ -86,7 +86,28 @@ func (f *File) findForeignHeader(rows []line) int {
 	return -1
 }
 
-func isDateOrID(c cell) bool { return eventInRow.MatchString(c.trimmed()) || isDate(c.trimmed()) }
+func isDateOrID(c cell) bool {
+	return c.kind == momentCell || eventInRow.MatchString(c.trimmed()) || isDate(c.trimmed()) ||
+		strings.Contains(c.text, ":") && isClock(c.trimmed())
+}
+
+// findUndatedHeader returns the position of the header of a table that need not have dates, as a guest list or the
+// programme of one day: the first of the rows that have the most headings of people or events. It returns -1 if there is none.
+func (ms Mappings) findUndatedHeader(rows []line) (best, headings int) {
+	best = -1
+	for i, row := range rows[:max(len(rows)-1, 0)] {
+		count := 0
+		for _, c := range row.cells {
+			if _, known := ms.headingOf(c); known || len(c.text) <= maxHeadingBytes && likePeople.MatchString(foldName(c.text)) {
+				count++
+			}
+		}
+		if count > headings {
+			best, headings = i, count
+		}
+	}
+	return best, headings
+}
 
 // fullestRow returns the position of the first eligible row that names the most columns, or -1.
 func (ms Mappings) fullestRow(rows []line, eligible func([]cell) bool) int {

@@ -22,7 +22,9 @@ const (
 	colSlot
 	colCity
 	colCapacity
-	colSeats // of a booking, as are the next three
+	colPerson
+	colSeats // of a booking, as are the next four
+	colCompanions
 	colCategory
 	colOrder
 	colTicket
@@ -52,24 +54,26 @@ const (
 // columnNames has the own name of each column, then the other names that always stand for it.
 var columnNames = func() [columnCount][]string {
 	names := [columnCount][]string{
-		colEventID:   {"eventID", "event"},
-		colEventType: {"eventType", "type"},
-		colCustomer:  {"customerID", "customer"},
-		colSlot:      {"slot"},
-		colCity:      {"city"},
-		colCapacity:  {"capacity", "seats", "places"},
-		colSeats:     {"quantity"},
-		colCategory:  {"category"},
-		colOrder:     {"orderID"},
-		colTicket:    {"ticket"},
-		colStatus:    {"status"},
-		colCancelled: {"cancelled"},
-		colActive:    {"active"},
-		colAllDay:    {"allDay"},
-		colDuration:  {"duration"},
-		colZone:      {"timeZone"},
-		colMonth:     {"month"},
-		colYear:      {"year"},
+		colEventID:    {"eventID", "event"},
+		colEventType:  {"eventType", "type"},
+		colCustomer:   {"customerID", "customer"},
+		colSlot:       {"slot"},
+		colCity:       {"city"},
+		colCapacity:   {"capacity", "seats", "places"},
+		colPerson:     {"person"},
+		colSeats:      {"quantity"},
+		colCompanions: {"companions"},
+		colCategory:   {"category"},
+		colOrder:      {"orderID"},
+		colTicket:     {"ticket"},
+		colStatus:     {"status"},
+		colCancelled:  {"cancelled"},
+		colActive:     {"active"},
+		colAllDay:     {"allDay"},
+		colDuration:   {"duration"},
+		colZone:       {"timeZone"},
+		colMonth:      {"month"},
+		colYear:       {"year"},
 	}
 	for n, row := range field.Table {
 		names[colDetails+column(n)] = append([]string{row.Name}, row.Headings...)
@@ -86,14 +90,15 @@ var usualNames = [columnCount]string{
 	colCapacity: `event capacity, total capacity, max capacity, max attendees, max participants, number of seats, ` +
 		`capacité, jauge, nombre de places, plätze, kapazität, aforo, plazas, capacidad, posti, capienza, plaatsen`,
 	colSeats: `ticket quantity, qty, tickets, number of tickets, no of tickets, number of seats, no of seats, ` +
-		`party size, quantité, anzahl, cantidad, aantal`,
+		`party size, ticket count, quantité, anzahl, cantidad, aantal`,
 	colCategory: `seat category, ticket category`,
-	colOrder:    `order number, order no, order reference, order ref`,
-	colTicket:   `ticket number, ticket no`,
+	colOrder: `order number, order no, order reference, order ref, order code, order, bestellnummer, ` +
+		`numéro de commande, n° de commande, bestelnummer`,
+	colTicket: `ticket number, ticket no`,
 	colStatus: `attendee status, booking status, registration status, ticket status, order status, event status, ` +
 		`session status, proposal state, state, statut, état, estado, stato`,
 	colCancelled: `canceled, is cancelled, is canceled, cancelled at, canceled at, refunded, annulé, annulée, ` +
-		`abgesagt, storniert, cancelado, annullato, geannuleerd, afgelast`,
+		`abgesagt, storniert, cancelado, annullato, geannuleerd, afgelast, waitlisted, add-on to position id`,
 	colActive: `is active, published`,
 	colAllDay: `all day event, is all day, ganztägiges ereignis, ganztägig, journée entière, toute la journée, ` +
 		`todo el día, giornata intera, hele dag`,
@@ -132,7 +137,7 @@ var (
 	textColumns   = columnsOf(field.Text)
 	clockColumns  = columnsOf(field.TimeOfDay)
 	momentColumns = slices.Concat(columnsOf(field.Day), clockColumns, columnsOf(field.Instant))
-	numberColumns = slices.Concat([]column{colCapacity, colSeats}, columnsOf(field.Number))
+	numberColumns = slices.Concat([]column{colCapacity, colSeats, colCompanions}, columnsOf(field.Number))
 )
 
 // columnsOf returns the columns of the fields of a kind.
@@ -179,7 +184,7 @@ var headings = func() map[string]heading {
 	for c, names := range columnNames {
 		for rank, name := range names {
 			found := heading{column(c), fixed, rank}
-			isCommonWord := c >= int(colSeats) && c < int(colDetails) || c == int(colCategories)
+			isCommonWord := c >= int(colPerson) && c < int(colDetails) || c == int(colCategories)
 			if isCommonWord { // it may mean something else
 				found.standing = usual
 			}

@@ -50,7 +50,7 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 		id, valid = dems.ParseEventID(city.String() + ":" + bareName(text))
 	}
 
-	mayBeTitle := !valid && foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
+	mayBeTitle := !valid && p.index[colEventID] >= 0 && foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
 	written := strings.Contains(text, ":") || !id.IsOwn()
 	switch {
 	case mistyped:
@@ -136,7 +136,13 @@ func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 
 // customer reads the column customerID. A bare value such as 243 is an own ID in the user's city.
 func (p *rowParser) customer() dems.UserID {
-	text := p.text(colCustomer)
+	text := strings.TrimPrefix(p.text(colCustomer), "#")
+	if number, isOfMeetup := strings.CutPrefix(text, "user "); isOfMeetup && isNumber(number) {
+		text = number
+	}
+	if text == "" && p.has(colPerson) {
+		text = p.person()
+	}
 	customer, valid := dems.ParseUserID(text)
 
 	bare := !valid && !likeUserID.MatchString(text)
@@ -145,6 +151,8 @@ func (p *rowParser) customer() dems.UserID {
 	}
 
 	switch {
+	case !valid && p.insteadOfNames != nil:
+		p.fail(colCustomer, "write a customer ID; DEMS stores no names or mail addresses").advise(p.insteadOfNames)
 	case !valid || !customer.IsCustomer():
 		p.fail(colCustomer, "write a customer ID: a city, C and four digits, as in MTLC0001, "+
 			"or up to 64 of A-Z a-z 0-9 . _ - : |")

@@ -16,11 +16,19 @@ import (
 type layout struct {
 	*table
 	meanings []heading        // of the header's cells
-	index    [columnCount]int // of the cell; -1 where the table lacks the column
-	opIndex  int              // of the column op, or -1
+	folded   []string         // the header's cells: see foldName
+	index    [columnCount]int // of the cell; -1 where the table lacks the column, or it is given
+	given    Values
+	chosen   map[int][]string // see findChosen
+	statuses []statusColumn
+	bookings bool
+	// insteadOfNames is the advice for a column of customers that has names or mail addresses, or nil.
+	insteadOfNames *Flag
+	opIndex        int // of the column op, or -1
 	// The header is that of an export, so every value means what it says.
 	exported bool
 	problems []*Problem // of the header
+	notes    []string
 
 	hinted [columnCount]when.Order // that a heading names, as "Date (dd/mm/yyyy)" does
 	inUTC  [columnCount]bool       // the heading says so
@@ -31,31 +39,85 @@ type layout struct {
 
 func newLayout(t *table, options *Options) *layout {
 	l := &layout{table: t, meanings: options.Columns.meaningsIn(t.cells), exported: isExportHeader(t.cells)}
+	l.given, l.chosen = options.Values, findChosen(t.cells, options.Choices)
+	for _, c := range t.cells {
+		l.folded = append(l.folded, foldName(c.text))
+	}
 	l.opIndex = l.headed("op")
+
+	isMappedPerson := func(h heading) bool { return h.column == colPerson && h.standing == mapped }
+	l.bookings = l.gives(colCustomer) || l.given[colPerson] != "" || slices.ContainsFunc(l.meanings, isMappedPerson)
+	if !l.bookings && l.isGuestList() {
+		l.bookings = true
+		l.findCustomers()
+	}
+	if l.bookings && l.given[colCapacity] != "" {
+		l.given[colSeats], l.given[colCapacity] = l.given[colCapacity], ""
+	}
 	l.weighHeadings(options)
 
 	for c := range columnCount {
-		l.index[c] = l.choose(c)
-		if l.has(c) {
+		l.index[c] = -1
+		if !l.isOverruled(c, options) {
+			l.index[c] = l.choose(c)
+		}
+		if l.index[c] >= 0 {
 			l.readHint(c)
 			l.ignoring[c] = l.flag(l.index[c], colIgnored, "leaves out a column that cannot be read")
+		}
+	}
+
+	l.adviseAgainstNames()
+
+	// Where orders stand for their customers, they are still orders.
+	if at := l.index[colCustomer]; at >= 0 && !l.has(colOrder) && options.HasOrders() {
+		if own, _ := knownHeading(l.cells[at].text); own.column == colOrder {
+			l.index[colOrder] = at
+		}
+	}
+
+	for i, meaning := range l.meanings {
+		if meaning.column == colStatus && l.index[colStatus] >= 0 && l.chosen[i] == nil {
+			l.statuses = append(l.statuses, l.newStatusColumn(i))
 		}
 	}
 	return l
 }
 
-func (l *layout) has(c column) bool { return l.index[c] >= 0 }
+// isOverruled reports whether a flag says what a column would.
+func (l *layout) isOverruled(c column, options *Options) bool {
+	namesEvent := slices.Contains([]column{colTitle, colVenue, colDate, colStartTime, colSlot, colCity}, c)
+	return l.given[c] != "" || c == colYear && options.Year != 0 || namesEvent && l.bookings && l.given[colEventID] != ""
+}
 
-func (l *layout) hasBookings() bool { return l.has(colCustomer) }
+// gives reports whether a heading or a flag stands for one of some columns.
+func (l *layout) gives(columns ...column) bool {
+	return slices.ContainsFunc(columns, func(c column) bool {
+		return l.given[c] != "" || slices.ContainsFunc(l.meanings, func(h heading) bool { return h.column == c })
+	})
+}
+
+func (l *layout) has(c column) bool { return l.index[c] >= 0 || l.given[c] != "" }
+
+func (l *layout) hasBookings() bool { return l.bookings }
+
+// isRead reports whether the cells of a column count, or the user has said that they do not.
+func (l *layout) isRead(index int) bool {
+	c := l.meanings[index].column
+	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0
+	isExplained := l.meanings[index].standing == mapped || l.chosen[index] != nil || l.folded[index] == foldName(causeHeading)
+	return isOneOfSeveral || isExplained || slices.Contains(l.index[:], index)
+}
 
 // headed returns the index of the column with a folded heading, or -1.
-func (l *layout) headed(name string) int {
-	return slices.IndexFunc(l.cells, func(c cell) bool { return foldName(c.text) == name })
-}
+func (l *layout) headed(name string) int { return slices.Index(l.folded, name) }
 
 // name returns a column's heading as the file has it.
 func (l *layout) name(c column) string {
-	if !l.has(c) {
+	switch {
+	case l.given[c] != "":
+		return fmt.Sprintf("%s (from --set)", c)
+	case !l.has(c):
 		return c.String()
 	}
 	return l.heading(l.index[c])
@@ -67,16 +129,13 @@ func (l *layout) heading(index int) string {
 
 // weighHeadings corrects the meanings that headings have by themselves, by their values and their neighbours.
 func (l *layout) weighHeadings(options *Options) {
-	gives := func(columns ...column) bool {
-		return slices.ContainsFunc(l.meanings, func(h heading) bool { return slices.Contains(columns, h.column) })
-	}
-	bookings, dated, titled := gives(colCustomer), gives(colDate, colStartTime), gives(colTitle)
+	bookings, dated, titled := l.bookings, l.gives(colDate, colStartTime), l.gives(colTitle)
 	fromSched := l.headed("eventkey") >= 0
 
 	for i := range l.meanings {
-		meaning, values, name := &l.meanings[i], &l.profiles[i], foldName(l.cells[i].text)
+		meaning, values, name := &l.meanings[i], &l.profiles[i], l.folded[i]
 		if bookings {
-			*meaning = inBookings(*meaning, name)
+			*meaning = l.inBookings(*meaning, name)
 		}
 		if meaning.standing == mapped {
 			continue
@@ -98,6 +157,7 @@ func (l *layout) weighHeadings(options *Options) {
 			*meaning = heading{column: colStartTime, standing: usual}
 		case slices.Contains(partyColumns, meaning.column) && !bookings,
 			l.isForeignToLevel(i, options),
+			name == "order" && !values.mostly(isCode), // it may be one of food
 			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
 			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
 			meaning.column = colIgnored
@@ -111,21 +171,6 @@ func (l *layout) isForeignToLevel(index int, options *Options) bool {
 	c := l.meanings[index].column
 	needsOrders := c == colCategory || c == colOrder || c == colTicket
 	return needsOrders && !options.HasOrders() && l.cells[index].trimmed() != c.String()
-}
-
-// inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
-// and whether a seat is wanted count there. A name is that of the guest.
-func inBookings(h heading, name string) heading {
-	describesEvent := h.column > colDetails && !slices.Contains([]column{colVenue, colDate, colStartTime}, h.column)
-	isOfGuest := slices.Contains([]string{"name", "nom", "nome", "naam", "nombre"}, name) && h.standing != mapped
-
-	switch {
-	case h.column == colCapacity && (h.standing == mapped || !strings.Contains(name, "capac")):
-		h.column = colSeats
-	case describesEvent, isOfGuest, h.column == colCapacity, h.column == colDuration:
-		h.column = colIgnored
-	}
-	return h
 }
 
 // choose returns the index of the cell that gives a column, or -1. Of two columns for one value, as Venue and
@@ -161,7 +206,7 @@ func (l *layout) choose(c column) int {
 	}
 
 	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
-	isMinor := first.standing == usual || (c == colTitle || c == colVenue) && l.hasBookings()
+	isMinor := first.standing == usual || c == colPerson || c == colStatus || c == colCompanions || (c == colTitle || c == colVenue) && l.hasBookings()
 	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
 	if len(candidates) > 1 && !isMinor && !allEmpty {
 		l.refuseDoubled(c, candidates)
@@ -172,7 +217,8 @@ func (l *layout) choose(c column) int {
 // insists reports whether a column counts though its values do not fit. Without a quantity, rows would book one
 // seat, and in an export None may be the name of an order.
 func (l *layout) insists(index int) bool {
-	return l.exported || l.meanings[index].column == colSeats && l.meanings[index].rank == 0
+	c := l.meanings[index].column
+	return l.exported || c == colCompanions || c == colSeats && l.meanings[index].rank == 0
 }
 
 // refuseDoubled names the columns that give the same value, and advises to keep one.
@@ -210,7 +256,7 @@ func (l *layout) flag(index int, c column, why string) *Flag {
 // key returns what names a column in a mapping: its heading, or its letters if that is not unique.
 func (l *layout) key(index int) string {
 	m := newMapping(l.heading(index), colIgnored)
-	if !slices.Equal(m.find(l.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) {
+	if !slices.Equal(m.find(l.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) || strings.Contains(m.heading, "=") {
 		return columnLetters(index)
 	}
 	return m.heading

@@ -113,10 +113,28 @@ func (ms Mappings) meaningsIn(header []cell) []heading {
 	return all
 }
 
-// CheckMappings refuses a mapping for a column that the file does not have.
-func (f *File) CheckMappings(mappings Mappings) error {
-	for _, m := range mappings {
-		has := func(t *table) bool { return len(m.find(t.cells)) > 0 || m.ignoresBeyond(t) }
+// otherColumns stands in a mapping for all columns that are not read.
+const otherColumns = "*"
+
+// ignoresOthers reports whether the user has asked to leave out all columns that are not read.
+func (ms Mappings) ignoresOthers() bool {
+	return slices.Contains(ms, newMapping(otherColumns, colIgnored))
+}
+
+// CheckColumns refuses a mapping or a choice for a column that the file does not have.
+func (f *File) CheckColumns(options *Options) error {
+	for _, choice := range options.Choices {
+		has := func(t *table) bool { return len(choice.column.find(t.cells)) > 0 }
+		if len(f.tables) > 0 && !slices.ContainsFunc(f.tables, has) {
+			return fmt.Errorf("--only: there is no column %q; row %d has %s",
+				choice.column.heading, f.tables[0].number, listCells(f.tables[0].cells))
+		}
+	}
+
+	for _, m := range options.Columns {
+		has := func(t *table) bool {
+			return len(m.find(t.cells)) > 0 || m.ignoresBeyond(t) || Mappings{m}.ignoresOthers()
+		}
 		if len(f.tables) > 0 && !slices.ContainsFunc(f.tables, has) {
 			return fmt.Errorf("--column %q: there is no column %q; row %d has %s",
 				m, m.heading, f.tables[0].number, listCells(f.tables[0].cells))

@@ -2,6 +2,7 @@ package sheet
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 type profile struct {
 	filled   int      // cells with a value
 	samples  []string // the first different values
+	counts   []int    // of the cells with each, until there are maxSamples
 	repeats  bool     // one of the samples came again
 	numbered int      // cells whose value is their position, from 1
 }
@@ -38,12 +40,13 @@ func (p *profile) add(text string) {
 	}
 
 	sample := plainDigits(input.Trim(text[:min(len(text), maxSampleBytes)]))
-	if slices.Contains(p.samples, sample) {
+	if at := slices.Index(p.samples, sample); at >= 0 {
 		p.repeats = true
+		p.counts[at]++
 		return
 	}
 
-	p.samples = append(p.samples, strings.Clone(sample))
+	p.samples, p.counts = append(p.samples, strings.Clone(sample)), append(p.counts, 1)
 	if sample == strconv.Itoa(p.filled) {
 		p.numbered++
 	}
@@ -71,6 +74,8 @@ func (p *profile) fits(c column) bool {
 		return slices.ContainsFunc(p.samples, likeQuota.MatchString)
 	case colCapacity, colSeats, colTicket, colYear:
 		return p.mostly(isNumber)
+	case colPerson: // only a flag gives it
+		return false
 	case colAllDay, colActive:
 		return p.mostly(isBoolean)
 	case colDuration:
@@ -90,6 +95,25 @@ func (p *profile) examples() string {
 		return "empty"
 	}
 	return strings.Join(quoted, ", ")
+}
+
+// countValues lists the values of a column with their counts. Of one with many values it lists the first.
+func (l *layout) countValues(index int) string {
+	const listed = 12
+
+	p := &l.profiles[index]
+	if len(p.samples) > listed {
+		return p.examples() + " and more"
+	}
+
+	var values []string
+	for i, sample := range p.samples {
+		values = append(values, fmt.Sprintf("%s (%d)", Excerpt(sample), p.counts[i]))
+	}
+	if p.filled < l.rows {
+		values = append(values, fmt.Sprintf("empty (%d)", l.rows-p.filled))
+	}
+	return strings.Join(values, ", ")
 }
 
 func isDate(text string) bool {

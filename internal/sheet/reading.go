@@ -2,13 +2,10 @@ package sheet
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"iter"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -26,6 +23,10 @@ type Reading struct {
 	Suggestions []Flag
 	// IDFlag would tell events apart by the file's own column of keys. It may be nil.
 	IDFlag *Flag
+	// DateFlag would give events with IDs the dates that they lack. It may be nil.
+	DateFlag *Flag
+	// CategoryFlag would read the kinds of tickets in a guest list as categories. It may be nil.
+	CategoryFlag *Flag
 	// NewTypes are those that Options.AddTypes has made known, in the order in which to add them.
 	NewTypes []dems.NamedType
 
@@ -34,11 +35,17 @@ type Reading struct {
 	catalogue dems.Catalogue // with the new types
 	layouts   []*layout      // of the file's tables
 
-	spans    map[string]parsedSpan // a table has the same few dates and times over and over
+	spans    map[spanKey]parsedSpan // a table has the same few dates and times over and over
 	types    map[string]dems.EventKey
-	zones    map[dems.City]*time.Location
+	zones    map[string]*time.Location
 	statuses int // unknown ones that were noted
 	dates    dateSurvey
+	clocks   clockSurvey
+}
+
+type spanKey struct {
+	text string
+	year int
 }
 
 type parsedSpan struct {
@@ -52,21 +59,25 @@ const maxRemembered = 1 << 16
 // Read gives the columns their meanings, and looks at what only the whole file shows. The error is about the
 // options or the temporary copy.
 func (f *File) Read(options Options) (*Reading, error) {
-	if err := f.CheckMappings(options.Columns); err != nil {
+	if err := f.CheckColumns(&options); err != nil {
 		return nil, err
 	}
 
 	r := &Reading{
-		file: f, options: options, catalogue: options.Catalogue, spans: make(map[string]parsedSpan),
-		types: make(map[string]dems.EventKey), zones: make(map[dems.City]*time.Location),
+		file: f, options: options, catalogue: options.Catalogue, spans: make(map[spanKey]parsedSpan),
+		types: make(map[string]dems.EventKey), zones: make(map[string]*time.Location),
 	}
 	for _, t := range f.tables {
 		l := newLayout(t, &options)
-		l.checkComplete()
+		l.checkComplete(&options)
+		r.Notes = append(r.Notes, l.notes...)
 		if len(l.problems) == 0 {
 			r.noteIgnored(l)
 		}
 		r.layouts, r.Problems = append(r.layouts, l), append(r.Problems, l.problems...)
+	}
+	if err := r.checkYearColumns(); err != nil {
+		return nil, err
 	}
 	return r, r.survey()
 }
@@ -134,6 +145,10 @@ func (r *Reading) survey() error {
 		}
 
 		p := r.newParser(record, row)
+		if record.Problem != nil || p.unmetChoice() >= 0 {
+			continue
+		}
+
 		p.surveyDates()
 		if !p.hasBookings() {
 			written, _ := p.splitEvent()
@@ -173,7 +188,10 @@ type dateSurvey struct {
 	year    int        // of the first date that has one
 
 	timed    [columnCount]bool // the column has a time other than midnight
-	yearless []string          // the first dates without a year
+	yearless []yearless        // the first dates without a year
+	seasons  [2]season         // of those that begin events, in each order
+	// The lowest and the highest offset from UTC that starts have, if any has one but 0.
+	offsets []time.Duration
 
 	// The earliest and the latest of the dates that depend on the order, with the day first and with the month first.
 	first, last [2]dems.Date
@@ -191,14 +209,36 @@ func (p *rowParser) surveyDates() {
 			continue
 		}
 
-		span, err := p.reading.parseSpan(text, c)
-		if errors.Is(err, when.ErrNoYear) && len(s.yearless) < maxSamples && !slices.Contains(s.yearless, text) {
-			s.yearless = append(s.yearless, text)
+		isStart := c == colDate || c == colStartTime
+		if p.reading.lacksYear(text, c) {
+			if len(s.yearless) < maxSamples && !slices.ContainsFunc(s.yearless, func(y yearless) bool { return y.text == text }) {
+				s.yearless = append(s.yearless, yearless{text, c, p.record.Number})
+			}
+			for o, month := range p.reading.monthsOf(text, c) {
+				if isStart {
+					s.seasons[o].observe(month, p.record.Number)
+				}
+			}
 		}
-		if err == nil {
-			s.timed[c] = s.timed[c] || span.Start.Clock.Time != 0
-			s.observe(span.Start, p.row.Place)
-			s.observe(span.End, p.row.Place)
+
+		span, err := p.reading.parseSpan(text, c, p.options.Year)
+		if err != nil {
+			continue
+		}
+		s.timed[c] = s.timed[c] || span.Start.Clock.Time != 0
+		s.observe(span.Start, p.row.Place)
+		s.observe(span.End, p.row.Place)
+
+		clocks := &p.reading.clocks
+		if isStart || c == colEndTime {
+			clocks.fullDay = clocks.fullDay || span.Start.Clock.ShowsFullDay() || span.End.Clock.ShowsFullDay()
+		}
+		if isStart && span.Start.Clock.Valid() {
+			clocks.observeStart(span.Start.Clock, p.text(colDate))
+		}
+		if offset := span.Start.Offset; isStart && offset != 0 {
+			s.offsets = append(s.offsets, offset)
+			s.offsets = append(s.offsets[:0], slices.Min(s.offsets), slices.Max(s.offsets))
 		}
 	}
 }
@@ -235,58 +275,27 @@ func (s *dateSurvey) orderFlag(hinted when.Order, text string, m when.Moment) *F
 	}
 
 	date, _ := m.Date(order)
-	return &Flag{FlagDateOrder, string(order),
-		fmt.Sprintf("a guess: it reads %s as %s; if that is wrong, write %s", Excerpt(text), spell(date), other)}
+	return &Flag{Name: FlagDateOrder, Value: string(order),
+		Why: fmt.Sprintf("a guess: it reads %s as %s; if that is wrong, write %s", Excerpt(text), spell(date), other)}
 }
 
 func spell(date dems.Date) string { return when.Midnight(date).Format("2 January 2006") }
 
-var yearInName = regexp.MustCompile(`20\d\d`)
-
-// yearFlag returns the advice for dates without a year: the likeliest year that fits their days of the week.
-func (r *Reading) yearFlag() *Flag {
-	const yearsAround = 6 // each day of the week comes up among them
-
-	if r.dates.yearFlag != nil {
-		return r.dates.yearFlag
-	}
-
-	named, _ := strconv.Atoi(yearInName.FindString(filepath.Base(r.file.name)))
-	now := max(r.options.Today.Year(), 2000)
-	years := []int{cmp.Or(named, r.dates.year, now), now}
-	for distance := 1; distance <= yearsAround; distance++ {
-		years = append(years, now+distance, now-distance)
-	}
-
-	fitting := func(year int) (count int) {
-		for _, text := range r.dates.yearless {
-			if _, err := when.ParseSpan(text, year); err == nil {
-				count++
-			}
-		}
-		return count
-	}
-	best := slices.MaxFunc(years, func(a, b int) int { return fitting(a) - fitting(b) })
-
-	r.dates.yearFlag = &Flag{FlagYear, strconv.Itoa(best), "a guess: the year of the dates that have none; check it"}
-	return r.dates.yearFlag
-}
-
 // parseSpan reads a cell of a column with dates or times.
-func (r *Reading) parseSpan(text string, c column) (when.Span, error) {
-	if (c == colDate || c == colEndDate) && shortDate.MatchString(text) { // elsewhere 04.03 is a time
+func (r *Reading) parseSpan(text string, c column, year int) (when.Span, error) {
+	if (c == colDate || c == colEndDate) && len(text) <= len("31.12.") && shortDate.MatchString(text) { // elsewhere 04.03 is a time
 		text = strings.Replace(text, ".", "/", 1)
 	}
 
-	if (c == colStartTime || c == colEndTime) && fourDigits.MatchString(text) { // elsewhere 1930 is a year
+	if (c == colStartTime || c == colEndTime) && len(text) == len("1930") && fourDigits.MatchString(text) { // elsewhere 1930 is a year
 		text = text[:2] + "h" + text[2:]
 	}
 
-	parsed, seen := r.spans[text]
+	parsed, seen := r.spans[spanKey{text, year}]
 	if !seen {
-		parsed.Span, parsed.err = when.ParseSpan(text, r.options.Year)
+		parsed.Span, parsed.err = when.ParseSpan(text, year)
 		if len(r.spans) < maxRemembered {
-			r.spans[text] = parsed
+			r.spans[spanKey{text, year}] = parsed
 		}
 	}
 	return parsed.Span, parsed.err

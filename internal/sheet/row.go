@@ -34,8 +34,11 @@ type Row struct {
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
 
-	// Cancelled says that the row is not wanted, or is a hold that has expired. Nothing else of it counts.
+	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
+	// Command of a booking whose status says no, as far as that can be read.
 	Cancelled bool
+	// Unchosen says that --only leaves the row out. Cancelled is true of it, too.
+	Unchosen bool
 	// Problems has one for each cell that cannot be read. With any, the values are incomplete.
 	Problems []*Problem
 }
@@ -48,6 +51,7 @@ type rowParser struct {
 	record *record
 	row    *Row
 	failed [columnCount]bool
+	year   int // of dates without one
 }
 
 // newParser returns a parser that overwrites a row.
@@ -76,8 +80,11 @@ func (r *Reading) parse(record *record, row *Row) {
 		problem.Place, p.row.Problems = p.row.Place, []*Problem{problem}
 		return
 	}
-	if p.isCancelled() {
-		*row = Row{Place: row.Place, Command: row.Command, Cancelled: true}
+	if unmet := p.unmetChoice(); unmet >= 0 || p.isCancelled() {
+		if p.hasBookings() && (unmet < 0 || p.meanings[unmet].column == colStatus) {
+			p.readBooking()
+		}
+		*row = Row{Place: row.Place, Command: row.Command, Cancelled: true, Unchosen: unmet >= 0}
 		return
 	}
 
@@ -104,7 +111,14 @@ func (r *Reading) Blame(at Place, name, value, cause string) *Problem {
 
 // cell returns a cell as the file has it.
 func (p *rowParser) cell(c column) string {
-	if index := p.index[c]; index >= 0 && index < len(p.record.Cells) {
+	if p.given[c] != "" {
+		return p.given[c]
+	}
+	return p.cellAt(p.index[c])
+}
+
+func (p *rowParser) cellAt(index int) string {
+	if index >= 0 && index < len(p.record.Cells) {
 		return p.record.Cells[index]
 	}
 	return ""
@@ -112,15 +126,13 @@ func (p *rowParser) cell(c column) string {
 
 // text returns a cell that is parsed, or "" if it has no value.
 func (p *rowParser) text(c column) string {
-	if !p.has(c) {
+	switch {
+	case !p.has(c) || p.failed[c]:
 		return ""
+	case p.exported:
+		return plainDigits(input.Trim(p.cell(c)))
 	}
-
-	text := input.Trim(p.cell(c))
-	if text == "" || p.failed[c] || !p.exported && (isPlaceholder(text) || isFiller(text)) {
-		return ""
-	}
-	return plainDigits(text)
+	return valueOf(p.cell(c))
 }
 
 // check notes an error, if there is one, as the problem of a column. It returns that problem, so that advice can
@@ -145,9 +157,9 @@ func (p *rowParser) check(c column, err error) *Problem {
 // tolerances has the columns that a table can do without, each with the percentage of rows that may fail for it
 // before it is better left out.
 var tolerances = map[column]int{
-	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colSeats: 50, colStartTime: 50,
+	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colStartTime: 50,
 	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
-	colCategory: 50, colOrder: 50, colTicket: 50, colDetails + field.Paid: 50,
+	colCategory: 50, colTicket: 50, colDetails + field.Paid: 50,
 	colDetails + field.Opens: 50, colDetails + field.Closes: 50,
 }
 
@@ -197,8 +209,8 @@ func (p *rowParser) checkShift() *Problem {
 	}
 	if p.overlong > fewRows {
 		problem.Kind = "overlong"
-		problem.Fix = &Flag{FlagColumn, remarks.String(),
-			"takes the cells beyond the header for remarks; check that no separator has shifted those rows"}
+		problem.Fix = &Flag{Name: FlagColumn, Value: remarks.String(),
+			Why: "takes the cells beyond the header for remarks; check that no separator has shifted those rows"}
 	}
 	return problem
 }
@@ -216,41 +228,6 @@ func (p *rowParser) checkOperation() *Problem {
 	}
 	return &Problem{Column: p.heading(p.opIndex), Value: text,
 		Cause: fmt.Sprintf("every row of this table is %s; write other operations as NDJSON", done)}
-}
-
-// isCancelled reads the columns that say whether the row is wanted. In the column cancelled, a date or a reason
-// means yes.
-func (p *rowParser) isCancelled() bool {
-	const notedStatuses = 10
-
-	if text := p.text(colCancelled); text != "" {
-		if value, known := parseBoolean(text); value || !known {
-			return true
-		}
-	}
-	if p.text(colActive) != "" && !p.boolean(colActive) && !p.failed[colActive] {
-		return true
-	}
-
-	// A table may have the status of an order beside that of a ticket.
-	for i, meaning := range p.meanings[:min(len(p.meanings), len(p.record.Cells))] {
-		if meaning.column == colStatus && isCancelledStatus(p.record.Cells[i]) {
-			return true
-		}
-	}
-
-	status := p.text(colStatus)
-	switch {
-	case status == "" || beginsWithOne(status, wantedWords):
-	case p.hasBookings():
-		p.fail(colStatus, "it is not known whether this status wants a seat: write confirmed or cancelled; "+
-			"%s books all rows", p.ignoring[colStatus])
-	case p.reading.statuses < notedStatuses:
-		before := len(p.reading.Notes)
-		p.reading.note("rows with the status %s are imported like the others", Excerpt(status))
-		p.reading.statuses += len(p.reading.Notes) - before
-	}
-	return false
 }
 
 func (p *rowParser) boolean(c column) bool {

@@ -3,6 +3,7 @@ package sheet
 import (
 	"cmp"
 	"errors"
+	"strconv"
 	"time"
 
 	"dems"
@@ -11,9 +12,11 @@ import (
 
 // point is the start or the end of an event, put together from its cells.
 type point struct {
-	date  dems.Date
-	clock when.Clock
-	inUTC bool
+	date    dems.Date
+	clock   when.Clock
+	inUTC   bool // or at an offset from it, and to be converted
+	offset  time.Duration
+	written when.Moment // that has the time, with its zone
 
 	dateColumn, clockColumn column // that gave them
 }
@@ -26,6 +29,7 @@ type sourced struct {
 
 // readSchedule reads dates, times and slot, and checks that they agree with an ID that the row has.
 func (p *rowParser) readSchedule(id dems.EventID) {
+	p.year = p.findYear()
 	dated, timed := p.span(colDate), p.span(colStartTime)
 	endDated, endTimed := p.span(colEndDate), p.span(colEndTime)
 	p.checkKinds(dated, timed, endDated, endTimed)
@@ -46,6 +50,7 @@ func (p *rowParser) readSchedule(id dems.EventID) {
 		p.settleHalves(&start, &end, slot, id)
 	}
 	p.addDuration(start, &end)
+	p.readZones(&start, &end)
 	p.toVenue(&start, &end)
 
 	row := p.row
@@ -80,15 +85,17 @@ func (p *rowParser) momentText(c column) string {
 	isDayAlone := len(text) <= len("31")
 	if month := p.text(colMonth); isDayAlone && month != "" {
 		text += "/" + month
-		if year := p.text(colYear); isNumber(month) && len(year) == len("2031") {
+		year := p.text(colYear)
+		if p.options.Year != 0 {
+			year = strconv.Itoa(p.options.Year)
+		}
+		if isNumber(month) && len(year) == len("2031") && !p.options.TwoYears {
 			return year + "-" + month + "-" + p.text(c)
 		}
 	}
 
-	if year := p.text(colYear); year != "" {
-		if _, err := when.ParseSpan(text, 0); errors.Is(err, when.ErrNoYear) {
-			return text + " " + year
-		}
+	if year := p.text(colYear); year != "" && p.options.Year == 0 && p.reading.lacksYear(text, c) {
+		return text + " " + bareName(year)
 	}
 	return text
 }
@@ -100,7 +107,7 @@ func (p *rowParser) span(c column) when.Span {
 		return when.Span{}
 	}
 
-	span, err := p.reading.parseSpan(text, c)
+	span, err := p.reading.parseSpan(text, c, p.year)
 	isEnd := c == colEndTime || c == colEndDate
 	isOfDate := c == colDate || c == colEndDate || errors.Is(err, when.ErrNoSuchDay)
 	hasDateColumn := p.text(colDate) != ""
@@ -112,6 +119,8 @@ func (p *rowParser) span(c column) when.Span {
 		p.check(c, when.ErrClock)
 	case err != nil:
 		p.check(c, err)
+	case p.year != 0 && span.Start.IsFarFrom(p.year) && !fullYear.MatchString(text): // March 14, 15 is not in 2015
+		p.fail(c, "this does not fit the year %d: write one date, with all digits of its year", p.year)
 	case clock == when.Day && !isEnd:
 		p.fail(c, "write 00:00 of the next day")
 	default:
@@ -138,6 +147,9 @@ func (p *rowParser) checkKinds(dated, timed, endDated, endTimed when.Span) {
 	}
 	if p.text(colEndDate) != "" && !endDated.Start.HasDate() {
 		p.check(colEndDate, when.ErrDate)
+	}
+	if endDated.End != (when.Moment{}) {
+		p.fail(colEndDate, "write one date, as in 2031-03-04")
 	}
 	if dated.Start.HasDate() && timed.Start.HasDate() && !timed.Start.Clock.Valid() {
 		p.check(colStartTime, when.ErrClock)
@@ -180,10 +192,11 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 		timed = dated
 	}
 	start.clock, start.clockColumn, start.inUTC = timed.Clock, timed.column, timed.Clock.Valid() && p.isUTC(timed)
+	start.written = timed.Moment
 	return start
 }
 
-// end returns the end that some cells give. The first that has a time gives the time.
+// end returns the end that some cells give. They must agree.
 func (p *rowParser) end(start point, sources ...sourced) (end point) {
 	for _, source := range sources {
 		if source.HasDate() {
@@ -198,8 +211,12 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 		atEdge := source.Clock.Time == 0 || source.Clock.Time >= when.Day-time.Minute
 		startsInDateColumn := start.clock.Valid() && start.clockColumn == colDate
 		dateAlone := source.column == colEndDate && atEdge && !startsInDateColumn
-		if source.Clock.Valid() && !end.clock.Valid() && !dateAlone {
-			end.clock, end.clockColumn = source.Clock, source.column
+		switch {
+		case !source.Clock.Valid() || dateAlone:
+		case end.clock.Valid() && !atEdge && end.clock.Time%noon != source.Clock.Time%noon && end.inUTC == p.isUTC(source):
+			p.fail(source.column, "the column %s has another end", p.name(end.clockColumn))
+		case !end.clock.Valid():
+			end.clock, end.clockColumn, end.written = source.Clock, source.column, source.Moment
 			end.inUTC = p.isUTC(source) || start.inUTC && !source.HasOffset && source.column == start.clockColumn
 		}
 	}
@@ -213,10 +230,8 @@ func (p *rowParser) endDate(first dems.Date, source sourced) dems.Date {
 	}
 
 	last := p.date(source, false)
-	if last.Valid() && last.Month < first.Month && last.Year == first.Year && p.options.Year != 0 {
-		if _, err := when.ParseSpan(p.text(source.column), 0); errors.Is(err, when.ErrNoYear) {
-			return when.DateOf(when.Midnight(last).AddDate(1, 0, 0))
-		}
+	if last.Valid() && last.Month < first.Month && last.Year == first.Year && p.reading.lacksYear(p.text(source.column), source.column) {
+		return when.DateOf(when.Midnight(last).AddDate(1, 0, 0))
 	}
 	return last
 }
@@ -230,7 +245,7 @@ func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
 	contradicts := given == "" && dates.order != "" && p.hinted[c] != "" && p.hinted[c] != dates.order
 	if contradicts && source.DependsOnOrder() {
 		p.fail(c, "the heading says %s, but %s has %s: correct that date, or give --date-order",
-			p.hinted[c], dates.shownAt, dates.order).advise(dates.orderFlag(dates.order, p.text(c), source.Moment))
+			p.hinted[c], dates.shownAt, dates.order).advise(dates.orderFlag(dates.order, p.cell(c), source.Moment))
 	}
 
 	order := cmp.Or(given, dates.order)
@@ -248,7 +263,7 @@ func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
 		dayFirst, _ := source.Date(when.DayFirst)
 		monthFirst, _ := source.Date(when.MonthFirst)
 		p.fail(c, "this may be %s or %s: give --date-order dmy or --date-order mdy", spell(dayFirst), spell(monthFirst)).
-			advise(dates.orderFlag(p.hinted[c], p.text(c), source.Moment))
+			advise(dates.orderFlag(p.hinted[c], p.cell(c), source.Moment))
 	case given != "":
 		p.fail(c, "there is no such day with --date-order %s", given)
 	default:
@@ -293,6 +308,10 @@ func (p *rowParser) settleHalves(start, end *point, slot dems.Slot, id dems.Even
 		slot = cmp.Or(slot, id.Slot)
 	}
 	start.clock = start.clock.In(slot)
+
+	if slot == 0 && (!end.clock.Valid() || end.clock.IsOpen()) && !start.written.HasOffset {
+		p.settleStart(start)
+	}
 
 	if end.date.Valid() && end.date != cmp.Or(start.date, id.Date) {
 		return

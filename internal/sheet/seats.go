@@ -11,7 +11,7 @@ import (
 )
 
 // partyColumns are those that only a table of bookings has.
-var partyColumns = []column{colSeats, colCategory, colOrder, colTicket}
+var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, colOrder, colTicket}
 
 // readParty reads which seats a row of bookings is for.
 func (p *rowParser) readParty() {
@@ -19,13 +19,18 @@ func (p *rowParser) readParty() {
 
 	if text := p.text(colSeats); text != "" {
 		seats, err := parseCount(text, 1, dems.MaxSeats, p.separator == ';')
-		if problem := p.check(colSeats, err); problem != nil && isNumber(text) {
-			problem.Without = nil // the row would book one seat
-		}
+		p.check(colSeats, err)
 		party.Seats = seats
 	}
 
+	if p.has(colCompanions) {
+		party.Seats = max(party.Seats, 1) + p.companions()
+	}
+
 	party.Category = strings.ToLower(p.identifier(colCategory))
+	if at := p.index[colCategory]; at >= 0 && likeCategory.MatchString(p.folded[at]) { // Early Bird is early-bird
+		party.Category = strings.Join(wordsOf(party.Category), "-")
+	}
 	if party.Category != "" && !dems.ValidCategory(party.Category) {
 		p.fail(colCategory, "write a category of the event: up to 64 of a-z 0-9 . _ -")
 	}
@@ -41,6 +46,30 @@ func (p *rowParser) readParty() {
 			p.fail(colTicket, "write the number of the ticket")
 		}
 	}
+}
+
+// companions adds up how many people come with the guest. Yes is one.
+func (p *rowParser) companions() (sum uint32) {
+	add := func(heading, text string) {
+		count, err := parseCount(text, 0, dems.MaxSeats-1, p.separator == ';')
+		if yes, known := parseBoolean(text); yes {
+			count = 1
+		} else if err != nil && !known && text != "" {
+			p.row.Problems = append(p.row.Problems, &Problem{Place: p.row.Place, Column: heading, Value: text, Cause: err.Error()})
+		}
+		sum += count
+	}
+
+	if given := p.given[colCompanions]; given != "" {
+		add(p.name(colCompanions), given)
+		return sum
+	}
+	for i, meaning := range p.meanings {
+		if meaning.column == colCompanions {
+			add(p.heading(i), valueOf(p.cellAt(i)))
+		}
+	}
+	return sum
 }
 
 // identifier returns a cell with the name of a category or an order. In an export, None and 1.0 are such names.

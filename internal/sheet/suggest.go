@@ -1,10 +1,13 @@
 package sheet
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"dems/internal/sheet/when"
 )
 
 // These match the folded headings that may stand for a column. Such a heading is never read without a flag.
@@ -13,25 +16,25 @@ var (
 		`^show|^play$|production|concert|konzert|stuck|voorstelling|topic|^talk|^class$|course|^what$|program|` +
 		`name$|^nom|^event`)
 	likeVenue = regexp.MustCompile(`venue|locat|room|place|hall|stage|scene|buhne|library|bibliot|branch|cinema|kino|` +
-		`theat|^space$|salle|lieu|ort$|sala|lugar`)
+		`theat|^space$|screen$|auditor|salle|lieu|ort$|sala|lugar`)
 	likeDescription = regexp.MustCompile(`desc|beschr|abstract|synops|blurb`)
 	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$`)
 	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$`)
-	likeCustomer    = regexp.MustCompile(`^(?:attendee|guest|member|participant|customer|client|user|buyer|patron|` +
-		`visitor|ticketholder|kunden?|teilnehmer)(id|no|nr|number|nummer|ref|key|code|name)?$`)
-	likeID = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
+	likeID          = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
+	// likeKey matches more headings, which count only where nothing else tells rows apart.
+	likeKey    = regexp.MustCompile(`(?:id|key|code|kod|nr|no|ref|num\pL*|identifi\pL*|kennung|codi[cg]\pL*)$|^(?:id|n°|cod|num)`)
+	anyHeading = regexp.MustCompile(`.`)
 
 	// likeRecord matches the headings of columns about the row itself, or about something else than the event.
-	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|scrap|publi|remind|regist|deadline|cancel|door|` +
+	likeRecord = regexp.MustCompile(`updat|creat|modif|stamp|stempel|horodat|temporal|scrap|publi|remind|regist|deadline|cancel|door|` +
 		`(?:first|last|user|file|speaker|contact|owner)name|(?:event|venue|room|space|speaker)id$|` +
-		`url|link|image|type|categor|price|town|^city|ville|addres`)
+		`order|purchas|bestell|joined|rsvp|birth|submit|checkin|paid|url|link|image|type|categor|price|town|^city|ville|addres`)
 )
 
 // unread returns the indexes of the columns with values that nothing is known about.
 func (l *layout) unread() (indexes []int) {
-	for i, meaning := range l.meanings {
-		unasked := meaning.standing != mapped && foldName(l.cells[i].text) != foldName(causeHeading)
-		if unasked && l.profiles[i].filled > 0 && !slices.Contains(l.index[:], i) {
+	for i := range l.meanings {
+		if l.profiles[i].filled > 0 && !l.isRead(i) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -42,7 +45,7 @@ func (l *layout) unread() (indexes []int) {
 // a test. It returns -1 if there is none.
 func (l *layout) find(like *regexp.Regexp, test func(string) bool, taken ...int) int {
 	for _, i := range l.unread() {
-		name := foldName(l.cells[i].text)
+		name := l.folded[i]
 		matches := (like == nil || like.MatchString(name)) && !likeRecord.MatchString(name)
 		if matches && l.profiles[i].mostly(test) && !slices.Contains(taken, i) {
 			return i
@@ -56,77 +59,81 @@ func (l *layout) suggest(index int, c column) *Flag {
 	return l.flag(index, c, fmt.Sprintf("reads %s as the %s", l.profiles[index].examples(), c))
 }
 
-// checkComplete refuses a table that does not say which events it is about, and a guest list without customers.
-func (l *layout) checkComplete() {
-	if at := l.findCustomers(); at >= 0 {
-		fix := l.suggest(at, colCustomer)
-		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: give %s; "+
-			"if they are events, give %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
+// checkComplete refuses a table that does not say which events it is about, or whose columns leave questions open.
+func (l *layout) checkComplete(options *Options) {
+	l.checkChosen()
+	l.checkDated(options)
+	l.checkDays()
+	if l.hasBookings() && len(l.problems) == 0 && !options.Columns.ignoresOthers() {
+		l.checkUnread()
 	}
+}
 
+func (l *layout) checkDated(options *Options) {
 	startHasDate := l.has(colStartTime) && (l.rows == 0 || slices.ContainsFunc(l.profileOf(colStartTime).samples, isDate))
-	hasDates := l.has(colDate) && (l.profileOf(colDate).fits(colDate) || l.find(nil, isDate) < 0)
+	hasDates := l.has(colDate) && (l.profileOf(colDate).fits(colDate) || l.has(colMonth) || l.find(nil, isDate) < 0)
+	if at := l.index[colDate]; at >= 0 && l.profiles[at].mostly(isDayName) && !l.has(colMonth) {
+		hasDates = false
+	}
+	if l.hasBookings() && l.index[colDate] >= 0 && !l.profileOf(colDate).mostly(isTime) {
+		hasDates = hasDates && (l.has(colStartTime) || l.has(colSlot) || l.has(colTitle))
+	}
 	if l.has(colEventID) || hasDates || startHasDate {
 		return
 	}
 
-	fix := &Flag{Name: FlagColumn, Value: "HEADING=date"}
-	if at := l.find(nil, isDate); at >= 0 {
+	// In a guest list, a date under an unknown heading is rather that of the order.
+	var fix *Flag
+	if at := l.find(nil, isDate); at >= 0 && !l.hasBookings() {
 		fix = l.suggest(at, colDate)
 	} else if at := l.find(nil, isWrittenEventID); at >= 0 {
 		fix = l.suggest(at, colEventID)
-	} else if at := l.findID(); at >= 0 && l.hasBookings() {
-		fix = l.suggest(at, colEventID)
+	} else if l.hasBookings() {
+		fix = &Flag{Name: FlagSet, Value: "event=" + eventBlank, Why: "write the event of the list; demsctl export events lists them",
+			StandIn: fmt.Sprintf("event=seminar/%sM010100", options.User.City)}
+	} else {
+		fix = &dateFlag
 	}
 
-	cause := fmt.Sprintf("the header has %s, but neither a column eventID nor a column date: add one, or name it with %s",
-		listCells(l.cells), fix)
-	if fix.Why == "" {
-		fix = nil
-	}
-	l.refuse(fix, "%s", cause)
+	l.refuse(fix, "the header has %s, but neither a column eventID nor a column date: add one, or give %s", listCells(l.cells), fix)
 }
 
-func (l *layout) profileOf(c column) *profile { return &l.profiles[l.index[c]] }
+var dateFlag = Flag{Name: FlagSet, Value: "date=" + dateBlank, Why: "write the day of the programme", StandIn: "date=2000-01-01"}
 
-// findCustomers returns the column that makes a table without customers look like a guest list, or -1. A guest
-// alone is no sign in a programme, which has dates.
-func (l *layout) findCustomers() int {
-	if l.hasBookings() {
-		return -1
+// checkDays refuses to put the rows of several days, such as Friday and Saturday, on the one date that is set.
+func (l *layout) checkDays() {
+	at := l.columnMeaning(colDate)
+	if at < 0 || l.given[colDate] == "" || l.isRead(at) || len(l.profiles[at].samples) == 1 || l.profiles[at].mostly(isDate) {
+		return
 	}
 
-	// Once the user has said that a column is not the customer, these are events.
-	for i, meaning := range l.meanings {
-		if meaning.standing == mapped && likeCustomer.MatchString(foldName(l.cells[i].text)) {
-			return -1
-		}
-	}
-
-	onlyIDs := l.has(colEventID) && !l.has(colDate) && !l.has(colStartTime) && !l.has(colCapacity)
-	found := -1
-	for _, i := range l.unread() {
-		name := foldName(l.cells[i].text)
-		match := likeCustomer.FindStringSubmatch(name)
-		isKey := match != nil && (match[1] != "" && match[1] != "name" || strings.Contains(l.cells[i].text, "#"))
-		isPerson := match != nil || name == "email" || name == "emailaddress"
-
-		switch {
-		case l.profiles[i].mostly(isCustomerID), isKey && !l.has(colCapacity):
-			return i
-		case isPerson && onlyIDs && found < 0:
-			found = i
-		}
-	}
-	return found
+	fix := l.choiceFlag(at, l.profiles[at].samples[:1], "takes one day; import each of the others with its own date: "+l.countValues(at))
+	l.refuse(fix, "the column %s has several days, %s: choose one with --only", Excerpt(l.heading(at)), l.countValues(at))
 }
 
-// findID returns a column that may have the owner's IDs of the events, or -1. Numbers of rows are the last choice.
-func (l *layout) findID() int {
+var numberedDay = regexp.MustCompile(`(?i)^(?:day|jour|tag) ?\d$`)
+
+// isDayName reports whether a value names a day without its date.
+func isDayName(text string) bool {
+	_, err := when.ParseSpan(text, 0)
+	return errors.Is(err, when.ErrWeekday) || numberedDay.MatchString(text)
+}
+
+// profileOf returns the profile of a column that the table has.
+func (l *layout) profileOf(c column) *profile {
+	if l.given[c] == "" {
+		return &l.profiles[l.index[c]]
+	}
+	return &profile{filled: l.rows, samples: []string{l.given[c]}}
+}
+
+// findID returns an unread column whose heading matches, and that may have the owner's IDs of the rows, or -1.
+// Numbers of rows are the last choice.
+func (l *layout) findID(like *regexp.Regexp) int {
 	found := -1
 	for _, i := range l.unread() {
 		values := &l.profiles[i]
-		if !likeID.MatchString(foldName(l.cells[i].text)) {
+		if !like.MatchString(l.folded[i]) || like != likeID && (values.repeats || values.filled < l.rows || !values.mostly(isKey)) {
 			continue
 		}
 
@@ -138,6 +145,15 @@ func (l *layout) findID() int {
 		}
 	}
 	return found
+}
+
+// isClock reports whether a value is a time of day, and can be nothing else.
+func isClock(text string) bool {
+	return !strings.Contains(text, ".") && !isNumber(text) && isTime(text)
+}
+
+func isKey(text string) bool {
+	return isBareEventID(text) && isCode(text) && (isNumber(text) || !isDate(text) && !isTime(text))
 }
 
 // suggestions returns flags for the values that a table of events seems to have under unknown headings.
@@ -154,7 +170,6 @@ func (l *layout) suggestions() (flags []Flag) {
 		}
 		return at >= 0
 	}
-	isClock := func(text string) bool { return isTime(text) && !isNumber(text) && !strings.Contains(text, ".") }
 
 	if !l.has(colEndTime) && !l.has(colEndDate) && !l.has(colDuration) {
 		try(colEndTime, likeEnd, isTime)
@@ -171,7 +186,7 @@ func (l *layout) suggestions() (flags []Flag) {
 		try(colDescription, likeDescription, isPhrase)
 	}
 
-	mayChange := !l.has(colVenue) || l.meanings[l.index[colVenue]].standing != mapped
+	mayChange := l.index[colVenue] < 0 || l.meanings[l.index[colVenue]].standing != mapped
 	hasVenues := l.has(colVenue) && 2*l.profileOf(colVenue).filled > l.rows
 	fuller := l.find(likeVenue, isPhrase, taken...)
 	if mayChange && !hasVenues && fuller >= 0 && 2*l.profiles[fuller].filled > l.rows {
@@ -188,8 +203,7 @@ func (l *layout) suggestions() (flags []Flag) {
 func (r *Reading) noteIgnored(l *layout) {
 	var quoted []string
 	for i, c := range l.cells {
-		unasked := l.meanings[i].standing != mapped && foldName(c.text) != foldName(causeHeading)
-		if filled(c) && unasked && !slices.Contains(l.index[:], i) {
+		if filled(c) && !l.isRead(i) {
 			quoted = append(quoted, Excerpt(c.trimmed()))
 		}
 	}
@@ -204,14 +218,27 @@ func (r *Reading) noteIgnored(l *layout) {
 	r.Suggestions = append(r.Suggestions, suggestions...)
 
 	unread := l.unread()
-	at := l.findID()
-	switch {
-	case at >= 0 && !l.has(colEventID) && !l.hasBookings() && r.options.HasCatalogue():
-		flag := l.suggest(at, colEventID)
-		r.note("the column %s (%s) names the events only with %s", Excerpt(l.heading(at)), l.profiles[at].examples(), flag)
-		if values := &l.profiles[at]; !values.repeats && values.mostly(isBareEventID) {
-			r.IDFlag = flag
+	if kinds := l.columnsLike(likeCategory); l.hasBookings() && !l.has(colCategory) && len(kinds) > 0 {
+		r.CategoryFlag = l.suggest(kinds[0], colCategory)
+	}
+
+	if at := l.find(nil, isDate); at >= 0 && !l.has(colDate) {
+		r.DateFlag = l.suggest(at, colDate)
+	} else if !l.has(colDate) && l.has(colStartTime) && !l.profileOf(colStartTime).mostly(isDate) {
+		r.DateFlag = &dateFlag
+	}
+
+	takesID := !l.has(colEventID) && !l.hasBookings() && r.options.HasCatalogue()
+	for _, like := range []*regexp.Regexp{likeID, likeKey, anyHeading} {
+		if at := l.findID(like); takesID && at >= 0 && r.IDFlag == nil && !l.profiles[at].repeats && l.profiles[at].mostly(isBareEventID) {
+			r.IDFlag = l.suggest(at, colEventID)
 		}
+	}
+
+	switch at := l.findID(likeID); {
+	case at >= 0 && takesID:
+		r.note("the column %s (%s) names the events only with %s",
+			Excerpt(l.heading(at)), l.profiles[at].examples(), l.suggest(at, colEventID))
 	case len(suggestions) == 0 && len(unread) > 0:
 		// The console hides this note, and knows it by the words "to read such a column".
 		r.note("%s; to read such a column, say what it holds: %s", l.listValues(unread), l.exampleFor(unread[0]))

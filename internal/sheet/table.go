@@ -1,10 +1,12 @@
 package sheet
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // tableReader turns the rows below a header into records.
@@ -32,8 +34,17 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 			err = nil
 		}
 	}
+	if foreign && len(f.tables) == 0 && (err != nil || f.mappings.countKnown(rows[at].cells) < 2 || f.mappings.isLabelled(rows[at].cells)) {
+		if undated, headings := f.mappings.findUndatedHeader(rows); undated >= 0 && (err != nil || undated > at && headings > 2) {
+			at, err = undated, nil
+		}
+	}
 	if err != nil {
 		return err
+	}
+	if problem := rows[at].problem; problem != nil {
+		problem.Row = rows[at].number
+		return problem
 	}
 	if namesEvent(rows[:at]) {
 		f.note("ignoring the rows above the header in row %d", rows[at].number)
@@ -79,9 +90,14 @@ func (r *tableReader) add(row line) error {
 	}
 
 	added := &record{
-		Table: len(r.file.tables) - 1, Number: row.number, Cells: make([]string, len(row.cells)), Problem: r.checkWidth(row),
+		Table: len(r.file.tables) - 1, Number: row.number, Cells: make([]string, len(row.cells)),
+		Problem: cmp.Or(row.problem, checkTotals(row)),
 	}
-	if added.Problem != nil && r.findSplit(row) < 0 {
+	isRow := added.Problem == nil
+	if isRow {
+		added.Problem = r.checkWidth(row)
+	}
+	if isRow && added.Problem != nil && r.findSplit(row) < 0 {
 		added.Beyond = r.findBeyond(row)
 		r.overlong++
 	}
@@ -104,11 +120,38 @@ func (r *tableReader) add(row line) error {
 		return err
 	}
 
+	if !isRow {
+		return r.file.add(added)
+	}
+
 	r.rows++
 	for i, text := range added.Cells[:min(len(added.Cells), len(r.profiles))] {
 		r.profiles[i].add(text)
 	}
 	return r.file.add(added)
+}
+
+var (
+	totalsLabel = regexp.MustCompile(`(?i)^(?:(?:grand |sub-? ?)?total(?:s|es?|aux)?|totaal|sum|summe|gesamt(?:summe)?)(?: (?:seats|guests|tickets))? ?:?$`)
+	amount      = regexp.MustCompile(`^[-\p{Sc}\p{Zs}\d.,']*(?: \pL+)?$`)
+)
+
+// checkTotals refuses a row that has only a word such as Total, and amounts.
+func checkTotals(row line) *Problem {
+	const longest = len("grand total tickets :")
+
+	first := slices.IndexFunc(row.cells, filled)
+	label := row.cells[first].trimmed()
+	if len(label) > longest || !strings.ContainsRune("tsgTSG", rune(label[0])) || !totalsLabel.MatchString(label) {
+		return nil
+	}
+
+	if slices.ContainsFunc(row.cells[first+1:], func(c cell) bool {
+		return !amount.MatchString(c.trimmed()) || c.kind == momentCell || isDate(c.trimmed())
+	}) {
+		return nil
+	}
+	return &Problem{Column: columnLetters(first), Value: label, Cause: "this is a row of totals: remove it, or give --skip-invalid"}
 }
 
 // fillMerged gives merged cells the text of the cells above them.

@@ -3,6 +3,8 @@ package sheet
 import (
 	"slices"
 	"strings"
+
+	"dems/internal/input"
 )
 
 // isPlaceholder reports whether a cell has a word by which programs and people say that it is empty.
@@ -42,29 +44,16 @@ func parseBoolean(text string) (value, known bool) {
 	return value, value || slices.Contains(noWords, word)
 }
 
-// The folded beginnings of a status by which a row is not wanted, and of one by which it is.
-var (
-	cancelledWords = strings.Fields(`cancel refunded fullyrefunded notattending notgoing declined decline rejected ` +
-		`withdrawn deleted removed void expired postponed calledoff inactive unpublished draft ` +
-		`annul reporte rembourse refuse abgesagt absage storn entfallt falltaus ausgefallen verschoben ` +
-		`anulad suspendid aplazad rinviat geannuleerd afgelast uitgesteld`)
-	wantedWords = strings.Fields(`confirm booked attending attended checkedin going registered paid complet ok valid ` +
-		`active accepted approved published live scheduled onsale soldout open closed full yes placed ` +
-		`paye inscrit bestatigt gebucht bezahlt angemeldet ausverkauft pagad conferm bevestigd betaald`)
-)
-
-func beginsWithOne(text string, words []string) bool {
-	folded := strings.TrimPrefix(foldName(text), "event") // as in EventCancelled of schema.org
-	return slices.ContainsFunc(words, func(word string) bool { return strings.HasPrefix(folded, word) })
-}
-
-func isCancelledStatus(text string) bool {
-	folded := foldName(text)
-	inside := strings.Contains(folded, "cancel") && !strings.Contains(folded, "notcancel")
-	return inside || beginsWithOne(text, cancelledWords)
+// valueOf returns the text of a cell that is parsed, or "" if it has no value.
+func valueOf(cell string) string {
+	text := input.Trim(cell)
+	if text == "" || isPlaceholder(text) || isFiller(text) {
+		return ""
+	}
+	return plainDigits(text)
 }
 
 func isStatus(text string) bool {
-	const postalCode = 2 // OK is also Oklahoma
-	return len(text) > postalCode && (isCancelledStatus(text) || beginsWithOne(text, wantedWords))
+	isPostalCode := len(text) == 2 && text == strings.ToUpper(text) // OK is also Oklahoma
+	return !isPostalCode && judge(text) != foreign
 }

@@ -15,6 +15,10 @@ import (
 	"dems/internal/input"
 )
 
+// IncompleteLine ends a table that broke off after some rows were written. Its open quote is neither CSV nor JSON,
+// so import refuses the file.
+const IncompleteLine = "\"INCOMPLETE: the export broke off here\n"
+
 // Writer writes a table of events or of bookings, so that Open reads back the same values.
 //
 // A table has its last columns only if a row needs them, so programs that read the table of a cluster without such

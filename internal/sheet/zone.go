@@ -1,8 +1,10 @@
 package sheet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	_ "time/tzdata" // import runs on machines that have no tz database
@@ -10,9 +12,11 @@ import (
 	"dems/internal/sheet/when"
 )
 
-// isUTC reports whether a time is in UTC, by its offset, its heading or the row's zone. Any other offset or zone
-// is taken for that of the venue.
+// isUTC reports whether a time is in UTC, by its offset, its heading or the row's zone.
 func (p *rowParser) isUTC(source sourced) bool {
+	if p.options.Zones == keepZones && slices.Contains([]column{colDate, colStartTime, colEndDate, colEndTime}, source.column) {
+		return false
+	}
 	if source.HasOffset {
 		return source.IsUTC()
 	}
@@ -27,10 +31,6 @@ func (p *rowParser) isUTC(source sourced) bool {
 // zone returns the time zone of the row's city.
 func (p *rowParser) zone() (*time.Location, error) {
 	city := p.row.City
-	if zone := p.reading.zones[city]; zone != nil {
-		return zone, nil
-	}
-
 	name := p.options.Catalogue.Zone(city)
 	switch {
 	case !p.options.HasCatalogue():
@@ -39,12 +39,67 @@ func (p *rowParser) zone() (*time.Location, error) {
 		return nil, fmt.Errorf("%s has no time zone, which demsctl city add --zone gives it", city)
 	}
 
-	zone, err := time.LoadLocation(name)
-	if err != nil {
+	zone := p.reading.zoneNamed(name)
+	if zone == nil {
 		return nil, fmt.Errorf("this program does not know the time zone of %s, %s", city, name)
 	}
-	p.reading.zones[city] = zone
 	return zone, nil
+}
+
+// zoneNamed returns a zone of the tz database, or nil.
+func (r *Reading) zoneNamed(name string) *time.Location {
+	const mostZones = 1000
+
+	zone, seen := r.zones[name]
+	if !seen && len(r.zones) < mostZones {
+		zone, _ = time.LoadLocation(name)
+		r.zones[name] = zone
+	}
+	return zone
+}
+
+// readZones deals with times that name another zone than the city's. Programs write that of the venue throughout, so
+// their times stay, with a note. A person who names a zone may mean viewers elsewhere, so import asks.
+func (p *rowParser) readZones(start, end *point) {
+	written, name := start.written, cmp.Or(start.written.Zone, end.written.Zone, p.text(colZone))
+	if name == "" && !written.HasOffset || start.inUTC || !start.clock.Valid() || !start.date.Valid() ||
+		p.options.Zones == keepZones {
+		return
+	}
+
+	wall := when.Midnight(start.date).Add(start.clock.Time)
+	offsetIn := func(zone *time.Location) time.Duration {
+		_, seconds := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone).Zone()
+		return time.Duration(seconds) * time.Second
+	}
+
+	offset, known := written.Offset, written.HasOffset
+	if zone := p.reading.zoneNamed(name); !known && zone != nil {
+		offset, known = offsetIn(zone), true
+	}
+	city, err := p.zone()
+	if known && err == nil && offset == offsetIn(city) {
+		return
+	}
+
+	offsets := p.reading.dates.offsets
+	isMixed := len(offsets) > 0 && offsets[1]-offsets[0] > time.Hour && !p.has(colCity)
+	switch isTyped := written.Zone != "" || end.written.Zone != "" || written.MayBeRange; {
+	case p.options.Zones == convertZones && known:
+		for _, at := range []*point{start, end} {
+			at.inUTC, at.offset = at.clock.Valid(), offset
+		}
+	case p.options.Zones == convertZones:
+		p.fail(colZone, "write the name of a zone, as in America/Toronto").Without = nil
+	case written.MayBeRange && err == nil:
+		p.fail(start.clockColumn, "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00").Without = nil
+	case (isTyped || isMixed) && err == nil:
+		p.fail(start.clockColumn, "this is not the time zone of %s: give --zones keep or --zones convert", p.row.City).
+			advise(&Flag{Name: FlagZones, Value: keepZones,
+				Why: "a guess: takes the times as they are written; write convert if they are not those at the venue"})
+	case err == nil:
+		p.reading.note("times are taken as they are written, whatever zone the file names; --zones convert converts them")
+	}
 }
 
 // toVenue converts times in UTC to those in the row's city. Programs write UTC wherever the venue is.
@@ -70,10 +125,12 @@ func (p *rowParser) toVenue(start, end *point) {
 			return
 		}
 
-		local := when.Midnight(at.date).Add(at.clock.Time).In(zone)
+		local := when.Midnight(at.date).Add(at.clock.Time - at.offset).In(zone)
 		sinceMidnight := time.Duration(local.Hour())*time.Hour + time.Duration(local.Minute())*time.Minute
 		at.date, at.clock = when.DateOf(local), when.Clock{Time: sinceMidnight, Notation: when.FullDay}
-		p.reading.note("times in UTC are converted to %s", zone)
+		if p.options.Zones != convertZones {
+			p.reading.note("times in UTC are converted to %s", zone)
+		}
 	}
 }
 

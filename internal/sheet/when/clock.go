@@ -37,8 +37,11 @@ const (
 // Valid reports whether there is a time.
 func (c Clock) Valid() bool { return c.Notation != 0 }
 
-// isOpen reports whether the time may be in either half of the day.
-func (c Clock) isOpen() bool { return c.Notation >= Padded }
+// IsOpen reports whether the time may be in either half of the day.
+func (c Clock) IsOpen() bool { return c.Notation >= Padded }
+
+// ShowsFullDay reports whether the time is written as only a clock of 24 hours shows it.
+func (c Clock) ShowsFullDay() bool { return c.Notation == FullDay || c.Notation == Padded }
 
 // TimeOfDay converts the time. Midnight at the end of the day is 00:00.
 func (c Clock) TimeOfDay() dems.TimeOfDay {
@@ -67,7 +70,7 @@ func (c Clock) In(slot dems.Slot) Clock {
 	inAfternoon := slot == dems.Afternoon && hour <= 6
 	inEvening := slot == dems.Evening && hour >= 4 && hour <= 11
 
-	if c.isOpen() && (inAfternoon || inEvening) {
+	if c.IsOpen() && (inAfternoon || inEvening) {
 		return Clock{c.Time + halfDay, Marked}
 	}
 	return c
@@ -86,16 +89,16 @@ func Settle(start, end Clock) (Clock, Clock, error) {
 	// The first moment after the start at which a clock face shows the end.
 	next := start.Time + (end.Time-start.Time+2*Day-1)%halfDay + 1
 	later := Clock{(next-1)%Day + 1, Marked}
-	unpadded := start.isOpen() && start.Notation != Padded
+	unpadded := start.IsOpen() && start.Notation != Padded
 
 	switch {
-	case start.Notation == Marked && end.isOpen():
+	case start.Notation == Marked && end.IsOpen():
 		return start, later, nil
 	case unpadded && end.Notation == Marked && start.Time < halfDay && start.Time+halfDay < end.Time:
 		return Clock{start.Time + halfDay, Marked}, end, nil
 	case end.Notation != OneDigit || end.Time >= start.Time || later.Time == end.Time || next-start.Time == halfDay:
 		return start, end, nil
-	case start.isOpen():
+	case start.IsOpen():
 		return start, later, nil
 	}
 	return start, end, ErrHalfOfDay

@@ -1,6 +1,7 @@
 package when
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -29,8 +30,16 @@ type Moment struct {
 
 	Clock Clock
 
-	HasOffset bool
-	Offset    time.Duration // east of UTC
+	HasOffset  bool
+	Offset     time.Duration // east of UTC
+	MayBeRange bool          // the offset may be an end instead, as in 2031-03-04 22:00-04:00
+	Zone       string        // the name in the tz database of a zone such as EST
+}
+
+// IsFarFrom reports whether the moment has a date that is neither in a year nor in one beside it.
+func (m Moment) IsFarFrom(year int) bool {
+	distance := 2000 + int(cmp.Or(m.dayFirst, m.monthFirst).Year) - year
+	return m.HasDate() && (distance < -1 || distance > 1)
 }
 
 // HasDate reports whether the moment has a date in either order.
@@ -86,6 +95,7 @@ func DateOf(t time.Time) dems.Date {
 var (
 	ErrDate       = errors.New("write a date, as in 2031-03-04 or 4 March 2031")
 	ErrNoYear     = errors.New("the date has no year: write one, or give --year")
+	ErrWeekday    = errors.New("a day of the week is no date; write one, as in 2031-03-04")
 	ErrNoSuchDay  = errors.New("there is no such day between 2000 and 2099")
 	ErrOtherOrder = errors.New("day and month are in the other order")
 	ErrNoOrder    = errors.New("day and month may be in either order")
@@ -100,8 +110,9 @@ var (
 	dateTokens = regexp.MustCompile(`\d+(?:st|nd|rd|th|er)?\b|\d+|\pL+|[^ ,./()-]`)
 	// unixTime matches the seconds since 1970 from 2001 to 2096.
 	unixTime = regexp.MustCompile(`^[1-3]\d{9}$`)
-	// twoDays matches "10-12 March" and "March 10-12", whose 12 is no year.
-	twoDays = regexp.MustCompile(`(?:^| )\d+\pL* ?- ?\d+\pL*\.? \pL+\.?$|\pL\.? \d+\pL* ?- ?\d\d?\pL*$`)
+	// twoDays matches "10-12 March", "10/12 March", "March 10-12" and "10-12/3", whose last number is no year.
+	twoDays = regexp.MustCompile(`(?:^| )\d\d?\pL*\.? ?[-/, ] ?\d\d?\pL*\.? \pL+\.?$|\pL\.? \d+\pL* ?[-/] ?\d\d?\pL*$|` +
+		`^\d\d? ?- ?\d\d?[/.]\d\d?\.?$|^\d\d?/\d\d? ?- ?\d\d?$`)
 )
 
 // Parse parses a date, a time of day, or a date with a time and perhaps an offset. The year completes a date
@@ -253,7 +264,7 @@ func parseDate(text string, year int) (dayFirst, monthFirst dems.Date, err error
 	case parts.lacksYear() && year == 0:
 		err = ErrNoYear
 	case parts.month == 0 && len(n) == 0 && parts.weekday >= 0:
-		err = errors.New("a day of the week is no date; write one, as in 2031-03-04")
+		err = ErrWeekday
 	case parts.month != 0 && len(n) == 2 && len(n[0]) == 4:
 		dayFirst = makeDate(n[0], month, n[1])
 		monthFirst = dayFirst

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,12 +23,17 @@ var (
 	allDay = regexp.MustCompile(`^(?:all[ -]?day|full day|any ?time|(?:toute la )?journée|ganztägig|ganztags|` +
 		`todo el día|tutto il giorno|(?:de )?hele dag)$`)
 
-	// remarks matches the words around a time that do not change it. A zone with a name is that of the venue.
+	// remarks matches the words around a time that do not change it.
 	remarks = regexp.MustCompile(`^(?:from|at|starts?(?: at)?:?|ab|um|von|vom|de|du|dès|à partir de|à|van|vanaf|om|` +
 		`dalle|dal|alle|ore|desde|a las) |` +
 		` ?\((?:doors?|einlass|portes)[^)]*\)$|` +
 		` ?(?:(?:-|to|till?|until) ?(?:late|close|open end)|-|onwards?|-?ish|start|sharp)\.?$|` +
-		` \(?(?:[ecmp][sd]?t|bst|ces?t|mes?z|ae[sd]t|tb[acd])\)?$`)
+		` \(?tb[acd]\)?$`)
+
+	// zoneAtEnd matches the usual names of zones. Each group is one of the zones.
+	zoneAtEnd = regexp.MustCompile(` \(?(?:(e[sd]?t)|(c[sd]?t)|(m[sd]?t)|(p[sd]?t)|(bst)|(ces?t|mes?z)|(ae[sd]t))\)?$`)
+	zones     = []string{"America/New_York", "America/Chicago", "America/Denver", "America/Los_Angeles", "Europe/London",
+		"Europe/Paris", "Australia/Sydney"}
 
 	// afterDoors matches "7:30pm for 8pm" and "doors 7pm, show 8pm". Its group is the start.
 	afterDoors = regexp.MustCompile(`^(?:[\d:.]+ ?(?:[ap]m)? for|` +
@@ -40,7 +46,11 @@ var (
 	// looseRange matches the end of "10:00-12:00", which is no offset from UTC as that of "T10:00-05:00" is.
 	looseRange = regexp.MustCompile(`(?:^| )\d{1,2}(?::\d\d| ?h ?\d*|(?:[:.]\d\d)? ?[ap]m) ?-\d{1,2}(?::\d\d)?$`)
 
+	// bareEnd matches the end of "10:00-1130".
+	bareEnd = regexp.MustCompile(`(?:^| )\d{1,2}:\d\d-\d{4}$`)
+
 	bareNumber    = regexp.MustCompile(`^(\d{1,2})(?:st|nd|rd|th|er|\.)?$`)
+	isoDate       = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
 	leadingNumber = regexp.MustCompile(`^\d{1,2}`)
 	monthAndDay   = regexp.MustCompile(`^(\pL+\.? )\d{1,2}\pL*$`)
 )
@@ -62,20 +72,29 @@ func ParseSpan(text string, year int) (Span, error) {
 		return Span{AllDay: true}, nil
 	}
 
+	if match := zoneAtEnd.FindStringSubmatch(text); match != nil {
+		span, err := ParseSpan(strings.TrimSuffix(text, match[0]), year)
+		span.Start.Zone = zones[slices.IndexFunc(match[1:], func(name string) bool { return name != "" })]
+		return span, err
+	}
+
 	text = strings.TrimSuffix(remarks.ReplaceAllString(text, ""), ".")
 	if match := afterDoors.FindStringSubmatch(text); match != nil {
 		return parseAfterDoors(text, match[1], year)
 	}
 
 	whole, err := Parse(text, year)
+	whole.MayBeRange = whole.HasOffset && bareEnd.MatchString(text)
 	if err == nil && !looseRange.MatchString(text) {
 		return Span{Start: whole}, nil
 	}
 
 	span, rangeErr := parseRange(text, year)
 	switch {
-	case rangeErr == nil && (err != nil || !hasOffset(span)):
+	case rangeErr == nil && (err != nil || !hasOffset(span) || !isoDate.MatchString(text)):
 		return span, nil
+	case rangeErr == nil:
+		whole.MayBeRange = true
 	case errors.Is(err, ErrNoSuchDay) && !isRangeInSomeYear(text):
 		return Span{Start: whole}, err // the "02-30" of 2031-02-30 is not the end of a range
 	case err != nil && errors.Is(rangeErr, ErrNoYear):
@@ -95,7 +114,7 @@ func isRangeInSomeYear(text string) bool {
 // parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening.
 func parseAfterDoors(text, start string, year int) (Span, error) {
 	span, err := ParseSpan(start, year)
-	if clock := &span.Start.Clock; clock.isOpen() && clock.Time < halfDay && strings.Contains(text, "pm") {
+	if clock := &span.Start.Clock; clock.IsOpen() && clock.Time < halfDay && strings.Contains(text, "pm") {
 		*clock = Clock{clock.Time + halfDay, Marked}
 	}
 	return span, err
@@ -147,12 +166,14 @@ func parseEnds(left, right string, year int) (Span, error) {
 		return Span{}, err
 	}
 
-	if number := bareNumber.FindStringSubmatch(left); number != nil {
+	number := bareNumber.FindStringSubmatch(left)
+	isBare, hasDate := number != nil, end.HasDate()
+	if isBare {
 		left = number[1] + ":00"
 		if end.HasDate() {
 			left = leadingNumber.ReplaceAllString(right, number[1])
 		}
-		if end.HasDate() && !isNamedOrDotted(right) {
+		if end.HasDate() && !beginsWithDay(right) {
 			return Span{}, ErrDate // 1-2-3-2031 is no range
 		}
 	}
@@ -165,10 +186,18 @@ func parseEnds(left, right string, year int) (Span, error) {
 		start, err = Parse(left, year-1) // 30 December - 2 January 2032
 	}
 
+	if isBare && end.DependsOnOrder() { // 10-12/11/2031 has two days of one month
+		start.monthFirst, end.monthFirst = start.dayFirst, end.dayFirst
+	}
+
 	switch {
 	case err != nil:
 		return Span{}, err
+	case isBare && hasDate && !(start.dayFirst.Valid() && end.dayFirst.Valid()):
+		return Span{}, ErrDate
 	case start.Clock.Valid() && !start.HasDate() && end.HasDate(): // 19:00 - 4 March 2031
+		return Span{}, ErrDate
+	case end.HasDate() && end.Clock.Valid() && (!start.Clock.Valid() || isBare): // in 4-6 March 19:00 it may be the start
 		return Span{}, ErrDate
 	case !start.Clock.Valid() && !end.HasDate(): // 4 March 2031 - 19.30
 		start.Clock, end = end.Clock, Moment{}
@@ -176,9 +205,9 @@ func parseEnds(left, right string, year int) (Span, error) {
 	return Span{Start: start, End: end}, nil
 }
 
-// isNamedOrDotted reports whether a date begins with its day and has no hyphens.
-func isNamedOrDotted(date string) bool {
-	return leadingNumber.MatchString(date) && !strings.ContainsAny(date, "-/")
+// beginsWithDay reports whether a date begins with a number and has no hyphens.
+func beginsWithDay(date string) bool {
+	return leadingNumber.MatchString(date) && !strings.Contains(date, "-")
 }
 
 // isAfter reports whether one date is in a later month than another, in either order.

@@ -22,15 +22,17 @@ var (
 	PreviewParameters = slices.Concat(importer.Flags, []string{sheetParameter, nameParameter})
 	ImportParameters  = slices.Concat(PreviewParameters, []string{planParameter})
 	// Repeatable are those of them that may be sent several times.
-	Repeatable = []string{sheet.FlagColumn}
+	Repeatable = sheet.Repeatable
 
-	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, importer.FlagSkipInvalid}
+	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid}
 )
 
 // parseOptions returns the options that a query sets.
 func parseOptions(query url.Values) (options importer.Options, err error) {
-	if len(query[sheet.FlagColumn]) > maxMappings {
-		return options, api.Malformed("The parameter column was sent too often: the limit is %d.", maxMappings)
+	for _, name := range Repeatable {
+		if len(query[name]) > maxMappings {
+			return options, api.Malformed("The parameter %s was sent too often: the limit is %d.", name, maxMappings)
+		}
 	}
 
 	for _, name := range PreviewParameters {

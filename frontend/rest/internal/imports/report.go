@@ -25,6 +25,7 @@ type Preview struct {
 	HeaderProblems []sheet.Problem `json:"headerProblems"`
 	Problems       []Problems      `json:"problems"`
 	Advice         []sheet.Flag    `json:"advice"`
+	Trial          *importer.Trial `json:"trial,omitzero"` // of the advice
 
 	Summary
 	Changes   []Change  `json:"changes"`

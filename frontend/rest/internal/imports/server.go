@@ -146,7 +146,7 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 	if err := options.CheckFormat(j.file.Format); err != nil {
 		return fileError{err}
 	}
-	if err := j.file.CheckMappings(options.Columns); err != nil {
+	if err := j.file.CheckColumns(&options.Options); err != nil {
 		return fileError{err}
 	}
 
@@ -178,7 +178,7 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	}
 
 	preview := describeFile(j.file, j.plan)
-	preview.Advice = advice.Flags
+	preview.Advice, preview.Trial = advice.Flags, advice.Trial
 	if j.plan.Blocked() {
 		return preview, nil
 	}

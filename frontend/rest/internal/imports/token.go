@@ -8,9 +8,11 @@ import (
 	"hash"
 	"net/url"
 	"regexp"
+	"slices"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/sheet"
 )
 
 // token is the plan of a preview. Any front end can check with it that an import matches the preview.
@@ -37,12 +39,19 @@ func parseToken(text string) (token, error) {
 
 func newNonce() string { return rand.Text()[:26] }
 
+// laterParameters count in a digest only if they are given, so that front ends without them agree on a plan.
+var laterParameters = []string{sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears}
+
 // inputDigest leaves out the plan, which the preview's own query lacks.
 func inputDigest(user dems.UserID, query url.Values, file []byte) string {
 	digest := sha256.New()
 	fmt.Fprintln(digest, user)
 	for _, name := range PreviewParameters {
-		fmt.Fprintf(digest, "%q\n", query[name])
+		if !slices.Contains(laterParameters, name) {
+			fmt.Fprintf(digest, "%q\n", query[name])
+		} else if query.Has(name) {
+			fmt.Fprintf(digest, "%s %q\n", name, query[name])
+		}
 	}
 
 	digest.Write(file)

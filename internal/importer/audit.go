@@ -1,0 +1,100 @@
+package importer
+
+import (
+	"fmt"
+	"hash/maphash"
+
+	"dems"
+)
+
+// Audit finds the bookings of an export that were made under other rules, and that import would refuse today.
+type Audit struct {
+	monthlyLimit *int
+
+	rules  map[dems.EventKey]rules // of the events that have bookings
+	event  dems.EventKey           // of the last booking
+	seats  map[uint64]uint16       // that customers have there, by their hashes to save memory
+	seed   maphash.Seed
+	abroad map[customerMonth]int
+
+	losses [lossCount]loss
+}
+
+// The causes for which import refuses an exported booking.
+const (
+	lacksCategory = iota
+	hasTooManySeats
+	isOverLimit
+	lossCount
+)
+
+var lossAdvice = [lossCount]string{
+	"have no category, and their events have got categories: write one into each row, or import the events without their " +
+		"categories first",
+	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
+	"are beyond the monthly limit: have an operator raise it for the import",
+}
+
+type loss struct {
+	rows  int
+	first guest
+}
+
+// NewAudit returns an audit under the settings of a cluster.
+func NewAudit(settings dems.Settings) *Audit {
+	return &Audit{
+		monthlyLimit: settings.MonthlyLimit, rules: make(map[dems.EventKey]rules), seed: maphash.MakeSeed(),
+		abroad: make(map[customerMonth]int),
+	}
+}
+
+// Add takes the next line of an export.
+func (a *Audit) Add(line *dems.ExportLine) {
+	key := line.Event.Key
+	if line.Kind == dems.ExportEvent && line.Event.Booked > 0 {
+		a.rules[key] = rulesOf(key.ID, new(line.Event.Body().Details))
+	}
+
+	r, known := a.rules[key]
+	if line.Kind != dems.ExportBooking || !known {
+		return
+	}
+	if key != a.event {
+		a.event, a.seats = key, make(map[uint64]uint16)
+	}
+
+	customer := maphash.Comparable(a.seed, line.Customer)
+	month, had := customerMonth{line.Customer, r.month}, a.seats[customer]
+	isCounted := a.monthlyLimit != nil && key.IsForeign(line.Customer) && had == 0
+
+	var lost *loss
+	switch _, sold := r.quota(line.Category); {
+	case !sold:
+		lost = &a.losses[lacksCategory]
+	case int(had)+int(line.Count()) > r.perCustomer:
+		lost = &a.losses[hasTooManySeats]
+	case isCounted && a.abroad[month] >= *a.monthlyLimit:
+		lost = &a.losses[isOverLimit]
+	default:
+		a.seats[customer] += uint16(line.Count())
+		if isCounted {
+			a.abroad[month]++
+		}
+		return
+	}
+
+	if lost.rows++; lost.rows == 1 {
+		lost.first = guest{key, line.Customer}
+	}
+}
+
+// Warnings say which rows import would refuse, and how to bring them in.
+func (a *Audit) Warnings() (warnings []string) {
+	for cause, lost := range a.losses {
+		if lost.rows > 0 {
+			warnings = append(warnings, fmt.Sprintf("import will refuse %d of these rows and the rest of their orders, "+
+				"first that of %s for %s. They %s", lost.rows, lost.first.customer, lost.first.event, lossAdvice[cause]))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,256 @@
+package sheet
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dems"
+)
+
+// These match folded headings of guest lists.
+var (
+	likeGuestID = regexp.MustCompile(`^(?:attendee|guest|member|participant|customer|client|user|buyer|patron|visitor|` +
+		`ticketholder|registrant|registration|student|person|player|kunden?|teilnehmer|mitglieds?)` +
+		`(id|no|nr|number|nummer|ref|key|code)?$`)
+	likeStaff = regexp.MustCompile(`^(?:registration|person|player|student)`) // a programme may have such IDs, too
+	likeMail  = regexp.MustCompile(`^(?:attendee|guest|buyer|your|adresse)?(?:e?mail|courriel|correo)(?:addresse?|adresse|id)?$|^username$`)
+	likeName  = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
+		`name$|^(?:prenom|nom|nombre|apellidos?|nome|cognome|naam|attendee|guest|participant)$`)
+
+	likeAnswer = regexp.MustCompile(`^rsvp(?:status|response)?$|^(?:attending|going|coming|response)$|` +
+		`^(?:will|can|are|do)you(?:be|able|to|plan|planning|on|still)*(?:attend|com|go|join|makeit)|` +
+		`^(?:payment|approval|attendance|guest|refund)status$`)
+	likeQuantity   = regexp.MustCompile(`^(?:howmany|(?:total)?(?:number|no)?of|total)(?:tickets|seats|places|spots)`)
+	likeCompanions = regexp.MustCompile(`^(?:plus(?:ones?|1s?)|\+1s?)$|(?:additional|extra)(?:guests|people)|^howmany.*bringing`)
+	likeCount      = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|pax|count$|anzahl|places`)
+	likeOthers     = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
+	likeQuestion   = regexp.MustCompile(`^howmany|you|rsvp$`)
+	likeAttending  = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
+	likeCategory   = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
+
+	likePeople = regexp.MustCompile(likeGuestID.String() + "|" + likeMail.String() + "|" + likeName.String() + "|" + likeAnswer.String())
+
+	// likeAside matches what a guest list says beside who comes, and with how many.
+	likeAside = regexp.MustCompile(`name$|mail|phone|mobile|addres|city|^(?:home|billing|shipping|work|invoice)|zip|postal|` +
+		`country|^state$|company|organi[sz]ation|title|gender|^age$|date|time|stempel|horodat|(?:ed|group)(?:on|at)$|price|fee|tax|^total|` +
+		`currency|amount|paid.|discount|voucher|code|secret|url|link|slug|id$|^(?:event|order|ticket)(?:type|host|venue|locale)|` +
+		`^ticket(?:number|no)?$|^group$|eventbrite|checke?d?in|^(?:seat|table|row)(?:no|number|row|zone)?$|variation|channel|locale|deliverymethod`)
+)
+
+// inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
+// and which seats are wanted count there.
+func (l *layout) inBookings(h heading, name string) heading {
+	describesEvent := h.column > colDetails && !slices.Contains([]column{colVenue, colDate, colStartTime}, h.column)
+	isOpen := h.standing != mapped
+
+	switch {
+	case h.column == colCapacity && (!isOpen || !strings.Contains(name, "capac")):
+		h.column = colSeats
+	case isOpen && likeAnswer.MatchString(name):
+		h = heading{column: colStatus, standing: usual}
+	case isOpen && likeCompanions.MatchString(name), isOpen && name == "guests" && l.headed("rsvpedon") >= 0: // Meetup
+		h = heading{column: colCompanions, standing: usual}
+	case isOpen && h.column == colIgnored && likeQuantity.MatchString(name):
+		h = heading{column: colSeats, standing: usual}
+	case isOpen && h.column != colCustomer && likeName.MatchString(name), describesEvent, h.column == colCapacity, h.column == colDuration,
+		isOpen && (h.column == colPerson || h.column == colCompanions),
+		isOpen && h.column == colEventType && strings.Contains(l.given[colEventID], "/"):
+		h.column = colIgnored
+	}
+	return h
+}
+
+// columnsLike returns the columns with values whose folded headings match, without those that the user has explained.
+func (l *layout) columnsLike(like *regexp.Regexp) (indexes []int) {
+	for i, name := range l.folded {
+		if l.meanings[i].standing != mapped && l.profiles[i].filled > 0 && like.MatchString(name) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// columnMeaning returns the first column with values whose heading has a meaning, or -1.
+func (l *layout) columnMeaning(c column) int {
+	for i, meaning := range l.meanings {
+		if meaning.column == c && l.profiles[i].filled > 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// findGuestID returns the column that has IDs of guests, or -1.
+func (l *layout) findGuestID() int {
+	found := -1
+	for i, name := range l.folded {
+		if l.meanings[i].standing == mapped {
+			continue
+		}
+
+		match := likeGuestID.FindStringSubmatch(name)
+		isKey := match != nil && (match[1] != "" || strings.Contains(l.cells[i].text, "#")) && 2*l.profiles[i].filled > l.rows
+		switch {
+		case l.meanings[i].column == colIgnored && l.profiles[i].mostly(isCustomerID):
+			return i
+		case isKey && (found < 0 || l.profiles[i].mostly(isNumber) && !l.profiles[found].mostly(isNumber)):
+			found = i
+		}
+	}
+	return found
+}
+
+// isGuestList reports whether a table without a column of customers is about people. A name or a mail address alone is
+// no sign in a programme, which has dates or seats.
+func (l *layout) isGuestList() bool {
+	for i, name := range l.folded { // once the user has said that a column is not the customer, these are events
+		if l.meanings[i].standing == mapped && l.given[colEventID] == "" && likeGuestID.MatchString(name) {
+			return false
+		}
+	}
+
+	gives := func(c column) bool { return l.columnMeaning(c) >= 0 || l.given[c] != "" }
+	names, hasMail := l.columnsLike(likeName), len(l.columnsLike(likeMail)) > 0
+	hasGuests := hasMail || slices.ContainsFunc(names, func(i int) bool { return l.meanings[i].column != colTitle })
+	hasDates := gives(colDate) || gives(colStartTime) || l.find(nil, isDate) >= 0
+
+	isOfSale := func(i int) bool { return l.folded[i] != "order" || strings.Contains(l.cells[i].text, "#") }
+	order := l.columnMeaning(colOrder)
+	hasOrders := order >= 0 && isOfSale(order) || len(l.columnsLike(likeQuantity)) > 0 && !gives(colCapacity)
+	hasAnswers := slices.ContainsFunc(l.columnsLike(likeAnswer), func(i int) bool { return l.profiles[i].mostly(isStatus) })
+
+	isTitle := func(i int) bool { return l.meanings[i].column == colTitle && !slices.Contains(names, i) }
+	hasTitles := slices.ContainsFunc(l.columnsLike(anyHeading), isTitle) || slices.Contains(l.meanings, heading{column: colTitle})
+	describesEvents := hasTitles || gives(colStartTime) || gives(colSlot) || gives(colVenue) ||
+		l.find(nil, func(text string) bool { return isClock(text) && !isDate(text) }) >= 0
+
+	switch id := l.findGuestID(); {
+	case id >= 0 && (l.profiles[id].mostly(isCustomerID) || !gives(colCapacity) && !(describesEvents && likeStaff.MatchString(l.folded[id]))):
+		return true
+	case l.given[colEventID] != "":
+		return l.rows > 1 || id >= 0 || hasOrders || hasMail || len(names) > 0
+	case hasGuests && (hasOrders || hasAnswers):
+		return true
+	case gives(colEventID):
+		return hasGuests && !hasDates && !gives(colCapacity) && !hasTitles
+	case hasDates:
+		return hasMail && len(names) > 0 && !describesEvents && !gives(colCapacity) && l.given[colDate] == ""
+	}
+	return !describesEvents && (hasGuests || hasOrders || hasAnswers || len(names) > 0 && !gives(colCapacity)) ||
+		hasGuests && !gives(colStartTime)
+}
+
+// findCustomers gives a guest list its customers, or advises how. An ID comes first, then the order, and then an ID
+// that is made from mail address and name.
+func (l *layout) findCustomers() {
+	const stored = "DEMS stores no names or mail addresses"
+
+	at := l.findGuestID()
+	if at < 0 {
+		at = l.columnMeaning(colOrder)
+	}
+	if at < 0 && l.given[colEventID] != "" {
+		at = l.findID(likeID)
+	}
+
+	switch people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName)); {
+	case at >= 0 && l.given[colEventID] != "":
+		l.meanings[at] = heading{column: colCustomer, standing: fixed}
+		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s; %s", Excerpt(l.heading(at)), stored))
+	case at >= 0:
+		fix := l.suggest(at, colCustomer)
+		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: give %s; "+
+			"if they are events, give %s", Excerpt(l.heading(at)), l.profiles[at].examples(), fix, l.flag(at, colIgnored, ""))
+	case len(people) == 0:
+		l.refuse(nil, "the column customerID is missing: add one, or name it with --column 'HEADING=customerID'")
+	default:
+		for _, i := range people {
+			fix := l.personFlag(i)
+			l.refuse(fix, "the column customerID is missing, and these guests have no IDs; %s, but it can make IDs from %s: give %s",
+				stored, Excerpt(l.heading(i)), fix)
+		}
+	}
+}
+
+func (l *layout) personFlag(index int) *Flag {
+	return l.flag(index, colPerson, "tells guests apart by it, and stores only a digest as the customer's ID")
+}
+
+// adviseAgainstNames finds the advice for a column of customers that has no IDs.
+func (l *layout) adviseAgainstNames() {
+	isID := func(text string) bool { return !strings.ContainsAny(strings.TrimPrefix(text, "user "), "@ ") }
+
+	switch at := l.index[colCustomer]; {
+	case at < 0 || l.profiles[at].filled == 0 || l.profiles[at].mostly(isID):
+	case l.meanings[at].standing != mapped && l.findGuestID() >= 0 && l.findGuestID() != at:
+		l.insteadOfNames = l.suggest(l.findGuestID(), colCustomer)
+	default:
+		l.insteadOfNames = l.personFlag(at)
+	}
+}
+
+// checkUnread refuses to pass over a column of bookings that may say who does not come, or comes with others. In a
+// list of another program, whose event is set, that is any column that is not known to say something else.
+func (l *layout) checkUnread() {
+	hasQuantity := l.has(colSeats)
+	for _, i := range l.unread() {
+		name, values := l.folded[i], &l.profiles[i]
+		objects := slices.ContainsFunc(values.samples, func(text string) bool {
+			said := judge(text)
+			return !isNumber(text) && (said == unwanted || said == undecided && !mayAgree(text))
+		})
+		counts := values.mostly(isFewPeople) && !slices.Equal(values.samples, []string{"1"}) &&
+			(values.numbered < len(values.samples) || values.repeats || likeCount.MatchString(name) || likeOthers.MatchString(name))
+		ofEvents := l.meanings[i].column != colIgnored && l.meanings[i].column != colEventID && strings.HasPrefix(name, "event")
+
+		fix := l.flag(i, colIgnored, "leaves out the column, which has "+l.countValues(i))
+		switch {
+		case ofEvents && l.given[colEventID] != "" && len(values.samples) > 1:
+			fix = nil
+		case likeName.MatchString(name), likeCategory.MatchString(name), likeGuestID.MatchString(name), l.exported,
+			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !(counts && likeCount.MatchString(name)):
+			continue
+		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, mayCancel),
+			objects && likeAttending.MatchString(name):
+			fix = l.suggest(i, colStatus)
+		case counts && likeOthers.MatchString(name) && (hasQuantity || slices.Contains(values.samples, "0") || values.filled < l.rows):
+			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
+		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts
+			fix = nil
+		case counts && (likeCount.MatchString(name) || likeOthers.MatchString(name)):
+			hasQuantity = true
+			fix = l.flag(i, colSeats, "a guess: books so many seats; write companions if the guest is not counted: "+l.countValues(i))
+		case !objects && !counts && l.given[colEventID] == "":
+			continue
+		}
+
+		l.refuse(fix, "the column %s may say who comes, or with how many: it has %s; say what it means with "+
+			"--column '%s=status', quantity, companions or ignore, or choose rows with --only",
+			Excerpt(l.heading(i)), l.countValues(i), l.key(i))
+	}
+}
+
+func isFewPeople(text string) bool {
+	_, err := parseCount(text, 0, dems.MaxSeats, false)
+	return err == nil || slices.Contains([]string{"one", "two", "three", "four", "five", "six"}, strings.ToLower(text))
+}
+
+// person returns the name of a customer that is made from the columns that describe the guest, or "".
+func (p *rowParser) person() string {
+	var parts []string
+	for i, meaning := range p.meanings {
+		if meaning.column == colPerson {
+			parts = append(parts, plainValue(p.cellAt(i)))
+		}
+	}
+
+	described := oneLine(strings.Join(append(parts, plainValue(p.given[colPerson])), " "))
+	if described == "" {
+		return ""
+	}
+	digest := sha256.Sum256([]byte(described))
+	return fmt.Sprintf("guest-%x", digest[:8])
+}

@@ -1,0 +1,200 @@
+package sheet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// verdict is what a status says about its row.
+type verdict uint8
+
+const (
+	foreign   verdict = iota // no word of it is about that
+	undecided                // as pending is, or Paid - refunded
+	wanted
+	unwanted
+	neutral // only a word can be that
+)
+
+// statusWords is the closed list of statuses, folded. Most are words, and some are whole phrases.
+var statusWords = func() map[string]verdict {
+	all := make(map[string]verdict)
+	for said, words := range map[verdict]string{
+		wanted: `yes y true 1 x ✓ ✔ oui ja si confirmed confirm booked attending attended attend checked checkedin going ` +
+			`coming registered paid complete completed ok okay valid active accepted accept accepts approved published ` +
+			`live scheduled eventscheduled onsale soldout open closed full placed present yesillbethere notcancelled notcanceled ` +
+			`paye payee confirme confirmee inscrit inscrite complet valide bestatigt gebucht bezahlt angemeldet ` +
+			`zugesagt ausverkauft pagado pagada confirmado confirmada confermato confermata pagato bevestigd betaald`,
+		unwanted: `no n false 0 non nein nee cancelled canceled cancel cancellation eventcancelled eventpostponed ` +
+			`refunded declined decline declines regrets rejected withdrawn deleted removed void voided expired ` +
+			`postponed calledoff inactive unpublished draft notattending notgoing notcoming sorrycantmakeit ` +
+			`annule annulee annules annulation reporte reportee rembourse remboursee refuse refusee abgesagt absage ` +
+			`storniert storno stornierung entfallt falltaus ausgefallen verschoben abgelaufen cancelado cancelada ` +
+			`anulado anulada suspendido suspendida aplazado aplazada annullato annullata rinviato rinviata ` +
+			`geannuleerd afgelast uitgesteld`,
+		undecided: `not cant cannot wont unable sorry maybe perhaps unsure tentative pending unpaid unconfirmed invited ` +
+			`waitlist waitlisted waiting partially partly partial requested request refund failed transferred ` +
+			`chargeback disputed noshow absent attente warteliste ausstehend vielleicht pendiente wachtlijst`,
+		neutral: `in and order booking ticket registration payment event free fully online by cash card i will am be there`,
+	} {
+		for word := range strings.FieldsSeq(words) {
+			all[word] = said
+		}
+	}
+	return all
+}()
+
+// wordsOf returns the folded words of a text.
+func wordsOf(text string) []string {
+	words := strings.FieldsFunc(text, func(r rune) bool {
+		return !unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mn, unicode.So) && r != '\'' && r != '’'
+	})
+	for i, word := range words {
+		words[i] = foldName(apostrophes.Replace(word))
+	}
+	return words
+}
+
+var apostrophes = strings.NewReplacer("'", "", "’", "")
+
+// judge reads a whole status. A row is wanted only if every word agrees. A reason may follow the word that cancels it.
+func judge(text string) verdict {
+	words := wordsOf(text)
+	if whole := statusWords[strings.Join(words, "")]; whole != foreign && whole != neutral {
+		return whole
+	}
+
+	var said [neutral + 1]bool
+	for _, word := range words {
+		if len(word) > len("no") || word == words[0] && strings.HasPrefix(text[min(len(word), len(text)):], ",") {
+			said[statusWords[word]] = true
+		} else if statusWords[word] != neutral { // as in "No 5" or "no refund"
+			said[foreign], said[undecided] = true, said[undecided] || word == "no"
+		}
+	}
+
+	switch {
+	case said[undecided], said[wanted] && (said[unwanted] || said[foreign]):
+		return undecided
+	case said[unwanted]:
+		return unwanted
+	case said[wanted]:
+		return wanted
+	}
+	return foreign
+}
+
+// mayCancel reports whether a text has a word by which a row is not wanted.
+func mayCancel(text string) bool {
+	return slices.ContainsFunc(wordsOf(text), func(word string) bool { return len(word) > 3 && statusWords[word] == unwanted })
+}
+
+// mayAgree reports whether a status is wanted, or is an answer such as "Yes, with pleasure".
+func mayAgree(text string) bool {
+	words := wordsOf(text)
+	objects := func(word string) bool { return statusWords[word] == unwanted || statusWords[word] == undecided }
+	if judge(text) == wanted {
+		return true
+	}
+
+	yes, _ := parseBoolean(strings.Join(words[:min(len(words), 1)], ""))
+	return yes && !slices.ContainsFunc(words, objects)
+}
+
+// statusColumn is a column that says whether rows are wanted. A table may have that of an order beside that of a ticket.
+type statusColumn struct {
+	index    int
+	verdicts map[string]verdict // of its first values
+	fix      *Flag
+	cause    string
+}
+
+// newStatusColumn prepares the question about the values that are not on the list.
+func (l *layout) newStatusColumn(index int) statusColumn {
+	s, values := statusColumn{index: index, verdicts: make(map[string]verdict)}, &l.profiles[index]
+
+	var agreeing []string
+	isStatus, isQuestion := false, !strings.Contains(l.folded[index], "stat") && l.hasBookings()
+	for _, sample := range values.samples {
+		s.verdicts[sample] = judge(sample)
+		if isCoded := len(sample) == 1 || !l.hasBookings() && isBoolean(sample); isCoded && !isQuestion { // 0 may mean all is well
+			s.verdicts[sample] = undecided
+		}
+		isStatus = isStatus || s.verdicts[sample] != foreign
+		if mayAgree(sample) || !l.hasBookings() && s.verdicts[sample] != unwanted && !mayCancel(sample) {
+			agreeing = append(agreeing, sample)
+		}
+	}
+
+	// A guest who has not answered a question has not said yes.
+	s.verdicts[""] = undecided
+	if !isQuestion || len(agreeing) == 0 {
+		s.verdicts[""] = wanted
+		if values.filled < l.rows && len(agreeing) > 0 {
+			agreeing = append(agreeing, "")
+		}
+	}
+
+	switch {
+	case len(agreeing) > 0 && len(values.samples) < maxSamples:
+		s.fix = l.choiceFlag(index, agreeing, "skips the other rows; the column has "+l.countValues(index))
+	case !isStatus:
+		s.fix = l.flag(index, colIgnored, "takes every row, whatever it has there: "+l.countValues(index))
+	}
+
+	noun := "a seat"
+	if !l.hasBookings() {
+		noun = "an event"
+	}
+	s.cause = fmt.Sprintf("it is not known whether this status wants %s; the column has %s: choose values with --only '%s=…'",
+		noun, l.countValues(index), l.key(index))
+	return s
+}
+
+// isCancelled reads the columns that say whether the row is wanted. In the column cancelled, a date or a reason
+// means yes.
+func (p *rowParser) isCancelled() bool {
+	if text := p.text(colCancelled); text != "" && p.chosen[p.index[colCancelled]] == nil {
+		if value, known := parseBoolean(text); value || !known {
+			return true
+		}
+	}
+	if p.text(colActive) != "" && p.chosen[p.index[colActive]] == nil && !p.boolean(colActive) && !p.failed[colActive] {
+		return true
+	}
+	if judge(p.given[colStatus]) == unwanted {
+		return true
+	}
+
+	for i := range p.statuses {
+		if p.saysNo(&p.statuses[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// saysNo reads a status. One that is not on the list is a problem, unless it only describes an event.
+func (p *rowParser) saysNo(s *statusColumn) bool {
+	const notedStatuses = 10
+
+	text := valueOf(p.cellAt(s.index))
+	said, seen := s.verdicts[text]
+	if !seen {
+		said = judge(text)
+	}
+
+	switch {
+	case said == wanted || said == unwanted:
+	case p.hasBookings() || mayCancel(text):
+		p.row.Problems = append(p.row.Problems,
+			&Problem{Place: p.row.Place, Column: p.heading(s.index), Value: text, Cause: s.cause, Fix: s.fix})
+	case p.reading.statuses < notedStatuses:
+		before := len(p.reading.Notes)
+		p.reading.note("rows with the status %s are imported like the others", Excerpt(text))
+		p.reading.statuses += len(p.reading.Notes) - before
+	}
+	return said == unwanted
+}
