@@ -117,6 +117,31 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.shows("Toronto, July 2033")
 }
 
+// testPageImportOfGuests imports a programme without a date, and a guest list without an event.
+func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
+	w := p.openImport(1400)
+	w.dropText("day.csv", "Event ID,Type,Time,Title,Seats\ngala,seminar,19:00,Gala,30\n")
+	w.typeInto("Seats that one customer may have", "4"+kb.Enter)
+	w.shows("Day of these events")
+	w.fill("#import-set-date", "2033-06-01")
+	w.click("Import 1 row")
+	w.shows("day.csv is imported: 1 new event.")
+
+	w.dropText("guests.csv", "Name,Member ID,RSVP,How many tickets?\nAnn,17,Yes,3\nBob,18,No,1\nCy,19,Maybe,1\n")
+	w.has(1, `#importEvents [value="seminar/TOR:gala"]`)
+	w.shows("With likely answers, 1 row would arrive: row 2 is 3 seats for TORC:17.")
+	w.lacks("--")
+	w.typeInto("Event of these guests", "seminar/TOR:gala"+kb.Enter)
+	w.shows("1 of 3 rows cannot be imported yet.")
+	w.lacks("--")
+	w.click("Take only the rows with RSVP: Yes")
+	w.expectUsable("the preview of a guest list")
+	w.click("Import 1 row")
+	w.shows("2 rows are not chosen.")
+	p.expectExported(`"customerID":"TORC:17"`, 1)
+	p.expectExported(`"seats":3`, 1)
+}
+
 // testPageImportOutdated confirms a preview after a colleague has changed an event.
 func testPageImportOutdated(t *testing.T, p *consoleProxy) {
 	w := p.openImport(380)

@@ -269,6 +269,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"event past midnight", testPagePastMidnight},
 		{"dead ends", testPageDeadEnds},
 		{"import", testPageImport},
+		{"import of guests", testPageImportOfGuests},
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},
 		{"cut changes", testPageCutChanges},

@@ -38,7 +38,7 @@ export class ImportView {
 
   /** @type {Load<number, import('./importfile.js').Answer>} */
   answer = new Load(() => this.file && this.#round, (_, signal) => {
-    return /** @type {ImportFile} */ (this.file).ask(this.session.api, signal);
+    return /** @type {ImportFile} */ (this.file).ask(this.session.api, this.session.homeCity, signal);
   });
 
   /**
@@ -153,8 +153,8 @@ export class ImportView {
    */
   #open(file) {
     if (file.name === this.file?.name && this.answer.value?.preview) {
-      const {options, meanings, asked} = this.file;
-      Object.assign(file, {options, meanings, asked});
+      const {options, meanings, asked, choices, events} = this.file;
+      Object.assign(file, {options, meanings, asked, choices, events});
     } else if (this.session.hasCatalogue && /\.(csv|tsv|xlsx)$/i.test(file.name)) {
       file.options.ids = 'own';
     }

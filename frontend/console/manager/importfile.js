@@ -2,6 +2,7 @@
 
 import {asFailure, Failure} from '../common/failure.js';
 import {pause} from '../common/time.js';
+import {today} from '../common/words.js';
 
 /** maxFileBytes is the front end's limit. A browser may not read a refusal while it is still sending. */
 export const maxFileBytes = 8 << 20;
@@ -40,6 +41,7 @@ const settleTime = 200;
  * @property {Problem[]} headerProblems
  * @property {Problems[]} problems
  * @property {Advice[]} advice
+ * @property {{arriving: number, first?: string}} [trial] of the advice
  * @property {Change[]} changes
  * @property {string} [firstDate]
  * @property {string} [lastDate]
@@ -50,8 +52,20 @@ const settleTime = 200;
 /** @typedef {Summary & Reading} Preview */
 /** @typedef {{preview?: Preview, refusal?: string}} Answer */
 
+/**
+ * parameterOf returns the parameter for an answer. The question set-date gives set=date=…, and any whose name begins
+ * with only- gives the parameter only.
+ * @param {[string, string]} answer
+ */
+function parameterOf([name, value]) {
+  if (name.startsWith('set-')) {
+    return ['set', `${name.slice('set-'.length)}=${value}`];
+  }
+  return [name.startsWith('only-') ? 'only' : name, value];
+}
+
 export class ImportFile {
-  /** @type {Record<string, string>} the answers to questions, by the names of their parameters */
+  /** @type {Record<string, string>} the answers to questions, by their names: see parameterOf */
   options = {};
   /** @type {Map<string, string>} the meanings that the manager has chosen, by the keys of their columns */
   meanings = new Map();
@@ -59,6 +73,10 @@ export class ImportFile {
   asked = new Map();
   /** @type {Preview | undefined} the latest preview. The form stays as it shows it while the next one loads */
   latest = undefined;
+  /** @type {{eventType: string, eventID: string, date: string, title?: string}[]} that a guest list may be for */
+  events = [];
+  /** @type {Map<string, string>} the advised choices of rows, with what they do */
+  choices = new Map();
   showsAllColumns = false;
 
   /**
@@ -78,7 +96,7 @@ export class ImportFile {
     const chosen = [...this.meanings].map(([key, meaning]) => `${key}=${meaning}`);
     return new URLSearchParams([
       ['name', this.name],
-      ...Object.entries(this.options).filter(([, value]) => value),
+      ...Object.entries(this.options).filter(([, value]) => value).map(parameterOf),
       ...[...guesses, ...chosen].map((mapping) => ['column', mapping]),
     ]).toString();
   }
@@ -87,14 +105,18 @@ export class ImportFile {
    * ask returns the preview, with the columns read as the front end advises. A refusal is an answer, since asking
    * again would not help.
    * @param {import('../common/api.js').Api} api
+   * @param {string} city of the manager
    * @param {AbortSignal} signal
    * @returns {Promise<Answer>}
    */
-  async ask(api, signal) {
+  async ask(api, city, signal) {
     await pause(this.latest ? settleTime : 0);
 
     const preview = await this.#askWithGuesses(api, signal).catch(asFailure);
     if (!(preview instanceof Failure)) {
+      if (preview.advice.some(({name, value}) => name === 'set' && value?.startsWith('event='))) {
+        this.events = (await api.get('/v1/events', {city, from: today(), limit: 1000}, signal)).events;
+      }
       return {preview};
     }
     if (preview.isOutage) {
@@ -132,6 +154,14 @@ export class ImportFile {
     for (const {option = 'skip-invalid'} of preview.problems) {
       const advice = preview.advice.find(({name}) => name === option);
       this.asked.set(option === 'column' ? 'skip-invalid' : option, advice?.value ?? '');
+    }
+
+    for (const {name, value = '', why = ''} of preview.advice) {
+      if (name === 'set') {
+        this.asked.set(`set-${value.split('=')[0]}`, '');
+      } else if (name === 'only') {
+        this.choices.set(value, why);
+      }
     }
   }
 }

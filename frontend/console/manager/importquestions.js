@@ -9,7 +9,9 @@ import {count} from '../common/words.js';
 /** @typedef {import('./importfile.js').Preview} Preview */
 
 /** settledByAnswer are the questions whose rows need no list: one answer settles all of them. */
-export const settledByAnswer = ['type', 'add-types', 'capacity', 'year', 'date-order'];
+export const settledByAnswer = [
+  'type', 'add-types', 'capacity', 'year', 'date-order', 'two-years', 'earliest', 'zones',
+];
 
 /**
  * questions returns a control for each question that has come up.
@@ -23,6 +25,13 @@ export function questions(file, preview, session) {
   const likelyYear = file.asked.get('year');
 
   const controls = {
+    'set-event': () => form.field('set-event', 'Event of these guests', html`list="importEvents"`, html`
+      <datalist id="importEvents">
+        ${file.events.map(({eventType, eventID, date, title}) => html`
+          <option value="${eventType}/${eventID}">${date} ${title}</option>`)}
+      </datalist>
+      <p class="soft small">Choose one, or write its type and ID, as in seminar/TORE040331.</p>`),
+    'set-date': () => form.field('set-date', 'Day of these events', html`type="date"`),
     'type': () => form.field('type', 'Type of the events that have none', html`list="importTypes"`, html`
       <datalist id="importTypes">
         ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
@@ -32,6 +41,12 @@ export function questions(file, preview, session) {
     'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
     'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099),
       likelyYear && html`<p class="soft small">It may be ${likelyYear}.</p>`),
+    'two-years': () => form.tick('two-years', 'The dates run into the next year', 'If not, write years into the file.'),
+    'earliest': () => form.field('earliest', 'Hour at which a day begins', numberFrom(0, 12), html`
+      <p class="soft small">Earlier times without AM or PM are after noon.
+        It may be ${file.asked.get('earliest')}.</p>`),
+    'zones': () => form.pick('zones', 'Some times name another time zone. What becomes of them?',
+      {keep: 'They stay as written', convert: 'They are converted'}),
     'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
     'similar': () => form.pick('similar', 'Some rows are similar to events that are there. What are they?',
       {update: 'The same events', add: 'New events'}, 'If they are the same, their guests keep their seats.'),
@@ -40,9 +55,16 @@ export function questions(file, preview, session) {
   };
 
   const ownIDs = (session.hasCatalogue && hasEvents) || file.options.ids === 'own';
+  const hasLimits = preview.tables.some((table) => table.columns.some(({meaning}) => meaning === 'seatsPerCustomer'));
+  const asksLimit = (session.hasCatalogue && hasEvents && !hasLimits) || file.options['set-seatsPerCustomer'];
   return [
     preview.sheets.length > 1 && form.sheets(),
     Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),
+    [...file.choices].map(([choice, why], i) => {
+      return form.tick(`only-${i}`, `Take only the rows with ${choice.replace('=', ': ')}`, plain(`it ${why}`), choice);
+    }),
+    asksLimit && form.field('set-seatsPerCustomer', 'Seats that one customer may have', numberFrom(1, 100),
+      html`<p class="soft small">If this is empty, new events give each customer one.</p>`),
     ownIDs && form.tick('ids', 'Give new events IDs of their own', 'Only such events can move to another day.', 'own'),
   ].flat().filter(Boolean);
 }

@@ -36,6 +36,7 @@ export function rest({counts, addedTypes}) {
   const fates = {
     unchanged: 'there already',
     cancelled: 'marked as cancelled and skipped',
+    unchosen: 'not chosen',
     invalid: 'left out for problems',
     refused: 'refused',
   };
@@ -54,15 +55,19 @@ export function rest({counts, addedTypes}) {
  * @param {Preview} preview
  */
 export function obstacle(preview) {
-  const {headerProblems, counts, rows} = preview;
+  const {headerProblems, counts, rows, trial} = preview;
+  const tried = trial?.first ?
+    ` With likely answers, ${count(trial.arriving, 'row')} would arrive: ${trial.first}.` : '';
   if (headerProblems.length > 0) {
-    return {title: 'The columns are not clear yet.', text: headerProblems.map(({cause}) => plain(cause)).join(' ')};
+    const causes = headerProblems.map(({cause}) => plain(cause)).join(' ');
+    return {title: 'The columns are not clear yet.', text: causes + tried};
   }
 
   const hasQuestions = preview.problems.some(({option}) => option && option !== 'column');
   return {
     title: `${counts.invalid.toLocaleString('en')} of ${count(rows, 'row')} cannot be imported yet.`,
-    text: hasQuestions ? 'Answer the questions first.' : 'Leave them out, or correct the file and choose it again.',
+    text: hasQuestions ? `Answer the questions first.${tried}` :
+      'Leave them out, or correct the file and choose it again.',
   };
 }
 

@@ -33,7 +33,9 @@ export const meanings = {
   },
   'Booking': {
     customerID: 'Customer',
+    person: 'Name or mail address, to make an ID',
     quantity: 'Seats booked',
+    companions: 'People beside the guest',
     category: 'Category',
     orderID: 'Order',
     ticket: 'Ticket number',
@@ -51,7 +53,8 @@ export function placeOf({sheet, row, line}) {
   return line ? `Line ${line}` : `${sheet ? `${sheet}, row` : 'Row'} ${row}`;
 }
 
-const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet)\\b';
+const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
+  'set|only|two-years|earliest|zones|skip-invalid)\\b';
 
 /** @type {[RegExp, string][]} They take out what is written for the command line. The form has those choices. */
 const rewordings = [
