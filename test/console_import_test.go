@@ -188,18 +188,20 @@ func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
 	w.shows("An earlier attempt got no answer. 2 rows are there already.")
 	w.shows("Show June 2033")
 
-	// One row is refused, so the cluster is neither as before nor as the file says.
+	// One row is refused, and has room before the next attempt. So that would send what no preview has shown.
 	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
 	p.on(importRequest, afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.dropText("guests.csv", "Customer,Event\nann,seminar/TOR:panel\nbob,seminar/TOR:panel\n")
-	w.click("Import 2 rows")
+	w.click("Import 1 row")
 	w.shows("We do not know yet.")
 
+	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":2}`)
 	p.on(importRequest, passOn)
 	w.shows("An attempt got no answer, and may have imported some rows or all.")
 	w.shows("1 row is there already.")
 	w.lacks("nothing has changed")
 
+	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
 	w.click("Import 1 row")
 	w.shows("Nothing more was imported.")
 	w.shows("1 row refused")
