@@ -116,14 +116,14 @@ func (r *batchRun) close() {
 	r.group.Wait()
 }
 
-// run proposes the batch until it is decided, and answers its requests. It ends the vote only after the
-// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
 // firstTimeout returns how long the first attempt may take, given the time of the last batch. On slow disks
 // every batch would otherwise be proposed twice, and the copy would hold up the next one.
 func firstTimeout(last time.Duration) time.Duration {
 	return min(max(LeaderTimeout, 2*last), longestTimeouts*LeaderTimeout)
 }
 
+// run proposes the batch until it is decided, and answers its requests. It ends the vote only after the
+// earlier flight, so that strikes are counted, and requests put back, in the order of the batches.
 func (r *batchRun) run() {
 	p, started := r.proposer, time.Now()
 	ticker := time.NewTicker(VoteTimeout)
