@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"math"
 	"slices"
 
 	"dems"
@@ -87,7 +86,7 @@ func (p *Picture) List(q *cluster.Query) cluster.Answer {
 
 // Browse returns a page of events and, if there are more, the first event of the next page. The
 // version of the answer is the index of the picture.
-func (p *Picture) Browse(b *dems.Browse) cluster.Answer { return p.browse(b, math.MaxInt32) }
+func (p *Picture) Browse(b *dems.Browse) cluster.Answer { return p.browse(b, 1<<31-1) }
 
 // BrowseBriefly is Browse that declines as soon as the page has taken as long as a brief query may.
 func (p *Picture) BrowseBriefly(b *dems.Browse) cluster.Answer {
