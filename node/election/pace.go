@@ -1,7 +1,6 @@
 package election
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -170,16 +169,17 @@ func (f *followerPaces) least(id raft.ServerID) time.Duration {
 	return min(slices.Min(recent[len(recent)-fewWrites:]), longestWrite)
 }
 
-// within returns the followers that have stored their last entries of a term within a time each.
-func (f *followerPaces) within(term uint64, limit time.Duration) (nodes []cluster.NodeID) {
+// within returns those of some members that vote, and have stored their last entries of a term within a time each.
+// The times of a node's former incarnations do not count: they are as old as its replacement.
+func (f *followerPaces) within(term uint64, limit time.Duration, members []cluster.Member) (nodes []cluster.NodeID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	for _, id := range slices.Sorted(maps.Keys(f.of)) {
-		recent := f.of[id].recent
-		if f.term == term && len(recent) >= fewWrites && recent.slowest() <= limit {
-			node, _ := cluster.ParseIncarnation(string(id)) // ServerID wrote it
-			nodes = append(nodes, node.Node)
+	for _, member := range members {
+		recent := f.of[ServerID(cluster.Incarnation{Node: member.ID, Number: member.Incarnation})].recent
+		isFast := f.term == term && len(recent) >= fewWrites && recent.slowest() <= limit
+		if isFast && member.Suffrage == cluster.Voter {
+			nodes = append(nodes, member.ID)
 		}
 	}
 	return nodes
@@ -200,5 +200,7 @@ func (m *Member) FasterFollowers() []cluster.NodeID {
 	if usual == 0 || !m.IsLeader() {
 		return nil
 	}
-	return m.transport.followers.within(m.Term(), usual/fasterFactor)
+
+	members := Members(m.raft.GetConfiguration().Configuration())
+	return m.transport.followers.within(m.Term(), usual/fasterFactor, members)
 }

@@ -82,10 +82,18 @@ func TestFollowerPaces(t *testing.T) {
 		answer("far.1", 2, 0, 1, time.Second)
 		answer("far.1", 2, 1, recentWrites, time.Second)
 
-		if got := paces.within(2, slowWrite); !slices.Equal(got, []cluster.NodeID{"fast"}) {
+		answer("replaced.1", 2, 1, recentWrites, time.Millisecond)
+		answer("replaced.2", 2, 1, recentWrites, time.Second)
+
+		members := []cluster.Member{{ID: "replaced", Incarnation: 2, Suffrage: cluster.Voter}}
+		for _, id := range []cluster.NodeID{"fast", "uneven", "unknown", "slow", "far"} {
+			members = append(members, cluster.Member{ID: id, Incarnation: 1, Suffrage: cluster.Voter})
+		}
+
+		if got := paces.within(2, slowWrite, members); !slices.Equal(got, []cluster.NodeID{"fast"}) {
 			t.Errorf("fast are %v", got)
 		}
-		if got := paces.within(3, slowWrite); got != nil {
+		if got := paces.within(3, slowWrite, members); got != nil {
 			t.Errorf("in the next term, fast are %v", got)
 		}
 		if paces.least("slow.1") != time.Second || paces.least("uneven.1") != time.Millisecond || paces.least("unknown.1") != 0 {
