@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -26,18 +27,21 @@ func (p *program) scheduleCommand() *cobra.Command {
 	ics := command.Flags().Bool("ics", false, "write the bookings as iCalendar, for calendar programs")
 	limit := command.Flags().Int("limit", 0, "show a page with at most so many `events`, up to 1000")
 	after := command.Flags().String("after", "", "show the page after this `cursor`, which the page before has printed")
-	command.MarkFlagsMutuallyExclusive("ics", "limit")
-	command.MarkFlagsMutuallyExclusive("ics", "after")
 	p.addTicketsFlag(command)
 
 	table := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
+		isPage := command.Flags().Changed("limit") || command.Flags().Changed("after")
 		switch {
+		case *ics && isPage:
+			return errors.New("--ics writes the whole schedule; leave out --limit and --after")
 		case *ics:
 			return p.printCalendar(command)
 		case command.Flags().Changed("limit") && (*limit < 1 || *limit > dems.MaxPage):
 			return fmt.Errorf("--limit is a whole number from 1 to %d", dems.MaxPage)
-		case *limit > 0 || *after != "":
+		case command.Flags().Changed("after") && *after == "": // as from a variable that is not set
+			return errors.New("--after needs the cursor that the page before has printed; leave it out for the first page")
+		case isPage:
 			return p.printSchedulePage(command, *after, *limit)
 		}
 		return table(command, arguments)
@@ -71,7 +75,10 @@ func (p *program) printSchedulePage(command *cobra.Command, after string, limit 
 	result := &client.Result{Reply: found.Reply}
 	result.Bookings, result.Holds, result.Waits = found.Bookings, found.Holds, found.Waits
 	return p.emitText(found.Body, func(page io.Writer) {
-		writeSchedule(page, customer, result)
+		if len(found.Bookings)+len(found.Holds)+len(found.Waits) == 0 {
+			fmt.Fprintf(page, "This page of the schedule of %s is empty.\n", customer)
+		}
+		writeScheduleRows(page, result)
 		p.writeScheduledTickets(page, result)
 		if found.Next != "" {
 			fmt.Fprintf(page, "\nMore follow: add --after %q\n", found.Next)
@@ -176,14 +183,17 @@ func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*d
 
 // writeSchedule prints a customer's bookings, then the holds, then the waits.
 func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
+	if len(result.Bookings) == 0 {
+		fmt.Fprintf(page, "%s has no bookings.\n", customer)
+	}
+	writeScheduleRows(page, result)
+}
+
+func writeScheduleRows(page io.Writer, result *client.Result) {
 	row := func(at string, event dems.EventKey, state string, party dems.Party, c dems.Caption) {
 		place := dems.PlaceOf(event.ID, new(c.Details()))
 		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", eventText(result.Unknown, at, event), place.Date, place.Slot, state,
 			joinParts(describeParty(party), caption(c)))
-	}
-
-	if len(result.Bookings) == 0 {
-		fmt.Fprintf(page, "%s has no bookings.\n", customer)
 	}
 
 	booked := "" // that goes without saying where there is nothing else

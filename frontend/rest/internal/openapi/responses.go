@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
@@ -15,7 +14,7 @@ import (
 // responseTexts is what the source says about a response.
 type responseTexts struct {
 	Body    bodyTexts `json:",embed"`
-	Headers []string  `json:"headers"` // beside those that follow from the operation; NAME or NAME=COMPONENT
+	Headers []string  `json:"headers"` // beside those that follow from the operation
 	Shared  string    `json:"shared"`  // of a route: it has the shared response of this name
 
 	// A shared response stands for the errors of any route that has exactly these codes under one
@@ -162,9 +161,8 @@ func (g *generator) codes(at string, names []string, others ...dems.Code) []dems
 
 func response(description string, headerNames []string, content object) object {
 	var headers object
-	for _, text := range headerNames {
-		name, component, _ := strings.Cut(text, "=")
-		headers = headers.with(name, reference("headers", cmp.Or(component, name)))
+	for _, name := range headerNames {
+		headers = headers.with(name, reference("headers", name))
 	}
 
 	described := object{{"description", description}}
