@@ -79,7 +79,8 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
 	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
-	flags.Var(job.repeatable(sheet.FlagColumn), sheet.FlagColumn, "`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Var(job.repeatable(sheet.FlagColumn), sheet.FlagColumn,
+		"`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
 	flags.Var(job.repeatable(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
 	flags.Var(job.repeatable(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")

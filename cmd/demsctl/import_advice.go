@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"dems/internal/sheet"
 )
 
 // explain returns the error of a file that is not imported: its problems, and the command that settles them.
@@ -52,6 +55,8 @@ func (j *importJob) explain(ctx context.Context) error {
 	switch {
 	case trial == nil || trial.Counts.Invalid > 0 && trial.Arriving == 0:
 		outcome = "Mend the file, and then give this:"
+	case slices.ContainsFunc(advice.Flags, func(flag sheet.Flag) bool { return flag.StandIn != "" }):
+		outcome = "That run had a stand-in for the blank in --set, so it could not check seats. Fill it in, and give this:"
 	case trial.Counts.Invalid+trial.Counts.Refused > 0:
 		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", trial.Counts.Invalid+trial.Counts.Refused)
 	}

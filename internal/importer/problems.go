@@ -104,7 +104,8 @@ func (p *Problems) adviseSimilar(problem *sheet.Problem, surelyMoved bool) {
 // Lines describes the problems to people, without those groups that others have as well. Others may be nil.
 func (p *Problems) Lines(others *Problems) (lines []string) {
 	for _, problem := range p.Headers {
-		if others == nil || !slices.ContainsFunc(others.Headers, func(other *sheet.Problem) bool { return other.Cause == problem.Cause }) {
+		isSame := func(other *sheet.Problem) bool { return other.Cause == problem.Cause }
+		if others == nil || !slices.ContainsFunc(others.Headers, isSame) {
 			lines = append(lines, problem.Error())
 		}
 	}

@@ -16,8 +16,9 @@ var (
 		`ticketholder|registrant|registration|student|person|player|kunden?|teilnehmer|mitglieds?)` +
 		`(id|no|nr|number|nummer|ref|key|code)?$`)
 	likeStaff = regexp.MustCompile(`^(?:registration|person|player|student)`) // a programme may have such IDs, too
-	likeMail  = regexp.MustCompile(`^(?:attendee|guest|buyer|your|adresse)?(?:e?mail|courriel|correo)(?:addresse?|adresse|id)?$|^username$`)
-	likeName  = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
+	likeMail  = regexp.MustCompile(`^(?:attendee|guest|buyer|your|adresse)?(?:e?mail|courriel|correo)` +
+		`(?:address|adresse|id)?$|^username$`)
+	likeName = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
 		`name$|^(?:prenom|nom|nombre|apellidos?|nome|cognome|naam|attendee|guest|participant)$`)
 
 	likeAnswer = regexp.MustCompile(`^rsvp(?:status|response)?$|^(?:attending|going|coming|response)$|` +
@@ -25,19 +26,22 @@ var (
 		`^(?:payment|approval|attendance|guest|refund)status$`)
 	likeQuantity   = regexp.MustCompile(`^(?:howmany|(?:total)?(?:number|no)?of|total)(?:tickets|seats|places|spots)`)
 	likeCompanions = regexp.MustCompile(`^(?:plus(?:ones?|1s?)|\+1s?)$|(?:additional|extra)(?:guests|people)|^howmany.*bringing`)
-	likeCount      = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|pax|count$|anzahl|places`)
-	likeOthers     = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
-	likeQuestion   = regexp.MustCompile(`^howmany|you|rsvp$`)
-	likeAttending  = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
-	likeCategory   = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
+	likeCount      = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|` +
+		`pax|count$|anzahl|places`)
+	likeOthers    = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
+	likeQuestion  = regexp.MustCompile(`^howmany|you|rsvp$`)
+	likeAttending = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
+	likeCategory  = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
 
 	likePeople = regexp.MustCompile(likeGuestID.String() + "|" + likeMail.String() + "|" + likeName.String() + "|" + likeAnswer.String())
 
 	// likeAside matches what a guest list says beside who comes, and with how many.
 	likeAside = regexp.MustCompile(`name$|mail|phone|mobile|addres|city|^(?:home|billing|shipping|work|invoice)|zip|postal|` +
-		`country|^state$|company|organi[sz]ation|title|gender|^age$|date|time|stempel|horodat|(?:ed|group)(?:on|at)$|price|fee|tax|^total|` +
+		`country|^state$|company|organi[sz]ation|title|gender|^age$|date|time|stempel|horodat|` +
+		`(?:ed|group)(?:on|at)$|price|fee|tax|^total|` +
 		`currency|amount|paid.|discount|voucher|code|secret|url|link|slug|id$|^(?:event|order|ticket)(?:type|host|venue|locale)|` +
-		`^ticket(?:number|no)?$|^group$|eventbrite|checke?d?in|^(?:seat|table|row)(?:no|number|row|zone)?$|variation|channel|locale|deliverymethod`)
+		`^ticket(?:number|no)?$|^group$|eventbrite|checke?d?in|` +
+		`^(?:seat|table|row)(?:no|number|row|zone)?$|variation|channel|locale|deliverymethod`)
 )
 
 // inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
@@ -55,7 +59,8 @@ func (l *layout) inBookings(h heading, name string) heading {
 		h = heading{column: colCompanions, standing: usual}
 	case isOpen && h.column == colIgnored && likeQuantity.MatchString(name):
 		h = heading{column: colSeats, standing: usual}
-	case isOpen && h.column != colCustomer && likeName.MatchString(name), describesEvent, h.column == colCapacity, h.column == colDuration,
+	case isOpen && h.column != colCustomer && likeName.MatchString(name),
+		describesEvent, h.column == colCapacity, h.column == colDuration,
 		isOpen && (h.column == colPerson || h.column == colCompanions),
 		isOpen && h.column == colEventType && strings.Contains(l.given[colEventID], "/"):
 		h.column = colIgnored
@@ -128,7 +133,8 @@ func (l *layout) isGuestList() bool {
 		l.find(nil, func(text string) bool { return isClock(text) && !isDate(text) }) >= 0
 
 	switch id := l.findGuestID(); {
-	case id >= 0 && (l.profiles[id].mostly(isCustomerID) || !gives(colCapacity) && !(describesEvents && likeStaff.MatchString(l.folded[id]))):
+	case id >= 0 && l.profiles[id].mostly(isCustomerID),
+		id >= 0 && !gives(colCapacity) && !(describesEvents && likeStaff.MatchString(l.folded[id])):
 		return true
 	case l.given[colEventID] != "":
 		return l.rows > 1 || id >= 0 || hasOrders || hasMail || len(names) > 0

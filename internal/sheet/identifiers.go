@@ -50,7 +50,8 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 		id, valid = dems.ParseEventID(city.String() + ":" + bareName(text))
 	}
 
-	mayBeTitle := !valid && p.index[colEventID] >= 0 && foldName(p.name(colEventID)) == "event" && !strings.ContainsAny(text, "0123456789")
+	mayBeTitle := !valid && p.index[colEventID] >= 0 && foldName(p.name(colEventID)) == "event" &&
+		!strings.ContainsAny(text, "0123456789")
 	written := strings.Contains(text, ":") || !id.IsOwn()
 	switch {
 	case mistyped:

@@ -206,7 +206,8 @@ func (l *layout) choose(c column) int {
 	}
 
 	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
-	isMinor := first.standing == usual || c == colPerson || c == colStatus || c == colCompanions || (c == colTitle || c == colVenue) && l.hasBookings()
+	mayBeSeveral := c == colPerson || c == colStatus || c == colCompanions
+	isMinor := first.standing == usual || mayBeSeveral || (c == colTitle || c == colVenue) && l.hasBookings()
 	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
 	if len(candidates) > 1 && !isMinor && !allEmpty {
 		l.refuseDoubled(c, candidates)

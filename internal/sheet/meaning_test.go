@@ -121,6 +121,7 @@ func TestNoPartOfACellIsDropped(t *testing.T) {
 		{pacific, "zones=keep", "2031-03-04 19:00 A; 2031-03-04 19:00 B"},
 		{pacific, "zones=convert", "2031-03-04 22:00 A; 2031-03-04 19:00 B"},
 		{"Start,Title\n2031-03-04T19:00:00-05:00,A\n2031-03-04T19:00:00+01:00,B", "", "2031-03-04 19:00 A; ?--zones keep"},
+		{"Start,Title\n2031-03-04 22:00 - 04:00,A", "", "2031-03-04 22:00 04:00 A"},
 		{"Start,Title\n4 March 2031 22:00-04:00,A\n2031-03-04 22:00-04:00,B", "", "2031-03-04 22:00 04:00 A; ?"},
 		{"Date,Time,End,Title\n2031-03-04,19:00-21:00,22:00,A", "", "?"},
 		{"Date,End date,Title\n2031-03-04,5-6 March 2031,A", "", "?"},

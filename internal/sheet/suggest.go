@@ -230,7 +230,8 @@ func (r *Reading) noteIgnored(l *layout) {
 
 	takesID := !l.has(colEventID) && !l.hasBookings() && r.options.HasCatalogue()
 	for _, like := range []*regexp.Regexp{likeID, likeKey, anyHeading} {
-		if at := l.findID(like); takesID && at >= 0 && r.IDFlag == nil && !l.profiles[at].repeats && l.profiles[at].mostly(isBareEventID) {
+		at := l.findID(like)
+		if takesID && at >= 0 && r.IDFlag == nil && !l.profiles[at].repeats && l.profiles[at].mostly(isBareEventID) {
 			r.IDFlag = l.suggest(at, colEventID)
 		}
 	}

@@ -34,7 +34,8 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 			err = nil
 		}
 	}
-	if foreign && len(f.tables) == 0 && (err != nil || f.mappings.countKnown(rows[at].cells) < 2 || f.mappings.isLabelled(rows[at].cells)) {
+	mayBeTitle := err != nil || f.mappings.countKnown(rows[at].cells) < 2 || f.mappings.isLabelled(rows[at].cells)
+	if mayBeTitle && foreign && len(f.tables) == 0 {
 		if undated, headings := f.mappings.findUndatedHeader(rows); undated >= 0 && (err != nil || undated > at && headings > 2) {
 			at, err = undated, nil
 		}
@@ -132,8 +133,9 @@ func (r *tableReader) add(row line) error {
 }
 
 var (
-	totalsLabel = regexp.MustCompile(`(?i)^(?:(?:grand |sub-? ?)?total(?:s|es?|aux)?|totaal|sum|summe|gesamt(?:summe)?)(?: (?:seats|guests|tickets))? ?:?$`)
-	amount      = regexp.MustCompile(`^[-\p{Sc}\p{Zs}\d.,']*(?: \pL+)?$`)
+	totalsLabel = regexp.MustCompile(`(?i)^(?:(?:grand |sub-? ?)?total(?:s|es?|aux)?|totaal|sum|summe|gesamt(?:summe)?)` +
+		`(?: (?:seats|guests|tickets))? ?:?$`)
+	amount = regexp.MustCompile(`^[-\p{Sc}\p{Zs}\d.,']*(?: \pL+)?$`)
 )
 
 // checkTotals refuses a row that has only a word such as Total, and amounts.
@@ -146,9 +148,10 @@ func checkTotals(row line) *Problem {
 		return nil
 	}
 
-	if slices.ContainsFunc(row.cells[first+1:], func(c cell) bool {
+	isNoAmount := func(c cell) bool {
 		return !amount.MatchString(c.trimmed()) || c.kind == momentCell || isDate(c.trimmed())
-	}) {
+	}
+	if slices.ContainsFunc(row.cells[first+1:], isNoAmount) {
 		return nil
 	}
 	return &Problem{Column: columnLetters(first), Value: label, Cause: "this is a row of totals: remove it, or give --skip-invalid"}

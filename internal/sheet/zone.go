@@ -92,7 +92,8 @@ func (p *rowParser) readZones(start, end *point) {
 	case p.options.Zones == convertZones:
 		p.fail(colZone, "write the name of a zone, as in America/Toronto").Without = nil
 	case written.MayBeRange && err == nil:
-		p.fail(start.clockColumn, "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00").Without = nil
+		const cause = "this may be a range or an offset from UTC: write a range with spaces, as in 22:00 - 04:00"
+		p.fail(start.clockColumn, cause).Without = nil
 	case (isTyped || isMixed) && err == nil:
 		p.fail(start.clockColumn, "this is not the time zone of %s: give --zones keep or --zones convert", p.row.City).
 			advise(&Flag{Name: FlagZones, Value: keepZones,
