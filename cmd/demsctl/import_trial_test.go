@@ -77,6 +77,18 @@ func TestDryRunSaysWhatTheRunDoes(t *testing.T) {
 	})
 }
 
+func TestDryRunSellsSeatsInTheOrderOfSending(t *testing.T) {
+	t.Parallel()
+
+	// Bob's order is complete first, but Ann's has the earlier row for the last seat.
+	const orders = "customer,event,orderID\nann,seminar/TORE040331,x\nbob,seminar/TORE040331,x\nann,seminar/TORA040331,x\n"
+	b := newSale(t)
+	for _, line := range []string{"import - --dry-run", "import -"} {
+		stdout, _ := b.run(exitRefused, line, orders)
+		wantText(t, stdout, ": 2 booked, 1 refused.\n")
+	}
+}
+
 func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 	t.Parallel()
 

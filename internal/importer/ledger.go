@@ -161,12 +161,29 @@ var seatChecks = []dems.Code{
 	dems.MonthlyLimit,
 }
 
-// enterSeats takes the new seats of a step, or returns the refusal and the item that meets it.
-func (p *Plan) enterSeats(step *Step, items []dems.Item) (refusal dems.Code, culprit dems.Item) {
+// expect leaves the new seats of a step to be judged in its turn. Until then, the guest does not have those that
+// compareBooking has counted on.
+func (l *ledger) expect(step *Step, items []dems.Item) {
+	step.newSeats = slices.Clone(items)
+	if command := &step.Command; command.Op == dems.BookEvent {
+		l.give(guest{command.Event, command.Customer}, -int(command.Count()))
+	}
+}
+
+func (l *ledger) give(g guest, seats int) {
+	if l.more[g] += seats; l.more[g] == 0 {
+		delete(l.more, g)
+	}
+}
+
+// enterSeats takes the new seats of a step, or returns its refusal.
+func (p *Plan) enterSeats(step *Step) *dems.Error {
 	l, command := p.ledger, &step.Command
 	var undo []func()
+	var refusal dems.Code
+	var culprit dems.Item
 
-	for _, item := range items {
+	for _, item := range step.newSeats {
 		g := guest{item.Event, command.Customer}
 		code := dems.OK
 		if s := l.stocks[item.Event]; s != nil {
@@ -180,15 +197,15 @@ func (p *Plan) enterSeats(step *Step, items []dems.Item) (refusal dems.Code, cul
 		}
 	}
 
-	if refusal != dems.OK {
-		for _, back := range slices.Backward(undo) {
-			back()
-		}
-		if command.Op == dems.BookEvent { // compareBooking has counted on them
-			l.more[guest{command.Event, command.Customer}] -= int(command.Count())
-		}
+	if refusal == dems.OK {
+		return nil
 	}
-	return refusal, culprit
+
+	for _, back := range slices.Backward(undo) {
+		back()
+	}
+	item := indexOfItem(command.OrderItems(), culprit)
+	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, command.Advice(refusal), &item)}
 }
 
 // take enters the seats of an item whatever the rules say, adds how to undo that, and returns what they say. A hold
@@ -203,9 +220,6 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 	booked, held, holds := l.more[g], 0, l.holds[g]
 	for _, lot := range p.seatsOf(g) {
 		booked += int(lot.Count())
-	}
-	if !isOrder {
-		booked -= int(command.Count())
 	}
 
 	isKept := false
@@ -225,9 +239,8 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 
 	seats := int(item.Seats)
 	add(item.Category, seats)
-	if isOrder {
-		l.more[g], *undo = l.more[g]+seats, append(*undo, func() { l.more[g] -= seats })
-	}
+	l.give(g, seats)
+	*undo = append(*undo, func() { l.give(g, -seats) })
 
 	month, limit := customerMonth{g.customer, s.rules.month}, p.monthlyLimit()
 	isLimited := limit != nil && g.event.IsForeign(g.customer)

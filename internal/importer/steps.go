@@ -32,6 +32,7 @@ type Step struct {
 	Refusal *dems.Error
 
 	categoryFlag *sheet.Flag // see sheet.Reading
+	newSeats     []dems.Item // that the ledger has yet to judge
 }
 
 // Rows returns the number of rows that the step stands for.
@@ -123,7 +124,12 @@ func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
 		}
 
-		turns := newTurns(yield)
+		turns := newTurns(func(step Step, err error) bool {
+			if step.newSeats != nil { // only now is the order that in which they are sent
+				step.Refusal, step.newSeats = p.enterSeats(&step), nil
+			}
+			return yield(step, err)
+		})
 		for _, op := range rounds {
 			for row, err := range p.reading.Rows() {
 				if err != nil {
@@ -248,7 +254,6 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	after.Date = cmp.Or(after.Date, key.ID.Date)
 
 	var code dems.Code
-	var item *int
 	switch {
 	case command.Level() > p.options.Level:
 		code = dems.UpgradeRequired
@@ -264,15 +269,13 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	case command.Op == dems.AddEvent:
 		code = p.enterEvent(step)
 	default:
-		var culprit dems.Item
-		code, culprit = p.enterSeats(step, items)
-		item = new(indexOfItem(command.OrderItems(), culprit))
+		p.ledger.expect(step, items)
 	}
 
 	if code == dems.OK {
 		return nil
 	}
-	return &dems.Error{Code: code, Detail: step.Explain(code, command.Advice(code), item)}
+	return &dems.Error{Code: code, Detail: command.Advice(code)}
 }
 
 // explainLevel returns the subject of a sentence that says why a command needs a higher level.
