@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -30,14 +31,14 @@ const (
 )
 
 // serveNewer returns the environment for a front end of a later version. It gives the answer for a
-// path, and refuses other requests with an unknown code and the status that their key names.
+// path, and refuses other requests with an unknown code and the status that their key names, or 404.
 func serveNewer(t *testing.T, answers map[string]string) func(string) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		body, found := answers[request.URL.Path]
 		if !found {
 			status, _ := strconv.Atoi(request.Header.Get("Idempotency-Key"))
 			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(status)
+			w.WriteHeader(cmp.Or(status, http.StatusNotFound))
 			io.WriteString(w, `{"code":"too_many_rows","detail":"Take fewer."}`)
 			return
 		}
