@@ -1,0 +1,148 @@
+package seating
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// zoneFor returns the zone of a category if it has enough free places for a party, or else nil.
+func (h *Hall) zoneFor(category string, size int) *zone {
+	at, found := h.plan.findCategory(category)
+	if !found || size < 1 || size > MaxParty || size > int(h.free[at]) {
+		return nil
+	}
+	return &h.plan.zones[at]
+}
+
+// HasGap reports whether a party of 1 to MaxParty can sit together in a category.
+func (h *Hall) HasGap(category string, size int) bool {
+	z := h.zoneFor(category, size)
+	return z != nil && h.root(z).meets(atLeast(size))
+}
+
+// Best returns the best free places for a party of 1 to MaxParty, or nil. It does not take them.
+//
+// Gaps count by rank, then by row, then by the distance of their nearest place from the row's middle. The
+// party gets the first gap that it fills or in which it leaves at least two places, because single places
+// are hard to sell. Failing that, it gets the first that is large enough. Failing that, and with apart, it
+// gets the largest gaps. It sits at that end of a gap which is nearer the middle. Ties go to the left.
+func (h *Hall) Best(category string, size int, apart bool) []Place {
+	z := h.zoneFor(category, size)
+	if z == nil {
+		return nil
+	}
+	if !apart && !h.root(z).meets(atLeast(size)) {
+		return nil
+	}
+
+	party := make([]Place, 0, size)
+	party = h.fill(party, size, z, exactly(size).or(atLeast(size+2)))
+	// No gap is larger than size+1 now, unless the party is seated.
+	for largest := size + 1; largest > 0 && len(party) < size; largest-- {
+		party = h.fill(party, size, z, exactly(largest))
+	}
+	return party
+}
+
+// fill adds places to a party until it has its size. It uses the gaps of the wanted sizes, best first.
+func (h *Hall) fill(party []Place, size int, z *zone, wanted sizes) []Place {
+	for from := 0; ; {
+		leftmost := h.firstGap(z, from, len(z.slots), wanted)
+		if !leftmost.exists() {
+			return party
+		}
+
+		// This is the best row that is left. Go outwards from its middle.
+		row := z.stripOf(leftmost.first)
+		left, right := h.lastGap(z, leftmost.first, row.right, wanted), h.firstGap(z, row.right, row.end, wanted)
+		for left.exists() || right.exists() {
+			nearer := left
+			if z.distance(right) < z.distance(left) {
+				nearer = right
+			}
+			party = z.seat(party, nearer, min(nearer.size, size-len(party)))
+
+			switch {
+			case len(party) == size:
+				return party
+			case nearer == left:
+				left = h.lastGap(z, leftmost.first, left.first, wanted)
+			default:
+				right = h.firstGap(z, right.first+1, row.end, wanted)
+			}
+		}
+		from = row.end
+	}
+}
+
+// distance returns how far a gap is from the middle of its row. No gap is farther than any.
+func (z *zone) distance(g gap) int32 {
+	if !g.exists() {
+		return math.MaxInt32
+	}
+	return max(z.slots[g.first].offset, -z.slots[g.last()].offset, 0)
+}
+
+// seat appends count places from that end of a gap which is nearer the middle.
+func (z *zone) seat(party []Place, g gap, count int) []Place {
+	first := g.first
+	if z.fromMiddle(g.last()) < z.fromMiddle(g.first) {
+		first += g.size - count
+	}
+	for _, slot := range z.slots[first : first+count] {
+		party = append(party, slot.place)
+	}
+	return party
+}
+
+// Beside returns more free places that extend a party's own ones, or nil if there are too few. The party
+// grows place by place, each time to the neighbour nearest the middle of its row, and only in the category
+// of its first place. The result goes from left to right. Beside does not take it.
+func (h *Hall) Beside(own []Place, more int) []Place {
+	if len(own) == 0 || more < 1 {
+		return nil
+	}
+
+	z, _ := h.plan.locate(own[0])
+	var party, candidates []int
+	for _, place := range own {
+		if other, slot := h.plan.locate(place); other == z {
+			party = append(party, slot)
+		}
+	}
+	for _, slot := range party {
+		candidates = h.appendFreeNeighbours(candidates, z, slot)
+	}
+
+	had := len(party)
+	for len(party) < had+more {
+		if len(candidates) == 0 {
+			return nil
+		}
+		next := slices.MinFunc(candidates, func(a, b int) int {
+			return cmp.Or(cmp.Compare(z.fromMiddle(a), z.fromMiddle(b)), a-b)
+		})
+		candidates = slices.DeleteFunc(candidates, func(slot int) bool { return slot == next })
+		if !slices.Contains(party, next) {
+			party = append(party, next)
+			candidates = h.appendFreeNeighbours(candidates, z, next)
+		}
+	}
+
+	slices.Sort(party[had:])
+	added := make([]Place, more)
+	for i, slot := range party[had:] {
+		added[i] = z.slots[slot].place
+	}
+	return added
+}
+
+func (h *Hall) appendFreeNeighbours(dst []int, z *zone, slot int) []int {
+	for _, neighbour := range [...]int{slot - 1, slot + 1} {
+		if z.joins(max(slot, neighbour)) && h.freeBits(z, neighbour/wordBits)&bitOf(neighbour) != 0 {
+			dst = append(dst, neighbour)
+		}
+	}
+	return dst
+}
