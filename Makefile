@@ -10,20 +10,14 @@ LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3
 # The folder with the programs for the package, which gets the package, too.
 PROGRAMS := bin
-# Which test runs where is decided by these two lists of names, and by nothing in the tests. A test that is in neither runs in
-# make test-full if it is in $(PROCESSES), and else in both. .ci/run fails if a test has run in neither.
-#
-# The tests of real processes that make test runs. They need no program but go and sh, and no root.
-MAIN_TESTS := TestConformance TestDemsctl TestAllKilled TestLeaderKilled TestFrontEndIsKilled TestMajorityGone TestStop \
-	TestThreeWrongAnswersConvict TestTwoWrongAnswersDoNotConvict TestWrongStateIsFoundWithoutClients \
-	TestBackupUnderLoad TestFrozenFolders TestGrowAndMove TestRevokedTokensStayRevoked TestDrillOnSale TestDamage
 # The tests of other packages that make test leaves out. They need promtool, ps, root and two code generators.
 DEMANDING_TESTS := TestAlertRules TestDevFindsProcessesInAnyFolder TestDiskFullOfRaftLog TestGeneratedClients
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
 # A pattern for -run and -skip that matches exactly the given names.
 NAMED = '^($(subst $() ,|,$(strip $(1))))$$'
-PROCESSES := dems/test dems/test/manual
+ROOMS := $(addprefix dems/test/,faults machine release browser)
+PROCESSES := dems/test/smoke $(ROOMS) dems/test/manual
 SIMULATION := dems/test/simulation
 # The packages whose clusters all run in virtual time. Their tests may get no processor for minutes.
 VIRTUAL_TIME := dems/test/lifecycle $(SIMULATION) dems/test/health dems/test/feed dems/test/boxoffice
@@ -133,7 +127,7 @@ lint-rest: ## lint what make lint does not compile: other build tags, macOS, the
 test: ## the tests that need only Go, make and a shell; takes a few minutes
 	$(GO) test -vet=off $(TESTFLAGS) -skip $(call NAMED,$(DEMANDING_TESTS)) $(filter-out $(SIMULATION),$(PACKAGES))
 	$(GO) test -vet=off $(TESTFLAGS) $(SIMULATION) -args -seeds 10 -many 1
-	go test -vet=off -count=1 $(TESTFLAGS) -run $(call NAMED,$(MAIN_TESTS)) ./test
+	go test -vet=off -count=1 $(TESTFLAGS) ./test/smoke
 	@printf '%s\n' '' 'make test has passed. It leaves out:' \
 		'  the linters, the race detector, the planted bugs, and 90 of the 100 seeds of the simulation;' \
 		'  the tests that need root or other programs: browser, containers, disks, nginx, alert rules, generated clients;' \
@@ -150,7 +144,7 @@ test-full: tools ## all that make test leaves out; needs root, a git clone and m
 # jobs of this one.
 .PHONY: in-real-time
 in-real-time:
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m $(TESTFLAGS) -skip $(call NAMED,$(MAIN_TESTS) $(WITHOUT)) ./test
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m $(TESTFLAGS) -skip $(call NAMED,$(WITHOUT)) -p 1 $(ROOMS)
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
 	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(VIRTUAL_TIME),$(PACKAGES))
 
@@ -175,8 +169,8 @@ reference: ## write openapi.json and docs/reference again, from the tables and t
 
 .PHONY: screenshot
 screenshot: ## the README's pictures: a festival's day, and a cluster in which a node lies (needs chromium)
-	DEMS_SCREENSHOT=$(CURDIR)/docs/box-office.png go test -count=1 -run '^TestConsoleBehindProxy$$/^guide$$' ./test
-	DEMS_SCREENSHOT=$(CURDIR)/docs/console.png go test -count=1 -run '^TestConsole$$/^operator$$' ./test
+	DEMS_SCREENSHOT=$(CURDIR)/docs/box-office.png go test -count=1 -run '^TestConsoleBehindProxy$$/^guide$$' ./test/browser
+	DEMS_SCREENSHOT=$(CURDIR)/docs/console.png go test -count=1 -run '^TestConsole$$/^operator$$' ./test/browser
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
@@ -187,7 +181,7 @@ reliability: ## the tests behind docs/internals/testing.md, at full scale, with 
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -run OrdersAgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
-	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test
+	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/smoke $(ROOMS)
 	DEMS_RELIABILITY=full go test -count=1 -timeout 30m -v $(TESTFLAGS) ./test/lifecycle ./test/feed
 	cd test/compare && go test -count=1 -v $(TESTFLAGS) $(PEER_PACKAGES)
 
@@ -197,7 +191,7 @@ replay: ## play one seed of the simulation with its whole trace: make replay SEE
 
 .PHONY: soak
 soak: ## random failures for SOAK (default 30m): every answer checked, memory and disk watched
-	DEMS_SOAK=$(SOAK) go test -count=1 -timeout 25h -v -run '^TestSoak$$' $(TESTFLAGS) ./test
+	DEMS_SOAK=$(SOAK) go test -count=1 -timeout 25h -v -run '^TestSoak$$' $(TESTFLAGS) ./test/machine
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzz target for FUZZTIME (default 10s)

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,31 +59,5 @@ func TestDeclaredTests(t *testing.T) {
 	want := []test{{"dems", "FuzzA"}, {"dems/one", "TestB"}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
-	}
-}
-
-// TestMakefileNamesTestsThatExist keeps a test from changing sides unnoticed when it is renamed or moved.
-func TestMakefileNamesTestsThatExist(t *testing.T) {
-	tests, err := declaredTests(os.DirFS("../.."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	makefile, err := os.ReadFile("../../Makefile")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for list, ofProcesses := range map[string]bool{"MAIN_TESTS": true, "DEMANDING_TESTS": false} {
-		match := regexp.MustCompile(`(?m)^` + list + ` := ((?:.*\\\n)*.*)`).FindSubmatch(makefile)
-		if match == nil {
-			t.Fatalf("the Makefile has no %s", list)
-		}
-
-		for name := range strings.FieldsSeq(strings.ReplaceAll(string(match[1]), `\`, "")) {
-			isMeant := func(t test) bool { return t.name == name && (t.importPath == "dems/test") == ofProcesses }
-			if !slices.ContainsFunc(tests, isMeant) {
-				t.Errorf("%s names %s, but its packages have no such test", list, name)
-			}
-		}
 	}
 }

@@ -1,0 +1,337 @@
+//go:build linux
+
+package browser
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"dems/test/internal/harness"
+)
+
+// windowDeadline bounds each step in a page.
+const windowDeadline = 20 * time.Second
+
+// audit lists the faults of the shown page: text that is hard to read, and controls that cannot be
+// reached or have no name.
+//
+//go:embed testdata/audit.js
+var audit string
+
+// focused returns the name of the element that has the focus, and a fault if the focus is not
+// visible.
+const focused = `(() => {
+  const element = document.activeElement;
+  const frame = element.closest('label') ?? element;
+  const plain = [element, frame].every((part) => getComputedStyle(part).outlineStyle === 'none');
+  const {left, right, top, bottom} = frame.getBoundingClientRect();
+  const above = document.elementFromPoint((left + right) / 2, (top + bottom) / 2);
+  return {
+    name: element.computedName,
+    fault: element.matches('body, [type=date]') ? '' : plain ? 'the focus cannot be seen' : // the browser marks parts of a date
+      frame.contains(above) || above?.contains(frame) ? '' : 'something covers it',
+  };
+})()`
+
+// unusedFeatures are chromedp's default, and those for which Chromium starts further processes with every window: it
+// renders the lists of its address bar as pages, and keeps a spare renderer.
+const unusedFeatures = "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup," +
+	"PreloadTopChromeWebUI,InitialWebUI,SpareRendererForSitePerProcess"
+
+// startBrowser starts a browser without a window. It ends with the test.
+//
+// Its test must not be parallel. Chromium aborts requests when a network interface comes or goes, as it does in the
+// tests with containers.
+func startBrowser(t *testing.T) context.Context {
+	t.Helper()
+	program, err := exec.LookPath("chromium")
+	if err != nil {
+		t.Skip("there is no browser; install Debian's package chromium")
+	}
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.NoSandbox,
+		chromedp.IgnoreCertErrors, chromedp.Flag("enable-blink-features", "ComputedAccessibilityInfo"),
+		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true),
+		chromedp.Flag("disable-features", unusedFeatures))
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	t.Cleanup(stop)
+	browser, _ := chromedp.NewContext(allocator)
+	t.Cleanup(func() { _ = chromedp.Cancel(browser) }) // waits for its end
+	if err := chromedp.Do(browser); err != nil {
+		t.Fatal(err)
+	}
+	return browser
+}
+
+// window is one browser window with the console. It shares nothing with other windows. The test
+// fails if the page has a script error, breaks its own content policy or sends a request to another
+// host.
+type window struct {
+	t    *testing.T
+	page context.Context
+
+	mu     sync.Mutex
+	hosts  []string // that may get requests
+	faults []string
+}
+
+// openWindow opens the console of a front end in a window of some width. The page may send requests
+// to the other hosts.
+func openWindow(t *testing.T, browser context.Context, url string, width int64, others ...string) *window {
+	t.Helper()
+	w := blankWindow(t, browser, append(others, url))
+	w.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(url))
+	return w
+}
+
+// blankWindow opens a window without a page. Its pages may send requests to the hosts.
+func blankWindow(t *testing.T, browser context.Context, hosts []string) *window {
+	t.Helper()
+	w := &window{t: t, hosts: hosts}
+	w.page, _ = chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
+	if err := chromedp.Listen(w.page, w.watch); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(w.close)
+	return w
+}
+
+// watch gets every event of the page, and must return at once.
+func (w *window) watch(event any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch e := event.(type) {
+	case *network.EventRequestWillBeSent:
+		own := slices.ContainsFunc(w.hosts, func(host string) bool { return strings.HasPrefix(e.Request.URL, host+"/") })
+		if !own && !strings.HasPrefix(e.Request.URL, "data:") && !strings.HasPrefix(e.Request.URL, "blob:") {
+			w.faults = append(w.faults, "it asks "+e.Request.URL)
+		}
+	case *runtime.EventExceptionThrown:
+		w.faults = append(w.faults, e.ExceptionDetails.Text+" "+e.ExceptionDetails.Exception.Description)
+	case *log.EventEntryAdded:
+		if e.Entry.Level == log.EntryLevelError && e.Entry.Source != log.EntrySourceNetwork { // refusals are errors of the network
+			w.faults = append(w.faults, e.Entry.Text)
+		}
+	}
+}
+
+func (w *window) close() {
+	if w.t.Failed() {
+		w.t.Logf("the page shows:\n%.3000s", evaluate[string](w, `document.body.innerText`))
+	}
+	_ = chromedp.Cancel(w.page)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, fault := range w.faults {
+		w.t.Errorf("the page is faulty: %s", fault)
+	}
+}
+
+// do runs steps in the window.
+func (w *window) do(steps ...chromedp.Action[chromedp.Void]) {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+	defer cancel()
+	if err := chromedp.Do(ctx, steps...); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// evaluate returns the value of a JavaScript expression.
+func evaluate[T any](w *window, expression string) T {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+	defer cancel()
+	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))
+	if err != nil {
+		w.t.Fatalf("%s: %v", expression, err)
+	}
+	return value
+}
+
+// until waits until a JavaScript expression is true. The page may still be loading.
+func (w *window) until(expression string) {
+	w.t.Helper()
+	harness.Eventually(w.t, windowDeadline, expression, func() error {
+		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+		defer cancel()
+		holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression))
+		if err == nil && !holds {
+			err = errors.New("it is false")
+		}
+		return err
+	})
+}
+
+// shows waits until the page has a text.
+func (w *window) shows(text string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
+}
+
+// click presses the button or link with a name.
+func (w *window) click(name string) {
+	w.t.Helper()
+	const control = `//*[self::button or self::a or self::label][not(@aria-disabled or @disabled)]`
+	path := control + fmt.Sprintf(`[@aria-label=%[1]q or normalize-space()=%[1]q]`, name)
+	w.clickAt(fmt.Sprintf(`document.evaluate(%q, document).iterateNext()`, path))
+}
+
+// aim scrolls to an element and returns its middle. The next click has an effect only if it hits that element, and
+// the variable missed is true until it has.
+const aim = `((element) => {
+  if (!element?.checkVisibility()) {
+    throw new Error('it is not shown');
+  }
+  element.scrollIntoViewIfNeeded();
+
+  window.missed = true;
+  window.guard?.abort();
+  window.guard = new AbortController();
+  addEventListener('click', (event) => {
+    missed = !element.contains(event.target) || element.hasAttribute('aria-disabled');
+    if (missed) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
+  }, {capture: true, once: true, signal: guard.signal});
+
+  const [{x, y, width, height}] = element.getClientRects();
+  return {x: x + width / 2, y: y + height / 2};
+})`
+
+// clickAt clicks the element that an expression returns. It aims again if the page has moved under the pointer.
+func (w *window) clickAt(element string) {
+	w.t.Helper()
+	harness.Eventually(w.t, windowDeadline, "a click at "+element, func() error {
+		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+		defer cancel()
+		at, err := chromedp.Run(ctx, chromedp.Evaluate[struct{ X, Y float64 }](aim+"("+element+")"))
+		if err != nil {
+			return err
+		}
+		w.do(chromedp.MouseClickXY(at.X, at.Y))
+
+		// A hit may lead to another page, which has no such variable, or cannot be asked yet.
+		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.missed === true`))
+		if err == nil && missed {
+			return errors.New("it has missed")
+		}
+		return nil
+	})
+}
+
+// lacks checks that the page does not have a text now.
+func (w *window) lacks(text string) {
+	w.t.Helper()
+	if evaluate[bool](w, fmt.Sprintf(`document.body.innerText.includes(%q)`, text)) {
+		w.t.Errorf("the page says %q", text)
+	}
+}
+
+// has waits until a number of elements match a selector.
+func (w *window) has(number int, selector string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`document.querySelectorAll(%q).length === %d`, selector, number))
+}
+
+// hasOnScreen waits until the first element that matches a selector can be seen without scrolling.
+func (w *window) hasOnScreen(selector string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`((element) => {
+	  const {x, y, width, height} = element.getBoundingClientRect();
+	  return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+	})(document.querySelector(%q))`, selector))
+}
+
+// fill sets the value of a field.
+func (w *window) fill(selector, value string) {
+	w.t.Helper()
+	w.do(chromedp.SetValue(chromedp.CSS(selector), value))
+}
+
+// doubleClick clicks an element, and then whatever is in its place.
+func (w *window) doubleClick(selector string) {
+	w.t.Helper()
+	w.has(1, selector)
+	at := evaluate[struct{ X, Y float64 }](w, fmt.Sprintf(`((element) => {
+	  element.scrollIntoView({block: 'center'});
+	  const {x, y, width, height} = element.getBoundingClientRect();
+	  return {x: x + width / 2, y: y + height / 2};
+	})(document.querySelector(%q))`, selector))
+	w.do(chromedp.MouseClickXY(at.X, at.Y), chromedp.MouseClickXY(at.X, at.Y, chromedp.ClickCount(2)))
+}
+
+// tabTo presses Tab until the control with a name has the focus. The control may appear later. Each
+// focus on the way must be visible.
+func (w *window) tabTo(name string) {
+	w.t.Helper()
+	for begin := time.Now(); time.Since(begin) < windowDeadline; {
+		w.do(chromedp.KeyEvent(kb.Tab))
+		focus := evaluate[struct{ Name, Fault string }](w, focused)
+		if focus.Fault != "" {
+			w.t.Errorf("%s: %s", focus.Name, focus.Fault)
+		}
+		if focus.Name == name {
+			return
+		}
+	}
+	w.t.Fatalf("the key Tab never leads to %s", name)
+}
+
+// press finds a control with the key Tab and presses it with Enter.
+func (w *window) press(name string) {
+	w.t.Helper()
+	w.tabTo(name)
+	w.until(`!document.activeElement.hasAttribute('aria-disabled')`)
+	w.do(chromedp.KeyEvent(kb.Enter))
+}
+
+// screenshot returns what the window shows, as PNG.
+func (w *window) screenshot() []byte {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+	defer cancel()
+	picture, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return picture
+}
+
+// resize changes the width and the color scheme of the window.
+func (w *window) resize(width int64, scheme string) {
+	w.t.Helper()
+	w.do(chromedp.EmulateViewport(width, 1000))
+	features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}}
+	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// expectUsable checks the view that is shown from the width of a phone to that of a wide screen,
+// light and dark.
+func (w *window) expectUsable(view string) {
+	w.t.Helper()
+	for i, width := range []int64{380, 700, 1024, 1600} {
+		scheme := []string{"light", "dark"}[i%2]
+		w.resize(width, scheme)
+		for _, fault := range evaluate[[]string](w, audit) {
+			w.t.Errorf("%s, %d pixels, %s: %s", view, width, scheme, fault)
+		}
+	}
+}

@@ -1,0 +1,281 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// typeKeys types into the field that has the focus.
+func (w *window) typeKeys(keys ...string) {
+	w.t.Helper()
+	w.do(chromedp.KeyEvent(strings.Join(keys, "")))
+}
+
+// addCategory types a category into a new row of the open form.
+func (w *window) addCategory(name, seats string) {
+	w.t.Helper()
+	w.click("Add a category")
+	w.until(`document.activeElement.name === 'categoryName' && document.activeElement.value === ''`)
+	w.typeKeys(name, kb.Tab, seats)
+}
+
+// testPageSeasonSetup adds a type and an event of it, gives it categories, and postpones it.
+func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
+	const event = "childrenstheatre/TOR:peter-pan-2033-05-20-1500"
+	p.raise()
+	w := p.open("TORM0001", 1400)
+	w.shows("There are no events in May 2033.")
+	w.has(1, `.note a[href="#import"]`)
+
+	w.press("Types")
+	w.has(3, ".lines li")
+	p.on("PUT", afterApplying(dropConnection))
+	w.typeKeys("Children's théâtre", kb.Enter)
+	w.shows("We do not know yet.")
+	p.on("PUT", passOn)
+	w.shows("The type is there.")
+	w.shows("childrenstheatre")
+	w.click("Edit the type Children's théâtre")
+	w.fill("#typeLabel", "For children")
+	w.inspectSchemes("season-types", "body")
+	w.click("Relabel “Children's théâtre”")
+	w.shows("The type has its new label.")
+
+	w.click("Add an event")
+	w.fill("#type", "childrenstheatre")
+	w.fill("#date", "2033-05-20")
+	w.fill("#endDate", "2033-05-21")
+	w.fill("#title", "Peter Pan")
+	w.fill("#venue", "Main Stage")
+	w.fill("#startTime", "15:00")
+	w.addCategory("stalls", "20")
+	w.click("Add it")
+	w.shows("stalls: 0 of 20 booked")
+	p.order("TORC:alice", "1", 0, orderItem(event, 1, "stalls"))
+	w.shows("stalls: 1 of 20 booked")
+
+	managerSetsCategories(p, w, event)
+	managerPostpones(p, w, event)
+}
+
+func managerSetsCategories(p *consoleProxy, w *window, event string) {
+	w.press("Categories")
+	w.has(0, "[data-do=dropCategory]") // a seat is taken
+	w.addCategory("wrong", "1")
+	w.addCategory("Stalls", "5")
+	w.has(1, ".quota input:invalid")
+	w.click("Remove category 2")
+	w.fill(".quota:last-of-type [name=categoryName]", "upper circle")
+	w.has(1, ".quota input:invalid")
+	w.fill(".quota:last-of-type [name=categoryName]", "Child")
+	w.fill("#seatsPerCustomer", "4")
+	w.inspectSchemes("season-categories", ".panel")
+
+	w.do(chromedp.EmulateViewport(1400, 900))
+	w.scrollTo("body")
+	w.hasOnScreen("[data-key=save]")
+	p.put(event, eventFields{"capacity": 40})
+	w.click("Save")
+	w.shows("Seats: from “30” to “40”")
+	w.click("Save mine")
+	w.shows("child: 0 of 5 booked")
+	p.expectEvent(event, `"capacity":40`, `"categories":{"child":5,"stalls":20}`, `"seatsPerCustomer":4`)
+}
+
+func managerPostpones(p *consoleProxy, w *window, event string) {
+	w.press("Postpone")
+	w.shows("The tickets stay valid (1 seat), and their holders get a notice.")
+	w.has(1, "[data-key=save][aria-disabled]")
+	w.fill("#date", "2033-06-30")
+	w.until(`endDate.value === '2033-07-01'`)
+	w.fill("#venue", "Studio")
+	w.inspectSchemes("season-postpone", ".panel")
+
+	p.on("PUT", afterApplying(answerHTML(http.StatusGatewayTimeout)))
+	w.press("Postpone it")
+	w.shows("We do not know yet.")
+	p.on("PUT", passOn)
+	w.shows("It is now on Thu 30 Jun 2033 to Fri 1 Jul 2033, 15:00, Studio.")
+	w.shows("Toronto, June 2033")
+	w.until(`document.activeElement.dataset.do === 'postpone'`)
+	p.expectEvent(event, `"booked":1`, `"date":"2033-06-30"`, `"endDate":"2033-07-01"`)
+
+	p.add("seminar/TORM100633", 5, 0)
+	w.clickOn(`[value="seminar/TORM100633"]`)
+	w.shows("0 of 5 seats booked")
+	w.click("Postpone")
+	w.shows("The day is part of the ID TORM100633")
+	w.has(0, "#date")
+}
+
+// testPageCounter sells seats of a paid event to a walk-in and to a named customer.
+func testPageCounter(t *testing.T, p *consoleProxy) {
+	p.stageOperaHouse()
+	p.put(opera, eventFields{"paid": true, "venue": "Opera House"})
+	w := p.open("TORM0001", 1400)
+	w.clickOn(fmt.Sprintf("[value=%q]", opera))
+	w.press("Sell at the counter")
+	w.shows("Choose at least one seat.")
+	w.fill("[data-category=stalls]", "7")
+	w.shows("One customer may have 6 seats of this event.")
+	w.has(1, "[data-submit=sell] .main[aria-disabled]")
+
+	w.fill("[data-category=stalls]", "2")
+	w.fill("[data-category=box]", "3")
+	w.click("Sell 5 seats")
+	w.shows("Not enough of those seats are free any more.")
+	w.click("Leave it")
+	w.fill("[data-category=box]", "1")
+	w.inspectSchemes("counter-form", "body")
+
+	p.on("PUT", afterApplying(dropConnection))
+	w.press("Sell 3 seats")
+	w.shows("We do not know yet.")
+	p.on("PUT", passOn)
+	w.shows("Sold 3 seats to TORC:walk-in-")
+	p.expectEvent(opera, `"booked":3`)
+
+	walkIn := regexp.MustCompile(`TORC:walk-in-\w+`).FindString(evaluate[string](w, `document.body.innerText`))
+	codes := expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
+	w.inspectSchemes("counter-tickets", "body")
+	managerPrintsTickets(w, codes)
+
+	w.press("Next sale")
+	w.shows("1 free")
+	w.fill("[data-category=box]", "1")
+	w.fill("#buyer", " torc:Bob")
+	w.press("Sell a seat")
+	w.shows("Sold a seat to TORC:Bob.")
+	expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/TORC:Bob/bookings", ""), 1)
+
+	w.press("Back")
+	w.shows("4 of 12 seats booked")
+	w.has(4, ".people li")
+
+	counterStaysInDoubt(p, w)
+}
+
+// counterStaysInDoubt opens the counter anew after a sale whose outcome is unknown. The seat is sold once.
+func counterStaysInDoubt(p *consoleProxy, w *window) {
+	p.on("PUT", afterApplying(dropConnection))
+	w.click("Sell at the counter")
+	w.fill("[data-category=stalls]", "1")
+	w.click("Sell a seat")
+	w.shows("We do not know yet.")
+	w.advance(2 * time.Minute)
+	w.shows("Nobody knows whether that was done.")
+	p.on("PUT", passOn)
+
+	w.click("Back")
+	w.click("Sell at the counter")
+	w.fill("[data-category=stalls]", "1")
+	w.typeKeys(kb.Enter)
+	w.shows("The last outcome is unknown.")
+	w.click("Ask again")
+	w.shows("Sold a seat to TORC:walk-in-")
+	p.expectEvent(opera, `"booked":5`)
+}
+
+// expectHandout checks that the page shows the tickets of a schedule, and no others. It returns their codes.
+func expectHandout(t *testing.T, w *window, schedule string, tickets int) []string {
+	t.Helper()
+	w.has(tickets, ".handout .qr")
+	shown := evaluate[[]string](w, `[...document.querySelectorAll('.handout code')].map((code) => code.textContent)`)
+
+	want := codesIn(schedule)
+	if !slices.Equal(slices.Sorted(slices.Values(shown)), slices.Sorted(slices.Values(want))) {
+		t.Fatalf("the page shows the codes %s, want %s", shown, want)
+	}
+	return shown
+}
+
+// managerPrintsTickets reads the last ticket from the page as it would be printed.
+func managerPrintsTickets(w *window, codes []string) {
+	w.t.Helper()
+	onPaper := emulation.SetEmulatedMediaParams{Media: "print"}
+	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, onPaper); err != nil {
+		w.t.Fatal(err)
+	}
+
+	w.until(`document.body.innerText.startsWith('Tosca')`)
+	w.until(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
+	w.savePicture("counter-paper")
+	w.expectQRCode(len(codes)-1, codes[len(codes)-1])
+	w.resize(1400, "light")
+}
+
+// testPageGuests finds guests, and cancels a ticket, an order, a booking, a hold and a wait.
+func testPageGuests(t *testing.T, p *consoleProxy) {
+	const alice = "TORC:alice"
+	p.stageOperaHouse()
+	p.order(alice, "a|1", 0, orderItem(opera, 3, "stalls"), orderItem(gala, 2, ""))
+	p.order("TORC:bob", "cart-7", 600, orderItem(opera, 2, "box"))
+	p.claim(alice, "bookings", recital)
+	p.claim(alice, "holds", ball)
+	p.add(friday, 1, 1)
+	p.claim(alice, "waits", friday)
+
+	w := p.open("TORM0001", 1400)
+	w.clickOn(fmt.Sprintf("[value=%q]", opera))
+	w.shows("TORC:bob\n2 seats, box, order cart-7, until ")
+	w.inspectSchemes("guests-event", "body")
+
+	// The customer pays while the manager is asked whether to release the order.
+	w.find("order", "cart-7")
+	w.clickOn("[data-key=found] .guest")
+	w.click("Release order cart-7")
+	release := p.delay("DELETE")
+	w.click("Yes, release order cart-7")
+	p.order("TORC:bob", "cart-7", 0, orderItem(opera, 2, "box"))
+	release()
+	w.shows("That was refused, and nothing has changed.")
+	w.shows("Cancel order cart-7")
+	w.click("Back")
+	w.shows("5 of 12 seats booked")
+	w.has(0, ".held")
+
+	w.press(alice)
+	w.press("Cancel ticket 2")
+	w.shows("Cancel ticket 2 of TORC:alice?")
+	w.inspectSchemes("guests-ticket", "body")
+	w.typeKeys(kb.Enter) // the harmless answer has the focus
+	w.until(`document.activeElement.ariaLabel === 'Cancel ticket 2'`)
+	p.expectChanges(1)
+
+	p.on("DELETE", afterApplying(dropConnection))
+	w.typeKeys(kb.Enter)
+	w.press("Yes, cancel ticket 2")
+	w.shows("We do not know yet.")
+	p.on("DELETE", passOn)
+	w.shows("Ticket 2 is cancelled.")
+	p.expectEvent(opera, `"booked":4`)
+
+	w.clickOn(fmt.Sprintf("[data-do=handOut][value=%q]", opera))
+	expectHandout(t, w, p.must(alice, http.MethodGet, "/v1/customers/"+alice+"/bookings/TOR:opera-0520", ""), 2)
+
+	w.click("Find a guest")
+	w.typeKeys("torc:alice", kb.Enter)
+	w.click("Cancel order a|1")
+	w.shows("It has 2 seats of “Tosca")
+	w.shows("and 2 seats of “Gala")
+	w.click("Yes, cancel order a|1")
+	w.shows("Order a|1 is cancelled.")
+	p.expectEvent(gala, `"booked":0`)
+
+	for _, deed := range []string{"Cancel the booking", "Release the hold", "End the wait"} {
+		w.click(deed)
+		w.clickOn("[data-do=confirm]")
+	}
+	w.shows("TORC:alice has no seats.")
+}

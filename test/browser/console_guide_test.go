@@ -1,0 +1,190 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+const (
+	guideTea    = "talk/TOR:tea"
+	guideHamlet = "play/TOR:hamlet"
+)
+
+// testPageGuide follows docs/box-office/guide.md, from a spreadsheet to the door.
+func testPageGuide(t *testing.T, p *consoleProxy) {
+	p.raise()
+	w := p.open("", 1400)
+	w.shows("Who are you?")
+	w.advance(time.Date(2031, 5, 15, 0, 0, 0, 0, time.UTC).Sub(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)))
+
+	guideImports(w)
+	guideSells(w)
+	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
+		if err := os.WriteFile(file, pictureBoxOffice(p, w), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	guidePostpones(w)
+	guideOpensDoor(w, w.readTicket("Tea with the author"), w.readTicket("Hamlet"))
+	guideCancels(w)
+}
+
+// changeRole picks another user of Toronto. Without a name it takes the one that the page proposes.
+func (w *window) changeRole(role, name string) {
+	w.t.Helper()
+	evaluate[bool](w, `document.querySelector('.me').click(), true`)
+	w.shows("Be a door")
+	w.click(role)
+	if name != "" {
+		w.fill("#number", name)
+	}
+	w.click("Go on")
+	w.has(0, "#number")
+}
+
+// pressOn gives the focus to the first control that matches a selector, and presses Enter. Unlike a click it cannot
+// miss while the page is moving, and unlike press it does not go through a month's buttons first.
+func (w *window) pressOn(selector string) {
+	w.t.Helper()
+	w.pressFirst(selector, `true`)
+}
+
+// pressNamed is pressOn for the button or link with a text.
+func (w *window) pressNamed(text string) {
+	w.t.Helper()
+	w.pressFirst("a, button", fmt.Sprintf(`control.innerText.trim() === %q`, text))
+}
+
+func (w *window) pressFirst(selector, condition string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`(() => {
+	  const found = [...document.querySelectorAll(%q)].find((control) => !control.ariaDisabled && %s);
+	  found?.focus();
+	  return document.activeElement === found;
+	})()`, selector, condition))
+	w.do(chromedp.KeyEvent(kb.Enter))
+}
+
+func guideImports(w *window) {
+	programme, err := filepath.Abs("../../examples/festival.csv")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Import")
+	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{programme}))
+	w.tabTo("Add the new types")
+	w.do(chromedp.KeyEvent(" "))
+	w.shows("17 new events.")
+	w.pressNamed("Import 17 rows")
+	w.pressNamed("Show June 2031")
+	w.has(1, fmt.Sprintf(".entry[value=%q]", guideTea))
+	w.pressNamed("Day")
+	w.shows("11 events in 4 venues")
+}
+
+func guideSells(w *window) {
+	w.changeRole("Book events", "alice")
+	w.pressOn(fmt.Sprintf(`.ev [value=%q][aria-label^="Choose seats"]`, guideTea))
+	w.fill("#party", "2")
+	w.pressFirst("form button", `control.innerText.trim() === 'Add to order'`)
+	w.has(1, ".order li")
+	w.pressOn(fmt.Sprintf(`.ev [value=%q]`, guideHamlet))
+	w.fill("#category", "stalls")
+	w.pressNamed("Add a seat to the order")
+	w.pressNamed("Book 3 seats")
+	w.has(3, ".qr")
+
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Look ahead to June 2031")
+	w.pressOn(fmt.Sprintf(`.entry[value=%q]`, guideTea))
+	w.pressNamed("Sell at the counter")
+	w.fill("[data-submit=sell] [type=number]", "2")
+	w.pressNamed("Sell 2 seats")
+	w.has(2, ".handout .qr")
+	w.shows("Print the tickets")
+	w.pressNamed("Back")
+	w.shows("4 of 4 seats booked")
+}
+
+// pictureBoxOffice sells more seats, and returns a picture of the festival's first day for the README.
+func pictureBoxOffice(p *consoleProxy, w *window) []byte {
+	sales := []struct {
+		event, category string
+		orders, seats   int
+	}{
+		{guideHamlet, "stalls", 41, 4}, {guideHamlet, "balcony", 14, 3}, {"play/TOR:peter-pan", "child", 40, 5},
+		{"play/TOR:puppets", "", 12, 4}, {"concert/TOR:brass", "", 22, 4}, {"concert/TOR:jazz", "", 25, 6},
+		{"concert/TOR:quartet", "stalls", 45, 2}, {"talk/TOR:harbour", "", 9, 2}, {"talk/TOR:sleep", "", 16, 2},
+		{"workshop/TOR:bread", "", 6, 2}, {"workshop/TOR:dumplings", "", 5, 1},
+	}
+	number := 1040
+	for _, sale := range sales {
+		for range sale.orders {
+			number++
+			p.order(fmt.Sprint("TORC", number), fmt.Sprint(number), 0, orderItem(sale.event, sale.seats, sale.category))
+		}
+	}
+
+	w.resize(1280, "light")
+	w.pressNamed("Day")
+	w.until(`document.querySelector('[aria-label$=" 5 of 12 booked"]') !== null`)
+	evaluate[bool](w, `document.activeElement.blur(), scrollTo(0, 0), true`)
+	return w.screenshot()
+}
+
+func guidePostpones(w *window) {
+	w.pressNamed("Postpone")
+	w.fill("#date", "2031-06-15")
+	w.pressNamed("Postpone it")
+	w.shows("It is now on Sun 15 Jun 2031")
+
+	w.changeRole("Book events", "alice")
+	w.shows("Now: Sun 15 Jun 2031")
+}
+
+// readTicket returns the code of the customer's first ticket for an event.
+func (w *window) readTicket(title string) string {
+	w.t.Helper()
+	w.pressOn(fmt.Sprintf(`[aria-label^="Show the ticket"][aria-label*=%q]`, title))
+	w.until(`document.querySelector('.pass code') !== null`)
+	code := evaluate[string](w, `document.querySelector('.pass code').innerText`)
+	w.pressNamed("Back to the events")
+	w.has(0, ".pass")
+	return code
+}
+
+func guideOpensDoor(w *window, tea, hamlet string) {
+	w.changeRole("Be a door", "")
+	w.fill("#door-day", "2031-06-15")
+	w.pressOn(fmt.Sprintf("[data-do=choose][value=%q]", guideTea))
+	w.shows("0 of 4 in")
+
+	w.scan(tea)
+	w.answers("Come in")
+	w.scan(tea)
+	w.answers("Already in since")
+	w.scan(hamlet)
+	w.answers("Not valid here")
+	w.shows("1 of 4 in")
+}
+
+func guideCancels(w *window) {
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Find a guest")
+	w.until(`document.activeElement.id === 'guest'`)
+	w.typeKeys("alice", kb.Enter)
+	w.pressFirst("button", `control.innerText.startsWith('Cancel order')`)
+	w.pressOn("[data-do=confirm]")
+	w.shows("TORC:alice has no seats.")
+	w.shows("TORC:alice: It had ")
+}

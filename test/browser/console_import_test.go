@@ -1,0 +1,210 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// gigs needs a meaning for a column, a type, a capacity and an order of dates. Its last row has no such day.
+const gigs = `Date,Time,Artists,Room,Poster
+03/07/2033,7:30 PM,The Quiet Ones,Main hall,quiet.png
+04/07/2033,8:00 PM,<b>Zoë</b> & Trio,Cellar,zoe.png
+05/07/2033,8:00 PM,Brass by the Harbour,Main hall,brass.png
+Sometime,8:00 PM,Lost in the calendar,Cellar,lost.png
+`
+
+const twoTalks = `Event,Type,Date,Time,Title,Seats
+keynote,seminar,2033-06-01,9:00,Keynote,30
+panel,seminar,2033-06-01,11:00,Panel,20
+`
+
+const (
+	previewRequest = `^POST /v1/import/preview`
+	importRequest  = `^POST /v1/import\?`
+)
+
+// openImport opens the view for imports of a cluster at level 3.
+func (p *consoleProxy) openImport(width int64) *window {
+	p.t.Helper()
+	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=3", "")
+
+	w := p.open("TORM0001", width)
+	w.shows("Toronto") // the level is known with the name
+	w.click("Import")
+	w.shows("Drop a programme or a guest list here.")
+	return w
+}
+
+// drop drops a file on the heading of the page, which is no field. Its content is a JavaScript expression.
+func (w *window) drop(name, content string) {
+	w.t.Helper()
+	evaluate[bool](w, fmt.Sprintf(`(() => {
+	  const dataTransfer = new DataTransfer();
+	  dataTransfer.items.add(new File([%s], %q));
+	  return document.querySelector('h1').dispatchEvent(new DragEvent('drop', {dataTransfer, bubbles: true, cancelable: true}));
+	})()`, content, name))
+}
+
+func (w *window) dropText(name, text string) {
+	w.t.Helper()
+	w.drop(name, fmt.Sprintf("%q", text))
+}
+
+// typeInto finds a control with the key Tab and presses keys.
+func (w *window) typeInto(name, keys string) {
+	w.t.Helper()
+	w.tabTo(name)
+	w.do(chromedp.KeyEvent(keys))
+}
+
+func (p *consoleProxy) expectExported(part string, want int) {
+	p.t.Helper()
+	export := p.must("TORM0001", http.MethodGet, "/v1/export", "")
+	if got := strings.Count(export, part); got != want {
+		p.t.Errorf("the export has %s %d times, want %d:\n%s", part, got, want, export)
+	}
+}
+
+// testPageImport imports a file that was not made for DEMS, by keyboard.
+func testPageImport(t *testing.T, p *consoleProxy) {
+	path := filepath.Join(t.TempDir(), "gigs.csv")
+	if err := os.WriteFile(path, []byte(gigs), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	w := p.openImport(1400)
+	w.tabTo("Choose a file")
+	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{path}))
+	w.shows("4 of 4 rows cannot be imported yet.")
+	w.shows("a guess")
+	w.until(`document.querySelector('[name=Artists]').value === 'title'`)
+	w.shows("This may be 3 July 2033 or 7 March 2033.")
+	w.lacks("--")
+
+	w.tabTo("Read Poster as")
+	w.fill("[name=Poster]", "description") // typing a word would depend on the time between its keys
+	w.typeInto("Type of the events that have none", "Gig"+kb.Enter)
+	w.typeInto("Add the new types", " ")
+	w.typeInto("The day", " ")
+	w.typeInto("Seats of the events that have none", "80"+kb.Enter)
+	w.shows("1 of 4 rows cannot be imported yet.")
+	w.shows("Row 5")
+	w.lacks("--")
+	w.typeInto("Leave out the rows with problems", " ")
+
+	w.shows("3 new events.")
+	w.shows("<b>Zoë</b> & Trio")
+	w.shows("Mon 4 Jul 2033, 20:00")
+	w.expectUsable("the preview of an import")
+	p.expectExported(`"kind"`, 0)
+
+	w.press("Import 3 rows")
+	w.shows("gigs.csv is imported: 3 new events.")
+	w.shows("New type: Gig. 1 row is left out for problems.")
+	p.expectExported(`"capacity":80`, 3)
+	p.expectExported(`"description":"zoe.png"`, 1)
+
+	w.press("Show July 2033")
+	w.shows("Toronto, July 2033")
+}
+
+// testPageImportOfGuests imports a programme without a date, and a guest list without an event.
+func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
+	w := p.openImport(1400)
+	w.dropText("day.csv", "Event ID,Type,Time,Title,Seats\ngala,seminar,19:00,Gala,30\n")
+	w.typeInto("Seats that one customer may have", "4"+kb.Enter)
+	w.shows("Day of these events")
+	w.fill("#import-set-date", "2033-06-01")
+	w.click("Import 1 row")
+	w.shows("day.csv is imported: 1 new event.")
+
+	w.dropText("guests.csv", "Name,Member ID,RSVP,How many tickets?\nAnn,17,Yes,3\nBob,18,No,1\nCy,19,Maybe,1\n")
+	w.has(1, `#importEvents [value="seminar/TOR:gala"]`)
+	w.shows("With likely answers, 1 row would arrive: row 2 is 3 seats for TORC:17.")
+	w.lacks("--")
+	w.typeInto("Event of these guests", "seminar/TOR:gala"+kb.Enter)
+	w.shows("1 of 3 rows cannot be imported yet.")
+	w.lacks("--")
+	w.click("Take only the rows with RSVP: Yes")
+	w.expectUsable("the preview of a guest list")
+	w.click("Import 1 row")
+	w.shows("2 rows are not chosen.")
+	p.expectExported(`"customerID":"TORC:17"`, 1)
+	p.expectExported(`"seats":3`, 1)
+}
+
+// testPageImportOutdated confirms a preview after a colleague has changed an event.
+func testPageImportOutdated(t *testing.T, p *consoleProxy) {
+	w := p.openImport(380)
+	w.drop("large.csv", "new Uint8Array(8 * 1024 * 1024 + 1)")
+	w.shows("The limit is 8 MiB.")
+	w.dropText("old.pdf", "%PDF-1.4")
+	w.shows("The file is a PDF file; save the table as xlsx or CSV.")
+
+	p.on(previewRequest, answerHTML(http.StatusBadGateway))
+	w.dropText("talks.csv", twoTalks)
+	w.shows("Could not load the preview.")
+	p.on(previewRequest, passOn)
+	w.shows("2 new events.")
+
+	p.must("TORM0002", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":50,"date":"2033-06-01"}`)
+	w.click("Import 2 rows")
+	w.shows("Nothing was imported, because events or bookings have changed meanwhile.")
+	w.shows("1 new event and 1 changed event.")
+	w.shows("Seats 50 → 20")
+	p.expectExported("keynote", 0)
+
+	// The button of one preview never confirms other options.
+	release := p.delay(previewRequest)
+	w.click("Give new events IDs of their own")
+	w.shows("Loading the preview.")
+	w.has(0, "[data-do=confirm]")
+	release()
+
+	w.doubleClick("[data-do=confirm]")
+	w.shows("talks.csv is imported: 1 new event and 1 changed event.")
+	p.expectExported(`"capacity":20`, 1)
+}
+
+// testPageImportInDoubt loses the answers to imports.
+func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
+	w := p.openImport(1400)
+	p.on(importRequest, afterApplying(dropConnection))
+	w.dropText("talks.csv", twoTalks)
+	w.click("Import 2 rows")
+	w.shows("We do not know yet.")
+
+	p.on(importRequest, passOn)
+	w.shows("talks.csv is imported.")
+	w.shows("An earlier attempt got no answer. 2 rows are there already.")
+	w.shows("Show June 2033")
+
+	// One row is refused, and has room before the next attempt. So that would send what no preview has shown.
+	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
+	p.on(importRequest, afterApplying(answerHTML(http.StatusGatewayTimeout)))
+	w.dropText("guests.csv", "Customer,Event\nann,seminar/TOR:panel\nbob,seminar/TOR:panel\n")
+	w.click("Import 1 row")
+	w.shows("We do not know yet.")
+
+	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":2}`)
+	p.on(importRequest, passOn)
+	w.shows("An attempt got no answer, and may have imported some rows or all.")
+	w.shows("1 row is there already.")
+	w.lacks("nothing has changed")
+
+	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
+	w.click("Import 1 row")
+	w.shows("Nothing more was imported.")
+	w.shows("1 row refused")
+	w.shows("TORC:bob")
+	p.expectExported(`"kind":"booking"`, 1)
+}

@@ -1,0 +1,146 @@
+//go:build linux
+
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/cluster"
+)
+
+// showNodes sets the answer to GET /v1/cluster: a node for each list of JSON fields, all with the same data.
+func (p *consoleProxy) showNodes(fields ...string) {
+	var nodes []string
+	for i, own := range fields {
+		const node = `{"id":"n%d","incarnation":2,"suffrage":"voter","applied":40,"digest":"%s",%s}`
+		nodes = append(nodes, fmt.Sprintf(node, i+1, cluster.DigestOf([]byte("data")), own))
+	}
+	status := `{"leader":"n1","nodes":[` + strings.Join(nodes, ",") + `]}`
+	p.on("GET /v1/cluster", answerWith(http.StatusOK, "application/json", status))
+}
+
+// showIncidents sets the answer to GET /v1/incidents. They are numbered from 1.
+func (p *consoleProxy) showIncidents(incidents ...cluster.Incident) {
+	for i := range incidents {
+		incidents[i].Sequence = uint64(i + 1)
+	}
+	p.on("GET /v1/incidents", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		from, _ := strconv.Atoi(r.FormValue("from")) // 0 if it is absent
+		later := incidents[min(max(from-1, 0), len(incidents)):]
+		_ = json.NewEncoder(w).Encode(map[string]any{"incidents": later}) // the browser may have gone
+	})
+}
+
+// expectOddPattern checks that one node has a pattern of its own, and that the others have the client's.
+func (w *window) expectOddPattern(odd string) {
+	w.t.Helper()
+	patterns := evaluate[map[string][]int](w, `Object.fromEntries([...document.querySelectorAll('.bars')].map((bars) =>
+	  [bars.parentElement.dataset.key ?? 'client', [...bars.children].map((bar) => +bar.getAttribute('height'))]))`)
+	for _, node := range []string{"n1", "n2", "n3"} {
+		pattern := patterns[node]
+		isBlank := slices.Min(pattern) == slices.Max(pattern)
+		if isBlank || slices.Equal(pattern, patterns["client"]) == (node == odd) {
+			w.t.Errorf("%s differs; %s has the pattern %v, the client %v", odd, node, pattern, patterns["client"])
+		}
+	}
+}
+
+const healthyFields = `"state":"healthy"`
+
+func testPageProblems(_ *testing.T, p *consoleProxy) {
+	p.showNodes(healthyFields, healthyFields, healthyFields+`,"problems":[]`)
+	w := p.open("", 380)
+	w.shows("All 3 agree.")
+	w.has(0, ".problems")
+
+	lacksHistory := healthyFields + `,"problems":[{"code":"history_missing","detail":"<b>TOR.log</b> is too short."}]`
+	p.showNodes(healthyFields, lacksHistory, healthyFields)
+	w.shows("n2 needs attention.")
+	w.shows("n2\n<b>TOR.log</b> is too short. history_missing")
+
+	stalls := `"state":"down","problems":[{"code":"no_progress","detail":"It has applied nothing for 12 s."}]`
+	p.showNodes(healthyFields, lacksHistory, stalls)
+	w.shows("n3\nIt has applied nothing for 12 s. no_progress")
+	w.lacks("No answer")
+	w.hasOnScreen(".problems")
+	w.inspect("problems")
+	w.resize(1400, "dark")
+	w.inspect("problems")
+
+	p.showNodes(healthyFields, healthyFields, `"state":"down","problems":[{"code":"unreachable","detail":"Silent."}]`)
+	w.shows("n3 is away.")
+	w.shows("No answer")
+}
+
+// testPageReplay shows the story of a node that is long back, with the same data as the others.
+func testPageReplay(t *testing.T, p *consoleProxy) {
+	incident := func(second int, kind cluster.IncidentKind, node cluster.NodeID, incarnation uint64) cluster.Incident {
+		at := time.Date(2033, time.May, 14, 12, 0, second, 0, time.UTC)
+		return cluster.Incident{Time: at, Kind: kind, Node: node, Incarnation: incarnation, Detail: "leads"}
+	}
+	first := incident(1, cluster.LeaderChangeIncident, "n2", 1)
+	verdict := incident(2, cluster.VerdictIncident, "n2", 1)
+	verdict.Index = 31
+	verdict.Expected = "results " + cluster.DigestOf([]byte("right")).String()
+	verdict.Answered = "results " + cluster.DigestOf([]byte("wrong")).String()
+
+	p.showNodes(healthyFields, healthyFields, healthyFields)
+	p.showIncidents(first)
+	w := p.open("", 1400)
+	w.resize(1400, "light") // without motion
+	w.shows("n2 leads.")
+	p.showIncidents(first, verdict,
+		incident(3, cluster.ConvictionIncident, "n2", 1), incident(4, cluster.LeaderChangeIncident, "n1", 2),
+		incident(5, cluster.RemovalIncident, "n2", 1), incident(6, cluster.ReadditionIncident, "n2", 2))
+
+	for _, step := range []string{"It lies", "Outvoted", "Convicted"} {
+		w.click(step)
+		w.until(fmt.Sprintf(`document.querySelector('[aria-current=step]').innerText === %q`, step))
+		w.expectOddPattern("n2")
+	}
+	seconds := evaluate[[]int](w, `[...document.querySelectorAll('.inc time')].map((at) => +at.innerText.slice(6, 8))`)
+	if !slices.Equal(seconds, []int{4, 2, 1}) {
+		t.Errorf("the incidents are shown at the seconds %v", seconds)
+	}
+
+	w.inspect("replay")
+	w.resize(380, "light")
+	w.inspect("replay")
+}
+
+// testPageOperatorActions sends requests that have no idempotency key, so none may be repeated.
+func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
+	p.on("POST", answerHTML(http.StatusGatewayTimeout))
+	w := p.open("", 1400)
+	w.shows("answers a second")
+	w.shows("None so far.")
+	w.click("Replace n2")
+	w.click("Keep it")
+	w.until(`document.activeElement.innerText === 'Act on'`)
+	w.click("Replace n2")
+	w.shows("Healthy nodes until it is back: 1 of 3.")
+	p.expectChanges(0)
+
+	w.click("Empty and replace n2")
+	w.shows("Nobody knows whether that was done.")
+	w.has(0, "[data-do=retry]")
+	p.expectChanges(1)
+
+	p.on("POST", passOn)
+	w.click("Let n2 lead")
+	w.has(1, "[data-key=n2] .lead")
+
+	evaluate[bool](w, `Boolean(HTMLAnchorElement.prototype.click = () => {})`) // no file is written
+	w.click("Save a backup")
+	w.shows("Saved as dems-2033-05-")
+	p.on("GET /v1/snapshot", answerHTML(http.StatusOK))
+	w.click("Save a backup")
+	w.shows("A web page answers in place of the front end.")
+}

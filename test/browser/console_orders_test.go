@@ -1,0 +1,247 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest"
+)
+
+const (
+	opera     = "seminar/TOR:opera-0520"
+	nextOpera = "seminar/TOR:opera-0527"
+	gala      = "seminar/TOR:gala" // paid
+	ball      = "seminar/TOR:ball" // paid, and not in the month that is listed
+	recital   = "seminar/TOR:recital"
+)
+
+// stageOperaHouse adds events with several seats for a customer, and with categories.
+func (p *consoleProxy) stageOperaHouse() {
+	p.t.Helper()
+	p.raise()
+
+	evening := func(title, date string, categories map[string]int) eventFields {
+		return eventFields{
+			"title": title, "date": date, "startTime": "19:30", "capacity": 12, "seatsPerCustomer": 6,
+			"categories": categories,
+		}
+	}
+	p.put(opera, evening("Tosca", "2033-05-20", map[string]int{"stalls": 10, "box": 2}))
+	p.put(nextOpera, evening("Tosca", "2033-05-27", map[string]int{"stalls": 4, "box": 2}))
+	p.put(recital, evening("Recital", "2033-05-22", nil))
+	p.put(gala, evening("Gala", "2033-05-21", nil))
+	p.put(gala, eventFields{"paid": true})
+	p.put(ball, eventFields{"title": "Ball", "date": "2033-07-02", "capacity": 9, "seatsPerCustomer": 4, "paid": true})
+}
+
+// order puts an order as a shop, and returns the answer. With 0 seconds it is booked.
+func (p *consoleProxy) order(customer, id string, seconds int, items ...string) string {
+	p.t.Helper()
+	body := `{"items":[` + strings.Join(items, ",") + `]`
+	if seconds > 0 {
+		body += fmt.Sprintf(`,"holdSeconds":%d`, seconds)
+	}
+	return p.must("TORS:webshop", http.MethodPut, "/v1/customers/"+customer+"/orders/"+id, body+"}")
+}
+
+func orderItem(event string, seats int, category string) string {
+	eventType, id, _ := strings.Cut(event, "/")
+	item := fmt.Sprintf(`{"eventType":%q,"eventID":%q,"seats":%d`, eventType, id, seats)
+	if category != "" {
+		item += fmt.Sprintf(`,"category":%q`, category)
+	}
+	return item + "}"
+}
+
+// become signs the window in as another user.
+func (w *window) become(user string) {
+	w.t.Helper()
+	w.clickOn(".me")
+	w.shows("Be a door")
+	w.fill("#number", user)
+	w.click("Go on")
+	w.has(1, fmt.Sprintf(".me [title=%q]", user))
+}
+
+// testPageOrders shows one opera house to a customer, a shop, a door and a manager.
+func testPageOrders(_ *testing.T, p *consoleProxy) {
+	p.stageOperaHouse()
+	w := p.open("MTLC:alice", 1400)
+
+	customerChoosesSeats(p, w)
+	customerHasOrders(p, w)
+	shopBooksPaidEvent(w)
+	managerCountsSeats(p, w)
+	shopAndDoorHaveTokens(p, w)
+}
+
+func customerChoosesSeats(p *consoleProxy, w *window) {
+	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
+	w.fill("#category", "box")
+	w.fill("#party", "3")
+	w.click("Wait for 3 seats")
+	w.shows("3 seats, box")
+	w.clickOn(".waits [data-do=leave]")
+	w.click("Leave the list")
+
+	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", nextOpera))
+	w.fill("#category", "stalls")
+	w.fill("#party", "3")
+	w.inspectWidths("orders-choice", `[id="2033-05-22"]`)
+
+	// The categories change while the request is on its way.
+	release := p.delay("POST .*/bookings")
+	w.click("Book 3 seats")
+	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 2}})
+	release()
+	w.shows("Not enough of those seats are free any more.")
+	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 4, "box": 2}})
+	w.click("Book 3 seats")
+	w.shows("3 seats, stalls")
+
+	w.clickOn("[data-do=swap]")
+	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
+	w.has(0, "#party")
+	w.click("Swap to this category") // the box is too small
+	w.has(1, fmt.Sprintf(".ticket[data-key=%q]", opera))
+}
+
+func customerHasOrders(p *consoleProxy, w *window) {
+	const alice = "MTLC:alice"
+	w.shows("Sold by the shop")
+	w.has(0, fmt.Sprintf("button[value=%q]", gala))
+
+	p.order(alice, "a|1", 600, orderItem(opera, 1, "box"), orderItem(recital, 2, ""))
+	w.shows("2 seats are held for you.\nRecital")
+	w.has(1, ".holds li")
+	w.shows("2 of 3 outside Montreal")
+	w.click("Book the order a|1")
+	w.shows("1 seat, box, order a|1")
+	w.has(0, "[data-do=swap], .news li")
+
+	p.order(alice, "2", 600, orderItem(gala, 2, ""))
+	w.shows("Pay at the shop to book.")
+	w.has(0, "[data-do=takeOrder], [data-do=take]")
+	w.inspectWidths("orders-held", "body")
+
+	booked := p.order(alice, "2", 0, orderItem(gala, 2, ""))
+	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
+	w.shows("You have 2 seats.\nGala")
+	w.click("Got it")
+	w.shows("To change or cancel this booking, ask the shop.")
+
+	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
+	w.shows("Pay at the shop to book.")
+	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
+	w.shows("Your hold was released.\nBall, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
+	w.has(1, ".news li")
+	w.click("Got it")
+	w.has(2, "[data-do=cancel]")
+
+	p.must("TORD:gate-1", http.MethodPost, "/v1/events/"+gala+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
+	w.shows("1 checked in")
+	w.clickOn(fmt.Sprintf("[data-do=tickets][value=%q]", gala))
+	w.shows(code)
+	w.shows("Checked in")
+	w.has(2, ".qr")
+	w.inspectWidths("orders-tickets", "body")
+
+	const kept = `JSON.stringify([localStorage, sessionStorage, location, history.state, performance.getEntries()])`
+	if strings.Contains(evaluate[string](w, kept), code) {
+		w.t.Error("an address or the storage has the code of a ticket")
+	}
+}
+
+func shopBooksPaidEvent(w *window) {
+	w.become("TORS:webshop")
+	w.fill("#customer", "TORC:bob")
+	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", gala))
+	w.click("Book a seat")
+	w.has(1, ".ticket [data-do=swap]")
+}
+
+func managerCountsSeats(p *consoleProxy, w *window) {
+	p.order("TORC:bob", "3", 0, orderItem(opera, 2, "stalls"))
+	p.order("TORC:carol", "4", 600, orderItem(opera, 2, "stalls"), orderItem(opera, 1, "box"), orderItem(gala, 1, ""))
+
+	w.become("TORM0001")
+	w.clickOn(fmt.Sprintf("[value=%q]", gala))
+	w.shows("3 of 12 seats booked, 1 held, 1 checked in")
+	w.shows("TORD:gate-1, for MTLC:alice, checked in ticket")
+	w.click("Categories")
+	w.addCategory("Floor", "8")
+	w.addCategory("balcony", "4")
+	w.inspectWidths("orders-edit", ".quotas")
+	w.click("Save")
+	w.shows("floor: 0 of 8 booked")
+	p.expectEvent(gala, `"categories":{"balcony":4,"floor":8}`, `"paid":true`, `"seatsPerCustomer":6`)
+
+	w.click("Categories")
+	w.fill("#paid", "")
+	w.click("Remove category 2")
+	w.click("Remove category 1")
+	w.click("Save")
+	w.has(0, ".categories")
+	w.lacks("Paid.")
+
+	w.clickOn(fmt.Sprintf("[value=%q]", opera))
+	w.shows("TORS:webshop, for TORC:carol, held order 4 with 3 seats here.")
+	w.has(6, ".people li")
+	w.catchFiles()
+	w.clickOn("[data-do=door]")
+	file := w.nextFile()
+	const rows = "title,seats,category,orderID\r\nMTLC:alice,TOR:opera-0520,seminar,Tosca,3,stalls,\r\n" +
+		"MTLC:alice,TOR:opera-0520,seminar,Tosca,1,box,a|1\r\nTORC:bob,TOR:opera-0520,seminar,Tosca,2,stalls,3\r\n"
+	if !strings.HasSuffix(file, rows) {
+		w.t.Errorf("the door list is\n%s", file)
+	}
+
+	w.click(removalStep)
+	w.shows("1 (4 seats) to Tosca, Fri 27 May")
+	w.shows("1 hold (4 seats) will end. Held orders end with their seats of other events.")
+	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses")
+	w.click("Remove it, move 1, cancel 1")
+	w.inspectWidths("orders-removal", ".panel")
+	w.click("Remove it with 2 bookings (6 seats)")
+	w.shows("1 booking (4 seats) moved, 1 (2 seats) cancelled.")
+}
+
+func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
+	signIn := func(id string, tabs int) {
+		user, _ := dems.ParseUserID(id)
+		guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
+			identity := access.UserIdentity(user)
+			identity.Expires = time.Now().Add(time.Hour)
+			return identity, nil
+		}})
+		p.on("GET /v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+			r.Header.Del("Dems-User")
+			r.Header.Set("Authorization", "Bearer token")
+			guarded.ServeHTTP(w, r)
+		})
+
+		w.do(chromedp.Reload())
+		w.has(1, fmt.Sprintf(".me [title=%q]", id))
+		w.has(3, ".ev")
+		w.has(tabs, "nav[aria-label=Main] a")
+	}
+
+	signIn("TORS:webshop", 1)
+	w.fill("#customer", "MTLC:alice")
+	w.shows("After a check-in, only a manager can change this booking.")
+	w.shows("3 of 3 outside Montreal")
+
+	signIn("TORD:gate-1", 2)
+	w.shows("A door sees the events here.")
+	w.has(0, ".ev button, .note.no")
+}

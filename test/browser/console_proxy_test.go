@@ -1,0 +1,285 @@
+//go:build linux
+
+package browser
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"dems/frontend/rest"
+	"dems/test/fakecluster"
+)
+
+// consolePrefix is the path under which the proxy serves the front end. It serves nothing else.
+const consolePrefix = "/dems"
+
+// pageClock makes it noon on Sunday 15 May 2033 in a page. The variable ahead moves its clock.
+const pageClock = `
+  var ahead = new Date(2033, 4, 15, 12) - Date.now();
+  Date = class extends Date {
+    constructor(...given) { super(...(given.length ? given : [Date.now()])); }
+    static now() { return super.now() + ahead; }
+  };`
+
+// proxyFault handles a request in place of the front end.
+type proxyFault func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler)
+
+// consoleProxy stands between a browser and the front end of a fake cluster.
+type consoleProxy struct {
+	t        *testing.T
+	browser  context.Context
+	url      string
+	cluster  *fakecluster.Cluster
+	frontEnd http.Handler
+
+	mu      sync.Mutex
+	faults  map[string]proxyFault // by a regular expression for "METHOD /path?query"
+	changes []string              // the idempotency key of each request that is not a GET
+}
+
+func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config) *consoleProxy {
+	t.Helper()
+	cluster, err := fakecluster.NewCluster()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
+	p.faults = map[string]proxyFault{}
+	server := httptest.NewUnstartedServer(http.StripPrefix(consolePrefix, p))
+	server.Config.SetKeepAlivesEnabled(false) // else the browser itself repeats a request whose connection is cut
+	server.Start()
+	t.Cleanup(func() {
+		server.CloseClientConnections()
+		server.Close()
+	})
+	p.url = server.URL + consolePrefix
+	return p
+}
+
+func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.record(r)(w, r, p.frontEnd)
+}
+
+// record notes a request and returns its fault.
+func (p *consoleProxy) record(r *http.Request) proxyFault {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r.Method != http.MethodGet {
+		p.changes = append(p.changes, r.Header.Get("Idempotency-Key"))
+	}
+
+	for pattern, fault := range p.faults {
+		if regexp.MustCompile(pattern).MatchString(r.Method + " " + r.URL.RequestURI()) {
+			return fault
+		}
+	}
+	return passOn
+}
+
+// on sets the fault of the requests that match a pattern.
+func (p *consoleProxy) on(pattern string, fault proxyFault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.faults[pattern] = fault
+}
+
+// delay holds back the requests that match a pattern until release is called.
+func (p *consoleProxy) delay(pattern string) (release func()) {
+	held, release := context.WithCancel(p.t.Context())
+	p.on(pattern, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		<-held.Done()
+		frontEnd.ServeHTTP(w, r)
+	})
+	return release
+}
+
+func passOn(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) { frontEnd.ServeHTTP(w, r) }
+
+func dropConnection(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
+
+func answerWith(status int, mediaType, body string) proxyFault {
+	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.Header().Set("Content-Type", mediaType)
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body) // the browser may have gone
+	}
+}
+
+func answerHTML(status int) proxyFault {
+	return answerWith(status, "text/html", "<h1>"+http.StatusText(status)+"</h1>")
+}
+
+func answerProblem(status int, code string) proxyFault {
+	return answerWith(status, "application/problem+json", fmt.Sprintf(`{"code":%q,"detail":"The cause."}`, code))
+}
+
+// afterApplying lets a request have its effect, and loses the answer to a fault.
+func afterApplying(fault proxyFault) proxyFault {
+	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		frontEnd.ServeHTTP(httptest.NewRecorder(), r)
+		fault(w, r, frontEnd)
+	}
+}
+
+// sent returns how many changes the page has sent, and under how many keys.
+func (p *consoleProxy) sent() (changes, keys int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	distinct := map[string]bool{}
+	for _, key := range p.changes {
+		distinct[key] = true
+	}
+	delete(distinct, "")
+	return len(p.changes), len(distinct)
+}
+
+func (p *consoleProxy) expectChanges(want int) {
+	p.t.Helper()
+	changes, _ := p.sent()
+	if changes != want {
+		p.t.Errorf("the page has sent %d changes, want %d", changes, want)
+	}
+}
+
+// must sends a request to the front end, past the proxy, and returns the answer.
+func (p *consoleProxy) must(user, method, path, body string) string {
+	p.t.Helper()
+	request := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
+	request.Header.Set("Dems-User", user)
+	request.Header.Set("Content-Type", "application/json")
+
+	answer := httptest.NewRecorder()
+	p.frontEnd.ServeHTTP(answer, request)
+	if answer.Code >= 300 {
+		p.t.Fatalf("%s %s: %s", method, path, answer.Body)
+	}
+	return answer.Body.String()
+}
+
+// add adds an event such as seminar/TORM200533. Customers of its city book it, from number 1 on.
+func (p *consoleProxy) add(event string, capacity, booked int) {
+	p.t.Helper()
+	eventType, id, _ := strings.Cut(event, "/")
+	p.must(id[:3]+"M0001", http.MethodPut, "/v1/events/"+event, fmt.Sprintf(`{"capacity":%d}`, capacity))
+
+	booking := fmt.Sprintf(`{"eventType":%q,"eventID":%q}`, eventType, id)
+	for number := range booked {
+		customer := fmt.Sprintf("%sC%04d", id[:3], number+1)
+		p.must(customer, http.MethodPost, "/v1/customers/"+customer+"/bookings", booking)
+	}
+}
+
+// open opens the console as a user, or as nobody. The page may send requests to the other hosts.
+func (p *consoleProxy) open(user string, width int64, others ...string) *window {
+	p.t.Helper()
+	w := blankWindow(p.t, p.browser, append(others, p.url))
+	w.do(chromedp.EmulateViewport(width, 800))
+
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: pageClock}
+	if user != "" {
+		script.Source += fmt.Sprintf(`sessionStorage.dems ??= '{"Dems-User":%q}';`, user)
+	}
+	if _, err := chromedp.Call(w.page, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
+		p.t.Fatal(err)
+	}
+
+	w.do(chromedp.Navigate(p.url + "/"))
+	return w
+}
+
+// advance moves the clock of a page that a proxy has opened.
+func (w *window) advance(d time.Duration) {
+	w.t.Helper()
+	evaluate[float64](w, fmt.Sprintf(`ahead += %d`, d.Milliseconds()))
+}
+
+// TestConsoleBehindProxy checks that the console says nothing untrue, whatever happens to its requests.
+func TestConsoleBehindProxy(t *testing.T) {
+	browser := startBrowser(t)
+	for _, test := range []struct {
+		name string
+		run  func(*testing.T, *consoleProxy)
+	}{
+		{"lost answers", testPageLosesAnswers},
+		{"lasting doubt", testPageStaysInDoubt},
+		{"double click", testPageDoubleClick},
+		{"customer's loads", testPageCustomerLoads},
+		{"past days", testPagePastDays},
+		{"long list", testPageLongList},
+		{"nearest months", testPageNearestMonths},
+		{"survivor", testPageSurvivor},
+		{"next user", testPageNextUser},
+		{"removal", testPageRemoval},
+		{"removal of an empty event", testPageEmptyRemoval},
+		{"removal of a past event", testPagePastRemoval},
+		{"taken slot", testPageTakenSlot},
+		{"wrong year", testPageWrongYear},
+		{"many bookings", testPageManyBookings},
+		{"full month", testPageFullMonth},
+		{"problems", testPageProblems},
+		{"replay", testPageReplay},
+		{"operator's actions", testPageOperatorActions},
+		{"changes of nodes", testPageChangesNodes},
+		{"changes of cities", testPageChangesCities},
+		{"count of members", testPageCountsMembers},
+		{"level 1", testPageAtLevel1},
+		{"waiting and offers", testPageWaitsForOffer},
+		{"search and sales", testPageSearch},
+		{"news", testPageNews},
+		{"news with a token", testPageNewsWithToken},
+		{"calendar file", testPageCalendarFile},
+		{"colleague edits", testPageColleagueEdits},
+		{"colleague adds", testPageColleagueAdds},
+		{"colleague adds seats", testPageColleagueAddsSeats},
+		{"sales window", testPageSalesWindow},
+		{"lists of an event", testPageEventLists},
+		{"month of titles", testPageTitledMonth},
+		{"theatre's customer", testPageOwnCustomer},
+		{"theatre's manager", testPageOwnManager},
+		{"convention's day", testPageConventionDay},
+		{"crowded month", testPageCrowdedMonth},
+		{"long guest list", testPageLongGuestList},
+		{"season's setup", testPageSeasonSetup},
+		{"counter", testPageCounter},
+		{"guests", testPageGuests},
+		{"titles at level 2", testPageTitlesAtLevel2},
+		{"orders", testPageOrders},
+		{"visitor's order", testPageVisitorsOrder},
+		{"end of an order", testPageOrderEnds},
+		{"outdated order", testPageOutdatedOrder},
+		{"visitor's pages", testPageVisitorTurnsPages},
+		{"public events", testPagePublicEvents},
+		{"door", testPageDoor},
+		{"door in doubt", testPageDoorInDoubt},
+		{"door of a convention", testPageDoorOfConvention},
+		{"door with a camera", testPageDoorWithCamera},
+		{"guide", testPageGuide},
+		{"event past midnight", testPagePastMidnight},
+		{"dead ends", testPageDeadEnds},
+		{"import", testPageImport},
+		{"import of guests", testPageImportOfGuests},
+		{"outdated import", testPageImportOutdated},
+		{"import in doubt", testPageImportInDoubt},
+		{"cut changes", testPageCutChanges},
+		{"cut door list", testPageCutDoorList},
+		{"cut backup", testPageCutBackup},
+		{"checksum", testPageChecksum},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))
+		})
+	}
+	t.Run("token refresh", func(t *testing.T) { testPageRefresh(t, browser) })
+}

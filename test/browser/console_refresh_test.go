@@ -1,0 +1,101 @@
+//go:build linux
+
+package browser
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest"
+	"dems/test/internal/harness"
+)
+
+// verify accepts the provider's tokens until expire is called.
+func (p *identityProvider) verify(token string) (access.Identity, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !slices.Contains(p.accessTokens, token) {
+		return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
+	}
+
+	user, _ := dems.ParseUserID("MTLC0007")
+	return access.Identity{Role: access.Customer, User: user}, nil
+}
+
+// expire ends all access tokens, and sets the status with which new ones are denied: 0 for none.
+func (p *identityProvider) expire(failsWith int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.accessTokens = nil
+	p.failsWith = failsWith
+}
+
+// awaitRefreshes waits until a page has refreshed its token a number of times, and has kept the last answer.
+func (p *identityProvider) awaitRefreshes(w *window, want int) {
+	p.t.Helper()
+	var newest string
+	harness.Eventually(p.t, windowDeadline, "a refresh", func() error {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.refreshes != want {
+			return fmt.Errorf("there were %d, want %d", p.refreshes, want)
+		}
+		newest = p.refreshToken
+		return nil
+	})
+	w.until(fmt.Sprintf(`JSON.stringify(sessionStorage).includes(%q)`, newest))
+}
+
+// testPageRefresh keeps a user signed in for as long as the provider allows.
+func testPageRefresh(t *testing.T, browser context.Context) {
+	provider := startIdentityProvider(t)
+	signIns := []access.SignIn{{
+		Issuer: provider.URL, Authorize: provider.URL + "/authorize", Token: provider.URL + "/token",
+		Client: "console", Scope: providerScope, Audience: "dems",
+	}}
+	config := rest.Config{Verify: provider.verify, SignIns: func() []access.SignIn { return signIns }}
+	p := startConsoleProxy(t, browser, config)
+	w := p.open("", 1400, provider.URL)
+	signIn := "Sign in at " + provider.Listener.Addr().String()
+	w.click(signIn)
+	w.shows("0 of 3 outside")
+
+	// The token is renewed before it expires.
+	w.advance(4 * time.Minute)
+	provider.awaitRefreshes(w, 1)
+
+	// It is renewed when a front end rejects it.
+	provider.expire(0)
+	provider.awaitRefreshes(w, 2)
+
+	// The refresh token outlasts the page. Loading it also ends the requests that are on their second attempt, for
+	// which the next rejection would be final.
+	w.do(chromedp.Navigate(p.url + "/"))
+	w.shows("0 of 3 outside")
+
+	// An outage of the provider signs nobody out, and its refusal does.
+	provider.expire(http.StatusServiceUnavailable)
+	w.shows("the identity provider does not answer")
+	provider.expire(0)
+	provider.awaitRefreshes(w, 3)
+	w.has(0, ".note.no")
+	provider.expire(http.StatusBadRequest)
+	w.shows("Your token has expired")
+
+	// Signing out leaves no token behind, even while the front end is away.
+	provider.expire(0)
+	w.click(signIn)
+	w.click("MTLC0007 customer")
+	p.on("/v1/", dropConnection)
+	w.click("Sign out")
+	w.until(`Object.values(sessionStorage).join() === '{}'`)
+	w.lacks("MTLC0007")
+}

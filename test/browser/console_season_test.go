@@ -1,0 +1,83 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// testPagePastMidnight imports an event that goes on into the next day. The lists of that day must not pass it off as
+// one of their own evening.
+func testPagePastMidnight(t *testing.T, p *consoleProxy) {
+	const programme = `title,type,date,last day,start,end,seats
+Night Owls,"Games, late",2033-05-20,2033-05-21,23:00,01:00,5
+Fair,Market,2033-05-21,,,,5
+Breakfast,Games,2033-05-21,,08:00,09:00,5
+`
+	file := filepath.Join(t.TempDir(), "weekend.csv")
+	if err := os.WriteFile(file, []byte(programme), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	p.raise()
+	w := p.open("TORM0001", 1400)
+	w.pressNamed("Import")
+	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{file}))
+	w.tabTo("Add the new types")
+	w.typeKeys(" ")
+	w.shows("New types: Games, “Games, late” and Market.")
+	w.pressNamed("Import 3 rows")
+	w.pressNamed("Show May 2033")
+
+	w.has(4, ".entry")
+	w.pressOn(`[data-do=day][value="2033-05-21"]`)
+	w.until(`[...document.querySelectorAll('.timetable h3')].map((heading) => heading.innerText).join() ===
+	  'Begun earlier,All day,08:00'`)
+	w.shows("Fri 20 May to Sat 21 May")
+
+	w.pressNamed("Door")
+	w.fill("#door-day", "2033-05-21")
+	w.shows("Breakfast")
+	w.until(`/Night Owls\s+Fri 20 May 2033.*23:00/.test(document.body.innerText)`)
+}
+
+// testPageDeadEnds checks that the page says what stands in the way, and how to go on.
+func testPageDeadEnds(_ *testing.T, p *consoleProxy) {
+	const play = "seminar/TOR:play"
+	p.raise()
+	p.put(play, eventFields{
+		"title": "Play", "date": "2033-06-25", "capacity": 9, "seatsPerCustomer": 4, "categories": map[string]int{"box": 2},
+	})
+	p.put("conference/TOR:far", eventFields{"title": "Far Ahead", "date": "2036-03-01", "capacity": 2})
+
+	w := p.open("TORC:alice", 380)
+	w.has(1, ".ev")
+	w.hasOnScreen(`.days [value="2033-06-25"]`)
+
+	w.pressOn(fmt.Sprintf(".ev [value=%q]", play))
+	w.fill("#party", "3")
+	w.shows("This category has only 2 seats in all.")
+	w.pressNamed("Leave it")
+
+	w.fill("[name=eventType]", "conference")
+	w.pressNamed("Look ahead to March 2036")
+	w.shows("Far Ahead")
+
+	p.order("TORC:alice", "1", 0, orderItem(play, 1, "box"))
+	w.changeRole("Manage a city", "")
+	w.pressNamed("Look ahead to June 2033")
+	w.pressOn(fmt.Sprintf(".entry[value=%q]", play))
+	w.pressNamed("Sell at the counter")
+	w.fill("[data-submit=sell] [type=number]", "5")
+	w.shows("raise the limit under “Categories”")
+
+	w.pressNamed("Back")
+	w.fill("#sought", "alice")
+	w.pressNamed("Find")
+	w.shows("Cancel order 1")
+}

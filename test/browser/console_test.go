@@ -1,0 +1,145 @@
+//go:build linux
+
+package browser
+
+import (
+	"fmt"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+// shownWithin bounds how late the console shows a change.
+const shownWithin = time.Second
+
+// TestConsole uses the console of a development cluster as customers, a manager and an operator do.
+func TestConsole(t *testing.T) {
+	browser := startBrowser(t)
+	c := harness.StartDev(t, t.TempDir())
+	for event, capacity := range map[string]int{"TORM100133": 2, "TORA110133": 5, "MTLM120133": 9, "MTLA120133": 9, "MTLE120133": 9, "OTWE130133": 9} {
+		c.Must(event[:3]+"M0001", seminar(event, conformance.Operation{"op": "addEvent", "capacity": capacity}))
+	}
+	t.Run("customers", func(t *testing.T) {
+		testCustomers(t, c, openWindow(t, browser, c.URL, 1600), openWindow(t, browser, c.URL, 380))
+	})
+	t.Run("manager", func(t *testing.T) { testManager(t, c, openWindow(t, browser, c.URL, 1600)) })
+	t.Run("operator", func(t *testing.T) { testOperator(t, c, openWindow(t, browser, c.URL, 1600)) })
+}
+
+func seminar(event string, operation conformance.Operation) conformance.Operation {
+	return harness.With(conformance.Operation{"eventID": event, "eventType": "seminar"}, operation)
+}
+
+// selectRole chooses a role and a city in a console without sign-in.
+func (w *window) selectRole(role, city string) {
+	w.t.Helper()
+	w.click("Who are you?")
+	w.click(role)
+	w.click(city)
+	w.click("Go on")
+}
+
+// testCustomers books with the keyboard alone, while another customer follows on a phone.
+func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
+	phone.selectRole("Book events", "Ottawa")
+	phone.shows("2 free of 2")
+
+	keys.shows("All 3 agree.")
+	keys.press("Who are you?")
+	keys.press("Go on")
+	keys.shows("2 free of 2")
+	keys.tabTo("Book: Seminar, Toronto, Mon 10 Jan, morning")
+	pressed := time.Now()
+	keys.do(chromedp.KeyEvent(kb.Enter))
+	phone.shows("1 free of 2")
+	took := time.Since(pressed)
+	t.Logf("another window shows a booking after %v", harness.Rounded(took))
+	harness.ExpectWithin(t, "a booking in another window", took, shownWithin)
+	keys.shows("Yours")
+	keys.expectUsable("events")
+
+	keys.press("Swap Seminar, Toronto, Mon 10 Jan, morning")
+	keys.press("Swap to this: Seminar, Toronto, Tue 11 Jan, afternoon")
+	keys.press("Cancel Seminar, Toronto, Tue 11 Jan, afternoon")
+	keys.press("Give it back")
+	phone.shows("2 free of 2")
+
+	for _, event := range []string{"MTLM120133", "MTLA120133", "MTLE120133"} {
+		c.Must("OTWC0001", seminar(event, conformance.Operation{"op": "bookEvent", "customerID": "OTWC0001"}))
+	}
+	phone.click("Book: Seminar, Toronto, Mon 10 Jan, morning")
+	phone.shows("3 events outside Ottawa in a month are the limit.")
+	phone.expectUsable("a refusal")
+	phone.click("Book Thu 13 Jan, evening")
+	phone.until(`document.querySelectorAll('.yours').length === 4`)
+
+	hold := conformance.Operation{"op": "holdSeat", "customerID": "TORC0001", "seconds": 1}
+	c.Must("TORC0001", seminar("TORM100133", hold))
+	keys.shows("Your hold has expired.")
+	keys.press("Got it")
+}
+
+// testManager adds, reads and removes events, without a mouse.
+func testManager(t *testing.T, c *harness.DevCluster, w *window) {
+	w.selectRole("Manage a city", "Toronto")
+	w.press("Add an event")
+	w.expectUsable("a new event")
+	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
+	w.press("Add it")
+	w.shows("The event is there.")
+	for _, customer := range []string{"TORC0005", "TORC0006"} {
+		c.Must(customer, seminar("TORM100133", conformance.Operation{"op": "bookEvent", "customerID": customer}))
+	}
+	w.press("Seminar, Mon 10 Jan, morning, 2 of 2 booked")
+	w.press(removalStep)
+	w.shows("→ Tue 11 Jan, morning")
+	w.shows("→ Tue 11 Jan, afternoon")
+	w.expectUsable("city")
+	w.press("Remove it, move 2, cancel 0")
+	w.press("Remove it with 2 bookings")
+	w.shows("2 bookings moved, 0 cancelled.")
+}
+
+// testOperator makes a node wrong and kills the leader. The page shows each step without being
+// loaded again.
+func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
+	w.shows("All 3 agree.")
+	w.expectUsable("cluster")
+	evaluate[bool](w, `window.stays = true`)
+	liar := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
+	w.press(liar)
+	var node string
+	if _, err := fmt.Sscanf(liar, "Make %s lie", &node); err != nil {
+		t.Fatal(err)
+	}
+	w.until(`document.querySelector('.tape .odd') !== null`)
+	w.resize(1280, "light")
+	w.until(`[...document.querySelectorAll('.story button')].some((step) => step.innerText === 'Convicted' && !step.disabled)`)
+	w.click("Convicted") // the page keeps showing this step
+	w.shows(node + " is convicted.")
+	w.expectOddPattern(node)
+	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
+		if err := os.WriteFile(file, w.screenshot(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.expectUsable("a conviction")
+	w.click("Go on")
+	w.shows(node + " is back, as incarnation 2.")
+
+	leader := c.Leader()
+	killed := time.Now()
+	c.Signal(leader, syscall.SIGKILL)
+	w.until(fmt.Sprintf(`[...document.querySelectorAll('.node')].some((node) => node.dataset.key !== %q && node.querySelector('.lead'))`, leader))
+	took := time.Since(killed)
+	t.Logf("the next leader is shown after %v", harness.Rounded(took))
+	harness.ExpectWithin(t, "the next leader on the screen", took, shownWithin)
+	w.until(`window.stays`)
+}

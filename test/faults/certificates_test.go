@@ -1,0 +1,145 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/access"
+	"dems/internal/durable"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+	"dems/transport"
+)
+
+// TestKeyRotationUnderLoad replaces the authority, every certificate and the key of tokens while
+// clients book: no request fails, no process restarts, and in the end nothing that the former keys
+// signed is accepted.
+func TestKeyRotationUnderLoad(t *testing.T) {
+	t.Parallel()
+	c := harness.StartProcesses(t, 3)
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	tr.Start()
+	tr.WaitFor(200)
+	before := map[string]int{}
+	for _, name := range c.Processes() {
+		before[name] = c.PID(name)
+	}
+	former, next := filepath.Join(t.TempDir(), "former"), t.TempDir()
+	if err := os.CopyFS(former, os.DirFS(c.PKI())); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(filepath.Join(former, "fe1.key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := transport.CreateAuthority(next); err != nil {
+		t.Fatal(err)
+	}
+	read := func(path string) []byte {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return data
+	}
+	old, replacement := read(filepath.Join(former, "ca.crt")), read(filepath.Join(next, "ca.crt"))
+	for number, step := range []func() error{
+		func() error { return trust(&c.Cluster, append(replacement, old...)) },
+		func() error {
+			for _, name := range c.Processes() {
+				role := transport.RoleNode
+				if name == "fe1" {
+					role = transport.RoleFrontEnd
+				}
+				if err := transport.Issue(next, c.PKI(), role, name); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+		func() error { return trust(&c.Cluster, replacement) },
+	} {
+		if err := step(); err != nil {
+			t.Fatal(err)
+		}
+		waitLogged(&c.Cluster, "certificates have changed", number+1)
+		tr.WaitFor(200)
+	}
+	if err := os.Rename(filepath.Join(next, "ca.key"), filepath.Join(c.PKI(), "ca.key")); err != nil {
+		t.Fatal(err)
+	}
+	c.StartFrontEnd("fe2") // on new connections to every node
+	if err := askWith(t, former, c.NodeAddresses()[0]); err == nil || !strings.Contains(err.Error(), "certificate") {
+		t.Errorf("a node answers what the former authority signed: %v", err)
+	}
+	customer := c.NewUserClient("TORC0001", 1)
+	if err := access.CreateKey(c.PKI(), c.PKI(), "tokens-2"); err != nil {
+		t.Fatal(err)
+	}
+	waitLogged(&c.Cluster, keysHaveChanged, 1)
+	others := harness.NewSigningClient(t, filepath.Join(c.PKI(), "tokens-2.key"))
+	later := harness.NewTrafficFrom(t, harness.TrafficWriters, harness.TrafficWriters, conformance.REST{BaseURL: c.URL, Client: others})
+	later.Start()
+	later.WaitFor(200)
+	tr.Finish()
+	tr.Verify()
+	tr.ExpectClean()
+	if err := os.Remove(filepath.Join(c.PKI(), "tokens.pub")); err != nil {
+		t.Fatal(err)
+	}
+	waitLogged(&c.Cluster, keysHaveChanged, 2)
+	later.WaitFor(400)
+	later.Finish()
+	later.Verify()
+	later.ExpectClean()
+	if status := customer.Ask(t.Context(), http.MethodGet, c.URL+"/v1/identity", ""); status != http.StatusUnauthorized {
+		t.Errorf("a token of the former key gets %d", status)
+	}
+	for name, pid := range before {
+		if now := c.PID(name); now != pid {
+			t.Errorf("%s was process %d and is %d", name, pid, now)
+		}
+	}
+}
+
+// trust writes the authorities that every server trusts.
+func trust(c *harness.Cluster, authorities []byte) error {
+	return durable.Write(filepath.Join(c.PKI(), "ca.crt"), 0o644, authorities)
+}
+
+const keysHaveChanged = "the keys or issuers of tokens have changed"
+
+// waitLogged waits until every server has logged a text a number of times.
+func waitLogged(c *harness.Cluster, text string, times int) {
+	c.T.Helper()
+	harness.Eventually(c.T, 20*time.Second, fmt.Sprintf("every server says %q", text), func() error {
+		for _, name := range c.Processes() {
+			log, err := os.ReadFile(filepath.Join(c.DataDir, name, "log"))
+			if err != nil {
+				return err
+			}
+			if said := strings.Count(string(log), text); said < times {
+				return fmt.Errorf("%s: %d times, want %d", name, said, times)
+			}
+		}
+		return nil
+	})
+}
+
+// askWith sends a status request to a node as front end fe1, with the certificates of a folder.
+func askWith(t *testing.T, pki, address string) error {
+	t.Helper()
+	endpoint := openFrontEnd(t, pki, "fe1")
+	defer endpoint.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := endpoint.Replica(address).Status(ctx)
+	return err
+}

@@ -1,0 +1,243 @@
+//go:build linux
+
+package faults
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/drill/report"
+	"dems/internal/planted"
+	"dems/test/internal/harness"
+)
+
+// drill runs demsctl drill against a cluster and returns its report, nil if there is none.
+func drill(c *harness.DevCluster, scenario string, more ...string) (harness.Outcome, *report.Report) {
+	c.T.Helper()
+	return c.DrillWithin(harness.ProgramDeadline, scenario, more...)
+}
+
+// TestDrill runs the scenarios, one after the other, on one cluster that demands tokens, and checks
+// their reports.
+func TestDrill(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true")
+	for _, test := range []struct {
+		scenario                  string
+		rounds                    int
+		elects, convicts, repairs int // rounds of which such a time is reported
+	}{
+		{"leader-kill", 2, 2, 0, 2},
+		{"node-kill", 1, 0, 0, 1},
+		{"pause", 2, 1, 0, 2},
+		{"partition", 5, 2, 0, 5},
+		{"slow-network", 1, 0, 0, 0},
+		{"wrong-results", 2, 1, 2, 2},
+		{"wrong-state", 2, 1, 2, 2},
+		{"rolling-restart", 1, 0, 0, 0},
+	} {
+		t.Run(test.scenario, func(t *testing.T) {
+			within := *c
+			within.T, within.Cluster.T = t, t
+			changesLimit := "--change-limit=" + strconv.FormatBool(test.rounds > 1)
+			got, r := drill(&within, test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7", changesLimit)
+			if r == nil {
+				t.Fatal(got)
+			}
+			if got.Status != 0 || !r.Passed {
+				t.Fatalf("exit status %d, %+v\n%s", got.Status, r.Invariants, got.Stderr)
+			}
+			if len(r.Rounds) != test.rounds || strings.Count(got.Stderr, "\n") != test.rounds || r.Seed != 7 || r.Scenario != test.scenario {
+				t.Errorf("%+v\n%s", r.Rounds, got.Stderr)
+			}
+			elected, convicted, repaired := 0, 0, 0
+			for _, round := range r.Rounds {
+				if round.EndedAt < round.HealedAt || round.HealedAt < round.At || round.Unanswered != 0 || round.What == "" {
+					t.Errorf("%+v", round)
+				}
+				elected += count(round.ElectMS)
+				convicted += count(round.ConvictMS)
+				repaired += count(round.RepairMS)
+			}
+			if elected < test.elects || convicted != test.convicts || repaired != test.repairs {
+				t.Errorf("%d elections, %d convictions, %d repairs: %+v", elected, convicted, repaired, r.Rounds)
+			}
+			if r.Operations.Acknowledged == 0 || r.Operations.Failed+r.Operations.Unknown != 0 || r.Writes.LongestPauseMS <= 0 || r.Reads.LongestPauseMS <= 0 {
+				t.Errorf("%+v, %+v, %+v", r.Operations, r.Writes, r.Reads)
+			}
+			isConsumer := func(i report.Invariant) bool { return i.Name == "consumer differs" }
+			if !slices.ContainsFunc(r.Invariants, isConsumer) {
+				t.Errorf("no consumer has followed: %+v", r.Invariants)
+			}
+			if r.Histories.Checked == 0 || r.Histories.Undecided != 0 || len(r.Slices) == 0 || len(r.Leaders) == 0 || len(r.Nodes) != 3 {
+				t.Errorf("%+v, %d slices, leaders %+v, nodes %q", r.Histories, len(r.Slices), r.Leaders, r.Nodes)
+			}
+			t.Logf("%d operations in %.1f s; longest pause of writes %.0f ms, of reads %.0f ms\n%s", r.Operations.Tried, r.Seconds,
+				r.Writes.LongestPauseMS, r.Reads.LongestPauseMS, got.Stderr)
+		})
+	}
+	c.WaitEqual(20 * time.Second)
+	for _, eventType := range []string{"seminar", "conference", "tradeshow"} {
+		got := harness.RunDemsctl(t, c.TokenKey(), "--endpoint", c.URL, "--user", "TORM0001", "--log-dir", t.TempDir(), "event", "list", eventType)
+		if got.Status != 0 || !strings.Contains(got.Stdout, "none") {
+			t.Errorf("drills have left events behind: %v", got)
+		}
+	}
+}
+
+func count(milliseconds float64) int {
+	if milliseconds > 0 {
+		return 1
+	}
+	return 0
+}
+
+// TestDrillIsInterrupted interrupts a drill while a node is suspended: the drill resumes the node
+// and prints its report.
+func TestDrillIsInterrupted(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDev(t, t.TempDir())
+	ctx, cancel := context.WithTimeout(t.Context(), harness.ProgramDeadline)
+	defer cancel()
+	var stdout bytes.Buffer
+	command := exec.CommandContext(ctx, harness.Demsctl(), "drill", "pause", "--rounds", "1000", "--data-dir", c.DataDir, "--endpoint", c.URL,
+		"--keep", filepath.Join(t.TempDir(), "kept"), "-o", "json")
+	command.Stdout, command.WaitDelay = &stdout, time.Second
+	stderr, err := command.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := command.Start(); err != nil {
+		t.Fatal(err)
+	}
+	lines := bufio.NewScanner(stderr)
+	if !lines.Scan() {
+		t.Fatal("it printed nothing")
+	}
+	harness.Eventually(t, 20*time.Second, "a node is stopped", func() error {
+		for _, id := range c.Nodes {
+			if isStopped(&c.Cluster, id) {
+				return nil
+			}
+		}
+		return fmt.Errorf("none of %v is", c.Nodes)
+	})
+	if err := command.Process.Signal(syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	said := lines.Text()
+	for lines.Scan() {
+		said += "\n" + lines.Text()
+	}
+	if err := command.Wait(); err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
+	var r report.Report
+	if err := json.Unmarshal(stdout.Bytes(), &r); err != nil {
+		t.Fatalf("%v: %s", err, stdout.String())
+	}
+	if !r.Passed || len(r.Notes) == 0 || !strings.Contains(r.Notes[0], "interrupted") || len(r.Rounds) == 0 || r.Operations.Failed+r.Operations.Unknown != 0 {
+		t.Errorf("%+v", r)
+	}
+	for _, id := range c.Nodes {
+		if isStopped(&c.Cluster, id) {
+			t.Errorf("%s is stopped still", id)
+		}
+	}
+	c.WaitEqual(20 * time.Second)
+}
+
+// isStopped reports whether the kernel shows a child as stopped.
+func isStopped(c *harness.Cluster, name string) bool {
+	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(c.PID(name)), "stat"))
+	if err != nil {
+		return false
+	}
+	_, after, _ := strings.Cut(string(stat), ") ")
+	return strings.HasPrefix(after, "T")
+}
+
+// TestDrillOfAnotherCluster runs drills where the folder and the front end belong to different
+// clusters, or where a node is already down: they break nothing.
+func TestDrillOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	one, other := harness.StartDev(t, t.TempDir()), harness.StartDev(t, t.TempDir())
+	before := one.PID("n1")
+	mixed := *one
+	mixed.URL = other.URL
+	got, _ := drill(&mixed, "leader-kill")
+	harness.ExpectRefusal(t, got, 2, "give that as --endpoint")
+	resume := one.Suspend("n1")
+	got, _ = drill(one, "leader-kill", "--timeout", "3s")
+	harness.ExpectRefusal(t, got, 3, "could not begin", "n1 is down")
+	resume()
+	one.WaitEqual(10 * time.Second)
+	if one.PID("n1") != before {
+		t.Error("n1 was killed")
+	}
+}
+
+// drillUntilItFails repeats a drill that passes, a few times. A short drill meets some bugs only two
+// or three times, so it can also miss them: that depends on its seed and on the order of its requests.
+func drillUntilItFails(c *harness.DevCluster, scenario string, more ...string) (got harness.Outcome, r *report.Report) {
+	c.T.Helper()
+	const (
+		mostDrills = 4
+		deadline   = 5 * time.Minute // a drill allows itself minutes to search and explain wrong histories
+	)
+	for range mostDrills {
+		got, r = c.DrillWithin(deadline, scenario, more...)
+		if r == nil || !r.Passed {
+			break
+		}
+		c.T.Logf("the drill with seed %d has found nothing", r.Seed)
+	}
+	return got, r
+}
+
+// TestDrillFindsPlantedBugs runs drills on clusters with a planted bug: each drill finds it and
+// names the right invariant. This shows that the checks can fail.
+func TestDrillFindsPlantedBugs(t *testing.T) {
+	t.Parallel()
+	program := harness.PlantedDemsd(t)
+	for _, test := range []struct {
+		bug      planted.Bug
+		scenario string
+		rounds   int
+		broken   string // the invariant that it violates
+	}{
+		// The second round cuts the leader off from the other nodes, but not from the front end: it
+		// goes on answering with the state that it has.
+		{planted.StaleRead, "partition", 2, "wrong answers"},
+		// A wrong answer gets through only if the wrong node votes first.
+		{planted.DoubleVote, "wrong-results", 6, "wrong answers"},
+		{planted.LostRecord, "leader-kill", 1, "double-applied"},
+		{planted.MonthlyLimit, "slow-network", 2, "wrong answers"},
+		{planted.EarlyExpiry, "slow-network", 1, "changes against the rules"},
+	} {
+		t.Run(string(test.bug), func(t *testing.T) {
+			c := harness.StartDevWith(t, program, 3, t.TempDir(), "DEMS_BUG="+string(test.bug))
+			got, r := drillUntilItFails(c, test.scenario, "--rounds", strconv.Itoa(test.rounds))
+			if got.Status != 1 || r == nil || r.Passed {
+				t.Fatalf("the drill did not find the bug: %v", got)
+			}
+			at := slices.IndexFunc(r.Invariants, func(i report.Invariant) bool { return i.Name == test.broken })
+			if at < 0 || r.Invariants[at].Broken == 0 || len(r.Invariants[at].Examples) == 0 {
+				t.Errorf("%s was not found broken: %q", test.broken, r.Objections())
+			}
+			t.Logf("%q; the search took %.1f s", r.Objections(), r.Histories.Seconds)
+		})
+	}
+}

@@ -1,0 +1,99 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dems/test/internal/harness"
+)
+
+// followRecoveryPage runs the commands of the manual that name the calling test, in a folder.
+func followRecoveryPage(t *testing.T, dir string) harness.Outcome {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/operating/backup-and-recovery.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	script := ""
+	blocks := regexp.MustCompile("(?s)```sh tested-by=" + t.Name() + "\n(.*?)```")
+	for _, block := range blocks.FindAllSubmatch(page, -1) {
+		script += string(block[1])
+	}
+	return harness.RunCommand(t, func(ctx context.Context) *exec.Cmd {
+		command := exec.CommandContext(ctx, "sh", "-ec", script)
+		command.Dir = dir
+		command.Env = append(os.Environ(), "PATH="+harness.Programs+":"+os.Getenv("PATH"))
+		return command
+	})
+}
+
+func expectAllRecovered(t *testing.T, got harness.Outcome) {
+	t.Helper()
+	if got.Status != 0 || !strings.Contains(got.Stdout, fmt.Sprintf("events: 1\nbookings: %d\n", harness.SurvivingBookings)) {
+		t.Fatal(got)
+	}
+}
+
+func loseTwoDisks(c *harness.Cluster) {
+	for _, name := range []string{"n2", "n3"} {
+		if err := os.RemoveAll(filepath.Join(c.DataDir, name)); err != nil {
+			c.T.Fatal(err)
+		}
+	}
+}
+
+func TestRecoveryByTheManual(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, filepath.Join(dir, "data"), 3)}
+	c.Environment = []string{"DEMSD_SNAPSHOT_INTERVAL=20ms", "DEMSD_SNAPSHOT_THRESHOLD=16", "DEMSD_TRAILING_LOGS=4"}
+	c.StartAll()
+	expectIn := c.SellSeats()
+	harness.ExpectRefusal(t, followRecoveryPage(t, dir), 1, "data/n1", "stop that process first")
+
+	for _, name := range c.Processes() {
+		c.Kill(name)
+	}
+	loseTwoDisks(&c.Cluster)
+	expectAllRecovered(t, followRecoveryPage(t, dir))
+
+	for _, name := range c.Processes() {
+		c.Start(name)
+	}
+	c.WaitHealthy(harness.ReadyDeadline)
+	expectIn(&c.Cluster)
+}
+
+func TestRecoveryOfDevByTheManual(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	old := harness.StartDev(t, filepath.Join(dir, "dems-data"))
+	expectIn := old.SellSeats()
+
+	old.PowerLoss()
+	loseTwoDisks(&old.Cluster)
+	expectAllRecovered(t, followRecoveryPage(t, dir))
+	expectIn(&harness.StartDev(t, filepath.Join(dir, "recovered")).Cluster)
+}
+
+func TestRecoveryOfFormerDataByTheManual(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, filepath.Join(dir, "data"), 3)}
+	c.StartAll()
+	c.SellSeats()
+
+	before := c.Sequence()
+	c.Replace("n1")
+	c.WaitIncident("readdition", "n1", before, harness.StepDeadline)
+	expectAllRecovered(t, followRecoveryPage(t, dir))
+}

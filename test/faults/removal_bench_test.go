@@ -1,0 +1,131 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/client"
+)
+
+// BenchmarkRemovalStall removes an event with 100,000 tickets, while a customer books and cancels another event
+// without a pause. It reports the slowest of those requests, from the removal until a second after its answer.
+//
+//	go test ./test/faults -run '^$' -bench RemovalStall -benchtime 3x
+func BenchmarkRemovalStall(b *testing.B) {
+	const tickets = 100_000
+	for _, seats := range []int{1, 4} {
+		for _, policy := range []dems.BookingPolicy{dems.CancelBookings, dems.Rebook} {
+			b.Run(fmt.Sprintf("seats=%d/%s", seats, policy), func(b *testing.B) {
+				h := newHall(b)
+				other := h.addEvent("other", 1)
+
+				var stall, removal time.Duration
+				for round := 0; b.Loop(); round++ {
+					remove := dems.Command{Op: dems.RemoveEvent, Bookings: policy}
+					remove.Event = h.addEvent(fmt.Sprint("removed-", round), tickets)
+					if policy == dems.Rebook {
+						remove.To = h.addEvent(fmt.Sprint("target-", round), tickets)
+					}
+					h.sell(remove.Event, tickets/seats, seats)
+
+					stop := h.keepBooking(other)
+					began := time.Now()
+					removed, err := h.api.Do(b.Context(), remove)
+					removal = max(removal, time.Since(began))
+					time.Sleep(time.Second) // for the nodes that were not in the majority
+					stall = max(stall, stop())
+
+					if err != nil || len(removed.Affected) != tickets/seats {
+						b.Fatalf("not every order was affected: %v", err)
+					}
+				}
+				b.ReportMetric(stall.Seconds()*1000, "stall-ms")
+				b.ReportMetric(removal.Seconds()*1000, "removal-ms")
+			})
+		}
+	}
+}
+
+// hall is a development cluster, as a manager of one city uses it.
+type hall struct {
+	b    *testing.B
+	api  *client.Client
+	city dems.City
+}
+
+func newHall(b *testing.B) *hall {
+	url, _ := startForBenchmark(b)
+	city := dems.City{'T', 'O', 'R'}
+	manager := dems.UserID{City: city, Role: dems.Manager, Number: 1}
+
+	api, err := client.New(client.Config{Endpoints: []string{url}, User: manager, Timeout: time.Minute})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { api.Close() })
+	return &hall{b, api, city}
+}
+
+func (h *hall) addEvent(name string, capacity uint32) dems.EventKey {
+	event := dems.KeyOf("seminar", dems.EventID{City: h.city, Name: name})
+	details := dems.Details{Date: dems.Date{Year: 50, Month: 1, Day: 1}, SeatsPerCustomer: dems.MaxSeats}
+
+	add := dems.Command{Op: dems.AddEvent, Event: event, Capacity: capacity, Patch: dems.NewPatch(details)}
+	if _, err := h.api.Do(h.b.Context(), add); err != nil {
+		h.b.Fatal(err)
+	}
+	return event
+}
+
+// sell books an order for each of so many customers.
+func (h *hall) sell(event dems.EventKey, orders, seats int) {
+	put := dems.Command{Op: dems.PutOrder, Items: &[]dems.Item{{Event: event, Seats: uint32(seats)}}}
+	put.OrderID = event.ID.Name
+
+	commands := func(yield func(dems.Command) bool) {
+		for i := range orders {
+			put.Customer = dems.UserID{City: h.city, Role: dems.Customer, Name: fmt.Sprint("guest-", i)}
+			if !yield(put) {
+				return
+			}
+		}
+	}
+	for answer, err := range h.api.Batch(h.b.Context(), commands) {
+		if err != nil || answer.Err != nil {
+			h.b.Fatal(err, answer.Err)
+		}
+	}
+}
+
+// keepBooking books and cancels a seat in turns, until stop is called. That returns the longest time of a request.
+func (h *hall) keepBooking(event dems.EventKey) (stop func() time.Duration) {
+	ctx, cancel := context.WithCancel(h.b.Context())
+	customer := dems.UserID{City: h.city, Role: dems.Customer, Number: 1}
+	result := make(chan time.Duration)
+
+	go func() {
+		var longest time.Duration
+		for ctx.Err() == nil {
+			for _, op := range []dems.Op{dems.BookEvent, dems.CancelEvent} {
+				began := time.Now()
+				_, err := h.api.Do(h.b.Context(), dems.Command{Op: op, Customer: customer, Event: event})
+				if err != nil {
+					h.b.Error(err)
+					cancel()
+				}
+				longest = max(longest, time.Since(began))
+			}
+		}
+		result <- longest
+	}()
+
+	return func() time.Duration {
+		cancel()
+		return <-result
+	}
+}

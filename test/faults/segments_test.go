@@ -1,0 +1,183 @@
+//go:build linux
+
+package faults
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/test/internal/harness"
+)
+
+var toronto = dems.City{'T', 'O', 'R'}
+
+// fillSegments orders enough operations in Toronto to seal a segment.
+func fillSegments(c *harness.Cluster) {
+	c.T.Helper()
+	by, _ := dems.ParseUserID("TORM0001")
+	api, err := client.New(client.Config{Endpoints: []string{c.URL}, User: by, Token: c.Tokens()})
+	harness.MustSucceed(c.T, err)
+	defer api.Close()
+
+	id, _ := dems.ParseEventID("TORM311299")
+	commands := func(yield func(dems.Command) bool) {
+		for number := range cluster.SegmentBytes / 100 {
+			command := dems.Command{
+				Op: dems.AddEvent, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: 1,
+				Key: fmt.Sprintf("%080d-%d", number, time.Now().UnixNano()),
+			}
+			if !yield(command) {
+				return
+			}
+		}
+	}
+
+	for answer, err := range api.Batch(c.T.Context(), commands) {
+		harness.MustSucceed(c.T, err)
+		_, err = answer.Result()
+		harness.MustSucceed(c.T, err)
+	}
+}
+
+// segments returns the files of a node's sealed segments.
+func segments(c *harness.Cluster, node string) []string {
+	paths, err := filepath.Glob(filepath.Join(c.DataDir, node, "history", "*.zst"))
+	harness.MustSucceed(c.T, err)
+	return paths
+}
+
+// expectEqualSegments waits until all nodes have the same segments as the first, which has some or none.
+func expectEqualSegments(c *harness.Cluster, some bool) {
+	c.T.Helper()
+	read := func(node string) (all []byte) {
+		for _, path := range segments(c, node) {
+			data, _ := os.ReadFile(path) // it may have been trimmed just now
+			all = append(all, data...)
+		}
+		return all
+	}
+
+	harness.Eventually(c.T, harness.StepDeadline, "equal segments", func() error {
+		for _, node := range c.Nodes {
+			if own := read(node); !bytes.Equal(own, read(c.Nodes[0])) || len(own) > 0 != some {
+				return fmt.Errorf("%s has %v", node, segments(c, node))
+			}
+		}
+		return nil
+	})
+}
+
+// expectLogsOfTheHistory waits until every node's file of Toronto is what the front end renders.
+func expectLogsOfTheHistory(c *harness.Cluster) {
+	c.T.Helper()
+	harness.Eventually(c.T, harness.StepDeadline, "the logs have the history", func() error {
+		var want []byte
+		for more := true; more; {
+			status, page, err := c.Get(fmt.Sprint("/v1/logs/TOR?from=", bytes.Count(want, []byte{'\n'})))
+			if status != http.StatusOK {
+				return errors.Join(err, fmt.Errorf("status %d: %s", status, page))
+			}
+			want, more = append(want, page...), len(page) > 0
+		}
+
+		for _, node := range c.Nodes {
+			if got := c.OrderedRecords(node, toronto); !bytes.Equal(got, want) {
+				return fmt.Errorf("%s has %d bytes of %d; they differ from byte %d on", node, len(got), len(want),
+					harness.CommonPrefix(got, want))
+			}
+		}
+		return nil
+	})
+}
+
+func expectNoProblem(c *harness.Cluster) {
+	c.T.Helper()
+	harness.Eventually(c.T, harness.StepDeadline, "no node has a problem", func() error {
+		var status cluster.Status
+		err := c.Decode("/v1/cluster", &status)
+		for _, node := range status.Nodes {
+			if node.Problems != (cluster.Problems{}) {
+				err = errors.Join(err, fmt.Errorf("%s: %s", node.ID, node.Problems))
+			}
+		}
+		return err
+	})
+}
+
+// TestHistoryOverALifetime takes one cluster from level 1 through a crash at the raise, an altered
+// segment, a replacement, rotations under load and a trim.
+func TestHistoryOverALifetime(t *testing.T) {
+	t.Parallel()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"}}
+	c.StartAll()
+	tr := harness.NewTraffic(t, 3, c.REST())
+	tr.Every = 5 * time.Millisecond
+	tr.Start()
+	tr.WaitFor(20)
+
+	c.Demsctl("cluster", "upgrade", "--yes")
+	c.Crash()
+	c.ExpectLevel(harness.HighestLevel)
+	fillSegments(&c.Cluster)
+	expectEqualSegments(&c.Cluster, true)
+
+	altered := segments(&c.Cluster, "n2")[0]
+	data, err := os.ReadFile(altered)
+	harness.MustSucceed(t, err)
+	data[len(data)/2]++
+	harness.MustSucceed(t, os.WriteFile(altered, data, 0o600))
+	expectEqualSegments(&c.Cluster, true)
+
+	c.Demsctl("cluster", "replace", "n3")
+	tr.Finish()
+	expectEqualSegments(&c.Cluster, true)
+	expectLogsOfTheHistory(&c.Cluster)
+
+	tr.Start()
+	rotateLogs(&c.Cluster, func() { tr.WaitFor(10) })
+	tr.Finish()
+	tr.Verify()
+	tr.Wrong.ExpectNone(t, "wrong answers")
+	expectNoProblem(&c.Cluster)
+	c.SaveBackup(filepath.Join(t.TempDir(), "backup"))
+
+	c.Demsctl("history", "trim", "--before", time.Now().UTC().Format(time.RFC3339Nano), "--yes")
+	expectEqualSegments(&c.Cluster, false)
+	expectNoProblem(&c.Cluster)
+}
+
+// rotateLogs renames, truncates and deletes the city logs of all nodes. Each time, new records have to
+// arrive in the file of the old name.
+func rotateLogs(c *harness.Cluster, write func()) {
+	c.T.Helper()
+	for _, rotate := range []func(path string) error{
+		func(path string) error { return os.Rename(path, path+".1") },
+		func(path string) error { return os.Truncate(path, 0) },
+		func(path string) error { return os.Rename(filepath.Dir(path), filepath.Dir(path)+".deleted") },
+	} {
+		for _, node := range c.Nodes {
+			harness.MustSucceed(c.T, rotate(filepath.Join(c.DataDir, node, "logs", "TOR.log")))
+		}
+
+		for _, node := range c.Nodes {
+			harness.Eventually(c.T, harness.StepDeadline, "new records on "+node, func() error {
+				write()
+				log, err := os.ReadFile(filepath.Join(c.DataDir, node, "logs", "TOR.log"))
+				if err == nil && (len(log) == 0 || strings.Contains(string(log), "TORM311299")) {
+					err = fmt.Errorf("the log has %d bytes", len(log))
+				}
+				return err
+			})
+		}
+	}
+}

@@ -1,0 +1,84 @@
+//go:build linux
+
+package faults
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	generator "dems/drill/load"
+	"dems/test/internal/harness"
+)
+
+// The claims of docs/internals/testing.md about a wrong node.
+const (
+	longestSearch      = 100 * time.Millisecond // from the fault to the conviction, under load
+	longestReplacement = 2 * time.Second        // from the fault until it is a voter again
+)
+
+// preload books seats in its own events and for its own customers.
+func preload(c *harness.Cluster, bookings uint64) {
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(c.T.Context(), 2*time.Minute)
+	defer cancel()
+	config := generator.Defaults
+	config.Endpoints, config.Token = []string{c.URL}, c.Tokens()
+	config.Duration, config.Operations = time.Minute, bookings
+	config.Warmup, config.Events, config.Customers, config.Keep = 0, 50, harness.FirstWritersCustomer, true
+	report, err := generator.Run(ctx, config)
+	if err != nil || report.Operations != bookings {
+		c.T.Fatalf("preloading %d bookings: %+v, %v", bookings, report, err)
+	}
+}
+
+// TestWrongNodeIsReplaced makes a follower and the leader wrong in each way while 16 clients write
+// and read: no client notices, and the node is replaced.
+func TestWrongNodeIsReplaced(t *testing.T) {
+	c := harness.StartDev(t, t.TempDir())
+	preload(&c.Cluster, harness.Scale[uint64](10_000, 50_000))
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	tr.Start()
+	var searches []time.Duration
+	for i, test := range []struct{ kind, role string }{
+		{"wrong-results", "follower"}, {"wrong-results", "leader"}, {"wrong-state", "follower"}, {"wrong-state", "leader"},
+	} {
+		t.Run(test.kind+" "+test.role, func(t *testing.T) {
+			// Another node each time: a node that is replaced too often is quarantined.
+			victim, other := c.Nodes[i%3], c.Nodes[(i+1)%3]
+			c.WaitHealthy(30 * time.Second)
+			if test.role == "leader" {
+				c.Lead(victim)
+			} else {
+				c.Lead(other)
+			}
+			tr.WaitFor(500) // until the change of leader has no effect any more
+			quietBegin := time.Now()
+			tr.WaitFor(harness.Scale[int64](2000, 10_000))
+			before := c.Sequence()
+			quiet := tr.Between(quietBegin, time.Now())
+			injected := c.Fault(victim, test.kind)
+			seen := c.WaitReplaced(victim, before, 30*time.Second)
+			readded := seen["readdition"]
+			during := tr.Between(injected, readded)
+			tr.WaitFor(harness.Scale[int64](1000, 10_000))
+			found, replaced := seen["conviction"].Sub(injected), readded.Sub(injected)
+			t.Logf("%s (%s): convicted after %v, removed after %v, voter again after %v", test.role, victim, harness.Rounded(found),
+				harness.Rounded(seen["removal"].Sub(injected)), harness.Rounded(replaced))
+			t.Logf("quiet: %v", quiet)
+			t.Logf("during: %v", during)
+			searches = append(searches, found)
+			harness.ExpectWithin(t, "voter again", replaced, longestReplacement)
+			harness.ExpectHardlySlower(t, during, quiet)
+			c.ExpectOnlyReplaced(victim, before)
+			tr.ExpectClean()
+		})
+	}
+	harness.ExpectEachWithin(t, "found", searches, longestSearch)
+	tr.Finish()
+	tr.Verify()
+	tr.ExpectClean()
+	c.WaitEqual(20 * time.Second)
+	c.ExpectEqualCityLogs()
+	t.Logf("%d answers, all checked against the model", tr.Done.Load())
+}

@@ -1,0 +1,128 @@
+//go:build linux
+
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The claims of docs/internals/testing.md about a change of leader.
+const (
+	TypicalPauseOfKill  = 150 * time.Millisecond
+	LongestPauseOfKill  = 500 * time.Millisecond
+	LongestPauseOfStop  = time.Second
+	LongestPauseOfMove  = 50 * time.Millisecond
+	SlowestReadOfKill   = 250 * time.Millisecond
+	settledAfterFailure = 500 // answers after which a failure has no effect any more
+)
+
+// Leading returns the name of the leader. It first waits until every node is a healthy voter and
+// has applied all entries, because a node may learn of a new leader late.
+func (c *Cluster) Leading() string {
+	c.T.Helper()
+	c.WaitHealthy(30 * time.Second)
+	var leader string
+	reached := uint64(0)
+	Eventually(c.T, 30*time.Second, "all nodes follow", func() error {
+		status, err := c.ClusterStatus()
+		if err != nil {
+			return err
+		}
+		if reached == 0 {
+			for _, n := range status.Nodes {
+				reached = max(reached, n.Applied)
+			}
+			reached++
+		}
+		leader = status.Leader
+		for _, n := range status.Nodes {
+			if n.Applied < reached || leader == "" {
+				return fmt.Errorf("index %d: %+v", reached, status)
+			}
+		}
+		return nil
+	})
+	return leader
+}
+
+// WaitLed waits until another node leads.
+func (c *Cluster) WaitLed(before string) {
+	c.T.Helper()
+	Eventually(c.T, 20*time.Second, "another leader than "+before, func() error {
+		status, err := c.ClusterStatus()
+		if err == nil && (status.Leader == "" || status.Leader == before) {
+			err = fmt.Errorf("%+v", status)
+		}
+		return err
+	})
+}
+
+// outages measures the pauses that failures cause while 16 clients write and read.
+type outages struct {
+	members *Cluster
+	Traffic *Traffic
+	All     []Figures
+}
+
+func (c *Cluster) Outages() *outages {
+	c.T.Helper()
+	o := &outages{members: c, Traffic: NewTraffic(c.T, TrafficWriters, c.REST())}
+	o.Traffic.Start()
+	o.Traffic.WaitFor(1000)
+	return o
+}
+
+// Settle waits until the last failure has no effect any more.
+func (o *outages) Settle() { o.Traffic.WaitFor(settledAfterFailure) }
+
+// Measure measures the pause that one failure causes.
+func (o *outages) Measure(fail func()) {
+	begin := time.Now()
+	fail()
+	o.All = append(o.All, o.Traffic.Between(begin, time.Now()))
+}
+
+// OfLeader measures repeated failures of the leader.
+func (o *outages) OfLeader(times int, fail func(leader string)) {
+	for range times {
+		leader := o.members.Leading()
+		o.Measure(func() { fail(leader) })
+	}
+}
+
+// Expect ends the traffic, checks that no request failed and no answer was wrong, and compares the
+// pauses with the claims.
+func (o *outages) Expect(what string, typical, longest, read time.Duration) {
+	t := o.members.T
+	t.Helper()
+	o.Traffic.Finish()
+	o.Traffic.Verify()
+	o.Traffic.ExpectClean()
+	o.members.ExpectNoAccusations()
+	var pauses, reads []time.Duration
+	for _, measured := range o.All {
+		pauses, reads = append(pauses, measured.Pause), append(reads, measured.slowestRead)
+	}
+	slices.Sort(pauses)
+	t.Logf("%s, %d times: longest pause between acknowledged writes p50 %v, max %v; slowest read p50 %v, max %v; each: %v", what,
+		len(o.All), Rounded(quantile(pauses, 0.5)), Rounded(quantile(pauses, 1)), Rounded(quantile(reads, 0.5)), Rounded(quantile(reads, 1)), pauses)
+	ExpectWithin(t, what+": typical pause", quantile(pauses, 0.5), typical)
+	ExpectEachWithin(t, what+": pause", pauses, longest)
+	ExpectEachWithin(t, what+": slowest read", reads, read)
+}
+
+// LeaderNow returns the leader that the front end reports.
+func (c *Cluster) LeaderNow() string {
+	c.T.Helper()
+	var leader string
+	Eventually(c.T, 20*time.Second, "a leader", func() error {
+		status, err := c.ClusterStatus()
+		if leader = status.Leader; err == nil && leader == "" {
+			err = fmt.Errorf("none: %+v", status)
+		}
+		return err
+	})
+	return leader
+}

@@ -1,0 +1,38 @@
+//go:build linux
+
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"dems/cluster"
+)
+
+const HighestLevel = int(cluster.MaxLevel)
+
+// ExpectLevel waits until the cluster reports its level, and checks it.
+func (c *Cluster) ExpectLevel(want int) {
+	c.T.Helper()
+	var status ClusterStatus
+	Eventually(c.T, ReadyDeadline, "the level is known", func() (err error) {
+		status, err = c.ClusterStatus()
+		if status.Level == 0 {
+			return errors.Join(err, fmt.Errorf("%+v", status))
+		}
+		return nil
+	})
+
+	if status.Level != want || (status.ID == "") != (want == 1) {
+		c.T.Fatalf("level %d and ID %q, want level %d", status.Level, status.ID, want)
+	}
+}
+
+func (c *DevCluster) ExpectNoUpgradeDue() {
+	c.T.Helper()
+	c.ExpectLevel(HighestLevel)
+	if strings.Contains(c.Errors(), "upgrade") {
+		c.T.Errorf("no upgrade is due, but dev says:\n%s", c.Errors())
+	}
+}

@@ -1,0 +1,363 @@
+//go:build linux
+
+package harness
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/access"
+	"dems/transport"
+)
+
+// Child is a process of demsd that the tests started. Its output goes to the file log in a folder.
+type Child struct {
+	Command *exec.Cmd
+	Ended   chan struct{}
+}
+
+// StartChild starts demsd, or a command that turns into it. The thread that starts the process
+// lives as long as the process; see devCluster.keep.
+func StartChild(t *testing.T, folder string, environment []string, arguments ...string) *Child {
+	t.Helper()
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	log, err := os.OpenFile(filepath.Join(folder, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	p := &Child{Command: exec.Command(arguments[0], arguments[1:]...), Ended: make(chan struct{})}
+	p.Command.Env = append(os.Environ(), environment...)
+	p.Command.Stdout, p.Command.Stderr = log, log
+	p.Command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	started := make(chan error, 1)
+	go func() {
+		defer close(p.Ended)
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := p.Command.Start()
+		started <- err
+		if err == nil {
+			_ = p.Command.Wait() // often SIGKILL; the test checks what matters
+		}
+	}()
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func (p *Child) HasEnded() bool {
+	select {
+	case <-p.Ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// End sends a signal and waits until the process has ended.
+func (p *Child) End(signal syscall.Signal) error {
+	_ = p.Command.Process.Signal(syscall.SIGCONT) // it may be stopped; it may have ended
+	_ = p.Command.Process.Signal(signal)
+	select {
+	case <-p.Ended:
+		return nil
+	case <-time.After(StopDeadline):
+		_ = p.Command.Process.Kill()
+		<-p.Ended
+		return fmt.Errorf("still running %v after %v", StopDeadline, signal)
+	}
+}
+
+// ProcessCluster is a cluster whose processes the test starts one by one. They stay dead when they
+// die.
+type ProcessCluster struct {
+	Cluster
+	Environment []string
+	NodeFlags   []string          // besides those that every node needs
+	Addresses   map[string]string // where each node listens
+	urls        map[string]string // of the front ends besides fe1
+	Disks       bool              // each node has its own disk
+	Programs    map[string]string // the demsd of each process that does not run that of this source
+
+	Mu       sync.Mutex
+	Children map[string]*Child
+}
+
+// StartProcesses starts nodes and a front end.
+func StartProcesses(t *testing.T, size int, environment ...string) *ProcessCluster {
+	t.Helper()
+	c := &ProcessCluster{Cluster: NewCluster(t, t.TempDir(), size), Environment: environment}
+	c.StartAll()
+	return c
+}
+
+// StartOnDisks starts nodes that have a disk each, and a front end.
+func StartOnDisks(t *testing.T, size int, environment ...string) *ProcessCluster {
+	t.Helper()
+	c := &ProcessCluster{Cluster: NewCluster(t, t.TempDir(), size), Environment: environment, Disks: true}
+	c.StartAll()
+	return c
+}
+
+// Image is the file that holds a node's disk.
+func (c *ProcessCluster) Image(name string) string { return filepath.Join(c.DataDir, name+".image") }
+
+func (c *ProcessCluster) StartAll() {
+	c.T.Helper()
+	c.Prepare()
+	for _, name := range c.Processes() {
+		c.Start(name)
+	}
+	c.WaitHealthy(ReadyDeadline)
+}
+
+// Prepare makes addresses, certificates and disks. It starts no process.
+func (c *ProcessCluster) Prepare() {
+	t := c.T
+	t.Helper()
+	c.Children, c.Addresses, c.urls = map[string]*Child{}, map[string]string{}, map[string]string{}
+	if err := errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range c.Nodes {
+		c.Addresses[name] = FreeAddress(t)
+	}
+	t.Cleanup(c.Close)
+	for _, name := range c.Nodes {
+		c.Issue(transport.RoleNode, name)
+		if c.Disks {
+			MustSucceed(t, MakeDisk(c.Image(name)))
+		}
+	}
+	c.Issue(transport.RoleFrontEnd, "fe1")
+	c.URL = "http://" + FreeAddress(t)
+}
+
+// triedPorts counts the ports that freeAddress has tried.
+var triedPorts atomic.Int64
+
+// FreeAddress returns an address whose UDP and TCP ports are not in use. They stay free while a
+// server is down: no other test gets them, and demsd dev and the kernel choose higher ones.
+func FreeAddress(t *testing.T) string {
+	t.Helper()
+	const first, ports = 10_000, 10_000
+	offset := int64(os.Getpid()) * 617 // another run of the tests begins elsewhere
+	for range ports {
+		address := fmt.Sprint("127.0.0.1:", first+(offset+triedPorts.Add(1))%ports)
+		if isFree(address) {
+			return address
+		}
+	}
+	t.Fatalf("no free port from %d to %d", first, first+ports-1)
+	return ""
+}
+
+// isFree reports whether an address can be bound for UDP and for TCP.
+func isFree(address string) bool {
+	socket, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	defer socket.Close()
+	listener, err := net.Listen("tcp", address)
+	return err == nil && listener.Close() == nil
+}
+
+// PKI is the folder with the certificates.
+func (c *Cluster) PKI() string { return filepath.Join(c.DataDir, "pki") }
+
+func (c *Cluster) Issue(role transport.Role, name string) {
+	c.T.Helper()
+	if err := transport.Issue(c.PKI(), c.PKI(), role, name); err != nil {
+		c.T.Fatal(err)
+	}
+}
+
+// CommandOf returns the command line of a node or a front end.
+func (c *ProcessCluster) CommandOf(name string) []string {
+	listen := strings.TrimPrefix(cmp.Or(c.urls[name], c.URL), "http://")
+	folder := filepath.Join(c.DataDir, name)
+	reach := make([]string, len(c.Nodes)) // the public address of each node
+	for i, node := range c.Nodes {
+		reach[i] = c.Addresses[node]
+	}
+	args := []string{"frontend", "--id", name, "--listen", listen, "--nodes", strings.Join(reach, ","),
+		"--pid-dir", folder, "--pki-dir", c.PKI(), "--enable-faults"}
+	if address, isNode := c.Addresses[name]; isNode {
+		for i, node := range c.Nodes {
+			reach[i] = node + "=" + reach[i]
+		}
+		args = []string{"node", "--id", name, "--data-dir", folder, "--listen", address, "--peers", strings.Join(reach, ","),
+			"--pki-dir", c.PKI(), "--enable-faults"}
+		args = append(args, c.NodeFlags...)
+	}
+	program := Demsd()
+	if other, found := c.Programs[name]; found {
+		program = other
+	}
+	command := append([]string{program}, args...)
+	if _, isNode := c.Addresses[name]; isNode && c.Disks {
+		command = append(slices.Concat(OnDisk, []string{c.Image(name), folder}), command...)
+	}
+	return command
+}
+
+// Start starts a node or a front end.
+func (c *ProcessCluster) Start(name string) {
+	c.T.Helper()
+	started := StartChild(c.T, filepath.Join(c.DataDir, name), c.Environment, c.CommandOf(name)...)
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
+	c.Children[name] = started
+}
+
+// AddFrontEnd starts another front end that the test can restart. It does not wait for it.
+func (c *ProcessCluster) AddFrontEnd(name string) *Cluster {
+	c.T.Helper()
+	c.Issue(transport.RoleFrontEnd, name)
+	c.urls[name] = "http://" + FreeAddress(c.T)
+	c.Start(name)
+	return &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: c.urls[name], Client: c.Client}
+}
+
+// Started returns the names of all servers, front ends first.
+func (c *ProcessCluster) Started() []string {
+	return slices.Concat([]string{"fe1"}, slices.Sorted(maps.Keys(c.urls)), c.Nodes)
+}
+
+// Child returns a process that was started.
+func (c *ProcessCluster) Child(name string) *Child {
+	c.Mu.Lock()
+	defer c.Mu.Unlock()
+	return c.Children[name]
+}
+
+// Suspend stops a process without ending it, until resume is called.
+func (c *ProcessCluster) Suspend(name string) (resume func()) {
+	c.T.Helper()
+	p := c.Child(name).Command.Process
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		c.T.Fatal(err)
+	}
+
+	awaitStop(c.T, p.Pid)
+	return func() { _ = p.Signal(syscall.SIGCONT) } // it may have ended
+}
+
+// Kill ends a process at once; it stays dead until start.
+func (c *ProcessCluster) Kill(name string) {
+	c.T.Helper()
+	if err := c.Child(name).End(syscall.SIGKILL); err != nil {
+		c.T.Error(err)
+	}
+}
+
+// Close ends the processes that still run, the front end first, and shows the logs if the test
+// failed.
+func (c *ProcessCluster) Close() {
+	for _, name := range c.Started() {
+		if p := c.Child(name); p != nil {
+			if err := p.End(syscall.SIGTERM); err != nil {
+				c.T.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+	if c.T.Failed() {
+		c.ShowLogs()
+	}
+}
+
+// StartFrontEnd starts another front end of a cluster and returns the cluster as clients of that
+// front end see it. The front end ends with the test.
+func (c *Cluster) StartFrontEnd(name string) *Cluster {
+	c.T.Helper()
+	c.Issue(transport.RoleFrontEnd, name)
+	folder := filepath.Join(c.DataDir, name)
+	other := &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: "http://" + FreeAddress(c.T), Client: c.Client}
+	started := StartChild(c.T, folder, nil, Demsd(), "frontend", "--id", name, "--listen", strings.TrimPrefix(other.URL, "http://"),
+		"--nodes", strings.Join(c.NodeAddresses(), ","), "--pid-dir", folder, "--pki-dir", c.PKI(), "--enable-faults")
+	c.T.Cleanup(func() {
+		if err := started.End(syscall.SIGTERM); err != nil {
+			c.T.Errorf("%s: %v", name, err)
+		}
+		if c.T.Failed() {
+			c.T.Logf("%s:\n%s", name, Tail(filepath.Join(folder, "log")))
+		}
+	})
+	other.WaitHealthy(ReadyDeadline)
+	return other
+}
+
+// NodeAddresses returns the registered addresses of the nodes, ordered by name.
+func (c *Cluster) NodeAddresses() []string {
+	c.T.Helper()
+	var addresses []string
+	Eventually(c.T, 20*time.Second, "all nodes are registered", func() error {
+		var registry struct {
+			Nodes []struct{ ID, Address string }
+		}
+		if err := c.Decode("/v1/registry", &registry); err != nil {
+			return err
+		}
+		addresses = addresses[:0]
+		for _, name := range c.Nodes {
+			for _, n := range registry.Nodes {
+				if n.ID == name {
+					addresses = append(addresses, n.Address)
+				}
+			}
+		}
+		if len(addresses) != len(c.Nodes) {
+			return errors.New("only " + strings.Join(addresses, ", "))
+		}
+		return nil
+	})
+	return addresses
+}
+
+// Restart stops a node with a signal and starts it again.
+func (c *ProcessCluster) Restart(name string) {
+	c.T.Helper()
+	if err := c.Child(name).End(syscall.SIGTERM); err != nil {
+		c.T.Errorf("%s: %v", name, err)
+	}
+	c.Start(name)
+}
+
+// Crash kills all processes at once, and starts them again.
+func (c *ProcessCluster) Crash() {
+	c.T.Helper()
+	names := c.Started()
+	for _, name := range names {
+		MustSucceed(c.T, c.Child(name).Command.Process.Kill())
+	}
+
+	for _, name := range names {
+		<-c.Child(name).Ended
+		c.Start(name)
+	}
+	c.WaitHealthy(ReadyDeadline)
+}
+
+// ShortLogs has nodes take snapshots and cut their logs within a short test.
+var ShortLogs = []string{
+	"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100",
+}

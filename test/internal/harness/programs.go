@@ -1,0 +1,146 @@
+//go:build linux
+
+package harness
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Programs is the folder with demsd and demsctl, built once for all tests.
+var Programs string
+
+// Main builds the programs, runs the tests and exits. Every package that uses the harness calls it
+// from TestMain.
+func Main(m *testing.M) {
+	status, err := buildAndRun(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		status = 1
+	}
+	os.Exit(status)
+}
+
+func buildAndRun(m *testing.M) (status int, err error) {
+	if Programs, err = os.MkdirTemp("", "dems-programs-"); err != nil {
+		return 1, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(Programs)) }()
+	if err := os.Chmod(Programs, 0o755); err != nil { // one test runs demsd as another user
+		return 1, err
+	}
+	build := exec.Command("go", "build", "-o", Programs, "dems/cmd/demsd", "dems/cmd/demsctl")
+	if output, err := build.CombinedOutput(); err != nil {
+		return 1, fmt.Errorf("go build: %w\n%s", err, output)
+	}
+	return m.Run(), nil
+}
+
+func Demsd() string   { return filepath.Join(Programs, "demsd") }
+func Demsctl() string { return filepath.Join(Programs, "demsctl") }
+
+// Outcome is the result of a program that has ended.
+type Outcome struct {
+	Status         int
+	Stdout, Stderr string
+}
+
+func (o Outcome) String() string {
+	return fmt.Sprintf("exit status %d\nstandard output:\n%s\nstandard error:\n%s", o.Status, o.Stdout, o.Stderr)
+}
+
+// ProgramDeadline bounds a program that is expected to end by itself.
+const ProgramDeadline = time.Minute
+
+// RunProgram runs a program to its end.
+func RunProgram(t *testing.T, path string, args ...string) Outcome {
+	t.Helper()
+	return RunCommand(t, func(ctx context.Context) *exec.Cmd { return exec.CommandContext(ctx, path, args...) })
+}
+
+// RunDemsctl runs demsctl to its end, with the key that signs the tokens of a cluster.
+func RunDemsctl(t *testing.T, key string, args ...string) Outcome {
+	t.Helper()
+	return RunCommand(t, demsctlWithKey(key, args...))
+}
+
+func demsctlWithKey(key string, args ...string) func(context.Context) *exec.Cmd {
+	return func(ctx context.Context) *exec.Cmd {
+		command := exec.CommandContext(ctx, Demsctl(), args...)
+		command.Env = append(os.Environ(), "DEMS_KEY="+key)
+		return command
+	}
+}
+
+func RunCommand(t *testing.T, make func(context.Context) *exec.Cmd) Outcome {
+	t.Helper()
+	return runCommandWithin(t, ProgramDeadline, make)
+}
+
+func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Context) *exec.Cmd) Outcome {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	command := make(ctx)
+	command.Stdout, command.Stderr = &stdout, &stderr
+	command.WaitDelay = time.Second
+	err := command.Run()
+	if ctx.Err() != nil {
+		t.Fatalf("%s did not end by itself\n%s%s", strings.Join(command.Args, " "), stdout.String(), stderr.String())
+	}
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
+		t.Fatal(err)
+	}
+	return Outcome{command.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+}
+
+// Eventually calls a condition until it returns nil, and fails the test if that takes too long.
+func Eventually(t *testing.T, within time.Duration, what string, condition func() error) {
+	t.Helper()
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
+	deadline := time.NewTimer(within)
+	defer deadline.Stop()
+	for {
+		err := condition()
+		if err == nil {
+			return
+		}
+		select {
+		case <-ticker.C:
+		case <-deadline.C:
+			t.Fatalf("%s: not within %v: %v", what, within, err)
+		}
+	}
+}
+
+func MustSucceed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// RunTool runs a program that has to succeed, and returns what it wrote to standard output.
+func RunTool(t *testing.T, folder, name string, arguments ...string) string {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	command := exec.Command(name, arguments...)
+	command.Dir, command.Stdout, command.Stderr = folder, &stdout, &stderr
+	command.WaitDelay = time.Second
+	timer := time.AfterFunc(BuildDeadline, func() { _ = command.Process.Kill() })
+	defer timer.Stop()
+	if err := command.Run(); err != nil {
+		t.Fatalf("%s: %v\n%s", strings.Join(command.Args, " "), err, stderr.String())
+	}
+	return strings.TrimSpace(stdout.String())
+}

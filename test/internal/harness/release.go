@@ -1,0 +1,107 @@
+//go:build linux
+
+package harness
+
+import (
+	"bytes"
+	"encoding/json"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dems/test/internal/release"
+)
+
+// EachRelease runs a test for each release, in parallel.
+func EachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
+	EachOf(t, release.All, test)
+}
+
+func EachOf(t *testing.T, releases []release.Release, test func(t *testing.T, r release.Release)) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.Version, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// ReleasedFile returns the path of a file that a release wrote.
+func ReleasedFile(r release.Release, name string) string {
+	return filepath.Join("../frozen/testdata", r.Commit, name)
+}
+
+// ReleasedSource writes the source of a release to a new folder.
+func ReleasedSource(t *testing.T, r release.Release) string {
+	t.Helper()
+	if err := exec.Command("git", "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
+		t.Fatalf("this test needs the commit %s: use a git clone, and run git fetch --unshallow (%v)", r.Commit, err)
+	}
+
+	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
+	RunTool(t, "../..", "git", "archive", "--output", archive, r.Commit)
+	RunTool(t, source, "tar", "-xf", archive)
+	return source
+}
+
+var (
+	buildRelease = make([]sync.Once, len(release.All))
+	buildPlanted sync.Once
+)
+
+// ReleasedPrograms returns the folder with demsd and demsctl of a release.
+func ReleasedPrograms(t *testing.T, r release.Release) string {
+	t.Helper()
+	folder := filepath.Join(Programs, r.Commit)
+	buildRelease[slices.Index(release.All, r)].Do(func() {
+		RunTool(t, ReleasedSource(t, r), "go", "build", "-o", folder+"/",
+			"-ldflags", "-w -X main.version="+OldVersion, "./cmd/...")
+	})
+	return folder
+}
+
+// PlantedDemsd returns a demsd that has the bug that DEMS_BUG names.
+func PlantedDemsd(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(Programs, "planted", "demsd")
+	buildPlanted.Do(func() { RunTool(t, "../..", "go", "build", "-o", program, "-tags", "planted", "./cmd/demsd") })
+	return program
+}
+
+// ObjectsOf decodes NDJSON.
+func (c *Cluster) ObjectsOf(text []byte) (objects []map[string]any) {
+	c.T.Helper()
+	for line := range bytes.Lines(text) {
+		var object map[string]any
+		MustSucceed(c.T, json.Unmarshal(line, &object))
+		objects = append(objects, object)
+	}
+	return objects
+}
+
+// This file has the checks of releases that know level 3.
+
+// SoldOrder is what these tests read of the answer about an order.
+type SoldOrder struct {
+	Order struct {
+		Items []struct {
+			Tickets []struct{ Code, CheckedIn string }
+		}
+	}
+}
+
+// FindsUsed reports whether a scan was refused because the ticket is checked in.
+func FindsUsed(scan Outcome) bool {
+	return scan.Status == 1 && strings.Contains(scan.Stdout+scan.Stderr, "already_checked_in")
+}
+
+const (
+	OldVersion = "before"
+	// BuildDeadline bounds compiling one program.
+	BuildDeadline = 5 * time.Minute
+)

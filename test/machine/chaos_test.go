@@ -1,0 +1,173 @@
+//go:build linux
+
+package machine
+
+import (
+	"fmt"
+	random "math/rand/v2"
+	"net/http"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/test/internal/harness"
+	"dems/transport/faulty"
+)
+
+// chaos injects failures that correct nodes suffer, one after the other, while clients write and
+// read.
+type chaos struct {
+	*harness.ProcessCluster
+	traffic *harness.Traffic
+	random  *random.Rand
+	counts  map[string]int
+}
+
+// failure is one kind of failure of a node. It is over when happen returns.
+type failure struct {
+	name   string
+	happen func(c *chaos, victim string)
+}
+
+var failures = []failure{
+	{"killed", func(c *chaos, victim string) {
+		c.Kill(victim)
+		c.waitAnswers()
+		c.Start(victim)
+	}},
+	{"killed and started at once", func(c *chaos, victim string) {
+		c.Kill(victim)
+		c.Start(victim)
+	}},
+	{"restarted", func(c *chaos, victim string) { c.Restart(victim) }},
+	{"stopped", func(c *chaos, victim string) {
+		resume := c.Suspend(victim)
+		c.waitAnswers()
+		resume()
+	}},
+	{"stuttering", (*chaos).stutter},
+	{"slow", func(c *chaos, victim string) {
+		c.Fault(victim, "slow", map[string]any{"milliseconds": 20 + c.random.IntN(400)})
+		c.waitAnswers()
+		c.MustSend(http.MethodDelete, "/v1/faults", nil)
+	}},
+	{"mute", func(c *chaos, victim string) {
+		c.Fault(victim, "mute")
+		c.waitAnswers()
+		c.MustSend(http.MethodDelete, "/v1/faults", nil)
+	}},
+	{"cut off", func(c *chaos, victim string) { c.cutOff(victim, map[string]any{}) }},
+	{"not heard", func(c *chaos, victim string) { c.cutOff(victim, map[string]any{"direction": "outgoing"}) }},
+	{"not hearing", func(c *chaos, victim string) { c.cutOff(victim, map[string]any{"direction": "incoming"}) }},
+	{"cut off from the front end", func(c *chaos, victim string) {
+		c.cutOff(victim, map[string]any{"peers": []string{cluster.FrontEnds}})
+	}},
+	{"cut off from one node", func(c *chaos, victim string) {
+		other := (slices.Index(c.Nodes, victim) + 1 + c.random.IntN(len(c.Nodes)-1)) % len(c.Nodes)
+		c.cutOff(victim, map[string]any{"peers": []string{c.Nodes[other]}})
+	}},
+}
+
+// diskFailures need nodes with disks of their own.
+var diskFailures = []failure{
+	{"slow disk", func(c *chaos, victim string) { slowDisk(c.ProcessCluster, victim, c.waitAnswers) }},
+	{"hanging disk", func(c *chaos, victim string) {
+		thaw := freeze(c.ProcessCluster, victim)
+		c.waitAnswers()
+		thaw()
+	}},
+}
+
+// longestFailure bounds each failure, so that no request waits longer than a front end waits for a
+// majority.
+const longestFailure = 3 * time.Second
+
+// waitAnswers lets a failure last for a random number of answers, but not longer than
+// longestFailure.
+func (c *chaos) waitAnswers() {
+	target := c.traffic.Done.Load() + int64((50+c.random.IntN(1000))*len(c.traffic.Writers)/harness.TrafficWriters)
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
+	for begin := time.Now(); c.traffic.Done.Load() < target && time.Since(begin) < longestFailure; {
+		<-ticker.C
+	}
+}
+
+// cutOff drops the messages that a node sends and receives. It returns when the network works
+// again.
+func (c *chaos) cutOff(victim string, lines map[string]any) {
+	duration := time.Duration(50+c.random.IntN(2000)) * time.Millisecond
+	lines["lastsMilliseconds"] = duration.Milliseconds()
+	c.Fault(victim, "partition", lines)
+	<-time.NewTimer(faulty.StartDelay + duration).C
+}
+
+// stutter stops a node for short moments, again and again.
+func (c *chaos) stutter(victim string) {
+	pid := c.Child(victim).Command.Process.Pid
+	ticker := time.NewTicker(time.Duration(10+c.random.IntN(90)) * time.Millisecond)
+	defer ticker.Stop()
+	for range 10 {
+		_ = syscall.Kill(pid, syscall.SIGSTOP)
+		<-ticker.C
+		_ = syscall.Kill(pid, syscall.SIGCONT)
+		<-ticker.C
+	}
+}
+
+// TestCorrectNodesAreNeverConvicted injects every failure that a correct node can suffer, and
+// restarts all nodes one after the other. No node is accused, no request fails, no answer is wrong.
+func TestCorrectNodesAreNeverConvicted(t *testing.T) {
+	if !harness.Full { // the full load needs the whole machine
+		t.Parallel()
+	}
+	kinds := failures
+	start := harness.StartProcesses
+	if canMount() {
+		kinds, start = append(kinds[:len(kinds):len(kinds)], diskFailures...), harness.StartOnDisks
+	} else {
+		t.Log("without slow and hanging disks: this machine lets the tests mount nothing")
+	}
+	seed := random.Uint64()
+	t.Logf("seed %d", seed)
+	c := &chaos{ProcessCluster: start(t, 3), random: random.New(random.NewPCG(seed, 0)), counts: map[string]int{}}
+	c.traffic = harness.NewTraffic(t, harness.Scale(harness.TrafficWriters, 8*harness.TrafficWriters), c.REST())
+	begin := time.Now()
+	c.traffic.Start()
+	happening := ""
+	defer func() {
+		if t.Failed() {
+			t.Logf("happening last: %s", happening)
+		}
+	}()
+	wanted := harness.Scale[int64](10_000, 1_000_000)
+	order := c.random.Perm(len(kinds))
+	for number := 0; number < len(order) || c.traffic.Done.Load() < wanted; number++ {
+		happens := kinds[order[number%len(order)]]
+		victim := c.Nodes[c.random.IntN(len(c.Nodes))]
+		c.WaitHealthy(60 * time.Second)
+		if t.Failed() {
+			break
+		}
+		happening = fmt.Sprintf("%s %s at %s", victim, happens.name, time.Now().Format("15:04:05.000"))
+		happens.happen(c, victim)
+		c.counts[happens.name]++
+	}
+	for _, name := range c.Nodes {
+		c.WaitHealthy(60 * time.Second)
+		c.Restart(name)
+	}
+	c.WaitHealthy(60 * time.Second)
+	c.traffic.Finish()
+	c.traffic.Verify()
+	c.traffic.ExpectClean()
+	c.ExpectNoAccusations()
+	text := ""
+	for _, kind := range kinds {
+		text += fmt.Sprintf(", %s %d", kind.name, c.counts[kind.name])
+	}
+	t.Logf("%d answers in %v; all nodes restarted in turn%s; %v", c.traffic.Done.Load(), time.Since(begin).Round(time.Second), text,
+		c.traffic.Between(begin, time.Now()))
+}

@@ -1,0 +1,182 @@
+//go:build linux
+
+package machine
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/client"
+	"dems/test/internal/harness"
+)
+
+// stallingLink is the network between a proxy and a front end. Once, it stalls after some changes of an answer.
+// That keeps the front end within a page, however fast the machine is.
+type stallingLink struct {
+	frontEnd string
+	changes  int
+	stalled  chan struct{} // closed when it has stalled
+	lose     chan struct{} // close it to lose what is under way
+	hasBegun atomic.Bool
+}
+
+// listen returns the address of the link.
+func (l *stallingLink) listen(t *testing.T) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	harness.MustSucceed(t, err)
+
+	var links sync.WaitGroup
+	t.Cleanup(func() {
+		listener.Close()
+		links.Wait()
+	})
+	links.Go(func() {
+		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
+			links.Go(func() { l.pass(t, near) })
+		}
+	})
+	return listener.Addr().String()
+}
+
+func (l *stallingLink) pass(t *testing.T, near net.Conn) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer near.Close()
+
+	far, err := net.Dial("tcp", l.frontEnd)
+	if err != nil {
+		return
+	}
+	defer far.Close()
+	requests.Go(func() { _, _ = io.Copy(far, near) })
+
+	answer := bufio.NewReader(far)
+	for changes := 0; err == nil; {
+		var line string
+		line, err = answer.ReadString('\n')
+		_, _ = io.WriteString(near, line)
+
+		if strings.HasPrefix(line, `{"id":`) {
+			changes++
+		}
+		if changes == l.changes && !l.hasBegun.Swap(true) {
+			close(l.stalled)
+			select {
+			case <-l.lose:
+			case <-t.Context().Done():
+			}
+			return
+		}
+	}
+}
+
+// TestFrontEndKilledDuringAPageBehindNginx uses nginx with its default settings, which ends such a page as if it
+// were whole.
+func TestFrontEndKilledDuringAPageBehindNginx(t *testing.T) {
+	t.Parallel()
+	const changes = 600
+	c := harness.StartProcesses(t, 1)
+	c.PostTurns(c.URL, 1, changes)
+
+	link := &stallingLink{
+		frontEnd: strings.TrimPrefix(c.URL, "http://"), changes: 50,
+		stalled: make(chan struct{}), lose: make(chan struct{}),
+	}
+	url := startNginx(&c.Cluster, "location / { proxy_pass http://"+link.listen(t)+"; }")
+
+	token, err := c.Tokens()(harness.StreamManager)
+	harness.MustSucceed(t, err)
+	folder := t.TempDir()
+	consumer := harness.StartChild(t, folder, []string{"DEMS_TOKEN=" + token}, "sh", "-c", `cd "$0" && exec "$@" > changes`, folder,
+		harness.Demsctl(), "changes", "-o", "json", "--cursor", "cursor",
+		"--endpoint", url, "--timeout", "1m")
+	t.Cleanup(func() { _ = consumer.End(syscall.SIGKILL) })
+
+	select {
+	case <-link.stalled:
+	case <-time.After(harness.ReadyDeadline):
+		t.Fatalf("no page passes: %s", harness.Tail(filepath.Join(folder, "log")))
+	}
+	c.Kill("fe1")
+	close(link.lose)
+	c.Start("fe1")
+
+	harness.Eventually(t, harness.ProgramDeadline, "demsctl ends", func() error {
+		if !consumer.HasEnded() {
+			return errors.New("it runs")
+		}
+		return nil
+	})
+	printed, err := os.ReadFile(filepath.Join(folder, "changes"))
+	harness.MustSucceed(t, err)
+
+	status, got := consumer.Command.ProcessState.ExitCode(), bytes.Count(printed, []byte("\n"))
+	if status != 0 || got != changes {
+		t.Errorf("status %d after %d of %d changes: %s", status, got, changes, harness.Tail(filepath.Join(folder, "log")))
+	}
+}
+
+// startNginx starts nginx with the content of a server block, and returns its URL.
+func startNginx(c *harness.Cluster, server string) string {
+	t, folder, address := c.T, c.T.TempDir(), harness.FreeAddress(c.T)
+	t.Helper()
+	program, err := exec.LookPath("nginx")
+	if err != nil {
+		program = "/usr/sbin/nginx"
+	}
+
+	config := fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
+		http {
+			access_log off; client_body_temp_path body; proxy_temp_path proxy;
+			fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+			server { listen %s; %s }
+		}`, address, strings.ReplaceAll(server, "127.0.0.1:8080", strings.TrimPrefix(c.URL, "http://")))
+	harness.MustSucceed(t, os.WriteFile(filepath.Join(folder, "nginx.conf"), []byte(config), 0o600))
+
+	nginx := harness.StartChild(t, folder, nil, program, "-p", folder, "-e", "stderr", "-c", "nginx.conf")
+	t.Cleanup(func() { harness.MustSucceed(t, nginx.End(syscall.SIGTERM)) })
+	harness.Eventually(t, harness.ReadyDeadline, "nginx answers", func() error {
+		response, err := c.Client.Get("http://" + address)
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, harness.Tail(filepath.Join(folder, "log")))
+		}
+		return response.Body.Close()
+	})
+	return "http://" + address
+}
+
+func TestStreamBehindNginx(t *testing.T) {
+	page, err := os.ReadFile("../../docs/coding/batch.md")
+	harness.MustSucceed(t, err)
+	manual := regexp.MustCompile("(?s)```text\n(location .*?)```").FindSubmatch(page)[1]
+
+	c := harness.StartProcesses(t, 1)
+	for i, proxy := range []struct {
+		server string
+		lines  int // of one request
+	}{
+		{"location / { proxy_pass http://127.0.0.1:8080; }", 10_000},
+		{"client_max_body_size 0; location / { proxy_pass http://127.0.0.1:8080; }", harness.Scale(20_000, 80_000)},
+		{string(manual), harness.Scale(20_000, 500_000)},
+	} {
+		url := startNginx(&c.Cluster, proxy.server)
+		c.PostTurns(url, uint8(1+i), proxy.lines)
+
+		config := client.Config{Endpoints: []string{url}, Token: c.Tokens()}
+		harness.StreamTurns(t, config, uint8(11+i), harness.Scale(12_000, 200_000), func(int) {})
+	}
+}

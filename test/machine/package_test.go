@@ -1,0 +1,206 @@
+//go:build linux
+
+package machine
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dems"
+	"dems/client"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+// makePackage makes the Debian package of the programs under test and returns its path.
+func makePackage(t *testing.T) string {
+	t.Helper()
+	for program, debian := range map[string]string{"systemd-analyze": "systemd", "dpkg-deb": "dpkg"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("%s is missing; install the Debian package %s", program, debian)
+		}
+	}
+	harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
+	found, err := filepath.Glob(filepath.Join(harness.Programs, "dems_*.deb"))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("packages %v, %v", found, err)
+	}
+	return found[0]
+}
+
+// startUnit starts a service with the command line and environment of its unit, from a package that
+// was unpacked into root. The configuration gets these changes first.
+func startUnit(t *testing.T, root, unit string, changes ...string) {
+	t.Helper()
+	edit := func(path string, changes ...string) string {
+		data, err := os.ReadFile(path)
+		text := strings.NewReplacer(changes...).Replace(string(data))
+		if err == nil {
+			err = os.WriteFile(path, []byte(text), 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	file := filepath.Join(root, "usr/lib/systemd/system", unit+".service")
+	text := edit(file, "=/", "="+root+"/")
+	if got := harness.RunProgram(t, "systemd-analyze", "verify", "--man=no", file); got.Status != 0 || got.Stderr != "" {
+		t.Errorf("%s: %v", unit, got)
+	}
+	var command, environment []string
+	for line := range strings.Lines(text) {
+		switch key, value, _ := strings.Cut(strings.TrimSpace(line), "="); key {
+		case "ExecStart":
+			command = strings.Fields(value)
+		case "Documentation":
+			if _, err := os.Stat(root + strings.TrimPrefix(value, "file:")); err != nil {
+				t.Errorf("%s: %v", unit, err)
+			}
+		case "Environment":
+			environment = append(environment, strings.Fields(value)...)
+		case "EnvironmentFile":
+			for line := range strings.Lines(edit(value, changes...)) {
+				if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+					environment = append(environment, line)
+				}
+			}
+		}
+	}
+	server := harness.StartChild(t, root, environment, command...)
+	t.Cleanup(func() {
+		if err := server.End(syscall.SIGTERM); err != nil {
+			t.Errorf("%s: %v", root, err)
+		}
+	})
+}
+
+// TestDebianPackage unpacks the package once for each server of a cluster. Its files only need the
+// addresses of this cluster. All counters exist from the start.
+func TestDebianPackage(t *testing.T) {
+	t.Parallel()
+	file := makePackage(t)
+	depends := harness.RunProgram(t, "dpkg-deb", "--field", file, "Depends")
+	if !strings.Contains(depends.Stdout, "ca-certificates") {
+		t.Errorf("the package brings no CA roots for identity providers: %v", depends)
+	}
+
+	c := harness.NewCluster(t, t.TempDir(), 3)
+	t.Cleanup(func() {
+		if t.Failed() {
+			c.ShowLogs()
+		}
+	})
+	issued := t.TempDir()
+	harness.RunTool(t, "", harness.Demsd(), "pki", "all", "--apart", "--authority-dir", c.PKI(), "--dir", issued,
+		"--nodes", strings.Join(c.Nodes, ","), "--frontends", "fe1")
+	web, listen, metrics := harness.FreeAddress(t), map[string]string{}, map[string]string{}
+	c.URL = "http://" + web
+	changes := []string{"127.0.0.1:8080", web}
+	for i, name := range c.Nodes {
+		listen[name], metrics[name] = harness.FreeAddress(t), harness.FreeAddress(t)
+		changes = append(changes, fmt.Sprintf("10.0.0.%d:7000", i+1), listen[name])
+	}
+	for _, name := range c.Processes() {
+		root := filepath.Join(c.DataDir, name)
+		harness.RunTool(t, "", "dpkg-deb", "--extract", file, root)
+		if err := os.Rename(filepath.Join(issued, name), filepath.Join(root, "etc/dems/pki")); err != nil {
+			t.Fatal(err)
+		}
+		if name == "fe1" {
+			startUnit(t, root, "dems-frontend", changes...)
+			continue
+		}
+		startUnit(t, root, "dems-node", append([]string{"DEMSD_ID=n1", "DEMSD_ID=" + name, "DEMSD_LISTEN=:7000",
+			"DEMSD_LISTEN=" + listen[name] + "\nDEMSD_METRICS_LISTEN=" + metrics[name]}, changes...)...)
+	}
+	c.WaitHealthy(harness.ReadyDeadline)
+
+	_, page, err := c.Get("/metrics")
+	expectMetrics(t, page, err, `dems_frontend_wrong_answers_total{node="n3"} 0`, `dems_frontend_strikes{node="n3"} 0`,
+		`dems_frontend_reports_total{kind="accusation"} 0`, `dems_frontend_problems_total{code="indeterminate"} 0`)
+	for _, name := range c.Nodes {
+		response, err := c.Client.Get("http://" + metrics[name] + "/metrics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		page, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		expectMetrics(t, page, err, `dems_node_incidents_total{kind="conviction"} 0`)
+	}
+
+	expectPackagedRelay(&c, file)
+}
+
+// TestPackagedPagesHaveTheirLinks follows the links and pictures of all pages in the package. test/manual checks
+// their anchors.
+func TestPackagedPagesHaveTheirLinks(t *testing.T) {
+	root := t.TempDir()
+	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
+	files, link := os.DirFS(root), regexp.MustCompile(`\]\(([^)\s#:]+)[)#]`)
+
+	followed := 0
+	harness.MustSucceed(t, fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" {
+			return err
+		}
+
+		page, err := fs.ReadFile(files, name)
+		for _, match := range link.FindAllStringSubmatch(string(page), -1) {
+			followed++
+			if _, err := fs.Stat(files, path.Join(path.Dir(name), match[1])); err != nil {
+				t.Errorf("%s links to %s, which packaging/nfpm.yaml lacks", name, match[1])
+			}
+		}
+		return err
+	}))
+	if followed == 0 {
+		t.Error("the package has no page with a link")
+	}
+}
+
+func expectMetrics(t *testing.T, page []byte, err error, series ...string) {
+	t.Helper()
+	for _, text := range append(series, `dems_build_info{goversion="go1.`) {
+		if err != nil || !strings.Contains(string(page), "\n"+text) {
+			t.Errorf("%s is missing (%v) in\n%s", text, err, page)
+		}
+	}
+}
+
+// expectPackagedRelay starts the relay of a package, with the files and the role that the manual names, and waits
+// for the webhook of a new event.
+func expectPackagedRelay(c *harness.Cluster, file string) {
+	t, root := c.T, filepath.Join(c.DataDir, "relay")
+	harness.RunTool(t, "", "dpkg-deb", "--extract", file, root)
+	token := harness.RunTool(t, "", harness.Demsd(), "pki", "token", "--dir", c.PKI(), "--user", "TORS:relay")
+
+	files := filepath.Join(root, "etc/dems/relay")
+	harness.MustSucceed(t, os.MkdirAll(files, 0o700))
+	harness.MustSucceed(t, os.MkdirAll(filepath.Join(root, "var/lib/dems-relay"), 0o700))
+	harness.MustSucceed(t, os.WriteFile(filepath.Join(files, "secret"), []byte(harness.RelaySecret), 0o600))
+	harness.MustSucceed(t, os.WriteFile(filepath.Join(files, "token"), []byte(token), 0o600))
+
+	c.Must("TORM0001", conformance.Operation{
+		"op": "addEvent", "eventID": "TORM100531", "eventType": "seminar", "capacity": 1,
+	})
+	url, next := harness.ReceiveWebhooks(t)
+	startUnit(t, root, "dems-relay", "=/etc/dems/relay", "="+files, "http://127.0.0.1:8080", c.URL,
+		"#DEMSCTL_POST=https://shop.example.org", "DEMSCTL_POST="+url)
+
+	hook := next()
+	close(hook.Accept)
+	change, err := client.ParseChange([]byte(hook.Body))
+	if err != nil || change.Op != dems.AddEvent {
+		t.Errorf("the relay of the package sends %s: %v", hook.Body, err)
+	}
+}

@@ -1,0 +1,359 @@
+//go:build linux
+
+package machine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/fsm"
+	"dems/internal/planted"
+	"dems/node/repair"
+	"dems/node/storage"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+// frequentSnapshots keeps nodes busy with taking, sending and deleting snapshots.
+var frequentSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=20ms", "DEMSD_SNAPSHOT_THRESHOLD=8", "DEMSD_TRAILING_LOGS=4"}
+
+// TestPowerLossUnderLoad cuts the power of the whole cluster. The leader stays down at first, so the
+// followers' disks must have everything that was acknowledged.
+func TestPowerLossUnderLoad(t *testing.T) {
+	t.Parallel()
+	b := newBlackout(t)
+	b.found()
+
+	for range harness.Scale(2, 20) {
+		b.work()
+		leader := b.LeaderNow()
+		b.cutAll()
+		harness.MustSucceed(t, b.powerOn(b.nodesBut(leader)...))
+		harness.MustSucceed(t, b.checkAcknowledged())
+		b.expectRecovery()
+	}
+	b.ExpectNoAccusations()
+}
+
+// TestPowerLossDuringSnapshots cuts the power of a follower, and then that of the whole cluster while
+// the follower catches up from a snapshot and the others take theirs.
+func TestPowerLossDuringSnapshots(t *testing.T) {
+	t.Parallel()
+	b := newBlackout(t, frequentSnapshots...)
+	b.found()
+
+	for range harness.Scale(2, 30) {
+		lagging := b.Follower()
+		b.work()
+		cutPower(b.ProcessCluster, lagging)
+		b.load.WaitFor(t, 300)
+		b.waitSnapshot(b.nodesBut(lagging)[0], completeSnapshot)
+
+		b.Start(lagging)
+		b.waitSnapshot(lagging, anySnapshot)
+		waitFlushes(b.ProcessCluster, lagging, rand.IntN(16))
+		b.cutAll()
+		b.expectRecovery()
+	}
+	b.ExpectNoAccusations()
+}
+
+// TestPowerLossDuringFounding cuts the power during the first writes of a new cluster.
+func TestPowerLossDuringFounding(t *testing.T) {
+	t.Parallel()
+	const flushesOfFounding = 80 // up to the first level and topology.json
+	for _, flushes := range rand.Perm(flushesOfFounding)[:harness.Scale(2, flushesOfFounding)] {
+		t.Run(fmt.Sprint("after flush ", flushes), func(t *testing.T) {
+			b := newBlackout(t)
+			for _, name := range b.Processes() {
+				b.Start(name)
+			}
+			waitFlushes(b.ProcessCluster, "n3", flushes)
+			cutPower(b.ProcessCluster, b.Processes()...)
+
+			b.found()
+			b.expectRecovery()
+			b.ExpectNoAccusations()
+		})
+	}
+}
+
+// TestPowerLossDuringReplacement cuts the power of the whole cluster at the steps of a replacement.
+func TestPowerLossDuringReplacement(t *testing.T) {
+	t.Parallel()
+	for _, step := range harness.Scale([]string{"empty-log", "voter-added"}, slices.Concat(repair.Steps, storage.Steps)) {
+		t.Run(step, func(t *testing.T) {
+			points := harness.Failpoints{Dir: t.TempDir()}
+			b := newBlackout(t, append([]string{"DEMSD_FAILPOINTS=" + points.Dir}, frequentSnapshots...)...)
+			b.found()
+			b.work()
+
+			victim := b.LeaderNow() // only a leader takes every step
+			points.Arm(t, step)
+			b.Replace(victim)
+			points.WaitReached(t, step)
+			b.cutAll()
+			points.Disarm(t)
+
+			harness.MustSucceed(t, b.powerOn(b.Nodes...))
+			b.WaitIncident("readdition", victim, 0, harness.ReadyDeadline)
+			b.expectRecovery()
+			b.ExpectOnlyReplaced(victim, 0)
+		})
+	}
+}
+
+// TestPowerLossFindsMissingSyncs shows that the checks above fail for each sync that is left out.
+func TestPowerLossFindsMissingSyncs(t *testing.T) {
+	t.Parallel()
+	findings := map[planted.Bug]string{
+		planted.UnsyncedLog:      `acknowledged request is lost|has ended.*raft\.db`,
+		planted.UnsyncedSnapshot: `snapshot.* (is damaged|are missing)`,
+		planted.UnsyncedCityLog:  `city log records are lost`,
+		planted.UnsyncedFile:     `has ended.*node\.json is damaged`,
+	}
+	for _, bug := range planted.SyncBugs() {
+		t.Run(string(bug), func(t *testing.T) {
+			// The kernel may write the data of its own accord just before the cut.
+			var err error
+			for attempt := 0; attempt < 3 && err == nil; attempt++ {
+				err = losePowerWith(t, bug)
+			}
+
+			finding, known := findings[bug]
+			if err == nil || !known || !regexp.MustCompile(finding).MatchString(err.Error()) {
+				t.Fatalf("found %v, want %s", err, finding)
+			}
+			t.Log(err)
+		})
+	}
+}
+
+// losePowerWith returns what the checks find after a cluster with a bug has lost power.
+func losePowerWith(t *testing.T, bug planted.Bug) error {
+	b := newBlackout(t, "DEMS_BUG="+string(bug))
+	defer b.Close()
+	for _, name := range b.Nodes {
+		b.Programs[name] = harness.PlantedDemsd(t)
+	}
+	if bug != planted.UnsyncedLog {
+		b.Environment = append(b.Environment, frequentSnapshots...)
+	}
+	if bug == planted.UnsyncedCityLog { // from level 2 on, nothing depends on these files
+		b.Environment = append(b.Environment, "DEMSD_LEVEL=1")
+	}
+	b.found()
+
+	if bug == planted.UnsyncedLog {
+		// Freezing syncs a disk. The nodes can then start again, and only the answers show the loss.
+		for _, name := range b.Nodes {
+			freeze(b.ProcessCluster, name)()
+		}
+		b.work()
+	} else {
+		b.work()
+		for _, name := range b.Nodes {
+			b.waitSnapshot(name, completeSnapshot)
+		}
+	}
+
+	b.cutAll()
+	return b.checkRecovery()
+}
+
+// blackout is a cluster whose nodes have a disk each, and a load that remembers every answer.
+type blackout struct {
+	*harness.ProcessCluster
+	load *harness.Load
+}
+
+func newBlackout(t *testing.T, environment ...string) *blackout {
+	t.Helper()
+	if !canMount() {
+		t.Skip("dropping unsynced writes takes a file system for each node, and this machine lets the test mount none")
+	}
+
+	c := &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: environment, Disks: true, Programs: map[string]string{},
+	}
+	c.Prepare()
+	return &blackout{ProcessCluster: c}
+}
+
+func (b *blackout) nodesBut(other string) []string {
+	return slices.DeleteFunc(slices.Clone(b.Nodes), func(name string) bool { return name == other })
+}
+
+// found starts the cluster and adds the events of the load.
+func (b *blackout) found() {
+	b.T.Helper()
+	harness.MustSucceed(b.T, b.powerOn(b.Nodes...))
+	b.load = harness.NewLoad(b)
+}
+
+// work starts the load, which runs until cutAll.
+func (b *blackout) work() {
+	b.T.Helper()
+	b.load.Start(b.T)
+	b.load.WaitFor(b.T, 200)
+}
+
+func (b *blackout) cutAll() {
+	b.T.Helper()
+	cutPower(b.ProcessCluster, b.Processes()...)
+	_ = b.load.Finish() // the requests in flight fail; expectRecovery repeats them
+}
+
+// Patterns for the names of snapshots. The name ends in .tmp while a snapshot is written.
+const (
+	anySnapshot      = "*-*"
+	completeSnapshot = "*-*[0-9]"
+)
+
+// waitSnapshot waits until a node has a snapshot that it does not have now.
+func (b *blackout) waitSnapshot(name, pattern string) {
+	b.T.Helper()
+	harness.MustSucceed(b.T, openDisk(b.ProcessCluster, name).Close())
+	list := func() []string {
+		found, err := filepath.Glob(filepath.Join(mountPoint(b.ProcessCluster, name), "snapshots", pattern))
+		harness.MustSucceed(b.T, err)
+		return found
+	}
+
+	before := list()
+	isNew := func(snapshot string) bool { return !slices.Contains(before, snapshot) }
+	if !harness.WatchClosely(harness.ReadyDeadline, func() bool { return slices.ContainsFunc(list(), isNew) }) {
+		b.T.Fatalf("%s has no new snapshot", name)
+	}
+}
+
+// powerOn starts nodes and the front end, unless they run, and waits until those nodes are healthy.
+// It returns an error if one of them refuses to start.
+func (b *blackout) powerOn(nodes ...string) (refusal error) {
+	b.T.Helper()
+	for _, name := range append([]string{"fe1"}, nodes...) {
+		if p := b.Child(name); p == nil || p.HasEnded() {
+			b.Start(name)
+		}
+	}
+
+	harness.Eventually(b.T, harness.ReadyDeadline, fmt.Sprint(nodes, " are healthy"), func() error {
+		for _, name := range nodes {
+			if b.Child(name).HasEnded() {
+				log := harness.Tail(filepath.Join(b.DataDir, name, "log"))
+				refusal = fmt.Errorf("%s has ended: %s", name, log[strings.LastIndexByte(log, '\n')+1:])
+				return nil
+			}
+		}
+
+		status, err := b.ClusterStatus()
+		healthy := 0
+		for _, n := range status.Nodes {
+			if n.State == "healthy" && n.Suffrage == "voter" {
+				healthy++
+			}
+		}
+		if healthy < len(nodes) || status.Leader == "" {
+			return errors.Join(err, fmt.Errorf("%+v", status))
+		}
+		return nil
+	})
+	return refusal
+}
+
+// checkAcknowledged repeats each client's last acknowledged request, which a cut log loses first.
+// The cluster must remember it at the same index.
+func (b *blackout) checkAcknowledged() error {
+	b.T.Helper()
+	for _, w := range b.load.Workers {
+		for _, r := range slices.Backward(w.Requests) {
+			if !r.Done {
+				continue
+			}
+
+			var again conformance.Answer
+			harness.Eventually(b.T, harness.ReadyDeadline, "a definite answer", func() (err error) {
+				again, err = b.REST().Do(b.T.Context(), r.As, r.Operation)
+				if again.Status >= 500 {
+					return fmt.Errorf("%+v", again)
+				}
+				return err
+			})
+			if !again.Replayed || again.Sequence != r.Answer.Sequence {
+				return fmt.Errorf("an acknowledged request is lost: %v got %+v, and now %+v", r.Operation, r.Answer, again)
+			}
+			break
+		}
+	}
+	return nil
+}
+
+// checkRecovery starts all nodes and returns an error if anything is lost.
+func (b *blackout) checkRecovery() error {
+	b.T.Helper()
+	if err := b.powerOn(b.Nodes...); err != nil {
+		return err
+	}
+	if err := b.checkAcknowledged(); err != nil {
+		return err
+	}
+	return b.checkCityLog()
+}
+
+// checkCityLog checks that some node has all level-1 records that the snapshots count. Nodes write the records
+// after their snapshot again, and can get earlier ones only from each other.
+func (b *blackout) checkCityLog() error {
+	b.T.Helper()
+	var counted, kept uint64
+	for _, name := range b.Nodes {
+		files, err := filepath.Glob(filepath.Join(mountPoint(b.ProcessCluster, name), "snapshots", completeSnapshot, "state.bin"))
+		harness.MustSucceed(b.T, err)
+		for _, file := range files {
+			data, err := os.ReadFile(file)
+			if errors.Is(err, os.ErrNotExist) {
+				continue // a newer one has replaced it
+			}
+			state, err := fsm.Restore(bytes.NewReader(data), dems.DefaultCities())
+			if err != nil {
+				return fmt.Errorf("snapshot %s is damaged: %w", file, err)
+			}
+			records, _ := state.CityLog(dems.City{'T', 'O', 'R'})
+			counted = max(counted, records)
+		}
+	}
+
+	for _, name := range b.Nodes {
+		log, _ := os.ReadFile(filepath.Join(mountPoint(b.ProcessCluster, name), "logs", "TOR.log")) // a missing file has no records
+		kept = max(kept, uint64(bytes.Count(log, []byte("\n"))))
+	}
+	if kept < counted {
+		return fmt.Errorf("city log records are lost: a snapshot counts %d, and no node has more than %d", counted, kept)
+	}
+	return nil
+}
+
+// expectRecovery is checkRecovery, followed by a comparison of all bookings, states and city logs.
+func (b *blackout) expectRecovery() {
+	b.T.Helper()
+	harness.MustSucceed(b.T, b.checkRecovery())
+	b.load.Settle(b.T)
+	b.load.Verify(b.T)
+	b.WaitEqual(30 * time.Second)
+
+	mounted := harness.Cluster{T: b.T, DataDir: b.T.TempDir(), Nodes: b.Nodes}
+	for _, name := range b.Nodes {
+		harness.MustSucceed(b.T, os.Symlink(mountPoint(b.ProcessCluster, name), filepath.Join(mounted.DataDir, name)))
+	}
+	mounted.ExpectEqualCityLogs()
+	b.SaveBackup(filepath.Join(b.T.TempDir(), "backup")) // checks that all history is there, with its digests
+}

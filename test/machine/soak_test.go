@@ -1,0 +1,173 @@
+//go:build linux
+
+package machine
+
+import (
+	"context"
+	"fmt"
+	random "math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	generator "dems/drill/load"
+	"dems/test/internal/harness"
+)
+
+// soakTime returns the duration of the soak: $DEMS_SOAK, or a short time.
+func soakTime(t *testing.T) time.Duration {
+	t.Helper()
+	text := os.Getenv("DEMS_SOAK")
+	if text == "" {
+		return harness.ShortSoak
+	}
+	duration, err := time.ParseDuration(text)
+	if err != nil || duration < time.Second || duration > 24*time.Hour {
+		t.Fatalf("DEMS_SOAK=%q: a time from 1s to 24h, as in 30m", text)
+	}
+	return duration
+}
+
+// keepsProcess reports whether the process survives a failure.
+func (f failure) keepsProcess() bool {
+	return !strings.Contains(f.name, "killed") && f.name != "restarted"
+}
+
+// TestSoak injects every failure, wrong nodes included, for the time in $DEMS_SOAK, while nodes
+// take snapshots and truncate their logs all the time. Every answer is compared with a model or is
+// part of a history that is checked. One node and the front end never restart, so that their memory
+// shows any leak.
+func TestSoak(t *testing.T) {
+	t.Parallel()
+	duration := soakTime(t)
+	seed := random.Uint64()
+	t.Logf("seed %d, for %v", seed, duration)
+	c := &chaos{random: random.New(random.NewPCG(seed, 0)), counts: map[string]int{}}
+	interval, trailing := "500ms", uint64(20)
+	if duration >= harness.LongSoak {
+		// With a million keys a snapshot has a hundred megabytes. A late node must be able to read
+		// one before it needs the next.
+		interval, trailing = "2s", 400
+	}
+	c.ProcessCluster = harness.StartProcesses(t, 3, "DEMSD_SNAPSHOT_INTERVAL="+interval,
+		fmt.Sprint("DEMSD_SNAPSHOT_THRESHOLD=", 2*trailing), fmt.Sprint("DEMSD_TRAILING_LOGS=", trailing))
+	if duration >= harness.LongSoak {
+		fillKeys(&c.ProcessCluster.Cluster)
+	}
+	c.traffic = harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	c.traffic.Every = harness.TrafficWriters * time.Second / harness.SoakRate
+	steady, others := c.Nodes[0], c.Nodes[1:]
+	away := func(c *chaos, victim string) { c.away(victim, trailing) }
+	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", away})
+	growth := harness.WatchGrowth(c.ProcessCluster, steady, "fe1")
+	c.traffic.Start()
+	competing := harness.StartHistories(&c.Cluster, seed)
+	c.WaitHealthy(60 * time.Second)
+	away(c, others[1]) // at least once, whatever the seed
+	wrong := 0
+	begin := time.Now()
+	for (time.Since(begin) < duration || wrong == 0) && !t.Failed() {
+		c.WaitHealthy(60 * time.Second)
+		if due := wrongDue(time.Since(begin), duration); wrong < due {
+			c.makeWrong(others[wrong%len(others)], []string{"wrong-state", "wrong-results"}[wrong/2%2])
+			wrong++
+			continue
+		}
+		happens := kinds[c.random.IntN(len(kinds))]
+		victim := others[c.random.IntN(len(others))]
+		if happens.keepsProcess() && c.random.IntN(3) == 0 {
+			victim = steady
+		}
+		happens.happen(c, victim)
+		c.counts[happens.name]++
+	}
+	c.WaitHealthy(60 * time.Second)
+	harness.Eventually(t, time.Minute, "three snapshots for each node", func() error {
+		if taken := growth.Snapshots(); taken < 3*len(c.Nodes) {
+			return fmt.Errorf("%d in all", taken)
+		}
+		return nil
+	})
+	taken := growth.Finish()
+	competing.Finish()
+	c.traffic.Finish()
+	c.traffic.Verify()
+	c.traffic.ExpectClean()
+	c.WaitEqual(30 * time.Second)
+	c.ExpectEqualCityLogs()
+	installed := c.Logged(others, "installed a snapshot from the leader")
+	t.Logf("%d answers as the model has them, %d operations in %d linearizable histories, %v, %d nodes made wrong and replaced, %d snapshots taken, "+
+		"%d sent to nodes that were too late", c.traffic.Done.Load(), competing.Operations, competing.Groups, c.counts, wrong, taken, installed)
+	if installed == 0 || competing.Groups == 0 {
+		t.Error("too little happened for this to show anything")
+	}
+	if duration >= harness.LongSoak {
+		growth.ExpectLevel(t)
+	}
+}
+
+// away kills a node and restarts it when the other nodes have truncated their logs beyond its last
+// entry. They keep the trailing entries before a snapshot.
+func (c *chaos) away(victim string, trailing uint64) {
+	c.Kill(victim)
+	reached := applied(&c.ProcessCluster.Cluster)
+	harness.Eventually(c.T, 5*time.Minute, "the others are far ahead of "+victim, func() error {
+		for _, name := range c.Nodes {
+			taken := harness.Snapshots(c.DataDir, name)
+			if name != victim && (len(taken) == 0 || harness.SnapshotIndex(taken[0]) <= reached+trailing) {
+				return fmt.Errorf("it left at %d, and %s has the snapshots %v", reached, name, taken)
+			}
+		}
+		return nil
+	})
+	c.Start(victim)
+}
+
+// applied returns the largest index that a node has applied.
+func applied(c *harness.Cluster) (index uint64) {
+	harness.Eventually(c.T, 20*time.Second, "the status", func() error {
+		status, err := c.ClusterStatus()
+		for _, n := range status.Nodes {
+			index = max(index, n.Applied)
+		}
+		return err
+	})
+	return index
+}
+
+// wrongDue returns how many nodes should have been made wrong by now.
+func wrongDue(since, duration time.Duration) int {
+	most := harness.WrongNodes
+	if duration < harness.LongSoak {
+		most = 1
+	}
+	return min(most, int(2*int64(most)*int64(since)/int64(duration)+1)/2)
+}
+
+// fillKeys books with as many idempotency keys as are remembered.
+func fillKeys(c *harness.Cluster) {
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(c.T.Context(), 2*harness.FillTime)
+	defer cancel()
+	config := generator.Defaults
+	config.Endpoints, config.Token = []string{c.URL}, c.Tokens()
+	config.Duration, config.Operations = harness.FillTime, harness.SoakKeys
+	config.Warmup, config.Customers = 0, harness.FirstWritersCustomer
+	report, err := generator.Run(ctx, config)
+	if err != nil || report.Operations < harness.SoakKeys {
+		c.T.Fatalf("filling the table of keys: %+v, %v", report, err)
+	}
+}
+
+// makeWrong makes a node wrong, waits until it was replaced and checks that no other node was
+// accused. The node must have caught up first: a snapshot from the leader would correct its state.
+func (c *chaos) makeWrong(victim, kind string) {
+	c.T.Helper()
+	c.Leading()
+	before := c.Sequence()
+	c.Fault(victim, kind)
+	c.WaitReplaced(victim, before, 60*time.Second)
+	c.ExpectOnlyReplaced(victim, before)
+	c.counts[kind]++
+}

@@ -1,0 +1,185 @@
+//go:build linux
+
+package release
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"dems/cluster"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// expectBlocked checks that a raise is refused because of a server, and that the level stays.
+func expectBlocked(c *harness.Cluster, level int, reason string) {
+	c.T.Helper()
+	harness.ExpectRefusal(c.T, c.Try("cluster", "upgrade", "--yes"), 1, "upgrade_blocked", reason)
+	c.ExpectLevel(level)
+}
+
+// expectOldServersRefused starts servers in a cluster whose level they do not know.
+func expectOldServersRefused(c *harness.ProcessCluster, old string) {
+	t := c.T
+	c.Programs["fe3"] = old
+	c.Environment = append(slices.Clone(c.Environment), "DEMSD_DEADLINE=1s")
+	refused := c.AddFrontEnd("fe3")
+	c.WaitSaid("fe3", refused.URL)
+	answer, err := refused.REST().Do(t.Context(), "TORC0001", harness.ScheduleOf("TORC0001"))
+	if err != nil || answer.Status != http.StatusServiceUnavailable {
+		t.Errorf("a read through an old front end: %+v, %v", answer, err)
+	}
+	refused.ExpectPage("/readyz", http.StatusServiceUnavailable)
+	c.Kill("fe3")
+
+	c.Kill("n1")
+	c.Programs["n1"] = old
+	harness.ExpectRefusal(t, c.RunToEnd("n1"), 1, "use the program that wrote it")
+
+	// With an empty folder it starts, and the others refuse it.
+	folder := filepath.Join(c.DataDir, "n1")
+	harness.MustSucceed(t, os.Rename(folder, folder+".kept"))
+	c.Start("n1")
+	c.WaitSaid("n1", "waiting for peers")
+	c.WaitDown("n1")
+	c.Kill("n1")
+
+	harness.MustSucceed(t, errors.Join(os.RemoveAll(folder), os.Rename(folder+".kept", folder)))
+	delete(c.Programs, "n1")
+	c.Start("n1")
+	c.WaitHealthy(harness.ReadyDeadline)
+}
+
+// expectCalledNewer gives a folder and a backup to programs that do not know their level.
+func expectCalledNewer(c *harness.ProcessCluster, old string) {
+	saved := c.SaveBackup(filepath.Join(c.T.TempDir(), "backup")).File
+	oldDemsd, oldDemsctl := filepath.Join(old, "demsd"), filepath.Join(old, "demsctl")
+	c.Kill("n1")
+	defer c.Start("n1")
+
+	for _, command := range [][]string{
+		{oldDemsd, "recover", "--data-dir", filepath.Join(c.DataDir, "n1"), "--to", saved + ".recovered"},
+		{oldDemsd, "restore", "--from", saved, "--data-dir", c.T.TempDir()},
+		{oldDemsctl, "snapshot", "verify", saved},
+	} {
+		got := harness.RunProgram(c.T, command[0], command[1:]...)
+		if got.Status == 0 || !strings.Contains(got.Stderr, "newer") || callsDamaged.MatchString(got.Stderr) {
+			c.T.Error(got)
+		}
+	}
+
+	// Version 0.2.0 begins every failure to save with "damaged or incomplete", and then names the cause.
+	got := harness.RunProgram(c.T, "env", "DEMS_KEY="+c.TokenKey(), oldDemsctl, "--endpoint", c.URL, "snapshot", "save", saved+".again")
+	harness.ExpectRefusal(c.T, got, 3, "nothing was saved", "a newer version")
+}
+
+var callsDamaged = regexp.MustCompile(`(?i)damage|corrupt`)
+
+// TestRaiseBesideOlderServers raises a cluster to level 2 while a node and a front end know no higher one.
+func TestRaiseBesideOlderServers(t *testing.T) {
+	t.Parallel()
+	old := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(2)), "demsd")
+	c := &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"},
+		Programs: map[string]string{"n2": old, "fe2": old},
+	}
+	c.StartAll()
+	older := c.AddFrontEnd("fe2")
+	older.WaitHealthy(harness.ReadyDeadline)
+	expectIn := c.SellSeats()
+
+	c.Lead("n1")
+	expectBlocked(&c.Cluster, 1, `node n2 runs version "`+harness.OldVersion+`"; front end fe2`)
+	harness.ExpectRefusal(t, older.Try("cluster", "upgrade", "--yes", "--to", "3"), 2, "malformed_request")
+
+	// The old leader would take any raise for one to level 2, also from a follower that passes it on.
+	c.Lead("n2")
+	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	c.Fault("n2", "partition", map[string]any{"peers": []string{cluster.FrontEnds}, "lastsMilliseconds": 5000})
+	c.WaitDown("n2")
+	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	c.WaitHealthy(harness.ReadyDeadline)
+
+	c.Lead("n1")
+	c.Demsctl("cluster", "upgrade", "--yes", "--to", "2")
+	c.ExpectLevel(2)
+	expectIn(older)
+	older.Demsctl("cluster", "upgrade", "--yes") // it means the highest level that it knows
+	expectBlocked(&c.Cluster, 2, "front end fe2")
+	c.WaitEqual(harness.ReadyDeadline)
+	c.ExpectNoAccusations()
+}
+
+// TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an
+// operator raises it. All processes are killed in the middle of that.
+func TestMixedFounding(t *testing.T) {
+	t.Parallel()
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
+	c.Programs = map[string]string{"n2": filepath.Join(harness.ReleasedPrograms(t, release.Introducing(1)), "demsd")}
+	c.StartAll()
+	expectIn := c.SellSeats()
+	c.ExpectLevel(1)
+
+	switchTo(c, harness.Demsd(), "n2")
+	c.Crash()
+	c.Must("TORC0001", harness.ScheduleOf("TORC0001"))
+	c.ExpectLevel(1)
+
+	marker := filepath.Join(c.DataDir, c.Leader(), "node.json")
+	unmarked, err := os.ReadFile(marker)
+	harness.MustSucceed(t, err)
+
+	var raising sync.WaitGroup
+	var answer int
+	raising.Go(func() { answer, _, _ = c.Send(http.MethodPost, "/v1/cluster/upgrade", nil) })
+
+	// The leader marks its folder just before it stores the raise.
+	isMarked := func() bool {
+		now, err := os.ReadFile(marker)
+		return err == nil && string(now) != string(unmarked)
+	}
+	if !harness.WatchClosely(harness.ReadyDeadline, isMarked) {
+		t.Fatal("the leader has not marked its folder")
+	}
+	c.Crash()
+	raising.Wait()
+
+	if answer != http.StatusOK {
+		c.Demsctl("cluster", "upgrade", "--yes")
+	}
+	expectIn(&c.Cluster)
+	c.ExpectLevel(harness.HighestLevel)
+	c.ExpectNoAccusations()
+}
+
+// TestDevLevel founds a development cluster at level 1, which 0.1.0 opens, and raises it as
+// dev advises.
+func TestDevLevel(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	c := harness.StartDev(t, folder, "DEMSD_LEVEL=1")
+	expectIn := c.SellSeats()
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+
+	c = harness.StartDevWith(t, filepath.Join(harness.ReleasedPrograms(t, release.Introducing(1)), "demsd"), 3, folder)
+	c.WaitEqual(harness.ReadyDeadline)
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+
+	c = harness.StartDev(t, folder)
+	c.ExpectLevel(1)
+	c.Follow(c.Advice())
+	c.ExpectLevel(harness.HighestLevel)
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+
+	c = harness.StartDev(t, folder, "DEMSD_LEVEL=1")
+	c.ExpectNoUpgradeDue()
+	expectIn(&c.Cluster)
+}

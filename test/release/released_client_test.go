@@ -1,0 +1,103 @@
+//go:build linux
+
+package release
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// buildAgainst compiles a program of testdata against the source of a release.
+func buildAgainst(t *testing.T, r release.Release, name string) string {
+	source, program := harness.ReleasedSource(t, r), filepath.Join(t.TempDir(), name)
+	harness.MustSucceed(t, os.CopyFS(filepath.Join(source, name), os.DirFS(filepath.Join("testdata", name))))
+	harness.RunTool(t, source, "go", "build", "-o", program, "./"+name)
+	return program
+}
+
+// TestReleasedClientAtTheBoxOffice runs programs with the Go client of each release. The first one
+// knows nothing of titles, holds and waiting lists, and works on events that have them.
+func TestReleasedClientAtTheBoxOffice(t *testing.T) { harness.EachRelease(t, runReleasedClient) }
+
+func runReleasedClient(t *testing.T, r release.Release) {
+	shop, consumer := buildAgainst(t, r, "shop"), ""
+	if r.Level >= 2 {
+		consumer = buildAgainst(t, r, "consumer")
+	}
+
+	for level := 2; level <= harness.HighestLevel; level++ {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			c := harness.StartDev(t, t.TempDir(), fmt.Sprint("DEMSD_LEVEL=", level))
+			expectReleasedShop(&c.Cluster, shop)
+			if consumer != "" {
+				expectReleasedConsumer(&c.Cluster, consumer, level, r.Level)
+			}
+		})
+	}
+}
+
+func expectReleasedShop(c *harness.Cluster, shop string) {
+	t := c.T
+	c.Script(harness.Demsctl(),
+		`event add seminar/TORM100531 --capacity 2 --title '<script>' --start-time 9:00 --offer-seconds 3600`,
+		`event add seminar/TORA100531 --capacity 5 --title 'Café "Zoë"; 東京' --closes 2099-01-01T00:00:00Z`,
+		`hold seminar/TORM100531 --customer MTLC0001 --seconds 3600`,
+		`hold seminar/TORM100531 --customer MTLC0002 --seconds 3600`,
+		`waitlist join seminar/TORM100531 --customer MTLC0003`)
+
+	want := `listed TORM100531 2 0 0
+listed TORA100531 5 0 5
+browsed 2
+scheduled 0
+refused event_full
+booked the held seat
+booked a free seat
+updated the capacity
+would move 1
+removed MTLC0001 rebooked TORA100531
+`
+	c.WaitBrowsed("TORA100531")
+	if got := harness.RunProgram(t, shop, c.URL); got.Status != 0 || got.Stdout != want {
+		t.Errorf("%v\nwant\n%s", got, want)
+	}
+
+	// The new capacity has left the details alone.
+	got := c.Script(harness.Demsctl(), "event show seminar/TORA100531")
+	if !strings.Contains(got, "capacity 9, booked 2,") || !strings.Contains(got, `Café "Zoë"; 東京`) {
+		t.Errorf("the event is now\n%s", got)
+	}
+}
+
+// expectReleasedConsumer runs a program that uses what level 2 has brought to the client. Its last step
+// saves a backup, which it calls newer if it does not know the cluster's level.
+func expectReleasedConsumer(c *harness.Cluster, consumer string, level, knownLevel int) {
+	want := `exported 3 of 3 lines
+created Hamlet
+refused precondition_failed
+batch 1 201
+batch 2 201
+batch 3 409
+released
+changed addEvent 0
+changed holdSeat 0
+changed joinWaitlist 0
+changed releaseHold 1
+followed cancelEvent
+refused history_gone
+logged 7
+`
+	got := harness.RunProgram(c.T, consumer, c.URL, filepath.Join(c.T.TempDir(), "backup"))
+	endsRight := got.Status != 0 && strings.Contains(got.Stderr, "newer")
+	if level <= knownLevel {
+		want, endsRight = want+fmt.Sprintln("saved level", level), got.Status == 0
+	}
+	if !endsRight || got.Stdout != want {
+		c.T.Errorf("%v\nwant\n%s", got, want)
+	}
+}

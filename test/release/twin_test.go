@@ -1,0 +1,100 @@
+//go:build linux
+
+package release
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// statusTwin is the exit status of a node whose original answers.
+const statusTwin = 6
+
+// copyOf copies the folders of a cluster, and gives the copies addresses of their own. It starts nothing.
+func copyOf(c *harness.ProcessCluster) *harness.ProcessCluster {
+	c.T.Helper()
+	copied := &harness.ProcessCluster{
+		Cluster:  harness.NewCluster(c.T, filepath.Join(c.T.TempDir(), "copy"), len(c.Nodes)),
+		Children: map[string]*harness.Child{}, Addresses: map[string]string{},
+	}
+
+	var resumes []func()
+	for _, name := range c.Nodes { // as a snapshot of the disks would
+		resumes = append(resumes, c.Suspend(name))
+		copied.Addresses[name] = harness.FreeAddress(c.T)
+	}
+	harness.RunTool(c.T, "", "cp", "-a", c.DataDir, copied.DataDir)
+	for _, resume := range resumes {
+		resume()
+	}
+
+	for _, name := range c.Processes() {
+		harness.MustSucceed(c.T, os.Remove(filepath.Join(copied.DataDir, name, "log")))
+	}
+	copied.URL = "http://" + harness.FreeAddress(c.T)
+	c.T.Cleanup(copied.Close)
+	return copied
+}
+
+// TestRehearsalBesideProduction starts copies of all folders, and a front end for them. One original is
+// down at first. The originals run a release, which knows nothing of copies.
+func TestRehearsalBesideProduction(t *testing.T) { harness.EachRelease(t, rehearseBeside) }
+
+func rehearseBeside(t *testing.T, r release.Release) {
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{}}
+	for _, name := range c.Processes() {
+		c.Programs[name] = filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
+	}
+	c.StartAll()
+	for _, name := range c.Nodes { // at level 1, that is how a folder learns its address
+		c.WaitSaid(name, "msg=registered")
+	}
+	c.WaitEqual(harness.ReadyDeadline)
+
+	copied := copyOf(c)
+	copied.Start("fe1")
+
+	harness.ExpectRefusal(t, copied.RunToEnd("n1"), statusTwin, c.Addresses["n1"], "demsd recover", "demsd restore")
+	harness.MustSucceed(t, c.Child("n2").End(syscall.SIGTERM))
+	copied.Start("n2")
+	copied.WaitSaid("n2", "may be a copy")
+	harness.ExpectRefusal(t, copied.RunToEnd("n3"), statusTwin, c.Addresses["n3"])
+
+	c.Start("n2")
+	select {
+	case <-copied.Child("n2").Ended:
+	case <-time.After(harness.ReadyDeadline):
+		t.Fatal("the copy of n2 still runs")
+	}
+	if state := copied.Child("n2").Command.ProcessState; state.ExitCode() != statusTwin {
+		t.Errorf("the copy of n2 ended with %v", state)
+	}
+
+	c.WaitHealthy(harness.ReadyDeadline)
+	log := harness.Tail(filepath.Join(copied.DataDir, "fe1", "log"))
+	for name, address := range c.Addresses {
+		if strings.Contains(log, "node="+address) {
+			t.Errorf("the front end of the copies has found the original %s:\n%s", name, log)
+		}
+	}
+}
+
+// TestDevRefusesACopyAtLevel1 has no topology to show the addresses: dev starts the nodes, and they end.
+func TestDevRefusesACopyAtLevel1(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_LEVEL=1")
+	copied := filepath.Join(t.TempDir(), "copy")
+	c.Signal("n1", syscall.SIGSTOP)
+	harness.RunTool(t, "", "cp", "-a", c.DataDir, copied)
+	c.Signal("n1", syscall.SIGCONT)
+
+	got := harness.RunProgram(t, harness.Demsd(), "dev", "--nodes", "1", "--data-dir", copied, "--listen", "127.0.0.1:0")
+	harness.ExpectRefusal(t, got, 1, "n1 is not started again", "demsd recover", "demsd restore")
+}

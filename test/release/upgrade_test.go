@@ -1,0 +1,281 @@
+//go:build linux
+
+package release
+
+import (
+	"crypto/rand"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/planted"
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// versions returns the registered version of each node and front end.
+func versions(c *harness.Cluster) (map[string]string, error) {
+	var registry struct {
+		Nodes, FrontEnds []struct{ ID, Version string }
+	}
+	if err := c.Decode("/v1/registry", &registry); err != nil {
+		return nil, err
+	}
+	versions := map[string]string{}
+	for _, server := range append(registry.Nodes, registry.FrontEnds...) {
+		versions[server.ID] = server.Version
+	}
+	return versions, nil
+}
+
+// switchTo stops a process with SIGTERM and starts another demsd in its place.
+func switchTo(c *harness.ProcessCluster, program, name string) {
+	c.T.Helper()
+	c.Programs[name] = program
+	c.Restart(name)
+	c.WaitHealthy(harness.ReadyDeadline)
+	harness.Eventually(c.T, harness.ReadyDeadline, name+" is registered with its version", func() error {
+		versions, err := versions(&c.Cluster)
+		if err == nil && (versions[name] == harness.OldVersion) == (program == harness.Demsd()) {
+			err = errors.New("still " + versions[name])
+		}
+		return err
+	})
+}
+
+// newOlderTraffic is newTrafficFrom for front ends of which one is of a release.
+func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *harness.Traffic {
+	tr := &harness.Traffic{Every: harness.Scale(10*time.Millisecond, 0), T: t, Targets: targets, Run: rand.Text(), Unsent: unsentMembers[r.Level]}
+	return tr.Prepare(first, writers)
+}
+
+// unsentMembers are the members of answers that a release does not send, by its level.
+var unsentMembers = map[int][]string{
+	1: {"held", "waiting", "holds", "waits", "released", "checkedIn", "ticket"},
+	2: {"checkedIn", "ticket"},
+}
+
+// rollingUpgrade is a cluster of a release, with a second front end of this version.
+type rollingUpgrade struct {
+	*harness.ProcessCluster
+	from   release.Release
+	rounds int                // of expectMixedBoxOffice
+	old    string             // the demsd of the release
+	newer  *harness.Cluster   // as clients of the second front end see them
+	steady []*harness.Traffic // through each front end; none of their requests may fail
+	struck *harness.Traffic   // runs while everything is killed
+}
+
+// step does something under load. Then it kills all processes with requests in flight, and checks
+// that no acknowledged request is lost.
+func (c *rollingUpgrade) step(do func()) {
+	c.T.Helper()
+	for _, tr := range c.steady {
+		tr.Start()
+	}
+	do()
+	if c.from.Level >= 2 {
+		c.expectMixedBoxOffice()
+	}
+	if c.from.Level >= 3 {
+		c.expectMixedSale()
+	}
+	for _, tr := range c.steady {
+		tr.WaitFor(300)
+		tr.Finish()
+	}
+
+	c.struck.Start()
+	c.struck.WaitFor(50)
+	c.Crash()
+	c.newer.WaitHealthy(harness.ReadyDeadline)
+	c.struck.Finish()
+
+	c.struck.Verify()
+	c.struck.Wrong.ExpectNone(c.T, "wrong answers around the crash")
+	for _, tr := range c.steady {
+		tr.Verify()
+		tr.ExpectClean()
+	}
+	if c.T.Failed() {
+		c.T.FailNow()
+	}
+}
+
+// goBack returns to the release. A node of each version is replaced by two nodes of the other one.
+func (c *rollingUpgrade) goBack() {
+	replace := func(name string) {
+		since := c.Sequence()
+		c.Replace(name)
+		c.WaitIncident("readdition", name, since, harness.ReadyDeadline)
+		c.WaitHealthy(harness.ReadyDeadline)
+	}
+
+	c.step(func() {
+		switchTo(c.ProcessCluster, c.old, "n1")
+		replace("n1")
+	})
+	c.step(func() {
+		switchTo(c.ProcessCluster, c.old, "n2")
+		replace("n3")
+	})
+	c.step(func() { switchTo(c.ProcessCluster, c.old, "n3") })
+}
+
+// upgradeAndRaise upgrades all servers. The raise is refused until the last one runs this version.
+func (c *rollingUpgrade) upgradeAndRaise() {
+	c.step(func() {
+		switchTo(c.ProcessCluster, harness.Demsd(), "n1")
+		switchTo(c.ProcessCluster, harness.Demsd(), "n2")
+		for _, leader := range []string{"n3", "n1"} {
+			c.Lead(leader)
+			expectBlocked(c.newer, c.from.Level, "node n3 runs version")
+		}
+
+		switchTo(c.ProcessCluster, harness.Demsd(), "n3")
+		expectBlocked(c.newer, c.from.Level, "front end fe1")
+	})
+
+	switchTo(c.ProcessCluster, harness.Demsd(), "fe1") // without load: its clients have no other front end
+	c.step(func() {
+		harness.MustSucceed(c.T, c.Child("n2").End(syscall.SIGTERM))
+		expectBlocked(&c.ProcessCluster.Cluster, c.from.Level, "node n2 does not answer")
+		if c.from.Level == 1 {
+			harness.ExpectRefusal(c.T, c.Try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
+		}
+		c.Start("n2")
+		c.WaitHealthy(harness.ReadyDeadline)
+	})
+
+	c.step(func() { c.Demsctl("cluster", "upgrade", "--yes") })
+	c.ExpectLevel(harness.HighestLevel)
+	c.newer.ExpectLevel(harness.HighestLevel)
+}
+
+// upgrade upgrades all servers of a cluster that has the highest level already.
+func (c *rollingUpgrade) upgrade() {
+	for _, name := range c.Started() {
+		if c.Programs[name] == c.old {
+			switchTo(c.ProcessCluster, harness.Demsd(), name)
+		}
+	}
+	c.ExpectLevel(c.from.Level)
+}
+
+// TestRollingUpgrade runs a cluster of each release, replaces its nodes by this version one after the
+// other, goes back, upgrades again and raises the level if that is due, under load through a front end
+// of either version. The data folders stay. No request fails.
+func TestRollingUpgrade(t *testing.T) { harness.EachRelease(t, upgradeFrom) }
+
+func upgradeFrom(t *testing.T, r release.Release) {
+	old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
+	c := &rollingUpgrade{from: r, old: old, ProcessCluster: &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: harness.ShortLogs,
+		Programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
+	}}
+	c.StartAll()
+	expectSeatsAndKeysIn := c.SellSeats()
+	before := newOlderTraffic(t, r, 0, harness.TrafficWriters/2, c.REST())
+	before.Start()
+	before.WaitFor(2000)
+
+	c.newer = c.AddFrontEnd("fe2")
+	c.newer.WaitHealthy(harness.ReadyDeadline)
+	after := harness.NewTrafficFrom(t, harness.TrafficWriters/2, harness.TrafficWriters/2, c.newer.REST())
+	before.Finish()
+	c.steady = []*harness.Traffic{before, after}
+	c.struck = newOlderTraffic(t, r, harness.TrafficWriters, 4, c.REST(), c.newer.REST())
+	versions, err := versions(&c.ProcessCluster.Cluster)
+	if err != nil || versions["n1"] != harness.OldVersion || versions["fe1"] != harness.OldVersion || versions["fe2"] == harness.OldVersion {
+		t.Fatalf("%v, %v: no mixture of versions", versions, err)
+	}
+
+	for _, name := range c.Nodes {
+		c.step(func() {
+			after.WaitFor(200)
+			switchTo(c.ProcessCluster, harness.Demsd(), name)
+		})
+	}
+	c.goBack()
+	expectSnapshots(c.ProcessCluster)
+	if r.Level < harness.HighestLevel {
+		c.upgradeAndRaise()
+		expectOldServersRefused(c.ProcessCluster, old)
+		if r.Level >= 2 {
+			expectCalledNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r))
+		}
+	} else {
+		c.upgrade()
+	}
+
+	expectSeatsAndKeysIn(&c.Cluster)
+	harness.RunTool(t, "", "env", "DEMS_KEY="+c.TokenKey(), filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"),
+		"--endpoint", c.URL, "--log-dir", c.DataDir, "--user", "OTWC0777", "book", "TORM100519", "seminar")
+	if seats := c.SoldSeats(); !strings.Contains(seats, "OTWC0777") {
+		t.Errorf("the booking of the old demsctl is missing: %s", seats)
+	}
+	c.WaitEqual(20 * time.Second)
+
+	all, err := c.Incidents(0)
+	harness.MustSucceed(t, err)
+	var got []string
+	for _, i := range harness.Accusations(all) {
+		got = append(got, i.Kind+" "+i.Node)
+	}
+	want := []string{"conviction n1", "removal n1", "readdition n1", "conviction n3", "removal n3", "readdition n3"}
+	if !slices.Equal(got, want) {
+		t.Errorf("incidents %q, want only those of the two replacements", got)
+	}
+	t.Logf("%d answers, from the start on to the last process", before.Done.Load()+after.Done.Load())
+}
+
+// expectSnapshots checks that every node has taken snapshots, so that the upgrade covered snapshots
+// as well as the log.
+func expectSnapshots(c *harness.ProcessCluster) {
+	c.T.Helper()
+	for _, name := range c.Nodes {
+		if found, err := filepath.Glob(filepath.Join(c.DataDir, name, "snapshots", "*-*")); err != nil || len(found) == 0 {
+			c.T.Errorf("%s has no snapshot: %v", name, err)
+		}
+	}
+}
+
+// TestWrongVersionIsVotedOut upgrades one node to a version that counts monthly limits incorrectly.
+// Clients notice nothing. The node is replaced repeatedly, because every incarnation is wrong,
+// until it is quarantined; its results never enter the state. Then the upgrade is reverted.
+func TestWrongVersionIsVotedOut(t *testing.T) {
+	t.Parallel()
+	wrong := harness.PlantedDemsd(t)
+	c := harness.StartProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // which ordinary programs ignore
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	tr.Start()
+	tr.WaitFor(1000)
+	victim := c.Leader()
+	before := c.Sequence()
+	c.Programs = map[string]string{victim: wrong}
+	c.Restart(victim)
+	c.WaitIncident("quarantine", victim, before, 2*time.Minute)
+	c.ExpectOnlyReplaced(victim, before)
+	tr.WaitFor(500)
+	delete(c.Programs, victim)
+	c.Restart(victim)
+	c.Replace(victim)
+	c.WaitHealthy(harness.ReadyDeadline)
+	tr.WaitFor(500)
+	tr.Finish()
+	tr.Verify()
+	tr.ExpectClean()
+	c.ExpectOnlyReplaced(victim, before)
+	for _, n := range c.WaitEqual(30 * time.Second).Nodes {
+		if incarnations := uint64(cluster.MaxReplacementsPerHour + 2); n.ID == victim && n.Incarnation != incarnations || n.ID != victim && n.Incarnation != 1 {
+			t.Errorf("%s has incarnation %d", n.ID, n.Incarnation)
+		}
+	}
+	t.Logf("%d answers; the wrong version was replaced %d times and then kept out", tr.Done.Load(), cluster.MaxReplacementsPerHour)
+}

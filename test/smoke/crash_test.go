@@ -1,0 +1,99 @@
+//go:build linux
+
+package smoke
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+)
+
+func TestConformance(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDev(t, t.TempDir())
+	conformance.Run(t, c.REST())
+	c.WaitEqual(10 * time.Second)
+	c.ExpectEqualCityLogs()
+	if err := c.Stop(syscall.SIGTERM); err != nil {
+		t.Errorf("ended with %v", err)
+	}
+}
+
+// TestAllKilled kills every process at once under load, twice, and starts the cluster again on the
+// same folder: nothing acknowledged is lost, and no repeated request takes effect twice.
+func TestAllKilled(t *testing.T) {
+	t.Parallel()
+	dataDir := t.TempDir()
+	c := harness.StartDev(t, dataDir)
+	l := harness.NewLoad(c)
+	for round := range 2 {
+		l.Start(t)
+		l.WaitFor(t, 1000)
+		c.PowerLoss()
+		failed := l.Finish()
+		if failed == nil {
+			t.Fatal("the load did not notice that the cluster is gone")
+		}
+		begin := time.Now()
+		c = harness.StartDev(t, dataDir)
+		t.Logf("round %d: %d requests acknowledged so far, up again after %v", round+1, l.Done.Load(), time.Since(begin).Round(time.Millisecond))
+		l.Use(c)
+		t.Logf("%d requests were open", l.Settle(t))
+		l.Verify(t)
+		l.Replay(t)
+	}
+	c.WaitEqual(10 * time.Second)
+	c.ExpectEqualCityLogs()
+}
+
+// TestFrontEndIsKilled kills the front end: it restarts at the same address and has all data.
+func TestFrontEndIsKilled(t *testing.T) {
+	t.Parallel()
+	c := harness.StartDev(t, t.TempDir())
+	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": 2})
+	c.Must("MTLC0001", conformance.Operation{"op": "bookEvent", "customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "key": "k"})
+	before := c.Signal("fe1", syscall.SIGKILL)
+	c.WaitRestarted("fe1", before, 10*time.Second)
+	c.WaitEqual(20 * time.Second)
+	ctx := t.Context()
+	again, err := c.REST().Do(ctx, "MTLC0001", conformance.Operation{
+		"op": "bookEvent", "customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "key": "k",
+	})
+	if err != nil || again.Status != 201 || !again.Replayed {
+		t.Errorf("the same key again: %+v, %v", again, err)
+	}
+	schedule := c.Must("MTLC0001", conformance.Operation{"op": "getBookingSchedule", "customerID": "MTLC0001"})
+	if bookings := schedule["bookings"].([]any); len(bookings) != 1 {
+		t.Errorf("bookings: %v", bookings)
+	}
+}
+
+// TestStop stops a cluster in each possible way: no process remains, and the folder can be used
+// again.
+func TestStop(t *testing.T) {
+	t.Parallel()
+	dataDir := t.TempDir()
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT} {
+		c := harness.StartDev(t, dataDir)
+		if running := c.Running(); len(running) != 5 {
+			t.Errorf("processes %v, want the parent, three nodes and a front end", running)
+		}
+		begin := time.Now()
+		err := c.Stop(signal)
+		if killed := signal == syscall.SIGKILL; (err != nil) != killed {
+			t.Errorf("%v: ended with %v\n%s", signal, err, c.Errors())
+		}
+		c.ExpectNothingRuns()
+		t.Logf("%v: over after %v", signal, time.Since(begin).Round(time.Millisecond))
+		for _, name := range c.Processes() {
+			if _, err := os.Stat(filepath.Join(dataDir, name, "pid")); err == nil && signal != syscall.SIGKILL {
+				t.Errorf("%v: %s left its pid file", signal, name)
+			}
+		}
+	}
+}

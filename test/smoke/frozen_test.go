@@ -1,0 +1,135 @@
+//go:build linux
+
+package smoke
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// incarnations are those of the nodes of a cluster, by name.
+type incarnations map[string]uint64
+
+// TestReleasedData runs clusters on what frozen/regenerate.sh let each release write.
+func TestReleasedData(t *testing.T) { harness.EachRelease(t, openReleasedData) }
+
+func openReleasedData(t *testing.T, r release.Release) {
+	restoreWithRelease := func(t *testing.T, backup string) {
+		harness.RunTool(t, "", filepath.Join(harness.ReleasedPrograms(t, r), "demsd"), "restore", "--from", backup, "--data-dir", t.TempDir())
+	}
+	restore := func(t *testing.T, backup string) {
+		dataDir := t.TempDir()
+		for _, name := range harness.NodeNames(3) {
+			harness.RunTool(t, "", harness.Demsd(), "restore", "--from", backup, "--data-dir", filepath.Join(dataDir, name))
+		}
+
+		c, saved := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
+		restoreWithRelease(t, saved)
+		if r.Level >= 2 {
+			expectCursorOfAnotherCluster(&c.Cluster, r)
+		}
+		if r.Level >= 3 {
+			expectReleasedTickets(&c.Cluster, r)
+		}
+	}
+
+	t.Run("folders", func(t *testing.T) {
+		restoreWithRelease(t, openFrozenFolders(t, r))
+	})
+	t.Run("backup", func(t *testing.T) {
+		restore(t, harness.ReleasedFile(r, "cluster.backup"))
+	})
+	t.Run("one folder", func(t *testing.T) {
+		backup := filepath.Join(t.TempDir(), "backup")
+		harness.RunTool(t, "", harness.Demsd(), "recover", "--data-dir", filepath.Join(frozenFolders(t, r), "n3"), "--to", backup)
+		restore(t, backup)
+	})
+}
+
+// TestFrozenFolders is the part of TestReleasedData that needs no program of a release, and so no git history.
+func TestFrozenFolders(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, r release.Release) { openFrozenFolders(t, r) })
+}
+
+// frozenFolders returns a copy of the data folders that a release wrote.
+func frozenFolders(t *testing.T, r release.Release) string {
+	dataDir := t.TempDir()
+	harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "folders.tar.gz"), dataDir))
+	return dataDir
+}
+
+// openFrozenFolders checks a cluster on the folders of a release, and returns a backup of it.
+func openFrozenFolders(t *testing.T, r release.Release) (backup string) {
+	if r.Level < 2 {
+		_, backup = expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n1": 1, "n2": 1, "n3": 2})
+		return backup
+	}
+
+	c, backup := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
+	expectCursorResumes(&c.Cluster, r)
+	if r.Level >= 3 {
+		expectReleasedTickets(&c.Cluster, r)
+	}
+	return backup
+}
+
+// expectReleasedData starts a cluster with new certificates, checks its content, books a seat, and saves a backup.
+func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) (c *harness.DevCluster, backup string) {
+	c = harness.StartDev(t, dataDir)
+	c.Nodes = slices.Sorted(maps.Keys(nodes))
+	c.WaitEqual(harness.ReadyDeadline)
+	booking := func(customer string) conformance.Operation {
+		return conformance.Operation{
+			"op": "bookEvent", "customerID": customer, "eventID": "TORM100530", "eventType": "seminar",
+			"key": "key-" + customer,
+		}
+	}
+
+	// This request has to be the first: keys of any age count until the end of the next batch.
+	again, err := c.REST().Do(t.Context(), "MTLC0005", booking("MTLC0005"))
+	if err != nil || again.Status != http.StatusCreated || !again.Replayed {
+		t.Errorf("a booking under its old key: %+v, %v", again, err)
+	}
+	c.ExpectLevel(r.Level)
+	if r.Level >= 2 {
+		expectReleasedPages(&c.Cluster, r)
+		expectReleasedHold(&c.Cluster)
+	}
+	c.Must("TORC0100", booking("TORC0100"))
+
+	// The first three are in the snapshot, the next three in the log after it.
+	want := []string{"MTLC0005", "OTWC0003", "TORC0004", "OTWC0009", "MTLC0007", "TORC0008", "TORC0100"}
+	if got := c.CustomersOf("seminar/TORM100530"); !slices.Equal(got, want) {
+		t.Errorf("booked by %v, want %v", got, want)
+	}
+	if got := fmt.Sprint(c.Must("MTLC0002", harness.ScheduleOf("MTLC0002"))); !strings.Contains(got, "OTWA110530") {
+		t.Errorf("the swap is lost: %s", got)
+	}
+	_, revocations, err := c.Get("/v1/revocations")
+	if err != nil || !strings.Contains(string(revocations), "MTLC0666") {
+		t.Errorf("the revocation is lost: %s, %v", revocations, err)
+	}
+
+	for _, n := range c.WaitEqual(30 * time.Second).Nodes {
+		if n.Incarnation != nodes[n.ID] {
+			t.Errorf("%s has incarnation %d, want %d", n.ID, n.Incarnation, nodes[n.ID])
+		}
+	}
+	c.ExpectEqualCityLogs()
+
+	saved := c.SaveBackup(filepath.Join(t.TempDir(), "backup"))
+	if saved.Records["TOR"] != 12 {
+		t.Errorf("city log records %v, want 11 old ones and a new one in TOR", saved.Records)
+	}
+	return c, saved.File
+}

@@ -1,0 +1,23 @@
+//go:build linux
+
+package smoke
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+)
+
+// TestLeaderKilled kills the leader again and again.
+func TestLeaderKilled(t *testing.T) {
+	c := harness.StartDev(t, t.TempDir())
+	o := c.Outages()
+	o.OfLeader(harness.Scale(8, 50), func(leader string) {
+		before := c.Signal(leader, syscall.SIGKILL)
+		c.WaitRestarted(leader, before, 10*time.Second)
+		o.Settle()
+	})
+	o.Expect("leader killed", harness.TypicalPauseOfKill, harness.LongestPauseOfKill, harness.SlowestReadOfKill)
+}
