@@ -5,9 +5,13 @@ package manual
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
+
+// helpFlag matches the flag that every command has.
+var helpFlag = regexp.MustCompile(`\n +-h, --help .*`)
 
 // command is one command of a program.
 type command struct {
@@ -51,9 +55,10 @@ func commandTree(t *testing.T, line, summary string) []command {
 	var kept []string
 	var below []command
 	for section := range strings.SplitSeq(string(output), "\n\n") {
+		section = helpFlag.ReplaceAllString(section, "")
 		title, body, _ := strings.Cut(section, "\n")
 		switch {
-		case title == "Global Flags:" || strings.HasPrefix(title, `Use "`):
+		case section == "Flags:" || title == "Global Flags:" || strings.HasPrefix(title, `Use "`):
 			// Every command repeats these.
 		case title == "Available Commands:" && words[1] != "completion":
 			for entry := range strings.Lines(body) {

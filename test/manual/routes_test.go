@@ -13,6 +13,14 @@ import (
 	"dems"
 )
 
+// generalErrors are not about the rules of one route, so the reference lists them once.
+var generalErrors = []string{
+	"malformed_request", "invalid_user_id", "invalid_event_id", "invalid_event_type", "invalid_idempotency_key",
+	"unauthenticated", "forbidden_role", "forbidden_origin", "upgrade_required", "payload_too_large",
+	"unsupported_media_type", "idempotency_key_reused", "rate_limited", "internal", "unavailable", "no_majority",
+	"indeterminate",
+}
+
 // writeRoutes writes the routes, headers and bodies of the OpenAPI document.
 func writeRoutes(t *testing.T, d *document) {
 	a := readAPI(t)
@@ -24,8 +32,19 @@ func writeRoutes(t *testing.T, d *document) {
 		d.row(linkTo(r.title), r.Summary, r.roles())
 	}
 	d.paragraph(a.Info.Description)
+
+	d.paragraph("## Shared errors")
+	d.paragraph("These [errors](errors.md) concern the form of a request, its caller or the cluster: "+code(generalErrors...)+".",
+		"Each route below lists only its other errors. `/openapi.json` has its whole list.")
+
+	var uses []use
 	for _, r := range a.routes() {
-		a.writeRoute(t, d, r)
+		uses = append(uses, a.parameters(r)...)
+	}
+	parameters := findShared("parameter", uses)
+	parameters.writeDefinitions(d)
+	for _, r := range a.routes() {
+		a.writeRoute(t, d, r, parameters)
 	}
 
 	d.paragraph("## Response headers")
@@ -34,29 +53,33 @@ func writeRoutes(t *testing.T, d *document) {
 		d.row(code(name), a.Components.Headers[name].Description)
 	}
 
+	a.writeBodies(d)
+}
+
+func (a api) writeBodies(d *document) {
+	var uses []use
+	for _, name := range sortedKeys(a.Components.Schemas) {
+		uses = append(uses, a.fields("", a.Components.Schemas[name])...)
+	}
+	fields := findShared("field", uses)
+	fields.writeDefinitions(d)
+
 	d.paragraph("## Bodies")
 	for _, name := range sortedKeys(a.Components.Schemas) {
 		s := a.Components.Schemas[name]
 		if s.isObject() {
 			d.paragraph("### " + name)
 			d.paragraph(s.Description)
-			d.table("field", "value", "meaning")
-			a.writeFields(d, "", s)
+			fields.writeUses(d, a.fields("", s))
 		}
 	}
 }
 
-func (a api) writeRoute(t *testing.T, d *document, r route) {
+func (a api) writeRoute(t *testing.T, d *document, r route, parameters shared) {
 	d.paragraph("## " + r.title)
 	d.paragraph("**" + r.Summary + "** (" + r.roles() + ")")
 	d.paragraph(r.Description)
-
-	if len(r.Parameters) > 0 {
-		d.table("parameter", "in", "value", "meaning")
-	}
-	for _, p := range r.Parameters {
-		d.row(code(p.Name), p.In, a.value(p.Schema), cmp.Or(p.Description, a.meaning(p.Schema)))
-	}
+	parameters.writeUses(d, a.parameters(r))
 
 	if len(r.RequestBody.Content) > 0 {
 		a.writeMessage(t, d, "Request", r.RequestBody)
@@ -69,6 +92,7 @@ func (a api) writeRoute(t *testing.T, d *document, r route) {
 			a.writeMessage(t, d, "Status "+status, response)
 		}
 	}
+	codes = slices.DeleteFunc(codes, func(name string) bool { return slices.Contains(generalErrors, name) })
 	if len(codes) > 0 {
 		d.paragraph("[Errors](errors.md): " + code(codes...) + ".")
 	}
@@ -94,25 +118,35 @@ func (a api) writeMessage(t *testing.T, d *document, title string, m message) {
 	}
 }
 
-// writeFields writes a row for each field of an object, and of the unnamed objects within it.
-func (a api) writeFields(d *document, prefix string, s schema) {
+func (a api) parameters(r route) []use {
+	var all []use
+	for _, p := range r.Parameters {
+		meaning := cmp.Or(p.Description, a.meaning(p.Schema))
+		all = append(all, use{definition: definition{p.Name, p.In + ": " + a.value(p.Schema), meaning}})
+	}
+	return all
+}
+
+// fields returns the fields of an object, and of the unnamed objects within it.
+func (a api) fields(prefix string, s schema) []use {
+	var all []use
 	for _, part := range s.AllOf {
-		a.writeFields(d, prefix, resolve(part, part.Ref, a.Components.Schemas))
+		all = append(all, a.fields(prefix, resolve(part, part.Ref, a.Components.Schemas))...)
 	}
 
 	for _, name := range sortedKeys(s.Properties) {
 		field := s.Properties[name]
-		value := a.value(field)
-		if !slices.Contains(s.Required, name) {
-			value += "; optional"
-		}
-		d.row(code(prefix+name), value, a.meaning(field))
+		all = append(all, use{
+			definition: definition{prefix + name, a.value(field), a.meaning(field)},
+			optional:   !slices.Contains(s.Required, name),
+		})
 
-		a.writeFields(d, prefix+name+".", field)
+		all = append(all, a.fields(prefix+name+".", field)...)
 		if field.Items != nil {
-			a.writeFields(d, prefix+name+"[].", *field.Items)
+			all = append(all, a.fields(prefix+name+"[].", *field.Items)...)
 		}
 	}
+	return all
 }
 
 func (s schema) isObject() bool { return len(s.Properties) > 0 || len(s.AllOf) > 0 }
