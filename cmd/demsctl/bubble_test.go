@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -13,7 +14,7 @@ import (
 // caller is in a synctest bubble; the front ends were started outside of it.
 func runInBubble(ctx context.Context, t *testing.T, arguments []string, stdout, stderr io.Writer,
 	getenv func(string) string, frontEnds ...*fakecluster.FrontEnd) int {
-	p := &program{stdout: stdout, stderr: stderr, getenv: getenv, transport: fakecluster.PipesTo(t, frontEnds...)}
+	p := &cli.Program{Stdout: stdout, Stderr: stderr, Getenv: getenv, Transport: fakecluster.PipesTo(t, frontEnds...)}
 	defer synctest.Wait() // for the front ends
-	return exitStatus(p.execute(ctx, newRoot(p), arguments))
+	return cli.ExitStatus(execute(p, ctx, newRoot(p), arguments))
 }

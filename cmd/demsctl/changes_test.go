@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 const (
@@ -54,6 +56,27 @@ func changesHandler(cluster string, asked func(query string)) http.Handler {
 
 func ignore(string) {}
 
+const someCluster = "00112233445566778899aabbccddeeff"
+
+// fileWith returns the path of a new file with a text.
+func fileWith(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func contentOf(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
 func TestChangesForPeopleAndPrograms(t *testing.T) {
 	getenv := serveChanges(t, someCluster, ignore)
 
@@ -65,13 +88,13 @@ func TestChangesForPeopleAndPrograms(t *testing.T) {
 3.0          2031-05-01T09:00:02Z  TORM0001  removeEvent    seminar/TORM100531: removed
   MTLC0002 rebooked to seminar/TORA100531
 `
-	if got := wantRun(t, getenv, "", exitDone, "changes"); got != want {
+	if got := wantRun(t, getenv, "", cli.ExitDone, "changes"); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 
 	place := filepath.Join(t.TempDir(), "cursor")
 	for _, want := range []string{someChanges, ""} {
-		if got := wantRun(t, getenv, "", exitDone, "changes", "-o", "json", "--cursor", place); got != want {
+		if got := wantRun(t, getenv, "", cli.ExitDone, "changes", "-o", "json", "--cursor", place); got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
 		}
 	}
@@ -86,7 +109,7 @@ func TestFlagsOfChanges(t *testing.T) {
 		"--after NOW --event seminar/TORM100531":   "after=now&eventID=TORM100531&eventType=seminar",
 		"--after 2.10 --type 'Trade Shows'":        "after=2.10&eventType=tradeshow",
 	} {
-		wantRun(t, getenv, "", exitDone, splitWords("changes "+flags)...)
+		wantRun(t, getenv, "", cli.ExitDone, splitWords("changes "+flags)...)
 		if got := <-queries; got != want {
 			t.Errorf("%s asks for %s, want %s", flags, got, want)
 		}
@@ -100,7 +123,7 @@ func TestFlagsOfChanges(t *testing.T) {
 		"--event seminar/TORM100531 --type conference":                                      "leave --type out",
 		"--post ftp://127.0.0.1/hidden --cursor a --secret-file " + fileWith(t, testSecret): "http or https",
 	} {
-		got := wantRun(t, getenv, "", exitUsage, splitWords("changes "+flags)...)
+		got := wantRun(t, getenv, "", cli.ExitUsage, splitWords("changes "+flags)...)
 		if !strings.Contains(got, want) || strings.Contains(got, "hidden") {
 			t.Errorf("%s: %s, want %q", flags, got, want)
 		}
@@ -161,7 +184,7 @@ func (r *webhookReceiver) expect(t *testing.T, indexes ...int) {
 
 func TestRelayRepeatsAChangeUntilItIsAccepted(t *testing.T) {
 	r := newWebhookReceiver(t, 200, 500)
-	said := wantRun(t, serveChanges(t, someCluster, ignore), "", exitDone, r.relay(t)...)
+	said := wantRun(t, serveChanges(t, someCluster, ignore), "", cli.ExitDone, r.relay(t)...)
 
 	r.expect(t, 1, 2, 2, 3)
 	wantText(t, contentOf(t, r.cursor), "9.0 "+someCluster+"\n")
@@ -176,14 +199,14 @@ func TestRelayRepeatsAChangeUntilItIsAccepted(t *testing.T) {
 func TestRelayGoesOnWhereItStopped(t *testing.T) {
 	getenv, r := serveChanges(t, someCluster, ignore), newWebhookReceiver(t, 200, 410)
 
-	wantText(t, wantRun(t, getenv, "", exitRefused, r.relay(t, "--follow")...), "410 Gone")
+	wantText(t, wantRun(t, getenv, "", cli.ExitRefused, r.relay(t, "--follow")...), "410 Gone")
 	r.expect(t, 1, 2)
 
 	restored := serveChanges(t, strings.Repeat("ab", 16), ignore)
-	wantText(t, wantRun(t, restored, "", exitRefused, r.relay(t, "--follow")...), "belongs to the cluster "+someCluster)
+	wantText(t, wantRun(t, restored, "", cli.ExitRefused, r.relay(t, "--follow")...), "belongs to the cluster "+someCluster)
 	r.expect(t)
 
-	wantText(t, wantRun(t, getenv, "", exitDone, r.relay(t, "--after", "0")...), "going on after 1.0")
+	wantText(t, wantRun(t, getenv, "", cli.ExitDone, r.relay(t, "--after", "0")...), "going on after 1.0")
 	r.expect(t, 2, 3)
 }
 
@@ -192,14 +215,14 @@ func TestRelayKeepsItsPlaceBeforeTheFirstChange(t *testing.T) {
 	getenv := serveChanges(t, someCluster, func(query string) { queries <- query })
 	r := newWebhookReceiver(t, 410)
 
-	wantRun(t, getenv, "", exitRefused, r.relay(t)...)
+	wantRun(t, getenv, "", cli.ExitRefused, r.relay(t)...)
 	r.expect(t, 1)
 	<-queries
 
 	restored := serveChanges(t, strings.Repeat("ab", 16), ignore)
-	wantText(t, wantRun(t, restored, "", exitRefused, r.relay(t)...), "belongs to the cluster "+someCluster)
+	wantText(t, wantRun(t, restored, "", cli.ExitRefused, r.relay(t)...), "belongs to the cluster "+someCluster)
 
-	wantRun(t, getenv, "", exitDone, r.relay(t)...)
+	wantRun(t, getenv, "", cli.ExitDone, r.relay(t)...)
 	r.expect(t, 1, 2, 3)
 	wantText(t, <-queries, "after=") // without it, a trimmed change would be skipped
 }
@@ -215,7 +238,7 @@ func TestFollowingEndsWellWhenInterrupted(t *testing.T) {
 
 	var output, complaints strings.Builder
 	status := run(ctx, []string{"changes", "--follow", "-o", "json"}, nil, &output, &complaints, getenv)
-	if status != exitDone || output.String() != someChanges || complaints.Len() > 0 {
+	if status != cli.ExitDone || output.String() != someChanges || complaints.Len() > 0 {
 		t.Errorf("exit status %d, output\n%s%s", status, output.String(), complaints.String())
 	}
 }

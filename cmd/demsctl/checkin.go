@@ -10,11 +10,12 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) checkInCommand() *cobra.Command {
+func checkInCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = p.operation(dems.CheckIn, "check-in EVENT [CODE]", "Check tickets in at the door, or undo that", `
+	command = operation(p, dems.CheckIn, "check-in EVENT [CODE]", "Check tickets in at the door, or undo that", `
   demsctl --user TORD:gate-1 check-in play/TOR:gala K7QF2M4XWJ5TZB3HNC6RDYVPGA
   demsctl --user TORD:gate-1 check-in play/TOR:gala
   demsctl --user TORD:gate-1 check-in play/TOR:gala --undo 3`, func(c *dems.Command, arguments []string) error {
@@ -46,12 +47,12 @@ is that of the first scan that was not admitted, or 0 if the input is a terminal
 		switch {
 		case err != nil || len(code) > 0 || command.Flags().Changed("undo"):
 			return single(command, arguments)
-		case p.shared != nil:
+		case p.Shared != nil:
 			return errors.New("CODE is missing: only outside a shell are codes read from standard input")
 		case command.Flags().Changed("idempotency-key"):
 			return errors.New("--idempotency-key is for one scan: write its CODE, too")
 		}
-		return p.scanAll(command.Context(), event)
+		return scanAll(p, command.Context(), event)
 	}
 	return command
 }
@@ -89,7 +90,7 @@ func splitScan(arguments []string) (event dems.EventKey, code []string, err erro
 	}
 
 	// The first group of a code that has spaces would pass for a type after the ID.
-	afterID := slices.IndexFunc(arguments, isEventID) + 1
+	afterID := slices.IndexFunc(arguments, cli.IsEventID) + 1
 	if joined := strings.Join(arguments[afterID:], ""); isCode(joined) {
 		arguments = append(slices.Clone(arguments[:afterID]), joined)
 	}
@@ -102,7 +103,7 @@ func splitScan(arguments []string) (event dems.EventKey, code []string, err erro
 
 	err = errors.New("EVENT is missing: write it before the code, as in play/TOR:gala")
 	for count := 1; count <= len(others); count++ {
-		event, err = parseWholeEvent(others[:count]...)
+		event, err = cli.ParseWholeEvent(others[:count]...)
 		if err == nil || strings.Contains(others[count-1], "/") {
 			return event, append(codes, others[count:]...), err
 		}
@@ -115,6 +116,6 @@ func describeEarlierScan(refusal *client.Error) string {
 	if refusal.CheckedIn.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("ticket %d was checked in at %s%s", refusal.Ticket, instant(refusal.CheckedIn),
-		prefixed(" by ", refusal.By.String()))
+	return fmt.Sprintf("ticket %d was checked in at %s%s", refusal.Ticket, cli.Instant(refusal.CheckedIn),
+		cli.Prefixed(" by ", refusal.By.String()))
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -16,8 +17,8 @@ const atGate = "--user TORD:gate check-in seminar/TOR:gala "
 // sell books tickets 1 and 2 for the gala and 3 for the talk, and returns their codes.
 func (h *theatre) sell() []string {
 	h.t.Helper()
-	output := h.do(exitDone, "--user TORC:1 order put cart seminar/TOR:gala/box=2")
-	output += h.do(exitDone, "--user TORC:1 order put talk seminar/TORM100531")
+	output := h.do(cli.ExitDone, "--user TORC:1 order put cart seminar/TOR:gala/box=2")
+	output += h.do(cli.ExitDone, "--user TORC:1 order put talk seminar/TORM100531")
 
 	codes := codePattern.FindAllString(output, -1)
 	if len(codes) != 3 {
@@ -31,19 +32,19 @@ func TestCheckInAndUndo(t *testing.T) {
 	codes := h.sell()
 
 	const admitted = "Checked in: ticket 1 of seminar/TOR:gala for TORC:1, box, order cart\n"
-	h.want(exitDone, atGate+codes[0], admitted)
-	wantText(t, masked(h.do(exitRefused, atGate+codes[0])), "ticket 1 was checked in at TIME by TORD:gate\n")
-	wantText(t, h.do(exitDone, "event show seminar/TOR:gala"), ", checked in 1\n")
-	wantText(t, h.do(exitDone, "--user TORD:gate event list"), "CHECKED IN")
-	wantText(t, masked(h.do(exitDone, "event bookings seminar/TOR:gala")), "ticket 1  box, order cart, checked in TIME\n")
-	wantText(t, h.do(exitRefused, "--user TORC:1 ticket cancel 1"), "already_checked_in")
+	h.want(cli.ExitDone, atGate+codes[0], admitted)
+	wantText(t, masked(h.do(cli.ExitRefused, atGate+codes[0])), "ticket 1 was checked in at TIME by TORD:gate\n")
+	wantText(t, h.do(cli.ExitDone, "event show seminar/TOR:gala"), ", checked in 1\n")
+	wantText(t, h.do(cli.ExitDone, "--user TORD:gate event list"), "CHECKED IN")
+	wantText(t, masked(h.do(cli.ExitDone, "event bookings seminar/TOR:gala")), "ticket 1  box, order cart, checked in TIME\n")
+	wantText(t, h.do(cli.ExitRefused, "--user TORC:1 ticket cancel 1"), "already_checked_in")
 
-	wantText(t, h.do(exitDone, atGate+"--undo 1"), "No longer checked in: ticket 1 ")
-	wantText(t, h.do(exitRefused, atGate+"--undo 1"), "not_checked_in")
-	h.want(exitDone, "check-in TOR:gala seminar "+strings.ToLower(codes[0][:9]+" "+codes[0][9:20]+"-"+codes[0][20:]),
+	wantText(t, h.do(cli.ExitDone, atGate+"--undo 1"), "No longer checked in: ticket 1 ")
+	wantText(t, h.do(cli.ExitRefused, atGate+"--undo 1"), "not_checked_in")
+	h.want(cli.ExitDone, "check-in TOR:gala seminar "+strings.ToLower(codes[0][:9]+" "+codes[0][9:20]+"-"+codes[0][20:]),
 		admitted)
-	wantText(t, h.do(exitRefused, atGate+codes[2]), "wrong_event")
-	wantText(t, h.do(exitRefused, atGate+"12345"), "unknown_ticket")
+	wantText(t, h.do(cli.ExitRefused, atGate+codes[2]), "wrong_event")
+	wantText(t, h.do(cli.ExitRefused, atGate+"12345"), "unknown_ticket")
 }
 
 func TestMistakesAtTheDoorRepeatNoCode(t *testing.T) {
@@ -60,14 +61,14 @@ func TestMistakesAtTheDoorRepeatNoCode(t *testing.T) {
 		"check-in play/TOR:a --idempotency-key one": "for one scan",
 		"ticket cancel CODE":                        "not its code",
 	} {
-		output := wantRun(t, getenv, "", exitUsage, splitWords(strings.ReplaceAll(line, "CODE", exampleCode))...)
+		output := wantRun(t, getenv, "", cli.ExitUsage, splitWords(strings.ReplaceAll(line, "CODE", exampleCode))...)
 		wantText(t, output, want)
 		if strings.Contains(strings.ToUpper(output), exampleCode) {
 			t.Errorf("%s prints %s", line, output)
 		}
 	}
-	wantText(t, wantRun(t, getenv, "", exitUsage, "check-in", "TOR:gala", exampleCode[:24], exampleCode[24:]), "Write the type")
-	wantText(t, wantRun(t, getenv, "check-in play/TOR:gala\n", exitUsage, "shell"), "line 1: CODE is missing")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "check-in", "TOR:gala", exampleCode[:24], exampleCode[24:]), "Write the type")
+	wantText(t, wantRun(t, getenv, "check-in play/TOR:gala\n", cli.ExitUsage, "shell"), "line 1: CODE is missing")
 }
 
 func TestScannerAnswersEachLine(t *testing.T) {
@@ -81,17 +82,17 @@ func TestScannerAnswersEachLine(t *testing.T) {
    5  REFUSE   unknown_ticket: ` + dems.UnknownTicket.Advice() + `
    6  ADMIT    ticket 2 of seminar/TOR:gala for TORC:1, box, order cart
 `
-	if got := masked(wantRun(t, h.getenv, scans, exitRefused, splitWords(atGate)...)); got != want {
+	if got := masked(wantRun(t, h.getenv, scans, cli.ExitRefused, splitWords(atGate)...)); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 
-	got := wantRun(t, h.getenv, scans, exitRefused, splitWords(atGate+"-o json")...)
+	got := wantRun(t, h.getenv, scans, cli.ExitRefused, splitWords(atGate+"-o json")...)
 	if strings.Count(got, "\n") != 5 || strings.Count(got, `"code":"already_checked_in"`) != 3 {
 		t.Errorf("got\n%s", got)
 	}
 
 	// A wrong event says nothing about the guest.
-	got = wantRun(t, h.getenv, scans, exitRefused, "check-in", "seminar/TOR:none")
+	got = wantRun(t, h.getenv, scans, cli.ExitRefused, "check-in", "seminar/TOR:none")
 	if !strings.HasPrefix(got, "demsctl: line 1: event_not_found") || strings.Count(got, "\n") != 1 {
 		t.Errorf("got\n%s", got)
 	}
@@ -107,11 +108,11 @@ func TestScannerLearnsAnUnknownOutcome(t *testing.T) {
 	h.frontEnd.Fault(fakecluster.HangAfter, fakecluster.NotOurs)
 	synctest.Test(t, func(t *testing.T) {
 		var output strings.Builder
-		p := &program{
-			stdin: strings.NewReader(codes[0]), stdout: &output, stderr: &output, getenv: h.getenv,
-			transport: fakecluster.PipesTo(t, h.frontEnd),
+		p := &cli.Program{
+			Stdin: strings.NewReader(codes[0]), Stdout: &output, Stderr: &output, Getenv: h.getenv,
+			Transport: fakecluster.PipesTo(t, h.frontEnd),
 		}
-		if err := p.execute(t.Context(), newRoot(p), splitWords(atGate)); err != nil {
+		if err := execute(p, t.Context(), newRoot(p), splitWords(atGate)); err != nil {
 			t.Error(err)
 		}
 		synctest.Wait() // for the front end
@@ -134,7 +135,7 @@ func TestScannerNeverRefusesWithoutAnAnswer(t *testing.T) {
 	codes := h.sell()
 
 	h.frontEnd.Fault(fakecluster.NotOurs)
-	got := wantRun(t, h.getenv, codes[0]+"\n"+codes[0], exitUnavailable, splitWords(atGate)...)
+	got := wantRun(t, h.getenv, codes[0]+"\n"+codes[0], cli.ExitUnavailable, splitWords(atGate)...)
 	wantText(t, got, "   1  RESCAN   not checked in: unavailable")
 	wantText(t, got, "   2  ADMIT ")
 
@@ -147,7 +148,7 @@ func TestScannerNeverRefusesWithoutAnAnswer(t *testing.T) {
 	got = output.text.String()
 	wantText(t, got, "   1  UNKNOWN ")
 	wantText(t, got, "--idempotency-key ")
-	if status != exitIndeterminate || strings.Contains(got, "REFUSE") {
+	if status != cli.ExitIndeterminate || strings.Contains(got, "REFUSE") {
 		t.Errorf("exit status %d:\n%s", status, got)
 	}
 }

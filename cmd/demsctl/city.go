@@ -12,15 +12,15 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/internal/sheet"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) cityCommand() *cobra.Command {
+func cityCommand(p *cli.Program) *cobra.Command {
 	list := &cobra.Command{
 		Use:     "list",
 		Short:   "List the cities with their time zones",
 		Example: "  demsctl city list",
-		RunE:    p.listCities,
+		RunE:    func(command *cobra.Command, _ []string) error { return listCities(p, command) },
 	}
 
 	add := &cobra.Command{
@@ -33,7 +33,7 @@ cannot be removed. Calendar files carry the zone, and import uses it for times i
   demsctl city add QUE Quebec City
   demsctl city add MTL --zone America/Montreal`,
 		Args: cobra.ArbitraryArgs,
-		RunE: p.addCity,
+		RunE: func(command *cobra.Command, arguments []string) error { return addCity(p, command, arguments) },
 	}
 	add.Flags().String("zone", "", "its time `zone` in the tz database, as in America/Vancouver")
 
@@ -42,8 +42,8 @@ cannot be removed. Calendar files carry the zone, and import uses it for times i
 	return command
 }
 
-func (p *program) listCities(command *cobra.Command, _ []string) error {
-	api, err := p.connect()
+func listCities(p *cli.Program, command *cobra.Command) error {
+	api, err := p.Connect()
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (p *program) listCities(command *cobra.Command, _ []string) error {
 	}
 
 	list := map[string][]zonedCity{"cities": zonedCities(registry)}
-	return p.emitValue(list, func(page io.Writer) { writeCities(page, registry) })
+	return p.EmitValue(list, func(page io.Writer) { writeCities(page, registry) })
 }
 
 // zonedCity is a city as the registry has it in JSON.
@@ -85,7 +85,7 @@ func writeCities(page io.Writer, registry *client.RegistryView) {
 	}
 }
 
-func (p *program) addCity(command *cobra.Command, arguments []string) error {
+func addCity(p *cli.Program, command *cobra.Command, arguments []string) error {
 	zone, hasZone := given(command.Flags(), "zone")
 	if hasZone && zone == "" {
 		return errors.New("--zone is empty: name one, as in America/Vancouver, or leave it out")
@@ -99,7 +99,7 @@ func (p *program) addCity(command *cobra.Command, arguments []string) error {
 		return fmt.Errorf("%.40q is not a city: write three letters, then the name, as in VAN Vancouver", arguments[0])
 	}
 
-	return show(p, func(api *client.Client, ctx context.Context) (*client.CityChange, error) {
+	return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.CityChange, error) {
 		name := strings.Join(arguments[1:], " ")
 		if hasZone {
 			return api.PutCityZone(ctx, city, name, zone)
@@ -116,17 +116,4 @@ func (p *program) addCity(command *cobra.Command, arguments []string) error {
 		}
 		fmt.Fprintln(page, line)
 	})(command, nil)
-}
-
-// findCity returns the city with these three letters, or with this name in the cluster's registry.
-func findCity(ctx context.Context, api *client.Client, text string) (dems.City, error) {
-	if city, ok := dems.ParseCity(text); ok {
-		return city, nil
-	}
-
-	registry, err := api.Registry(ctx)
-	if err != nil {
-		return dems.City{}, err
-	}
-	return sheet.CityNamed(registry.Cities, text)
 }

@@ -11,14 +11,15 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) registryCommand() *cobra.Command {
+func registryCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:     "registry",
 		Short:   "Show the cities, the nodes and the front ends that are registered",
 		Example: "  demsctl registry",
-		RunE: show(p, (*client.Client).Registry, func(page io.Writer, view *client.RegistryView) {
+		RunE: cli.Show(p, (*client.Client).Registry, func(page io.Writer, view *client.RegistryView) {
 			writeCities(page, view)
 			fmt.Fprintln(page, "\nSERVER\tADDRESS\tVERSION")
 			for _, server := range append(view.Nodes, view.FrontEnds...) {
@@ -28,7 +29,7 @@ func (p *program) registryCommand() *cobra.Command {
 	}
 }
 
-func (p *program) clusterCommand() *cobra.Command {
+func clusterCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:     "cluster",
 		Short:   "Look at the cluster, upgrade it, hand leadership over, change its nodes",
@@ -38,9 +39,9 @@ func (p *program) clusterCommand() *cobra.Command {
 		Use:     "status",
 		Short:   "Show the leader, the level, and the state and problems of each node",
 		Example: "  demsctl cluster status",
-		RunE: show(p, (*client.Client).ClusterStatus, func(page io.Writer, view *client.ClusterView) {
+		RunE: cli.Show(p, (*client.Client).ClusterStatus, func(page io.Writer, view *client.ClusterView) {
 			writeCluster(page, view)
-			p.noteUnconfirmed(view)
+			noteUnconfirmed(p, view)
 		}),
 	}, &cobra.Command{
 		Use:   "transfer [NODE]",
@@ -51,15 +52,15 @@ status 1, and the leader stays.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			to := cluster.NodeID(strings.Join(arguments, "")) // at most one
-			return show(p, func(api *client.Client, ctx context.Context) (*client.Transferred, error) {
+			return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Transferred, error) {
 				return api.TransferLeadership(ctx, to)
 			}, func(page io.Writer, transferred *client.Transferred) {
 				fmt.Fprintf(page, "Leader: %s\n", transferred.Leader)
 			})(command, nil)
 		},
-	}, p.clusterReplaceCommand())
-	command.AddCommand(p.clusterUpgradeCommand(), p.clusterAddCommand(), p.clusterMoveCommand(),
-		p.clusterRemoveCommand())
+	}, clusterReplaceCommand(p))
+	command.AddCommand(clusterUpgradeCommand(p), clusterAddCommand(p), clusterMoveCommand(p),
+		clusterRemoveCommand(p))
 	return command
 }
 
@@ -75,7 +76,7 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 	for _, node := range view.Nodes {
 		for _, problem := range node.Problems.All() {
 			head := fmt.Sprintf("  %s: %s: ", nodeLabel(&node), problem.Code)
-			fmt.Fprintln(page, heading+fold(head, problem.Detail))
+			fmt.Fprintln(page, heading+cli.Fold(head, problem.Detail))
 			heading = ""
 		}
 	}

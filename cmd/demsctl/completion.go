@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/drill"
 )
 
@@ -20,45 +21,45 @@ const completionTimeout = 2 * time.Second
 
 // offerValues registers completions for the arguments and flags of a command and those below it.
 // Cobra never forgets these functions, so only a completion registers them.
-func (p *program) offerValues(command *cobra.Command) {
+func offerValues(p *cli.Program, command *cobra.Command) {
 	command.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	command.ValidArgsFunction = func(command *cobra.Command, given []string, _ string) (
 		[]string, cobra.ShellCompDirective) {
 		wanted := strings.Fields(command.Use)[1:]
 		if len(wanted) > 0 && wanted[0] == "EVENT" && len(given) == 1 && !strings.Contains(given[0], "/") {
-			return p.values(command, "type")
+			return values(p, command, "type")
 		}
 		if len(given) >= len(wanted) {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return p.values(command, strings.Trim(wanted[len(given)], "[]"))
+		return values(p, command, strings.Trim(wanted[len(given)], "[]"))
 	}
 	command.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		// The error says that the flag is registered already, as flags that commands share are.
 		_ = command.RegisterFlagCompletionFunc(flag.Name,
 			func(command *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-				return p.values(command, flag.Name)
+				return values(p, command, flag.Name)
 			})
 	})
 	for _, sub := range command.Commands() {
-		p.offerValues(sub)
+		offerValues(p, sub)
 	}
 }
 
 // values returns the possible values of an argument or a flag.
-func (p *program) values(command *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
+func values(p *cli.Program, command *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
 	var known []string
 	switch name {
 	case "FILE", "ca-file", "log-dir", "data-dir", "keep", "cursor", "secret-file":
 		return nil, cobra.ShellCompDirectiveDefault
 	case "KIND":
-		known = names(cluster.FaultKinds())
+		known = cli.Names(cluster.FaultKinds())
 	case "SCENARIO":
 		known = append(drill.Scenarios(), drill.All)
 	case "TYPE", "type":
-		known = p.typeNames(command.Context())
+		known = typeNames(p, command.Context())
 	case "bookings":
-		known = names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse})
+		known = cli.Names([]dems.BookingPolicy{dems.Rebook, dems.CancelBookings, dems.Refuse})
 	case "monthly-limit":
 		known = []string{noLimit}
 	case "clear":
@@ -70,25 +71,25 @@ func (p *program) values(command *cobra.Command, name string) ([]string, cobra.S
 	case "mix":
 		known = []string{"book", "read", "mixed"}
 	case "CITY", "city":
-		for _, city := range p.registered(command.Context()).Cities {
+		for _, city := range registered(p, command.Context()).Cities {
 			known = append(known, city.City.String()+"\t"+city.Name)
 		}
 	case "NODE", "peers":
-		known = p.nodeIDs(command.Context())
+		known = nodeIDs(p, command.Context())
 	}
 	return known, cobra.ShellCompDirectiveNoFileComp
 }
 
 // nodeIDs returns the IDs of the nodes. Only the status has those that were added and have not come;
 // only the registry is there for every role.
-func (p *program) nodeIDs(ctx context.Context) (ids []string) {
+func nodeIDs(p *cli.Program, ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	for _, node := range p.registered(ctx).Nodes {
+	for _, node := range registered(p, ctx).Nodes {
 		ids = append(ids, node.ID)
 	}
 
-	api, err := p.connect()
+	api, err := p.Connect()
 	if err != nil {
 		return ids
 	}
@@ -106,10 +107,10 @@ func (p *program) nodeIDs(ctx context.Context) (ids []string) {
 }
 
 // registered returns the cluster's registry, an empty one if the cluster does not answer.
-func (p *program) registered(ctx context.Context) *client.RegistryView {
+func registered(p *cli.Program, ctx context.Context) *client.RegistryView {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	api, err := p.connect()
+	api, err := p.Connect()
 	if err == nil {
 		var view *client.RegistryView
 		if view, err = api.Registry(ctx); err == nil {

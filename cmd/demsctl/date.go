@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // spellDate shows the date of a short ID on a terminal. TORM270115 is valid both as ddmmyy and as
 // yymmdd, so only the user can see the mistake. Output for programs has no such line.
-func (p *program) spellDate(id dems.EventID) {
+func spellDate(p *cli.Program, id dems.EventID) {
 	switch {
 	case !id.Valid() || id.IsOwn():
-	case p.output == "table" && isTerminal(p.stdout):
-		fmt.Fprintln(p.stdout, dateInWords(id, time.Now()))
-	case p.chatty:
-		fmt.Fprintln(p.stderr, dateInWords(id, time.Now()))
+	case p.Output == "table" && cli.IsTerminal(p.Stdout):
+		fmt.Fprintln(p.Stdout, dateInWords(id, time.Now()))
+	case p.Chatty:
+		fmt.Fprintln(p.Stderr, dateInWords(id, time.Now()))
 	}
 }
 

@@ -13,14 +13,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/commandline"
 	"dems/internal/field"
 	"dems/internal/input"
 )
 
-func (p *program) addCommand() *cobra.Command {
+func addCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = p.operation(dems.AddEvent, "add EVENT --capacity SEATS", "Add an event, or change it", `
+	command = operation(p, dems.AddEvent, "add EVENT --capacity SEATS", "Add an event, or change it", `
   demsctl --user TORM2345 event add TORM100519 seminar --capacity 3
   demsctl --user MTLM0001 event add conference/MTLA110519 --capacity 3
   demsctl --user TORM2345 event add seminar/TORE120531 --capacity 80 --title 'Night Sky' --start-time 19:30 --if-absent
@@ -29,7 +30,7 @@ func (p *program) addCommand() *cobra.Command {
   demsctl --user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-22
   demsctl --user TORM2345 event add play/TOR:gala --seats-per-customer 6 --categories stalls=300,student=50 --paid`,
 		func(c *dems.Command, arguments []string) error {
-			if err := readEvent(c, takeSwitch(command.Flags(), arguments)); err != nil {
+			if err := cli.ReadEvent(c, takeSwitch(command.Flags(), arguments)); err != nil {
 				return err
 			}
 			return readAddition(c, command.Flags())
@@ -92,7 +93,7 @@ func takeSwitch(flags *pflag.FlagSet, arguments []string) []string {
 	for i, word := range arguments {
 		others := slices.Delete(slices.Clone(arguments), i, i+1)
 		isTruth := slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(word))
-		if _, err := parseWholeEvent(others...); isTruth && err == nil && flags.Set(name, word) == nil {
+		if _, err := cli.ParseWholeEvent(others...); isTruth && err == nil && flags.Set(name, word) == nil {
 			return others
 		}
 	}
@@ -338,15 +339,4 @@ func caption(c dems.Caption) string {
 		}
 	}
 	return strings.Join(parts, ", ")
-}
-
-// instant returns a time as people read it and as flags take it.
-func instant(t time.Time) string { return t.UTC().Format(time.RFC3339) }
-
-// until says when something expires, after a space. It returns "" for the zero time.
-func until(expires time.Time) string {
-	if expires.IsZero() {
-		return ""
-	}
-	return " until " + instant(expires)
 }

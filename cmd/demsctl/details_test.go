@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // raised returns the environment of a manager in Toronto, in a new cluster of level 2.
 func raised(t *testing.T) func(string) string {
 	t.Helper()
 	getenv := environment(t, newFrontEnd(t), "DEMS_USER", "TORM0001")
-	wantRun(t, getenv, "", exitDone, "cluster", "upgrade", "--yes")
+	wantRun(t, getenv, "", cli.ExitDone, "cluster", "upgrade", "--yes")
 	return getenv
 }
 
@@ -21,25 +22,25 @@ func TestTitlesStayText(t *testing.T) {
 		"=1+1", "<script>", `Café "Zoë"; 東京`, "“Hamlet”, Zoë’s cut", "~/100%s #1", "東京\u3000👩\u200d🔬\u00a0!",
 	} {
 		getenv := raised(t)
-		output := wantRun(t, getenv, "event add seminar/TORM100519 --capacity 1 --title '"+title+"'", exitDone, "shell")
+		output := wantRun(t, getenv, "event add seminar/TORM100519 --capacity 1 --title '"+title+"'", cli.ExitDone, "shell")
 		wantText(t, output, " "+title+"\n")
 
-		wantRun(t, getenv, "", exitDone, "book", "seminar/TORM100519", "--customer", "MTLC0001")
+		wantRun(t, getenv, "", cli.ExitDone, "book", "seminar/TORM100519", "--customer", "MTLC0001")
 		for _, line := range []string{"event show seminar/TORM100519", "event list", "schedule --customer MTLC0001"} {
-			wantText(t, wantRun(t, getenv, "", exitDone, splitWords(line)...), " "+title+"\n")
+			wantText(t, wantRun(t, getenv, "", cli.ExitDone, splitWords(line)...), " "+title+"\n")
 		}
-		wantText(t, wantRun(t, getenv, "", exitDone, "event", "list", "--search", title), "TORM100519")
+		wantText(t, wantRun(t, getenv, "", cli.ExitDone, "event", "list", "--search", title), "TORM100519")
 	}
 }
 
 func TestDetailsDoNotControlATerminal(t *testing.T) {
 	var text strings.Builder
-	p := &program{stdout: &text, colour: true}
+	p := &cli.Program{Stdout: &text, Colour: true}
 	event := dems.EventBody{Revision: 3, Details: dems.Details{
 		Title: "down", Venue: "a\u202eb\x1b[2J", Description: "one\ttwo\r\nthree\rrevision: 9",
 	}}
 
-	if err := p.emitText(nil, func(page io.Writer) { writeDetails(page, &event) }); err != nil {
+	if err := p.EmitText(nil, func(page io.Writer) { writeDetails(page, &event) }); err != nil {
 		t.Fatal(err)
 	}
 

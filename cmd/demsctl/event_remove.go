@@ -8,17 +8,18 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) eventRemoveCommand() *cobra.Command {
+func eventRemoveCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = p.operation(dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
+	command = operation(p, dems.RemoveEvent, "remove EVENT", "Remove an event and rebook or cancel its bookings", `
   demsctl --user TORM2345 event remove TORM100519 seminar --dry-run
   demsctl --user TORM2345 event remove TORM100519 seminar
   demsctl --user TORM2345 event remove TORM100519 seminar --bookings cancel
   demsctl --user TORM2345 event remove play/TOR:hamlet-0115 --to play/TOR:hamlet-0116`,
 		func(c *dems.Command, arguments []string) error {
-			if err := readEvent(c, arguments); err != nil {
+			if err := cli.ReadEvent(c, arguments); err != nil {
 				return err
 			}
 			return readRemoval(c, command.Flags())
@@ -64,7 +65,7 @@ func readTarget(c *dems.Command, text string) (err error) {
 		return errors.New("--to is empty: name an event, or leave it out")
 	}
 
-	c.To, err = parseEvent(text)
+	c.To, err = cli.ParseEvent(text)
 	if c.To.Type == 0 {
 		c.To = c.Event.WithID(c.To.ID)
 	}
@@ -73,7 +74,7 @@ func readTarget(c *dems.Command, text string) (err error) {
 	case err != nil:
 		return err
 	case c.To.ID == dems.EventID{}:
-		return lacksID(c.To, text)
+		return cli.LacksID(c.To, text)
 	case c.Bookings != dems.Rebook:
 		return fmt.Errorf("--to rebooks, and --bookings says %s: leave one out", c.Bookings)
 	case c.To.ID.City != c.Event.ID.City:

@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // eventTable prints events a page at a time. It has the columns for holds, waits, check-ins and titles, and room
@@ -27,7 +28,7 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 
 	keys := make([]string, len(events))
 	for i, event := range events {
-		keys[i] = eventText(unknown, element("events", i), event.Key())
+		keys[i] = cli.EventText(unknown, cli.Element("events", i), event.Key())
 		t.keyWidth = max(t.keyWidth, len(keys[i]))
 		t.wide = t.wide || event.Held+event.Waiting > 0 || caption(event.Caption()) != ""
 		t.atDoor = t.atDoor || event.CheckedIn > 0

@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // The tables of a city with awkward texts, as export writes them.
@@ -20,22 +22,22 @@ const (
 func TestExportIsImportedWithoutLoss(t *testing.T) {
 	t.Parallel()
 	b := newRealBoxOffice(t)
-	b.expect(exitDone, "import -", awkwardEvents, "Imported: 3 created.\n")
-	b.expect(exitDone, "import -", awkwardBookings, "Imported: 4 booked.\n")
+	b.expect(cli.ExitDone, "import -", awkwardEvents, "Imported: 3 created.\n")
+	b.expect(cli.ExitDone, "import -", awkwardBookings, "Imported: 4 booked.\n")
 
 	for _, format := range []string{"csv", "csv --bom", "xlsx", "ndjson"} {
-		events, _ := b.run(exitDone, "export events --format "+format, "")
-		bookings, _ := b.run(exitDone, "export bookings --format "+format, "")
+		events, _ := b.run(cli.ExitDone, "export events --format "+format, "")
+		bookings, _ := b.run(cli.ExitDone, "export bookings --format "+format, "")
 		for _, event := range []string{"seminar/TORM040331", "conference/TORA040331", "tradeshow/TORE040331"} {
-			b.run(exitDone, "event remove --bookings cancel "+event, "")
+			b.run(cli.ExitDone, "event remove --bookings cancel "+event, "")
 		}
 
-		b.expect(exitDone, "import -", events, "Imported: 3 created.\n")
-		b.expect(exitDone, "import -", bookings, "Imported: 4 booked.\n")
-		b.expect(exitDone, "export events", "", awkwardEvents)
-		b.expect(exitDone, "export bookings", "", awkwardBookings)
+		b.expect(cli.ExitDone, "import -", events, "Imported: 3 created.\n")
+		b.expect(cli.ExitDone, "import -", bookings, "Imported: 4 booked.\n")
+		b.expect(cli.ExitDone, "export events", "", awkwardEvents)
+		b.expect(cli.ExitDone, "export bookings", "", awkwardBookings)
 	}
-	b.expect(exitDone, "import -", awkwardEvents, "Imported: 3 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", awkwardEvents, "Imported: 3 unchanged.\n")
 }
 
 func TestExportShowsWhatTheCallerMaySee(t *testing.T) {
@@ -44,24 +46,24 @@ func TestExportShowsWhatTheCallerMaySee(t *testing.T) {
 
 	for level, b := range []*boxOffice{newBoxOffice(t), newRealBoxOffice(t)} {
 		t.Logf("level %d", level+1)
-		b.run(exitDone, "import -", eventHeader+toronto)
-		b.as("MTLM0001").run(exitDone, "import -", eventHeader+montreal)
+		b.run(cli.ExitDone, "import -", eventHeader+toronto)
+		b.as("MTLM0001").run(cli.ExitDone, "import -", eventHeader+montreal)
 		operator := b.as("")
 
-		all, _ := operator.run(exitDone, "export events", "")
+		all, _ := operator.run(cli.ExitDone, "export events", "")
 		if !strings.Contains(all, toronto) || !strings.Contains(all, montreal) {
 			t.Errorf("an operator gets\n%s", all)
 		}
 		if level == 0 {
-			operator.expect(exitRefused, "export bookings", "", "")
+			operator.expect(cli.ExitRefused, "export bookings", "", "")
 		} else {
-			operator.expect(exitDone, "export events MTLM050331 seminar", "", eventHeader+montreal)
-			operator.expect(exitRefused, "export events conference/MTLM050331 --bom", "", "")
+			operator.expect(cli.ExitDone, "export events MTLM050331 seminar", "", eventHeader+montreal)
+			operator.expect(cli.ExitRefused, "export events conference/MTLM050331 --bom", "", "")
 		}
 
-		b.expect(exitDone, "export events", "", eventHeader+toronto)
-		b.expect(exitRefused, "export bookings seminar/MTLM050331", "", "")
-		b.expect(exitRefused, "export bookings seminar/TORM050331", "", "")
-		b.expect(exitUsage, "export events --format ods", "", "")
+		b.expect(cli.ExitDone, "export events", "", eventHeader+toronto)
+		b.expect(cli.ExitRefused, "export bookings seminar/MTLM050331", "", "")
+		b.expect(cli.ExitRefused, "export bookings seminar/TORM050331", "", "")
+		b.expect(cli.ExitUsage, "export events --format ods", "", "")
 	}
 }

@@ -10,9 +10,10 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) faultCommand() *cobra.Command {
+func faultCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "fault NODE KIND",
 		Short: "Make a node, or its network, misbehave, for a drill",
@@ -53,12 +54,12 @@ fault of the network begins 50 ms after it was injected.`,
 		var ok bool
 		if fault.Kind, ok = cluster.ParseFaultKind(strings.ToLower(arguments[1])); !ok {
 			return fmt.Errorf("%q is no kind of fault: write %s", arguments[1],
-				strings.Join(names(cluster.FaultKinds()), ", "))
+				strings.Join(cli.Names(cluster.FaultKinds()), ", "))
 		}
 		if fault.Direction, ok = cluster.ParseDirection(strings.ToLower(direction)); !ok {
 			return fmt.Errorf("%q is no direction: write incoming, outgoing or both", direction)
 		}
-		return show(p, func(api *client.Client, ctx context.Context) (*client.Injected, error) {
+		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Injected, error) {
 			return api.InjectFault(ctx, cluster.NodeID(arguments[0]), fault)
 		}, func(page io.Writer, injected *client.Injected) {
 			fmt.Fprintf(page, "Injected: %s %s\n", injected.Node, injected.Kind)
@@ -68,7 +69,7 @@ fault of the network begins 50 ms after it was injected.`,
 		Use:     "clear",
 		Short:   "End all faults on all nodes that can be reached",
 		Example: "  demsctl fault clear",
-		RunE: show(p, (*client.Client).EndFaults,
+		RunE: cli.Show(p, (*client.Client).EndFaults,
 			func(page io.Writer, _ *client.FaultsEnded) { fmt.Fprintln(page, "Ended: all faults") }),
 	})
 	return command

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/wait"
 )
 
@@ -27,7 +28,7 @@ func (f *following) addFlags(command *cobra.Command, from, things string) {
 
 // run shows the list, once or until ctx ends, which is no error. With --follow it goes on asking
 // while no front end answers or the nodes have no majority.
-func (f *following) run(ctx context.Context, p *program, show func(ctx context.Context) error) error {
+func (f *following) run(ctx context.Context, p *cli.Program, show func(ctx context.Context) error) error {
 	if f.interval <= 0 {
 		return fmt.Errorf("--interval %v: write a time above zero, as in 1s", f.interval)
 	}
@@ -38,21 +39,15 @@ func (f *following) run(ctx context.Context, p *program, show func(ctx context.C
 			return err
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !passes(err):
+		case err != nil && !cli.Passes(err):
 			return err
 		case err != nil && !troubled:
-			fmt.Fprintf(p.stderr, "demsctl: %s\ndemsctl: going on as soon as there is an answer\n",
-				printable(err.Error()))
+			fmt.Fprintf(p.Stderr, "demsctl: %s\ndemsctl: going on as soon as there is an answer\n",
+				cli.Printable(err.Error()))
 		}
 		troubled = err != nil
 		if !wait.For(ctx, f.interval) {
 			return nil
 		}
 	}
-}
-
-// passes reports whether a failure may pass by itself.
-func passes(err error) bool {
-	status := exitStatus(err)
-	return status == exitUnavailable || status == exitIndeterminate
 }

@@ -11,21 +11,22 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/commandline"
 )
 
 // historyCommands returns the commands that change the history.
-func (p *program) historyCommands() []*cobra.Command {
+func historyCommands(p *cli.Program) []*cobra.Command {
 	command := &cobra.Command{
 		Use:     "history",
 		Short:   "Drop old history",
 		Example: "  demsctl history trim --before 2026-01-31 --yes",
 	}
-	command.AddCommand(p.historyTrimCommand())
+	command.AddCommand(historyTrimCommand(p))
 	return []*cobra.Command{command}
 }
 
-func (p *program) historyTrimCommand() *cobra.Command {
+func historyTrimCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "trim --before TIME --yes",
 		Short: "Drop the history before a time, on all nodes and for good",
@@ -59,7 +60,7 @@ it, and drops all history.`,
 			return fmt.Errorf("nothing was dropped: confirm with --yes that the history before %s is dropped for good",
 				describeTrimTime(before))
 		}
-		return show(p, func(api *client.Client, ctx context.Context) (*client.Trimmed, error) {
+		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Trimmed, error) {
 			if before.Before(now) {
 				return api.TrimHistory(ctx, before)
 			}

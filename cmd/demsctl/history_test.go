@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -22,14 +23,14 @@ func TestHistoryTrim(t *testing.T) {
 		status    int
 		says      string
 	}{
-		"no time":     {[]string{"--yes"}, false, exitUsage, "--before is missing"},
-		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, exitUsage, "year first"},
-		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, exitUsage, "before 2020-01-31T18:00:00Z"},
-		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, exitUsage, "in the future, so all of it"},
-		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, exitUsage, "18:00:00.073Z"},
-		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, exitUsage, "lies in the future"},
-		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, exitRefused, "upgrade_required"},
-		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, exitDone, "Nothing was dropped"},
+		"no time":     {[]string{"--yes"}, false, cli.ExitUsage, "--before is missing"},
+		"day first":   {[]string{"--before", "31.01.2020", "--yes"}, false, cli.ExitUsage, "year first"},
+		"no --yes":    {[]string{"--before", "2020-01-31 6pm UTC"}, false, cli.ExitUsage, "before 2020-01-31T18:00:00Z"},
+		"in an hour":  {[]string{"--before", "2000-01-01T01:00Z"}, false, cli.ExitUsage, "in the future, so all of it"},
+		"exact":       {[]string{"--before", "2020-01-31T18:00:00.073Z"}, false, cli.ExitUsage, "18:00:00.073Z"},
+		"a typo":      {[]string{"--before", "2099-01-31", "--yes"}, false, cli.ExitUsage, "lies in the future"},
+		"at level 1":  {[]string{"--before", "90d", "--yes"}, true, cli.ExitRefused, "upgrade_required"},
+		"nothing old": {[]string{"--before", "90 days ago", "--yes"}, false, cli.ExitDone, "Nothing was dropped"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake, frontEnd := fakecluster.New(t)
@@ -93,7 +94,7 @@ func TestTrimPassesARecordFromTheFutureOnlyForAllHistory(t *testing.T) {
 
 		saysStopped := strings.Contains(output.String(), "Segment 2 stays.")
 		countsBoth := strings.Contains(output.String(), " 20\n")
-		if status != exitDone || saysStopped != isStopped || countsBoth == isStopped {
+		if status != cli.ExitDone || saysStopped != isStopped || countsBoth == isStopped {
 			t.Errorf("--before %s: exit status %d: %s", before, status, &output)
 		}
 	}

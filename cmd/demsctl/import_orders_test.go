@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -26,7 +27,7 @@ const (
 
 func newSale(t *testing.T) *boxOffice {
 	b := newRealBoxOffice(t)
-	b.expect(exitDone, "import -", saleEvents, "Imported: 3 created.\n")
+	b.expect(cli.ExitDone, "import -", saleEvents, "Imported: 3 created.\n")
 	return b
 }
 
@@ -34,32 +35,32 @@ func TestOrdersSurviveExportAndImport(t *testing.T) {
 	t.Parallel()
 
 	b := newSale(t)
-	b.expect(exitDone, "import -", saleBookings, "Imported: 7 booked.\n")
-	b.expect(exitDone, "import -", saleBookings, "Imported: 7 unchanged.\n")
-	b.as("MTLM0001").expect(exitDone, "import -", saleBookings, "Imported: 7 unchanged.\n")
-	b.expect(exitDone, "import -", saleEvents, "Imported: 3 unchanged.\n")
-	b.expect(exitDone, "export bookings", "", saleBookings)
-	b.expect(exitDone, "export bookings seminar/TORM040331", "", saleBookings[:strings.Index(saleBookings, "TORC0003")])
+	b.expect(cli.ExitDone, "import -", saleBookings, "Imported: 7 booked.\n")
+	b.expect(cli.ExitDone, "import -", saleBookings, "Imported: 7 unchanged.\n")
+	b.as("MTLM0001").expect(cli.ExitDone, "import -", saleBookings, "Imported: 7 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", saleEvents, "Imported: 3 unchanged.\n")
+	b.expect(cli.ExitDone, "export bookings", "", saleBookings)
+	b.expect(cli.ExitDone, "export bookings seminar/TORM040331", "", saleBookings[:strings.Index(saleBookings, "TORC0003")])
 
-	events, _ := b.run(exitDone, "export events", "")
+	events, _ := b.run(cli.ExitDone, "export events", "")
 	row := "TORM040331,seminar,20,,,,,,,,,2031-03-04,,6,\"stalls=10,student=2\",true\n"
 	wantText(t, events, ",date,endDate,seatsPerCustomer,categories,paid\n"+row)
-	if one, warnings := b.run(exitDone, "export events seminar/TORM040331", ""); !strings.HasSuffix(one, row) || warnings != "" {
+	if one, warnings := b.run(cli.ExitDone, "export events seminar/TORM040331", ""); !strings.HasSuffix(one, row) || warnings != "" {
 		t.Errorf("one event is\n%s%s", one, warnings)
 	}
 
 	for _, format := range []string{"csv", "xlsx", "ndjson"} {
 		other := newRealBoxOffice(t)
 		for _, kind := range []string{"events", "bookings"} {
-			exported, _ := b.run(exitDone, "export "+kind+" --format "+format, "")
-			other.run(exitDone, "import -", exported)
+			exported, _ := b.run(cli.ExitDone, "export "+kind+" --format "+format, "")
+			other.run(cli.ExitDone, "import -", exported)
 		}
 
-		other.expect(exitDone, "export events", "", events)
-		other.expect(exitDone, "export bookings", "", saleBookings)
+		other.expect(cli.ExitDone, "export events", "", events)
+		other.expect(cli.ExitDone, "export bookings", "", saleBookings)
 	}
 
-	b.expect(exitDone, "import -", "event,paid\nseminar/TORM040331,FALSE", "Imported: 1 updated.\n")
+	b.expect(cli.ExitDone, "import -", "event,paid\nseminar/TORM040331,FALSE", "Imported: 1 updated.\n")
 }
 
 func TestOrderIsImportedWholeOrNotAtAll(t *testing.T) {
@@ -68,31 +69,31 @@ func TestOrderIsImportedWholeOrNotAtAll(t *testing.T) {
 	b := newSale(t)
 	const first, other = "7,TORM040331,seminar,2,stalls,a\n", "8,TORE040331,seminar,1,,a\n"
 
-	stdout, _ := b.run(exitRefused, "import -", partyHeader+first+other+"7,TORM040331,seminar,3,student,a\n")
+	stdout, _ := b.run(cli.ExitRefused, "import -", partyHeader+first+other+"7,TORM040331,seminar,3,student,a\n")
 	wantText(t, stdout, "row 2: refused seminar/TORM040331 for TORC:7: event_full: ")
 	wantText(t, stdout, "Nothing of order a is imported, because of row 4.")
 	wantText(t, stdout, "Imported: 1 booked, 2 refused.\n")
 
-	stdout, _ = b.run(exitRefused, "import - --skip-invalid", partyHeader+first+other+"7,TORA040331,seminar,two,,a\n")
+	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", partyHeader+first+other+"7,TORA040331,seminar,two,,a\n")
 	wantText(t, stdout, "Imported: 1 unchanged, 2 invalid and skipped.\n")
 
-	stdout, _ = b.run(exitRefused, "import - --skip-invalid", partyHeader+first+"7?,TORA040331,seminar,1,,a\n")
+	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", partyHeader+first+"7?,TORA040331,seminar,1,,a\n")
 	wantText(t, stdout, "Imported: 2 invalid and skipped.\n")
 
 	const item = `{"op":"bookEvent","customerID":"TORC:7","orderID":"a","eventID":"TORA040331","eventType":`
-	stdout, _ = b.run(exitRefused, "import - --skip-invalid", item+`"seminar"}`+"\n"+item+`"opera"}`)
+	stdout, _ = b.run(cli.ExitRefused, "import - --skip-invalid", item+`"seminar"}`+"\n"+item+`"opera"}`)
 	wantText(t, stdout, "Imported: 2 invalid and skipped.\n")
 
-	stdout, _ = b.run(exitRefused, "import -", partyHeader+strings.Repeat(first, 51))
+	stdout, _ = b.run(cli.ExitRefused, "import -", partyHeader+strings.Repeat(first, 51))
 	wantText(t, stdout, "These rows make 102 seats")
-	b.expect(exitDone, "export bookings", "", partyHeader+"TORC:8,TORE040331,seminar,1,,a\n")
+	b.expect(cli.ExitDone, "export bookings", "", partyHeader+"TORC:8,TORE040331,seminar,1,,a\n")
 }
 
 func TestImportChangesNoSeatsThatACustomerHas(t *testing.T) {
 	t.Parallel()
 
 	b := newSale(t)
-	b.run(exitDone, "import -", saleBookings)
+	b.run(cli.ExitDone, "import -", saleBookings)
 
 	for row, want := range map[string]string{
 		"TORC0003,TORA040331,seminar,3,,":            "TORC0003 has 4 seats, from before or from an earlier row, and this row says 3 seats.",
@@ -103,17 +104,17 @@ func TestImportChangesNoSeatsThatACustomerHas(t *testing.T) {
 		"TORC0009,TORA040331,seminar,1,gallery,next": "unknown_category: ",
 	} {
 		for _, user := range []string{"TORM0001", "MTLM0001"} {
-			stdout, _ := b.as(user).run(exitRefused, "import -", partyHeader+row)
+			stdout, _ := b.as(user).run(cli.ExitRefused, "import -", partyHeader+row)
 			wantText(t, stdout, want)
 		}
 	}
-	b.expect(exitDone, "import -", "customer,event\nTORC0003,seminar/TORA040331", "Imported: 1 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", "customer,event\nTORC0003,seminar/TORA040331", "Imported: 1 unchanged.\n")
 
 	// Each city exports its own part of an order.
 	montreal := b.as("MTLM0001")
-	montreal.run(exitDone, "import -", "event,seats\nseminar/MTLM040331,5")
-	montreal.expect(exitDone, "import -", partyHeader+"TORC0001,MTLM040331,seminar,1,,None", "Imported: 1 booked.\n")
-	b.expect(exitDone, "export bookings", "", saleBookings)
+	montreal.run(cli.ExitDone, "import -", "event,seats\nseminar/MTLM040331,5")
+	montreal.expect(cli.ExitDone, "import -", partyHeader+"TORC0001,MTLM040331,seminar,1,,None", "Imported: 1 booked.\n")
+	b.expect(cli.ExitDone, "export bookings", "", saleBookings)
 }
 
 func TestGuestListAddsUp(t *testing.T) {
@@ -123,12 +124,12 @@ func TestGuestListAddsUp(t *testing.T) {
 		"13,ann,TORA040331,,yes\n14,bob,TORA040331,#7,\n15,ann,TORA040331,,\n15,ann,TORA040331,,\n"
 
 	b := newSale(t)
-	stdout, _ := b.run(exitDone, "import - --type seminar --dry-run", list)
+	stdout, _ := b.run(cli.ExitDone, "import - --type seminar --dry-run", list)
 	wantText(t, stdout, "row 3: would book seminar/TORA040331 for TORC:bob (Tuesday, 4 March 2031, afternoon): 1 seat in order 7\n")
 
-	b.expect(exitDone, "import - --type seminar", list, "Imported: 6 booked.\n")
-	b.expect(exitDone, "import - --type seminar", list, "Imported: 6 unchanged.\n")
-	b.expect(exitDone, "export bookings", "", partyHeader+"TORC:ann,TORA040331,seminar,3,,\nTORC:bob,TORA040331,seminar,2,,7\n")
+	b.expect(cli.ExitDone, "import - --type seminar", list, "Imported: 6 booked.\n")
+	b.expect(cli.ExitDone, "import - --type seminar", list, "Imported: 6 unchanged.\n")
+	b.expect(cli.ExitDone, "export bookings", "", partyHeader+"TORC:ann,TORA040331,seminar,3,,\nTORC:bob,TORA040331,seminar,2,,7\n")
 }
 
 func TestImportRebuildsTheOrdersOfTheClustersExport(t *testing.T) {
@@ -136,9 +137,9 @@ func TestImportRebuildsTheOrdersOfTheClustersExport(t *testing.T) {
 
 	url := testcluster.Start(t, testcluster.Config{Nodes: 1}).FrontEnd().URL
 	b := boxOfficeAt(t, url)
-	b.run(exitDone, "import -", saleEvents)
-	b.run(exitDone, "import -", saleBookings)
-	b.run(exitDone, "import -", `{"op":"putOrder","customerID":"TORC0005","orderID":"cart","holdSeconds":600,"items":[`+
+	b.run(cli.ExitDone, "import -", saleEvents)
+	b.run(cli.ExitDone, "import -", saleBookings)
+	b.run(cli.ExitDone, "import -", `{"op":"putOrder","customerID":"TORC0005","orderID":"cart","holdSeconds":600,"items":[`+
 		`{"eventType":"seminar","eventID":"TORA040331","seats":2},{"eventType":"seminar","eventID":"TORM040331","category":"stalls"}]}`+
 		"\n"+`{"op":"joinWaitlist","customerID":"TORC0006","eventType":"seminar","eventID":"TORE040331"}`)
 
@@ -155,14 +156,14 @@ func TestImportRebuildsTheOrdersOfTheClustersExport(t *testing.T) {
 	const expired = `{"kind":"hold","op":"holdSeat","customerID":"TORC0007","eventType":"seminar","eventID":"TORA040331",` +
 		`"expires":"2020-01-01T00:00:00Z"}`
 	other := newRealBoxOffice(t)
-	other.expect(exitDone, "import -", string(lines)+expired, "Imported: 3 created, 7 booked, 3 done, 1 cancelled and skipped.\n")
-	other.expect(exitDone, "export bookings", "", saleBookings)
+	other.expect(cli.ExitDone, "import -", string(lines)+expired, "Imported: 3 created, 7 booked, 3 done, 1 cancelled and skipped.\n")
+	other.expect(cli.ExitDone, "export bookings", "", saleBookings)
 
 	// Rows confirm a held order only if they have all of it.
 	const part, rest = partyHeader + "TORC0005,TORA040331,seminar,2,,cart\n", "TORC0005,TORM040331,seminar,1,stalls,cart\n"
-	stdout, _ := other.run(exitRefused, "import -", part)
+	stdout, _ := other.run(cli.ExitRefused, "import -", part)
 	wantText(t, stdout, "already_held: TORC0005 holds 1 seat (stalls) in order cart")
-	other.expect(exitDone, "import -", part+rest, "Imported: 2 booked.\n")
+	other.expect(cli.ExitDone, "import -", part+rest, "Imported: 2 booked.\n")
 }
 
 func TestSeveralSeatsNeedLevel3(t *testing.T) {
@@ -170,13 +171,13 @@ func TestSeveralSeatsNeedLevel3(t *testing.T) {
 
 	atLevel2 := func(config *node.Config) { config.Level = cluster.Level2 }
 	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel2}).FrontEnd().URL)
-	b.expect(exitDone, "import -", "event,seats,seatsPerCustomer,paid\nseminar/TORM040331,9,1,no", "Imported: 1 created.\n")
+	b.expect(cli.ExitDone, "import -", "event,seats,seatsPerCustomer,paid\nseminar/TORM040331,9,1,no", "Imported: 1 created.\n")
 
 	const foreign = "customer,event,Seats,Order ID\nTORC0001,seminar/TORM040331,1,77\n"
-	b.expect(exitDone, "import -", foreign, "Imported: 1 booked.\n")
-	b.as("MTLM0001").expect(exitDone, "import -", foreign, "Imported: 1 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", foreign, "Imported: 1 booked.\n")
+	b.as("MTLM0001").expect(cli.ExitDone, "import -", foreign, "Imported: 1 unchanged.\n")
 
-	stdout, _ := b.run(exitRefused, "import -", partyHeader+"TORC0002,TORM040331,seminar,4,,\nTORC0003,TORM040331,seminar,1,,a\n")
+	stdout, _ := b.run(cli.ExitRefused, "import -", partyHeader+"TORC0002,TORM040331,seminar,4,,\nTORC0003,TORM040331,seminar,1,,a\n")
 	wantText(t, stdout, "upgrade_required: More than one seat for a customer needs level 3")
 	wantText(t, stdout, "upgrade_required: An order needs level 3")
 }

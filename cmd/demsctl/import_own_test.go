@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -30,7 +31,7 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, stderr := b.run(exitUsage, "import "+path+" --rejects "+rejects, "")
+	_, stderr := b.run(cli.ExitUsage, "import "+path+" --rejects "+rejects, "")
 	_, command, _ := strings.Cut(stderr, "all but 1 of its rows:\n  demsctl ")
 	command, _, _ = strings.Cut(command, "\n")
 	want := "import " + path + " --rejects " + rejects +
@@ -39,13 +40,13 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 		t.Fatalf("got\n%s\nwant the command\n%s", stderr, want)
 	}
 
-	stdout, _ := b.run(exitRefused, command+" --dry-run", "")
+	stdout, _ := b.run(cli.ExitRefused, command+" --dry-run", "")
 	wantText(t, stdout, "(Tuesday, 4 March 2031, evening): capacity 100, title \"Zoë's band\"")
 	wantText(t, stdout, "It would add these types: livemusic.\n")
 
-	stdout, _ = b.run(exitRefused, command, "")
+	stdout, _ = b.run(cli.ExitRefused, command, "")
 	wantText(t, stdout, "Imported: 3 created, 1 cancelled and skipped, 1 invalid and skipped.\n")
-	stdout, _ = b.run(exitRefused, command, "")
+	stdout, _ = b.run(cli.ExitRefused, command, "")
 	wantText(t, stdout, "Imported: 3 unchanged, 1 cancelled and skipped, 1 invalid and skipped.\n")
 
 	rejected, err := os.ReadFile(rejects)
@@ -55,9 +56,9 @@ func TestProgrammeGoesInWithTheCommandThatImportNames(t *testing.T) {
 	wantText(t, string(rejected), `Parade;Street;Tue 4 March;ask us;Live music;;"Time: write a time of day`)
 
 	mended := strings.Replace(string(rejected), "ask us", "noon", 1)
-	b.expect(exitDone, "import - --column 'Who plays=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
+	b.expect(cli.ExitDone, "import - --column 'Who plays=title' --year 2031 --capacity 9", mended, "Imported: 1 created.\n")
 
-	_, stderr = b.run(exitUsage, "import "+rejects+" --rejects "+rejects, "")
+	_, stderr = b.run(cli.ExitUsage, "import "+rejects+" --rejects "+rejects, "")
 	wantText(t, stderr, "that is the file to import")
 }
 
@@ -69,32 +70,32 @@ func TestOwnEventsSurviveExportAndImport(t *testing.T) {
 	const bookings = "customer,event\nalice,play/a-z_0.9\nAlice,play/a-z_0.9\nMTLC:AZaz09._-:|,play/007\n"
 
 	b := newRealBoxOffice(t)
-	b.run(exitDone, "import - --add-types", events)
-	b.expect(exitDone, "import -", bookings, "Imported: 3 booked.\n")
-	b.expect(exitDone, "import -", bookings, "Imported: 3 unchanged.\n")
-	b.expect(exitDone, "import -", "event,date\nplay/007,2031-03-05", "Imported: 1 unchanged.\n")
+	b.run(cli.ExitDone, "import - --add-types", events)
+	b.expect(cli.ExitDone, "import -", bookings, "Imported: 3 booked.\n")
+	b.expect(cli.ExitDone, "import -", bookings, "Imported: 3 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", "event,date\nplay/007,2031-03-05", "Imported: 1 unchanged.\n")
 
-	table, _ := b.run(exitDone, "export events", "")
-	guests, _ := b.run(exitDone, "export bookings", "")
+	table, _ := b.run(cli.ExitDone, "export events", "")
+	guests, _ := b.run(cli.ExitDone, "export bookings", "")
 	wantText(t, table, "TOR:a-z_0.9,play,5,None at all,,,19:00,,,,,2031-03-04,2031-03-06\n")
 	wantText(t, guests, "TORC:alice,TOR:a-z_0.9,play\nTORC:Alice,TOR:a-z_0.9,play\n")
 
 	for format, flags := range map[string]string{"csv": " --add-types", "xlsx": " --add-types", "ndjson": ""} {
 		other := newRealBoxOffice(t)
 		for _, kind := range []string{"events", "bookings"} {
-			exported, _ := b.run(exitDone, "export "+kind+" --format "+format, "")
-			other.run(exitDone, "import -"+flags, exported)
+			exported, _ := b.run(cli.ExitDone, "export "+kind+" --format "+format, "")
+			other.run(cli.ExitDone, "import -"+flags, exported)
 		}
 
-		other.expect(exitDone, "export events", "", table)
-		other.expect(exitDone, "export bookings", "", guests)
+		other.expect(cli.ExitDone, "export events", "", table)
+		other.expect(cli.ExitDone, "export bookings", "", guests)
 	}
 
-	b.expect(exitDone, "import -", strings.Replace(table, ",2031-03-05,", ",2031-04-01,", 1), "Imported: 1 updated, 2 unchanged.\n")
-	moved, _ := b.run(exitDone, "export events plays/TOR:007", "")
+	b.expect(cli.ExitDone, "import -", strings.Replace(table, ",2031-03-05,", ",2031-04-01,", 1), "Imported: 1 updated, 2 unchanged.\n")
+	moved, _ := b.run(cli.ExitDone, "export events plays/TOR:007", "")
 	wantText(t, moved, "TOR:007,play,5,,,,,,,,,2031-04-01,\n")
 
-	b.as("MTLC0001").expect(exitDone, "import - --type play",
+	b.as("MTLC0001").expect(cli.ExitDone, "import - --type play",
 		"customer,date,time,city\nMTLC0001,2031-03-04,7pm,Toronto\n", "Imported: 1 booked.\n")
 }
 
@@ -105,15 +106,15 @@ func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
 	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel2}).FrontEnd().URL)
 	const line, header = "import - --type seminar --capacity 3", "date,time,title,venue,end date\n"
 
-	b.run(exitDone, line, header+"2031-03-04,18:00,Chess club,East,\n")
-	b.run(exitDone, "book seminar/TORE040331 --customer TORC0001", "")
+	b.run(cli.ExitDone, line, header+"2031-03-04,18:00,Chess club,East,\n")
+	b.run(cli.ExitDone, "book seminar/TORE040331 --customer TORC0001", "")
 
 	for _, line := range []string{line + " --dry-run", line} {
-		stdout, _ := b.run(exitRefused, line, header+"2031-03-04,20:00,Film night,West,\n2031-03-05,9:00,Fair,,2031-03-06\n")
+		stdout, _ := b.run(cli.ExitRefused, line, header+"2031-03-04,20:00,Film night,West,\n2031-03-05,9:00,Fair,,2031-03-06\n")
 		wantText(t, stdout, `upgrade_required: The slot has seminar/TORE040331 ("Chess club" at 18:00 in "East"), `+
 			"and a second event in it needs level 3")
 		wantText(t, stdout, "upgrade_required: An event of several days needs level 3")
 	}
 
-	b.raised().expect(exitDone, line, header+"2031-03-04,20:00,Film night,West,\n", "Imported: 1 created.\n")
+	b.raised().expect(cli.ExitDone, line, header+"2031-03-04,20:00,Film night,West,\n", "Imported: 1 created.\n")
 }

@@ -10,11 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"dems"
-	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/demsctl/internal/sheets"
 	"dems/internal/importer"
-	"dems/internal/sheet"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -38,7 +37,7 @@ func newRealBoxOffice(t *testing.T) *boxOffice {
 }
 
 func (b *boxOffice) raised() *boxOffice {
-	b.run(exitDone, "cluster upgrade --yes", "")
+	b.run(cli.ExitDone, "cluster upgrade --yes", "")
 	return b
 }
 
@@ -78,25 +77,25 @@ func TestImportComparesWithThePresentState(t *testing.T) {
 	const first = "date,time,seats,title,room,price\n2031-03-04,7:00 PM,30,Jazz,Hall,5\n2031-03-05,9:00,,Yoga,,\n"
 	const second = "event,seats,title,room\nTORE040331,40,,Cellar\nTORM050331,,Yoga,\n"
 
-	b.expect(exitDone, "import - --type seminar --capacity 8 --dry-run", first,
+	b.expect(cli.ExitDone, "import - --type seminar --capacity 8 --dry-run", first,
 		`row 2: would create seminar/TORE040331 (Tuesday, 4 March 2031, evening): `+
 			`capacity 30, title "Jazz", venue "Hall", startTime 19:00
 row 3: would create seminar/TORM050331 (Wednesday, 5 March 2031, morning): capacity 8, title "Yoga", startTime 09:00
 Dry run, nothing was sent. It would be: 2 created.
 `)
-	stdout, stderr := b.run(exitDone, "import - --type seminar --capacity 8", first)
+	stdout, stderr := b.run(cli.ExitDone, "import - --type seminar --capacity 8", first)
 	if stdout != "Imported: 2 created.\n" || !strings.HasPrefix(stderr, "demsctl: ignoring columns: \"price\"\n") {
 		t.Errorf("got %q and %q", stdout, stderr)
 	}
-	b.expect(exitDone, "import - --type seminar --capacity 99", first, "Imported: 2 unchanged.\n")
+	b.expect(cli.ExitDone, "import - --type seminar --capacity 99", first, "Imported: 2 unchanged.\n")
 
-	b.expect(exitDone, "import - --type seminar --dry-run", second,
+	b.expect(cli.ExitDone, "import - --type seminar --dry-run", second,
 		`row 2: would update seminar/TORE040331 (Tuesday, 4 March 2031, evening): `+
 			`capacity 30 -> 40, venue "Hall" -> "Cellar"
 Dry run, nothing was sent. It would be: 1 updated, 1 unchanged.
 `)
-	b.expect(exitDone, "import - --type seminar", second, "Imported: 1 updated, 1 unchanged.\n")
-	b.expect(exitDone, "export events seminar/TORE040331", "",
+	b.expect(cli.ExitDone, "import - --type seminar", second, "Imported: 1 updated, 1 unchanged.\n")
+	b.expect(cli.ExitDone, "export events seminar/TORE040331", "",
 		eventHeader+"TORE040331,seminar,40,Jazz,Cellar,,19:00,,,,\n")
 }
 
@@ -115,10 +114,10 @@ func TestImportSendsNothingOfAFileWithProblems(t *testing.T) {
 
 		`{"op":"addEvent","eventID":"TORM040331","eventType":"seminar","capacity":3}` + "\n\n{\"op\"": "line 3",
 	} {
-		_, stderr := b.run(exitUsage, "import -", input)
+		_, stderr := b.run(cli.ExitUsage, "import -", input)
 		wantText(t, stderr, want)
 	}
-	b.expect(exitDone, "export events", "", eventHeader)
+	b.expect(cli.ExitDone, "export events", "", eventHeader)
 }
 
 func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
@@ -127,13 +126,13 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 		"4 March 2031;morning;;seminar;2\n"
 
 	for _, line := range []string{"import - --dry-run", "import -"} {
-		stdout, _ := b.run(exitRefused, line, events)
+		stdout, _ := b.run(cli.ExitRefused, line, events)
 		wantText(t, stdout, "row 2: refused seminar/MTLM040331: forbidden_city: ")
 		wantText(t, stdout, ": 1 created, 1 refused.\n")
 	}
 
 	const bookings = "customer,event\nTORC0003,TORM040331\nTORC0001,TORM040331\nTORC0002,TORM040331\n"
-	stdout, stderr := b.run(exitRefused, "import - --type seminar -o json", bookings)
+	stdout, stderr := b.run(cli.ExitRefused, "import - --type seminar -o json", bookings)
 
 	var report struct {
 		importer.Counts
@@ -150,26 +149,26 @@ func TestImportListsRefusedRowsAndDoesTheRest(t *testing.T) {
 		t.Errorf("got %s and %q", got, stderr)
 	}
 
-	_, stderr = b.as("TORC0001").run(exitRefused, "import -", events)
+	_, stderr = b.as("TORC0001").run(cli.ExitRefused, "import -", events)
 	wantText(t, stderr, "Only managers import events.")
 }
 
 func TestImportOfBookingsCanBeRepeated(t *testing.T) {
 	b := newBoxOffice(t)
-	b.run(exitDone, "event add seminar/TORM040331 --capacity 5", "")
-	b.as("MTLM0001").run(exitDone, "event add seminar/MTLM040331 --capacity 5", "")
+	b.run(cli.ExitDone, "event add seminar/TORM040331 --capacity 5", "")
+	b.as("MTLM0001").run(cli.ExitDone, "event add seminar/MTLM040331 --capacity 5", "")
 	const bookings = "customer,event\nTORC0002,seminar/TORM040331\nTORC0001,seminar/TORM040331\n" +
 		"TORC0001,seminar/MTLM040331\nTORC0002,seminar/TORM040331\n"
 
-	b.expect(exitDone, "import -", bookings, "Imported: 3 booked, 1 unchanged.\n")
-	b.expect(exitDone, "import -", bookings, "Imported: 4 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", bookings, "Imported: 3 booked, 1 unchanged.\n")
+	b.expect(cli.ExitDone, "import -", bookings, "Imported: 4 unchanged.\n")
 
-	b.as("TORC0002").run(exitDone, "cancel TORM040331", "")
-	b.expect(exitDone, "import - --dry-run", bookings,
+	b.as("TORC0002").run(cli.ExitDone, "cancel TORM040331", "")
+	b.expect(cli.ExitDone, "import - --dry-run", bookings,
 		"row 2: would book seminar/TORM040331 for TORC0002 (Tuesday, 4 March 2031, morning)\n"+
 			"Dry run, nothing was sent. It would be: 1 booked, 3 unchanged.\n")
-	b.expect(exitDone, "import -", bookings, "Imported: 1 booked, 3 unchanged.\n")
-	b.expect(exitDone, "export bookings", "",
+	b.expect(cli.ExitDone, "import -", bookings, "Imported: 1 booked, 3 unchanged.\n")
+	b.expect(cli.ExitDone, "export bookings", "",
 		"customerID,eventID,eventType\nTORC0001,TORM040331,seminar\nTORC0002,TORM040331,seminar\n")
 }
 
@@ -179,15 +178,15 @@ func TestImportOfLinesRepeatsOnlyUnderTheirKeys(t *testing.T) {
 {"op":"bookEvent","customerID":"TORC0001","eventID":"TORM040331","eventType":"seminar"}
 {"op":"getBookingSchedule","customerID":"TORC0001"}
 `
-	b.expect(exitDone, "import -", lines, "Imported: 1 created, 1 booked, 1 done.\n")
+	b.expect(cli.ExitDone, "import -", lines, "Imported: 1 created, 1 booked, 1 done.\n")
 
-	stdout, _ := b.run(exitRefused, "import -", lines)
+	stdout, _ := b.run(cli.ExitRefused, "import -", lines)
 	wantText(t, stdout, "line 2: refused seminar/TORM040331 for TORC0001: already_booked: ")
 	wantText(t, stdout, "Imported: 1 done, 1 unchanged, 1 refused.\n")
 }
 
 func TestImportOfDetailsAtLevel1NamesTheUpgrade(t *testing.T) {
-	stdout, _ := newBoxOffice(t).run(exitRefused, "import - --type seminar --capacity 3",
+	stdout, _ := newBoxOffice(t).run(cli.ExitRefused, "import - --type seminar --capacity 3",
 		"event,title\nTORM040331,Jazz\nTORA040331,\n")
 
 	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
@@ -201,37 +200,26 @@ func TestDryRunForeseesRefusals(t *testing.T) {
 	atLevel1 := func(config *node.Config) { config.Level = cluster.Level1 }
 	b := boxOfficeAt(t, testcluster.Start(t, testcluster.Config{Nodes: 1, Change: atLevel1}).FrontEnd().URL)
 
-	stdout, _ := b.run(exitRefused, line, table)
+	stdout, _ := b.run(cli.ExitRefused, line, table)
 	wantText(t, stdout, "row 2: refused seminar/TORM040331: upgrade_required: ")
 	wantText(t, stdout, "It would be: 1 created, 1 refused.\n")
 
-	stdout, _ = b.as("TORC0001").run(exitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
+	stdout, _ = b.as("TORC0001").run(cli.ExitRefused, line, "customer,event\nTORC0001,TORA040331\nTORC0002,TORA040331\n")
 	wantText(t, stdout, "row 3: refused seminar/TORA040331 for TORC0002: forbidden_customer: ")
 	wantText(t, stdout, "It would be: 1 booked, 1 refused.\n")
 
 	b = b.raised().as("MTLM0001")
-	b.run(exitDone, line, "event,title\nMTLM040331,Jazz\n")
+	b.run(cli.ExitDone, line, "event,title\nMTLM040331,Jazz\n")
 
-	b.run(exitDone, "event add seminar/MTLM040331 --capacity 3 --opens 2031-02-01T00:00:00Z", "")
-	stdout, _ = b.run(exitRefused, line, "event,closes\nMTLM040331,2031-01-01T00:00:00Z\n")
+	b.run(cli.ExitDone, "event add seminar/MTLM040331 --capacity 3 --opens 2031-02-01T00:00:00Z", "")
+	stdout, _ = b.run(cli.ExitRefused, line, "event,closes\nMTLM040331,2031-01-01T00:00:00Z\n")
 	wantText(t, stdout, "row 2: refused seminar/MTLM040331: malformed_request: opens must precede closes")
-}
-
-func TestUnansweredImportAsksForNoKey(t *testing.T) {
-	job := &importJob{file: &sheet.File{Format: sheet.CSV}}
-	cause := &client.Error{Code: dems.Indeterminate, Detail: dems.Indeterminate.Advice(), Key: "k"}
-
-	got := job.interrupted(sheet.Place{Row: 7}, cause).Error()
-	wantText(t, got, "may have been done. The import stopped at row 7. The same command does the rest.")
-	if strings.Contains(got, "key") {
-		t.Errorf("import takes no key, but the advice is %q", got)
-	}
 }
 
 // manyEvents returns a table with more events than import asks for one by one.
 func manyEvents() string {
 	table := "date,slot\n"
-	for day := range fewEvents {
+	for day := range 32 {
 		table += fmt.Sprintf("%d-03-04,morning\n%[1]d-03-04,evening\n", 2031+day)
 	}
 	return table
@@ -243,9 +231,9 @@ func TestImportOfManyEventsComparesThemAll(t *testing.T) {
 	for level, b := range []*boxOffice{newBoxOffice(t), newRealBoxOffice(t)} {
 		t.Logf("level %d", level+1)
 
-		b.expect(exitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 64 created.\n")
-		b.run(exitDone, "event add seminar/TORE040340 --capacity 4", "")
-		b.expect(exitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 1 updated, 63 unchanged.\n")
+		b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 64 created.\n")
+		b.run(cli.ExitDone, "event add seminar/TORE040340 --capacity 4", "")
+		b.expect(cli.ExitDone, "import - --type seminar --capacity 3", manyEvents(), "Imported: 1 updated, 63 unchanged.\n")
 	}
 }
 
@@ -266,13 +254,13 @@ func TestInterruptedImportSaysHowToGoOn(t *testing.T) {
 	defer stop()
 
 	var output strings.Builder
-	p := &program{
-		stdin: strings.NewReader(manyEvents()), stdout: &output, stderr: &output, getenv: b.getenv,
-		transport: batchStopper{stop},
+	p := &cli.Program{
+		Stdin: strings.NewReader(manyEvents()), Stdout: &output, Stderr: &output, Getenv: b.getenv,
+		Transport: batchStopper{stop},
 	}
-	status := exitStatus(p.execute(ctx, newRoot(p), splitWords("import - --type seminar --capacity 3")))
+	status := cli.ExitStatus(execute(p, ctx, newRoot(p), splitWords("import - --type seminar --capacity 3")))
 
-	if status < exitUnavailable || strings.Contains(output.String(), "--idempotency-key") {
+	if status < cli.ExitUnavailable || strings.Contains(output.String(), "--idempotency-key") {
 		t.Errorf("exit status %d\n%s", status, &output)
 	}
 	wantText(t, output.String(), "Not finished: ")
@@ -281,11 +269,11 @@ func TestInterruptedImportSaysHowToGoOn(t *testing.T) {
 
 func TestImportShowsProgressOnATerminal(t *testing.T) {
 	var stdout, stderr strings.Builder
-	p := &program{
-		stdin: strings.NewReader(manyEvents()), stdout: &stdout, stderr: &stderr, getenv: newBoxOffice(t).getenv,
-		chatty: true,
+	p := &cli.Program{
+		Stdin: strings.NewReader(manyEvents()), Stdout: &stdout, Stderr: &stderr, Getenv: newBoxOffice(t).getenv,
+		Chatty: true,
 	}
-	if err := p.execute(t.Context(), newRoot(p), splitWords("import - --type seminar --capacity 3")); err != nil {
+	if err := execute(p, t.Context(), newRoot(p), splitWords("import - --type seminar --capacity 3")); err != nil {
 		t.Fatal(err)
 	}
 
@@ -311,13 +299,13 @@ func TestSheetExamples(t *testing.T) {
 	}
 
 	b := newRealBoxOffice(t)
-	b.run(exitDone, "event add seminar/TORM100519 --capacity 3", "")
+	b.run(cli.ExitDone, "event add seminar/TORM100519 --capacity 3", "")
 
-	commands := new(program).sheetCommands()
+	commands := sheets.Commands(new(cli.Program))
 	for _, command := range append(commands, commands[1].Commands()...) {
 		for example := range strings.Lines(command.Example) {
 			line, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(example), "demsctl "), " > ")
-			if stdout, _ := b.run(exitDone, line, ""); stdout == "" {
+			if stdout, _ := b.run(cli.ExitDone, line, ""); stdout == "" {
 				t.Errorf("%s prints nothing", line)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"pgregory.net/rapid"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/importer"
 )
 
@@ -84,7 +85,7 @@ func TestDryRunSellsSeatsInTheOrderOfSending(t *testing.T) {
 	const orders = "customer,event,orderID\nann,seminar/TORE040331,x\nbob,seminar/TORE040331,x\nann,seminar/TORA040331,x\n"
 	b := newSale(t)
 	for _, line := range []string{"import - --dry-run", "import -"} {
-		stdout, _ := b.run(exitRefused, line, orders)
+		stdout, _ := b.run(cli.ExitRefused, line, orders)
 		wantText(t, stdout, ": 2 booked, 1 refused.\n")
 	}
 }
@@ -98,17 +99,17 @@ func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 	const line = "import - --set event=seminar/TORM040331"
 	b := newSale(t)
 
-	_, stderr := b.run(exitUsage, "import -", guests)
+	_, stderr := b.run(cli.ExitUsage, "import -", guests)
 	wantText(t, stderr, "demsctl import - --column 'Order #=customerID' --set 'event=TYPE/ID' --only 'Status=Paid'")
 
-	_, stderr = b.run(exitUsage, line, guests)
+	_, stderr = b.run(cli.ExitUsage, line, guests)
 	wantText(t, stderr, `the column has "Paid" (3), "Paid - refunded" (1)`)
 	wantText(t, stderr, "In a dry run with them, 3 of 4 rows arrive: 3 booked, 1 not chosen.\n"+
 		"  row 2 is 1 seat (stalls) in order 70 for TORC:70, at seminar/TORM040331\n")
 	wantText(t, stderr, "--only 'Status=Paid' --column 'Ticket Type=category'")
 
-	b.expect(exitDone, line+" --only Status=Paid --column D=category --column C=ignore", guests, "Imported: 3 booked, 1 not chosen.\n")
-	b.expect(exitDone, "export bookings", "",
+	b.expect(cli.ExitDone, line+" --only Status=Paid --column D=category --column C=ignore", guests, "Imported: 3 booked, 1 not chosen.\n")
+	b.expect(cli.ExitDone, "export bookings", "",
 		partyHeader+"TORC:70,TORM040331,seminar,2,stalls,70\nTORC:70,TORM040331,seminar,1,student,70\n")
 }
 
@@ -116,17 +117,17 @@ func TestExportNamesWhatWillNotComeBack(t *testing.T) {
 	t.Parallel()
 
 	b := newSale(t)
-	b.run(exitDone, "import -", partyHeader+"TORC0001,TORA040331,seminar,3,,\nMTLC0001,TORA040331,seminar,1,,\n"+
+	b.run(cli.ExitDone, "import -", partyHeader+"TORC0001,TORA040331,seminar,3,,\nMTLC0001,TORA040331,seminar,1,,\n"+
 		"TORC0002,TORE040331,seminar,1,,\n")
-	if _, stderr := b.run(exitDone, "export bookings", ""); stderr != "" {
+	if _, stderr := b.run(cli.ExitDone, "export bookings", ""); stderr != "" {
 		t.Errorf("an export that comes back whole warns: %s", stderr)
 	}
 
-	b.run(exitDone, "import -", "event,seatsPerCustomer,categories\nseminar/TORA040331,2,\nseminar/TORE040331,,box=1\n")
-	b.run(exitDone, "settings --monthly-limit 0", "")
+	b.run(cli.ExitDone, "import -", "event,seatsPerCustomer,categories\nseminar/TORA040331,2,\nseminar/TORE040331,,box=1\n")
+	b.run(cli.ExitDone, "settings --monthly-limit 0", "")
 
 	for _, format := range []string{"csv", "ndjson"} {
-		_, stderr := b.run(exitDone, "export bookings --format "+format, "")
+		_, stderr := b.run(cli.ExitDone, "export bookings --format "+format, "")
 		wantText(t, stderr, "first that of TORC0002 for seminar/TORE040331. They have no category")
 		wantText(t, stderr, "first that of TORC0001 for seminar/TORA040331. They have more seats")
 		wantText(t, stderr, "first that of MTLC0001 for seminar/TORA040331. They are beyond the monthly limit")

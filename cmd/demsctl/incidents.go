@@ -15,9 +15,10 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) incidentsCommand() *cobra.Command {
+func incidentsCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "incidents",
 		Short: "Show what happened to the cluster: wrong and dead nodes, replacements, new leaders",
@@ -34,7 +35,7 @@ rest is of the last time.`,
 	var following following
 	following.addFlags(command, "the smallest sequence to show", "incidents")
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		api, err := p.connect()
+		api, err := p.Connect()
 		if err != nil {
 			return err
 		}
@@ -44,7 +45,7 @@ rest is of the last time.`,
 				return err
 			}
 			if !following.follow {
-				return p.emit(list.Body, func(page io.Writer) { writeIncidents(page, list) })
+				return p.Emit(list.Body, func(page io.Writer) { writeIncidents(page, list) })
 			}
 			if len(list.Incidents) == 0 {
 				return nil
@@ -65,7 +66,7 @@ rest is of the last time.`,
 					return err
 				}
 			}
-			return p.emit(lines.Bytes(), func(page io.Writer) { writeIncidents(page, list) })
+			return p.Emit(lines.Bytes(), func(page io.Writer) { writeIncidents(page, list) })
 		})
 	}
 	return command
@@ -83,8 +84,8 @@ func writeIncidents(page io.Writer, list *client.IncidentList) {
 			who += fmt.Sprintf("  ×%d", incident.Count)
 		}
 		fmt.Fprintf(page, "%s %9d  %-13s  %s\n", incident.Time.UTC().Format("2006-01-02T15:04:05.000Z"),
-			incident.Sequence, list.Unknown.Text(element("incidents", i)+"/kind", incident.Kind), who)
-		fmt.Fprintln(page, fold("    ", describeIncident(&incident)))
+			incident.Sequence, list.Unknown.Text(cli.Element("incidents", i)+"/kind", incident.Kind), who)
+		fmt.Fprintln(page, cli.Fold("    ", describeIncident(&incident)))
 	}
 }
 

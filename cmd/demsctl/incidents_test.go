@@ -11,6 +11,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -115,7 +116,7 @@ func TestFollowEndsWhenTheOutputFails(t *testing.T) {
 	reportSuspicion(t, cluster, "n1")
 	var complaints bytes.Buffer
 	status := run(t.Context(), []string{"incidents", "--follow"}, nil, full{}, &complaints, environment(t, frontEnd))
-	if status != exitUsage || !strings.Contains(complaints.String(), "no space left") {
+	if status != cli.ExitUsage || !strings.Contains(complaints.String(), "no space left") {
 		t.Errorf("exit status %d: %s", status, complaints.String())
 	}
 }
@@ -125,7 +126,7 @@ func TestFollowEndsWithARefusal(t *testing.T) {
 	cluster.Fail(dems.NotFound)
 	var complaints bytes.Buffer
 	status := run(t.Context(), []string{"incidents", "--follow"}, nil, io.Discard, &complaints, environment(t, frontEnd))
-	if status != exitRefused || !strings.Contains(complaints.String(), "not_found") {
+	if status != cli.ExitRefused || !strings.Contains(complaints.String(), "not_found") {
 		t.Errorf("exit status %d: %s", status, complaints.String())
 	}
 }

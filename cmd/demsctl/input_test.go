@@ -8,6 +8,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/sheet"
 )
 
@@ -23,7 +24,7 @@ demsctl: see 'demsctl --help'
 	}
 
 	shell := func(saved string) string {
-		return wantRun(t, environment(t, newFrontEnd(t)), saved, exitUsage, "--user", "TORM0001", "shell")
+		return wantRun(t, environment(t, newFrontEnd(t)), saved, cli.ExitUsage, "--user", "TORM0001", "shell")
 	}
 	for name, saved := range map[string]string{
 		"plain":           script,
@@ -47,7 +48,7 @@ func TestCommandLinesAsPeopleTypeThem(t *testing.T) {
 	getenv := environment(t, frontEnd, "DEMS_ENDPOINTS", address+", "+address+",\r", "DEMS_USER", "\"TORM0001\"\r",
 		"DEMS_TOKEN", "\r", "DEMSCTL_TIMEOUT", "1 day\r")
 
-	wantRun(t, getenv, "", exitDone, "event", "add", "TORM100530\u00a0seminar", "--capacity=3", `--idempotency-key="a"`)
+	wantRun(t, getenv, "", cli.ExitDone, "event", "add", "TORM100530\u00a0seminar", "--capacity=3", `--idempotency-key="a"`)
 	if requests := frontEnd.Requests(); len(requests) != 1 || requests[0].Key != `"a"` {
 		t.Errorf("the key must keep its quotes: %v", requests)
 	}
@@ -60,10 +61,10 @@ func TestCommandLinesAsPeopleTypeThem(t *testing.T) {
 		"fault n2 Partition --peers n1,n3, --lasts 5S":                          "Injected",
 		"bench --mix Read --events 1 --operations 4 --connections 2 --warmup 0": "4 operations",
 	} {
-		wantText(t, wantRun(t, getenv, "", exitDone, strings.Split(line, " ")...), want)
+		wantText(t, wantRun(t, getenv, "", cli.ExitDone, strings.Split(line, " ")...), want)
 	}
 
-	wantText(t, wantRun(t, getenv, "", exitUsage, "event", "ad", "--capacity", "3"), `unknown command "ad"`)
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "event", "ad", "--capacity", "3"), `unknown command "ad"`)
 }
 
 func TestCityNamed(t *testing.T) {

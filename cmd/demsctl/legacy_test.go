@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/drill/history"
 	"dems/drill/linearizability"
 	"dems/internal/commandline"
@@ -66,15 +67,15 @@ func TestDrillCheck(t *testing.T) {
 
 	old, current := keptHistories(t)
 	for _, text := range []string{old, current} {
-		check(text, exitDone, "Passed")
-		check(text, exitDone, `"notLinearizable":0`, "-o", "json")
-		check(strings.Replace(text, `"created"`, `"updated"`, 1), exitRefused, "Not passed: wrong answers")
-		check(strings.Replace(text, `"answered"`, `"lost"`, 1), exitUsage, `the outcome "lost"`)
-		check(strings.Replace(text, `"number":2,`, `"number":1,`, 1), exitUsage, "number 1 after 1")
-		check(text[:len(text)-9], exitUsage, "can read: line ")
+		check(text, cli.ExitDone, "Passed")
+		check(text, cli.ExitDone, `"notLinearizable":0`, "-o", "json")
+		check(strings.Replace(text, `"created"`, `"updated"`, 1), cli.ExitRefused, "Not passed: wrong answers")
+		check(strings.Replace(text, `"answered"`, `"lost"`, 1), cli.ExitUsage, `the outcome "lost"`)
+		check(strings.Replace(text, `"number":2,`, `"number":1,`, 1), cli.ExitUsage, "number 1 after 1")
+		check(text[:len(text)-9], cli.ExitUsage, "can read: line ")
 	}
-	check(old[:strings.LastIndex(old, `{"number"`)], exitUsage, "line 1 announces")
-	check("", exitUsage, "it is empty")
+	check(old[:strings.LastIndex(old, `{"number"`)], cli.ExitUsage, "line 1 announces")
+	check("", cli.ExitUsage, "it is empty")
 }
 
 // FuzzKeptHistory shows that whatever is read can be checked.
@@ -102,7 +103,7 @@ func FuzzKeptHistory(f *testing.F) {
 }
 
 func TestVersionAsJSON(t *testing.T) {
-	got := wantRun(t, emptyEnvironment, "", exitDone, "version", "-o", "json")
+	got := wantRun(t, emptyEnvironment, "", cli.ExitDone, "version", "-o", "json")
 	wantText(t, got, `{"version":"`+commandline.Version(version)+`","revision":"`)
 	wantText(t, got, `","go":"`+runtime.Version()+`"}`)
 }
@@ -110,7 +111,7 @@ func TestVersionAsJSON(t *testing.T) {
 func TestLegacyBenchFlags(t *testing.T) {
 	frontEnd := newFrontEnd(t)
 	line := "bench --hot --keys=false --operations 5 --connections 1 --warmup 0s"
-	got := wantRun(t, environment(t, frontEnd), "", exitDone, strings.Fields(line)...)
+	got := wantRun(t, environment(t, frontEnd), "", cli.ExitDone, strings.Fields(line)...)
 	for _, want := range []string{"--hot is deprecated: use --events 1", "--keys is deprecated", ", 1 events"} {
 		wantText(t, got, want)
 	}
@@ -129,6 +130,6 @@ func TestLegacyBenchFlags(t *testing.T) {
 func TestBenchReportsKeys(t *testing.T) {
 	for flags, want := range map[string]string{"": `"keys":true`, "--keys=false": `"keys":false`} {
 		line := "bench -o json --events 1 --operations 5 --connections 1 --warmup 0s " + flags
-		wantText(t, wantRun(t, environment(t, newFrontEnd(t)), "", exitDone, strings.Fields(line)...), want)
+		wantText(t, wantRun(t, environment(t, newFrontEnd(t)), "", cli.ExitDone, strings.Fields(line)...), want)
 	}
 }

@@ -11,9 +11,10 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) logCommand() *cobra.Command {
+func logCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "log CITY",
 		Short: "Print a city's log: its ordered operations",
@@ -27,7 +28,7 @@ page of the log. Records that were trimmed or lost are named on standard error.`
 	var following following
 	following.addFlags(command, "number of the first record, counted from 0", "records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		api, err := p.connect()
+		api, err := p.Connect()
 		if err != nil {
 			return err
 		}
@@ -35,12 +36,12 @@ page of the log. Records that were trimmed or lost are named on standard error.`
 		var city dems.City
 		return following.run(command.Context(), p, func(ctx context.Context) error {
 			if !city.Valid() { // in here, so that --follow outlasts an outage at its start
-				city, err = findCity(ctx, api, arguments[0])
+				city, err = cli.FindCity(ctx, api, arguments[0])
 				if err != nil {
 					return err
 				}
 			}
-			return p.printLog(ctx, api, city, &following.from)
+			return printLog(p, ctx, api, city, &following.from)
 		})
 	}
 	return command
@@ -48,7 +49,7 @@ page of the log. Records that were trimmed or lost are named on standard error.`
 
 // printLog prints the records from a number on, up to the end that the log has at first, and moves
 // the number there.
-func (p *program) printLog(ctx context.Context, api *client.Client, city dems.City, from *uint64) error {
+func printLog(p *cli.Program, ctx context.Context, api *client.Client, city dems.City, from *uint64) error {
 	for total := *from + 1; *from < total; {
 		page, err := api.CityLog(ctx, city, *from)
 		if err != nil {
@@ -56,7 +57,7 @@ func (p *program) printLog(ctx context.Context, api *client.Client, city dems.Ci
 		}
 
 		if page.First > *from {
-			fmt.Fprintf(p.stderr, "demsctl: records %d to %d of %s were trimmed or lost\n", *from, page.First-1, city)
+			fmt.Fprintf(p.Stderr, "demsctl: records %d to %d of %s were trimmed or lost\n", *from, page.First-1, city)
 			*from = page.First
 		}
 		if len(page.Records) == 0 {
@@ -66,9 +67,9 @@ func (p *program) printLog(ctx context.Context, api *client.Client, city dems.Ci
 		total = page.Total
 		var text strings.Builder
 		for _, record := range page.Records {
-			text.WriteString(p.formatRecord(record) + "\n")
+			text.WriteString(formatRecord(p, record) + "\n")
 		}
-		if err := p.print(text.String()); err != nil {
+		if err := p.Print(text.String()); err != nil {
 			return err
 		}
 		*from += uint64(len(page.Records))
@@ -77,18 +78,18 @@ func (p *program) printLog(ctx context.Context, api *client.Client, city dems.Ci
 }
 
 // formatRecord returns a record as one line for people, or as it stands where it cannot be read.
-func (p *program) formatRecord(record []byte) string {
+func formatRecord(p *cli.Program, record []byte) string {
 	var r struct {
 		Time, Op, By, CustomerID, EventType, EventID, NewEventType, NewEventID, OrderID, Status string
 
 		Seq      uint64
 		Response struct{ Code, Text string }
 	}
-	if p.output == "json" {
+	if p.Output == "json" {
 		return string(record)
 	}
 	if err := json.Unmarshal(record, &r, json.MatchCaseInsensitiveNames(true)); err != nil || r.Op == "" {
-		return printable(string(record))
+		return cli.Printable(string(record))
 	}
 	who := cmp.Or(r.By, "time") // nobody asks for a timed change
 	if r.CustomerID != "" && r.CustomerID != r.By {
@@ -97,5 +98,5 @@ func (p *program) formatRecord(record []byte) string {
 	event := strings.Trim(r.EventType+r.NewEventType+"/"+r.EventID+r.NewEventID, "/")
 	event = cmp.Or(event, r.OrderID)
 	result := strings.TrimSpace(r.Status + " " + r.Response.Code)
-	return printable(fmt.Sprintf("%s %7d  %s %s %s: %s: %s", r.Time, r.Seq, who, r.Op, event, result, r.Response.Text))
+	return cli.Printable(fmt.Sprintf("%s %7d  %s %s %s: %s: %s", r.Time, r.Seq, who, r.Op, event, result, r.Response.Text))
 }

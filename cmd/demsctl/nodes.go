@@ -12,10 +12,11 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
 )
 
-func (p *program) clusterAddCommand() *cobra.Command {
+func clusterAddCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "add ID HOST:PORT",
 		Short: "Add a node",
@@ -41,28 +42,28 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 			before = view
 			return checkAdd(change, nodeOf(view, id))
 		}
-		api, accepted, err := p.putNode(command.Context(), id, arguments[1], check)
+		api, accepted, err := putNode(p, command.Context(), id, arguments[1], check)
 		if err != nil {
 			return err
 		}
 
-		p.noteSoleFounder(before)
+		noteSoleFounder(p, before)
 		if !patience.wait {
-			p.noteTwoVoters(command.Context(), api, id)
-			return p.emit(accepted.Body, func(page io.Writer) {
+			noteTwoVoters(p, command.Context(), api, id)
+			return p.Emit(accepted.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Accepted: %s is being added\n", id)
 			})
 		}
 
 		ctx, cancel := context.WithTimeout(command.Context(), patience.limit)
 		defer cancel()
-		node, err := p.awaitJoined(ctx, api, accepted)
+		node, err := awaitJoined(p, ctx, api, accepted)
 		if err != nil {
 			return err
 		}
 
-		p.noteTwoVoters(ctx, api, id)
-		return p.emitValue(node, func(page io.Writer) {
+		noteTwoVoters(p, ctx, api, id)
+		return p.EmitValue(node, func(page io.Writer) {
 			fmt.Fprintf(page, "Added: %s is %s\n", id, describeNode(node))
 		})
 	}
@@ -71,14 +72,14 @@ status is 4 and the addition stays open: repeat the command, or withdraw it with
 
 // noteSoleFounder warns if a node was added to a cluster of one. That one has no peer to tell it that
 // its cluster exists.
-func (p *program) noteSoleFounder(before *client.ClusterView) {
+func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 	if before != nil && len(before.Nodes) == 1 {
-		p.note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends. A node that names "+
+		p.Note(fmt.Sprintf("put all members into --peers of %s and into --nodes of the front ends. A node that names "+
 			"only itself founds a new, empty cluster if it loses its folder.", before.Nodes[0].ID))
 	}
 }
 
-func (p *program) clusterMoveCommand() *cobra.Command {
+func clusterMoveCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "move NODE HOST:PORT",
 		Short: "Give a node another address",
@@ -86,12 +87,12 @@ func (p *program) clusterMoveCommand() *cobra.Command {
 before or after this command. The other nodes and the front ends follow by themselves.`,
 		Example: "  demsctl cluster move n2 10.0.1.2:7000",
 		RunE: func(command *cobra.Command, arguments []string) error {
-			_, moved, err := p.putNode(command.Context(), nodeID(arguments[0]), arguments[1], checkMove)
+			_, moved, err := putNode(p, command.Context(), nodeID(arguments[0]), arguments[1], checkMove)
 			if err != nil {
 				return err
 			}
 
-			return p.emit(moved.Body, func(page io.Writer) {
+			return p.Emit(moved.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Moved: %s has the address %s\n", moved.Node, moved.Address)
 			})
 		},
@@ -102,13 +103,13 @@ func nodeID(argument string) cluster.NodeID { return cluster.NodeID(strings.ToLo
 
 // putNode gives a node an address. One route adds and moves, so check makes sure that a mistyped ID
 // does not turn the one into the other. It gets the present nodes.
-func (p *program) putNode(ctx context.Context, id cluster.NodeID, address string,
+func putNode(p *cli.Program, ctx context.Context, id cluster.NodeID, address string,
 	check func(*cluster.Change, *client.ClusterView) error) (*client.Client, *client.NodeChange, error) {
 	change := cluster.Change{Kind: cluster.PutNode, Node: id, Address: address}
 	if err := change.Check(); err != nil {
 		return nil, nil, err
 	}
-	api, err := p.connect()
+	api, err := p.Connect()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,7 +135,7 @@ func checkAdd(change *cluster.Change, node *cluster.NodeView) error {
 	if node == nil || node.Address == change.Address || node.Phase == cluster.Joining && node.Suffrage == cluster.None {
 		return nil
 	}
-	return failuref(dems.UnsafeChange, "The ID %s is taken by the member at %s. Give the new node another ID, or "+
+	return cli.Failuref(dems.UnsafeChange, "The ID %s is taken by the member at %s. Give the new node another ID, or "+
 		"move that member with demsctl cluster move %s %s.", node.ID, node.Address, node.ID, change.Address)
 }
 
@@ -142,14 +143,14 @@ func checkMove(change *cluster.Change, view *client.ClusterView) error {
 	if nodeOf(view, change.Node) != nil {
 		return nil
 	}
-	return failuref(dems.NotFound,
+	return cli.Failuref(dems.NotFound,
 		"There is no node %s; demsctl cluster status lists the nodes, and demsctl cluster add adds one.", change.Node)
 }
 
 // awaitJoined waits until an added node votes, and returns its state then.
-func (p *program) awaitJoined(ctx context.Context, api *client.Client,
+func awaitJoined(p *cli.Program, ctx context.Context, api *client.Client,
 	added *client.NodeChange) (*cluster.NodeView, error) {
-	id, progress := added.Node, p.newProgress()
+	id, progress := added.Node, p.NewProgress()
 	wayOut := fmt.Sprintf("Start %s at %s with an empty data folder, a certificate of this cluster and the members in "+
 		"--peers, or withdraw the addition with demsctl cluster remove %s --yes.", id, added.Address, id)
 
@@ -158,27 +159,22 @@ func (p *program) awaitJoined(ctx context.Context, api *client.Client,
 		case err != nil:
 			return nil, err
 		case node == nil || node.Phase == cluster.Leaving:
-			return nil, failuref(dems.NotFound, "%s was removed meanwhile; demsctl incidents shows by whom.", id)
+			return nil, cli.Failuref(dems.NotFound, "%s was removed meanwhile; demsctl incidents shows by whom.", id)
 		case node.Phase == cluster.Joined && node.State == cluster.Healthy:
 			return node, nil
 		case isOfAnotherCluster(node):
-			return nil, failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s",
+			return nil, cli.Failuref(dems.UnsafeChange, "The node at %s belongs to another cluster. %s",
 				node.Address, wayOut)
 		case node.Suffrage != cluster.None:
 			wayOut = "That goes on by itself: look at demsctl cluster status."
 		}
-		progress.show(describeProgress(node))
+		progress.Show(describeProgress(node))
 	}
-	return nil, failuref(dems.Indeterminate, "%s is no healthy voter yet. %s %s", id, progress.last, wayOut)
+	return nil, cli.Failuref(dems.Indeterminate, "%s is no healthy voter yet. %s %s", id, progress.Last, wayOut)
 }
 
 func isOfAnotherCluster(node *cluster.NodeView) bool {
 	return slices.ContainsFunc(node.Problems.All(), func(problem cluster.Problem) bool {
 		return problem.Code == cluster.Unreachable && strings.Contains(problem.Detail, "another cluster")
 	})
-}
-
-// failuref returns a failure that demsctl finds itself, with the exit status of its code.
-func failuref(code dems.Code, format string, arguments ...any) error {
-	return &client.Error{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }

@@ -10,6 +10,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -27,21 +28,21 @@ func TestChangesWaitOnlyWhileThatHelps(t *testing.T) {
 		says    string
 	}{
 		"never comes": {command: add, node: "n4", problem: cluster.Unreachable,
-			status: exitIndeterminate, seconds: 120, says: "demsctl cluster remove n4 --yes"},
+			status: cli.ExitIndeterminate, seconds: 120, says: "demsctl cluster remove n4 --yes"},
 		"another cluster": {command: add, node: "n4", problem: cluster.Unreachable, detail: "of another cluster",
-			status: exitRefused, says: "demsctl cluster remove n4 --yes"},
+			status: cli.ExitRefused, says: "demsctl cluster remove n4 --yes"},
 		"history arrives": {command: remove, node: "n2", problem: cluster.HistoryMissing, refusals: 30,
 			seconds: 30, says: "waiting for n2"},
 		"catches up": {command: remove, node: "n2", problem: cluster.CatchingUp, refusals: 9,
 			seconds: 9, says: "Removed: n3"},
 		"history stays away": {command: remove + " --wait-timeout 9.5s", node: "n2", problem: cluster.HistoryMissing,
-			refusals: 30, status: exitRefused, seconds: 9, says: "unsafe_change"},
+			refusals: 30, status: cli.ExitRefused, seconds: 9, says: "unsafe_change"},
 		"no healthy majority": {command: "remove n1 --yes", node: "n2", problem: cluster.HistoryMissing, refusals: 30,
-			status: exitRefused, says: "unsafe_change"},
+			status: cli.ExitRefused, says: "unsafe_change"},
 		"has just caught up": {command: remove, refusals: 1, seconds: 1, says: "Removed: n3"},
-		"no visible cause":   {command: remove, refusals: 30, status: exitRefused, seconds: 3, says: "unsafe_change"},
+		"no visible cause":   {command: remove, refusals: 30, status: cli.ExitRefused, seconds: 3, says: "unsafe_change"},
 		"does not leave": {command: remove, node: "n3", problem: cluster.Unreachable,
-			status: exitIndeterminate, seconds: 120, says: "goes on by itself"},
+			status: cli.ExitIndeterminate, seconds: 120, says: "goes on by itself"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fake, frontEnd := fakecluster.New(t)
@@ -80,7 +81,7 @@ func TestGrowingFromOneNodeNamesTheFlags(t *testing.T) {
 	for nodes, isNoted := range map[int]bool{1: true, 2: false} {
 		var said strings.Builder
 		view := cluster.Status{Nodes: []cluster.NodeView{{ID: "n1"}, {ID: "n2"}}[:nodes]}
-		(&program{stderr: &said}).noteSoleFounder(&client.ClusterView{Status: view})
+		noteSoleFounder((&cli.Program{Stderr: &said}), &client.ClusterView{Status: view})
 
 		if strings.Contains(said.String(), "--peers of n1") != isNoted {
 			t.Errorf("%d nodes: %q", nodes, &said)

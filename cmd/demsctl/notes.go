@@ -7,14 +7,12 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/legacy"
 )
 
-// note prints a remark where the progress of a change goes.
-func (p *program) note(text string) { p.newProgress().show(text) }
-
 // noteTwoVoters warns if the addition or removal of a node leaves two voters.
-func (p *program) noteTwoVoters(ctx context.Context, api *client.Client, changed cluster.NodeID) {
+func noteTwoVoters(p *cli.Program, ctx context.Context, api *client.Client, changed cluster.NodeID) {
 	view, err := api.ClusterStatus(ctx)
 	if err != nil { // the change has succeeded all the same
 		return
@@ -27,13 +25,13 @@ func (p *program) noteTwoVoters(ctx context.Context, api *client.Client, changed
 		}
 	}
 	if voters == 2 {
-		p.note("with two voters, no failure is tolerated and no node can be moved. " +
+		p.Note("with two voters, no failure is tolerated and no node can be moved. " +
 			"Add a third with demsctl cluster add.")
 	}
 }
 
 // noteUnconfirmed names --nodes if the front end reaches no majority of the voters, or knows none.
-func (p *program) noteUnconfirmed(view *client.ClusterView) {
+func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	voters, unreachable := 0, 0
 	for _, node := range view.Nodes {
 		if node.Suffrage == cluster.Voter {
@@ -50,13 +48,13 @@ func (p *program) noteUnconfirmed(view *client.ClusterView) {
 	}
 
 	if 2*unreachable >= voters {
-		p.note("no majority confirms the members. " +
+		p.Note("no majority confirms the members. " +
 			"If the cluster's nodes have changed, start the front end with the present ones in --nodes.")
 	}
 }
 
 // noteConversion explains the digest of a verified backup, if commit 0efb4f2 wrote it.
-func (p *program) noteConversion(path string) {
+func noteConversion(p *cli.Program, path string) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
 		return
@@ -68,7 +66,7 @@ func (p *program) noteConversion(path string) {
 	defer file.Close() // only read
 
 	if old, err := legacy.OpenBackup(file); err == nil {
-		p.note(fmt.Sprintf("this is a backup of DEMS %s. The digest shown is that of the converted state; "+
+		p.Note(fmt.Sprintf("this is a backup of DEMS %s. The digest shown is that of the converted state; "+
 			"its former digest %s was verified.", legacy.Version, old.ID.Digest))
 	}
 }

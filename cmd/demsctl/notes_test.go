@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -32,7 +33,7 @@ func TestTwoVotersAreNoted(t *testing.T) {
 				var said strings.Builder
 				arguments := strings.Fields("cluster " + step.command + " " + flag)
 				status := runInBubble(t.Context(), t, arguments, io.Discard, &said, environment(t, frontEnd), frontEnd)
-				if status != exitDone || strings.Contains(said.String(), "no failure is tolerated") != step.noted {
+				if status != cli.ExitDone || strings.Contains(said.String(), "no failure is tolerated") != step.noted {
 					t.Errorf("%s: exit status %d: %s", arguments, status, &said)
 				}
 			})
@@ -47,8 +48,8 @@ func TestTwoVotersAreNoted(t *testing.T) {
 func notesOf(t *testing.T, arguments ...string) string {
 	t.Helper()
 	var said strings.Builder
-	p := &program{stdout: io.Discard, stderr: &said, getenv: emptyEnvironment}
-	if err := p.execute(t.Context(), newRoot(p), arguments); err != nil {
+	p := &cli.Program{Stdout: io.Discard, Stderr: &said, Getenv: emptyEnvironment}
+	if err := execute(p, t.Context(), newRoot(p), arguments); err != nil {
 		t.Fatal(err)
 	}
 	return said.String()

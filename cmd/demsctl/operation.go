@@ -12,65 +12,66 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/commandline"
 )
 
 // operations returns the commands of the operations. A shell has them as well.
-func (p *program) operations() []*cobra.Command {
-	book := p.seatsOperation(dems.BookEvent, "book EVENT", "Book an event", `
+func operations(p *cli.Program) []*cobra.Command {
+	book := seatsOperation(p, dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user TORM2345 book TORM100519 seminar --customer MTLC0001
   demsctl --user TORC:48213 book play/TOR:hamlet-0115
-  demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, readEvent)
+  demsctl --user TORC:48214 book play/TOR:gala --seats 2 --category stalls`, cli.ReadEvent)
 	book.Long = `Book seats of an event, once a customer. Without --seats it books all that the customer holds or
 was offered, or else one. booking shows the tickets with their codes. order put books several events
 or categories together.`
 
-	booking := p.bookingOperation(dems.GetBooking, "booking EVENT", "Show one booking, with its tickets", `
+	booking := bookingOperation(p, dems.GetBooking, "booking EVENT", "Show one booking, with its tickets", `
   demsctl --user MTLC0001 booking TORM100519
   demsctl --user TORM2345 booking seminar/TORM100519 --customer MTLC0001`)
-	cancel := p.bookingOperation(dems.CancelEvent, "cancel EVENT", "Cancel a booking, with all its seats", `
+	cancel := bookingOperation(p, dems.CancelEvent, "cancel EVENT", "Cancel a booking, with all its seats", `
   demsctl --user MTLC0001 cancel TORM100519
   demsctl --user MTLC0001 cancel seminar/TORM100519`)
 
 	var from, to string
-	swap := p.seatsOperation(dems.SwapEvent, "swap --from EVENT --to EVENT",
+	swap := seatsOperation(p, dems.SwapEvent, "swap --from EVENT --to EVENT",
 		"Give up a booking for another one, in one step or not at all", `
   demsctl --user MTLC0001 swap --from seminar/TORM100519 --to conference/MTLA110519`,
 		func(c *dems.Command, _ []string) (err error) {
 			if from == "" || to == "" {
 				return errors.New("name both events, as in --from seminar/TORM100519 --to conference/MTLA110519")
 			}
-			if c.Event, err = parseWholeEvent(to); err == nil {
-				c.OldEvent, err = parseWholeEvent(from)
+			if c.Event, err = cli.ParseWholeEvent(to); err == nil {
+				c.OldEvent, err = cli.ParseWholeEvent(from)
 			}
 			return err
 		})
 	swap.Flags().StringVar(&from, "from", "", "the booked event, as in seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, as in conference/MTLA110519")
-	return append(p.holdCommands(), p.eventCommand(), book, booking, p.scheduleCommand(), cancel, swap,
-		p.orderCommand(), p.ticketCommand(), p.checkInCommand(), p.typeCommand())
+	return append(holdCommands(p), eventCommand(p), book, booking, scheduleCommand(p), cancel, swap,
+		orderCommand(p), ticketCommand(p), checkInCommand(p), typeCommand(p))
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
-func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobra.Command {
+func bookingOperation(p *cli.Program, op dems.Op, use, short, example string) *cobra.Command {
 	var eventType string
-	command := p.operation(op, use, short, example, func(c *dems.Command, arguments []string) error {
-		event, err := parseEvent(arguments...)
+	command := operation(p, op, use, short, example, func(c *dems.Command, arguments []string) error {
+		event, err := cli.ParseEvent(arguments...)
 		if err != nil {
 			return err
 		}
 		if event.ID == (dems.EventID{}) {
-			return lacksID(event, strings.Join(arguments, " "))
+			return cli.LacksID(event, strings.Join(arguments, " "))
 		}
 
-		var named typeFlag
+		var named cli.TypeFlag
 		if eventType != "" {
 			if err := named.Set(eventType); err != nil {
 				return err
 			}
 		}
-		c.Event, err = named.apply(event)
+		c.Event, err = named.Apply(event)
 		return err
 	})
 
@@ -79,34 +80,34 @@ func (p *program) bookingOperation(op dems.Op, use, short, example string) *cobr
 	return command
 }
 
-func (p *program) eventCommand() *cobra.Command {
-	show := p.operation(dems.GetEvent, "show EVENT", "Show one event", `
-  demsctl --user TORM2345 event show TORM100519 seminar`, readEvent)
+func eventCommand(p *cli.Program) *cobra.Command {
+	show := operation(p, dems.GetEvent, "show EVENT", "Show one event", `
+  demsctl --user TORM2345 event show TORM100519 seminar`, cli.ReadEvent)
 	command := &cobra.Command{Use: "event", Short: "Look at events; managers add and remove them",
 		Example: "  demsctl --user MTLC0001 event list"}
-	command.AddCommand(p.addCommand(), p.eventRemoveCommand(), show, p.listCommand(), p.bookingsCommand())
+	command.AddCommand(addCommand(p), eventRemoveCommand(p), show, listCommand(p), bookingsCommand(p))
 	return command
 }
 
-func (p *program) bookingsCommand() *cobra.Command {
+func bookingsCommand(p *cli.Program) *cobra.Command {
 	var held bool
-	command := p.operation(dems.ListBookings, "bookings EVENT", "List the customers who have booked an event", `
+	command := operation(p, dems.ListBookings, "bookings EVENT", "List the customers who have booked an event", `
   demsctl --user TORM2345 event bookings TORM100519 seminar
   demsctl --user TORM2345 event bookings play/TOR:gala --held`, func(c *dems.Command, arguments []string) error {
 		c.Limit, c.OnlyHeld = dems.MaxPage, held
-		return readEvent(c, arguments)
+		return cli.ReadEvent(c, arguments)
 	})
 
 	command.Long = `List all customers who have booked an event, in the order of their bookings, for managers of
 its city. It has a line for each seat, with its ticket, category, order and check-in, but no code.
 A long list is read in pages, each as of its own moment. With -o json every page is one line.`
 	command.Flags().BoolVar(&held, "held", false, "list the seats that are held or offered instead")
-	p.addTicketsFlag(command)
+	addTicketsFlag(p, command)
 	return command
 }
 
-func (p *program) listCommand() *cobra.Command {
-	command := p.operation(dems.ListEventAvailability, "list [TYPE]", "List events", `
+func listCommand(p *cli.Program) *cobra.Command {
+	command := operation(p, dems.ListEventAvailability, "list [TYPE]", "List events", `
   demsctl --user MTLC0001 event list --type seminar --from 2019-05-01 --available
   demsctl --user MTLC0001 event list --search 'night sky'
   demsctl --user MTLC0001 event list --event TOR:hamlet-0115
@@ -115,7 +116,7 @@ func (p *program) listCommand() *cobra.Command {
 type as they are now: a table, then one line with the free seats of each event. The table is left
 out when the output goes to a pipe or a file.`
 	var wanted dems.Browse
-	var eventType typeFlag
+	var eventType cli.TypeFlag
 	var city, event string
 	flags := command.Flags()
 	flags.Var(&eventType, "type", "only of this `type`")
@@ -128,7 +129,7 @@ out when the output goes to a pipe or a file.`
 	commandline.KeepQuotes(flags.Lookup("search"))
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		filter, err := eventType.filter(event)
+		filter, err := eventType.Filter(event)
 		wanted.Type, wanted.TypeName, wanted.ID = filter.Type, filter.TypeName, filter.ID
 
 		switch {
@@ -139,16 +140,16 @@ out when the output goes to a pipe or a file.`
 		case len(arguments) > 0:
 			return availability(command, arguments)
 		}
-		api, err := p.connectLogged(command.Context())
+		api, err := p.ConnectLogged(command.Context())
 		if err == nil && command.Flags().Changed("city") {
-			wanted.City, err = findCity(command.Context(), api, city)
+			wanted.City, err = cli.FindCity(command.Context(), api, city)
 		}
 		wanted.Limit = dems.MaxPage
 		var table eventTable
 		for more := true; more && err == nil; more = wanted.After != (dems.EventKey{}) {
 			var found *client.EventPage
 			if found, err = api.Browse(command.Context(), wanted); err == nil {
-				err = p.emitText(found.Body, func(page io.Writer) { table.write(page, found.Events, found.Unknown) })
+				err = p.EmitText(found.Body, func(page io.Writer) { table.write(page, found.Events, found.Unknown) })
 				wanted.After = found.Next
 			}
 		}
@@ -159,12 +160,12 @@ out when the output goes to a pipe or a file.`
 
 // readListedType parses the argument of event list.
 func readListedType(c *dems.Command, arguments []string) (err error) {
-	if !slices.ContainsFunc(strings.Split(arguments[0], "/"), isEventID) {
-		c.Event, err = parseType(strings.Trim(arguments[0], "/"))
+	if !slices.ContainsFunc(strings.Split(arguments[0], "/"), cli.IsEventID) {
+		c.Event, err = cli.ParseType(strings.Trim(arguments[0], "/"))
 		return err
 	}
 
-	c.Event, err = parseEvent(arguments[0])
+	c.Event, err = cli.ParseEvent(arguments[0])
 	if err == nil && c.Event.Type == 0 {
 		return dems.Errorf(dems.InvalidEventType, "%s is an ID and no type; write --event %[1]s.", c.Event.ID)
 	}
@@ -173,7 +174,7 @@ func readListedType(c *dems.Command, arguments []string) (err error) {
 
 // operation returns a command that does one operation as the user of this invocation. Read parses
 // the operation's own arguments and flags.
-func (p *program) operation(op dems.Op, use, short, example string,
+func operation(p *cli.Program, op dems.Op, use, short, example string,
 	read func(c *dems.Command, arguments []string) error) *cobra.Command {
 	command := &cobra.Command{Use: use, Short: short, Example: strings.TrimPrefix(example, "\n")}
 	var customer, key string
@@ -194,39 +195,39 @@ func (p *program) operation(op dems.Op, use, short, example string,
 		if err := read(&asked, arguments); err != nil {
 			return err
 		}
-		api, err := p.connectUser(command.Context())
+		api, err := p.ConnectUser(command.Context())
 		if err != nil {
 			return err
 		}
 		if op.ForCustomer() {
-			if asked.Customer, err = parseCustomer(customer, api.User()); err != nil {
+			if asked.Customer, err = cli.ParseCustomer(customer, api.User()); err != nil {
 				return err
 			}
 		}
-		return p.perform(command.Context(), api, asked)
+		return perform(p, command.Context(), api, asked)
 	}
 	return command
 }
 
 // perform does an operation and prints its result, with all further pages.
-func (p *program) perform(ctx context.Context, api *client.Client, asked dems.Command) error {
+func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems.Command) error {
 	for {
 		result, err := do(ctx, api, asked)
 		if asked.Key != "" {
-			p.noteReplay(result, err)
+			noteReplay(p, result, err)
 		}
 		if err != nil {
 			return nameItem(err, asked.OrderItems())
 		}
 
-		err = p.emitText(result.Body, func(page io.Writer) { p.writeResult(page, &asked, result) })
+		err = p.EmitText(result.Body, func(page io.Writer) { writeResult(p, page, &asked, result) })
 		if err != nil {
 			return err
 		}
 
-		p.noteUnknown(result.Unknown)
+		p.NoteUnknown(result.Unknown)
 		if result.Next == 0 {
-			p.spellDate(asked.Event.ID)
+			spellDate(p, asked.Event.ID)
 			return nil
 		}
 		asked.After = result.Next
@@ -244,18 +245,18 @@ func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Re
 
 	result, err := api.Do(ctx, asked)
 	if err == nil && !condition.Holds(result.Event.Revision) {
-		return nil, failuref(dems.PreconditionFailed, "%s", dems.PreconditionFailed.Advice())
+		return nil, cli.Failuref(dems.PreconditionFailed, "%s", dems.PreconditionFailed.Advice())
 	}
 	return result, err
 }
 
 // noteReplay says on standard error if an answer is the stored one of an earlier request. With -o json,
 // a refusal's problem document stays alone there.
-func (p *program) noteReplay(result *client.Result, err error) {
+func noteReplay(p *cli.Program, result *client.Result, err error) {
 	refusal, refused := errors.AsType[*client.Error](err)
-	if err == nil && result.Replayed || refused && refusal.Replayed && p.output != "json" {
-		fmt.Fprintf(p.stderr, "demsctl: %sreplayed: this is the first answer under that key; nothing was done again\n",
-			p.place)
+	if err == nil && result.Replayed || refused && refusal.Replayed && p.Output != "json" {
+		fmt.Fprintf(p.Stderr, "demsctl: %sreplayed: this is the first answer under that key; nothing was done again\n",
+			p.Place)
 	}
 }
 
@@ -267,7 +268,7 @@ func showsEvents(command *cobra.Command) bool {
 
 // browseCommand returns the command by which everybody sees the events that a refused one has named.
 func browseCommand(refused *cobra.Command) string {
-	event, err := parseEvent(refused.Flags().Args()...)
+	event, err := cli.ParseEvent(refused.Flags().Args()...)
 	if err != nil || event.Type == 0 {
 		return "demsctl event list"
 	}

@@ -13,6 +13,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // runExample runs an example in a new cluster with two events and, unless it books, one booking. For
@@ -47,7 +48,7 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		setup = nil // a raise needs a cluster at a lower level
 	}
 	for _, line := range setup {
-		wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
+		wantRun(t, getenv, "", cli.ExitDone, splitWords(line+" --log-dir none")...)
 	}
 
 	code := ""
@@ -58,7 +59,7 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		arguments[at] = code
 	}
 
-	output = wantRun(t, getenv, code, exitDone, arguments...)
+	output = wantRun(t, getenv, code, cli.ExitDone, arguments...)
 
 	folder := os.DirFS(getenv("DEMS_LOG_DIR"))
 	files, _ := fs.Glob(folder, "*.log") // the pattern is valid
@@ -80,7 +81,7 @@ const exampleCode = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
 func setUpGala(t *testing.T, getenv func(string) string) (code string) {
 	t.Helper()
 	do := func(line string) string {
-		return wantRun(t, getenv, "", exitDone, splitWords(line+" --log-dir none")...)
+		return wantRun(t, getenv, "", cli.ExitDone, splitWords(line+" --log-dir none")...)
 	}
 
 	do("--user TORM2345 event add play/TOR:gala --date 2031-02-01 --capacity 30 --seats-per-customer 8 " +
@@ -116,7 +117,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 			visit(command.Commands())
 		}
 	}
-	visit(new(program).operations())
+	visit(operations(new(cli.Program)))
 
 	for _, op := range dems.Ops() {
 		output, done := outputs[op]
@@ -133,7 +134,7 @@ func TestEventBookingsPrintsAllPages(t *testing.T) {
 	frontEnd := newFrontEnd(t)
 	getenv := environment(t, frontEnd, "DEMS_USER", "TORM0001")
 	const seats = dems.MaxPage + 2
-	wantRun(t, getenv, "", exitDone, "event", "add", "seminar/TORM100519", "--capacity", fmt.Sprint(seats))
+	wantRun(t, getenv, "", cli.ExitDone, "event", "add", "seminar/TORM100519", "--capacity", fmt.Sprint(seats))
 
 	api, err := client.New(client.Config{Endpoints: []string{frontEnd.URL}})
 	if err != nil {
@@ -141,7 +142,7 @@ func TestEventBookingsPrintsAllPages(t *testing.T) {
 	}
 	defer api.Close()
 
-	event, _ := parseWholeEvent("seminar/TORM100519")
+	event, _ := cli.ParseWholeEvent("seminar/TORM100519")
 	want := fmt.Sprintf("%s, capacity %d, booked %d, available 0\n", event, seats, seats)
 	for number := uint16(seats); number > 0; number-- {
 		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: number}
@@ -151,11 +152,11 @@ func TestEventBookingsPrintsAllPages(t *testing.T) {
 		want += customer.String() + "\n"
 	}
 
-	if got := wantRun(t, getenv, "", exitDone, "event", "bookings", event.String()); got != want {
+	if got := wantRun(t, getenv, "", cli.ExitDone, "event", "bookings", event.String()); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 
-	got := wantRun(t, getenv, "", exitDone, "event", "bookings", event.String(), "-o", "json")
+	got := wantRun(t, getenv, "", cli.ExitDone, "event", "bookings", event.String(), "-o", "json")
 	if strings.Count(got, "\n") != 2 || strings.Count(got, "customerID") != seats {
 		t.Errorf("want %d customers in two lines of JSON, got\n%s", seats, got)
 	}

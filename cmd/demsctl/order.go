@@ -13,15 +13,16 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/input"
 )
 
-func (p *program) orderCommand() *cobra.Command {
-	show := p.operation(dems.GetOrder, "show ORDER", "Show an order, with its tickets and their codes", `
+func orderCommand(p *cli.Program) *cobra.Command {
+	show := operation(p, dems.GetOrder, "show ORDER", "Show an order, with its tickets and their codes", `
   demsctl --user TORC:48213 order show cart-7`, readOrderID)
 
 	var ifHeld bool
-	cancel := p.operation(dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
+	cancel := operation(p, dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
   demsctl --user TORC:48213 order cancel cart-8
   demsctl --user TORS:webshop order cancel cart-8 --customer TORC:48213 --if-held`,
 		func(c *dems.Command, arguments []string) error {
@@ -32,13 +33,13 @@ func (p *program) orderCommand() *cobra.Command {
 		"refuse if the order is booked, as after a payment that failed late")
 
 	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}
-	command.AddCommand(p.orderPutCommand(), show, cancel)
+	command.AddCommand(orderPutCommand(p), show, cancel)
 	return command
 }
 
-func (p *program) orderPutCommand() *cobra.Command {
+func orderPutCommand(p *cli.Program) *cobra.Command {
 	var command *cobra.Command
-	command = p.operation(dems.PutOrder, "put ORDER ITEM...", "Hold, change, extend, confirm or exchange an order", `
+	command = operation(p, dems.PutOrder, "put ORDER ITEM...", "Hold, change, extend, confirm or exchange an order", `
   demsctl --user TORC:48213 order put cart-9 play/TOR:gala/stalls=2 play/TOR:gala/student=1 --hold-seconds 600
   demsctl --user TORS:webshop order put cart-8 play/TOR:gala/stalls=2 play/TOR:hamlet-0115 --customer TORC:48213
   demsctl --user TORC:48213 order put cart-7 play/TOR:gala --seats 3 --category stalls`,
@@ -136,13 +137,8 @@ func parseItem(text string, defaults dems.Party) (item dems.Item, err error) {
 		parts = parts[:2]
 	}
 
-	item.Event, err = parseWholeEvent(parts...)
+	item.Event, err = cli.ParseWholeEvent(parts...)
 	return item, err
-}
-
-// itemText returns an item as order put takes it.
-func itemText(item dems.Item) string {
-	return fmt.Sprintf("%s%s=%d", item.Event, prefixed("/", item.Category), item.Seats)
 }
 
 // itemError is the refusal of an order because of one item.
@@ -152,7 +148,7 @@ type itemError struct {
 }
 
 func (e *itemError) Error() string {
-	return fmt.Sprintf("%s: %s: %s", e.refusal.CodeName(), itemText(e.item), e.refusal.Detail)
+	return fmt.Sprintf("%s: %s: %s", e.refusal.CodeName(), cli.ItemText(e.item), e.refusal.Detail)
 }
 
 func (e *itemError) Unwrap() error { return e.refusal }
@@ -170,12 +166,12 @@ func nameItem(err error, items []dems.Item) error {
 func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
 	order := cmp.Or(result.Order, new(dems.OrderBody))
 	state := cmp.Or(result.Unknown["/order/state"], order.State.Title(), result.Outcome.Title())
-	fmt.Fprintf(page, "%s: order %s for %s%s\n", state, asked.OrderID, asked.Customer, until(order.Expires))
+	fmt.Fprintf(page, "%s: order %s for %s%s\n", state, asked.OrderID, asked.Customer, cli.Until(order.Expires))
 
 	for i, item := range order.Items {
-		event := eventText(result.Unknown, "/order"+element("items", i), item.Item().Event)
+		event := cli.EventText(result.Unknown, "/order"+cli.Element("items", i), item.Item().Event)
 		if len(item.Tickets) == 0 {
-			fmt.Fprintf(page, "  %s\t%s\n", event, describeSeats(item.Seats, item.Category))
+			fmt.Fprintf(page, "  %s\t%s\n", event, cli.DescribeSeats(item.Seats, item.Category))
 		}
 
 		for _, ticket := range item.Tickets {

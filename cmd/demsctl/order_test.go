@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -30,10 +31,10 @@ func newTheatre(t *testing.T) *theatre {
 	h.cluster, h.frontEnd = fakecluster.New(t)
 	h.getenv = environment(t, h.frontEnd, "DEMS_USER", "TORM0001")
 
-	h.do(exitDone, "cluster upgrade --yes")
-	h.do(exitDone, "event add seminar/TOR:gala --date 2031-02-01 --capacity 5 --seats-per-customer 4 "+
+	h.do(cli.ExitDone, "cluster upgrade --yes")
+	h.do(cli.ExitDone, "event add seminar/TOR:gala --date 2031-02-01 --capacity 5 --seats-per-customer 4 "+
 		"--categories Stalls=4 --categories box=2")
-	h.do(exitDone, "event add seminar/TORM100531 --capacity 2")
+	h.do(cli.ExitDone, "event add seminar/TORM100531 --capacity 2")
 	return h
 }
 
@@ -74,7 +75,7 @@ func TestItemsAsPeopleTypeThem(t *testing.T) {
 		items, err := parseItems(splitWords(line), dems.Party{})
 		var texts []string
 		for _, item := range items {
-			texts = append(texts, itemText(item))
+			texts = append(texts, cli.ItemText(item))
 		}
 
 		if got := strings.Join(texts, " "); got != want && (err == nil || !strings.Contains(err.Error(), want)) {
@@ -87,36 +88,36 @@ func TestAnOrderFromHoldToCancellation(t *testing.T) {
 	h := newTheatre(t)
 	const put = "--user TORS:shop order put cart --customer TORC:1 seminar/TORM100531 "
 
-	wantText(t, h.do(exitRefused, put+"seminar/TOR:gala/box=3"),
+	wantText(t, h.do(cli.ExitRefused, put+"seminar/TOR:gala/box=3"),
 		"demsctl: event_full: seminar/TOR:gala/box=3: The event or the category has too few free seats")
-	wantText(t, h.do(exitUsage, put+"seminar/TORM100531=2"), "malformed_request: seminar/TORM100531=2: ")
-	wantText(t, h.do(exitUsage, put+"seminar/TORM100531 -o json"), `"item":1`)
-	wantText(t, h.do(exitUsage, put+"--hold-seconds ''"), "from 1 to 3600")
-	wantText(t, h.do(exitUsage, "--user TORS:shop order show cart"), "a shop acts for a customer")
-	wantText(t, h.do(exitRefused, "--user TORD:gate order show cart"), "forbidden_role")
+	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531=2"), "malformed_request: seminar/TORM100531=2: ")
+	wantText(t, h.do(cli.ExitUsage, put+"seminar/TORM100531 -o json"), `"item":1`)
+	wantText(t, h.do(cli.ExitUsage, put+"--hold-seconds ''"), "from 1 to 3600")
+	wantText(t, h.do(cli.ExitUsage, "--user TORS:shop order show cart"), "a shop acts for a customer")
+	wantText(t, h.do(cli.ExitRefused, "--user TORD:gate order show cart"), "forbidden_role")
 
-	h.want(exitDone, put+"seminar/TOR:gala/box=2 --hold-seconds 60", `
+	h.want(cli.ExitDone, put+"seminar/TOR:gala/box=2 --hold-seconds 60", `
 Held: order cart for TORC:1 until TIME
   seminar/TORM100531  1 seat
   seminar/TOR:gala    2 seats in box
 `)
-	h.want(exitDone, "event bookings seminar/TOR:gala --held", `
+	h.want(cli.ExitDone, "event bookings seminar/TOR:gala --held", `
 seminar/TOR:gala, capacity 5, booked 0, available 3, held 2
 TORC:1  held until TIME  box, order cart
 TORC:1  held until TIME  box, order cart
 `)
-	h.do(exitDone, put+"seminar/TOR:gala/box=2")
-	wantText(t, h.do(exitRefused, "--user TORC:1 order cancel cart --if-held"), "already_booked")
-	h.want(exitDone, "--user TORC:1 ticket cancel 3", `
+	h.do(cli.ExitDone, put+"seminar/TOR:gala/box=2")
+	wantText(t, h.do(cli.ExitRefused, "--user TORC:1 order cancel cart --if-held"), "already_booked")
+	h.want(cli.ExitDone, "--user TORC:1 ticket cancel 3", `
 Cancelled: ticket 3 of seminar/TOR:gala for TORC:1, box, order cart
 `)
-	wantText(t, masked(h.do(exitDone, "--user TORC:1 order show cart")), "seminar/TOR:gala    ticket 2  CODE  box\n")
-	wantText(t, masked(h.do(exitDone, "--user TORC:1 schedule")), "seminar/TOR:gala    ticket 2  CODE  box, order cart\n")
-	wantText(t, h.do(exitDone, "event bookings seminar/TOR:gala"), "TORC:1  ticket 2  box, order cart\n")
-	h.want(exitDone, "--user TORC:1 order cancel cart", "Cancelled: order cart for TORC:1\n")
-	wantText(t, h.do(exitRefused, "--user TORC:1 order show cart"), "order_not_found")
+	wantText(t, masked(h.do(cli.ExitDone, "--user TORC:1 order show cart")), "seminar/TOR:gala    ticket 2  CODE  box\n")
+	wantText(t, masked(h.do(cli.ExitDone, "--user TORC:1 schedule")), "seminar/TOR:gala    ticket 2  CODE  box, order cart\n")
+	wantText(t, h.do(cli.ExitDone, "event bookings seminar/TOR:gala"), "TORC:1  ticket 2  box, order cart\n")
+	h.want(cli.ExitDone, "--user TORC:1 order cancel cart", "Cancelled: order cart for TORC:1\n")
+	wantText(t, h.do(cli.ExitRefused, "--user TORC:1 order show cart"), "order_not_found")
 
-	changes := masked(h.do(exitDone, "changes"))
+	changes := masked(h.do(cli.ExitDone, "changes"))
 	for _, want := range []string{
 		"order cart for TORC:1: held",
 		"\n  order cart is held until TIME: seminar/TORM100531=1 seminar/TOR:gala/box=2\n",
@@ -133,37 +134,37 @@ Cancelled: ticket 3 of seminar/TOR:gala for TORC:1, box, order cart
 func TestPartiesAndCategories(t *testing.T) {
 	h := newTheatre(t)
 
-	h.want(exitDone, "--user TORC:1 book seminar/TOR:gala --seats 2 --category BOX",
+	h.want(cli.ExitDone, "--user TORC:1 book seminar/TOR:gala --seats 2 --category BOX",
 		"Booked: seminar/TOR:gala for TORC:1, 2 seats in box\n")
-	h.want(exitDone, "--user TORC:2 hold seminar/TOR:gala --category stalls",
+	h.want(cli.ExitDone, "--user TORC:2 hold seminar/TOR:gala --category stalls",
 		"Held: seminar/TOR:gala for TORC:2 until TIME, 1 seat in stalls\n")
-	h.do(exitDone, "--user TORC:3 waitlist join seminar/TOR:gala --seats 3 --category stalls")
-	wantText(t, h.do(exitDone, "waitlist list seminar/TOR:gala"), "1  TORC:3  3 seats in stalls\n")
-	wantText(t, h.do(exitRefused, "--user TORC:4 book seminar/TOR:gala"), "event list shows the categories")
-	wantText(t, h.do(exitUsage, "--user TORC:4 book seminar/TOR:gala --seats 0"), "from 1 to 100")
+	h.do(cli.ExitDone, "--user TORC:3 waitlist join seminar/TOR:gala --seats 3 --category stalls")
+	wantText(t, h.do(cli.ExitDone, "waitlist list seminar/TOR:gala"), "1  TORC:3  3 seats in stalls\n")
+	wantText(t, h.do(cli.ExitRefused, "--user TORC:4 book seminar/TOR:gala"), "event list shows the categories")
+	wantText(t, h.do(cli.ExitUsage, "--user TORC:4 book seminar/TOR:gala --seats 0"), "from 1 to 100")
 
-	wantText(t, h.do(exitDone, "event show seminar/TOR:gala"), "booked 0, held 1, available 2\n")
-	h.want(exitDone, "event list --event TOR:gala", `
+	wantText(t, h.do(cli.ExitDone, "event show seminar/TOR:gala"), "booked 0, held 1, available 2\n")
+	h.want(cli.ExitDone, "event list --event TOR:gala", `
 EVENT                  DATE                   CAPACITY   BOOKED  AVAILABLE     HELD  WAITING  TITLE
 seminar/TOR:gala       2031-02-01 morning            5        2          2        1        1
   box                                                2        2          0        0
   stalls                                             4        0          2        1
 `)
 
-	h.do(exitDone, "--user TORC:2 release seminar/TOR:gala")
-	wantText(t, h.do(exitDone, "changes"), "  TORC:3 booked seminar/TOR:gala, 3 seats in stalls (waitlist)\n")
-	wantText(t, h.do(exitDone, "event remove seminar/TOR:gala --dry-run"), "3 seats in stalls\n")
+	h.do(cli.ExitDone, "--user TORC:2 release seminar/TOR:gala")
+	wantText(t, h.do(cli.ExitDone, "changes"), "  TORC:3 booked seminar/TOR:gala, 3 seats in stalls (waitlist)\n")
+	wantText(t, h.do(cli.ExitDone, "event remove seminar/TOR:gala --dry-run"), "3 seats in stalls\n")
 }
 
 func TestPlainBookingsShowTicketsOnRequest(t *testing.T) {
 	h := newTheatre(t)
-	h.want(exitDone, "--user TORC:1 book seminar/TORM100531", "Booked: seminar/TORM100531 for TORC:1\n")
+	h.want(cli.ExitDone, "--user TORC:1 book seminar/TORM100531", "Booked: seminar/TORM100531 for TORC:1\n")
 
-	h.want(exitDone, "--user TORC:1 schedule", "seminar/TORM100531  2031-05-10 morning\n")
-	wantText(t, masked(h.do(exitDone, "--user TORC:1 schedule --tickets")), "\n\nseminar/TORM100531  ticket 1  CODE\n")
-	wantText(t, masked(h.do(exitDone, "--user TORC:1 booking TORM100531")), "\n  ticket 1  CODE\n")
-	wantText(t, h.do(exitDone, "event bookings seminar/TORM100531"), "\nTORC:1\n")
-	wantText(t, h.do(exitDone, "event bookings seminar/TORM100531 --tickets"), "\nTORC:1  ticket 1\n")
+	h.want(cli.ExitDone, "--user TORC:1 schedule", "seminar/TORM100531  2031-05-10 morning\n")
+	wantText(t, masked(h.do(cli.ExitDone, "--user TORC:1 schedule --tickets")), "\n\nseminar/TORM100531  ticket 1  CODE\n")
+	wantText(t, masked(h.do(cli.ExitDone, "--user TORC:1 booking TORM100531")), "\n  ticket 1  CODE\n")
+	wantText(t, h.do(cli.ExitDone, "event bookings seminar/TORM100531"), "\nTORC:1\n")
+	wantText(t, h.do(cli.ExitDone, "event bookings seminar/TORM100531 --tickets"), "\nTORC:1  ticket 1\n")
 }
 
 func TestPaidIsSetAndCleared(t *testing.T) {
@@ -176,36 +177,36 @@ func TestPaidIsSetAndCleared(t *testing.T) {
 		{"--paid", true}, {"--title Gala", true}, {"--paid=no", false}, {"--paid true", true}, {"--paid false", false},
 		{"--paid=on", true}, {"--clear paid", false},
 	} {
-		output := h.do(exitDone, "event add seminar/TOR:gala -o json "+step.flags)
+		output := h.do(cli.ExitDone, "event add seminar/TOR:gala -o json "+step.flags)
 		if strings.Contains(output, `"paid":true`) != step.paid {
 			t.Errorf("after %s: %s", step.flags, output)
 		}
 	}
 
 	for _, flags := range []string{"--seats-per-customer 0", "--categories stalls", "--categories a=1 --categories a=2"} {
-		h.do(exitUsage, "event add seminar/TOR:gala "+flags)
+		h.do(cli.ExitUsage, "event add seminar/TOR:gala "+flags)
 	}
 }
 
 func TestRelaySendsOrdersWithoutCodes(t *testing.T) {
 	h := newTheatre(t)
-	h.do(exitDone, "--user TORC:1 book seminar/TOR:gala --seats 2 --category box")
-	codes := codePattern.FindAllString(h.do(exitDone, "--user TORC:1 schedule"), -1)
+	h.do(cli.ExitDone, "--user TORC:1 book seminar/TOR:gala --seats 2 --category box")
+	codes := codePattern.FindAllString(h.do(cli.ExitDone, "--user TORC:1 schedule"), -1)
 	for _, customer := range []string{"TORC:a", "TORC:b"} {
-		h.do(exitDone, "waitlist join seminar/TOR:gala --category box --customer "+customer)
+		h.do(cli.ExitDone, "waitlist join seminar/TOR:gala --category box --customer "+customer)
 	}
-	h.do(exitDone, "--user TORC:2 order put cart seminar/TOR:gala/stalls=3 seminar/TORM100531")
-	codes = append(codes, codePattern.FindAllString(h.do(exitDone, "--user TORC:2 order show cart"), -1)...)
-	h.do(exitDone, "check-in seminar/TOR:gala "+codes[0])
-	h.do(exitDone, "cancel seminar/TOR:gala --customer TORC:1")
-	h.do(exitDone, "order put cart seminar/TOR:gala/stalls --customer TORC:2")
+	h.do(cli.ExitDone, "--user TORC:2 order put cart seminar/TOR:gala/stalls=3 seminar/TORM100531")
+	codes = append(codes, codePattern.FindAllString(h.do(cli.ExitDone, "--user TORC:2 order show cart"), -1)...)
+	h.do(cli.ExitDone, "check-in seminar/TOR:gala "+codes[0])
+	h.do(cli.ExitDone, "cancel seminar/TOR:gala --customer TORC:1")
+	h.do(cli.ExitDone, "order put cart seminar/TOR:gala/stalls --customer TORC:2")
 
 	bodies := make(chan []byte, 100)
 	arguments, _ := relayTo(t, func(_ string, body []byte) int {
 		bodies <- body
 		return http.StatusNoContent
 	})
-	wantRun(t, h.getenv, "", exitDone, append(arguments, "--part-bytes", "512")...)
+	wantRun(t, h.getenv, "", cli.ExitDone, append(arguments, "--part-bytes", "512")...)
 	close(bodies)
 
 	orders, effects, dropped := 0, 0, 0

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/cutproxy"
 )
 
@@ -92,7 +93,7 @@ func TestLargeChangeGoesInParts(t *testing.T) {
 				t.Fatalf("%d messages were accepted and %d refused", len(accepted), len(refusals))
 			}
 
-			wantRun(t, getenv, "", exitDone, arguments...)
+			wantRun(t, getenv, "", cli.ExitDone, arguments...)
 			expectParts(t, accepted, bookings)
 		})
 	}
@@ -132,7 +133,7 @@ func expectParts(t *testing.T, messages chan [2]string, bookings int) {
 
 func TestChangeThatCannotBeDividedIsRepeated(t *testing.T) {
 	r := newWebhookReceiver(t, http.StatusRequestEntityTooLarge)
-	wantText(t, wantRun(t, serveChanges(t, someCluster, ignore), "", exitDone, r.relay(t)...), "413")
+	wantText(t, wantRun(t, serveChanges(t, someCluster, ignore), "", cli.ExitDone, r.relay(t)...), "413")
 	r.expect(t, 1, 1, 2, 3)
 }
 
@@ -171,7 +172,7 @@ func TestRelayOutlastsAFullDisk(t *testing.T) {
 	})
 
 	status := run(t.Context(), arguments, nil, log, log, serveChanges(t, someCluster, ignore))
-	if status != exitDone || sentMeanwhile != 1 || len(ids) != 3 {
+	if status != cli.ExitDone || sentMeanwhile != 1 || len(ids) != 3 {
 		t.Errorf("status %d after %d webhooks, %d of them without a saved cursor", status, len(ids), sentMeanwhile)
 	}
 	wantText(t, contentOf(t, cursor), "9.0 "+someCluster)
@@ -206,10 +207,10 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 		status int
 		after  string
 	}{
-		{exitRefused, "0-00112233"}, // from the flag
-		{exitRefused, "0-00112233"}, // from the cursor, although no change was accepted
-		{exitDone, "1.0-00112233b6639168dccf"},
-		{exitDone, end},
+		{cli.ExitRefused, "0-00112233"}, // from the flag
+		{cli.ExitRefused, "0-00112233"}, // from the cursor, although no change was accepted
+		{cli.ExitDone, "1.0-00112233b6639168dccf"},
+		{cli.ExitDone, end},
 	} {
 		wantRun(t, getenv, "", step.status, r.relay(t, "--after", "0-00112233")...)
 		if got := asked(); got != step.after {
@@ -223,7 +224,7 @@ func TestCursorKeepsTheBookmark(t *testing.T) {
 	}
 
 	for text, want := range map[string]string{strings.Replace(saved, "9.0", "2.0", 1): "2.0", end: end} {
-		wantRun(t, getenv, "", exitDone, "changes", "--cursor", fileWith(t, text))
+		wantRun(t, getenv, "", cli.ExitDone, "changes", "--cursor", fileWith(t, text))
 		if got := asked(); got != want {
 			t.Errorf("%q asks after %s, want %s", text, got, want)
 		}
@@ -259,8 +260,8 @@ func followWithAnEmptyTokenFile(t *testing.T) {
 			renew("second")
 		}
 	})
-	p := &program{stdout: io.Discard, stderr: log, getenv: getenv, transport: &cutproxy.Proxy{FrontEnd: frontEnd}}
-	if err := p.execute(ctx, newRoot(p), []string{"changes", "--follow"}); err != nil || ctx.Err() == nil {
+	p := &cli.Program{Stdout: io.Discard, Stderr: log, Getenv: getenv, Transport: &cutproxy.Proxy{FrontEnd: frontEnd}}
+	if err := execute(p, ctx, newRoot(p), []string{"changes", "--follow"}); err != nil || ctx.Err() == nil {
 		t.Errorf("the follower has ended with %v", err)
 	}
 }
@@ -273,14 +274,14 @@ event add seminar/TOR:hamlet --date 2031-01-15 --capacity 2
 book play/TOR:hamlet --customer TORC:a|b
 book play/TOR:hamlet --customer TORC:A|b
 book seminar/TOR:hamlet --customer TORC:a|b
-event add play/TOR:hamlet --date 2031-01-22`, exitDone, "shell")
+event add play/TOR:hamlet --date 2031-01-22`, cli.ExitDone, "shell")
 
 	bodies := make(chan string, 10)
 	arguments, _ := relayTo(t, func(_ string, body []byte) int {
 		bodies <- string(body)
 		return http.StatusNoContent
 	})
-	wantRun(t, getenv, "", exitDone, append(arguments, "--type", "plays", "--customer", "TORC:a|b")...)
+	wantRun(t, getenv, "", cli.ExitDone, append(arguments, "--type", "plays", "--customer", "TORC:a|b")...)
 
 	if len(bodies) != 2 {
 		t.Fatalf("%d changes are relayed, want the booking and the new date", len(bodies))

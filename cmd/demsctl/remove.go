@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/wait"
 )
 
@@ -25,7 +26,7 @@ const (
 	unexplainedRefusals = 3
 )
 
-func (p *program) clusterRemoveCommand() *cobra.Command {
+func clusterRemoveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "remove NODE --yes",
 		Short: "Remove a node for good",
@@ -48,12 +49,12 @@ waits until the node is gone. If it ends before that, the exit status is 4, and 
 		if err := patience.check(); err != nil {
 			return err
 		}
-		api, err := p.connect()
+		api, err := p.Connect()
 		if err != nil {
 			return err
 		}
 		if patience.wait {
-			return p.remove(command.Context(), api, id, patience.limit)
+			return remove(p, command.Context(), api, id, patience.limit)
 		}
 
 		accepted, err := api.RemoveNode(command.Context(), id)
@@ -61,18 +62,18 @@ waits until the node is gone. If it ends before that, the exit status is 4, and 
 			return explainUnknownNode(err, id)
 		}
 
-		p.noteTwoVoters(command.Context(), api, id)
-		return p.emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being removed\n", id) })
+		noteTwoVoters(p, command.Context(), api, id)
+		return p.Emit(accepted.Body, func(page io.Writer) { fmt.Fprintf(page, "Accepted: %s is being removed\n", id) })
 	}
 	return command
 }
 
 // remove has a node removed as soon as that is safe, and waits until it is gone.
-func (p *program) remove(ctx context.Context, api *client.Client, id cluster.NodeID, limit time.Duration) error {
+func remove(p *cli.Program, ctx context.Context, api *client.Client, id cluster.NodeID, limit time.Duration) error {
 	// The limit ends the waiting but no request for the removal, whose outcome would be unknown then.
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	progress := p.newProgress()
+	progress := p.NewProgress()
 
 	_, err := api.RemoveNode(ctx, id)
 	for unexplained := 0; dems.CodeOf(err) == dems.UnsafeChange; {
@@ -85,7 +86,7 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 		if len(awaited) == 0 {
 			unexplained++
 		} else if helps {
-			progress.show(fmt.Sprintf("waiting for %s to catch up and have all history.", strings.Join(awaited, ", ")))
+			progress.Show(fmt.Sprintf("waiting for %s to catch up and have all history.", strings.Join(awaited, ", ")))
 		}
 		if !helps || unexplained > unexplainedRefusals || !wait.For(waiting, removalInterval) {
 			return err
@@ -101,15 +102,15 @@ func (p *program) remove(ctx context.Context, api *client.Client, id cluster.Nod
 		case err != nil:
 			return err
 		case node == nil:
-			p.noteTwoVoters(waiting, api, id)
-			return p.emitValue(client.NodeChange{Outcome: "removed", Node: id}, func(page io.Writer) {
+			noteTwoVoters(p, waiting, api, id)
+			return p.EmitValue(client.NodeChange{Outcome: "removed", Node: id}, func(page io.Writer) {
 				fmt.Fprintf(page, "Removed: %s\n", id)
 			})
 		}
-		progress.show(describeProgress(node))
+		progress.Show(describeProgress(node))
 	}
-	return failuref(dems.Indeterminate,
-		"%s is not gone yet. %s A removal goes on by itself: look at demsctl cluster status.", id, progress.last)
+	return cli.Failuref(dems.Indeterminate,
+		"%s is not gone yet. %s A removal goes on by itself: look at demsctl cluster status.", id, progress.Last)
 }
 
 // explainUnknownNode points to a command where the front end points to a route.
@@ -117,7 +118,7 @@ func explainUnknownNode(err error, id cluster.NodeID) error {
 	if dems.CodeOf(err) != dems.NotFound {
 		return err
 	}
-	return failuref(dems.NotFound, "There is no node %s; demsctl cluster status lists the nodes.", id)
+	return cli.Failuref(dems.NotFound, "There is no node %s; demsctl cluster status lists the nodes.", id)
 }
 
 // awaitedForRemoval returns the other voters that catch up or fetch history. It reports whether

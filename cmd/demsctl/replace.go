@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/feature"
 	"dems/internal/wait"
 )
 
@@ -39,7 +42,7 @@ func (p *patience) check() error {
 	return nil
 }
 
-func (p *program) clusterReplaceCommand() *cobra.Command {
+func clusterReplaceCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replace NODE",
 		Short: "Remove a node, empty it and add it again with the state of the others",
@@ -58,7 +61,7 @@ votes as soon as its state is checked, and fetches the history in the background
 		if err := patience.check(); err != nil {
 			return err
 		}
-		api, err := p.connect()
+		api, err := p.Connect()
 		if err != nil {
 			return err
 		}
@@ -68,15 +71,15 @@ votes as soon as its state is checked, and fetches the history in the background
 			if err != nil {
 				return err
 			}
-			return p.emit(replacing.Body, func(page io.Writer) {
+			return p.Emit(replacing.Body, func(page io.Writer) {
 				fmt.Fprintf(page, "Accepted: %s is being replaced\n", id)
 			})
 		}
-		node, err := p.replace(command.Context(), api, id, patience.limit)
+		node, err := replace(p, command.Context(), api, id, patience.limit)
 		if err != nil {
 			return err
 		}
-		return p.emitValue(node, func(page io.Writer) {
+		return p.EmitValue(node, func(page io.Writer) {
 			fmt.Fprintf(page, "Replaced: %s is %s\n", id, describeNode(node))
 		})
 	}
@@ -84,7 +87,7 @@ votes as soon as its state is checked, and fetches the history in the background
 }
 
 // replace has a node replaced, waits until it votes again, and returns its state then.
-func (p *program) replace(ctx context.Context, api *client.Client, id cluster.NodeID,
+func replace(p *cli.Program, ctx context.Context, api *client.Client, id cluster.NodeID,
 	limit time.Duration) (*cluster.NodeView, error) {
 	least, err := nextIncarnation(ctx, api, id)
 	if err != nil {
@@ -97,14 +100,14 @@ func (p *program) replace(ctx context.Context, api *client.Client, id cluster.No
 	defer cancel()
 	for last := ""; ; {
 		view, err := api.ClusterStatus(ctx)
-		if err != nil && !passes(err) {
+		if err != nil && !cli.Passes(err) {
 			return nil, err
 		}
 		if node := nodeOf(view, id); node != nil {
 			now := describeNode(node) + describeFetching(view, node)
 			if now != last {
-				if last = now; p.chatty {
-					fmt.Fprintf(p.stderr, "demsctl: %s is %s\n", id, printable(now))
+				if last = now; p.Chatty {
+					fmt.Fprintf(p.Stderr, "demsctl: %s is %s\n", id, cli.Printable(now))
 				}
 			}
 			if node.State == cluster.Healthy && node.Suffrage == cluster.Voter && node.Incarnation >= least {
@@ -177,4 +180,40 @@ func describeNode(node *cluster.NodeView) string {
 	return fmt.Sprintf("%s, incarnation %d, %s", node.State, node.Incarnation, map[cluster.Suffrage]string{
 		cluster.Voter: "a voter", cluster.Nonvoter: "not a voter yet", cluster.None: "no member",
 	}[node.Suffrage])
+}
+
+// watchNode yields the status of a node until ctx ends: nil while the cluster has no such node. It
+// skips failures that may pass, and answers of a front end that does not know the members.
+func watchNode(ctx context.Context, api *client.Client, id cluster.NodeID) iter.Seq2[*cluster.NodeView, error] {
+	return func(yield func(*cluster.NodeView, error) bool) {
+		for ctx.Err() == nil {
+			view, err := api.ClusterStatus(ctx)
+			counts := err == nil && feature.Has(view.Level, feature.Topology) || err != nil && !cli.Passes(err)
+			if counts && !yield(nodeOf(view, id), err) {
+				return
+			}
+			wait.For(ctx, replacementInterval)
+		}
+	}
+}
+
+// describeProgress returns how far a node is with joining or leaving.
+func describeProgress(node *cluster.NodeView) string {
+	switch {
+	case node.Phase == cluster.Leaving:
+		return fmt.Sprintf("%s is leaving.", node.ID)
+	case node.Suffrage == cluster.Voter:
+		return fmt.Sprintf("%s is %s.", node.ID, describeNode(node))
+	}
+
+	text := fmt.Sprintf("%s is awaited at %s.", node.ID, node.Address)
+	if node.Suffrage == cluster.Nonvoter {
+		text = fmt.Sprintf("%s is a nonvoter: it catches up and has its state checked.", node.ID)
+	}
+	for _, problem := range node.Problems.All() {
+		if problem.Code == cluster.Unreachable || problem.Code == cluster.CertificateExpired {
+			text += " " + problem.Detail
+		}
+	}
+	return text
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -57,9 +58,9 @@ func TestInterruptedReplaceSaysThatItGoesOn(t *testing.T) {
 			cancel()
 		}
 	}}
-	p := &program{stdout: io.Discard, stderr: complaints, getenv: environment(t, frontEnd), chatty: true}
-	status := exitStatus(p.execute(ctx, newRoot(p), []string{"cluster", "replace", "n2"}))
-	if status != exitIndeterminate || !strings.Contains(complaints.text.String(), "that goes on by itself") {
+	p := &cli.Program{Stdout: io.Discard, Stderr: complaints, Getenv: environment(t, frontEnd), Chatty: true}
+	status := cli.ExitStatus(execute(p, ctx, newRoot(p), []string{"cluster", "replace", "n2"}))
+	if status != cli.ExitIndeterminate || !strings.Contains(complaints.text.String(), "that goes on by itself") {
 		t.Errorf("exit status %d: %s", status, complaints.text.String())
 	}
 }

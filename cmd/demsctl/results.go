@@ -9,10 +9,11 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // writeResult prints the result of an operation for people.
-func (p *program) writeResult(page io.Writer, asked *dems.Command, result *client.Result) {
+func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *client.Result) {
 	unknown := result.Unknown
 	outcome := cmp.Or(unknown["/outcome"], result.Outcome.Title())
 
@@ -21,7 +22,7 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 
 	switch asked.Op {
 	case dems.AddType:
-		fmt.Fprintf(page, "%s: type %s%s\n", outcome, result.NamedType.Name, labelled(result.NamedType.Label))
+		fmt.Fprintf(page, "%s: type %s%s\n", outcome, result.NamedType.Name, cli.Labelled(result.NamedType.Label))
 	case dems.AddEvent:
 		fmt.Fprintf(page, "%s: %s\n", outcome, describe(result.Event))
 		writeDetails(page, &result.Event)
@@ -40,7 +41,7 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
 		}
-		p.writeGuests(page, result)
+		writeGuests(p, page, result)
 	case dems.GetBooking:
 		booked := result.Booking
 		fmt.Fprintf(page, "%s has booked %s\n", booked.Customer, booked.Key())
@@ -48,27 +49,27 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 			fmt.Fprintf(page, "  %s\n", ticketCells(&ticket))
 		}
 	case dems.ListEventAvailability:
-		if len(result.Events) > 0 && isTerminal(p.stdout) {
+		if len(result.Events) > 0 && cli.IsTerminal(p.Stdout) {
 			new(eventTable).write(page, result.Events, unknown)
 		}
 		fmt.Fprintln(page, oneLine(cmp.Or(result.TypeName, typeTitles[asked.Event.Type]), result.Events, unknown))
 	case dems.BookEvent, dems.CancelEvent:
 		booked := result.Booking
-		fmt.Fprintf(page, "%s: %s for %s%s\n", outcome, booked.Key(), booked.Customer, withParty(booked.Party))
+		fmt.Fprintf(page, "%s: %s for %s%s\n", outcome, booked.Key(), booked.Customer, cli.WithParty(booked.Party))
 	case dems.SwapEvent:
 		fmt.Fprintf(page, "Swapped: %s for %s, for %s%s\n", cmp.Or(result.Old.Key(), asked.OldEvent), event,
-			asked.Customer, withParty(result.New.Party))
+			asked.Customer, cli.WithParty(result.New.Party))
 	case dems.GetBookingSchedule:
 		writeSchedule(page, asked.Customer, result)
-		p.writeScheduledTickets(page, result)
+		writeScheduledTickets(p, page, result)
 	case dems.HoldSeat:
-		fmt.Fprintf(page, "Held: %s for %s%s%s\n", event, asked.Customer, until(result.Hold.Expires),
-			withParty(result.Hold.Party))
+		fmt.Fprintf(page, "Held: %s for %s%s%s\n", event, asked.Customer, cli.Until(result.Hold.Expires),
+			cli.WithParty(result.Hold.Party))
 	case dems.ReleaseHold:
-		fmt.Fprintf(page, "Released: %s for %s%s\n", event, asked.Customer, withParty(result.Hold.Party))
+		fmt.Fprintf(page, "Released: %s for %s%s\n", event, asked.Customer, cli.WithParty(result.Hold.Party))
 	case dems.JoinWaitlist:
 		fmt.Fprintf(page, "Waiting: %s for %s, position %d%s\n", event, asked.Customer, result.Wait.Position,
-			withParty(result.Wait.Party))
+			cli.WithParty(result.Wait.Party))
 	case dems.LeaveWaitlist:
 		fmt.Fprintf(page, "Left: the waiting list of %s, for %s\n", event, asked.Customer)
 	case dems.ListWaitlist:
@@ -76,8 +77,8 @@ func (p *program) writeResult(page io.Writer, asked *dems.Command, result *clien
 			fmt.Fprintln(page, describe(result.Event))
 		}
 		for i, wait := range result.Waits {
-			customer := unknown.Text(element("waits", i)+"/customerID", wait.Customer)
-			fmt.Fprintf(page, "%6d  %s\t%s\n", wait.Position, customer, describeParty(wait.Party))
+			customer := unknown.Text(cli.Element("waits", i)+"/customerID", wait.Customer)
+			fmt.Fprintf(page, "%6d  %s\t%s\n", wait.Position, customer, cli.DescribeParty(wait.Party))
 		}
 	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
 		writeOrder(page, asked, result)
@@ -99,10 +100,10 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 
 	text := result.Unknown.Text
 	for i, affected := range result.Affected {
-		at := element("affected", i)
+		at := cli.Element("affected", i)
 		fmt.Fprintf(page, "%s\t%s%s\t%s\t%s\n", text(at+"/customerID", affected.Customer), be,
 			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected),
-			describeParty(affected.Party))
+			cli.DescribeParty(affected.Party))
 	}
 	for i, ended := range result.Released {
 		what := hold
@@ -110,13 +111,13 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 			what = wait
 		}
 
-		at := element("released", i)
+		at := cli.Element("released", i)
 		other := "" // an order's hold on another event ends, too
 		if ended.OrderID != "" && ended.Key() != result.Event.Key() {
-			other = eventText(result.Unknown, at, ended.Key())
+			other = cli.EventText(result.Unknown, at, ended.Key())
 		}
 		fmt.Fprintf(page, "%s\t%s\t%s\t%s\n", text(at+"/customerID", ended.Customer),
-			cmp.Or(result.Unknown[at+"/outcome"], what), other, describeParty(ended.Party))
+			cmp.Or(result.Unknown[at+"/outcome"], what), other, cli.DescribeParty(ended.Party))
 	}
 }
 
@@ -124,17 +125,9 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 // that is not the removed event's.
 func describeTarget(unknown client.Unknown, at string, affected *dems.AffectedBody) string {
 	target := dems.EventKey{Type: affected.Type, TypeName: affected.TypeName, ID: affected.ID}
-	parts := []string{strings.TrimPrefix(eventText(unknown, at, target), "/"), affected.Date.String(), affected.Title}
+	parts := []string{strings.TrimPrefix(cli.EventText(unknown, at, target), "/"), affected.Date.String(), affected.Title}
 
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "  ")
-}
-
-// labelled returns the label of a type after a comma, or "" if it has none.
-func labelled(label string) string {
-	if label == "" {
-		return ""
-	}
-	return ", label " + label
 }
 
 // typeTitles are the three types as people head a list of them.
@@ -146,7 +139,7 @@ var typeTitles = map[dems.EventType]string{
 func oneLine(title string, events []dems.EventBody, unknown client.Unknown) string {
 	parts := make([]string, len(events))
 	for i, event := range events {
-		parts[i] = fmt.Sprintf("%s %d", unknown.Text(element("events", i)+"/eventID", event.ID), event.Available)
+		parts[i] = fmt.Sprintf("%s %d", unknown.Text(cli.Element("events", i)+"/eventID", event.ID), event.Available)
 	}
 	if len(parts) == 0 {
 		parts = []string{"none"}

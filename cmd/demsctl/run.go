@@ -4,22 +4,22 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
-	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/cmd/demsctl/internal/drills"
+	"dems/cmd/demsctl/internal/feed"
+	"dems/cmd/demsctl/internal/sheets"
 	"dems/internal/commandline"
 	"dems/internal/input"
 )
@@ -27,59 +27,34 @@ import (
 // version replaces the program's version if the linker sets it.
 var version = ""
 
-// program is one invocation: its input and output, and the global flags. It has many methods
-// because each command is one.
-type program struct {
-	stdin          io.Reader
-	stdout, stderr io.Writer
-	getenv         func(string) string
-	colour         bool // standard output is a terminal that shows colours
-	chatty         bool // standard error is a terminal: progress is welcome
-
-	user      string
-	endpoints []string
-	output    string
-	timeout   time.Duration
-	wait      bool
-	logDir    string
-	caFile    string
-
-	allTickets bool // --tickets of the command that is being done
-
-	roots     *x509.CertPool    // of --ca-file, once clientConfig has read it
-	place     string            // in a script, the line that is being done, as errors begin with it
-	shared    *client.Client    // in a shell, the client of all lines
-	transport http.RoundTripper // nil: the network
-}
-
 // run runs demsctl and returns the exit status. When ctx ends, it gives up the work in progress.
 func run(ctx context.Context, arguments []string, stdin io.Reader, stdout, stderr io.Writer,
 	getenv func(string) string) int {
-	p := &program{stdin: stdin, stdout: stdout, stderr: stderr, getenv: getenv}
-	p.colour = isTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
-	p.chatty = isTerminal(stderr)
-	return exitStatus(p.execute(ctx, newRoot(p), input.Arguments(arguments)))
+	p := &cli.Program{Stdin: stdin, Stdout: stdout, Stderr: stderr, Getenv: getenv}
+	p.Colour = cli.IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
+	p.Chatty = cli.IsTerminal(stderr)
+	return cli.ExitStatus(execute(p, ctx, newRoot(p), input.Arguments(arguments)))
 }
 
 // execute runs one command line and prints its error.
-func (p *program) execute(ctx context.Context, root *cobra.Command, arguments []string) error {
+func execute(p *cli.Program, ctx context.Context, root *cobra.Command, arguments []string) error {
 	root.SetArgs(arguments)
-	root.SetIn(p.stdin)
-	root.SetOut(p.stdout)
-	root.SetErr(p.stderr)
+	root.SetIn(p.Stdin)
+	root.SetOut(p.Stdout)
+	root.SetErr(p.Stderr)
 	if len(arguments) > 0 && strings.HasPrefix(arguments[0], cobra.ShellCompRequestCmd) {
-		p.offerValues(root)
+		offerValues(p, root)
 	}
 	command, err := root.ExecuteContextC(ctx)
 	if err != nil {
-		p.suggestType(ctx, err)
-		p.complain(command, err)
+		suggestType(p, ctx, err)
+		complain(p, command, err)
 	}
 	return err
 }
 
 // newRoot returns the command tree.
-func newRoot(p *program) *cobra.Command {
+func newRoot(p *cli.Program) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "demsctl",
 		Short: "Manage and book events in a DEMS cluster",
@@ -106,257 +81,124 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
   demsctl --user MTLC0001 book TORM100519 seminar
   demsctl --user MTLC0001 schedule -o json
   demsctl cluster status`,
-		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return p.readFlags(command) },
+		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return readFlags(p, command) },
 	}
 	flags := root.PersistentFlags()
-	flags.StringVar(&p.user, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
-	flags.StringSliceVar(&p.endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
+	flags.StringVar(&p.User, "user", "", "the user who asks, for example TORM2345 or TORC:48213 (default: the token's)")
+	flags.StringSliceVar(&p.Endpoints, "endpoint", []string{"http://127.0.0.1:8080"},
 		"URL of a front end; several, or a list with commas: the next is asked where one fails")
-	flags.StringVar(&p.caFile, "ca-file", "",
+	flags.StringVar(&p.CAFile, "ca-file", "",
 		"PEM file with the authorities that https front ends are checked against (default: the system's)")
-	flags.DurationVar(&p.timeout, "timeout", 10*time.Second, "how long an operation may take with all its retries")
-	flags.BoolVar(&p.wait, "wait", false, "keep trying where no front end takes the connection")
-	flags.StringVar(&p.logDir, "log-dir", "",
+	flags.DurationVar(&p.Timeout, "timeout", 10*time.Second, "how long an operation may take with all its retries")
+	flags.BoolVar(&p.Wait, "wait", false, "keep trying where no front end takes the connection")
+	flags.StringVar(&p.LogDir, "log-dir", "",
 		"folder of the user logs, or none (default $XDG_STATE_HOME/dems/logs, else ~/.local/state/dems/logs)")
-	flags.StringVarP(&p.output, "output", "o", "table",
+	flags.StringVarP(&p.Output, "output", "o", "table",
 		"table for people, json for programs, as the front end answered")
-	root.AddCommand(p.operations()...)
-	root.AddCommand(p.registryCommand(), p.clusterCommand(), p.incidentsCommand(), p.logCommand(), p.snapshotCommand(),
-		p.faultCommand(), p.shellCommand(), p.benchCommand(), p.drillCommand(), p.tokenCommand(), p.revokeCommand(),
-		p.revocationsCommand(), p.cityCommand(), p.settingsCommand(), p.changesCommand())
-	root.AddCommand(p.sheetCommands()...)
-	root.AddCommand(p.historyCommands()...)
+	root.AddCommand(operations(p)...)
+	root.AddCommand(registryCommand(p), clusterCommand(p), incidentsCommand(p), logCommand(p), snapshotCommand(p),
+		faultCommand(p), shellCommand(p), tokenCommand(p), revokeCommand(p),
+		revocationsCommand(p), cityCommand(p), settingsCommand(p), feed.Command(p))
+	root.AddCommand(drills.BenchCommand(p), drills.DrillCommand(p))
+	root.AddCommand(sheets.Commands(p)...)
+	root.AddCommand(historyCommands(p)...)
 	commandline.Finish(root, commandline.Version(version))
 	return root
 }
 
-// variables are the further names that flags have in the environment.
-var variables = map[string][]string{
-	"endpoint": {"DEMS_ENDPOINTS", "DEMS_ENDPOINT"}, "user": {"DEMS_USER"}, "log-dir": {"DEMS_LOG_DIR"},
-	"ca-file": {"DEMS_CA_FILE"},
-}
-
 // readFlags takes flags that were not given from the environment, and checks the global ones.
-func (p *program) readFlags(command *cobra.Command) error {
-	if err := commandline.FromEnvironment(command, "DEMSCTL_", variables, p.getenv); err != nil {
+func readFlags(p *cli.Program, command *cobra.Command) error {
+	if err := commandline.FromEnvironment(command, "DEMSCTL_", cli.Variables, p.Getenv); err != nil {
 		return err
 	}
 
-	for i, endpoint := range p.endpoints {
-		p.endpoints[i] = input.URL(endpoint)
+	for i, endpoint := range p.Endpoints {
+		p.Endpoints[i] = input.URL(endpoint)
 	}
 
-	p.output = strings.ToLower(p.output)
-	if p.output != "table" && p.output != "json" {
-		return fmt.Errorf("--output %q: write table or json", p.output)
+	p.Output = strings.ToLower(p.Output)
+	if p.Output != "table" && p.Output != "json" {
+		return fmt.Errorf("--output %q: write table or json", p.Output)
 	}
-	if p.timeout <= 0 {
-		return fmt.Errorf("--timeout %v: write a time above zero, as in 10s", p.timeout)
+	if p.Timeout <= 0 {
+		return fmt.Errorf("--timeout %v: write a time above zero, as in 10s", p.Timeout)
 	}
 	return nil
-}
-
-// setting returns a variable of the environment that belongs to no flag.
-func (p *program) setting(name string) string {
-	return input.Setting(input.Variable(p.getenv, name))
-}
-
-// connect returns a client for the user of this invocation, who may be nobody.
-func (p *program) connect() (*client.Client, error) {
-	if p.shared != nil {
-		return p.shared, nil
-	}
-	config, err := p.clientConfig()
-	if err != nil {
-		return nil, err
-	}
-	return client.New(config)
-}
-
-// connectUser returns a client for the user of this invocation, who must be somebody.
-func (p *program) connectUser(ctx context.Context) (*client.Client, error) {
-	api, err := p.connectLogged(ctx)
-	if err == nil && api.User() == (dems.UserID{}) {
-		return nil, dems.Errorf(dems.Unauthenticated, "Say who is asking: --user TORM2345, or DEMS_USER.")
-	}
-	return api, err
-}
-
-// connectLogged is connect with the user log, if the user is somebody.
-func (p *program) connectLogged(ctx context.Context) (*client.Client, error) {
-	if p.shared != nil {
-		return p.shared, nil
-	}
-	config, err := p.clientConfig()
-	if err == nil && config.Token != nil {
-		err = authenticate(ctx, &config)
-	}
-	if err == nil && config.User != (dems.UserID{}) {
-		config.UserLog, err = p.userLog()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return client.New(config)
-}
-
-// userLog returns the user log, or nil where none is wanted. If no folder was named and the default
-// one cannot be used, for example without a home directory, it prints a warning and returns nil.
-func (p *program) userLog() (log *client.UserLog, err error) {
-	folder := p.logDir
-	switch folder {
-	case "none":
-		return nil, nil
-	case "":
-		folder, err = client.DefaultLogFolder(p.setting)
-	}
-	if err == nil {
-		log, err = client.OpenUserLog(folder)
-	}
-	if err == nil || p.logDir != "" {
-		return log, err
-	}
-	fmt.Fprintf(p.stderr, "demsctl: going on without a user log: %s (--log-dir names a folder, or none)\n",
-		printable(err.Error()))
-	return nil, nil
-}
-
-// clientConfig returns the client's configuration by the global flags, without the user log.
-func (p *program) clientConfig() (client.Config, error) {
-	config := client.DefaultConfig()
-	config.Endpoints = p.endpoints
-	config.Timeout, config.FailFast = p.timeout, !p.wait
-	config.Logger = p.logger()
-	config.RoundTripper = p.transport
-	err := p.readAuthorities()
-	if err != nil {
-		return config, err
-	}
-	config.RootCAs = p.roots
-	config.Token, err = client.TokensFromEnvironment(p.getenv)
-	if err != nil {
-		return config, err
-	}
-	if p.user != "" {
-		err = config.User.UnmarshalText([]byte(p.user))
-	}
-	return config, err
-}
-
-// readAuthorities reads --ca-file. It reads only once, because the file may be a pipe. SSL_CERT_FILE
-// is no substitute: Go ignores it on macOS.
-func (p *program) readAuthorities() error {
-	if p.caFile == "" || p.roots != nil {
-		return nil
-	}
-
-	text, err := input.ReadFile(p.caFile)
-	if err != nil {
-		return fmt.Errorf("--ca-file: %w", err)
-	}
-
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(text) {
-		return fmt.Errorf("--ca-file: %s holds no certificate in PEM", p.caFile)
-	}
-	p.roots = roots
-	return nil
-}
-
-// logger returns the log of the client: its retries, for people who wait, and the records that are
-// missing in the user log.
-func (p *program) logger() *slog.Logger {
-	level := slog.LevelWarn
-	if p.chatty {
-		level = slog.LevelInfo
-	}
-	return slog.New(&lineHandler{writer: p.stderr, level: level})
 }
 
 // complain prints an error and its remedy on standard error. With -o json it prints a front end's
 // answer unchanged.
-func (p *program) complain(command *cobra.Command, err error) {
-	if _, printed := errors.AsType[*lineError](err); printed {
+func complain(p *cli.Program, command *cobra.Command, err error) {
+	if _, printed := errors.AsType[*cli.LineError](err); printed {
 		return
 	}
-	if _, alone := err.(*verdictError); alone && p.output == "table" {
+	if _, alone := err.(*cli.VerdictError); alone && p.Output == "table" {
 		return // it is the last line of the report
 	}
 	failed, ok := errors.AsType[*client.Error](err)
 	if refused, is := errors.AsType[*dems.Error](err); is && !ok {
 		failed, ok = &client.Error{Code: refused.Code, Detail: refused.Detail}, true
 	}
-	if ok && p.output == "json" {
-		fmt.Fprintln(p.stderr, string(problemDocument(failed)))
+	if ok && p.Output == "json" {
+		fmt.Fprintln(p.Stderr, string(problemDocument(failed)))
 		return
 	}
-	fmt.Fprintf(p.stderr, "demsctl: %s%s\n", p.place, printable(err.Error()))
-	if ok && failed.Key != "" && exitStatus(err) == exitIndeterminate {
-		fmt.Fprintf(p.stderr, "demsctl: to learn the outcome, give the same command with --idempotency-key %s\n",
+	fmt.Fprintf(p.Stderr, "demsctl: %s%s\n", p.Place, cli.Printable(err.Error()))
+	if ok && failed.Key != "" && cli.ExitStatus(err) == cli.ExitIndeterminate {
+		fmt.Fprintf(p.Stderr, "demsctl: to learn the outcome, give the same command with --idempotency-key %s\n",
 			failed.Key)
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		fmt.Fprintln(p.stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
-	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.wait {
-		fmt.Fprintln(p.stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
+		fmt.Fprintln(p.Stderr, "demsctl: the front end's certificate is not trusted; --ca-file names its authority")
+	} else if ok && failed.Code == dems.Unavailable && failed.Status == 0 && !p.Wait {
+		fmt.Fprintln(p.Stderr, "demsctl: --wait keeps trying; demsd dev starts a cluster on this machine")
 	}
 	if ok && failed.Code == dems.ForbiddenRole && showsEvents(command) {
-		fmt.Fprintln(p.stderr, "demsctl: everybody can look at events:", browseCommand(command))
+		fmt.Fprintln(p.Stderr, "demsctl: everybody can look at events:", browseCommand(command))
 	}
 	if ok && !failed.CheckedIn.IsZero() {
-		fmt.Fprintln(p.stderr, "demsctl:", describeEarlierScan(failed))
+		fmt.Fprintln(p.Stderr, "demsctl:", describeEarlierScan(failed))
 	}
 	if ok && failed.Code == dems.UnknownCategory {
-		fmt.Fprintln(p.stderr, "demsctl: event list shows the categories under each event")
+		fmt.Fprintln(p.Stderr, "demsctl: event list shows the categories under each event")
 	}
 	if ok && failed.Code == dems.HasBookings {
-		fmt.Fprintln(p.stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
+		fmt.Fprintln(p.Stderr, "demsctl: write --bookings rebook or --bookings cancel; --dry-run shows what each does")
 	}
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
-		fmt.Fprintln(p.stderr, "demsctl: without --after and an old --cursor, it begins with the oldest change kept")
+		fmt.Fprintln(p.Stderr, "demsctl: without --after and an old --cursor, it begins with the oldest change kept")
 	}
 	if ok && failed.Status == http.StatusUnauthorized &&
-		p.setting("DEMS_TOKEN")+p.setting("DEMS_TOKEN_FILE")+p.setting("DEMS_KEY") == "" {
-		fmt.Fprintln(p.stderr, "demsctl: give a token in DEMS_TOKEN or DEMS_TOKEN_FILE, or a tokens.key in DEMS_KEY; "+
+		p.Setting("DEMS_TOKEN")+p.Setting("DEMS_TOKEN_FILE")+p.Setting("DEMS_KEY") == "" {
+		fmt.Fprintln(p.Stderr, "demsctl: give a token in DEMS_TOKEN or DEMS_TOKEN_FILE, or a tokens.key in DEMS_KEY; "+
 			"where none are needed, say who asks with --user")
 	}
-	if ok && failed.Status == http.StatusUnauthorized && p.setting("DEMS_TOKEN_FILE") != "" {
-		fmt.Fprintf(p.stderr, "demsctl: the token was read from %s\n", printable(p.setting("DEMS_TOKEN_FILE")))
+	if ok && failed.Status == http.StatusUnauthorized && p.Setting("DEMS_TOKEN_FILE") != "" {
+		fmt.Fprintf(p.Stderr, "demsctl: the token was read from %s\n", cli.Printable(p.Setting("DEMS_TOKEN_FILE")))
 	}
-	if exitStatus(err) == exitUsage && command != nil {
-		fmt.Fprintf(p.stderr, "demsctl: see '%s --help'\n", command.CommandPath())
+	if cli.ExitStatus(err) == cli.ExitUsage && command != nil {
+		fmt.Fprintf(p.Stderr, "demsctl: see '%s --help'\n", command.CommandPath())
 	}
 }
 
-// lineHandler writes log records as lines for people, each line once.
-type lineHandler struct {
-	writer  io.Writer
-	level   slog.Level
-	printed sync.Map // lines
-}
-
-func (h *lineHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= h.level }
-
-func (h *lineHandler) Handle(_ context.Context, record slog.Record) error {
-	var line bytes.Buffer
-	fmt.Fprintf(&line, "demsctl: %s", printable(record.Message))
-	record.Attrs(func(attribute slog.Attr) bool {
-		fmt.Fprintf(&line, ": %s", printable(attribute.Value.String()))
-		return true
-	})
-	if _, printed := h.printed.LoadOrStore(line.String(), true); printed {
-		return nil
+// problemDocument returns the problem document of an error: the front end's, or one of the same
+// form.
+func problemDocument(failed *client.Error) []byte {
+	if failed.Body != nil {
+		return bytes.TrimSpace(failed.Body)
 	}
-	_, err := fmt.Fprintln(h.writer, line.String())
-	return err
-}
-
-// The client does not use WithAttrs and WithGroup, so both add nothing.
-func (h *lineHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
-func (h *lineHandler) WithGroup(string) slog.Handler      { return h }
-
-// isTerminal reports whether a reader or a writer is a terminal.
-func isTerminal(stream any) bool {
-	file, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
+	problem := struct {
+		dems.Problem
+		Key   string `json:"idempotencyKey,omitzero"`
+		Cause string `json:"cause,omitzero"`
+	}{Problem: failed.Code.Problem(failed.Status, failed.Detail), Key: failed.Key}
+	problem.Item = failed.Item
+	if failed.Err != nil {
+		problem.Cause = failed.Err.Error()
+	}
+	document, err := json.Marshal(problem)
+	if err != nil {
+		return []byte(`{"code":"internal"}`) // strings always have a JSON form
+	}
+	return document
 }

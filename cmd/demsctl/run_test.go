@@ -15,7 +15,7 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/drill/load"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/fakecluster"
 )
 
@@ -55,7 +55,7 @@ func (w *watcher) Write(text []byte) (int, error) {
 func TestExitStatuses(t *testing.T) {
 	got := "" // the statuses of codes that are not refusals
 	for _, code := range dems.Codes() {
-		if status := exitStatus(&client.Error{Code: code}); status != exitRefused {
+		if status := cli.ExitStatus(&client.Error{Code: code}); status != cli.ExitRefused {
 			got += fmt.Sprintf("%d %s\n", status, code)
 		}
 	}
@@ -75,13 +75,13 @@ func TestExitStatuses(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 	for err, want := range map[error]int{
-		nil: exitDone,
-		&client.Error{Code: dems.Unauthenticated, Status: 401}: exitRefused,
-		errors.New("unknown flag"):                             exitUsage,
-		&client.Error{Code: dems.Code(255)}:                    exitIndeterminate,
-		&lineError{&client.Error{Code: dems.EventFull}}:        exitRefused,
+		nil: cli.ExitDone,
+		&client.Error{Code: dems.Unauthenticated, Status: 401}:   cli.ExitRefused,
+		errors.New("unknown flag"):                               cli.ExitUsage,
+		&client.Error{Code: dems.Code(255)}:                      cli.ExitIndeterminate,
+		&cli.LineError{Err: &client.Error{Code: dems.EventFull}}: cli.ExitRefused,
 	} {
-		if got := exitStatus(err); got != want {
+		if got := cli.ExitStatus(err); got != want {
 			t.Errorf("%v: exit status %d, want %d", err, got, want)
 		}
 	}
@@ -97,7 +97,7 @@ func TestEveryCommandIsDescribed(t *testing.T) {
 			visit(sub)
 		}
 	}
-	visit(newRoot(&program{}))
+	visit(newRoot(&cli.Program{}))
 }
 
 // TestExamples runs the examples of every command. It leaves out examples that need real processes or
@@ -121,7 +121,7 @@ func TestExamples(t *testing.T) {
 			}
 		}
 	}
-	visit(newRoot(&program{}))
+	visit(newRoot(&cli.Program{}))
 	if len(tried) < 20 {
 		t.Errorf("there are only %d examples", len(tried))
 	}
@@ -155,14 +155,14 @@ func TestFollowLog(t *testing.T) {
 }
 
 func TestMalformedLogRecords(t *testing.T) {
-	p := &program{output: "table"}
+	p := &cli.Program{Output: "table"}
 	for record, want := range map[string]string{
 		"nonsense\x1b[0m":                         "nonsense\uFFFD[0m",
 		`{"seq":1}`:                               `{"seq":1}`,
 		`{"op":"a","by":"b","status":"\u001b"}`:   "       0  b a : \uFFFD: ",
 		`{"op":"a","by":"b","eventType":"party"}`: "       0  b a party: : ",
 	} {
-		if got := strings.TrimSpace(string(p.formatRecord([]byte(record)))); got != strings.TrimSpace(want) {
+		if got := strings.TrimSpace(string(formatRecord(p, []byte(record)))); got != strings.TrimSpace(want) {
 			t.Errorf("%q is printed as %q, want %q", record, got, want)
 		}
 	}
@@ -172,7 +172,7 @@ func TestFollowLogEndsWithARefusal(t *testing.T) {
 	frontEnd := newFrontEnd(t)
 	var complaints bytes.Buffer
 	status := run(t.Context(), []string{"log", "XYZ", "--follow"}, nil, io.Discard, &complaints, environment(t, frontEnd))
-	if status != exitRefused || !strings.Contains(complaints.String(), "no such city") {
+	if status != cli.ExitRefused || !strings.Contains(complaints.String(), "no such city") {
 		t.Errorf("exit status %d: %s", status, complaints.String())
 	}
 }
@@ -198,7 +198,7 @@ func TestShellRefusesTooLongLines(t *testing.T) {
 	var complaints bytes.Buffer
 	input := strings.NewReader(strings.Repeat("x", maxLineBytes+1))
 	status := run(t.Context(), []string{"shell"}, input, io.Discard, &complaints, environment(t, frontEnd, "DEMS_USER", "TORC0001"))
-	if status != exitUsage || !strings.Contains(complaints.String(), "too long") {
+	if status != cli.ExitUsage || !strings.Contains(complaints.String(), "too long") {
 		t.Errorf("exit status %d: %s", status, complaints.String())
 	}
 }
@@ -213,7 +213,7 @@ func TestWriteErrors(t *testing.T) {
 	for _, arguments := range [][]string{{"registry"}, {"registry", "-o", "json"}, {"cluster", "status"}} {
 		var complaints bytes.Buffer
 		status := run(t.Context(), arguments, nil, full{}, &complaints, environment(t, frontEnd))
-		if status != exitUsage || !strings.Contains(complaints.String(), "no space left") {
+		if status != cli.ExitUsage || !strings.Contains(complaints.String(), "no space left") {
 			t.Errorf("%v: exit status %d: %s", arguments, status, complaints.String())
 		}
 	}
@@ -245,8 +245,8 @@ func TestSplitWords(t *testing.T) {
 func printed(t *testing.T, colour bool, people func(page io.Writer)) string {
 	t.Helper()
 	var text strings.Builder
-	p := &program{stdout: &text, colour: colour}
-	if err := p.emit(nil, people); err != nil {
+	p := &cli.Program{Stdout: &text, Colour: colour}
+	if err := p.Emit(nil, people); err != nil {
 		t.Fatal(err)
 	}
 	return text.String()
@@ -279,8 +279,8 @@ func TestRetriesAreReportedOnATerminal(t *testing.T) {
 	for _, chatty := range []bool{false, true} {
 		frontEnd.Fault(fakecluster.CutBefore)
 		var complaints bytes.Buffer
-		p := &program{stdout: io.Discard, stderr: &complaints, getenv: environment(t, frontEnd), chatty: chatty}
-		if err := p.execute(t.Context(), newRoot(p), []string{"registry"}); err != nil {
+		p := &cli.Program{Stdout: io.Discard, Stderr: &complaints, Getenv: environment(t, frontEnd), Chatty: chatty}
+		if err := execute(p, t.Context(), newRoot(p), []string{"registry"}); err != nil {
 			t.Fatal(err)
 		}
 		if reported := strings.Contains(complaints.String(), "no definite answer"); reported != chatty {
@@ -289,22 +289,37 @@ func TestRetriesAreReportedOnATerminal(t *testing.T) {
 	}
 }
 
-func TestBenchReportWithoutAnOperation(t *testing.T) {
-	got := printed(t, false, func(page io.Writer) {
-		writeReport(page, &load.Report{Failures: map[string]uint64{"internal": 3, "unavailable": 14}})
-	})
-	for _, want := range []string{"0 operations", "refused  none", "failed   internal     3", "failed   unavailable  14"} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%q is not in\n%s", want, got)
-		}
-	}
-}
-
 func TestBenchInterruptedBeforeItBegins(t *testing.T) {
 	frontEnd := newFrontEnd(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if status := run(ctx, []string{"bench"}, nil, io.Discard, io.Discard, environment(t, frontEnd)); status != exitUnavailable {
+	if status := run(ctx, []string{"bench"}, nil, io.Discard, io.Discard, environment(t, frontEnd)); status != cli.ExitUnavailable {
 		t.Errorf("exit status %d", status)
+	}
+}
+
+// TestExitStatusOfAFailedDrill shows that the exit status is 1 and that the reason is printed once:
+// the table contains it, JSON does not.
+func TestExitStatusOfAFailedDrill(t *testing.T) {
+	verdict := &cli.VerdictError{Objections: []string{"lost: once", "undecided: 1 of 3 histories"}}
+	full := errors.New("no space left on device")
+	for _, test := range []struct {
+		output string
+		err    error
+		want   string
+	}{
+		{"table", verdict, ""},
+		{"json", verdict, "demsctl: not passed: lost: once; undecided: 1 of 3 histories\n"},
+		{"table", errors.Join(verdict, full), "no space left"},
+	} {
+		var complaints bytes.Buffer
+		p := &cli.Program{Stderr: &complaints, Output: test.output}
+		complain(p, nil, test.err)
+		if got := complaints.String(); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+			t.Errorf("%s, %v: %q, want %q", test.output, test.err, got, test.want)
+		}
+		if status := cli.ExitStatus(test.err); status != 1 {
+			t.Errorf("%v: exit status %d", test.err, status)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/input"
 	"dems/internal/wait"
 )
@@ -19,26 +20,26 @@ const rescanPause = 200 * time.Millisecond
 
 // scanner checks in the codes that a hand scanner types.
 type scanner struct {
-	*program
+	*cli.Program
 	api   *client.Client
 	event dems.EventKey
 }
 
 // scanAll checks in each line of standard input, until that or ctx ends.
-func (p *program) scanAll(ctx context.Context, event dems.EventKey) error {
-	api, err := p.connectUser(ctx)
+func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey) error {
+	api, err := p.ConnectUser(ctx)
 	if err != nil {
 		return err
 	}
 	defer api.Close()
 
-	if isTerminal(p.stdin) {
-		fmt.Fprintf(p.stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
+	if cli.IsTerminal(p.Stdin) {
+		fmt.Fprintf(p.Stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
 	}
 
-	s := &scanner{program: p, api: api, event: event}
-	err = s.run(ctx, input.NewLines(p.stdin, maxLineBytes))
-	if _, printed := errors.AsType[*lineError](err); printed && isTerminal(p.stdin) {
+	s := &scanner{Program: p, api: api, event: event}
+	err = s.run(ctx, input.NewLines(p.Stdin, maxLineBytes))
+	if _, printed := errors.AsType[*cli.LineError](err); printed && cli.IsTerminal(p.Stdin) {
 		return nil
 	}
 	return err
@@ -60,13 +61,13 @@ func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
 			return fmt.Errorf("the input cannot be read: %w", err)
 		}
 
-		s.place = fmt.Sprintf("line %d: ", number)
+		s.Place = fmt.Sprintf("line %d: ", number)
 		result, err := s.settle(ctx, dems.ScannedCode(code))
 		if stop := s.report(number, result, err); stop != nil {
 			return stop
 		}
 		if err != nil && first == nil {
-			first = &lineError{err}
+			first = &cli.LineError{Err: err}
 		}
 	}
 }
@@ -81,7 +82,7 @@ func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Res
 		return result, err
 	}
 
-	fmt.Fprintf(s.stderr, "demsctl: %swait, the outcome is not known yet; asking again\n", s.place)
+	fmt.Fprintf(s.Stderr, "demsctl: %swait, the outcome is not known yet; asking again\n", s.Place)
 	for wait.For(ctx, rescanPause) {
 		result, err = s.api.Do(ctx, command)
 		if settles(err) {
@@ -96,7 +97,7 @@ func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Res
 }
 
 func mayBeApplied(err error) bool {
-	return exitStatus(err) == exitIndeterminate || errors.Is(err, dems.NoMajority)
+	return cli.ExitStatus(err) == cli.ExitIndeterminate || errors.Is(err, dems.NoMajority)
 }
 
 // settles reports whether the answer to a repeated request holds for the earlier ones, too. A token may have
@@ -106,7 +107,7 @@ func settles(err error) bool {
 	if !answered {
 		return err == nil
 	}
-	return !mayBeApplied(err) && exitStatus(err) != exitUnavailable && failed.Code != dems.Unauthenticated
+	return !mayBeApplied(err) && cli.ExitStatus(err) != cli.ExitUnavailable && failed.Code != dems.Unauthenticated
 }
 
 // report prints the outcome of a scan. It returns an error if no further scan should be read.
@@ -128,12 +129,12 @@ func (s *scanner) report(number int, result *client.Result, err error) (stop err
 		return s.printScan(number, problem, "REFUSE", failed.CodeName()+": "+reason)
 	case mayBeApplied(err):
 		return errors.Join(err, s.printScan(number, problem, "UNKNOWN", "the ticket may have been checked in"))
-	case exitStatus(err) == exitUnavailable:
+	case cli.ExitStatus(err) == cli.ExitUnavailable:
 		return s.printScan(number, problem, "RESCAN", "not checked in: "+failed.Error())
 	}
 	return err
 }
 
 func (s *scanner) printScan(number int, body []byte, verdict, text string) error {
-	return s.emit(body, func(page io.Writer) { fmt.Fprintf(page, "%4d  %-7s  %s\n", number, verdict, text) })
+	return s.Emit(body, func(page io.Writer) { fmt.Fprintf(page, "%4d  %-7s  %s\n", number, verdict, text) })
 }

@@ -13,12 +13,13 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/calendar"
 	"dems/internal/wait"
 )
 
-func (p *program) scheduleCommand() *cobra.Command {
-	command := p.operation(dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
+func scheduleCommand(p *cli.Program) *cobra.Command {
+	command := operation(p, dems.GetBookingSchedule, "schedule", "List a customer's bookings, holds and waits", `
   demsctl --user MTLC0001 schedule
   demsctl --user TORM2345 schedule --customer MTLC0001
   demsctl --user MTLC0001 schedule --tickets
@@ -27,7 +28,7 @@ func (p *program) scheduleCommand() *cobra.Command {
 	ics := command.Flags().Bool("ics", false, "write the bookings as iCalendar, for calendar programs")
 	limit := command.Flags().Int("limit", 0, "show a page with at most so many `events`, up to 1000")
 	after := command.Flags().String("after", "", "show the page after this `cursor`, which the page before has printed")
-	p.addTicketsFlag(command)
+	addTicketsFlag(p, command)
 
 	table := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -36,13 +37,13 @@ func (p *program) scheduleCommand() *cobra.Command {
 		case *ics && isPage:
 			return errors.New("--ics writes the whole schedule; leave out --limit and --after")
 		case *ics:
-			return p.printCalendar(command)
+			return printCalendar(p, command)
 		case command.Flags().Changed("limit") && (*limit < 1 || *limit > dems.MaxPage):
 			return fmt.Errorf("--limit is a whole number from 1 to %d", dems.MaxPage)
 		case command.Flags().Changed("after") && *after == "": // as from a variable that is not set
 			return errors.New("--after needs the cursor that the page before has printed; leave it out for the first page")
 		case isPage:
-			return p.printSchedulePage(command, *after, *limit)
+			return printSchedulePage(p, command, *after, *limit)
 		}
 		return table(command, arguments)
 	}
@@ -50,20 +51,20 @@ func (p *program) scheduleCommand() *cobra.Command {
 }
 
 // connectForCustomer returns the client of this invocation, and the customer whose schedule it asks for.
-func (p *program) connectForCustomer(command *cobra.Command) (*client.Client, dems.UserID, error) {
-	api, err := p.connectUser(command.Context())
+func connectForCustomer(p *cli.Program, command *cobra.Command) (*client.Client, dems.UserID, error) {
+	api, err := p.ConnectUser(command.Context())
 	if err != nil {
 		return nil, dems.UserID{}, err
 	}
 
 	named, _ := given(command.Flags(), "customer")
-	customer, err := parseCustomer(named, api.User())
+	customer, err := cli.ParseCustomer(named, api.User())
 	return api, customer, err
 }
 
 // printSchedulePage prints a page of a schedule, and how to get the next.
-func (p *program) printSchedulePage(command *cobra.Command, after string, limit int) error {
-	api, customer, err := p.connectForCustomer(command)
+func printSchedulePage(p *cli.Program, command *cobra.Command, after string, limit int) error {
+	api, customer, err := connectForCustomer(p, command)
 	if err != nil {
 		return err
 	}
@@ -74,12 +75,12 @@ func (p *program) printSchedulePage(command *cobra.Command, after string, limit 
 
 	result := &client.Result{Reply: found.Reply}
 	result.Bookings, result.Holds, result.Waits = found.Bookings, found.Holds, found.Waits
-	return p.emitText(found.Body, func(page io.Writer) {
+	return p.EmitText(found.Body, func(page io.Writer) {
 		if len(found.Bookings)+len(found.Holds)+len(found.Waits) == 0 {
 			fmt.Fprintf(page, "This page of the schedule of %s is empty.\n", customer)
 		}
 		writeScheduleRows(page, result)
-		p.writeScheduledTickets(page, result)
+		writeScheduledTickets(p, page, result)
 		if found.Next != "" {
 			fmt.Fprintf(page, "\nMore follow: add --after %q\n", found.Next)
 		}
@@ -87,8 +88,8 @@ func (p *program) printSchedulePage(command *cobra.Command, after string, limit 
 }
 
 // printCalendar prints a customer's bookings as iCalendar.
-func (p *program) printCalendar(command *cobra.Command) error {
-	api, customer, err := p.connectForCustomer(command)
+func printCalendar(p *cli.Program, command *cobra.Command) error {
+	api, customer, err := connectForCustomer(p, command)
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (p *program) printCalendar(command *cobra.Command) error {
 	for i, booking := range schedule.Bookings {
 		event := booking.Key()
 		if !event.Valid() {
-			p.warnNewer("has left %s out of the calendar", eventText(schedule.Unknown, element("bookings", i), event))
+			p.WarnNewer("has left %s out of the calendar", cli.EventText(schedule.Unknown, cli.Element("bookings", i), event))
 			continue
 		}
 
@@ -124,7 +125,7 @@ func (p *program) printCalendar(command *cobra.Command) error {
 	if err := calendar.Write(&text, customer, entries, time.Now()); err != nil {
 		return err
 	}
-	return p.print(text.String())
+	return p.Print(text.String())
 }
 
 // maxPageAge is how far pages of events can be behind a schedule, with a margin.
@@ -192,8 +193,8 @@ func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) 
 func writeScheduleRows(page io.Writer, result *client.Result) {
 	row := func(at string, event dems.EventKey, state string, party dems.Party, c dems.Caption) {
 		place := dems.PlaceOf(event.ID, new(c.Details()))
-		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", eventText(result.Unknown, at, event), place.Date, place.Slot, state,
-			joinParts(describeParty(party), caption(c)))
+		fmt.Fprintf(page, "%s\t%s %s\t%s%s\n", cli.EventText(result.Unknown, at, event), place.Date, place.Slot, state,
+			cli.JoinParts(cli.DescribeParty(party), caption(c)))
 	}
 
 	booked := "" // that goes without saying where there is nothing else
@@ -201,7 +202,7 @@ func writeScheduleRows(page io.Writer, result *client.Result) {
 		booked = "booked\t"
 	}
 	for i, booking := range result.Bookings {
-		row(element("bookings", i), booking.Key(), booked, booking.Party, booking.Caption)
+		row(cli.Element("bookings", i), booking.Key(), booked, booking.Party, booking.Caption)
 	}
 
 	for i, hold := range result.Holds {
@@ -209,23 +210,23 @@ func writeScheduleRows(page io.Writer, result *client.Result) {
 		if hold.Offer {
 			state = "offered"
 		}
-		row(element("holds", i), hold.Key(), state+until(hold.Expires)+"\t", hold.Party, hold.Caption)
+		row(cli.Element("holds", i), hold.Key(), state+cli.Until(hold.Expires)+"\t", hold.Party, hold.Caption)
 	}
 	for i, wait := range result.Waits {
 		state := fmt.Sprintf("waiting, position %d\t", wait.Position)
-		row(element("waits", i), wait.Key(), state, wait.Party, wait.Caption)
+		row(cli.Element("waits", i), wait.Key(), state, wait.Party, wait.Caption)
 	}
 }
 
 // writeScheduledTickets prints the tickets of a schedule after an empty line, if they are asked for or needed.
-func (p *program) writeScheduledTickets(page io.Writer, result *client.Result) {
-	if !p.allTickets && !slices.ContainsFunc(result.Bookings, needsTickets) {
+func writeScheduledTickets(p *cli.Program, page io.Writer, result *client.Result) {
+	if !p.AllTickets && !slices.ContainsFunc(result.Bookings, needsTickets) {
 		return
 	}
 
 	gap := "\n"
 	for i, booking := range result.Bookings {
-		event := eventText(result.Unknown, element("bookings", i), booking.Key())
+		event := cli.EventText(result.Unknown, cli.Element("bookings", i), booking.Key())
 		for _, ticket := range ticketsOf(&booking) {
 			fmt.Fprintf(page, "%s%s\t%s\n", gap, event, ticketCells(&ticket))
 			gap = ""

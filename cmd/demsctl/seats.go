@@ -9,13 +9,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // seatsOperation is operation for one that takes --category and, if it has that parameter, --seats.
-func (p *program) seatsOperation(op dems.Op, use, short, example string,
+func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 	read func(c *dems.Command, arguments []string) error) *cobra.Command {
 	var command *cobra.Command
-	command = p.operation(op, use, short, example, func(c *dems.Command, arguments []string) (err error) {
+	command = operation(p, op, use, short, example, func(c *dems.Command, arguments []string) (err error) {
 		c.Party, err = readParty(command.Flags())
 		if err != nil {
 			return err
@@ -57,44 +58,4 @@ func parseCategory(text string) (string, error) {
 		return "", errors.New("write a category in 1 to 64 of a-z 0-9 . _ - as in stalls")
 	}
 	return name, nil
-}
-
-// isPlain reports whether a party is one seat without a category and an order. That goes without saying.
-func isPlain(party dems.Party) bool {
-	return party.Count() == 1 && party.Category == "" && party.OrderID == ""
-}
-
-// describeParty returns seats, category and order, as in 2 seats in stalls, order cart-7. It returns "" for a
-// plain party.
-func describeParty(party dems.Party) string {
-	if isPlain(party) {
-		return ""
-	}
-	return joinParts(describeSeats(party.Count(), party.Category), prefixed("order ", party.OrderID))
-}
-
-func describeSeats(seats uint32, category string) string {
-	if seats == 1 {
-		return "1 seat" + prefixed(" in ", category)
-	}
-	return fmt.Sprintf("%d seats%s", seats, prefixed(" in ", category))
-}
-
-// withParty returns the description of a party after a comma, or "".
-func withParty(party dems.Party) string { return prefixed(", ", describeParty(party)) }
-
-// prefixed returns a text after a prefix, or "" if it is empty.
-func prefixed(prefix, text string) string {
-	if text == "" {
-		return ""
-	}
-	return prefix + text
-}
-
-// joinParts puts commas between the parts that are not empty.
-func joinParts(parts ...string) (text string) {
-	for _, part := range parts {
-		text += prefixed(", ", part)
-	}
-	return strings.TrimPrefix(text, ", ")
 }

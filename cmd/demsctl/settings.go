@@ -11,12 +11,13 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // noLimit is how people write and read that there is no monthly limit.
 const noLimit = "none"
 
-func (p *program) settingsCommand() *cobra.Command {
+func settingsCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "settings",
 		Short: "Show the monthly limit; operators change it",
@@ -33,7 +34,7 @@ have seats. It is checked when a seat is taken, so a lower limit takes no seat a
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		text, isGiven := given(command.Flags(), "monthly-limit")
 		if !isGiven {
-			return show(p, (*client.Client).Settings, writeSettings)(command, arguments)
+			return cli.Show(p, (*client.Client).Settings, writeSettings)(command, arguments)
 		}
 
 		limit, err := parseMonthlyLimit(text)
@@ -41,7 +42,7 @@ have seats. It is checked when a seat is taken, so a lower limit takes no seat a
 			return fmt.Errorf("--monthly-limit %q: %w, or %s", text, err, noLimit)
 		}
 
-		return show(p, func(api *client.Client, ctx context.Context) (*client.SettingsView, error) {
+		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.SettingsView, error) {
 			return api.PutSettings(ctx, dems.Settings{MonthlyLimit: limit})
 		}, writeSettings)(command, arguments)
 	}

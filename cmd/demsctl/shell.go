@@ -13,13 +13,14 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/commandline"
 )
 
 // maxLineBytes is the longest line that a shell reads, in bytes.
 const maxLineBytes = 64 << 10
 
-func (p *program) shellCommand() *cobra.Command {
+func shellCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "shell",
 		Short: "Do operations at a prompt, as one user",
@@ -34,19 +35,19 @@ line that failed.`,
 		Example: `  demsctl --user MTLC0001 shell
   echo event list | demsctl --user MTLC0001 shell`,
 		RunE: func(command *cobra.Command, _ []string) error {
-			api, err := p.connectUser(command.Context())
+			api, err := p.ConnectUser(command.Context())
 			if err != nil {
 				return err
 			}
-			s := &shell{program: *p}
-			s.shared = api
+			s := &shell{Program: *p}
+			s.Shared = api
 			read, restore, err := s.input()
 			if err != nil {
 				return err
 			}
 			defer restore()
 			err = s.run(command.Context(), read)
-			if _, ok := errors.AsType[*lineError](err); ok && isTerminal(p.stdin) {
+			if _, ok := errors.AsType[*cli.LineError](err); ok && cli.IsTerminal(p.Stdin) {
 				return nil
 			}
 			return err
@@ -54,29 +55,23 @@ line that failed.`,
 	}
 }
 
-// lineError is the first error of a shell's lines. It was printed when it happened.
-type lineError struct{ err error }
-
-func (e *lineError) Error() string { return e.err.Error() }
-func (e *lineError) Unwrap() error { return e.err }
-
 // shell is a program that takes its command lines from standard input.
 type shell struct {
-	program
+	cli.Program
 }
 
 // input returns a function that reads a line, and one that restores the terminal.
 func (s *shell) input() (read func() (string, error), restore func(), err error) {
-	if !isTerminal(s.stdin) {
-		return scriptReader(s.stdin), func() {}, nil
+	if !cli.IsTerminal(s.Stdin) {
+		return scriptReader(s.Stdin), func() {}, nil
 	}
-	terminal := int(s.stdin.(*os.File).Fd())
+	terminal := int(s.Stdin.(*os.File).Fd())
 	before, err := term.GetState(terminal)
 	restore = func() { _ = term.Restore(terminal, before) } // else there is no terminal any more
 	editor := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{s.stdin, s.stderr}, s.shared.User().String()+"> ")
+	}{s.Stdin, s.Stderr}, s.Shared.User().String()+"> ")
 	editor.AutoCompleteCallback = func(line string, position int, key rune) (string, int, bool) {
 		if key != '\t' {
 			return "", 0, false
@@ -102,10 +97,10 @@ func (s *shell) input() (read func() (string, error), restore func(), err error)
 // run does lines until the input ends, exit is read or ctx ends. The error is a *lineError where
 // lines failed.
 func (s *shell) run(ctx context.Context, read func() (string, error)) (first error) {
-	scripted := !isTerminal(s.stdin)
+	scripted := !cli.IsTerminal(s.Stdin)
 	for number := 1; ; number++ {
 		if scripted {
-			s.place = fmt.Sprintf("line %d: ", number)
+			s.Place = fmt.Sprintf("line %d: ", number)
 		}
 
 		line, err := readUntil(ctx, read)
@@ -117,12 +112,12 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 		case errors.Is(err, io.EOF) || len(words) == 1 && isExit(words[0]):
 			return first
 		case err != nil:
-			return fmt.Errorf("%sthe input cannot be read: %w", s.place, err)
+			return fmt.Errorf("%sthe input cannot be read: %w", s.Place, err)
 		case len(words) == 0:
 			continue
 		}
-		if err := s.do(ctx, words, s.stdout, s.stderr); err != nil && first == nil {
-			first = &lineError{err}
+		if err := s.do(ctx, words, s.Stdout, s.Stderr); err != nil && first == nil {
+			first = &cli.LineError{Err: err}
 		}
 	}
 }
@@ -154,18 +149,18 @@ func isExit(word string) bool {
 
 // do runs one line. It has its own command tree and flags, so that no flag lasts until the next.
 func (s *shell) do(ctx context.Context, words []string, stdout, stderr io.Writer) error {
-	line := s.program
-	line.stdout, line.stderr = stdout, stderr
+	line := s.Program
+	line.Stdout, line.Stderr = stdout, stderr
 	root := &cobra.Command{
 		Use:               "demsctl",
 		Short:             "Operations as one user; exit ends",
-		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return line.readFlags(command) },
+		PersistentPreRunE: func(command *cobra.Command, _ []string) error { return readFlags(&line, command) },
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
-	root.PersistentFlags().StringVarP(&line.output, "output", "o", s.output, "table or json")
-	root.AddCommand(line.operations()...)
+	root.PersistentFlags().StringVarP(&line.Output, "output", "o", s.Output, "table or json")
+	root.AddCommand(operations(&line)...)
 	commandline.Finish(root, "")
-	return line.execute(ctx, root, words)
+	return execute(&line, ctx, root, words)
 }
 
 // complete returns the words that can end a line, and the line with the beginning that they share.

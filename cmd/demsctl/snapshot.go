@@ -12,29 +12,26 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
 )
 
-const (
-	// backupTimeout is the default of --timeout for a backup: nodes check their whole state before
-	// they send it.
-	backupTimeout = time.Minute
-	// progressInterval is the time between two updates of the progress on a terminal.
-	progressInterval = 200 * time.Millisecond
-)
+// backupTimeout is the default of --timeout for a backup: nodes check their whole state before they
+// send it.
+const backupTimeout = time.Minute
 
-func (p *program) snapshotCommand() *cobra.Command {
+func snapshotCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "snapshot",
 		Short: "Save a backup, or check one",
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot verify tonight.backup`,
 	}
-	command.AddCommand(p.snapshotSaveCommand(), p.snapshotVerifyCommand())
+	command.AddCommand(snapshotSaveCommand(p), snapshotVerifyCommand(p))
 	return command
 }
 
-func (p *program) snapshotSaveCommand() *cobra.Command {
+func snapshotSaveCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Save a backup whose digest a majority of the nodes confirms",
@@ -55,23 +52,23 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 		"leave out the history but for its newest records (from level 2 on)")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if !command.Flags().Changed("timeout") {
-			p.timeout = backupTimeout
+			p.Timeout = backupTimeout
 		}
-		api, err := p.connect()
+		api, err := p.Connect()
 		if err != nil {
 			return err
 		}
 		var printed time.Time
 		progress := func(bytes int64) {
-			if p.chatty && time.Since(printed) >= progressInterval {
+			if p.Chatty && time.Since(printed) >= cli.ProgressInterval {
 				printed = time.Now()
-				fmt.Fprintf(p.stderr, "\rdemsctl: %.1f MiB", float64(bytes)/(1<<20))
+				fmt.Fprintf(p.Stderr, "\rdemsctl: %.1f MiB", float64(bytes)/(1<<20))
 			}
 		}
 		view, err := api.SaveBackup(command.Context(), arguments[0],
 			client.SaveOptions{Overwrite: *force, Progress: progress, NoHistory: *noHistory})
 		if !printed.IsZero() {
-			fmt.Fprintln(p.stderr)
+			fmt.Fprintln(p.Stderr)
 		}
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s is there already: choose another name, or replace it with --force", arguments[0])
@@ -81,18 +78,18 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 		}
 
 		if view.Newer {
-			fmt.Fprintf(p.stderr, "demsctl: warning: %s\n", describeNewer(view))
+			fmt.Fprintf(p.Stderr, "demsctl: warning: %s\n", describeNewer(view))
 		}
 		if !*noHistory && !view.History.IsWhole() {
-			fmt.Fprintf(p.stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
+			fmt.Fprintf(p.Stderr, "demsctl: warning: %s. No node has supplied that history: look at "+
 				"demsctl cluster status\n", view.History.Lack())
 		}
-		return p.emitBackup(arguments[0], view)
+		return emitBackup(p, arguments[0], view)
 	}
 	return command
 }
 
-func (p *program) snapshotVerifyCommand() *cobra.Command {
+func snapshotVerifyCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify FILE",
 		Short: "Check a backup, without a cluster",
@@ -108,14 +105,14 @@ nodes had that state. It ends with status 2 where the file is damaged or is no b
 				return err
 			}
 
-			p.noteConversion(arguments[0])
-			return p.emitBackup(arguments[0], view)
+			noteConversion(p, arguments[0])
+			return emitBackup(p, arguments[0], view)
 		},
 	}
 }
 
 // emitBackup prints the description of a backup.
-func (p *program) emitBackup(path string, view *client.BackupView) error {
+func emitBackup(p *cli.Program, path string, view *client.BackupView) error {
 	records := make(map[string]uint64, len(view.Cities))
 	for i, count := range view.Records {
 		records[view.Cities[i].City.String()] = count
@@ -139,7 +136,7 @@ func (p *program) emitBackup(path string, view *client.BackupView) error {
 		historyOf(view), view.Newer,
 	}
 
-	return p.emitValue(saved, func(page io.Writer) {
+	return p.EmitValue(saved, func(page io.Writer) {
 		fmt.Fprintf(page, "FILE\t%s\nSEQUENCE\t%d\nDIGEST\t%s\nBYTES\t%d\n", path, view.ID.Index,
 			view.ID.Digest, view.Bytes)
 		if votes != "" {

@@ -14,10 +14,11 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-func (p *program) ticketCommand() *cobra.Command {
-	cancel := p.operation(dems.CancelTicket, "cancel TICKET", "Cancel one booked seat", `
+func ticketCommand(p *cli.Program) *cobra.Command {
+	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel one booked seat", `
   demsctl --user TORM2345 ticket cancel 2`, func(c *dems.Command, arguments []string) (err error) {
 		c.Ticket, err = parseTicket(arguments[0])
 		return err
@@ -26,7 +27,7 @@ func (p *program) ticketCommand() *cobra.Command {
 The customer's other seats stay. Only a manager cancels a ticket that is checked in.`
 
 	command := &cobra.Command{Use: "ticket", Short: "Cancel single tickets, and save their QR codes", Example: cancel.Example}
-	command.AddCommand(cancel, p.ticketQRCommand())
+	command.AddCommand(cancel, ticketQRCommand(p))
 	return command
 }
 
@@ -40,15 +41,15 @@ func parseTicket(text string) (uint64, error) {
 }
 
 // addTicketsFlag gives a command the flag --tickets.
-func (p *program) addTicketsFlag(command *cobra.Command) {
-	command.Flags().BoolVar(&p.allTickets, "tickets", false,
+func addTicketsFlag(p *cli.Program, command *cobra.Command) {
+	command.Flags().BoolVar(&p.AllTickets, "tickets", false,
 		"show the tickets even if all are single seats without category, order and check-in")
 }
 
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.
 func ticketCells(ticket *dems.TicketBody) string {
-	return fmt.Sprintf("ticket %d%s\t%s", ticket.Number, prefixed("\t", ticket.Code.String()),
-		joinParts(ticket.Category, prefixed("order ", ticket.OrderID), checkedInAt(ticket.CheckedIn)))
+	return fmt.Sprintf("ticket %d%s\t%s", ticket.Number, cli.Prefixed("\t", ticket.Code.String()),
+		cli.JoinParts(ticket.Category, cli.Prefixed("order ", ticket.OrderID), checkedInAt(ticket.CheckedIn)))
 }
 
 // checkedInAt says when a ticket was checked in. It returns "" for the zero time.
@@ -56,7 +57,7 @@ func checkedInAt(when time.Time) string {
 	if when.IsZero() {
 		return ""
 	}
-	return "checked in " + instant(when)
+	return "checked in " + cli.Instant(when)
 }
 
 // describeTicket returns the ticket of an answer in one line.
@@ -64,9 +65,9 @@ func describeTicket(result *client.Result) string {
 	ticket := cmp.Or(result.Ticket, new(dems.TicketBody))
 	event := dems.EventKey{Type: ticket.Type, TypeName: ticket.TypeName, ID: ticket.ID}
 
-	subject := fmt.Sprintf("ticket %d of %s for %s", ticket.Number, eventText(result.Unknown, "/ticket", event),
+	subject := fmt.Sprintf("ticket %d of %s for %s", ticket.Number, cli.EventText(result.Unknown, "/ticket", event),
 		result.Unknown.Text("/ticket/customerID", ticket.Customer))
-	return joinParts(subject, ticket.Category, prefixed("order ", ticket.OrderID))
+	return cli.JoinParts(subject, ticket.Category, cli.Prefixed("order ", ticket.OrderID))
 }
 
 // ticketsOf returns the tickets of a booking. Below level 3 there are none.
@@ -80,23 +81,23 @@ func ticketsOf(booking *dems.BookingBody) []dems.TicketBody {
 // needsTickets reports whether there is more to say about a booking than that it is one seat.
 func needsTickets(booking dems.BookingBody) bool {
 	isCheckedIn := func(ticket dems.TicketBody) bool { return !ticket.CheckedIn.IsZero() }
-	return !isPlain(booking.Party) || slices.ContainsFunc(ticketsOf(&booking), isCheckedIn)
+	return !cli.IsPlain(booking.Party) || slices.ContainsFunc(ticketsOf(&booking), isCheckedIn)
 }
 
 // writeGuests prints a page of a guest list or of the holds, a line for each seat.
-func (p *program) writeGuests(page io.Writer, result *client.Result) {
+func writeGuests(p *cli.Program, page io.Writer, result *client.Result) {
 	event := &result.Event
 	isTicketed := event.SeatsPerCustomer > 1 || event.CheckedIn > 0 ||
 		slices.ContainsFunc(result.Bookings, needsTickets)
 
 	for i, seat := range result.Bookings {
-		fmt.Fprint(page, result.Unknown.Text(element("bookings", i)+"/customerID", seat.Customer))
+		fmt.Fprint(page, result.Unknown.Text(cli.Element("bookings", i)+"/customerID", seat.Customer))
 
 		switch {
 		case !seat.Expires.IsZero():
-			fmt.Fprintf(page, "\theld%s\t%s", until(seat.Expires),
-				joinParts(seat.Category, prefixed("order ", seat.OrderID)))
-		case seat.Ticket != 0 && (isTicketed || p.allTickets):
+			fmt.Fprintf(page, "\theld%s\t%s", cli.Until(seat.Expires),
+				cli.JoinParts(seat.Category, cli.Prefixed("order ", seat.OrderID)))
+		case seat.Ticket != 0 && (isTicketed || p.AllTickets):
 			fmt.Fprint(page, "\t", ticketCells(&dems.TicketBody{
 				Number: seat.Ticket, Category: seat.Category, OrderID: seat.OrderID, CheckedIn: seat.CheckedIn,
 			}))

@@ -11,12 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // qrScale is the side of a module of a QR code, in pixels.
 const qrScale = 12
 
-func (p *program) ticketQRCommand() *cobra.Command {
+func ticketQRCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "qr CODE FILE",
 		Short: "Save the QR code of a ticket as a PNG file",
@@ -30,17 +31,17 @@ The command does not check that the ticket exists.`,
 			}
 			return nil
 		},
-		RunE: p.saveQRCode,
+		RunE: func(command *cobra.Command, arguments []string) error { return saveQRCode(p, command, arguments) },
 	}
 }
 
-func (p *program) saveQRCode(command *cobra.Command, arguments []string) error {
+func saveQRCode(p *cli.Program, command *cobra.Command, arguments []string) error {
 	code, valid := dems.ParseTicketCode(arguments[0])
 	if !valid {
 		return errors.New("CODE is not valid: write the 26 letters and digits of the ticket, and not its number")
 	}
 
-	api, err := p.connect()
+	api, err := p.Connect()
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (p *program) saveQRCode(command *cobra.Command, arguments []string) error {
 	if err := writeSecret(arguments[1], picture.Bytes()); err != nil {
 		return err
 	}
-	return p.emitText(list.Body, func(page io.Writer) { fmt.Fprintln(page, "Saved:", arguments[1]) })
+	return p.EmitText(list.Body, func(page io.Writer) { fmt.Fprintln(page, "Saved:", arguments[1]) })
 }
 
 // writeSecret writes a new file that only its owner can read.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/qrreader"
 )
 
@@ -13,7 +14,7 @@ func TestQRCodeIsSaved(t *testing.T) {
 	h := newTheatre(t)
 	path := filepath.Join(t.TempDir(), "ticket.png")
 
-	h.want(exitDone, "--user TORC:1 ticket qr "+strings.ToLower(exampleCode)+" "+path, "Saved: "+path+"\n")
+	h.want(cli.ExitDone, "--user TORC:1 ticket qr "+strings.ToLower(exampleCode)+" "+path, "Saved: "+path+"\n")
 	file, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +29,7 @@ func TestQRCodeIsSaved(t *testing.T) {
 		path + " " + exampleCode: "CODE is not valid",
 		exampleCode:              "write demsctl ticket qr CODE FILE",
 	} {
-		output := h.do(exitUsage, "--user TORC:1 ticket qr "+arguments)
+		output := h.do(cli.ExitUsage, "--user TORC:1 ticket qr "+arguments)
 		wantText(t, output, want)
 		if strings.Contains(output, exampleCode) {
 			t.Errorf("%s prints %s", arguments, output)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dems/cmd/demsctl/internal/cli"
 )
 
 // wantRun runs demsctl with a standard input, checks the exit status, and returns all that it printed.
@@ -40,13 +42,13 @@ func TestCAFile(t *testing.T) {
 	}
 
 	getenv := environment(t, frontEnd, "DEMS_ENDPOINTS", server.URL)
-	wantText(t, wantRun(t, getenv, "", exitUnavailable, "registry"), "--ca-file names its authority")
-	wantText(t, wantRun(t, getenv, "", exitDone, "registry", "--ca-file", file), "Toronto")
-	wantText(t, wantRun(t, getenv, "", exitUsage, "registry", "--ca-file", os.DevNull), "holds no certificate")
-	wantText(t, wantRun(t, getenv, "", exitUsage, "registry", "--ca-file", file+".absent"), file+".absent")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUnavailable, "registry"), "--ca-file names its authority")
+	wantText(t, wantRun(t, getenv, "", cli.ExitDone, "registry", "--ca-file", file), "Toronto")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "registry", "--ca-file", os.DevNull), "holds no certificate")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "registry", "--ca-file", file+".absent"), file+".absent")
 
 	getenv = environment(t, frontEnd, "DEMS_ENDPOINTS", server.URL, "DEMS_CA_FILE", file)
-	report := wantRun(t, getenv, "", exitDone, "bench", "--events=1", "--connections=1", "--operations=3", "--warmup=0")
+	report := wantRun(t, getenv, "", cli.ExitDone, "bench", "--events=1", "--connections=1", "--operations=3", "--warmup=0")
 	if !strings.HasPrefix(report, "3 operations") {
 		t.Errorf("bench printed\n%s", report)
 	}

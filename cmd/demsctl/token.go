@@ -11,32 +11,10 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 )
 
-// authenticate asks a front end whom the token names, and makes that the user. An auditor or an
-// operator is no user.
-func authenticate(ctx context.Context, config *client.Config) error {
-	api, err := client.New(*config)
-	if err != nil {
-		return err
-	}
-	defer api.Close()
-	view, err := api.Identity(ctx)
-	switch {
-	case err != nil:
-		return err
-	case view.Authentication == "off":
-		config.Token = nil
-	case config.User != (dems.UserID{}) && config.User != view.User:
-		return fmt.Errorf("--user says %s, and the token names %s%s: leave --user out", config.User, view.User,
-			printable(view.Name))
-	default:
-		config.User = view.User
-	}
-	return nil
-}
-
-func (p *program) tokenCommand() *cobra.Command {
+func tokenCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "token",
 		Short: "Print a token for --user, or for an operator, for other programs",
@@ -45,7 +23,7 @@ names an operator with your name.`,
 		Example: `  export DEMS_KEY=dems-pki/tokens.key
   curl -H @<(echo "Authorization: Bearer $(demsctl token --user OTWC0007)") http://127.0.0.1:8080/v1/identity`,
 		RunE: func(*cobra.Command, []string) error {
-			config, err := p.clientConfig()
+			config, err := p.ClientConfig()
 			if err != nil {
 				return err
 			}
@@ -54,14 +32,14 @@ names an operator with your name.`,
 			}
 			token, err := config.Token(config.User)
 			if err == nil {
-				_, err = fmt.Fprintln(p.stdout, token)
+				_, err = fmt.Fprintln(p.Stdout, token)
 			}
 			return err
 		},
 	}
 }
 
-func (p *program) revokeCommand() *cobra.Command {
+func revokeCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke SUBJECT",
 		Short: "Declare void everything that was issued to somebody before now",
@@ -74,13 +52,13 @@ of an own ID.`,
   demsctl revoke operator/alice
   demsctl revoke frontend/fe2`,
 		RunE: func(command *cobra.Command, arguments []string) error {
-			return show(p, func(api *client.Client, ctx context.Context) (*client.Revoked, error) {
+			return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Revoked, error) {
 				return api.Revoke(ctx, arguments[0])
 			}, func(page io.Writer, revoked *client.Revoked) {
 				fmt.Fprintf(page, "Revoked: everything issued to %s before %s\n", revoked.Subject,
 					revoked.Before.UTC().Format(time.RFC3339Nano))
 				if _, user := dems.ParseUserID(revoked.Subject); user {
-					fmt.Fprintln(p.stderr,
+					fmt.Fprintln(p.Stderr,
 						"demsctl: tokens of an identity provider count if they are issued at least one minute from now")
 				}
 			})(command, nil)
@@ -88,12 +66,12 @@ of an own ID.`,
 	}
 }
 
-func (p *program) revocationsCommand() *cobra.Command {
+func revocationsCommand(p *cli.Program) *cobra.Command {
 	return &cobra.Command{
 		Use:     "revocations",
 		Short:   "List what was declared void",
 		Example: "  demsctl revocations",
-		RunE: show(p, (*client.Client).Revocations, func(page io.Writer, list *client.RevocationList) {
+		RunE: cli.Show(p, (*client.Client).Revocations, func(page io.Writer, list *client.RevocationList) {
 			fmt.Fprintln(page, "SUBJECT\tISSUED BEFORE\tBY")
 			for _, revoked := range list.Revocations {
 				fmt.Fprintf(page, "%s\t%s\t%s\n", revoked.Subject, revoked.Before.UTC().Format(time.RFC3339Nano),

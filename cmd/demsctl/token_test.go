@@ -13,6 +13,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/frontend/rest"
 	"dems/test/fakecluster"
 )
@@ -82,22 +83,22 @@ func TestTokens(t *testing.T) {
 		status      int
 		said, asked string
 	}{
-		{"DEMS_TOKEN " + token, false, "schedule", exitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
-		{"DEMS_TOKEN_FILE " + file, false, "schedule", exitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
-		{"DEMS_TOKEN " + token, false, "--user OTWC0007 schedule", exitUsage, "the token names MTLC0001", "MTLC0001 /v1/identity"},
-		{"DEMS_TOKEN " + token + "x", false, "schedule", exitRefused, "not valid here", " /v1/identity"},
-		{"DEMS_KEY " + key, false, "--user OTWC0007 schedule", exitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
-		{"DEMS_KEY " + key, false, "schedule", exitUsage, "Say who is asking", "operator/demsctl /v1/identity"},
-		{"DEMS_KEY " + key, true, "--user OTWC0007 schedule", exitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
-		{"DEMS_KEY " + key + " USER alice DEMS_USER TORM0001", false, "revoke MTLC0001", exitDone, "everything issued to MTLC0001 before 20", "operator/alice /v1/revocations"},
-		{"DEMS_KEY " + key, false, "revocations", exitDone, "ISSUED BEFORE", "operator/demsctl /v1/revocations"},
-		{"DEMS_TOKEN " + token, false, "bench", exitUsage, "name a tokens.key in DEMS_KEY", "MTLC0001 /v1/identity"},
-		{"DEMS_KEY " + key, false, smallBench, exitDone, "20 operations", "operator/demsctl /v1/identity, operator/demsctl /v1/registry, …"},
-		{"DEMS_KEY " + key, true, smallBench, exitDone, "20 operations", "operator/demsctl /v1/identity,  /v1/registry, …"},
-		{"DEMS_TOKEN " + token, false, "cluster status", exitRefused, "forbidden_role", "MTLC0001 /v1/cluster"},
-		{"", false, "cluster status", exitRefused, "give a token in DEMS_TOKEN", " /v1/cluster"},
-		{"", false, "token", exitUsage, "DEMS_KEY", ""},
-		{"DEMS_KEY " + file, false, "token", exitUsage, "the key that signs tokens", ""},
+		{"DEMS_TOKEN " + token, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
+		{"DEMS_TOKEN_FILE " + file, false, "schedule", cli.ExitDone, "no bookings", "MTLC0001 /v1/identity, MTLC0001 /v1/customers/MTLC0001/bookings"},
+		{"DEMS_TOKEN " + token, false, "--user OTWC0007 schedule", cli.ExitUsage, "the token names MTLC0001", "MTLC0001 /v1/identity"},
+		{"DEMS_TOKEN " + token + "x", false, "schedule", cli.ExitRefused, "not valid here", " /v1/identity"},
+		{"DEMS_KEY " + key, false, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
+		{"DEMS_KEY " + key, false, "schedule", cli.ExitUsage, "Say who is asking", "operator/demsctl /v1/identity"},
+		{"DEMS_KEY " + key, true, "--user OTWC0007 schedule", cli.ExitDone, "no bookings", "OTWC0007 /v1/identity, OTWC0007 /v1/customers/OTWC0007/bookings"},
+		{"DEMS_KEY " + key + " USER alice DEMS_USER TORM0001", false, "revoke MTLC0001", cli.ExitDone, "everything issued to MTLC0001 before 20", "operator/alice /v1/revocations"},
+		{"DEMS_KEY " + key, false, "revocations", cli.ExitDone, "ISSUED BEFORE", "operator/demsctl /v1/revocations"},
+		{"DEMS_TOKEN " + token, false, "bench", cli.ExitUsage, "name a tokens.key in DEMS_KEY", "MTLC0001 /v1/identity"},
+		{"DEMS_KEY " + key, false, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity, operator/demsctl /v1/registry, …"},
+		{"DEMS_KEY " + key, true, smallBench, cli.ExitDone, "20 operations", "operator/demsctl /v1/identity,  /v1/registry, …"},
+		{"DEMS_TOKEN " + token, false, "cluster status", cli.ExitRefused, "forbidden_role", "MTLC0001 /v1/cluster"},
+		{"", false, "cluster status", cli.ExitRefused, "give a token in DEMS_TOKEN", " /v1/cluster"},
+		{"", false, "token", cli.ExitUsage, "DEMS_KEY", ""},
+		{"DEMS_KEY " + file, false, "token", cli.ExitUsage, "the key that signs tokens", ""},
 	} {
 		d := newTokenFrontEnd(t, verifier, test.off)
 		server := httptest.NewServer(d)
@@ -148,7 +149,7 @@ func TestPrintedToken(t *testing.T) {
 	}
 	var out, problems bytes.Buffer
 	status := run(t.Context(), []string{"token", "--user", "OTWC0007"}, nil, &out, &problems, getenv)
-	if identity, err := verifier.Verify(strings.TrimSpace(out.String())); status != exitDone || err != nil || identity.Subject() != "OTWC0007" {
+	if identity, err := verifier.Verify(strings.TrimSpace(out.String())); status != cli.ExitDone || err != nil || identity.Subject() != "OTWC0007" {
 		t.Errorf("status %d, %+v, %v, said %s", status, identity, err, &problems)
 	}
 }

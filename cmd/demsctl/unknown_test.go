@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 )
 
 const (
@@ -86,8 +87,8 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields sold;"}},
 		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields sold;"}},
 		{"export events -o json", 0, []string{`"eventType":"seminar","op":"addEvent","sold":true}`}},
-		{"export bookings", exitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
-		{"export bookings seminar/TORM100531", exitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
+		{"export bookings", cli.ExitUsage, []string{"TORC0001", "lacks 1 of 2 rows", "TOR#hamlet"}},
+		{"export bookings seminar/TORM100531", cli.ExitUsage, []string{"lacks 1 of 1 rows", "TORC#alice"}},
 		{"export bookings -o json", 0, []string{`"seminar"}` + "\n" + `{"customerID":"TORC#alice","eventID":"TOR#hamlet"`}},
 	} {
 		output := wantRun(t, getenv, "", test.status, strings.Fields(test.command)...)
@@ -110,7 +111,7 @@ func TestFollowedIncidentsKeepWhatIsNewer(t *testing.T) {
 
 func TestUnknownCodeKeepsItsName(t *testing.T) {
 	getenv := serveNewer(t, nil)
-	for status, want := range map[string]int{"400": exitUsage, "403": exitRefused, "409": exitRefused} {
+	for status, want := range map[string]int{"400": cli.ExitUsage, "403": cli.ExitRefused, "409": cli.ExitRefused} {
 		output := wantRun(t, getenv, "", want, "book", "seminar/TORM100531", "--customer", "TORC0001",
 			"--idempotency-key", status)
 		wantText(t, output, "demsctl: too_many_rows: Take fewer.")
@@ -162,7 +163,7 @@ func TestSnapshotSaveKeepsANewerBackup(t *testing.T) {
 	whole, file := newer(812), filepath.Join(t.TempDir(), "tonight")
 
 	for _, wrong := range []string{whole[:len(whole)-1], strings.Replace(whole, "Tor", "Tar", 1), newer(811)} {
-		wantRun(t, serveNewer(t, map[string]string{"/v1/snapshot": wrong}), "", exitUnavailable, "snapshot", "save", file)
+		wantRun(t, serveNewer(t, map[string]string{"/v1/snapshot": wrong}), "", cli.ExitUnavailable, "snapshot", "save", file)
 		if left, _ := filepath.Glob(file + "*"); left != nil {
 			t.Errorf("%v is kept", left)
 		}
@@ -175,5 +176,5 @@ func TestSnapshotSaveKeepsANewerBackup(t *testing.T) {
 	if kept, err := os.ReadFile(file); err != nil || string(kept) != whole {
 		t.Errorf("%q, %v", kept, err)
 	}
-	wantText(t, wantRun(t, getenv, "", exitUsage, "snapshot", "verify", file), "newer")
+	wantText(t, wantRun(t, getenv, "", cli.ExitUsage, "snapshot", "verify", file), "newer")
 }

@@ -12,6 +12,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/feature"
 )
 
@@ -29,7 +30,7 @@ REST clients keep working, with these exceptions:
 	return caveats
 }
 
-func (p *program) clusterUpgradeCommand() *cobra.Command {
+func clusterUpgradeCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "upgrade --yes",
 		Short: "Raise the cluster's level, once every server runs the new version",
@@ -54,7 +55,7 @@ the server, unless every node and every front end says now that it knows the lev
 				return api.UpgradeClusterTo(ctx, cluster.Level(*to))
 			}
 		}
-		return show(p, upgrade, func(page io.Writer, upgraded *client.Upgraded) {
+		return cli.Show(p, upgrade, func(page io.Writer, upgraded *client.Upgraded) {
 			fmt.Fprintf(page, "Upgraded: the cluster is at level %d\n\n%s\n", upgraded.Level, upgradeCaveats(upgraded.Level))
 		})(command, nil)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
 	"dems/test/cutproxy"
 )
 
@@ -22,10 +23,10 @@ func runBehind(t *testing.T, proxy http.RoundTripper, line, stdin string) (stdou
 	variables := map[string]string{"DEMS_ENDPOINTS": "http://127.0.0.1", "DEMS_LOG_DIR": "none", "DEMS_USER": "TORM0001"}
 
 	var output strings.Builder
-	p := &program{stdin: strings.NewReader(stdin), stdout: &output, stderr: io.Discard, transport: proxy}
-	p.getenv = func(name string) string { return variables[name] }
+	p := &cli.Program{Stdin: strings.NewReader(stdin), Stdout: &output, Stderr: io.Discard, Transport: proxy}
+	p.Getenv = func(name string) string { return variables[name] }
 
-	status = exitStatus(p.execute(t.Context(), newRoot(p), splitWords(line)))
+	status = cli.ExitStatus(execute(p, t.Context(), newRoot(p), splitWords(line)))
 	return output.String(), status
 }
 
@@ -43,8 +44,8 @@ func everyCut(t *testing.T, try func(t *testing.T, proxy *cutproxy.Proxy) (resul
 					want = got
 				}
 
-				isWhole := status == exitDone && got == want
-				isNoticed := status >= exitUnavailable && proxy.HasCut()
+				isWhole := status == cli.ExitDone && got == want
+				isNoticed := status >= cli.ExitUnavailable && proxy.HasCut()
 				if !isWhole && !isNoticed {
 					t.Errorf("%v: status %d with\n%.500q\nwant\n%.500q", proxy, status, got, want)
 				}
@@ -69,7 +70,7 @@ func TestCutExportLeavesNoTable(t *testing.T) {
 		t.Run(format, func(t *testing.T) {
 			everyCut(t, func(t *testing.T, proxy *cutproxy.Proxy) (string, int) {
 				stdout, status := runBehind(t, proxy, "export bookings --format "+format, "")
-				if status != exitDone && stdout != "" {
+				if status != cli.ExitDone && stdout != "" {
 					t.Errorf("%v: the output is %q", proxy, stdout)
 				}
 
@@ -89,7 +90,7 @@ func TestLongExportThatIsCutCannotBeImported(t *testing.T) {
 		for year := 40; year < 80; year++ {
 			table += fmt.Sprintf("TORM1005%d,seminar,5,%s\n", year, strings.Repeat("a", 2000))
 		}
-		if stdout, status := runBehind(t, whole, "import -", table); status != exitDone {
+		if stdout, status := runBehind(t, whole, "import -", table); status != cli.ExitDone {
 			t.Fatalf("status %d: %s", status, stdout)
 		}
 
@@ -104,10 +105,10 @@ func TestLongExportThatIsCutCannotBeImported(t *testing.T) {
 
 		for _, format := range []string{"csv", "ndjson"} {
 			stdout, status := runBehind(t, lacksLastLine, "export events --format "+format, "")
-			if status != exitUnavailable || !strings.HasSuffix(stdout, "\n\"INCOMPLETE: the export broke off here\n") {
+			if status != cli.ExitUnavailable || !strings.HasSuffix(stdout, "\n\"INCOMPLETE: the export broke off here\n") {
 				t.Errorf("%s: status %d, and the output ends with %q", format, status, stdout[max(0, len(stdout)-80):])
 			}
-			if _, status := runBehind(t, whole, "import - --dry-run", stdout); status != exitUsage {
+			if _, status := runBehind(t, whole, "import - --dry-run", stdout); status != cli.ExitUsage {
 				t.Errorf("%s: the import of the cut table has the status %d", format, status)
 			}
 		}
@@ -130,7 +131,7 @@ func TestCutBackupLeavesNoFile(t *testing.T) {
 		path := filepath.Join(folder, "backup")
 		_, status := runBehind(t, proxy, "snapshot save "+path, "")
 
-		if files, _ := os.ReadDir(folder); status != exitDone && len(files) > 0 {
+		if files, _ := os.ReadDir(folder); status != cli.ExitDone && len(files) > 0 {
 			t.Errorf("%v: %v is left", proxy, files)
 		}
 		_, err := client.VerifyBackup(path)
@@ -145,7 +146,7 @@ func TestCutPagesMoveNoCursor(t *testing.T) {
 
 		first, status := runBehind(t, proxy, line, "")
 		rest := ""
-		if status == exitUnavailable {
+		if status == cli.ExitUnavailable {
 			rest, status = runBehind(t, &cutproxy.Proxy{FrontEnd: proxy.FrontEnd}, line, "")
 		}
 		return fmt.Sprint(strings.Count(first+rest, "\n"), " changes"), status
@@ -169,7 +170,7 @@ func TestCutPagesLoseNoWebhook(t *testing.T) {
 
 		line := fmt.Sprintf("changes --timeout 1m --post %s --cursor %s --secret-file %s", receiver.URL, cursor, secret)
 		_, status := runBehind(t, proxy, line, "")
-		if webhooks := received.Swap(0); status != exitDone || webhooks != 5 {
+		if webhooks := received.Swap(0); status != cli.ExitDone || webhooks != 5 {
 			t.Errorf("%v: status %d after %d of 5 webhooks", proxy, status, webhooks)
 		}
 	}

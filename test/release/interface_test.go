@@ -230,7 +230,8 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		if folder := path.Dir(name); folder != "client" && folder != "frontend/rest" {
 			p.addTags(file, folder)
 		}
-		if path.Dir(name) == "internal/importer" { // demsctl prints its structs
+		// demsctl prints the structs of these packages.
+		if path.Dir(name) == "internal/importer" || strings.HasPrefix(name, "cmd/demsctl/internal/") {
 			p.addTags(file, "cmd/demsctl")
 		}
 		return nil

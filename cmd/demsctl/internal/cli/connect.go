@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+
+	"dems"
+	"dems/client"
+	"dems/internal/input"
+)
+
+// Connect returns a client for the user of this invocation, who may be nobody.
+func (p *Program) Connect() (*client.Client, error) {
+	if p.Shared != nil {
+		return p.Shared, nil
+	}
+	config, err := p.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	return client.New(config)
+}
+
+// ConnectUser returns a client for the user of this invocation, who must be somebody.
+func (p *Program) ConnectUser(ctx context.Context) (*client.Client, error) {
+	api, err := p.ConnectLogged(ctx)
+	if err == nil && api.User() == (dems.UserID{}) {
+		return nil, dems.Errorf(dems.Unauthenticated, "Say who is asking: --user TORM2345, or DEMS_USER.")
+	}
+	return api, err
+}
+
+// ConnectLogged is Connect with the user log, if the user is somebody.
+func (p *Program) ConnectLogged(ctx context.Context) (*client.Client, error) {
+	if p.Shared != nil {
+		return p.Shared, nil
+	}
+	config, err := p.ClientConfig()
+	if err == nil && config.Token != nil {
+		err = Authenticate(ctx, &config)
+	}
+	if err == nil && config.User != (dems.UserID{}) {
+		config.UserLog, err = p.userLog()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return client.New(config)
+}
+
+// userLog returns the user log, or nil where none is wanted. If no folder was named and the default
+// one cannot be used, for example without a home directory, it prints a warning and returns nil.
+func (p *Program) userLog() (log *client.UserLog, err error) {
+	folder := p.LogDir
+	switch folder {
+	case "none":
+		return nil, nil
+	case "":
+		folder, err = client.DefaultLogFolder(p.Setting)
+	}
+	if err == nil {
+		log, err = client.OpenUserLog(folder)
+	}
+	if err == nil || p.LogDir != "" {
+		return log, err
+	}
+	fmt.Fprintf(p.Stderr, "demsctl: going on without a user log: %s (--log-dir names a folder, or none)\n",
+		Printable(err.Error()))
+	return nil, nil
+}
+
+// ClientConfig returns the client's configuration by the global flags, without the user log.
+func (p *Program) ClientConfig() (client.Config, error) {
+	config := client.DefaultConfig()
+	config.Endpoints = p.Endpoints
+	config.Timeout, config.FailFast = p.Timeout, !p.Wait
+	config.Logger = p.logger()
+	config.RoundTripper = p.Transport
+	err := p.readAuthorities()
+	if err != nil {
+		return config, err
+	}
+	config.RootCAs = p.Roots
+	config.Token, err = client.TokensFromEnvironment(p.Getenv)
+	if err != nil {
+		return config, err
+	}
+	if p.User != "" {
+		err = config.User.UnmarshalText([]byte(p.User))
+	}
+	return config, err
+}
+
+// readAuthorities reads --ca-file. It reads only once, because the file may be a pipe. SSL_CERT_FILE
+// is no substitute: Go ignores it on macOS.
+func (p *Program) readAuthorities() error {
+	if p.CAFile == "" || p.Roots != nil {
+		return nil
+	}
+
+	text, err := input.ReadFile(p.CAFile)
+	if err != nil {
+		return fmt.Errorf("--ca-file: %w", err)
+	}
+
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return fmt.Errorf("--ca-file: %s holds no certificate in PEM", p.CAFile)
+	}
+	p.Roots = roots
+	return nil
+}
+
+// logger returns the log of the client: its retries, for people who wait, and the records that are
+// missing in the user log.
+func (p *Program) logger() *slog.Logger {
+	level := slog.LevelWarn
+	if p.Chatty {
+		level = slog.LevelInfo
+	}
+	return slog.New(&lineHandler{writer: p.Stderr, level: level})
+}
+
+// lineHandler writes log records as lines for people, each line once.
+type lineHandler struct {
+	writer  io.Writer
+	level   slog.Level
+	printed sync.Map // lines
+}
+
+func (h *lineHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= h.level }
+
+func (h *lineHandler) Handle(_ context.Context, record slog.Record) error {
+	var line bytes.Buffer
+	fmt.Fprintf(&line, "demsctl: %s", Printable(record.Message))
+	record.Attrs(func(attribute slog.Attr) bool {
+		fmt.Fprintf(&line, ": %s", Printable(attribute.Value.String()))
+		return true
+	})
+	if _, printed := h.printed.LoadOrStore(line.String(), true); printed {
+		return nil
+	}
+	_, err := fmt.Fprintln(h.writer, line.String())
+	return err
+}
+
+// The client does not use WithAttrs and WithGroup, so both add nothing.
+func (h *lineHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+func (h *lineHandler) WithGroup(string) slog.Handler      { return h }
+
+// Authenticate asks a front end whom the token names, and makes that the user. An auditor or an
+// operator is no user.
+func Authenticate(ctx context.Context, config *client.Config) error {
+	api, err := client.New(*config)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	view, err := api.Identity(ctx)
+	switch {
+	case err != nil:
+		return err
+	case view.Authentication == "off":
+		config.Token = nil
+	case config.User != (dems.UserID{}) && config.User != view.User:
+		return fmt.Errorf("--user says %s, and the token names %s%s: leave --user out", config.User, view.User,
+			Printable(view.Name))
+	default:
+		config.User = view.User
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"text/tabwriter"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"dems/client"
+)
+
+// lineWidth is how wide lines for people are, in characters, as far as it depends on demsctl.
+const lineWidth = 80
+
+// EmitValue is Emit for a value that demsctl has made itself.
+func (p *Program) EmitValue(value any, people func(page io.Writer)) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return p.Emit(body, people)
+}
+
+// Emit writes an answer to standard output. With -o json that is the body as the front end sent it,
+// otherwise the text that people writes, with tabs between the columns of a table.
+func (p *Program) Emit(body []byte, people func(page io.Writer)) error {
+	return p.emitAs(body, people, func(text string) string { return p.coloured(Printable(text)) })
+}
+
+// EmitText is Emit for answers with text of users, whose words get no colours.
+func (p *Program) EmitText(body []byte, people func(page io.Writer)) error {
+	return p.emitAs(body, people, Legible)
+}
+
+func (p *Program) emitAs(body []byte, people func(page io.Writer), finish func(text string) string) error {
+	if p.Output == "json" {
+		return p.Print(string(bytes.TrimSpace(body)) + "\n")
+	}
+	var text strings.Builder
+	page := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	people(page)
+	if err := page.Flush(); err != nil {
+		return err
+	}
+	return p.Print(finish(blanksAtEnd.ReplaceAllString(text.String(), "")))
+}
+
+var blanksAtEnd = regexp.MustCompile(`(?m) +$`)
+
+// Show returns the action of a command that asks a front end and prints the answer.
+func Show[T interface{ Common() *client.Reply }](
+	p *Program, ask func(*client.Client, context.Context) (T, error), people func(page io.Writer, answer T),
+) func(*cobra.Command, []string) error {
+	return func(command *cobra.Command, _ []string) error {
+		api, err := p.Connect()
+		if err != nil {
+			return err
+		}
+		answer, err := ask(api, command.Context())
+		if err != nil {
+			return err
+		}
+
+		defer p.NoteUnknown(answer.Common().Unknown)
+		return p.Emit(answer.Common().Body, func(page io.Writer) { people(page, answer) })
+	}
+}
+
+// Print writes to standard output with one write.
+func (p *Program) Print(text string) error {
+	if _, err := io.WriteString(p.Stdout, text); err != nil {
+		return fmt.Errorf("the answer cannot be written to standard output: %w", err)
+	}
+	return nil
+}
+
+// colours are the words that terminals show in colour if they fill a field, by SGR code.
+var colours = map[string]*regexp.Regexp{
+	"32": regexp.MustCompile(`(?m)(^|  )(healthy|readdition|recovery|Passed|ADMIT)(  |$)`),
+	"33": regexp.MustCompile(`(?m)(^|  )(suspected|replacing|accusation|suspicion|RESCAN|UNKNOWN)(  |$)`),
+	"31": regexp.MustCompile(
+		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|Not passed|REFUSE)(  |:|$)`),
+}
+
+// coloured returns a text with its colours, where there are colours.
+func (p *Program) coloured(text string) string {
+	for code, words := range colours {
+		if p.Colour {
+			text = words.ReplaceAllString(text, "$1\x1b["+code+"m$2\x1b[0m$3")
+		}
+	}
+	return text
+}
+
+// Printable replaces what would move the cursor or change the colours of a terminal, but for the
+// ends of lines.
+func Printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) || r == '\n' {
+			return r
+		}
+		return unicode.ReplacementChar
+	}, text)
+}
+
+// Legible is Printable for text of users. It keeps the spaces, joiners and marks that scripts and emoji
+// need, and replaces only what controls a terminal or reverses the text after it.
+func Legible(text string) string {
+	return strings.Map(func(r rune) rune {
+		reorders := r >= '\u202a' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069'
+		if r != '\n' && (reorders || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp)) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+}
+
+// Fold returns a text after its head, in lines that fit and all begin where the first one does.
+func Fold(head, text string) string {
+	line, folded := head, ""
+	for word := range strings.FieldsSeq(text) {
+		if line != head && utf8.RuneCountInString(line+word) > lineWidth {
+			folded += strings.TrimRight(line, " ") + "\n"
+			head = strings.Repeat(" ", utf8.RuneCountInString(head))
+			line = head
+		}
+		line += word + " "
+	}
+	return folded + strings.TrimRight(line, " ")
+}

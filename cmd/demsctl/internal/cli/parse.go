@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/client"
+	"dems/internal/input"
+	"dems/internal/sheet"
+)
+
+// ParseType parses the name of a type. Only a front end knows whether an own one exists, and whether its s is
+// a plural. The key has no ID.
+func ParseType(text string) (dems.EventKey, error) {
+	catalogue := dems.Catalogue{AnyType: true}
+	if key, valid := catalogue.ParseType(text); valid {
+		return key, nil
+	}
+
+	var refused dems.EventType
+	return dems.EventKey{}, cmp.Or(refused.UnmarshalText([]byte(text)), dems.Errorf(dems.InvalidEventType,
+		"%q is not valid. %s", text, dems.InvalidEventType.Advice()))
+}
+
+// ParseEvent parses an event in one or more words, as in play/TOR:hamlet-0115 or Trade Show
+// TORM100519. One word is the ID, and those before or after it are the type. Either may be absent.
+func ParseEvent(words ...string) (key dems.EventKey, err error) {
+	isBetween := func(r rune) bool { return r == '/' || input.IsSpace(r) }
+	parts := strings.FieldsFunc(strings.Join(words, " "), isBetween)
+
+	if text := strings.Join(words, " "); strings.Contains(text, "=") {
+		return key, fmt.Errorf("%.80q is no event: = belongs to the items of order put; to book, hold or wait, "+
+			"give --seats and --category", text)
+	}
+
+	var id dems.EventID
+	at := findID(parts)
+	if at >= 0 {
+		if err := id.UnmarshalText([]byte(parts[at])); err != nil {
+			return key, err
+		}
+		parts = slices.Delete(parts, at, at+1)
+	}
+
+	switch {
+	case slices.ContainsFunc(parts, IsEventID):
+		return key, fmt.Errorf("%q is more than one event: write a type and an ID, as in seminar/TORM100519", words)
+	case at > 0 && at < len(parts):
+		return key, fmt.Errorf("%.80q is left over after the event ID %s: an event is a type and an ID without spaces",
+			strings.Join(parts[at:], " "), id)
+	case len(parts) == 0 && id != dems.EventID{}:
+		return dems.EventKey{ID: id}, nil
+	}
+
+	key, err = ParseType(strings.Join(parts, " "))
+	return key.WithID(id), err
+}
+
+// findID returns the index of the word that is meant as the ID of an event, or -1. The name of a type may have
+// digits too, so a word with digits counts only if no other is an ID: the one with the most.
+func findID(words []string) int {
+	if at := slices.IndexFunc(words, IsEventID); at >= 0 {
+		return at
+	}
+
+	found, most := -1, 1
+	for at, word := range words {
+		if digits := len(digit.FindAllString(word, -1)); digits >= most {
+			found, most = at, digits
+		}
+	}
+	return found
+}
+
+var digit = regexp.MustCompile(`\d`)
+
+// IsEventID reports whether a word is a short ID, or has the colon of an own one.
+func IsEventID(word string) bool {
+	_, valid := dems.ParseEventID(word)
+	return valid || strings.Contains(word, ":")
+}
+
+// ParseWholeEvent is parseEvent for an event with its type and its ID.
+func ParseWholeEvent(words ...string) (dems.EventKey, error) {
+	key, err := ParseEvent(words...)
+	switch {
+	case err != nil:
+		return key, err
+	case key.ID == (dems.EventID{}):
+		return key, LacksID(key, strings.Join(words, " "))
+	case key.Type == 0:
+		return key, dems.Errorf(dems.InvalidEventType,
+			"What is %s? Write the type, too, as in seminar/%s.", key.ID, key.ID)
+	}
+	return key, nil
+}
+
+// LacksID returns the error for a text that was read as a type alone. It may be an own ID without its city.
+func LacksID(key dems.EventKey, text string) error {
+	if key.Type == dems.OwnType {
+		return dems.Errorf(dems.InvalidEventID, "%.80q has no event ID. %s", text, dems.InvalidEventID.Advice())
+	}
+	return dems.Errorf(dems.InvalidEventID, "Which %s? Write the ID, too, as in %s/TORM100519.", key.Type, key.Type)
+}
+
+// ReadEvent parses the arguments of a command that takes an event.
+func ReadEvent(c *dems.Command, arguments []string) (err error) {
+	c.Event, err = ParseWholeEvent(arguments...)
+	return err
+}
+
+// ParseCustomer parses the customer that an operation is for. "" is the user, if that is a
+// customer.
+func ParseCustomer(text string, user dems.UserID) (customer dems.UserID, err error) {
+	if text == "" && user.IsDoor() {
+		return user, Failuref(dems.ForbiddenRole, "A door browses events and checks tickets in, and does nothing else.")
+	}
+	if text == "" && !user.IsCustomer() {
+		return user, fmt.Errorf("a %s acts for a customer: name one with --customer, as in --customer MTLC0001",
+			roleNames[user.Role])
+	}
+	if text == "" {
+		return user, nil
+	}
+	if err = customer.UnmarshalText([]byte(text)); err == nil && !customer.IsCustomer() {
+		err = dems.Errorf(dems.InvalidUserID, "%s is a %s; --customer is a customer, as in TORC0001.", customer,
+			roleNames[customer.Role])
+	}
+	return customer, err
+}
+
+var roleNames = map[dems.Role]string{dems.Manager: "manager", dems.Shop: "shop", dems.Door: "door"}
+
+// Names returns the names of values.
+func Names[T fmt.Stringer](values []T) []string {
+	texts := make([]string, len(values))
+	for i, value := range values {
+		texts[i] = value.String()
+	}
+	return texts
+}
+
+// FindCity returns the city with these three letters, or with this name in the cluster's registry.
+func FindCity(ctx context.Context, api *client.Client, text string) (dems.City, error) {
+	if city, ok := dems.ParseCity(text); ok {
+		return city, nil
+	}
+
+	registry, err := api.Registry(ctx)
+	if err != nil {
+		return dems.City{}, err
+	}
+	return sheet.CityNamed(registry.Cities, text)
+}

@@ -1,0 +1,178 @@
+package drills
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/drill/load"
+)
+
+// saleCustomers is so many that nobody orders twice in a sale.
+const saleCustomers = 100_000_000
+
+func BenchCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "bench",
+		Short: "Put a front end under load and report",
+		Long: `Make events, do operations on them over many connections, remove the events, and
+report rates, latencies, refusals and failures. Operations are done as the events' own users: where
+the cluster demands tokens, name a tokens.key in DEMS_KEY. Every connection has one request at a
+time; nothing is asked again, and neither a refusal nor a failure counts as an operation done.
+
+With --batch each connection is one stream through /v1/batch, with thousands of operations on
+their way, and there is one connection unless --connections says otherwise.
+
+With --mix orders each operation books an order of four seats, two of each event of a pair, or
+cancels one. --events 2 puts them all on one pair. With --shop one shop sends all operations for its
+customers. Both need level 3.
+
+With --mix sale each operation is a new customer's order of four seats of one event, in two
+categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
+seats booked with the orders. The IDs are own ones, which need level 3.
+
+The exit status is 0 if at least one operation was done.`,
+		Example: `  demsctl bench --connections 64 --duration 10s
+  demsctl bench --mix read --duration 10s -o json
+  demsctl bench --batch --duration 10s
+  demsctl bench --ids own --customers 1000000
+  demsctl bench --mix orders --events 2 --shop
+  demsctl bench --mix sale --events 1 --shop
+  demsctl bench --events 1 --operations 100000
+  demsctl bench --connections 1 --rate 20      # latency of an idle system`,
+	}
+	config := load.Defaults
+	flags := command.Flags()
+	flags.IntVar(&config.Connections, "connections", config.Connections, "connections, each with one request at a time")
+	flags.DurationVar(&config.Duration, "duration", config.Duration, "how long the load lasts after the warm-up")
+	flags.Uint64Var(&config.Operations, "operations", 0,
+		"end after so many operations; without --duration there is no other end")
+	flags.DurationVar(&config.Warmup, "warmup", config.Warmup, "how long operations are done before any is counted")
+	flags.Float64Var(&config.Rate, "rate", 0, "operations that begin in a second; 0: as many as possible")
+	flags.StringVar((*string)(&config.Mix), "mix", string(config.Mix),
+		"book, read (schedules and single events), mixed (half and half), orders (of four seats) or sale")
+	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
+	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
+	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
+		"IDs of the events and customers: short, or own, which needs level 3")
+	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
+	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop, and not as the customers")
+	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
+	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
+	acceptLegacyBenchFlags(command, &config)
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		config.Endpoints, config.Timeout = p.Endpoints, p.Timeout
+		config.Mix = load.Mix(strings.ToLower(string(config.Mix)))
+		config.IDs = load.IDs(strings.ToLower(string(config.IDs)))
+		if config.Operations > 0 && !flags.Changed("duration") {
+			config.Duration = 24 * time.Hour
+		}
+		if config.Batch && !flags.Changed("connections") {
+			config.Connections = 1
+		}
+		if config.Mix == load.Sale && !flags.Changed("ids") {
+			config.IDs = load.OwnIDs
+		}
+		if config.Mix == load.Sale && !flags.Changed("customers") {
+			config.Customers = saleCustomers
+		}
+		err := config.Validate()
+		if err == nil {
+			config.Token, err = players(p, command.Context())
+		}
+		if err != nil {
+			return err
+		}
+		config.RootCAs = p.Roots
+		return bench(p, command, config)
+	}
+	return command
+}
+
+// players returns the function that signs tokens for the users of a load or a drill; nil where
+// authentication is off.
+func players(p *cli.Program, ctx context.Context) (load.Tokens, error) {
+	config, err := p.ClientConfig()
+	config.User = dems.UserID{}
+	if err == nil {
+		err = cli.Authenticate(ctx, &config)
+	}
+	if err == nil && config.Token != nil && p.Setting("DEMS_KEY") == "" {
+		err = errors.New("a token is for one user, and this needs many: name a tokens.key in DEMS_KEY")
+	}
+	return config.Token, err
+}
+
+func bench(p *cli.Program, command *cobra.Command, config load.Config) error {
+	if p.Chatty {
+		config.Progress = func(progress load.Progress) {
+			fmt.Fprintf(p.Stderr, "%4.0f s  %8d operations/s  %10d done  %6d refused  %6d failed\n",
+				progress.Elapsed.Seconds(), progress.Second, progress.Operations, progress.Refusals, progress.Failures)
+		}
+	}
+	report, err := load.Run(command.Context(), config)
+	if report == nil {
+		return err
+	}
+	if err != nil {
+		fmt.Fprintf(p.Stderr, "demsctl: %s\n", cli.Printable(err.Error()))
+	}
+	if err := p.EmitValue(report, func(page io.Writer) { writeReport(page, report) }); err != nil {
+		return err
+	}
+	if report.Operations == 0 {
+		return &client.Error{Code: dems.Unavailable, Detail: "No operation was done; the report says why."}
+	}
+	return nil
+}
+
+func writeReport(page io.Writer, report *load.Report) {
+	over := fmt.Sprintf("%d connections", report.Connections)
+	if report.Batch {
+		over += " with a batch stream each"
+	}
+	if report.Shop {
+		over += ", as one shop"
+	}
+	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %s\n", report.Operations, report.Seconds,
+		report.PerSecond, over)
+	fmt.Fprintf(page, "mix %s, %d events, %d customers of each city, seed %d, %s IDs\n", report.Mix,
+		report.Events, report.Customers, report.Seed, report.IDs)
+	fmt.Fprintf(page, "client %.1f us processor time an operation; latencies in ms\n\n", report.ClientMicroseconds)
+	kinds := report.Kinds
+	if len(kinds) != 1 {
+		kinds = append(kinds, report.Kind)
+	}
+	fmt.Fprintln(page, "OPERATION\tDONE\tPER SECOND\tP50\tP90\tP99\tP99.9\tMAX")
+	for _, kind := range kinds {
+		l := kind.Latency
+		fmt.Fprintf(page, "%s\t%d\t%.0f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\n", cmp.Or(kind.Operation, "all"),
+			kind.Operations, kind.PerSecond, l.P50, l.P90, l.P99, l.P999, l.Max)
+	}
+	fmt.Fprintln(page)
+	writeCounts(page, "refused", report.Refusals)
+	writeCounts(page, "failed", report.Failures)
+	if sold := report.Sold; sold != nil {
+		fmt.Fprintf(page, "sold\t%d seats in %d orders, warm-up included\n", sold.Seats, sold.Orders)
+	}
+}
+
+func writeCounts(page io.Writer, what string, counts map[string]uint64) {
+	if len(counts) == 0 {
+		fmt.Fprintf(page, "%s\tnone\n", what)
+	}
+	for _, code := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(page, "%s\t%s\t%d\n", what, code, counts[code])
+	}
+}

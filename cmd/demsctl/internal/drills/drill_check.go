@@ -1,0 +1,84 @@
+package drills
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems/cmd/demsctl/internal/cli"
+	"dems/drill"
+	"dems/drill/history"
+	"dems/drill/report"
+)
+
+func drillCheckCommand(p *cli.Program) *cobra.Command {
+	return &cobra.Command{
+		Use:   "check FILE",
+		Short: "Check the history that a drill has kept again",
+		Long: `Check a history.jsonl that a drill has kept, or the one in a folder, for linearizability.
+It needs no cluster. The other invariants of a drill do not follow from a history.
+
+Exit status: 0 linearizable; 1 not, or it could not be decided; 2 the file cannot be read.`,
+		Example: `  demsctl drill check dems-drill-20260301-120000/history.jsonl
+  demsctl drill check dems-drill-20260301-120000 -o json`,
+		RunE: func(command *cobra.Command, arguments []string) error {
+			return checkHistory(p, command.Context(), arguments[0])
+		},
+	}
+}
+
+func checkHistory(p *cli.Program, ctx context.Context, path string) error {
+	operations, err := readHistory(path)
+	if err != nil {
+		return err
+	}
+
+	judged := drill.Judge(ctx, operations)
+	found := report.Report{
+		Invariants: []report.Invariant{judged.Wrong, judged.Order},
+		Histories:  judged.Histories,
+		Operations: history.Count(operations),
+	}
+	objections := found.Objections()
+
+	err = p.EmitValue(found.Histories, func(page io.Writer) {
+		h := &found.Histories
+		fmt.Fprintf(page, "%d operations of %d groups; checked in %.1f s\n\n", h.Operations, h.Checked, h.Seconds)
+		writeJudgement(page, found.Invariants, h)
+		if len(objections) == 0 {
+			fmt.Fprintln(page, "Passed")
+		} else {
+			fmt.Fprintln(page, cli.Fold("Not passed: ", strings.Join(objections, "; ")))
+		}
+	})
+	if err == nil && len(objections) > 0 {
+		return &cli.VerdictError{Objections: objections}
+	}
+	return err
+}
+
+// readHistory reads a history, or the one in a folder.
+func readHistory(path string) ([]history.Operation, error) {
+	info, err := os.Stat(path)
+	if err == nil && info.IsDir() {
+		path = filepath.Join(path, "history.jsonl")
+	}
+
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() // only read
+
+	operations, err := history.Read(file)
+	if err != nil {
+		// Not wrapped: an invalid ID in the file would be printed as a refused request, without its line.
+		return nil, fmt.Errorf("%s is not a history that this demsctl can read: %v", path, err)
+	}
+	return operations, nil
+}

@@ -1,0 +1,208 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/bookmark"
+	"dems/internal/wait"
+)
+
+// changesFlags holds the flags of demsctl changes.
+type changesFlags struct {
+	after, city, event       string
+	post, cursor, secretFile string
+	partBytes                int
+	eventType                cli.TypeFlag
+	query                    client.ChangesQuery // what needs no further parsing
+}
+
+func Command(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "changes",
+		Short: "Print the changes, follow them, or relay them as webhooks",
+		Long: `Print the changes that you may see, in order and each once. With -o json every change is one line.
+--follow goes on with new ones, through outages too. The command stops with status 1 if the next
+change is not kept any more, or if the cluster was restored or put back to an earlier moment.
+A change that is too new for this demsctl is printed with its JSON, and relayed as it came.
+
+--cursor keeps the place in a file, and the next run goes on from there whatever --after says.
+
+With --post it is a relay: it sends each change to a URL, signed as Standard Webhooks describes, and
+repeats it until the answer is 2xx. --timeout is for one attempt. A relay that is killed repeats at
+most one message, under the same webhook-id. A change that the receiver refuses with 413, or that is
+larger than --part-bytes, is sent in numbered parts.`,
+		Example: `  demsctl changes
+  demsctl changes --city Toronto --after 0 -o json
+  demsctl changes --follow --after now --customer MTLC0001
+  demsctl changes --follow --post https://shop.example.org/hooks --cursor cursor --secret-file secret`,
+	}
+
+	var f changesFlags
+	flags := command.Flags()
+	flags.BoolVar(&f.query.Follow, "follow", false, "go on with new changes until interrupted")
+	flags.StringVar(&f.after, "after", "",
+		"begin after the change with this `ID`, as in 812.17, or a bookmark, or now (default: with the oldest one kept)")
+	flags.StringVar(&f.city, "city", "", "only of events in this `city`, as in TOR or Toronto")
+	flags.Var(&f.eventType, "type", "only of events of this `type`")
+	flags.StringVar(&f.event, "event", "", "only of this `event`, as in play/TOR:hamlet-0115 or TORM100519")
+	flags.TextVar(&f.query.Customer, "customer", f.query.Customer, "only of this `customer`'s seats")
+	flags.StringVar(&f.cursor, "cursor", "", "`file` that keeps the place")
+	flags.StringVar(&f.post, "post", "", "send each change to this `URL`; needs --cursor and --secret-file")
+	flags.StringVar(&f.secretFile, "secret-file", "", "`file` with the secret to sign with: whsec_ and base64")
+	flags.IntVar(&f.partBytes, "part-bytes", 0,
+		"with --post: send a larger change in parts of at most so many `bytes` (default: only after a 413)")
+
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if err := f.read(command); err != nil {
+			return err
+		}
+
+		err := runChanges(p, command.Context(), &f)
+		if f.query.Follow && command.Context().Err() != nil && cli.Passes(err) {
+			return nil
+		}
+		return err
+	}
+	return command
+}
+
+// read checks the flags and completes the query, but for the city.
+func (f *changesFlags) read(command *cobra.Command) error {
+	for _, name := range []string{"after", "city", "event", "cursor", "post", "secret-file"} {
+		if flag := command.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
+			return fmt.Errorf("--%s is empty: give it a value, or leave it out", name)
+		}
+	}
+
+	switch {
+	case f.post != "" && (f.cursor == "" || f.secretFile == ""):
+		return errors.New("--post needs --cursor, a file for the relay's place, and --secret-file, to sign with")
+	case f.post == "" && f.secretFile != "":
+		return errors.New("--secret-file is for a relay: name its receiver with --post")
+	case f.post == "" && f.partBytes != 0:
+		return errors.New("--part-bytes is for a relay: name its receiver with --post")
+	case f.partBytes != 0 && f.partBytes < minPartBytes:
+		return fmt.Errorf("--part-bytes %d: write a number of at least %d, as in 65536", f.partBytes, minPartBytes)
+	}
+
+	f.query.FromNow = strings.EqualFold(f.after, "now")
+	if f.after != "" && !f.query.FromNow {
+		position, check, ok := bookmark.Parse(f.after)
+		if !ok {
+			return fmt.Errorf("--after %q: write the ID of a change, as in 812.17, or 0, or now", f.after)
+		}
+		f.query.After = &position
+		if check != "" {
+			f.query.Bookmark = bookmark.Text(position, check)
+		}
+	}
+
+	filter, err := f.eventType.Filter(f.event)
+	f.query.Type, f.query.TypeName, f.query.ID = filter.Type, filter.TypeName, filter.ID
+	return err
+}
+
+// runChanges prints or relays the changes, and moves the cursor past them.
+func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error) {
+	deliver := (&changePrinter{program: p, named: map[string]bool{}}).print
+	if f.post != "" {
+		r, err := newRelay(p, f.post, f.secretFile, f.partBytes)
+		if err != nil {
+			return err
+		}
+		deliver = r.deliver
+	}
+
+	faults := &localFaults{log: p.Stderr}
+	var place *cursor
+	if f.cursor != "" {
+		place, err = faults.openCursor(ctx, f)
+		if err != nil {
+			return fmt.Errorf("--cursor: %w", err)
+		}
+		defer place.close()
+	}
+
+	api, err := p.Connect()
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	query, err := changesQuery(p, ctx, api, f, place)
+	if err != nil {
+		return err
+	}
+
+	begun := false
+	take := func(page *client.ChangePage) error {
+		if err := deliver(ctx, page, place); err != nil {
+			return err
+		}
+
+		begun = true
+		query.After, query.Cluster, query.Bookmark = &page.Position, page.Cluster, page.Bookmark
+		// Past the changes that filters left out too, so that trimming them harms nobody.
+		return place.save(ctx, page.Cluster, page.Position, page.Bookmark)
+	}
+
+	for {
+		err := eachPage(ctx, api, query, take)
+		if !begun || !query.Follow || !lacksToken(err) {
+			return err
+		}
+		if !faults.outlast(ctx, err) {
+			return nil
+		}
+	}
+}
+
+func eachPage(
+	ctx context.Context, api *client.Client, query client.ChangesQuery, take func(*client.ChangePage) error,
+) error {
+	for page, err := range api.ChangePages(ctx, query) {
+		if err == nil {
+			err = take(page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changesQuery returns the query of the flags, with their city and the place of the cursor.
+func changesQuery(p *cli.Program,
+	ctx context.Context, api *client.Client, f *changesFlags, place *cursor,
+) (query client.ChangesQuery, err error) {
+	query = f.query
+	if place != nil && place.position != nil {
+		query.After, query.Cluster, query.Bookmark = place.position, place.cluster, place.bookmark
+		if f.after != "" {
+			p.Note(fmt.Sprintf("going on after %s, as the cursor says; --after is for a run without one.", query.After))
+		}
+	}
+	if place != nil && place.position == nil && query.Bookmark != "" { // a relay saves it before its first change
+		place.position, place.bookmark = query.After, query.Bookmark
+	}
+	if place != nil && place.blank { // it may have been emptied by accident
+		p.Note(fmt.Sprintf("%s has no position, so this run begins as a first one does.", f.cursor))
+	}
+
+	if f.city == "" {
+		return query, nil
+	}
+	for {
+		query.City, err = cli.FindCity(ctx, api, f.city)
+		if err == nil || !query.Follow || !cli.Passes(err) || !wait.For(ctx, time.Second) {
+			return query, err
+		}
+	}
+}

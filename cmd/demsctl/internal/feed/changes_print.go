@@ -1,0 +1,198 @@
+package feed
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/field"
+)
+
+// changePrinter prints changes.
+type changePrinter struct {
+	program *cli.Program
+	named   map[string]bool // unknown members that a warning has named
+}
+
+// print prints a page, a line for each change and for each of its consequences.
+func (c *changePrinter) print(_ context.Context, page *client.ChangePage, _ *cursor) error {
+	p := c.program
+	if len(page.Changes) == 0 {
+		return nil
+	}
+	if p.Output == "json" {
+		return p.Print(string(bytes.Join(page.Lines, []byte("\n"))) + "\n")
+	}
+
+	var text strings.Builder
+	for i := range page.Changes {
+		if c.canDescribe(page.Unknown[i]) {
+			writeChange(&text, &page.Changes[i])
+		} else {
+			writeNewerChange(&text, &page.Changes[i], page.Unknown[i], page.Lines[i])
+		}
+	}
+	return p.Print(cli.Legible(text.String()))
+}
+
+// describedMembers are those without which the description of a change would be wrong.
+var describedMembers = []string{
+	"op", "by", "customerID", "eventID", "eventType", "newEventID", "newEventType", "oldEventID", "oldEventType",
+	"outcome", "reason", "affected", "effects", "to", "holders", "orderID", "order", "orders", "state", "items",
+	"dropped",
+}
+
+// canDescribe reports whether a change has nothing unknown but further members. It warns of each of those once.
+func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
+	var names []string
+	for pointer := range unknown {
+		name := path.Base(pointer)
+		isElement := slices.Contains([]string{"holders", "orders", "items", "dropped"}, path.Base(path.Dir(pointer)))
+		if slices.Contains(describedMembers, name) || isElement {
+			return false
+		}
+		if !c.named[name] {
+			names = append(names, name)
+		}
+	}
+
+	if names != nil {
+		c.program.WarnNewer("does not show the fields %s; -o json has them", cli.SomeOf(slices.Clone(names)))
+	}
+	for _, name := range names {
+		c.named[name] = true
+	}
+	return true
+}
+
+// writeNewerChange prints a change with its JSON in place of a description.
+func writeNewerChange(text *strings.Builder, c *dems.Change, unknown client.Unknown, line []byte) {
+	fmt.Fprintf(text, "%-12s %s  %-8s  %-13s  %s\n", c.ID, cli.Instant(c.Time), unknown.Text("/by", c.By), c.Name(), line)
+}
+
+func writeChange(text *strings.Builder, c *dems.Change) {
+	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, cli.Instant(c.Time), c.By, c.Name(), changeSubject(c))
+	fmt.Fprintln(text, strings.TrimRight(line, " "))
+
+	if c.Before != nil {
+		fmt.Fprintf(text, "  before: %s\n", describeFormer(c.Before, c.Patch))
+	}
+	for _, holder := range c.Holders {
+		fmt.Fprintf(text, "  %s keeps a seat\n", holder)
+	}
+
+	for _, order := range c.Orders {
+		fmt.Fprintf(text, "  %s\n", describeOrder(&order))
+	}
+	for _, item := range c.Dropped {
+		fmt.Fprintf(text, "  dropped %s\n", cli.ItemText(item))
+	}
+
+	for _, affected := range c.Affected {
+		fmt.Fprintf(text, "  %s %s", affected.Customer, affected.Outcome)
+		if affected.Outcome == dems.Rebooked {
+			fmt.Fprintf(text, " to %s", affected.Event)
+		}
+		fmt.Fprintln(text, cli.WithParty(affected.Party))
+	}
+
+	for _, effect := range c.Effects {
+		fmt.Fprintf(text, "  %s %s %s%s%s (%s)\n", effect.Customer, effect.Outcome, effect.Event,
+			cli.Until(effect.Expires), cli.WithParty(effect.Party), effect.Reason)
+	}
+}
+
+// describeOrder returns an order as a change has left it.
+func describeOrder(order *dems.Order) string {
+	items := make([]string, len(order.Items))
+	for i, item := range order.Items {
+		items[i] = cli.ItemText(item.Item)
+	}
+	return fmt.Sprintf("order %s is %s%s%s", order.ID, order.State, cli.Until(order.Expires),
+		cli.Prefixed(": ", strings.Join(items, " ")))
+}
+
+// changeSubject says what a change did to which event. A customer does not learn that of another's operation.
+func changeSubject(c *dems.Change) string {
+	if c.Event == (dems.EventKey{}) && c.OrderID == "" {
+		return ""
+	}
+
+	subject, party := c.Event.String(), c.Party
+	switch {
+	case c.OrderID != "" && (c.Timed != "" || c.Op.Parameters().Has(dems.ParamOrderID)):
+		subject, party = "order "+c.OrderID, dems.Party{}
+	case c.Op == dems.CancelTicket, c.Op == dems.CheckIn, c.Op == dems.UndoCheckIn:
+		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)
+	case c.Op == dems.AddType:
+		subject = c.Event.TypeString()
+	case c.Op == dems.SwapEvent:
+		subject = fmt.Sprintf("%s to %s", c.OldEvent, c.Event)
+	case c.To != dems.EventKey{}:
+		subject = fmt.Sprintf("%s to %s", c.Event, c.To)
+	}
+	if c.Customer.Valid() && c.Customer != c.By {
+		subject += " for " + c.Customer.String()
+	}
+	if c.Outcome != dems.NoOutcome {
+		subject += ": " + c.Outcome.String() + cli.Until(c.Expires)
+	}
+
+	subject += cli.WithParty(party)
+	if c.Position != 0 {
+		subject += fmt.Sprintf(", position %d", c.Position)
+	}
+	if c.Op == dems.AddEvent {
+		subject += fmt.Sprintf(", capacity %d%s", c.Capacity, describePatch(c.Patch))
+	}
+	if c.Title != "" {
+		subject += ", title " + c.Title
+	}
+	if c.Date.Valid() && c.Event.ID.IsOwn() { // a short ID shows its date
+		subject += ", date " + c.Date.String()
+	}
+	return subject + cli.Labelled(c.Label)
+}
+
+// describeFormer lists the former values of the dates, times and venue that a patch has changed.
+func describeFormer(before *dems.Details, patch *dems.Patch) string {
+	var parts []string
+	for p := range dems.ParameterSet(field.Parameters).All() {
+		if !patch.Changes(p) {
+			continue
+		}
+
+		isDayOfID := p == dems.ParamDate && !before.Has(p) // an event with a short ID stores none
+		after := patch.Details.Appointment()
+		if former := before.Text(p); former != after.Text(p) && !isDayOfID {
+			parts = append(parts, fmt.Sprintf("%s %s", p, cmp.Or(former, "none")))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// describePatch lists what a patch changes, each after a comma. Long texts do not fit.
+func describePatch(patch *dems.Patch) (text string) {
+	for p := range dems.ParameterSet(field.Parameters).All() {
+		if !patch.Changes(p) {
+			continue
+		}
+
+		value := patch.Details.Text(p)
+		switch {
+		case value == "":
+			value = "cleared"
+		case field.Of(p).Long:
+			value = "set"
+		}
+		text += fmt.Sprintf(", %s %s", p, value)
+	}
+	return text
+}

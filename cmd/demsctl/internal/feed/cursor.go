@@ -1,0 +1,228 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+
+	"dems"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/bookmark"
+	"dems/internal/durable"
+	"dems/internal/input"
+)
+
+// maxCursorBytes is the size of the largest file that is read as a cursor.
+const maxCursorBytes = 4 << 10
+
+var clusterPattern = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
+// cursor is a file with a reader's place in the changes: a position and the ID of its cluster, in one
+// line. Only one process uses it at a time. A nil cursor stores nothing.
+//
+// The bookmark of the position, and the progress of a change in parts, follow in a comment. So demsctl 0.2.0
+// can read the file too.
+type cursor struct {
+	path     string
+	lock     *os.File
+	position *dems.Position // nil: there is none yet
+	cluster  string         // "" if people have written the position alone
+	blank    bool           // the file was there without a position
+	bookmark string         // of the position; may be ""
+	parts    partsSent      // of the next change
+	saved    string         // the text that was written last
+
+	// retry is called when saving has failed, and reports whether to try again. Nil: never.
+	retry func(ctx context.Context, failure error) bool
+}
+
+// openCursor locks a cursor and reads it. A file that is missing or empty has no position.
+func openCursor(path string) (*cursor, error) {
+	path = followLinks(path) // else another name would get another lock, and saving would replace the link
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is no file", path)
+	}
+
+	// Saving replaces the cursor's own file, so a lock on that would not last.
+	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("name a file in a folder that can be written: %w", err)
+	}
+	c := &cursor{path: path, lock: lock}
+
+	err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		err = fmt.Errorf("%s is in use by another demsctl; stop that one, or give each its own cursor", path)
+	}
+	if err == nil {
+		err = c.read()
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// followLinks returns the name that symbolic links lead to. That file need not exist.
+func followLinks(path string) string {
+	for range 40 { // as many as Linux follows
+		target, err := os.Readlink(path)
+		if err != nil {
+			break
+		}
+
+		if folder, err := filepath.EvalSymlinks(filepath.Dir(path)); err == nil && !filepath.IsAbs(target) {
+			target = filepath.Join(folder, target)
+		}
+		path = target
+	}
+	return path
+}
+
+func (c *cursor) read() error {
+	file, err := os.Open(c.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close() // only read
+
+	data, err := io.ReadAll(io.LimitReader(file, maxCursorBytes+1))
+	if err != nil {
+		return err
+	}
+
+	// The error does not show the content, since the file may be that of the secret.
+	if len(data) > maxCursorBytes || !c.parse(string(input.Decode(data))) {
+		return fmt.Errorf("%s is no cursor, and was left as it is: a cursor has a position such as 812.17 and, "+
+			"if it is known, the cluster's ID, in UTF-8", c.path)
+	}
+	c.saved = string(data)
+	return nil
+}
+
+// parse reads the text of a cursor, and reports whether it is one.
+func (c *cursor) parse(text string) bool {
+	var words, notes []string
+	for line := range strings.Lines(strings.TrimSuffix(text, "\x1a")) {
+		line, comment, _ := strings.Cut(line, "#")
+		notes = append(notes, strings.Fields(comment)...)
+		words = append(words, strings.FieldsFunc(input.Unquote(line), input.IsSpace)...)
+	}
+	if len(words) == 0 {
+		c.blank = true
+		return true
+	}
+
+	position, check, ok := bookmark.Parse(input.Unquote(words[0]))
+	if !ok {
+		return false
+	}
+	c.position = &position
+	if check != "" {
+		c.bookmark = bookmark.Text(position, check)
+	}
+	if len(words) == 1 {
+		return true
+	}
+
+	c.cluster = strings.ToLower(input.Unquote(words[1]))
+	return len(words) == 2 && clusterPattern.MatchString(c.cluster) && c.parseNotes(notes)
+}
+
+// parseNotes reads the words of the comments. It reports false if one of its own is damaged.
+func (c *cursor) parseNotes(notes []string) bool {
+	for _, note := range notes {
+		if text, found := strings.CutPrefix(note, "bookmark="); found {
+			position, check, ok := bookmark.Parse(text)
+			if !ok {
+				return false
+			}
+			// People may have changed the position or the cluster, and left the comment.
+			if position == *c.position && strings.HasPrefix(check, bookmark.OfCluster(c.cluster)) {
+				c.bookmark = bookmark.Text(position, check)
+			}
+		}
+
+		if text, found := strings.CutPrefix(note, "parts="); found {
+			_, err := fmt.Sscanf(text, "%d,%d,%s", &c.parts.accepted, &c.parts.size, &c.parts.change)
+			if err != nil || c.parts.accepted < 0 || c.parts.size < minPartBytes {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// text returns the content of the file.
+func (c *cursor) text() string {
+	var notes string
+	if c.bookmark != "" {
+		notes += " bookmark=" + c.bookmark
+	}
+	if c.parts.size > 0 {
+		notes += fmt.Sprintf(" parts=%d,%d,%s", c.parts.accepted, c.parts.size, c.parts.change)
+	}
+	if notes != "" {
+		notes = " #" + notes
+	}
+	return fmt.Sprintf("%s %s%s\n", c.position, c.cluster, notes)
+}
+
+// save stores a place. Its bookmark may be "".
+func (c *cursor) save(ctx context.Context, cluster string, position dems.Position, bookmark string) error {
+	if c == nil {
+		return nil
+	}
+
+	if c.position == nil || *c.position != position {
+		c.parts = partsSent{}
+	}
+	c.cluster, c.position, c.bookmark = cluster, &position, bookmark
+	return c.write(ctx)
+}
+
+// saveParts stores how far the change after the position has got.
+func (c *cursor) saveParts(ctx context.Context, parts partsSent) error {
+	c.parts = parts
+	return c.write(ctx)
+}
+
+// write replaces the file. It has the old place or the new one, whenever the process or the machine dies.
+func (c *cursor) write(ctx context.Context) error {
+	for text := c.text(); text != c.saved; {
+		err := durable.Write(c.path, 0o600, []byte(text))
+		if err == nil {
+			c.saved = text
+			break
+		}
+
+		err = fmt.Errorf("the cursor cannot be saved, so the next run repeats changes up to %s: %w", c.position, err)
+		switch {
+		case c.retry == nil:
+			return err
+		case !c.retry(ctx, err):
+			return cli.Failuref(dems.Indeterminate, "The run was stopped, and %v.", err)
+		}
+	}
+	return nil
+}
+
+// close releases the lock. Its file stays, because another process may have it open already.
+func (c *cursor) close() {
+	if c != nil {
+		// Closing alone leaves the lock with a child process that is between fork and exec.
+		_ = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_UN)
+		_ = c.lock.Close() // nothing was written
+	}
+}

@@ -1,0 +1,111 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/bookmark"
+	"dems/internal/input"
+	"dems/internal/webhook"
+)
+
+// relay posts changes to a receiver, one at a time.
+type relay struct {
+	program   *cli.Program
+	sender    *webhook.Sender
+	partBytes int  // larger changes are sent in parts; 0: only after a 413
+	failing   bool // an attempt of the present change has failed
+}
+
+func newRelay(p *cli.Program, url, secretFile string, partBytes int) (*relay, error) {
+	secrets, err := webhook.ReadSecrets(secretFile)
+	if err != nil {
+		return nil, fmt.Errorf("--secret-file: %w", err)
+	}
+
+	r := &relay{program: p, partBytes: partBytes}
+	r.sender, err = webhook.NewSender(webhook.Config{
+		URL: input.URL(url), Secrets: secrets, Timeout: p.Timeout, Failed: r.failed,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("--post: %w", err)
+	}
+
+	for _, secret := range secrets {
+		if len(secret) < webhook.MinSecretBytes {
+			r.log("a secret has only %d bytes; use %d or more", len(secret), webhook.MinSecretBytes)
+		}
+	}
+	return r, nil
+}
+
+// deliver posts the changes of a page. The cursor passes a change only after the receiver has accepted
+// it, and before the next is sent. So a relay that is killed repeats at most one message.
+func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cursor) error {
+	// If the first change is never accepted, the next run must still notice a trim or another cluster.
+	if place.cluster == "" && len(page.Changes) > 0 {
+		start := justBefore(page.Changes[0].ID)
+		if place.bookmark != "" {
+			start = *place.position
+		}
+		if err := place.save(ctx, page.Cluster, start, place.bookmark); err != nil {
+			return err
+		}
+	}
+
+	for i, change := range page.Changes {
+		mark := bookmark.Text(change.ID, bookmark.OfChange(page.Cluster, change.ID, change.Time))
+		err := r.send(ctx, webhookID(page.Cluster, change.ID), mark, page.Lines[i], place)
+		if errors.Is(err, webhook.ErrGone) {
+			return cli.Failuref(dems.NotFound, "%s answers 410 Gone, which asks for no more webhooks. The change %s "+
+				"was not accepted; the next run begins with it.", r.sender.Receiver(), change.ID)
+		}
+		if err != nil {
+			return cli.Failuref(dems.Indeterminate, "The relay was stopped, and the next run begins with the change %s.",
+				change.ID)
+		}
+
+		if r.failing {
+			r.failing = false
+			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
+		}
+		if page.Bookmark == "" { // the front end would refuse it
+			mark = ""
+		}
+		if err := place.save(ctx, page.Cluster, change.ID, mark); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// justBefore returns the last position before a change. No change needs to be there.
+func justBefore(change dems.Position) dems.Position {
+	if change.Place == 0 {
+		return dems.Position{Index: change.Index - 1, Place: math.MaxUint32}
+	}
+	return dems.Position{Index: change.Index, Place: change.Place - 1}
+}
+
+// webhookID returns the ID by which receivers know a repeated change. A restored cluster uses positions
+// again, so the ID has the cluster's. It has no full stop, which separates the parts of a signed text.
+func webhookID(cluster string, change dems.Position) string {
+	return cluster + "_" + strings.ReplaceAll(change.String(), ".", "_")
+}
+
+func (r *relay) failed(id string, cause error, pause time.Duration) {
+	r.failing = true
+	r.log("%s has not accepted %s: %v; trying again in %v", r.sender.Receiver(), id, cause,
+		pause.Round(time.Millisecond))
+}
+
+func (r *relay) log(format string, arguments ...any) {
+	fmt.Fprintf(r.program.Stderr, "demsctl: %s\n", cli.Printable(fmt.Sprintf(format, arguments...)))
+}

@@ -1,0 +1,219 @@
+package sheets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+	"dems/internal/wait"
+)
+
+// exportFlags are the flags of export.
+type exportFlags struct {
+	format string
+	mark   bool
+}
+
+func exportCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "export",
+		Short: "Write events or bookings as CSV, xlsx or NDJSON",
+		Long: `Write a table to standard output that import reads back without loss. A manager gets the own city,
+an auditor or an operator all cities. Holds, waiting lists, check-ins and the numbers and codes of
+tickets are not included. The last columns are there only if a row needs them: date, endDate,
+seatsPerCustomer, categories and paid for events; seats, category and orderID for bookings.
+NDJSON has the own types, too. A warning names the bookings that today's rules would refuse.
+
+No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
+If the status is not 0, the output is incomplete.
+If the answer broke off, it is empty or its last line says so.
+
+Of a newer cluster, NDJSON keeps the fields and identifiers that this demsctl does not know. CSV and
+xlsx leave such fields out with a warning, and such rows with status 2.`,
+		Example: "  demsctl --user TORM2345 export events --format xlsx > programme.xlsx",
+	}
+
+	var given exportFlags
+	flags := command.PersistentFlags()
+	flags.StringVar(&given.format, "format", "", "csv, xlsx or ndjson (default csv; with -o json, ndjson)")
+	flags.BoolVar(&given.mark, "bom", false, "begin CSV with a byte order mark, which Excel needs to show accents")
+
+	table := func(kind dems.ExportKind, use, short, example string) *cobra.Command {
+		return &cobra.Command{
+			Use: use, Short: short, Example: example,
+			Args: cobra.ArbitraryArgs, // an event may be several words
+			RunE: func(command *cobra.Command, arguments []string) error {
+				return exportTable(p, command.Context(), kind, arguments, given)
+			},
+		}
+	}
+	command.AddCommand(
+		table(dems.ExportEvent, "events [EVENT]", "Write events with their details",
+			"  demsctl --user TORM2345 export events > events.csv"),
+		table(dems.ExportBooking, "bookings [EVENT]", "Write bookings, those of each event in their order",
+			"  demsctl --user TORM2345 export bookings seminar/TORM100519 --format csv > door.csv"))
+	return command
+}
+
+func exportFormat(p *cli.Program, flags exportFlags) (sheet.Format, error) {
+	format := sheet.Format(strings.ToLower(flags.format))
+	if p.Output == "json" {
+		format = cmp.Or(format, sheet.NDJSON)
+	}
+	format = cmp.Or(format, sheet.CSV)
+
+	switch {
+	case format != sheet.CSV && format != sheet.XLSX && format != sheet.NDJSON:
+		return "", fmt.Errorf("--format %q: write csv, xlsx or ndjson", flags.format)
+	case flags.mark && format != sheet.CSV:
+		return "", errors.New("--bom is for --format csv: leave it out")
+	case format == sheet.XLSX && cli.IsTerminal(p.Stdout):
+		return "", errors.New("a workbook is no text: send the output to a file, as in > programme.xlsx")
+	}
+	return format, nil
+}
+
+func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, arguments []string, flags exportFlags) error {
+	format, err := exportFormat(p, flags)
+	if err != nil {
+		return err
+	}
+
+	var only dems.EventKey
+	if len(arguments) > 0 {
+		only, err = cli.ParseWholeEvent(arguments...)
+		if err != nil {
+			return err
+		}
+	}
+
+	api, err := p.ConnectLogged(ctx)
+	if err != nil {
+		return err
+	}
+
+	if only.Type == dems.OwnType { // it may be a plural
+		catalogue, err := api.Catalogue(ctx)
+		if err != nil {
+			return err
+		}
+		if resolved, known := catalogue.ParseType(only.TypeName); known {
+			only = resolved.WithID(only.ID)
+		}
+	}
+
+	output := &exportOutput{target: p.Stdout, markDue: flags.mark}
+	writer, err := sheet.NewWriter(output, format, kind)
+	if err != nil {
+		return err
+	}
+	defer writer.Close()
+
+	table := &exportTableWriter{
+		Writer: writer, output: output, format: format, kind: kind,
+		kinds: map[string]bool{}, fields: map[string]bool{},
+	}
+
+	// Without the settings, the audit only misses the monthly limit, which is no reason to withhold the export.
+	var settings dems.Settings
+	if kind == dems.ExportBooking {
+		settings, _ = readSettings(ctx, api)
+	}
+
+	audit := importer.NewAudit(settings)
+	err = readExported(ctx, api, kind, only, func(line client.ExportedLine) error {
+		if kind == dems.ExportBooking {
+			audit.Add(&line.ExportLine)
+		}
+		return table.write(line)
+	})
+	if err == nil {
+		err = writer.Finish()
+	} else if isLong := output.bytes > 0 || writer.HoldsMuch(); isLong && format != sheet.XLSX && writer.Finish() == nil {
+		_, _ = io.WriteString(output, sheet.IncompleteLine) // the first error says more
+	}
+
+	if err != nil {
+		return err
+	}
+
+	for _, warning := range audit.Warnings() {
+		p.Note(warning)
+	}
+	if table.rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes {
+		p.Note("this is more than import reads at once: split the file before you import it")
+	}
+	return table.reportUnknown(p)
+}
+
+// readExported passes on what an export needs: one event, or with the zero key all events.
+func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind, only dems.EventKey,
+	each func(client.ExportedLine) error) error {
+	bookings := kind == dems.ExportBooking
+	if only.Valid() && api.User() != (dems.UserID{}) && !api.User().IsShop() { // a shop has no guest lists
+		return readEventLines(ctx, api, only, bookings, each)
+	}
+
+	found := false
+	filtered := func(line client.ExportedLine) error {
+		if only.Valid() && line.Event.Key != only {
+			return nil
+		}
+
+		found = true
+		return each(line)
+	}
+
+	err := readStateLines(ctx, api, func(dems.EventKey) bool { return bookings }, filtered)
+	switch {
+	case !lacksExport(err):
+	case bookings:
+		return &client.Error{Code: dems.UpgradeRequired, Detail: "At level 1 only a manager can export bookings, " +
+			"those of the own city: give --user, or raise the level with demsctl cluster upgrade --yes."}
+	default:
+		err = browseAll(ctx, api, filtered)
+	}
+
+	if err == nil && only.Valid() && !found {
+		return &client.Error{Code: dems.EventNotFound, Detail: dems.EventNotFound.Advice()}
+	}
+	return err
+}
+
+// browseAll passes on all events. It serves auditors and operators at level 1.
+func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
+	wait.For(ctx, time.Second) // a page may be that old, and an export must have all that came before it
+	return browsePages(ctx, api, dems.Browse{}, each)
+}
+
+// exportOutput counts what is written. It writes the byte order mark with the first bytes, so that
+// a refused export leaves nothing.
+type exportOutput struct {
+	target  io.Writer
+	markDue bool
+	bytes   int64
+}
+
+func (o *exportOutput) Write(data []byte) (int, error) {
+	if o.markDue {
+		o.markDue = false
+		if _, err := o.Write([]byte("\ufeff")); err != nil {
+			return 0, err
+		}
+	}
+
+	written, err := o.target.Write(data)
+	o.bytes += int64(written)
+	return written, outputError(err)
+}

@@ -1,0 +1,69 @@
+package sheets
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/client"
+)
+
+// guestLot names the seats of a guest list that an export has in one line.
+type guestLot struct {
+	Customer string `json:"customerID"`
+	Category string `json:"category"`
+	OrderID  string `json:"orderID"`
+}
+
+// readGuestList passes on the bookings of an event as an export has them. A guest list has a line a seat, and the
+// seats of an order may be pages apart, so nothing is passed on before the last page.
+func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey, each func(client.ExportedLine) error) error {
+	type booking struct {
+		first jsontext.Value
+		seats int
+	}
+	var bookings []booking
+	places := make(map[guestLot]int)
+
+	for after, more := uint64(0), true; more; more = after != 0 {
+		result, err := api.ListBookings(ctx, event, after, dems.MaxPage)
+		if err != nil {
+			return err
+		}
+		after = result.Next
+
+		var listed struct {
+			Bookings []jsontext.Value `json:"bookings"`
+		}
+		_ = json.Unmarshal(result.Body, &listed) // the client has read it
+
+		for _, seat := range listed.Bookings {
+			var lot guestLot
+			_ = json.Unmarshal(seat, &lot)
+
+			if _, seen := places[lot]; !seen {
+				places[lot], bookings = len(bookings), append(bookings, booking{first: seat})
+			}
+			bookings[places[lot]].seats++
+		}
+	}
+
+	for _, b := range bookings {
+		var members rawObject
+		_ = json.Unmarshal(b.first, &members)
+
+		delete(members, "ticket")
+		delete(members, "checkedIn")
+		if b.seats > 1 {
+			members["seats"] = jsontext.Value(strconv.Itoa(b.seats))
+		}
+
+		if err := passAsLine(dems.ExportBooking, event, members, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}

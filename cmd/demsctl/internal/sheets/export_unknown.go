@@ -1,0 +1,107 @@
+package sheets
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/sheet"
+)
+
+var (
+	// viewMembers are those of an event's view that its line in an export lacks.
+	viewMembers = []string{"city", "slot", "available", "byCategory"}
+	// derivedMembers are the members of an exported line that are no parameters of its operation.
+	derivedMembers = slices.Concat([]string{"kind"}, viewMembers, sheet.CountedMembers)
+)
+
+// exportTableWriter writes the lines of one kind, and keeps count of what a table cannot show of a newer cluster.
+type exportTableWriter struct {
+	*sheet.Writer
+	output io.Writer // of the Writer
+	format sheet.Format
+	kind   dems.ExportKind
+
+	rows      int
+	lostRows  int
+	firstLost string          // what could not be read of the first of them
+	kinds     map[string]bool // unknown ones
+	fields    map[string]bool // that rows lack
+}
+
+func (t *exportTableWriter) write(line client.ExportedLine) error {
+	if line.Kind.Op() == 0 {
+		t.kinds[string(line.Kind)] = true
+	}
+	if line.Kind == dems.ExportType && line.Event.Key.ValidType() {
+		return t.Write(line.ExportLine)
+	}
+	if line.Kind != t.kind {
+		return nil
+	}
+
+	isNamed := line.Event.Key.Valid() && (line.Kind == dems.ExportEvent || line.Customer.Valid())
+	switch {
+	case line.Unknown == nil:
+	case t.format == sheet.NDJSON:
+		t.rows++
+		return t.passOn(line.JSON)
+	case !isNamed:
+		if t.lostRows == 0 {
+			t.firstLost = line.Unknown.String()
+		}
+		t.lostRows++
+		return nil
+	}
+
+	for pointer := range line.Unknown {
+		t.fields[strings.TrimPrefix(pointer, "/")] = true
+	}
+	t.rows++
+	return t.Write(line.ExportLine)
+}
+
+// passOn writes a line as an operation, with the values that the cluster has sent.
+func (t *exportTableWriter) passOn(line []byte) error {
+	var members map[string]jsontext.Value
+	if err := json.Unmarshal(line, &members); err != nil {
+		return err
+	}
+	for _, name := range derivedMembers {
+		delete(members, name)
+	}
+
+	text, err := json.Marshal(members, json.Deterministic(true))
+	if err == nil {
+		err = t.Finish() // for NDJSON it only flushes the earlier lines
+	}
+	if err == nil {
+		_, err = t.output.Write(append(text, '\n'))
+	}
+	return err
+}
+
+// reportUnknown warns of what a finished table lacks. Missing rows are an error.
+func (t *exportTableWriter) reportUnknown(p *cli.Program) error {
+	if len(t.kinds) > 0 {
+		p.WarnNewer("has left out the lines of the kinds %s; GET /v1/export has them",
+			cli.SomeOf(slices.Collect(maps.Keys(t.kinds))))
+	}
+	if len(t.fields) > 0 {
+		p.WarnNewer("has left out the fields %s; --format ndjson has them", cli.SomeOf(slices.Collect(maps.Keys(t.fields))))
+	}
+
+	if t.lostRows > 0 {
+		return fmt.Errorf("the table lacks %d of %d rows, whose identifiers or types are newer than this demsctl "+
+			"(%.200s): use --format ndjson, or the cluster's version", t.lostRows, t.lostRows+t.rows, t.firstLost)
+	}
+	return nil
+}

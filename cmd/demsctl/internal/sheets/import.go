@@ -1,0 +1,227 @@
+package sheets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/field"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+)
+
+// Commands returns import and export.
+func Commands(p *cli.Program) []*cobra.Command {
+	return []*cobra.Command{importCommand(p), exportCommand(p)}
+}
+
+// detailColumns lists the columns of details in words, but for those that name the event.
+func detailColumns() string {
+	var names []string
+	for n, detail := range field.Table {
+		if n != field.StartTime && n != field.Date {
+			names = append(names, detail.Name)
+		}
+	}
+
+	const firstLine = 8
+
+	last := len(names) - 1
+	return strings.Join(names[:firstLine], ", ") + ",\n" + strings.Join(names[firstLine:last], ", ") + " and " + names[last]
+}
+
+func importCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Add events or bookings from CSV, TSV, xlsx or NDJSON",
+		Long: fmt.Sprintf(`Read a table of events or of bookings, or operations in NDJSON.
+
+FILE - is standard input. A table with a column customerID holds bookings; any other holds events
+of the manager's own city.
+
+A row names its event by eventID. Without one, it is the event with its date, startTime or slot,
+title and venue, or else a new one. The other columns are city, eventType, capacity,
+%s.
+An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
+
+Bookings may have seats, category and orderID. The rows of one customer and orderID are one order,
+which is booked whole or not at all. In a guest list with a column ticket, a customer's rows add up.
+The guest list of another program needs its event, as in --set event=seminar/TORE040331.
+Import never changes the seats that a customer has: a row that says otherwise is refused.
+
+The whole file is checked first. If a row cannot be read, nothing is sent, and import shows the
+command with all flags that the file needs: status 2. Rows that the rules refuse are listed, and the
+rest is done: status 1. A table is compared with the present state, so the command can be given
+again. Lines of NDJSON repeat safely only if they have their own keys.
+
+A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpacked.`,
+			detailColumns(), sheet.MaxFileBytes>>20, sheet.MaxRows, sheet.MaxUnpackedBytes>>20),
+		Example: `  demsctl --user TORM2345 import programme.csv --dry-run
+  demsctl --user TORM2345 import programme.csv --type seminar --capacity 30 --date-order dmy
+  demsctl --user TORM2345 import programme.csv --column 'description=ignore' --rejects rejects.csv
+  demsctl --user TORM2345 import guests.csv --set event=seminar/TORM100519 --only Status=Paid`,
+	}
+
+	job, flags := &importJob{repeated: make(map[string]*repeatedFlag)}, command.Flags()
+	flags.String(sheet.FlagType, "", "the `type` of rows without one")
+	flags.String(sheet.FlagCapacity, "",
+		"seats of all events if there is no such column, else of new events whose cell is empty or 0")
+	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
+	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
+	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
+	flags.Var(job.repeatable(sheet.FlagColumn), sheet.FlagColumn,
+		"`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
+	flags.Var(job.repeatable(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
+	flags.Var(job.repeatable(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
+	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")
+	flags.String(sheet.FlagZones, "", "keep times that name another zone as they are written, or convert them")
+	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
+	flags.Bool(sheet.FlagShorten, false, "cut texts that are too long, and make spaces of characters that they cannot have")
+	flags.String(importer.FlagSimilar, "", "update the event that a row is similar to, or add a new one")
+	flags.String(importer.FlagIDs, "", "own gives every new event an own ID; auto, the default, a short one where it is free")
+	flags.Bool(importer.FlagSkipInvalid, false, "leave out the rows that have problems, and import the rest: status 1")
+	flags.StringVar(&job.rejects, "rejects", "", "write the rows that are not imported to this `file`, with their causes")
+	flags.StringVar(&job.sheet, "sheet", "", "the sheet of a workbook (default: every visible one with a header)")
+	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
+
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		given := job.givenFlags(command.Flags())
+		job.path, job.commandLine = arguments[0], commandLine(p, command, arguments[0], given)
+
+		options, err := importOptions(given)
+		if err == nil {
+			err = importFile(p, command.Context(), job, options)
+		}
+		if _, answered := errors.AsType[*client.Error](err); !answered && errors.Is(err, context.Canceled) {
+			return &client.Error{Code: dems.Unavailable, Detail: "The import was interrupted; nothing was sent."}
+		}
+		return err
+	}
+	return command
+}
+
+// importJob is the import of one file by one user.
+type importJob struct {
+	path, sheet, rejects string
+	dryRun               bool
+	repeated             map[string]*repeatedFlag
+	commandLine          []string
+
+	meter   *meter
+	file    *sheet.File
+	cluster importCluster
+	plan    *importer.Plan
+	report  *importReport
+}
+
+func importFile(p *cli.Program, ctx context.Context, j *importJob, options importer.Options) (err error) {
+	j.meter = newMeter(p)
+	defer j.meter.clear()
+
+	j.file, err = openTable(p, ctx, j.path, j.sheet, options.Columns, j.meter)
+	if err != nil {
+		return err
+	}
+	defer j.file.Close()
+
+	saveMemory(j.file.Rows)
+	if err := cmp.Or(options.CheckFormat(j.file.Format), j.checkRejects()); err != nil {
+		return err
+	}
+	j.cluster.api, err = p.ConnectUser(ctx)
+	if err != nil {
+		return err
+	}
+
+	if err := j.prepare(ctx, options); err != nil {
+		return err
+	}
+	for _, note := range j.plan.Notes() {
+		p.Note(note)
+	}
+	if j.plan.Blocked() {
+		return errors.Join(j.explain(ctx), j.writeRejects())
+	}
+
+	j.report = newImportReport(p, j)
+	if j.dryRun {
+		err = j.plan.Preview(j.report.tally)
+	} else {
+		err = j.send(ctx)
+	}
+	if err == nil {
+		err = j.writeRejects()
+	}
+	return j.report.finish(err)
+}
+
+// saveMemory lets the heap of a long import grow less between collections, since the plan keeps something of each row.
+func saveMemory(rows int) {
+	const manyRows, growthPercent = 50_000, 30
+
+	if rows >= manyRows && os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(growthPercent)
+	}
+}
+
+// openTable reads a file, or standard input for "-", and prints its notes.
+func openTable(p *cli.Program, ctx context.Context, path, sheetName string, columns sheet.Mappings,
+	meter *meter) (*sheet.File, error) {
+	var source io.Reader = p.Stdin
+	if path != "-" {
+		opened, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer opened.Close() // only read
+
+		source = opened
+		meter.show("reading %s", path)
+	}
+
+	file, err := sheet.Open(ctx, source, path, sheetName, columns...)
+	meter.clear()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", sourceName(path), err)
+	}
+
+	for _, note := range file.Notes {
+		p.Note(note)
+	}
+	return file, nil
+}
+
+func sourceName(path string) string {
+	if path == "-" {
+		return "standard input"
+	}
+	return path
+}
+
+// prepare checks the file and compares it with the cluster. It changes nothing.
+func (j *importJob) prepare(ctx context.Context, options importer.Options) (err error) {
+	options.DryRun, options.KeepCauses, options.Today = j.dryRun, j.rejects != "", time.Now()
+	if err := j.cluster.describe(ctx, &options.Options, j.dryRun); err != nil {
+		return err
+	}
+
+	j.meter.show("comparing %d rows with the cluster", j.file.Rows)
+	defer j.meter.clear()
+
+	j.plan, err = importer.Prepare(ctx, j.file, options, j.cluster)
+	if refusal, ok := err.(*dems.Error); ok { // the plan's own, which no client has wrapped
+		return &client.Error{Code: refusal.Code, Detail: refusal.Detail}
+	}
+	return err
+}

@@ -1,0 +1,64 @@
+package sheets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dems/internal/sheet"
+)
+
+// explain returns the error of a file that is not imported: its problems, and the command that settles them.
+func (j *importJob) explain(ctx context.Context) error {
+	problems := &j.plan.Problems
+	lines := []string{fmt.Sprintf("%s: %d of %d rows cannot be imported, so nothing was sent:",
+		sourceName(j.path), problems.Rows, j.file.Rows)}
+	if len(problems.Headers) > 0 {
+		lines[0] = sourceName(j.path) + ": the columns are not clear, so nothing was sent:"
+	}
+	lines = append(lines, problems.Lines(nil)...)
+
+	j.meter.show("looking for the flags that the file needs")
+	advice, err := j.plan.Advise(ctx, j.cluster)
+	if err != nil {
+		return err
+	}
+
+	if further := advice.Left.Lines(problems); len(further) > 0 {
+		lines = append(append(lines, "", "The flags below bring more to light:"), further...)
+	}
+	if len(advice.Flags) == 0 {
+		return errors.New(strings.Join(lines, "\n"))
+	}
+
+	words := j.commandLine
+	lines = append(lines, "", "The file needs these flags:")
+	for _, flag := range advice.Flags {
+		words, lines = append(words, flag.String()), append(lines, fmt.Sprintf("  %s: %s", &flag, flag.Why))
+	}
+
+	lines = append(lines, "")
+	trial := advice.Trial
+	if trial != nil {
+		lines = append(lines, fmt.Sprintf("In a dry run with them, %d of %d rows arrive: %s.",
+			trial.Arriving, j.file.Rows, describeCounts(trial.Counts)))
+		for _, example := range []string{trial.First, trial.Refusal} {
+			if example != "" {
+				lines = append(lines, "  "+example)
+			}
+		}
+	}
+
+	outcome := "With them, this imports it:"
+	switch {
+	case trial == nil || trial.Counts.Invalid > 0 && trial.Arriving == 0:
+		outcome = "Mend the file, and then give this:"
+	case slices.ContainsFunc(advice.Flags, func(flag sheet.Flag) bool { return flag.StandIn != "" }):
+		outcome = "That run had a stand-in for the blank in --set, so it could not check seats. Fill it in, and give this:"
+	case trial.Counts.Invalid+trial.Counts.Refused > 0:
+		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", trial.Counts.Invalid+trial.Counts.Refused)
+	}
+	return errors.New(strings.Join(append(lines, outcome, "  "+strings.Join(words, " ")), "\n"))
+}

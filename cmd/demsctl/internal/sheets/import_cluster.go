@@ -1,0 +1,149 @@
+package sheets
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/feature"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+)
+
+// fewEvents is the number of events up to which asking for each is quicker than an export of the city.
+const fewEvents = 32
+
+// importCluster shows a plan the cluster, as far as the user may see it.
+type importCluster struct{ api *client.Client }
+
+// describe enters into options what the cluster has. Levels 1 and 2 are told apart only if exact is set.
+func (c importCluster) describe(ctx context.Context, options *sheet.Options, exact bool) error {
+	registry, err := c.api.Registry(ctx)
+	if err != nil {
+		return err
+	}
+	options.User, options.CityNamed = c.api.User(), sheet.CityFinder(registry.Cities)
+	options.Catalogue = dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones}
+
+	types, err := c.api.Types(ctx)
+	if err == nil {
+		options.Catalogue.Types = types.Types
+		err = c.tryOwnID(ctx)
+	}
+
+	if err == nil {
+		options.Catalogue.Settings, err = readSettings(ctx, c.api)
+	}
+
+	options.Level = feature.Catalogue.Level()
+	if dems.CodeOf(err) != dems.UpgradeRequired {
+		return err
+	}
+
+	options.Level = feature.BoxOffice.Level()
+	if !exact {
+		return nil
+	}
+
+	// A search needs level 2.
+	_, err = c.api.Browse(ctx, dems.Browse{City: options.User.City, Query: "e", Limit: 1})
+	if dems.CodeOf(err) == dems.UpgradeRequired { // another error leaves it unknown
+		options.Level = 1
+	}
+	return nil
+}
+
+// readSettings returns the settings of a cluster of any level.
+func readSettings(ctx context.Context, api *client.Client) (dems.Settings, error) {
+	view, err := api.Settings(ctx)
+	switch {
+	case dems.CodeOf(err) == dems.UpgradeRequired:
+		return dems.DefaultSettings(), nil
+	case err != nil:
+		return dems.Settings{}, err
+	}
+	return view.Settings, nil
+}
+
+// tryOwnID returns the error UpgradeRequired below level 3. The level itself is shown to operators only.
+func (c importCluster) tryOwnID(ctx context.Context) error {
+	user := c.api.User()
+	id := dems.EventID{City: user.City, Name: "any"}
+
+	_, err := c.api.Browse(ctx, dems.Browse{ID: id, Limit: 1})
+	if dems.CodeOf(err) != dems.UpgradeRequired {
+		return err
+	}
+
+	// A page may be a second old, so it can miss a raise. An operation cannot.
+	customer := user
+	if !user.IsCustomer() {
+		customer = dems.UserID{City: user.City, Role: dems.Customer}
+	}
+	event := dems.EventKey{Type: dems.Seminar, ID: id}
+	_, again := c.api.Do(ctx, dems.Command{Op: dems.GetBooking, Customer: customer, Event: event})
+
+	switch code := dems.CodeOf(again); {
+	case again == nil || code == dems.NotBooked || code == dems.EventNotFound:
+		return nil
+	case cli.ExitStatus(again) > cli.ExitUsage:
+		return again
+	}
+	return err
+}
+
+// Read exports the manager's city, unless only a few of its events are wanted. Other cities can only be browsed.
+func (c importCluster) Read(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
+	user := c.api.User()
+	whole := query.AllEvents || len(query.Events) > fewEvents
+
+	for city, days := range query.Days {
+		if user.IsManager() && user.City == city {
+			whole = true
+			continue
+		}
+
+		wanted := dems.Browse{City: city, From: days.From, Until: days.Until}
+		if err := browsePages(ctx, c.api, wanted, knownOnly(each)); err != nil {
+			return err
+		}
+	}
+
+	if whole {
+		return readState(ctx, c.api, func(event dems.EventKey) bool { return query.Events[event] }, each)
+	}
+	for event, bookings := range query.Events {
+		err := readOneEvent(ctx, c.api, event, bookings, each)
+		if err != nil && dems.CodeOf(err) != dems.EventNotFound {
+			return err
+		}
+	}
+	return nil
+}
+
+// Ask reads what the user cannot list.
+func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *importer.Answer)) error {
+	for answer, err := range c.api.Batch(ctx, slices.Values(questions)) {
+		if err != nil {
+			return err
+		}
+		if answer.Err != nil && cli.ExitStatus(answer.Err) > cli.ExitUsage {
+			return answer.Err
+		}
+		if answer.Err != nil {
+			continue
+		}
+
+		var body importer.Answer
+		if err := json.Unmarshal(answer.Body, &body); err != nil {
+			return fmt.Errorf("the answer to %s cannot be read: %w", questions[answer.Line-1].Op, err)
+		}
+		found(&questions[answer.Line-1], &body)
+	}
+	return nil
+}

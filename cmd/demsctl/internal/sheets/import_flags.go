@@ -1,0 +1,94 @@
+package sheets
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/importer"
+	"dems/internal/quote"
+	"dems/internal/sheet"
+)
+
+// repeatedFlag has the values of a flag such as --column. It is no list of pflag, since a value may have commas and spaces.
+type repeatedFlag []string
+
+func (r *repeatedFlag) Set(text string) error {
+	*r = append(*r, text)
+	return nil
+}
+
+func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
+func (r *repeatedFlag) Type() string   { return "mapping" }
+
+// repeatable returns the value of a flag that may be given several times.
+func (j *importJob) repeatable(name string) *repeatedFlag {
+	j.repeated[name] = new(repeatedFlag)
+	return j.repeated[name]
+}
+
+// givenFlags returns the flags that differ from their defaults, one for each value.
+func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
+	flags.Visit(func(flag *pflag.Flag) {
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if list := j.repeated[flag.Name]; list != nil {
+			values = *list
+		}
+
+		for _, value := range values {
+			switch {
+			case value == flag.DefValue || value == "":
+			case flag.Value.Type() == "bool":
+				given = append(given, sheet.Flag{Name: flag.Name})
+			default:
+				given = append(given, sheet.Flag{Name: flag.Name, Value: value})
+			}
+		}
+	})
+	return given
+}
+
+// importOptions passes on the flags that say how to read the file.
+func importOptions(given []sheet.Flag) (options importer.Options, err error) {
+	for _, flag := range given {
+		if !slices.Contains(importer.Flags, flag.Name) {
+			continue
+		}
+		if err := options.Set(flag); err != nil {
+			return options, err
+		}
+	}
+	return options, nil
+}
+
+// commandLine returns the command as it was given, in words that a shell reads back.
+func commandLine(p *cli.Program, command *cobra.Command, path string, given []sheet.Flag) []string {
+	if strings.HasPrefix(path, "-") && path != "-" {
+		path = "./" + path
+	}
+
+	words := []string{command.CommandPath(), quote.Shell(path)}
+	for _, flag := range given {
+		if !isFromEnvironment(p, flag.Name, flag.Value) {
+			words = append(words, flag.String())
+		}
+	}
+	return words
+}
+
+// isFromEnvironment reports whether a flag need not be repeated, because a variable has its value.
+func isFromEnvironment(p *cli.Program, flag, value string) bool {
+	own := "DEMSCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	for _, name := range append([]string{own}, cli.Variables[flag]...) {
+		if setting := p.Setting(name); setting != "" {
+			return setting == value
+		}
+	}
+	return false
+}

@@ -1,0 +1,43 @@
+package sheets
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"dems/cmd/demsctl/internal/cli"
+)
+
+// meter shows progress in one line of a terminal, and nothing elsewhere.
+type meter struct {
+	writer   io.Writer
+	terminal bool
+	width    int // of the line that is shown; 0: none
+	shownAt  time.Time
+}
+
+func newMeter(p *cli.Program) *meter { return &meter{writer: p.Stderr, terminal: p.Chatty} }
+
+func (m *meter) show(format string, arguments ...any) {
+	if !m.terminal {
+		return
+	}
+
+	text := fmt.Sprintf("demsctl: %.60s", cli.Printable(fmt.Sprintf(format, arguments...)))
+	fmt.Fprintf(m.writer, "\r%-*s", m.width, text)
+	m.width, m.shownAt = max(m.width, len(text)), time.Now()
+}
+
+// update shows how many rows are done, but not more often than people can read.
+func (m *meter) update(done, all int) {
+	if m.terminal && (done == all || time.Since(m.shownAt) >= cli.ProgressInterval) {
+		m.show("%d of %d rows (%d%%)", done, all, 100*done/all)
+	}
+}
+
+func (m *meter) clear() {
+	if m.width > 0 {
+		fmt.Fprintf(m.writer, "\r%*s\r", m.width, "")
+		m.width = 0
+	}
+}

@@ -1,0 +1,67 @@
+package sheets
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"dems/internal/sheet"
+)
+
+func rejectsFormat(path string) sheet.Format {
+	if strings.EqualFold(filepath.Ext(path), ".xlsx") {
+		return sheet.XLSX
+	}
+	return sheet.CSV
+}
+
+// checkRejects finds out before anything is sent whether the rejected rows can be written.
+func (j *importJob) checkRejects() error {
+	if j.rejects == "" {
+		return nil
+	}
+
+	source, _ := os.Stat(j.path) // there is none for standard input
+	target, _ := os.Stat(j.rejects)
+	err := j.file.CheckRejects(rejectsFormat(j.rejects))
+
+	switch {
+	case j.rejects == "-":
+		err = errors.New("standard output has the report; name a file")
+	case source != nil && target != nil && os.SameFile(source, target):
+		err = errors.New("that is the file to import; name another one")
+	case err == nil:
+		var file *os.File
+		if file, err = os.OpenFile(j.rejects, os.O_WRONLY|os.O_CREATE, 0o666); err == nil {
+			err = file.Close()
+		}
+		if err == nil && target == nil {
+			err = os.Remove(j.rejects)
+		}
+	}
+
+	if err != nil {
+		return fmt.Errorf("--rejects %s: %w", j.rejects, err)
+	}
+	return nil
+}
+
+// writeRejects writes the rows that have problems or were refused. Without any, the file has only the header, so
+// that it never shows those of an earlier run.
+func (j *importJob) writeRejects() error {
+	if j.rejects == "" || len(j.plan.Problems.Headers) > 0 {
+		return nil
+	}
+
+	file, err := os.Create(j.rejects)
+	if err == nil {
+		err = cmp.Or(j.file.WriteRejects(file, rejectsFormat(j.rejects), j.plan.Causes), file.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("--rejects %s: %w", j.rejects, err)
+	}
+	return nil
+}

@@ -1,0 +1,248 @@
+package sheets
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dems"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/field"
+	"dems/internal/importer"
+	"dems/internal/sheet"
+	"dems/internal/sheet/when"
+)
+
+// importReport prints rows as they come, and the counts at the end. With -o json all of it is one
+// object. The buffer keeps the first error of the output.
+type importReport struct {
+	tally  *importer.Tally
+	dryRun bool
+	asJSON bool
+	notes  []string
+
+	problems *importer.Problems
+	causes   map[int]string // for --rejects, or nil
+
+	output *bufio.Writer
+	meter  *meter
+	rows   int // printed so far
+}
+
+// reportedRow is a row in JSON.
+type reportedRow struct {
+	sheet.Place
+	Op       dems.Op      `json:"op"`
+	Customer dems.UserID  `json:"customerID,omitzero"`
+	ID       dems.EventID `json:"eventID,omitzero"`
+	Type     string       `json:"eventType,omitzero"`
+	dems.Party
+	Code   string `json:"code,omitzero"` // of a refusal, as is Detail
+	Detail string `json:"detail,omitzero"`
+
+	// What a dry run would do.
+	Outcome  dems.Outcome `json:"outcome,omitzero"`
+	Date     dems.Date    `json:"date,omitzero"`
+	Capacity uint32       `json:"capacity,omitzero"`
+	dems.Details
+}
+
+func newImportReport(p *cli.Program, j *importJob) *importReport {
+	r := &importReport{
+		dryRun: j.dryRun, asJSON: p.Output == "json", problems: &j.plan.Problems,
+		notes: append(append([]string{}, j.file.Notes...), j.plan.Notes()...), output: bufio.NewWriter(p.Stdout), meter: j.meter,
+	}
+	r.tally = j.plan.NewTally(r)
+	if j.rejects != "" {
+		r.causes = j.plan.Causes
+	}
+	return r
+}
+
+func newReportedRow(step *importer.Step) reportedRow {
+	c := &step.Command
+	return reportedRow{Place: step.Place, Op: c.Op, Customer: c.Customer, ID: c.Event.ID, Type: c.Event.TypeString(), Party: c.Party}
+}
+
+// Refused implements importer.Listener. It prints a row with the cause.
+func (r *importReport) Refused(step importer.Step, code, detail string) error {
+	if r.causes != nil {
+		r.causes[step.Index] = code + ": " + detail
+	}
+
+	row := newReportedRow(&step)
+	row.Code, row.Detail = code, detail
+	return r.print(row, fmt.Sprintf("refused %s: %s: %s", subject(&step.Command), code, detail))
+}
+
+// Planned implements importer.Listener. It prints what a row would do to an event as it is now.
+func (r *importReport) Planned(step importer.Step) error {
+	c := &step.Command
+	place := dems.PlaceOf(c.Event.ID, new(step.After()))
+	row := newReportedRow(&step)
+	row.Outcome, row.Date = step.Expected, place.Date
+	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
+
+	verbs := map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
+	text := fmt.Sprintf("would %s %s", cmp.Or(verbs[step.Expected], "send "+c.Op.String()), subject(c))
+	if place.Date.Valid() {
+		text += fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
+	}
+	if changes := describeChanges(&step); changes != "" {
+		text += ": " + changes
+	}
+	return r.print(row, text)
+}
+
+// subject names the event and the customer of a command.
+func subject(c *dems.Command) string {
+	event := strings.Trim(c.Event.String(), "/")
+	if c.Customer.Valid() {
+		return strings.TrimSpace(event + " for " + c.Customer.String())
+	}
+	return event
+}
+
+// describeChanges lists the values that a command sets, with those that they replace.
+func describeChanges(step *importer.Step) string {
+	var changes []string
+	if c := &step.Command; c.Seats > 1 || c.Category != "" || c.OrderID != "" {
+		changes = append(changes, importer.DescribeSeats(c.Party))
+	}
+
+	for _, change := range step.Changes() {
+		before, after := showValue(change.Field, change.Before), showValue(change.Field, change.After)
+		if before == "" {
+			changes = append(changes, fmt.Sprintf("%s %s", change.Field, after))
+		} else {
+			changes = append(changes, fmt.Sprintf("%s %s -> %s", change.Field, before, cmp.Or(after, "none")))
+		}
+	}
+	return strings.Join(changes, ", ")
+}
+
+func showValue(p dems.Parameter, text string) string {
+	if text != "" && p != dems.ParamCapacity && field.Of(p).Kind == field.Text {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func (r *importReport) print(row reportedRow, text string) error {
+	if r.asJSON {
+		encoded, err := json.Marshal(row)
+		if err != nil {
+			return err
+		}
+
+		text = "," + string(encoded)
+		if r.rows == 0 {
+			text = `{"rows":[` + string(encoded)
+		}
+	} else {
+		text = cli.Printable(fmt.Sprintf("%s: %s\n", row.Place, text))
+	}
+	r.rows++
+
+	_, err := r.output.WriteString(text)
+	if r.meter.terminal && !r.asJSON { // lines must not mix with the progress
+		r.meter.clear()
+		err = r.output.Flush()
+	}
+	return outputError(err)
+}
+
+// finish prints the counts, also after an error, and returns the error of the import.
+func (r *importReport) finish(failure error) error {
+	r.meter.clear()
+
+	if r.asJSON {
+		r.writeJSON(failure == nil)
+	} else {
+		for _, line := range slices.Concat(r.problems.Lines(nil), r.typeLines()) {
+			fmt.Fprintln(r.output, cli.Printable(line))
+		}
+		fmt.Fprintln(r.output, r.summary(failure == nil))
+	}
+
+	if err := cmp.Or(failure, outputError(r.output.Flush())); err != nil {
+		return err
+	}
+	if left := r.tally.Refused + r.tally.Invalid; left > 0 { // they are listed already
+		return &cli.LineError{Err: &cli.VerdictError{Objections: []string{fmt.Sprintf("%d rows were refused", left)}}}
+	}
+	return nil
+}
+
+func (r *importReport) writeJSON(complete bool) {
+	if r.rows == 0 {
+		fmt.Fprint(r.output, `{"rows":[`)
+	}
+
+	rest, _ := json.Marshal(struct { // numbers and strings always have a JSON form
+		importer.Counts
+		DryRun   bool              `json:"dryRun"`
+		Complete bool              `json:"complete"`
+		Notes    []string          `json:"notes"`
+		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
+		Problems []*importer.Group `json:"problems,omitzero"`
+	}{r.tally.Counts, r.dryRun, complete, r.notes, r.tally.Types, r.problems.Groups})
+	fmt.Fprintf(r.output, "],%s\n", rest[1:])
+}
+
+// typeLines returns a line that names the added types, if there are any.
+func (r *importReport) typeLines() []string {
+	var names []string
+	for _, added := range r.tally.Types {
+		names = append(names, added.Name)
+	}
+	slices.Sort(names)
+
+	switch {
+	case len(names) == 0:
+		return nil
+	case r.dryRun:
+		return []string{"It would add these types: " + strings.Join(names, ", ") + "."}
+	}
+	return []string{"Added these types: " + strings.Join(names, ", ") + "."}
+}
+
+// describeCounts lists the counts that are not 0.
+func describeCounts(t importer.Counts) string {
+	var parts []string
+	for _, part := range []struct {
+		count int
+		word  string
+	}{
+		{t.Created, "created"}, {t.Updated, "updated"}, {t.Booked, "booked"}, {t.Other, "done"},
+		{t.Unchanged, "unchanged"}, {t.Refused, "refused"},
+		{t.Cancelled, "cancelled and skipped"}, {t.Unchosen, "not chosen"}, {t.Invalid, "invalid and skipped"},
+	} {
+		if part.count > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", part.count, part.word))
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "no rows")
+}
+
+func (r *importReport) summary(complete bool) string {
+	switch counts := describeCounts(r.tally.Counts); {
+	case !complete:
+		return "Not finished: " + counts + " so far."
+	case r.dryRun:
+		return "Dry run, nothing was sent. It would be: " + counts + "."
+	default:
+		return "Imported: " + counts + "."
+	}
+}
+
+func outputError(err error) error {
+	if err != nil {
+		return fmt.Errorf("standard output cannot be written: %w", err)
+	}
+	return nil
+}
