@@ -3,10 +3,10 @@ package client
 import (
 	"context"
 	"image"
-	"image/color"
 	"net/http"
 
 	"dems"
+	"dems/internal/qrpicture"
 )
 
 // QRCode is the picture of a ticket's code. It is as secret as the code.
@@ -34,20 +34,24 @@ func (c *Client) QRCodes(ctx context.Context, codes ...dems.TicketCode) (*QRCode
 
 // Image returns the picture in black on white, for image/png. A module is a square of scale pixels a side, and
 // at least one.
-func (q *QRCode) Image(scale int) image.Image {
-	const black = 1 // in the palette
+func (q *QRCode) Image(scale int) image.Image { return qrpicture.Rows(q.Rows).Image(scale) }
 
-	scale = max(scale, 1)
-	side := len(q.Rows) * scale
-	picture := image.NewPaletted(image.Rect(0, 0, side, side), color.Palette{color.White, color.Black})
+// SVG returns the picture as an SVG document that looks like Image.
+func (q *QRCode) SVG(scale int) string { return qrpicture.Rows(q.Rows).SVG(max(scale, 1)) }
 
-	for y := range side {
-		row := q.Rows[y/scale]
-		for x := range len(row) * scale {
-			if row[x/scale] == '1' {
-				picture.SetColorIndex(x, y, black)
-			}
-		}
-	}
-	return picture
+// QRScan is the result of ScanQRCode.
+type QRScan struct {
+	Reply
+	// Text is empty if no QR code was found. It need not be the code of a ticket.
+	Text string `json:"text"`
+}
+
+// ScanQRCode reads the QR code in a JPEG or PNG file of at most 640 pixels a side and 47 KiB. It is for doors and
+// managers, and checks nobody in.
+func (c *Client) ScanQRCode(ctx context.Context, frame []byte) (*QRScan, error) {
+	body := map[string][]byte{"frame": frame}
+	scan, err := fetch[QRScan](ctx, c, &request{
+		method: http.MethodPost, path: "/v1/qr-scans", body: body, user: c.user, harmless: true,
+	})
+	return scan, explainOlder(err, dems.UpgradeRequired)
 }

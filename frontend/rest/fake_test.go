@@ -404,6 +404,7 @@ var validCalls = map[string]call{
 	"addType":     {method: "PUT", target: "/v1/types/seminar", user: "TORM2345", body: `{"label":"Theatre"}`},
 	"getTypes":    {method: "GET", target: "/v1/types"},
 	"drawQRCodes": {method: "POST", target: "/v1/qr-codes", body: `{"codes":["K7QF2M4XWJ5TZB3HNC6RDYVPGA"]}`},
+	"scanQRCode":  {method: "POST", target: "/v1/qr-scans", body: `{"frame":"` + whitePixel + `"}`},
 	"getSettings": {method: "GET", target: "/v1/settings"},
 	"putSettings": {method: "PUT", target: "/v1/settings", body: `{"monthlyLimit":5}`},
 	"trimHistory": {method: "POST", target: "/v1/history/trim", body: `{"before":"2019-01-01T00:00:00Z"}`},

@@ -56,6 +56,7 @@ type Handler struct {
 	admin      *administration
 	catalogue  *catalogueRoutes
 	qrCodes    *qrCodes
+	qrScans    *qrScans
 	backups    *backups
 	monitoring *monitoring
 	console    *consoleFiles
@@ -109,6 +110,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		admin:      admin,
 		catalogue:  &catalogueRoutes{catalogue: names, authenticator: callers, admin: admin},
 		qrCodes:    &qrCodes{authenticator: callers},
+		qrScans:    newQRScans(callers),
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},

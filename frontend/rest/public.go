@@ -15,8 +15,6 @@ import (
 const (
 	// publicRate is how many requests of strangers one address may send in a second.
 	publicRate = 50
-	// maxPublicAddresses is how many addresses are served in a second. It bounds the memory for counting.
-	maxPublicAddresses = 1 << 16
 	// proxyWarningPeriod is the least time between two warnings that a proxy may hide its visitors.
 	proxyWarningPeriod = time.Minute
 )
@@ -27,10 +25,9 @@ type publicAccess struct {
 	authenticates bool
 	behindProxy   bool // Config.SharedAddress
 	logger        *slog.Logger
+	sent          rate[netip.Prefix]
 
 	mu     sync.Mutex
-	since  time.Time // the beginning of the second that is counted
-	counts map[netip.Prefix]int
 	warned time.Time // when the log last said that a proxy hides its visitors
 }
 
@@ -86,19 +83,7 @@ func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 
 // count reports whether a network may send one more request.
 func (p *publicAccess) count(network netip.Prefix, now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	if now.Sub(p.since) >= time.Second {
-		p.since, p.counts = now, map[netip.Prefix]int{}
-	}
-
-	sent, isCounted := p.counts[network]
-	if sent == publicRate || !isCounted && len(p.counts) == maxPublicAddresses {
-		return false
-	}
-	p.counts[network] = sent + 1
-	return true
+	return p.sent.allows(network, publicRate, now)
 }
 
 // networkOf returns the address of a client, and whether a proxy has named it. For IPv6 it is the first 64 bits, because

@@ -133,12 +133,12 @@ func TestPublicPagesCanBeCached(t *testing.T) {
 
 func TestCountsOfStrangersAreBounded(t *testing.T) {
 	public, served := new(publicAccess), 0
-	for i := range maxPublicAddresses + 10 {
+	for i := range maxCounted + 10 {
 		if public.count(netip.MustParsePrefix(fmt.Sprintf("2001:db8:%x:%x::/64", i>>16, i&0xffff)), restTime) {
 			served++
 		}
 	}
-	if served != maxPublicAddresses || len(public.counts) != served {
-		t.Errorf("%d addresses were served, and %d are kept", served, len(public.counts))
+	if served != maxCounted || len(public.sent.counts) != served {
+		t.Errorf("%d addresses were served, and %d are kept", served, len(public.sent.counts))
 	}
 }

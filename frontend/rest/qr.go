@@ -1,21 +1,22 @@
 package rest
 
 import (
+	"bytes"
 	"context"
-	"image"
-	"image/color"
+	"image/png"
 	"net/http"
 
 	"github.com/boombuler/barcode/qr"
 
 	"dems"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/qrpicture"
 )
 
 const (
 	qrCodesPath = "/v1/qr-codes"
-	// quietZone is the light margin that the standard demands around a QR code, in modules.
-	quietZone = 4
+	// qrScale is the side of a module in a file, in pixels.
+	qrScale = 8
 )
 
 // qrCodes draws the codes of tickets. It asks no node, so it does not check that a ticket exists.
@@ -25,13 +26,16 @@ type qrCodes struct {
 
 // qrRequest is the body of POST /v1/qr-codes. Codes are secrets, and addresses end up in logs.
 type qrRequest struct {
-	Codes []string `json:"codes"`
+	Codes  []string `json:"codes"`
+	Format string   `json:"format"`
 }
 
 // qrCode is the picture of one code.
 type qrCode struct {
 	Code dems.TicketCode `json:"code"`
-	Rows []string        `json:"rows"`
+	Rows qrpicture.Rows  `json:"rows"`
+	PNG  []byte          `json:"png,omitempty"`
+	SVG  string          `json:"svg,omitempty"`
 }
 
 // routes returns a route for the roles that see codes. It is large because drawing takes time.
@@ -47,7 +51,8 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 	if err := q.authenticator.checkUser(x); err != nil {
 		return err
 	}
-	codes, err := x.body.(*qrRequest).parse()
+	request := x.body.(*qrRequest)
+	codes, err := request.parse()
 	if err != nil {
 		return err
 	}
@@ -59,7 +64,10 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 		if err != nil {
 			return err
 		}
-		pictures[i] = qrCode{Code: code, Rows: rowsOf(symbol)}
+		pictures[i] = qrCode{Code: code, Rows: qrpicture.Of(symbol)}
+		if err := pictures[i].addFile(request.Format); err != nil {
+			return err
+		}
 	}
 
 	x.header.Set("Cache-Control", "no-store")
@@ -85,21 +93,20 @@ func (r *qrRequest) parse() ([]dems.TicketCode, error) {
 	return codes, nil
 }
 
-// rowsOf returns a picture with its quiet zone, as a text for each row: 1 is a dark module, and 0 a light one.
-func rowsOf(symbol image.Image) (rows []string) {
-	frame := symbol.Bounds().Inset(-quietZone)
-	for y := frame.Min.Y; y < frame.Max.Y; y++ {
-		var row []byte
-		for x := frame.Min.X; x < frame.Max.X; x++ {
-			module := byte('0')
-			if image.Pt(x, y).In(symbol.Bounds()) && isDark(symbol.At(x, y)) {
-				module = '1'
-			}
-			row = append(row, module)
+// addFile adds the picture as a file, if a format is named.
+func (c *qrCode) addFile(format string) error {
+	switch format {
+	case "":
+	case "svg":
+		c.SVG = c.Rows.SVG(qrScale)
+	case "png":
+		var file bytes.Buffer
+		if err := png.Encode(&file, c.Rows.Image(qrScale)); err != nil {
+			return err
 		}
-		rows = append(rows, string(row))
+		c.PNG = file.Bytes()
+	default:
+		return api.Malformed("The format must be png or svg, or be left out.")
 	}
-	return rows
+	return nil
 }
-
-func isDark(c color.Color) bool { return color.GrayModel.Convert(c).(color.Gray).Y < 0x80 }

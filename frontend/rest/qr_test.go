@@ -1,15 +1,24 @@
 package rest
 
 import (
+	"encoding/base64"
 	"encoding/json"
+	"encoding/xml"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"dems"
+	"dems/internal/qrpicture"
 )
 
 const qrExample = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
+
+// whitePixel is a PNG file.
+const whitePixel = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQVR4nGP4DwABAQEAsTj2FAAAAABJRU5ErkJggg=="
 
 func askForQRCodes(codes ...string) call {
 	body, _ := json.Marshal(map[string][]string{"codes": append([]string{}, codes...)})
@@ -32,16 +41,16 @@ func TestQRCodesHaveTheirQuietZone(t *testing.T) {
 		t.Errorf("the cluster was asked: %v", calls)
 	}
 
-	const side, finder = 25 + 2*quietZone, "00001111111"
-	margin := slices.Repeat([]string{strings.Repeat("0", side)}, quietZone)
+	const side, finder = 25 + 2*qrpicture.QuietZone, "00001111111"
+	margin := slices.Repeat([]string{strings.Repeat("0", side)}, qrpicture.QuietZone)
 	for i, want := range []string{qrExample, other} {
 		code, rows := answer.QRCodes[i].Code, answer.QRCodes[i].Rows
 		if code.String() != want || len(rows) != side {
 			t.Fatalf("picture %d is of %s, and has %d rows", i, code, len(rows))
 		}
 
-		hasMargins := slices.Equal(rows[:quietZone], margin) && slices.Equal(rows[side-quietZone:], margin)
-		if !hasMargins || !strings.HasPrefix(rows[quietZone], finder) || !strings.HasSuffix(rows[quietZone], "10000") {
+		hasMargins := slices.Equal(rows[:qrpicture.QuietZone], margin) && slices.Equal(rows[side-qrpicture.QuietZone:], margin)
+		if !hasMargins || !strings.HasPrefix(rows[qrpicture.QuietZone], finder) || !strings.HasSuffix(rows[qrpicture.QuietZone], "10000") {
 			t.Errorf("picture %d is\n%s", i, strings.Join(rows, "\n"))
 		}
 	}
@@ -63,4 +72,66 @@ func TestOnlyCodesOfTicketsAreDrawn(t *testing.T) {
 			t.Errorf("%d %s, want %q and no code", response.StatusCode, body, want)
 		}
 	}
+}
+
+func askForFile(format string) call {
+	return validCalls["drawQRCodes"].with(func(c *call) {
+		c.body = fmt.Sprintf(`{"codes":[%q],"format":%q}`, qrExample, format)
+	})
+}
+
+func askForScan(user, frame string) call {
+	return validCalls["scanQRCode"].with(func(c *call) { c.user, c.body = user, fmt.Sprintf(`{"frame":%q}`, frame) })
+}
+
+func TestQRCodesAsFiles(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	drawn := func(format string) qrCode {
+		var answer struct{ QRCodes [1]qrCode }
+		if _, body := send(t, h, askForFile(format)); json.Unmarshal([]byte(body), &answer) != nil {
+			t.Fatal(body)
+		}
+		return answer.QRCodes[0]
+	}
+	expectStatus(t, h, askForFile("gif"), 400)
+
+	_, body := send(t, h, askForScan("TORD:gate", base64.StdEncoding.EncodeToString(drawn("png").PNG)))
+	if !strings.Contains(body, qrExample) {
+		t.Errorf("the PNG is read as %s", body)
+	}
+
+	picture := drawn("svg")
+	if err := xml.Unmarshal([]byte(picture.SVG), new(struct{})); err != nil {
+		t.Fatal(err)
+	}
+	for y, row := range picture.Rows {
+		for x, module := range row {
+			if strings.Contains(picture.SVG, fmt.Sprintf("M%d %dh", x, y)) != (module == '1') {
+				t.Fatalf("the SVG differs in module %d, %d", x, y)
+			}
+		}
+	}
+}
+
+func TestFramesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := NewHandler(new(restFake), Config{})
+		expectStatus(t, h, askForScan("TORC0001", whitePixel), 403)
+		expectStatus(t, h, askForScan("TORM0001", "no base64"), 400)
+		expectStatus(t, h, askForScan("TORM0001", whitePixel[:60]), 400)
+		expectStatus(t, h, askForScan("TORM0001", strings.Repeat("A", 1<<16)), 413)
+
+		for range frameRate {
+			expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
+		}
+		expectStatus(t, h, askForScan("TORD:a", whitePixel), 429)
+		expectStatus(t, h, askForScan("TORD:b", whitePixel), 200)
+		time.Sleep(time.Second)
+		expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
+
+		for range cap(h.qrScans.reading) {
+			h.qrScans.reading <- struct{}{}
+		}
+		expectStatus(t, h, askForScan("TORD:b", whitePixel), 429)
+	})
 }

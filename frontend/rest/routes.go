@@ -51,7 +51,9 @@ type route struct {
 }
 
 // onlyReads reports whether the route changes nothing.
-func (r *route) onlyReads() bool { return r.method == http.MethodGet || r.path == qrCodesPath }
+func (r *route) onlyReads() bool {
+	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath
+}
 
 // faultsPath is served only where Config.EnableFaults.
 const faultsPath = "/v1/faults"
@@ -70,7 +72,7 @@ func (h *Handler) routeTable() []route {
 	}
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
-		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(),
+		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(), h.qrScans.routes(),
 	)
 }
 

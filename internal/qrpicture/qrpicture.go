@@ -1,0 +1,69 @@
+// Package qrpicture draws the modules of a QR code for files and terminals. It encodes nothing.
+package qrpicture
+
+import (
+	"fmt"
+	"image"
+	"image/color"
+	"strings"
+)
+
+// QuietZone is the light margin that the standard demands around a QR code, in modules.
+const QuietZone = 4
+
+// Rows is a QR code with its quiet zone, as a text for each row: 1 is a dark module, and 0 a light one.
+type Rows []string
+
+// Of returns the rows of a symbol that has a pixel for each module, and no margin.
+func Of(symbol image.Image) (rows Rows) {
+	frame := symbol.Bounds().Inset(-QuietZone)
+	for y := frame.Min.Y; y < frame.Max.Y; y++ {
+		var row []byte
+		for x := frame.Min.X; x < frame.Max.X; x++ {
+			module := byte('0')
+			if image.Pt(x, y).In(symbol.Bounds()) && isDark(symbol.At(x, y)) {
+				module = '1'
+			}
+			row = append(row, module)
+		}
+		rows = append(rows, string(row))
+	}
+	return rows
+}
+
+func isDark(c color.Color) bool { return color.GrayModel.Convert(c).(color.Gray).Y < 0x80 }
+
+// Image returns the code in black on white. A module is a square of scale pixels a side, and at least one.
+func (r Rows) Image(scale int) image.Image {
+	const black = 1 // in the palette
+
+	scale = max(scale, 1)
+	side := len(r) * scale
+	picture := image.NewPaletted(image.Rect(0, 0, side, side), color.Palette{color.White, color.Black})
+
+	for y := range side {
+		row := r[y/scale]
+		for x := range len(row) * scale {
+			if row[x/scale] == '1' {
+				picture.SetColorIndex(x, y, black)
+			}
+		}
+	}
+	return picture
+}
+
+// SVG returns a document that looks like Image.
+func (r Rows) SVG(scale int) string {
+	var path strings.Builder
+	for y, row := range r {
+		for x, module := range row {
+			if module == '1' {
+				fmt.Fprintf(&path, "M%d %dh1v1h-1z", x, y)
+			}
+		}
+	}
+
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[1]d" viewBox="0 0 %[2]d %[2]d" `+
+		`shape-rendering="crispEdges"><rect width="%[2]d" height="%[2]d" fill="#fff"/><path d="%[3]s"/></svg>`,
+		len(r)*scale, len(r), path.String())
+}
