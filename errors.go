@@ -149,7 +149,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	AlreadyHeld: {"already_held", "Already held",
 		"The customer holds a seat of this event already; book it or release it."},
 	TooManyHolds: {"too_many_holds", "Too many holds",
-		"The customer holds ten seats; book or release one of them first."},
+		"The customer has ten holds or held orders; book or release one of them first."},
 	NotHeld: {"not_held", "Not held",
 		"The customer holds no seat of this event; the hold may have expired."},
 	AlreadyWaiting: {"already_waiting", "Already waiting",

@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 )
 
-// The promises of ORDERS.md, checked on the machine's answers alone. They hold even if the model has
+// The promises of orders, checked on the machine's answers alone. They hold even if the model has
 // the same fault as the machine.
 
 // room is the free seats of an event under "", and those of each of its categories.

@@ -77,7 +77,7 @@ func (c *comparison) categoryOf(event dems.EventKey) string {
 	return c.word("balcony", "stalls", "stalls")
 }
 
-// ordersOperation returns an operation that ORDERS.md adds or extends.
+// ordersOperation returns an operation on orders, tickets or several seats.
 func (c *comparison) ordersOperation() dems.Command {
 	switch roll := c.random.IntN(100); {
 	case roll < 12:
