@@ -12,7 +12,8 @@ import (
 // a majority of the voters. The leader has stored them before it sent them, so they are committed at
 // that moment. The leader would report that a round trip later.
 //
-// Decision 38 has the argument for each condition. Only the inbox's goroutine uses an earlyCommit.
+// docs/internals/decisions/commits.md has the argument for each condition.
+// Only the inbox's goroutine uses an earlyCommit.
 type earlyCommit struct {
 	raft *raft.Raft
 	self cluster.Incarnation
