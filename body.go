@@ -32,7 +32,11 @@ type ResultBody struct {
 	NamedType NamedType `json:"type,omitzero"` // addType
 
 	Order  *OrderBody  `json:"order,omitzero"`  // putOrder, getOrder, cancelOrder
-	Ticket *TicketBody `json:"ticket,omitzero"` // cancelTicket, checkIn, undoCheckIn
+	Ticket *TicketBody `json:"ticket,omitzero"` // operations on one ticket; for replaceTicket the new one
+
+	Again bool    `json:"again,omitzero"` // checkIn: the ticket had been checked out
+	Count *uint32 `json:"count,omitzero"` // checkOut of all
+	Plan  *Plan   `json:"plan,omitzero"`  // putPlan, removePlan: without its rows
 }
 
 // PageBody is a page of events in JSON.
@@ -75,6 +79,7 @@ type EventBody struct {
 
 	CheckedIn  uint32      `json:"checkedIn"`
 	ByCategory *ByCategory `json:"byCategory,omitzero"`
+	Inside     uint32      `json:"inside"` // checked in, and not checked out since
 }
 
 // Key returns what identifies the event.
@@ -93,6 +98,8 @@ type BookingBody struct {
 	Tickets   *[]TicketBody `json:"tickets,omitzero"`   // getBookingSchedule and getBooking, from level 3 on
 	CheckedIn time.Time     `json:"checkedIn,omitzero"` // listBookings
 	Expires   time.Time     `json:"expires,omitzero"`   // listBookings of holds
+	Outside   bool          `json:"outside,omitzero"`   // listBookings
+	Place     string        `json:"place,omitzero"`     // listBookings
 }
 
 // withTickets returns the booking with its tickets. It has a category or an order if they all have the same.
@@ -103,9 +110,13 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 
 	b.Party = Party{Seats: uint32(len(tickets)), Category: tickets[0].Category, OrderID: tickets[0].OrderID}
 	list := make([]TicketBody, len(tickets))
+	var places []string
 	for i, t := range tickets {
 		t.Event = EventKey{}
 		list[i] = t.Body()
+		if t.Place != "" {
+			places = append(places, t.Place)
+		}
 
 		if t.Category != b.Category {
 			b.Category = ""
@@ -115,7 +126,7 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 		}
 	}
 
-	b.Tickets = &list
+	b.Tickets, b.Places = &list, NewPlaceList(places...)
 	return b
 }
 
@@ -123,7 +134,7 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 func (s *Seat) body() BookingBody {
 	body := BookingBody{
 		Customer: s.Customer, Party: Party{Category: s.Category, OrderID: s.OrderID}, CheckedIn: s.CheckedIn,
-		Expires: s.Expires,
+		Expires: s.Expires, Outside: s.Outside, Place: s.Place,
 	}
 	if s.Expires.IsZero() {
 		body.Ticket = s.Number
@@ -149,6 +160,11 @@ type AffectedBody struct {
 	Title    string    `json:"title,omitzero"`    // of the event, from level 3 on
 	Date     Date      `json:"date,omitzero"`     // of the event, if it has an own ID
 	Party
+
+	// From level 4 on; see Affected.
+	Tickets  *[]uint64 `json:"tickets,omitzero"`
+	Cause    Cause     `json:"cause,omitzero"`
+	Revision uint64    `json:"revision,omitzero"`
 }
 
 // affectedBodies returns the bookings of a removed event, each with the title of its new event.
@@ -159,7 +175,7 @@ func (r *Result) affectedBodies() []AffectedBody {
 		caption := captions[a.Event]
 		body := AffectedBody{
 			Customer: a.Customer, Outcome: a.Outcome, ID: a.Event.ID, Title: caption.Title, Date: caption.Date,
-			Party: a.Party,
+			Party: a.Party, Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision,
 		}
 		if !a.Event.SameType(r.Event.Key) {
 			body.Type, body.TypeName = a.Event.Type, a.Event.TypeName
@@ -220,9 +236,15 @@ func (r *Result) Body(op Op) ResultBody {
 		if r.Order != nil {
 			body.Order = new(r.Order.Body())
 		}
-	case CancelTicket, CheckIn, UndoCheckIn:
+	case CancelTicket, CheckIn, UndoCheckIn, GetTicket, ReplaceTicket, CheckOut:
 		if len(r.Tickets) > 0 {
-			body.Ticket = new(r.Tickets[0].Body())
+			body.Ticket, body.Again = new(r.Tickets[0].Body()), r.Again
+		} else if op == CheckOut {
+			body.Count = new(r.Count)
+		}
+	case PutPlan, RemovePlan:
+		if len(r.Plans) > 0 {
+			body.Plan = &r.Plans[0]
 		}
 	case AddType:
 		body.NamedType = NamedType{Name: r.typeString(), Label: r.Label}
@@ -274,6 +296,7 @@ func (e *EventView) body() EventBody {
 		ID: e.Key.ID, Type: e.Key.Type, TypeName: e.Key.TypeName, City: e.Key.ID.City,
 		Capacity: e.Capacity, Booked: e.Booked, Available: e.Available(),
 		Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
+		Inside: e.CheckedIn - e.Outside,
 	}
 	if e.Details != nil {
 		body.Details = *e.Details
@@ -298,11 +321,21 @@ type Problem struct {
 	Ticket    uint64    `json:"ticket,omitzero"`
 	CheckedIn time.Time `json:"checkedIn,omitzero"`
 	By        UserID    `json:"by,omitzero"`
+
+	// Places are those that are unknown, taken or in use: the first 100.
+	Places PlaceList `json:"places,omitzero"`
+	// EventType and EventID name the event of a ticket that was shown at another one, from level 4 on.
+	EventType string  `json:"eventType,omitzero"`
+	EventID   EventID `json:"eventID,omitzero"`
 }
 
 // With returns the problem with what a refusal by the nodes says beside its code.
 func (p Problem) With(r *Result) Problem {
-	p.Item = r.Item
+	p.Item, p.Places = r.Item, r.Party.Places
+	if r.Code == WrongEvent && r.Booking.Valid() {
+		p.EventType, p.EventID = r.Booking.TypeString(), r.Booking.ID
+		p.Detail = "The ticket is valid, but for another event: " + r.Booking.String() + "."
+	}
 	if r.Code == AlreadyCheckedIn && len(r.Tickets) > 0 {
 		p.Ticket, p.CheckedIn, p.By = r.Tickets[0].Number, r.Tickets[0].CheckedIn, r.Tickets[0].By
 	}

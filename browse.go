@@ -24,11 +24,27 @@ type Browse struct {
 	TypeName  string  // if Type is OwnType
 	ID        EventID // only the events with this ID
 	ShortOnly bool    // only events for which EventKey.IsShort holds; front ends set it for older clients
+
+	// The rest needs level 4.
+	Subject BrowseSubject
+	Plan    PlanID
 }
+
+// BrowseSubject says what a Browse asks for.
+type BrowseSubject uint8
+
+// The subjects. Their numbers are part of the protocol: append, never renumber.
+const (
+	BrowseEvents BrowseSubject = iota
+	BrowsePlans                // the Plan with its rows or, if none is named, all plans of the City without rows
+	BrowsePlaces               // the PlaceMap of the event with the Type and the ID
+)
 
 // Level returns the level that a cluster needs for the request.
 func (b *Browse) Level() uint8 {
 	switch {
+	case b.Subject != BrowseEvents:
+		return feature.Seating.Level()
 	case b.Type == OwnType, b.ID != EventID{}, b.ShortOnly, !b.After.IsShort():
 		return feature.Catalogue.Level()
 	case b.Query != "":

@@ -34,7 +34,13 @@ type Change struct {
 	// Dropped are the seats that they have lost. A removal has neither: Affected and Effects name the orders.
 	Orders    []Order
 	Dropped   []Item
-	CheckedIn time.Time // checkIn
+	CheckedIn time.Time // checkIn and checkOut: the first time
+
+	Again  bool   // checkIn: the ticket had been checked out
+	Inside uint32 // checkOut of all: how many it has checked out
+	// Replaced has the number, the customer and the order of the ticket that replaceTicket has ended. The Command
+	// has those of the new one.
+	Replaced *Ticket
 }
 
 // Timed names a change that no request has caused.
@@ -44,6 +50,7 @@ type Timed string
 const (
 	ExpireHold Timed = "expireHold"
 	CloseSales Timed = "closeSales"
+	OpenSales  Timed = "openSales" // a waiting list is served as sales open
 )
 
 // Name returns the name of the operation, or that of the timed change.
@@ -65,10 +72,22 @@ func (c *Change) SeenBy(customer UserID) Change {
 		seen = Change{ID: c.ID, Command: Command{Op: c.Op, Time: c.Time}, Timed: c.Timed, Outcome: c.Outcome}
 	}
 
+	if c.Replaced != nil && c.Replaced.Customer != c.Customer {
+		c.showTransfer(&seen, customer)
+	}
 	seen.Affected = kept(c.Affected, func(a Affected) bool { return a.Customer == customer })
 	seen.Effects = kept(c.Effects, func(e SeatEffect) bool { return e.Customer == customer })
 	seen.Holders = kept(c.Holders, func(holder UserID) bool { return holder == customer })
 	return seen
+}
+
+// showTransfer gives a customer its own side of a transfer, and nothing of the other.
+func (c *Change) showTransfer(seen *Change, customer UserID) {
+	seen.Orders = kept(c.Orders, func(o Order) bool { return o.Customer == customer })
+	seen.Replaced, seen.Dropped = nil, nil
+	if c.Replaced.Customer == customer {
+		seen.Event, seen.Replaced, seen.Dropped = c.Event, c.Replaced, c.Dropped
+	}
 }
 
 // kept returns a new list of the elements that meet a condition.
@@ -100,6 +119,12 @@ func (f *ChangeFilter) Matches(c *Change) bool {
 		return f.selects(UserID{}, c.Event.WithID(EventID{City: f.City})) && f.ID == EventID{}
 	}
 
+	if c.Plan != nil {
+		return f.selects(UserID{}, EventKey{ID: EventID{City: c.Plan.ID.City()}})
+	}
+	if c.Replaced != nil && f.selects(c.Replaced.Customer, c.Event) {
+		return true
+	}
 	if f.selects(c.Customer, c.Event) || c.Op == SwapEvent && f.selects(c.Customer, c.OldEvent) {
 		return true
 	}

@@ -26,14 +26,15 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 	if c.Outcome != NoOutcome {
 		dst = appendWordMember(dst, "outcome", c.Outcome.String())
 	}
-	if c.Revision != 0 {
-		dst = appendNumberMember(dst, "revision", c.Revision)
-	}
+	dst = appendRevision(dst, c.Revision)
 	if c.Position != 0 {
 		dst = appendNumberMember(dst, "position", uint64(c.Position))
 	}
 	dst = appendInstantMember(dst, "expires", c.Expires)
 	dst = appendInstantMember(dst, "checkedIn", c.CheckedIn)
+	if c.isOnTicket() {
+		dst = c.appendTicketMembers(dst)
+	}
 	dst = c.appendOrders(dst)
 
 	if c.Before != nil {
@@ -54,9 +55,13 @@ func (c *Change) AppendJSON(dst []byte, spill func([]byte) []byte) []byte {
 // parameters returns those that the change shows.
 func (c *Change) parameters() ParameterSet {
 	switch {
+	case c.Plan != nil:
+		return planParameters
 	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
 		return 0
-	case c.Timed != "", c.Op == CancelTicket, c.Op == CheckIn, c.Op == UndoCheckIn:
+	case c.isOnTicket():
+		return seatParameters.With(ParamAll) &^ placeParameters
+	case c.Timed != "":
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
 		return c.Op.Parameters().With(ParamCapacity)
@@ -73,7 +78,24 @@ func (c *Change) parameters() ParameterSet {
 	return set
 }
 
-// appendOrders appends the member order, or orders if cancelEvent has changed several.
+func (c *Change) isOnTicket() bool { return c.Op.Parameters().Has(ParamTicket) }
+
+// appendTicketMembers appends what only operations on tickets show.
+func (c *Change) appendTicketMembers(dst []byte) []byte {
+	dst = appendTextMember(dst, "place", string(c.Places))
+	if c.Again {
+		dst = append(dst, `,"again":true`...)
+	}
+	if c.All {
+		dst = appendNumberMember(dst, "count", uint64(c.Inside))
+	}
+	if c.Replaced != nil {
+		dst = c.Replaced.appendJSON(appendMemberName(dst, "replaced"))
+	}
+	return dst
+}
+
+// appendOrders appends the member order, or orders if the operation has changed several.
 func (c *Change) appendOrders(dst []byte) []byte {
 	if len(c.Orders) == 1 {
 		dst = c.Orders[0].appendJSON(appendMemberName(dst, "order"))
@@ -111,7 +133,24 @@ func (c *Change) appendAffected(a *Affected, dst []byte) []byte {
 	if a.Outcome == Rebooked && !a.Event.SameType(c.Event) {
 		dst = appendWordMember(dst, "eventType", a.Event.TypeString())
 	}
-	return append(a.Party.appendMembers(dst), '}')
+	dst = a.Party.appendMembers(dst)
+	if a.Tickets != nil {
+		dst = appendList(appendMemberName(dst, "tickets"), *a.Tickets, appendNumber, nil)
+	}
+	if a.Cause != "" {
+		dst = appendWordMember(dst, "cause", string(a.Cause))
+	}
+	return append(appendRevision(dst, a.Revision), '}')
+}
+
+func appendNumber(number *uint64, dst []byte) []byte { return strconv.AppendUint(dst, *number, 10) }
+
+// appendRevision appends the member revision, unless it is 0.
+func appendRevision(dst []byte, revision uint64) []byte {
+	if revision == 0 {
+		return dst
+	}
+	return appendNumberMember(dst, "revision", revision)
 }
 
 func (e *SeatEffect) appendJSON(dst []byte) []byte {

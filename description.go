@@ -50,7 +50,7 @@ var descriptions = [opCount]Description{
 		Method:     "PUT",
 		Path:       "/v1/events/{eventType}/{eventID}",
 		Lookup:     GetEvent,
-		rules:      []Code{PreconditionFailed, CapacityBelowBooked},
+		rules:      []Code{PreconditionFailed, UnknownPlan, UnknownCategory, PlaceInUse, UnknownPlace, CapacityBelowBooked},
 	},
 	RemoveEvent: {
 		Name:       "removeEvent",
@@ -76,14 +76,14 @@ var descriptions = [opCount]Description{
 		Name:       "bookEvent",
 		Permission: CustomerOrManager,
 		Effect:     Adds,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory),
-		Optional:   setOf(ParamSeats, ParamCategory),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory) | placeParameters,
+		Optional:   setOf(ParamSeats, ParamCategory) | placeParameters,
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/bookings",
 		Lookup:     GetBooking,
 		rules: []Code{
 			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, SalesClosed, TooManySeats, EventFull,
-			MonthlyLimit,
+			UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit,
 		},
 	},
 	GetBookingSchedule: {
@@ -111,13 +111,14 @@ var descriptions = [opCount]Description{
 		Effect:     Changes,
 		Parameters: setOf(
 			ParamCustomerID, ParamNewEventID, ParamNewEventType, ParamOldEventID, ParamOldEventType, ParamCategory,
+			ParamApart,
 		),
-		Optional: setOf(ParamCategory),
+		Optional: setOf(ParamCategory, ParamApart),
 		Method:   "POST",
 		Path:     "/v1/customers/{customerID}/swaps",
 		rules: []Code{
 			NotBooked, InOrder, AlreadyCheckedIn, SameEvent, EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld,
-			SalesClosed, TooManySeats, EventFull, MonthlyLimit,
+			SalesClosed, TooManySeats, EventFull, NotTogether, MonthlyLimit,
 		},
 	},
 	GetEvent: {
@@ -165,14 +166,15 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Adds,
 		Level:      2,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeconds, ParamSeats, ParamCategory),
-		Optional:   setOf(ParamSeconds, ParamSeats, ParamCategory),
-		Method:     "POST",
-		Path:       "/v1/customers/{customerID}/holds",
-		Lookup:     GetBookingSchedule,
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeconds, ParamSeats, ParamCategory) |
+			placeParameters,
+		Optional: setOf(ParamSeconds, ParamSeats, ParamCategory) | placeParameters,
+		Method:   "POST",
+		Path:     "/v1/customers/{customerID}/holds",
+		Lookup:   GetBookingSchedule,
 		rules: []Code{
 			EventNotFound, UnknownCategory, AlreadyBooked, AlreadyHeld, SalesClosed, TooManySeats, EventFull,
-			MonthlyLimit, TooManyHolds,
+			UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
 		},
 	},
 	ReleaseHold: {
@@ -191,8 +193,8 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Adds,
 		Level:      2,
-		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory),
-		Optional:   setOf(ParamSeats, ParamCategory),
+		Parameters: setOf(ParamCustomerID, ParamEventID, ParamEventType, ParamSeats, ParamCategory, ParamApart),
+		Optional:   setOf(ParamSeats, ParamCategory, ParamApart),
 		Method:     "POST",
 		Path:       "/v1/customers/{customerID}/waits",
 		Lookup:     GetBookingSchedule,
@@ -239,14 +241,15 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     AddsOrChanges,
 		Level:      3,
-		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds),
-		Optional:   setOf(ParamHoldSeconds),
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamItems, ParamHoldSeconds) | PreconditionParameters,
+		Optional:   setOf(ParamHoldSeconds) | PreconditionParameters,
 		Method:     "PUT",
 		Path:       "/v1/customers/{customerID}/orders/{orderID}",
 		Lookup:     GetOrder,
 		rules: []Code{
 			InvalidEventID, InvalidEventType, AlreadyBooked, EventNotFound, UnknownCategory, AlreadyCheckedIn,
-			SalesClosed, TooManySeats, EventFull, MonthlyLimit, TooManyHolds,
+			SalesClosed, TooManySeats, EventFull, UnknownPlace, PlaceTaken, NotTogether, MonthlyLimit, TooManyHolds,
+			PreconditionFailed,
 		},
 	},
 	GetOrder: {
@@ -264,17 +267,17 @@ var descriptions = [opCount]Description{
 		Permission: CustomerOrManager,
 		Effect:     Removes,
 		Level:      3,
-		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamState),
-		Optional:   setOf(ParamState),
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamState) | PreconditionParameters,
+		Optional:   setOf(ParamState) | PreconditionParameters,
 		Method:     "DELETE",
 		Path:       "/v1/customers/{customerID}/orders/{orderID}",
 		Lookup:     GetOrder,
-		rules:      []Code{OrderNotFound, AlreadyBooked, AlreadyCheckedIn},
+		rules:      []Code{PreconditionFailed, OrderNotFound, AlreadyBooked, AlreadyCheckedIn},
 	},
 	CancelTicket: {
 		Name:       "cancelTicket",
 		Permission: TicketHolder,
-		Effect:     Changes, // no read finds a ticket, and one seat less frees little
+		Effect:     Changes, // one seat less frees little
 		Level:      3,
 		Parameters: setOf(ParamTicket),
 		Method:     "DELETE",
@@ -286,7 +289,8 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes, // the door stays open while the nodes are low on space
 		Level:      3,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamCode),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode),
+		Optional:   setOf(ParamTicket, ParamCode), // it needs one of them
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins",
 		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, AlreadyCheckedIn},
@@ -300,6 +304,59 @@ var descriptions = [opCount]Description{
 		Method:     "DELETE",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins/{ticket}",
 		rules:      []Code{EventNotFound, NotCheckedIn},
+	},
+	GetTicket: {
+		Name:       "getTicket",
+		Permission: TicketHolder,
+		Effect:     Reads,
+		Level:      4,
+		Parameters: setOf(ParamTicket),
+		Method:     "GET",
+		Path:       "/v1/tickets/{ticket}",
+		rules:      []Code{UnknownTicket},
+	},
+	ReplaceTicket: {
+		Name:       "replaceTicket",
+		Permission: TicketHolder,
+		Effect:     Changes,
+		Level:      4,
+		Parameters: setOf(ParamCustomerID, ParamOrderID, ParamTicket),
+		Optional:   setOf(ParamCustomerID, ParamOrderID),
+		Method:     "POST",
+		Path:       "/v1/tickets/{ticket}/replacements",
+		rules:      []Code{UnknownTicket, AlreadyCheckedIn, AlreadyHeld, TooManySeats, MonthlyLimit},
+	},
+	CheckOut: {
+		Name:       "checkOut",
+		Permission: DoorOfCity,
+		Effect:     Changes,
+		Level:      4,
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamAll),
+		Optional:   setOf(ParamTicket, ParamCode, ParamAll), // it needs one of them
+		Method:     "POST",
+		Path:       "/v1/events/{eventType}/{eventID}/check-outs",
+		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, NotInside},
+	},
+	PutPlan: {
+		Name:       "putPlan",
+		Permission: ManagerOfCity,
+		Effect:     AddsOrChanges, // without a Lookup it always counts as adding: another plan may be larger
+		Level:      4,
+		Parameters: planParameters,
+		Optional:   setOf(ParamName),
+		Method:     "PUT",
+		Path:       "/v1/plans/{planID}",
+		rules:      []Code{PlanInUse, TooManyPlans},
+	},
+	RemovePlan: {
+		Name:       "removePlan",
+		Permission: ManagerOfCity,
+		Effect:     Changes, // plans are read by browsing, so it has no Lookup
+		Level:      4,
+		Parameters: setOf(ParamPlanID),
+		Method:     "DELETE",
+		Path:       "/v1/plans/{planID}",
+		rules:      []Code{PlanNotFound, PlanInUse},
 	},
 }
 
@@ -348,8 +405,10 @@ func (o Op) ForOwnCity() bool {
 	return permission == ManagerOfCity || permission == DoorOfCity
 }
 
-// ForCustomer reports whether the operation has a customer as a parameter.
-func (o Op) ForCustomer() bool { return o.Parameters().Has(ParamCustomerID) }
+// ForCustomer reports whether the operation needs a customer as a parameter.
+func (o Op) ForCustomer() bool {
+	return (o.Parameters() &^ o.description().Optional).Has(ParamCustomerID)
+}
 
 // Refusals returns the codes with which the operation can be refused for its user, its parameters,
 // its idempotency key, its level or the booking rules, in the order of their numbers.

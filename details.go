@@ -28,10 +28,14 @@ type Details struct {
 	SeatsPerCustomer uint32     `json:"seatsPerCustomer,omitzero"`
 	Categories       Categories `json:"categories,omitzero"`
 	Paid             bool       `json:"paid,omitzero"` // only shops and managers book, swap and cancel
+
+	// Plan has the event's places. Its categories are among Categories, with the plan's number of seats.
+	Plan    PlanID    `json:"plan,omitzero"`
+	Blocked PlaceList `json:"blocked,omitzero"` // places and ranges that only managers can pick; lists omit it
 }
 
 // Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date,
-// *Categories or *bool. It returns nil for a parameter that is no detail.
+// *Categories, *bool, *PlanID or *PlaceList. It returns nil for a parameter that is no detail.
 func (d *Details) Field(p Parameter) any {
 	// This is all that the table of fields cannot say: a function in it would move details to the heap.
 	switch p {
@@ -61,6 +65,10 @@ func (d *Details) Field(p Parameter) any {
 		return &d.Categories
 	case ParamPaid:
 		return &d.Paid
+	case ParamPlan:
+		return &d.Plan
+	case ParamBlocked:
+		return &d.Blocked
 	}
 	return nil
 }
@@ -129,6 +137,10 @@ func (d *Details) Has(p Parameter) bool {
 		return *value != Date{}
 	case *Categories:
 		return *value != ""
+	case *PlanID:
+		return *value != ""
+	case *PlaceList:
+		return *value != ""
 	case *bool:
 		return *value
 	}
@@ -149,6 +161,10 @@ func (d *Details) Text(p Parameter) string {
 	case *Date:
 		return value.String()
 	case *Categories:
+		return string(*value)
+	case *PlanID:
+		return string(*value)
+	case *PlaceList:
 		return string(*value)
 	case *bool:
 		return strconv.FormatBool(*value)
@@ -175,6 +191,10 @@ func (d *Details) take(p Parameter, from *Details) {
 		*value = *from.Field(p).(*Date)
 	case *Categories:
 		*value = *from.Field(p).(*Categories)
+	case *PlanID:
+		*value = *from.Field(p).(*PlanID)
+	case *PlaceList:
+		*value = *from.Field(p).(*PlaceList)
 	case *bool:
 		*value = *from.Field(p).(*bool)
 	}
@@ -210,6 +230,10 @@ func (d *Details) parse(p Parameter, text string) (ok bool) {
 		*value, ok = ParseDate(text)
 	case *Categories:
 		*value, ok = ParseCategories(text)
+	case *PlanID:
+		*value, ok = ParsePlanID(text)
+	case *PlaceList:
+		*value, ok = ParsePlaceList(text)
 	case *bool:
 		*value, ok = parseFlag(text)
 	}
@@ -245,6 +269,10 @@ func (d *Details) accepts(p Parameter) bool {
 		return *value == Date{} || value.Valid() && d.notBefore(row, *value)
 	case *Categories:
 		return value.Valid()
+	case *PlanID:
+		return *value == "" || value.Valid()
+	case *PlaceList:
+		return len(*value) <= row.Max && value.Valid()
 	case *bool:
 		return true
 	}

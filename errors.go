@@ -64,6 +64,15 @@ const (
 	WrongEvent
 	AlreadyCheckedIn
 	NotCheckedIn
+	NotInside
+	UnknownPlan
+	PlanNotFound
+	PlanInUse
+	TooManyPlans
+	PlaceInUse
+	UnknownPlace
+	PlaceTaken
+	NotTogether
 	codeCount
 )
 
@@ -178,6 +187,24 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"The ticket has been checked in before."},
 	NotCheckedIn: {"not_checked_in", "Not checked in",
 		"The event has no such ticket that is checked in."},
+	NotInside: {"not_inside", "Not inside",
+		"The ticket has not been checked in, or has been checked out already."},
+	UnknownPlan: {"unknown_plan", "Unknown plan",
+		"The event's city has no plan with that ID; put the plan first."},
+	PlanNotFound: {"plan_not_found", "No such plan",
+		"No plan has that ID, or the event has no plan; list the plans to see which there are."},
+	PlanInUse: {"plan_in_use", "Plan in use",
+		"An event uses the plan, so it cannot change or go; put a plan under another ID, and give the events that one."},
+	TooManyPlans: {"too_many_plans", "Too many plans",
+		"A cluster has at most 4096 plans; remove one that no event uses."},
+	PlaceInUse: {"place_in_use", "Place in use",
+		"Seats are taken that the new plan lacks, has in another category, or that have no place; move or cancel them."},
+	UnknownPlace: {"unknown_place", "Unknown place",
+		"The event has no such place in that category; look at its plan."},
+	PlaceTaken: {"place_taken", "Place taken",
+		"A place is taken or blocked; pick another one."},
+	NotTogether: {"not_together", "No places together",
+		"Enough places are free, but not side by side; accept places apart, ask for fewer, or join the waiting list."},
 }
 
 // Valid reports whether the code exists.

@@ -12,6 +12,7 @@ const (
 	ExportHold    ExportKind = "hold"
 	ExportWait    ExportKind = "wait"
 	ExportType    ExportKind = "type"
+	ExportPlan    ExportKind = "plan"
 )
 
 // Op returns the operation that makes what the line describes, or 0 for an unknown kind.
@@ -27,13 +28,15 @@ func (k ExportKind) Op() Op {
 		return JoinWaitlist
 	case ExportType:
 		return AddType
+	case ExportPlan:
+		return PutPlan
 	}
 	return 0
 }
 
-// ExportLine is a type, an event, a booking, a hold or a wait in an export. The types that managers have
-// added or labelled come first. Each event comes before its bookings, holds and waits, and these come in
-// their order.
+// ExportLine is a type, a plan, an event, a booking, a hold or a wait in an export. The types that managers have
+// added or labelled come first, and then the plans. Each event comes before its bookings, holds and waits, and
+// these come in their order.
 type ExportLine struct {
 	Kind     ExportKind
 	Event    EventView // the other kinds have only its Key, and types a Key without an ID
@@ -46,13 +49,20 @@ type ExportLine struct {
 	// Party has the seats, the category and the order of a booking, a hold or a wait. A customer has a line
 	// for each order and category. Bookings are in the order of their oldest tickets.
 	Party
-	Tickets *[]Ticket // bookings, from level 3 on: Number and CheckedIn
+	Tickets *[]Ticket // bookings, from level 3 on: Number, CheckedIn, Outside and Place
+
+	Revision uint64 // bookings and holds in an order, from level 4 on: that of the order
+	Plan     *Plan  // plans, which have nothing else
 }
 
 // AppendJSON appends the line as an export has it, without a line break.
 func (l *ExportLine) AppendJSON(dst []byte) []byte {
 	dst = append(append(append(dst, `{"kind":"`...), l.Kind...), '"')
 	dst = appendWordMember(dst, "op", l.Kind.Op().String())
+	if l.Kind == ExportPlan {
+		command := Command{Plan: l.Plan}
+		return append(command.AppendMembers(dst, planParameters), '}')
+	}
 	if l.Kind == ExportType {
 		dst = appendWordMember(dst, "eventType", l.Event.Key.TypeString())
 		return append(appendTextMember(dst, "label", l.Label), '}')
@@ -63,6 +73,7 @@ func (l *ExportLine) AppendJSON(dst []byte) []byte {
 	}
 	dst = appendEventMembers(dst, l.Event.Key)
 	dst = l.Party.appendMembers(dst)
+	dst = appendRevision(dst, l.Revision)
 
 	switch l.Kind {
 	case ExportEvent:
@@ -94,6 +105,9 @@ func (e *EventView) appendExported(dst []byte) []byte {
 	dst = appendNumberMember(dst, "waiting", uint64(e.Waiting))
 	if e.CheckedIn != 0 {
 		dst = appendNumberMember(dst, "checkedIn", uint64(e.CheckedIn))
+	}
+	if e.Outside != 0 {
+		dst = appendNumberMember(dst, "outside", uint64(e.Outside))
 	}
 	return appendNumberMember(dst, "revision", e.Revision)
 }

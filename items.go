@@ -1,7 +1,6 @@
 package dems
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,7 +16,7 @@ const (
 		`[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}].`
 	doubledItem = "An order has each event and category once."
 	largeOrder  = "An order has at most 100 seats in all."
-	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats and category."
+	wrongItem   = "An item is a JSON object with eventType, eventID, and perhaps seats, category, places and apart."
 )
 
 // OrderItems returns the items of a putOrder. The caller must not change them.
@@ -34,6 +33,8 @@ type itemRequest struct {
 	EventID   string         `json:"eventID"`
 	Seats     jsontext.Value `json:"seats"`
 	Category  string         `json:"category"`
+	Places    PlaceList      `json:"places"`
+	Apart     bool           `json:"apart"`
 }
 
 // parseItems parses the JSON list of an order's items. An error about one item names it.
@@ -82,6 +83,10 @@ func explainItems(err error) *Error {
 		refusal.Detail = wrongItem
 	case errors.Is(err, json.ErrUnknownName):
 		refusal.Detail = fmt.Sprintf("The item has an unknown field %.40q. %s", path[1], wrongItem)
+	case path[1] == ParamPlaces.String():
+		refusal.Detail = wrongPlaces
+	case path[1] == ParamApart.String():
+		refusal.Detail = wrongApart
 	default:
 		refusal.Detail = path[1] + " must be a JSON string."
 	}
@@ -99,8 +104,12 @@ func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
 		return Item{}, c.Cities.explain(ParamEventType, r.EventType)
 	}
 
-	seats, _ := parseCount(cmp.Or(string(r.Seats), "1")) // checkItems refuses 0
-	return Item{Event: ofType.WithID(id), Seats: seats, Category: foldCategory(r.Category)}, nil
+	item := Item{Event: ofType.WithID(id), Category: foldCategory(r.Category), Places: r.Places, Apart: r.Apart}
+	item.Seats = uint32(max(r.Places.Len(), 1))
+	if len(r.Seats) > 0 {
+		item.Seats, _ = parseCount(string(r.Seats)) // checkItems refuses 0
+	}
+	return item, nil
 }
 
 // checkItems returns the first item that an order cannot have, and why. The state machine decides by it.
@@ -117,6 +126,8 @@ func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 			return i, newError(MalformedRequest, wrongSeats)
 		case item.Category != "" && !ValidCategory(item.Category):
 			return i, newError(MalformedRequest, wrongCategory)
+		case !item.Places.canPick(item.Seats):
+			return i, newError(MalformedRequest, wrongPlaces)
 		case slices.ContainsFunc(items[:i], same):
 			return i, newError(MalformedRequest, doubledItem)
 		case seats > MaxSeats:

@@ -1,6 +1,10 @@
 package dems
 
-import "time"
+import (
+	"time"
+
+	"dems/internal/seating"
+)
 
 // The limits. Everything that can grow has one.
 const (
@@ -35,10 +39,12 @@ const (
 	// the longest description, in Unicode code points.
 	MaxTitleCharacters       = 200
 	MaxDescriptionCharacters = 2000
-	// MaxHoldSeconds is the longest hold, and DefaultHoldSeconds its length unless the client says
+	// MaxHoldSeconds is a customer's longest hold, and DefaultHoldSeconds its length unless the client says
 	// otherwise: enough for a payment.
 	MaxHoldSeconds     = 3600
 	DefaultHoldSeconds = 600
+	// MaxShopHoldSeconds is the longest hold by a shop or a manager: 14 days, as a bank transfer needs.
+	MaxShopHoldSeconds = 1_209_600
 	// MaxOfferSeconds is the longest time that a customer from the waiting list has to book: a week.
 	MaxOfferSeconds = 604_800
 	// MaxHolds is how many holds a customer may have, offers not counted, so nobody blocks many seats.
@@ -49,6 +55,11 @@ const (
 	MaxOrderItems = 20
 	// MaxCategories is how many categories an event has at most.
 	MaxCategories = 32
+	// MaxPlaces is how many places a plan has at most, and MaxPlanBytes how large its JSON may be.
+	MaxPlaces    = seating.MaxPlaces
+	MaxPlanBytes = 1 << 20
+	// MaxPlans is how many plans a cluster may have. Their list has no pages.
+	MaxPlans = 4096
 	// MaxWaiting is how many customers a waiting list has at most.
 	MaxWaiting = 100_000
 	// MaxTokenLifetime is how long a token may be valid.

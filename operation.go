@@ -37,6 +37,11 @@ const (
 	CancelTicket
 	CheckIn
 	UndoCheckIn
+	GetTicket
+	ReplaceTicket // gives a seat a new number and code, and perhaps another customer
+	CheckOut
+	PutPlan
+	RemovePlan
 	opCount
 )
 
@@ -111,18 +116,20 @@ type Command struct {
 	Bookings BookingPolicy `json:"bookings,omitzero"`
 	Limit    int           `json:"limit,omitzero"`   // listBookings and listWaitlist: 1 to MaxPage
 	After    uint64        `json:"after,omitzero"`   // listBookings and listWaitlist: Next of the page before
-	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat: 1 to MaxHoldSeconds; putOrder: those, or 0 to book
+	Seconds  uint32        `json:"seconds,omitzero"` // holdSeat: from 1; putOrder: those, or 0 to book
 	Patch    *Patch        `json:"patch,omitzero"`   // addEvent only; nil changes no detail. It is never changed
-	If       Precondition  `json:"if,omitzero"`      // addEvent and removeEvent
+	If       Precondition  `json:"if,omitzero"`      // writes of events and of orders
 	Label    string        `json:"label,omitzero"`   // addType only; "" keeps it
 	To       EventKey      `json:"to,omitzero"`      // removeEvent and previewRemoval: the one event to rebook to
 
-	// Party has those of seats, category, orderID and ticket that the operation takes. Seats is 0 if the
-	// client left it out.
+	// Party has those of seats, category, orderID, ticket, places and apart that the operation takes. Seats
+	// is 0 if the client left out both it and the places.
 	Party
 	Items    *[]Item    `json:"items,omitzero"`    // putOrder only. They are never changed
 	OnlyHeld bool       `json:"onlyHeld,omitzero"` // cancelOrder and listBookings: state=held
-	Code     TicketCode `json:"code,omitzero"`     // checkIn only
+	Code     TicketCode `json:"code,omitzero"`     // checkIn and checkOut
+	All      bool       `json:"all,omitzero"`      // checkOut: everybody who is inside
+	Plan     *Plan      `json:"plan,omitzero"`     // putPlan; removePlan has only its ID. It is never changed
 }
 
 // Extensions returns the details, the preconditions and the other parameters that the command uses and
@@ -150,6 +157,15 @@ func (c *Command) Extensions() ParameterSet {
 	if c.OnlyHeld {
 		set = set.With(ParamState)
 	}
+	if c.Op == CheckIn && c.Ticket != 0 {
+		set = set.With(ParamTicket)
+	}
+	if c.Places != "" {
+		set = set.With(ParamPlaces)
+	}
+	if c.Apart {
+		set = set.With(ParamApart)
+	}
 	return set
 }
 
@@ -166,7 +182,26 @@ func (c *Command) Level() uint8 {
 	if c.hasOwnNames() || c.hasTarget() {
 		level = max(level, feature.Catalogue.Level())
 	}
+
+	isConditionalOrder := extensions&PreconditionParameters != 0 && c.Op.Parameters().Has(ParamOrderID)
+	if isConditionalOrder || extensions.Has(ParamTicket) || c.Seconds > MaxHoldSeconds {
+		level = max(level, feature.Tickets.Level())
+	}
+	if c.asksForPlaces() {
+		level = max(level, feature.Seating.Level())
+	}
 	return level
+}
+
+// asksForPlaces reports whether the command or one of its items has places or apart.
+func (c *Command) asksForPlaces() bool {
+	items := c.OrderItems()
+	for i := range items {
+		if items[i].Places != "" || items[i].Apart {
+			return true
+		}
+	}
+	return c.Places != "" || c.Apart
 }
 
 // hasTarget reports whether To is set. Every command is asked several times, and comparing whole keys is slow.
@@ -181,6 +216,22 @@ func (c *Command) hasOwnNames() bool {
 // unless that would mislead.
 func (c *Command) Advice(code Code) string {
 	switch {
+	case code == InvalidCapacity && c.Patch.Changes(ParamPlan) && c.Patch.Details.Plan != "":
+		return "The plan and the other categories have more than 1000000 seats together; give a capacity."
+	case code == UnknownCategory && c.Op == AddEvent:
+		return "An event has at most 32 categories, those of its plan included."
+	case code == UnknownPlace && c.Op == AddEvent:
+		return "The event's plan lacks a place that is blocked, or the ranges overlap too much; correct blocked."
+	case code == PreconditionFailed && c.OrderID != "":
+		return "The order is not as the request expects, and nothing was changed; read it again."
+	case code == TooManySeats && c.Op == JoinWaitlist:
+		return "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer."
+	case code == ForbiddenCity && c.Plan != nil:
+		return "Managers put and remove the plans of their own city only."
+	case code == ForbiddenRole && c.isScanWithoutCode():
+		return "Only a manager checks guests in or out without their codes."
+	case c.Op == ReplaceTicket && replacementAdvice[code] != "":
+		return replacementAdvice[code]
 	case code == InvalidCapacity && c.Patch != nil && c.Capacity == 0:
 		return "The event does not exist yet, so it needs a capacity from 1 to 1000000."
 	case code == MalformedRequest && c.Op == AddEvent && c.Event.ID.IsOwn():
@@ -196,7 +247,7 @@ func (c *Command) Advice(code Code) string {
 	case code == ForbiddenCity && c.Op.description().Permission == DoorOfCity:
 		return "Doors and managers check tickets in for the events of their own city only."
 	case code == AlreadyCheckedIn && c.Op != CheckIn:
-		return "A ticket is checked in, so only a manager can cancel it."
+		return "A ticket is checked in, so only a manager of the event's city can cancel it."
 	case code == EventNotFound && c.hasTarget():
 		return "Either the event or the one in the parameter to does not exist."
 	case code == SameEvent && c.hasTarget():
@@ -205,6 +256,14 @@ func (c *Command) Advice(code Code) string {
 		return "opens must precede closes; a field that the request leaves out keeps its value."
 	}
 	return code.Advice()
+}
+
+// replacementAdvice has the refusals that mean something else for replaceTicket.
+var replacementAdvice = map[Code]string{
+	ForbiddenRole:    "A customer can get a new code. Only shops and managers pass a ticket on.",
+	AlreadyCheckedIn: "The ticket has been used, so it cannot be replaced. If that was a mistake, undo its check-in.",
+	AlreadyHeld:      "The receiver holds a seat of this event, or the named order is only held; book or release that first.",
+	TooManySeats:     "The receiver would have more seats than seatsPerCustomer allows, or the named order is full.",
 }
 
 // Request is an operation as a client wrote it. Nothing is checked. It has many fields because each
@@ -234,6 +293,10 @@ type Request struct {
 	OrderID, Category, State, Code string
 	Items                          string // as a JSON list
 	HoldSeconds, Seats, Ticket     string // as JSON numbers
+
+	PlanID, Name string
+	Rows, Places string // as JSON lists
+	Apart, All   string // true or false
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {
@@ -276,7 +339,7 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 		}
 	}
 
-	wrong |= c.Cities.refused(&command, op.Parameters()&^setOf(ParamItems)) | c.unknownTypes(&command)
+	wrong |= c.Cities.refused(&command, op.Parameters()&^setOf(ParamItems, ParamRows)) | c.unknownTypes(&command)
 	if wrong != 0 {
 		p := firstChecked(wrong)
 		if p == field.LaterParameter {
@@ -294,6 +357,11 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 			return Command{}, refusal
 		}
 		command.Items = &items
+	}
+	if op.Parameters().Has(ParamRows) {
+		if err := command.Plan.parseRows(r.Rows); err != nil {
+			return Command{}, err
+		}
 	}
 
 	if (r.KeyGiven || r.Key != "") && !ValidKey(r.Key) {

@@ -9,11 +9,14 @@ import (
 // for one seat.
 type Party struct {
 	Seats    uint32 `json:"seats,omitzero"`
+	Apart    bool   `json:"apart,omitzero"` // the party accepts places that are not side by side; in Affected, it gets such
 	Category string `json:"category,omitzero"`
 	OrderID  string `json:"orderID,omitzero"`
 	// Ticket is the number of one ticket. Where seats have just been booked it is that of the first, and
 	// the others follow without a gap.
 	Ticket uint64 `json:"ticket,omitzero"`
+	// Places has one place for each seat, in the order of the tickets. It is empty for seats that are only counted.
+	Places PlaceList `json:"places,omitzero"`
 }
 
 // Count returns the number of seats.
@@ -24,6 +27,10 @@ type Item struct {
 	Event    EventKey `json:"event"`
 	Seats    uint32   `json:"seats"`
 	Category string   `json:"category,omitzero"`
+
+	// Places has one place for each seat, in the order of the tickets. A request without it gets the best ones.
+	Places PlaceList `json:"places,omitzero"`
+	Apart  bool      `json:"apart,omitzero"` // requests only: the places need not be side by side
 }
 
 // Order is a customer's seats under a name that the shop has chosen.
@@ -34,12 +41,14 @@ type Order struct {
 	State   Outcome     `json:"state"`
 	Expires time.Time   `json:"expires,omitzero"` // of a held order: UTC, to the millisecond
 	Items   []OrderItem `json:"items,omitzero"`   // as the last putOrder listed them
+	// Revision grows with every putOrder, and whenever the order's seats change. It is 0 below level 4.
+	Revision uint64 `json:"revision,omitzero"`
 }
 
 // OrderItem is an item with its tickets. Only a booked one has any.
 type OrderItem struct {
 	Item
-	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; they have only Number, Code and CheckedIn
+	Tickets []Ticket `json:"tickets,omitzero"` // oldest first; they leave out what the order says
 }
 
 // ValidOrderID reports whether an order can have an ID: 1 to 64 of the characters of an own user ID, and
@@ -53,6 +62,7 @@ type OrderBody struct {
 	State    Outcome    `json:"state"`
 	Expires  time.Time  `json:"expires,omitzero"`
 	Items    []ItemBody `json:"items"`
+	Revision uint64     `json:"revision,omitzero"` // from level 4 on
 }
 
 // ItemBody is an item of an order in JSON.
@@ -63,23 +73,27 @@ type ItemBody struct {
 	Category string       `json:"category,omitzero"`
 	Tickets  []TicketBody `json:"tickets,omitzero"`
 	TypeName string       `json:"typeName,omitzero"` // if Type is OwnType
+	Places   PlaceList    `json:"places,omitzero"`
 }
 
 // Item returns the item without its tickets.
 func (b ItemBody) Item() Item {
-	return Item{Event: EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}, Seats: b.Seats, Category: b.Category}
+	event := EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}
+	return Item{Event: event, Seats: b.Seats, Category: b.Category, Places: b.Places}
 }
 
 // Body returns the order as clients see it.
 func (o *Order) Body() OrderBody {
 	return OrderBody{
 		ID: o.ID, Customer: o.Customer, State: o.State, Expires: o.Expires, Items: bodies(o.Items, (*OrderItem).body),
+		Revision: o.Revision,
 	}
 }
 
 func (i *OrderItem) body() ItemBody {
 	body := ItemBody{
 		Type: i.Event.Type, TypeName: i.Event.TypeName, ID: i.Event.ID, Seats: i.Seats, Category: i.Category,
+		Places: i.Places,
 	}
 	if len(i.Tickets) > 0 {
 		body.Tickets = bodies(i.Tickets, (*Ticket).Body)
@@ -94,6 +108,7 @@ func (o *Order) appendJSON(dst []byte) []byte {
 	dst = appendWordMember(dst, "state", o.State.String())
 	dst = appendInstantMember(dst, "expires", o.Expires)
 	dst = appendList(appendMemberName(dst, "items"), o.Items, (*OrderItem).appendJSON, nil)
+	dst = appendRevision(dst, o.Revision)
 	return append(dst, '}')
 }
 
@@ -107,7 +122,7 @@ func (i *Item) appendJSON(dst []byte) []byte { return append(i.appendMembers(dst
 func (i *Item) appendMembers(dst []byte) []byte {
 	dst = append(append(append(dst, `{"eventType":"`...), i.Event.TypeString()...), '"')
 	dst = append(i.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
-	return Party{Seats: i.Seats, Category: i.Category}.appendMembers(dst)
+	return Party{Seats: i.Seats, Category: i.Category, Places: i.Places, Apart: i.Apart}.appendMembers(dst)
 }
 
 // appendMembers appends the fields that are set as members of a JSON object, each after a comma.
@@ -123,6 +138,12 @@ func (p Party) appendMembers(dst []byte) []byte {
 	}
 	if p.Ticket != 0 {
 		dst = appendNumberMember(dst, "ticket", p.Ticket)
+	}
+	if p.Places != "" {
+		dst = p.Places.appendJSON(appendMemberName(dst, "places"))
+	}
+	if p.Apart {
+		dst = append(dst, `,"apart":true`...)
 	}
 	return dst
 }

@@ -1,6 +1,7 @@
 package dems
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 )
@@ -15,7 +16,8 @@ func (c *Command) parseOrderValue(p Parameter, text string, given bool) (ok bool
 
 	switch p {
 	case ParamOrderID:
-		c.OrderID, ok = strings.TrimFunc(text, isBlank), true
+		c.OrderID = strings.TrimFunc(text, isBlank)
+		ok = c.OrderID != ""
 	case ParamItems:
 		ok = true
 	case ParamHoldSeconds:
@@ -32,9 +34,13 @@ func (c *Command) parseOrderValue(p Parameter, text string, given bool) (ok bool
 		ok = c.OnlyHeld || isDefault
 	case ParamTicket:
 		number, err := strconv.ParseUint(strings.TrimFunc(text, isBlank), 10, 64)
-		c.Ticket, ok = number, err == nil
+		c.Ticket, ok = number, err == nil && number != 0
 	case ParamCode:
 		c.Code, ok = ScannedCode(text), text != ""
+	case ParamAll:
+		c.All, ok = parseFlag(cmp.Or(text, "false"))
+	default:
+		ok = c.parsePlanValue(p, text)
 	}
 	return ok
 }
@@ -43,23 +49,39 @@ func (c *Command) parseOrderValue(p Parameter, text string, given bool) (ok bool
 func (c Cities) acceptsOrderValue(command *Command, p Parameter) bool {
 	switch p {
 	case ParamOrderID:
-		return ValidOrderID(command.OrderID)
+		return ValidOrderID(command.OrderID) || command.OrderID == "" && command.mayOmit(p)
 	case ParamItems:
 		return c.acceptsItems(command.OrderItems())
 	case ParamHoldSeconds:
-		return command.Seconds <= MaxHoldSeconds
+		return command.Seconds <= command.longestHold()
 	case ParamSeats:
 		return command.Seats <= MaxSeats
 	case ParamCategory:
 		return command.Category == "" || ValidCategory(command.Category)
-	case ParamState:
+	case ParamState, ParamAll:
 		return true
 	case ParamTicket:
-		return command.Ticket != 0
+		return command.Ticket != 0 || command.mayOmit(p)
 	case ParamCode:
-		return command.Code != TicketCode{}
+		return command.namesGuestsOnce()
 	}
-	return false
+	return c.acceptsPlanValue(command, p)
+}
+
+// namesGuestsOnce reports whether a command at the door has exactly one of code, ticket and all.
+func (c *Command) namesGuestsOnce() bool {
+	if c.Code != (TicketCode{}) {
+		return c.Ticket == 0 && !c.All
+	}
+	return (c.Ticket != 0) != c.All
+}
+
+// longestHold returns for how many seconds the user of the command may hold seats.
+func (c *Command) longestHold() uint32 {
+	if c.By.IsCustomer() {
+		return MaxHoldSeconds
+	}
+	return MaxShopHoldSeconds
 }
 
 // appendOrderValue is appendValue for these parameters.
@@ -81,9 +103,11 @@ func (c *Command) appendOrderValue(dst []byte, p Parameter) []byte {
 		return strconv.AppendUint(dst, c.Ticket, 10)
 	case p == ParamCode:
 		return append(dst, c.Code.String()...)
+	case p == ParamAll && c.All:
+		return append(dst, "true"...)
 	}
-	return dst
+	return c.appendPlanValue(dst, p)
 }
 
-// LoggedParameters returns those that logs and changes show: all but the code of a ticket.
-func (o Op) LoggedParameters() ParameterSet { return o.Parameters() &^ (1 << ParamCode) }
+// LoggedParameters returns those that logs show: all but the code of a ticket and the rows of a plan.
+func (o Op) LoggedParameters() ParameterSet { return o.Parameters() &^ (1<<ParamCode | 1<<ParamRows) }

@@ -47,6 +47,12 @@ const (
 	ParamState
 	ParamTicket
 	ParamCode
+	ParamAll
+	ParamPlaces
+	ParamApart
+	ParamPlanID
+	ParamName
+	ParamRows
 )
 
 // The details after the first eight.
@@ -57,6 +63,9 @@ const (
 	ParamSeatsPerCustomer Parameter = field.LaterParameter + field.SeatsPerCustomer - field.First
 	ParamCategories       Parameter = field.LaterParameter + field.Categories - field.First
 	ParamPaid             Parameter = field.LaterParameter + field.Paid - field.First
+
+	ParamPlan    Parameter = field.LaterParameter + field.Plan - field.First
+	ParamBlocked Parameter = field.LaterParameter + field.Blocked - field.First
 )
 
 const (
@@ -68,7 +77,11 @@ const (
 	// typeParameters are those that name a type.
 	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo
 	// partyParameters are the fields of a Party.
-	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket
+	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket | placeParameters
+	// placeParameters say where a party sits.
+	placeParameters ParameterSet = 1<<ParamPlaces | 1<<ParamApart
+	// planParameters are the fields of a Plan.
+	planParameters ParameterSet = 1<<ParamPlanID | 1<<ParamName | 1<<ParamRows
 	// orderExtensions are the optional parameters that orders add to older operations.
 	orderExtensions ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamState
 )
@@ -111,13 +124,20 @@ var parameters = withDetails(parameterTable{
 	ParamState:        {name: "state", refusal: MalformedRequest, advice: wrongState},
 	ParamTicket:       {name: "ticket", number: true, refusal: MalformedRequest, advice: wrongTicket},
 	ParamCode:         {name: "code", refusal: MalformedRequest, advice: wrongCode},
+	ParamAll:          {name: "all", value: true, refusal: MalformedRequest, advice: "all is true or false."},
+	ParamPlaces:       {name: "places", value: true, refusal: MalformedRequest, advice: wrongPlaces},
+	ParamApart:        {name: "apart", value: true, refusal: MalformedRequest, advice: wrongApart},
+	ParamPlanID:       {name: "planID", refusal: MalformedRequest, advice: wrongPlanID},
+	ParamName:         {name: "name", refusal: MalformedRequest, advice: wrongName},
+	ParamRows:         {name: "rows", value: true, refusal: MalformedRequest, advice: wrongRows},
 })
 
 // withDetails adds a row for each field of events.
 func withDetails(table parameterTable) parameterTable {
 	for _, row := range field.Table {
 		table[row.Parameter] = parameterDescription{
-			name: row.Name, number: row.Kind == field.Number, value: row.Kind == field.Quotas || row.Kind == field.Switch,
+			name: row.Name, number: row.Kind == field.Number,
+			value:   row.Kind == field.Quotas || row.Kind == field.Switch || row.Kind == field.Places,
 			refusal: MalformedRequest, advice: row.Advice(),
 		}
 	}
@@ -127,17 +147,27 @@ func withDetails(table parameterTable) parameterTable {
 const (
 	wrongIfMatch     = `If-Match (ifMatch) is one revision in quotes, as in "7", or *.`
 	wrongIfNoneMatch = "If-None-Match (ifNoneMatch) can only be *."
-	wrongSeconds     = "seconds is a whole number from 1 to 3600."
+	wrongSeconds     = "seconds is a whole number from 1 to 3600, or to 1209600 for shops and managers."
 	wrongLabel       = "label is text of at most 200 characters, without line breaks or other control characters."
 	wrongTo          = "to names an event of the same city by a type of this cluster and an ID, as in " +
 		"seminar/TORM110519. It goes with bookings=rebook only."
 	wrongOrderID     = "orderID has 1 to 64 of A-Z a-z 0-9 . _ - : | and not only dots."
-	wrongHoldSeconds = "holdSeconds is a whole number from 1 to 3600; without it the order is booked."
-	wrongSeats       = "seats is a whole number from 1 to 100."
-	wrongCategory    = "category has 1 to 64 of a-z 0-9 . _ -"
-	wrongState       = "state is held, or is left out."
-	wrongTicket      = "ticket is the number of a ticket, as in 812."
-	wrongCode        = "code is missing; it is the code of a ticket."
+	wrongHoldSeconds = "holdSeconds is a whole number from 1 to 3600, or to 1209600 for shops and managers; " +
+		"without it the order is booked."
+	wrongSeats    = "seats is a whole number from 1 to 100."
+	wrongCategory = "category has 1 to 64 of a-z 0-9 . _ -"
+	wrongState    = "state is held, or is left out."
+	wrongTicket   = "ticket is the number of a ticket, as in 812."
+	wrongCode     = "code is the code of a ticket. A manager may give ticket instead, or all for a check-out. " +
+		"Give exactly one of them."
+
+	wrongPlaces = `places is a list with a different place for each seat, as in ["Stalls/A/7","Stalls/A/5"].`
+	wrongApart  = "apart is true or false."
+	wrongPlanID = "The ID of a plan is a city of this cluster, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
+	wrongName   = "name is text of at most 200 characters, without line breaks or other control characters."
+	wrongRank   = "rank is a whole number from 1 to 100000."
+	wrongRows   = `rows is a list of lines of at most 1 MiB, as in ` +
+		`[{"section":"Stalls","row":"A","category":"stalls","places":"1-16","rank":1}].`
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -264,6 +294,18 @@ func (r *Request) Field(p Parameter) *string {
 		return &r.Ticket
 	case ParamCode:
 		return &r.Code
+	case ParamAll:
+		return &r.All
+	case ParamPlaces:
+		return &r.Places
+	case ParamApart:
+		return &r.Apart
+	case ParamPlanID:
+		return &r.PlanID
+	case ParamName:
+		return &r.Name
+	case ParamRows:
+		return &r.Rows
 	}
 
 	if !p.isDetail() {
@@ -312,6 +354,7 @@ func (c *Command) parseValue(p Parameter, text string, given bool) (ok bool) {
 	switch p {
 	case ParamCustomerID:
 		c.Customer, ok = ParseUserID(text)
+		ok = ok || !given // accepts refuses one that is missing
 	case ParamEventID, ParamNewEventID, ParamOldEventID:
 		c.event(p).ID, ok = ParseEventID(text)
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
@@ -375,13 +418,16 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 	switch p {
 	case ParamCustomerID:
 		customer := command.Customer
+		if customer == (UserID{}) {
+			return command.mayOmit(p)
+		}
 		return customer.Valid() && customer.IsCustomer() && (c == nil || c.Has(customer.City))
 	case ParamEventID, ParamNewEventID, ParamOldEventID:
 		id := command.event(p).ID
 		return id.Valid() && (c == nil || c.Has(id.City))
 	case ParamEventType, ParamNewEventType, ParamOldEventType:
 		key := command.event(p)
-		return key.ValidType() || key.SameType(EventKey{}) && command.Op.description().Optional.Has(p)
+		return key.ValidType() || key.SameType(EventKey{}) && command.mayOmit(p)
 	case ParamCapacity:
 		return command.Capacity >= 1 && command.Capacity <= MaxCapacity || command.keepsCapacity()
 	case ParamBookings:
@@ -391,7 +437,7 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 	case ParamAfter, ParamIfMatch, ParamIfNoneMatch:
 		return true
 	case ParamSeconds:
-		return command.Seconds >= 1 && command.Seconds <= MaxHoldSeconds
+		return command.Seconds >= 1 && command.Seconds <= command.longestHold()
 	case ParamLabel:
 		return validText(command.Label, MaxTitleCharacters, "")
 	case ParamTo:
@@ -399,6 +445,8 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 	}
 	return c.acceptsOrderValue(command, p)
 }
+
+func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional.Has(p) }
 
 // canMoveTo reports whether a removal can name its target.
 func (c *Command) canMoveTo() bool {
@@ -461,6 +509,10 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 // what is absent, and malformed identifiers. A detail that is cleared is null. The city logs of level 1
 // have these bytes, so they must never change.
 func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
+	if !c.asksForPlaces() { // writing a member only to take it back takes long
+		set &^= placeParameters
+	}
+
 	for p := range set.All() {
 		if p.isDetail() {
 			dst = c.Patch.appendMember(dst, p)
@@ -468,6 +520,10 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 		}
 		if p == ParamLabel {
 			dst = appendTextMember(dst, p.String(), c.Label)
+			continue
+		}
+		if p == ParamName {
+			dst = appendTextMember(dst, p.String(), c.plan().Name)
 			continue
 		}
 

@@ -126,6 +126,8 @@ func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 		return append(dst, "null"...)
 	case detail == ParamCategories && p.Details.Categories.Valid():
 		return p.Details.Categories.appendJSON(dst)
+	case detail == ParamBlocked:
+		return p.Details.Blocked.appendJSON(dst)
 	case detail.IsNumber(), detail == ParamPaid:
 		return append(dst, text...)
 	}

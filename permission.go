@@ -42,7 +42,8 @@ func (c *Command) Permit() Code {
 	case ManagerOfCity:
 		return c.codeOfCity(by.IsManager())
 	case DoorOfCity:
-		return c.codeOfCity(by.IsManager() || by.IsDoor())
+		isScanningDoor := by.IsDoor() && !c.isScanWithoutCode()
+		return c.codeOfCity(by.IsManager() || isScanningDoor)
 	}
 	return ForbiddenRole
 }
@@ -55,8 +56,18 @@ func codeOfRole(allowed bool) Code {
 }
 
 func (c *Command) codeOfCity(hasRole bool) Code {
-	if hasRole && c.By.City != c.Event.ID.City {
+	city := c.Event.ID.City
+	if c.Op.Parameters().Has(ParamPlanID) {
+		city = c.plan().ID.City()
+	}
+
+	if hasRole && c.By.City != city {
 		return ForbiddenCity
 	}
 	return codeOfRole(hasRole)
+}
+
+// isScanWithoutCode reports whether the command checks in or out by number, or all at once.
+func (c *Command) isScanWithoutCode() bool {
+	return c.Op.Parameters().Has(ParamCode) && (c.Ticket != 0 || c.All)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Precondition says what an event has to be for addEvent or removeEvent to go ahead. The zero
+// Precondition says what an event or an order has to be for a write of it to go ahead. The zero
 // Precondition asks for nothing.
 type Precondition struct {
 	Exists   bool   `json:"exists,omitzero"`   // If-Match: *

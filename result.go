@@ -25,11 +25,13 @@ const (
 	Left // the waiting list
 	CheckedIn
 	Undone // a check-in
+	Replaced
+	CheckedOut
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
-	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone"}
+	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }
@@ -60,10 +62,13 @@ type EventView struct {
 
 	CheckedIn  uint32      `json:"checkedIn,omitzero"`
 	ByCategory *ByCategory `json:"byCategory,omitzero"` // nil if it has no categories
+
+	Outside  uint32 `json:"outside,omitzero"`  // of those that are checked in: checked out since
+	Withheld uint32 `json:"withheld,omitzero"` // seats of the capacity that are blocked, or that its plan lacks
 }
 
 // Available returns the number of free seats.
-func (e EventView) Available() uint32 { return e.Capacity - e.Booked - e.Held }
+func (e EventView) Available() uint32 { return e.Capacity - e.Booked - e.Held - e.Withheld }
 
 // Affected is the outcome for one booking of a removed event: the seats that a customer has in one order
 // and category.
@@ -71,8 +76,21 @@ type Affected struct {
 	Customer UserID   `json:"customer"`
 	Outcome  Outcome  `json:"outcome"`        // Rebooked or Cancelled
 	Event    EventKey `json:"event,omitzero"` // where it was rebooked to
-	Party             // with the first of the new tickets; previews have no ticket
+	// Party has the first ticket and the places in the new event; previews have no ticket. A booking that is
+	// cancelled has the places that it had.
+	Party
+
+	// The rest needs level 4, from which tickets keep their numbers. Those need not follow each other.
+	Tickets  *[]uint64 `json:"tickets,omitzero"`  // oldest first
+	Cause    Cause     `json:"cause,omitzero"`    // of a cancellation
+	Revision uint64    `json:"revision,omitzero"` // that it gives the order, unless that ends; previews have none
 }
+
+// Cause says why a removal cancels a booking: NoTarget, or the name of the Code with which the last target refused.
+type Cause string
+
+// NoTarget means that there is no event to which the booking could move.
+const NoTarget Cause = "no_target"
 
 // Seat is one booked or held seat of an event.
 type Seat struct {
@@ -83,10 +101,13 @@ type Seat struct {
 	OrderID   string    `json:"orderID,omitzero"`
 	CheckedIn time.Time `json:"checkedIn,omitzero"`
 	Expires   time.Time `json:"expires,omitzero"` // of a held seat, whose Number only orders the list
+	Outside   bool      `json:"outside,omitzero"`
+	Place     string    `json:"place,omitzero"`
 }
 
 // Result is the answer to one command. The operation decides which fields are set. A refusal has
-// only Code, Sequence and Replayed, and perhaps Item or Tickets.
+// only Code, Sequence and Replayed, and perhaps Item, Tickets, the places at fault in Party, or the right event in
+// Booking.
 type Result struct {
 	Code     Code    `json:"code,omitzero"`
 	Outcome  Outcome `json:"outcome,omitzero"`
@@ -127,8 +148,14 @@ type Result struct {
 	New   bool   `json:"new,omitzero"`   // putOrder: there was no such order
 	Item  *int   `json:"item,omitzero"`  // putOrder: the one that was refused, counted from 0
 	// Tickets has those of a schedule or of getBooking, with events and codes, each event's together. Or it
-	// has the one of cancelTicket, checkIn and undoCheckIn, also if checkIn finds it checked in already.
+	// has the one of an operation on a ticket, also if checkIn finds it checked in already. For replaceTicket it
+	// has the new one, and then the number, the customer and the order of the old one.
 	Tickets []Ticket `json:"tickets,omitzero"`
+
+	Again bool      `json:"again,omitzero"` // checkIn: the ticket had been checked out
+	Count uint32    `json:"count,omitzero"` // checkOut of all: how many were inside
+	Plans []Plan    `json:"plans,omitzero"` // those that were browsed, or that of putPlan and removePlan without its rows
+	Map   *PlaceMap `json:"map,omitzero"`   // BrowsePlaces
 }
 
 // Text returns a sentence for people: what happened, or what to do about a refusal. It depends only
@@ -188,6 +215,19 @@ func (r *Result) AppendText(dst []byte, command *Command) []byte {
 		return r.appendTicket(append(dst, "Checked in ticket "...))
 	case UndoCheckIn:
 		return r.appendTicket(append(dst, "Undid the check-in of ticket "...))
+	case GetTicket:
+		return r.appendTicket(append(dst, "Found ticket "...))
+	case ReplaceTicket:
+		dst = strconv.AppendUint(append(dst, "Replaced ticket "...), command.Ticket, 10)
+		return r.appendTicket(append(dst, " with ticket "...))
+	case CheckOut:
+		if command.All {
+			return append(strconv.AppendUint(append(dst, "Checked out "...), uint64(r.Count), 10), " tickets."...)
+		}
+		return r.appendTicket(append(dst, "Checked out ticket "...))
+	case PutPlan, RemovePlan:
+		dst = command.appendValue(append(dst, "Plan "...), ParamPlanID)
+		return append(append(append(dst, ' '), r.Outcome.String()...), '.')
 	case AddType:
 		dst = append(append(dst, "Type "...), r.typeString()...)
 		return append(append(append(dst, ' '), r.Outcome.String()...), '.')

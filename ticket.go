@@ -18,7 +18,10 @@ type Ticket struct {
 	OrderID  string     `json:"orderID,omitzero"`
 
 	CheckedIn time.Time `json:"checkedIn,omitzero"` // UTC, to the millisecond
-	By        UserID    `json:"by,omitzero"`        // who checked it in; only the answers of checkIn have it
+	By        UserID    `json:"by,omitzero"`        // who checked it in; only the answers at the door have it
+	Outside   bool      `json:"outside,omitzero"`   // it has been checked out since
+
+	Place string `json:"place,omitzero"` // if the seat is numbered
 }
 
 // TicketCode is the secret that lets the holder of a ticket in. It belongs in no log. The zero TicketCode
@@ -31,10 +34,16 @@ var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
 var forgedCode = TicketCode{15: 1}
 
 // ParseTicketCode parses 26 letters and digits in either case. It ignores spaces and hyphens.
+// No code has 0 or 1, so it reads them as O and I.
 func ParseTicketCode(text string) (TicketCode, bool) {
 	text = strings.Map(func(r rune) rune {
-		if isBlank(r) || isDash(r) {
+		switch {
+		case isBlank(r), isDash(r):
 			return -1
+		case r == '0':
+			return 'O'
+		case r == '1':
+			return 'I'
 		}
 		return r
 	}, canonical(text))
@@ -89,6 +98,8 @@ type TicketBody struct {
 	CheckedIn time.Time  `json:"checkedIn,omitzero"`
 	By        UserID     `json:"by,omitzero"`
 	TypeName  string     `json:"typeName,omitzero"` // if Type is OwnType
+	Outside   bool       `json:"outside,omitzero"`
+	Place     string     `json:"place,omitzero"`
 }
 
 // Body returns the ticket as clients see it.
@@ -96,6 +107,7 @@ func (t *Ticket) Body() TicketBody {
 	return TicketBody{
 		Number: t.Number, Code: t.Code, Customer: t.Customer, ID: t.Event.ID, Type: t.Event.Type,
 		TypeName: t.Event.TypeName, Category: t.Category, OrderID: t.OrderID, CheckedIn: t.CheckedIn, By: t.By,
+		Outside: t.Outside, Place: t.Place,
 	}
 }
 
@@ -109,5 +121,18 @@ func appendTickets(dst []byte, tickets []Ticket) []byte {
 
 func (t *Ticket) appendJSON(dst []byte) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), t.Number, 10)
-	return append(appendInstantMember(dst, "checkedIn", t.CheckedIn), '}')
+	if t.Customer.Valid() {
+		dst = append(t.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
+	}
+	if t.OrderID != "" {
+		dst = appendWordMember(dst, "orderID", t.OrderID)
+	}
+	dst = appendInstantMember(dst, "checkedIn", t.CheckedIn)
+	if t.Outside {
+		dst = append(dst, `,"outside":true`...)
+	}
+	if t.Place != "" {
+		dst = appendPlace(appendMemberName(dst, "place"), t.Place)
+	}
+	return append(dst, '}')
 }

@@ -13,7 +13,7 @@ const extendedOp = 0x80
 
 // extensionParameters are those that only an extended command has.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
-	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState
+	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart
 
 // The flags in the first byte of an extension. Level 2 has only the first.
 const (
@@ -21,6 +21,8 @@ const (
 	hasTarget
 	hasSeatCount
 	onlyHeld
+	hasTicket
+	hasPlaces
 	extensionFlagsEnd
 )
 
@@ -28,9 +30,12 @@ const (
 func CommandBytes(command *dems.Command) int {
 	const fixed = 128 // all that is no text, and the lengths of the texts
 
-	size := fixed + len(command.Key) + len(command.Label) + nameBytes(command)
+	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + nameBytes(command)
 	if command.Patch != nil {
 		size += patchBytes(command.Patch)
+	}
+	if command.Plan != nil {
+		size += planBytes(command.Plan)
 	}
 	return size
 }
@@ -50,6 +55,12 @@ func extensionFields(c *Codec, command *dems.Command) {
 	if command.OnlyHeld {
 		flags |= onlyHeld
 	}
+	if command.Extensions().Has(dems.ParamTicket) {
+		flags |= hasTicket
+	}
+	if command.Places != "" || command.Apart {
+		flags |= hasPlaces
+	}
 	Byte(c, &flags)
 	c.Check(flags < extensionFlagsEnd, "an unknown extension")
 	if c.reading {
@@ -67,6 +78,13 @@ func extensionFields(c *Codec, command *dems.Command) {
 		Integer(c, &command.Seats, dems.MaxSeats)
 		categoryFields(c, &command.Category)
 		c.Check(command.Seats != 0 || command.Category != "", "neither seats nor a category")
+	}
+	if flags&hasTicket != 0 {
+		c.Uint(&command.Ticket)
+		c.Check(command.Extensions().Has(dems.ParamTicket), "a ticket that is no extension")
+	}
+	if flags&hasPlaces != 0 {
+		placesFields(c, &command.Places, &command.Apart)
 	}
 
 	c.Check(command.Extensions() != 0, "an empty extension")

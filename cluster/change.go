@@ -219,6 +219,8 @@ func LevelOfEntry(data []byte) Level {
 	case EntryKind(data[1]) == ChangeEntry:
 		entry, _ := DecodeEntry(data) // the state machine reports what is malformed
 		return entry.Change.Needs()
+	case data[0] == saltedVersion:
+		return Level4
 	case data[0] == stampedVersion:
 		return Level2
 	}

@@ -22,6 +22,10 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 	if len(f.Orders) > 0 {
 		return appendExpiredOrder(dst, &f.Orders[0])
 	}
+	if f.Timed == dems.OpenSales {
+		dst = command.Event.AppendText(append(dst, `,"status":"completed","response":{"text":"Sales of `...))
+		return append(dst, " have opened, and the waiting list was served.\"}}\n"...)
+	}
 	dst = append(dst, `,"status":"completed","response":{"outcome":"`...)
 
 	if f.Timed == dems.ExpireHold {
@@ -133,7 +137,7 @@ func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 	switch f.Timed {
 	case dems.ExpireHold:
 		dst = appendDistinct(dst, start, command.Customer.City, command.Event.ID.City)
-	case dems.CloseSales:
+	case dems.CloseSales, dems.OpenSales:
 		return append(dst, command.Event.ID.City)
 	default:
 		dst = AppendOperationCities(dst, command, f.Result.Code)
@@ -147,7 +151,8 @@ func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 			dst = appendDistinct(dst, start, effect.Event.ID.City)
 		}
 	}
-	if command.Op == dems.CancelTicket && f.Result.Code == dems.OK && len(f.Result.Tickets) > 0 {
+	namesOnlyTicket := command.Op == dems.CancelTicket || command.Op == dems.ReplaceTicket
+	if namesOnlyTicket && f.Result.Code == dems.OK && len(f.Result.Tickets) > 0 {
 		dst = appendDistinct(dst, start, f.Result.Tickets[0].Event.ID.City)
 	}
 	return dst
@@ -171,6 +176,9 @@ func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Cod
 	event, old, parameters := home, home, command.Op.Parameters()
 	if parameters.Has(dems.ParamEventID) || parameters.Has(dems.ParamNewEventID) {
 		event = command.Event.ID.City
+	}
+	if parameters.Has(dems.ParamPlanID) && command.Plan != nil {
+		event = command.Plan.ID.City()
 	}
 	if parameters.Has(dems.ParamOldEventID) {
 		old = command.OldEvent.ID.City

@@ -30,7 +30,7 @@ func setOf(has func(dems.Parameter) bool) (set detailSet) {
 
 // patchBytes returns an upper bound for the texts of a patch, and for all of its later fields.
 func patchBytes(patch *dems.Patch) (size int) {
-	size = len(patch.Details.Categories)
+	size = len(patch.Details.Categories) + len(patch.Details.Plan) + len(patch.Details.Blocked)
 	for n := range field.Table {
 		p := dems.Parameter(field.Table[n].Parameter)
 		if text, ok := patch.Details.Field(p).(*string); ok {
@@ -167,6 +167,10 @@ func valueFields(c *Codec, row *field.Field, value any) {
 		c.Date(value)
 	case *dems.Categories:
 		Text(c, value, dems.MaxCategories*(dems.MaxOwnNameBytes+len("=1000000,")))
+	case *dems.PlanID:
+		planIDFields(c, value)
+	case *dems.PlaceList:
+		Text(c, value, row.Max)
 	case *bool:
 		c.Flag(value)
 	default:

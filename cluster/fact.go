@@ -10,7 +10,7 @@ import (
 )
 
 // timedChanges are the timed changes by their numbers in facts: append, never renumber.
-var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder}
+var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder, dems.OpenSales}
 
 // expireOrder is ExpireHold in the encoding of a fact that has an order.
 const expireOrder dems.Timed = "expireOrder"
@@ -19,7 +19,7 @@ const expireOrder dems.Timed = "expireOrder"
 // It has no sentences, so rewording one changes no digest. Its encoding leaves out Command.Code and
 // Result.Order, so the history has no code of a ticket.
 type Fact struct {
-	ID    dems.Position // its place is that of the command in its batch, from 0
+	ID    dems.Position // its place counts the entry's timed changes and then its commands, from 0
 	Timed dems.Timed    // "" for a request
 	// Command is the request. That of a timed change has only Time, Event and, for ExpireHold, Customer.
 	Command dems.Command

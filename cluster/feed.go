@@ -176,12 +176,16 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Outcome = dems.Released
 	case f.Timed == dems.CloseSales:
 		change.Outcome = dems.Left
+	case f.Command.Plan != nil:
+	case f.Command.All:
+		change.Inside = result.Count
 	case op == dems.AddType: // the request may have the plural, and no label
 		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
 	case f.Captioned:
 		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
 	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision
+		change.Patch = f.patch()
 	case op == dems.CancelEvent:
 		change.Event = result.Booking
 	case op == dems.HoldSeat && len(result.Holds) > 0:
@@ -191,8 +195,33 @@ func (f *Fact) Change() (dems.Change, bool) {
 	case len(result.Tickets) > 0:
 		ticket := &result.Tickets[0]
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
+		change.Again = result.Again
+		if op == dems.ReplaceTicket {
+			change.Replaced = &result.Tickets[len(result.Tickets)-1]
+		}
 	}
 	return change, true
+}
+
+// patch returns that of a successful addEvent, with what a plan has done to the categories and the blocked places.
+func (f *Fact) patch() *dems.Patch {
+	asked, after := f.Command.Patch, f.Result.Event.Body().Details
+	mergesCategories := asked.Changes(dems.ParamCategories) && after.Plan != ""
+	if !asked.Changes(dems.ParamPlan) && !mergesCategories {
+		return asked
+	}
+
+	values, changed := asked.Details, []dems.Parameter{dems.ParamCategories}
+	values.Categories = after.Categories
+	if after.Plan == "" {
+		changed = append(changed, dems.ParamBlocked)
+	}
+	for p := range dems.AddEvent.Parameters().All() {
+		if asked.Changes(p) {
+			changed = append(changed, p)
+		}
+	}
+	return dems.NewPatch(values, changed...)
 }
 
 // party returns the seats that a successful fact concerns. Its request may have left them to a default or a hold.
@@ -204,7 +233,10 @@ func (f *Fact) party() dems.Party {
 		return f.Effects[0].Party
 	case len(result.Tickets) > 0:
 		ticket := &result.Tickets[0]
-		return dems.Party{Seats: 1, Category: ticket.Category, OrderID: ticket.OrderID, Ticket: ticket.Number}
+		return dems.Party{
+			Seats: 1, Category: ticket.Category, OrderID: ticket.OrderID, Ticket: ticket.Number,
+			Places: dems.PlaceList(ticket.Place),
+		}
 	case len(result.Holds) > 0:
 		return result.Holds[0].Party
 	case len(result.Waits) > 0:

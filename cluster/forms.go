@@ -30,10 +30,13 @@ func AppendEntry(dst []byte, entry *Entry) []byte {
 	entryFields(c, entry)
 
 	data := binary.LittleEndian.AppendUint32(c.data, crc32.Checksum(c.data[start:], castagnoli))
-	if entry.Time.IsZero() {
-		return data
+	if !entry.Time.IsZero() {
+		data = append(data[:start], Stamp(data[start:], entry.Time)...)
 	}
-	return append(data[:start], Stamp(data[start:], entry.Time)...)
+	if entry.Salt != 0 {
+		data = append(data[:start], Salt(data[start:], entry.Salt)...)
+	}
+	return data
 }
 
 // DecodeEntry is the inverse of AppendEntry. The entry shares no memory with data.
@@ -42,13 +45,17 @@ func DecodeEntry(data []byte) (Entry, error) { return DecodeEntryInto(nil, data)
 // DecodeEntryInto is DecodeEntry that puts the commands of a batch into some memory, if they fit. It must
 // be zero up to its capacity. Fresh memory for every batch costs a node a tenth of its time.
 func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
+	data, salt, err := unsalt(data)
+	if err != nil {
+		return Entry{}, fmt.Errorf("salt of an entry: %w", err)
+	}
 	data, stamp, err := unstamp(data)
 	if err != nil {
 		return Entry{}, fmt.Errorf("stamp of an entry: %w", err)
 	}
 
-	if len(data) > MaxEntryBytes {
-		return Entry{}, fmt.Errorf("entry of %d bytes, at most %d: %w", len(data), MaxEntryBytes, ErrMalformed)
+	if len(data) > MaxPlanEntryBytes {
+		return Entry{}, tooLarge(data)
 	}
 	if len(data) < 6 || data[0] != entryVersion {
 		return Entry{}, fmt.Errorf("entry: too short or of an unknown version: %w", ErrMalformed)
@@ -57,16 +64,25 @@ func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(data[len(data)-4:]) {
 		return Entry{}, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
 	}
-	c, entry := NewReader(body[1:]), Entry{Time: stamp, Batch: Batch{Commands: commands[:0]}}
+	c, entry := NewReader(body[1:]), Entry{Time: stamp, Salt: salt, Batch: Batch{Commands: commands[:0]}}
 	if entryFields(c, &entry); c.Finish() != nil {
 		return Entry{}, fmt.Errorf("entry: %w", c.Err())
 	}
+	isPlan := len(entry.Batch.Commands) == 1 && entry.Batch.Commands[0].Op == dems.PutPlan
+	if len(data) > MaxEntryBytes && !isPlan {
+		return Entry{}, tooLarge(data)
+	}
 	return entry, nil
+}
+
+func tooLarge(entry []byte) error {
+	return fmt.Errorf("entry of %d bytes, at most %d: %w", len(entry), MaxEntryBytes, ErrMalformed)
 }
 
 func entryFields(c *Codec, entry *Entry) {
 	Byte(c, &entry.Kind)
 	c.Check(entry.Kind == BatchEntry || entry.Time.IsZero() == (entry.Kind != TimeEntry), "a stamp too many or too few")
+	c.Check(entry.Salt == 0 || entry.Kind == BatchEntry || entry.Kind == TimeEntry, "a salt too many")
 
 	switch entry.Kind {
 	case BatchEntry:
@@ -156,7 +172,7 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	case dems.ParamAfter:
 		c.Uint(&command.After)
 	case dems.ParamSeconds, dems.ParamHoldSeconds:
-		Integer(c, &command.Seconds, dems.MaxHoldSeconds)
+		Integer(c, &command.Seconds, dems.MaxShopHoldSeconds)
 	case dems.ParamLabel:
 		labelFields(c, &command.Label)
 	case dems.ParamOrderID:
@@ -164,7 +180,13 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	case dems.ParamItems:
 		commandItemFields(c, command)
 	case dems.ParamTicket:
-		c.Uint(&command.Ticket)
+		if command.Op != dems.CheckIn { // it has the ticket as an extension
+			c.Uint(&command.Ticket)
+		}
+	case dems.ParamAll:
+		c.Flag(&command.All)
+	case dems.ParamPlanID, dems.ParamName, dems.ParamRows:
+		commandPlanFields(c, command, p)
 	case dems.ParamCode:
 		c.Fixed(command.Code[:])
 	default:

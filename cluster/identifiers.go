@@ -103,11 +103,11 @@ func userNameFields(c *Codec, name *string, likely string) {
 
 // nameBytes returns how many bytes the own names and the items of a command take at most, with their lengths.
 func nameBytes(command *dems.Command) int {
-	const item = 16 // all of an item that is no text, and the lengths of its texts
+	const item = 20 // all of an item that is no text, and the lengths of its texts
 
 	size := 4 + len(command.By.Name) + len(command.Customer.Name) + len(command.OrderID) + len(command.Category)
 	for _, i := range command.OrderItems() {
-		size += item + len(i.Event.TypeName) + len(i.Event.ID.Name) + len(i.Category)
+		size += item + len(i.Event.TypeName) + len(i.Event.ID.Name) + len(i.Category) + len(i.Places)
 	}
 	for _, key := range [...]*dems.EventKey{&command.Event, &command.OldEvent, &command.To} {
 		size += 2 + len(key.TypeName) + len(key.ID.Name)

@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"dems"
+)
 
 // Limits of the cluster. Everything that can grow has one; each says its unit and its reason.
 const (
@@ -26,6 +30,8 @@ const (
 	// MaxEntryBytes is the largest log entry, in bytes, without its stamp: MaxBatchCommands commands
 	// without details fit.
 	MaxEntryBytes = 512 << 10
+	// MaxPlanEntryBytes takes its place for a batch of one putPlan.
+	MaxPlanEntryBytes = dems.MaxPlanBytes + 4<<10
 	// MaxBatchBytes is how large the CommandBytes of a batch may be together.
 	MaxBatchBytes = MaxEntryBytes - 1<<10
 	// MaxResultsBytes bounds the results of one batch, in bytes. Its last command can remove an event of

@@ -28,7 +28,7 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 
 // partyFields are those of a party that is not zero.
 func partyFields(c *Codec, p *dems.Party) {
-	Integer(c, &p.Seats, dems.MaxCapacity)
+	seatsAndPlacesFields(c, &p.Seats, dems.MaxCapacity, &p.Places, &p.Apart)
 	categoryFields(c, &p.Category)
 	orderIDFields(c, &p.OrderID)
 	c.Uint(&p.Ticket)
@@ -52,7 +52,7 @@ const minItemBytes = 10
 
 func itemFields(c *Codec, item *dems.Item) {
 	c.Event(&item.Event)
-	Integer(c, &item.Seats, dems.MaxSeats)
+	seatsAndPlacesFields(c, &item.Seats, dems.MaxSeats, &item.Places, &item.Apart)
 	categoryFields(c, &item.Category)
 }
 
@@ -74,10 +74,17 @@ func commandItemFields(c *Codec, command *dems.Command) {
 // minOrderBytes is the smallest encoding of an order: ID, customer, state, no time and no items.
 const minOrderBytes = 10
 
+// revisionMark stands where an order without a revision has its state.
+var revisionMark = []byte{0xff}
+
 // OrderFields are those of an order in results and facts.
 func OrderFields(c *Codec, o *dems.Order) {
 	orderIDFields(c, &o.ID)
 	c.User(&o.Customer)
+	if markFields(c, revisionMark, o.Revision != 0) {
+		c.Uint(&o.Revision)
+		c.Check(o.Revision != 0, "an empty revision")
+	}
 	Byte(c, &o.State)
 	c.Check(o.State.Valid(), "unknown state of an order")
 	optionalTimeFields(c, &o.Expires)
@@ -99,12 +106,14 @@ const (
 	ticketHasNames
 	ticketHasTime
 	ticketHasBy
+	ticketHasPlace
+	ticketIsOutside
 )
 
 func ticketFlags(t *dems.Ticket) (flags byte) {
 	for i, there := range [...]bool{
 		t.Code != dems.TicketCode{}, t.Event != dems.EventKey{}, t.Customer != dems.UserID{},
-		t.Category != "" || t.OrderID != "", !t.CheckedIn.IsZero(), t.By != dems.UserID{},
+		t.Category != "" || t.OrderID != "", !t.CheckedIn.IsZero(), t.By != dems.UserID{}, t.Place != "", t.Outside,
 	} {
 		if there {
 			flags |= 1 << i
@@ -140,6 +149,12 @@ func ticketFields(c *Codec, t *dems.Ticket) {
 	}
 	if flags&ticketHasBy != 0 {
 		c.User(&t.By)
+	}
+	if flags&ticketHasPlace != 0 {
+		placeFields(c, &t.Place)
+	}
+	if c.reading {
+		t.Outside = flags&ticketIsOutside != 0
 	}
 	c.Check(!c.reading || flags == ticketFlags(t), "an empty field of a ticket")
 }

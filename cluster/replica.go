@@ -54,6 +54,7 @@ type Entry struct {
 	Change       Change
 	Backup       BackupID // RestoreEntry: the backup
 	Time         Time     // from Stamp: a TimeEntry has it, and a batch may
+	Salt         uint64   // from Salt: from level 4 on, a TimeEntry and a batch have it
 }
 
 // Batch is commands that a front end proposes together. Session and Number identify it. A batch

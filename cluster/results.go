@@ -69,6 +69,13 @@ const (
 	hasItem
 	hasTicketingViews // every event view has the fields of level 3
 	hasDetailedSeats  // every seat has them
+	hasSeatingViews   // every event view has the fields of level 4
+	hasPlacedSeats    // every seat has them
+	hasNumbered       // every affected booking has them
+	hasAgain
+	hasCount
+	hasPlans
+	hasMap
 )
 
 func flagsOf(r *dems.Result) (flags uint64) {
@@ -78,6 +85,8 @@ func flagsOf(r *dems.Result) (flags uint64) {
 		len(r.Seats) > 0, anyView(r, isExtendedView), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
 		len(r.Captions) > 0, r.Label != "", r.Party != dems.Party{}, r.Order != nil, r.New, len(r.Tickets) > 0,
 		r.Item != nil, anyView(r, hasTicketing), slices.ContainsFunc(r.Seats, isDetailedSeat),
+		anyView(r, hasSeating), slices.ContainsFunc(r.Seats, isPlacedSeat), slices.ContainsFunc(r.Affected, isNumbered),
+		r.Again, r.Count != 0, len(r.Plans) > 0, r.Map != nil,
 	} {
 		if there {
 			flags |= 1 << i
@@ -153,9 +162,10 @@ func ResultFields(c *Codec, r *dems.Result) {
 		labelFields(c, &r.Label)
 	}
 	orderResultFields(c, r, flags)
+	seatingResultFields(c, r, flags)
 
 	if c.reading {
-		r.Replayed, r.New = flags&hasReplayed != 0, flags&hasNew != 0
+		r.Replayed, r.New, r.Again = flags&hasReplayed != 0, flags&hasNew != 0, flags&hasAgain != 0
 		c.Check(flags == flagsOf(r), "an empty field or an empty list")
 	}
 }
@@ -184,6 +194,10 @@ func viewFields(c *Codec, e *dems.EventView, flags uint64) {
 
 	if flags&hasTicketingViews != 0 {
 		ticketingFields(c, e)
+	}
+	if flags&hasSeatingViews != 0 {
+		Integer(c, &e.Outside, int(e.CheckedIn))
+		Integer(c, &e.Withheld, int(e.Capacity-e.Booked-e.Held))
 	}
 }
 

@@ -31,6 +31,7 @@ func Stamp(entry []byte, at Time) []byte {
 
 // Unstamped returns the part of a decodable entry that its proposer wrote.
 func Unstamped(data []byte) []byte {
+	data, _, _ = unsalt(data)
 	entry, _, _ := unstamp(data)
 	return entry
 }

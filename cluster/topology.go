@@ -16,9 +16,10 @@ const (
 	Level1 Level = 1 // version 0.1.0, byte for byte
 	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change; version 0.2.0
 	Level3 Level = 3 // events can have any number of details
+	Level4 Level = 4 // numbered seats, and tickets that can be moved and replaced
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = Level3
+	MaxLevel = Level4
 )
 
 // ID tells clusters apart that have the same names and certificates. It is random. The zero ID is

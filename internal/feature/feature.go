@@ -29,12 +29,18 @@ const (
 	Catalogue
 	// Orders means several seats, categories, orders, tickets and their check-in, shops and doors.
 	Orders
+	// Tickets means that orders have revisions, and that tickets survive a move, can be replaced and can step out.
+	// It includes the salts of codes, long holds, and lists that wait for sales to open.
+	Tickets
+	// Seating means plans and numbered seats.
+	Seating
 )
 
 // levels has the first level of each feature.
 var levels = [...]uint8{
 	Topology: 2, History: 2, BoxOffice: 2, OwnedKeys: 2, LargeBatches: 2,
 	MoreDetails: 3, Catalogue: 3, Orders: 3,
+	Tickets: 4, Seating: 4,
 }
 
 // Level returns the first level that has the feature.

@@ -25,9 +25,9 @@ type Field struct {
 	Feature feature.Feature // that a cluster needs for it; MoreDetails or a later one after the first eight
 
 	Min   int    // the smallest Number that a request may give
-	Max   int    // the most characters of a Text, or the largest Number
+	Max   int    // the most characters of a Text, the most bytes of Places, or the largest Number
 	Unit  string // what a Number counts, in the plural
-	Long  bool   // the Text may have line breaks and tabs, and lists without pages leave it out
+	Long  bool   // lists without pages leave it out, and a Text may have line breaks and tabs
 	After int    // the number of an earlier field that an Instant must be later than and a Day not before, or 0
 
 	Caption  bool     // schedules show it, so dems.Caption has it, too
@@ -41,7 +41,7 @@ type Field struct {
 type Kind uint8
 
 // The kinds, with their types in dems.Details. JSON has a Number as a number, Quotas as an object, a Switch
-// as true or false, and the others as strings.
+// as true or false, Places as a list, and the others as strings.
 const (
 	Text      Kind = iota + 1 // string, without control characters
 	TimeOfDay                 // dems.TimeOfDay, written as HH:MM
@@ -50,6 +50,8 @@ const (
 	Day                       // dems.Date from 2000 to 2099, written as in 2031-05-10
 	Quotas                    // dems.Categories
 	Switch                    // bool; false is the same as not set
+	PlanID                    // dems.PlanID
+	Places                    // dems.PlaceList, which may have ranges
 )
 
 // The first eight fields have a bit each in a dems.ParameterSet. That has too few bits for the later
@@ -127,6 +129,10 @@ func (f *Field) Advice() string {
 	case f.Kind == Quotas:
 		return f.Name + ` is an object with at most 32 names, each with 0 to 1000000 seats, as in {"stalls":300}. ` +
 			"A name has 1 to 64 of a-z 0-9 . _ -"
+	case f.Kind == PlanID:
+		return f.Name + " is a city, a colon and the name of a plan, as in TOR:main."
+	case f.Kind == Places:
+		return fmt.Sprintf(`%s is a list of places or ranges of at most %d KiB, as in ["Stalls/B/1-4"].`, f.Name, f.Max>>10)
 	case f.Kind == Switch:
 		return f.Name + " is true or false."
 	case f.Kind == TimeOfDay:

@@ -17,6 +17,8 @@ const (
 	SeatsPerCustomer
 	Categories
 	Paid
+	Plan
+	Blocked
 	Count
 )
 
@@ -77,5 +79,13 @@ var Table = numbered([Count]Field{
 	Paid: {
 		Name: "paid", Kind: Switch, Feature: feature.Orders,
 		Help: "only shops and managers book, swap and cancel; customers hold and wait",
+	},
+	Plan: {
+		Name: "plan", Kind: PlanID, Feature: feature.Seating,
+		Help: "`ID` of the plan that has its numbered seats, as in TOR:main",
+	},
+	Blocked: {
+		Name: "blocked", Kind: Places, Max: 48 << 10, Long: true, Feature: feature.Seating,
+		Help: "`list` of places that only managers can pick, as in Stalls/B/1-4,Stalls/C/9; it replaces the former one",
 	},
 })

@@ -35,13 +35,15 @@ type Timekeeper struct {
 	// The state says whether batches need a time, but only for the entries that it has applied.
 	settled atomic.Uint64 // the term in which this node has applied all entries but the pending ones
 	pending atomic.Int64  // proposals with commands of level 2 that are not applied yet
+
+	salts salts
 }
 
 // propose has an entry appended, a batch with its stamp if it needs one.
 func (k *Timekeeper) propose(
 	ctx context.Context, member *election.Member, entry []byte, decoded *cluster.Entry,
 ) (*state.Response, error) {
-	if !decoded.Time.IsZero() {
+	if !decoded.Time.IsZero() || decoded.Salt != 0 {
 		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only the leader stamps entries"))
 	}
 
@@ -63,6 +65,9 @@ func (k *Timekeeper) propose(
 		return nil, err
 	}
 
+	if decoded.Kind == cluster.BatchEntry {
+		entry = k.salted(member, entry)
+	}
 	applied, err := member.Propose(ctx, entry)
 	if err != nil {
 		if timed { // it may still be applied
@@ -165,7 +170,11 @@ func (k *Timekeeper) endDue(ctx context.Context, member *election.Member) time.D
 		return min(duePeriod, due.Sub(now.AtLeast))
 	}
 
-	_, err = member.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now}))
+	if k.settle(ctx, member) != nil { // before that, the level may be a former one
+		return duePeriod
+	}
+	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: now})
+	_, err = member.Propose(ctx, k.salted(member, entry))
 	if err != nil {
 		return duePeriod
 	}
