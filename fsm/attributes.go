@@ -22,6 +22,7 @@ type attributes struct {
 type details struct {
 	dems.Details
 	brief    *dems.Details // without the long texts; nil if that is all
+	browsed  *dems.Details // without the blocked places
 	searched string        // title and venue as searches compare them; not part of the state
 }
 
@@ -42,6 +43,12 @@ func newDetails(d dems.Details) *details {
 	case dems.Details{}:
 	default:
 		made.brief = new(brief)
+	}
+
+	made.browsed = &made.Details
+	if d.Blocked != "" {
+		made.browsed = new(d)
+		made.browsed.Blocked = ""
 	}
 	return made
 }
@@ -134,8 +141,10 @@ func (a *attributes) offerSeconds() uint32 {
 
 // barsPayer reports whether a user may not book, swap or cancel, because the event is paid for at a shop.
 func (a *attributes) barsPayer(user dems.UserID) bool {
-	return a.details != nil && a.details.Paid && user.IsCustomer()
+	return a.isPaid() && user.IsCustomer()
 }
+
+func (a *attributes) isPaid() bool { return a.details != nil && a.details.Paid }
 
 func (a *attributes) seatsPerCustomer() uint32 {
 	if a.details == nil {
@@ -223,10 +232,24 @@ func (e *event) detailsHash() hash {
 }
 
 func (e *event) view() dems.EventView {
-	return dems.EventView{
+	view := dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: e.booked(), Held: e.held(), Waiting: e.waiting(),
 		Revision: e.revision, Details: e.shown(), CheckedIn: uint32(e.checkIns.Len()), ByCategory: e.byCategory(),
+		Outside: e.outside,
 	}
+	if e.house != nil {
+		view.Withheld = e.free() - e.available()
+	}
+	return view
+}
+
+// browsedView is the view for pages of events.
+func (e *event) browsedView() dems.EventView {
+	view := e.view()
+	if e.details != nil {
+		view.Details = e.details.browsed
+	}
+	return view
 }
 
 // briefView is the view for lists without pages, which omit long texts.

@@ -66,7 +66,8 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 		case !feature.Has(m.Level(), feature.History):
 			lines = m.addRecord(lines, command, result, applied)
 		case isUser(command.By, m.cities): // no city log has the others
-			fact.ID.Place, fact.Command = uint32(i), *command
+			fact.ID.Place, fact.Command = m.timedFacts+uint32(i), *command
+			leaveOutOfHistory(fact)
 			m.addFact(fact, applied)
 		}
 	}
@@ -76,6 +77,17 @@ func (m *Machine) execute(commands []dems.Command, entry cluster.Digest, applied
 	applied.Results = results.Data()
 	if cap(applied.Results) <= reusedResultBytes {
 		m.results, applied.Results = applied.Results, bytes.Clone(applied.Results)
+	}
+}
+
+// leaveOutOfHistory clears the code of a new ticket, which is secret, and the rows of a plan that was refused, which
+// may be many. The result has been encoded by then.
+func leaveOutOfHistory(f *cluster.Fact) {
+	for i := range f.Result.Tickets {
+		f.Result.Tickets[i].Code = dems.TicketCode{}
+	}
+	if put := f.Command.Plan; put != nil && f.Result.Code != dems.OK {
+		f.Command.Plan = &dems.Plan{ID: put.ID, Name: put.Name}
 	}
 }
 

@@ -3,7 +3,9 @@ package fsm
 import (
 	"slices"
 
+	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/seating"
 )
 
 // A booked seat is a ticket, and the number of the booking is the ticket's.
@@ -57,15 +59,33 @@ func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) 
 }
 
 // book adds seats that the rules allow. It returns the number of the first ticket; the others follow it.
-func (m *Machine) book(e *event, booking seat, seats uint32) (first uint64) {
+func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Place) (first uint64) {
+	first, m.issued = m.lastBooking+1, m.issued[:0]
+	for range seats {
+		m.lastBooking++
+		m.issued = append(m.issued, m.lastBooking)
+	}
+	m.addTickets(e, booking, m.issued, places)
+	return first
+}
+
+// bookParty is book that returns the seats as results show them.
+func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seating.Place) dems.Party {
+	first := m.book(e, booking, seats, places)
+	party := m.party(e, booking, seats)
+	if party.Seats > 0 {
+		party.Ticket, party.Places = first, e.plan().names(places)
+	}
+	return party
+}
+
+// addTickets is book for numbers that no event has: new ones, or those of a removed event.
+func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []seating.Place) {
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	c, home := m.openCustomer(m.customerOf(booking))
 
-	first = m.lastBooking + 1
-	for range seats {
-		m.lastBooking++
-		number := m.lastBooking
+	for _, number := range numbers {
 
 		e.bookings.Set(number, booking)
 		m.tickets.add(number, e)
@@ -77,12 +97,12 @@ func (m *Machine) book(e *event, booking seat, seats uint32) (first uint64) {
 		home.add(seatHash(indexSeed, e, number, c))
 	}
 
-	e.count(booking.category, int(seats), 0)
-	m.customers.counts.gained(c, e, int(seats))
+	m.occupy(state, &lot{event: e, tickets: numbers}, places)
+	e.count(booking.category, len(numbers), 0)
+	m.customers.counts.gained(c, e, len(numbers))
 	c.planted.add(c.id, e)
 	m.closeCustomer(c, home)
 	m.closeEvent(state, e)
-	return first
 }
 
 // unbook removes the tickets of a lot from the event and the customer.
@@ -90,14 +110,14 @@ func (m *Machine) unbook(l *lot) {
 	state := m.city(l.event.key.ID.City)
 	e := m.openEvent(state, l.event)
 	m.forgetTickets(state, e, l)
+	opened := lot{event: e, tickets: l.tickets}
+	opened.leavePlaces(state)
 
 	for _, number := range l.tickets {
 		if removed, found := e.bookings.Delete(number); !found || removed != l.seat {
 			m.fail("booking %d of %s is not that of %s", number, e.key, m.userOf(l.seat))
 		}
-		if scan, found := e.checkIns.Delete(number); found {
-			state.sum.remove(scan.hash(e, number))
-		}
+		e.dropCheckIn(state, number)
 	}
 
 	e.count(l.category, -len(l.tickets), 0)

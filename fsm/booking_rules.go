@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // The operations of this file take seats outside orders, once for each customer and event.
@@ -52,21 +53,22 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []lot, result 
 	}
 
 	r := m.newRequest(command, c)
-	w := want{event: e, category: e.categoryNamed(command.Category), seats: command.Seats}
+	w := wantOf(command, e, command.Seats)
 	for _, l := range old {
 		r.free(l)
 		w.seats += l.size()
 	}
 	if h, held := c.plainHold(e); held {
 		r.free(h.lot(e))
-		w = w.instead(h)
+		w = m.instead(w, h)
 	}
 	w.seats = max(w.seats, 1)
 
 	if code := m.judgeOne(r, w); code != dems.OK {
+		result.Party.Places = r.atFault
 		return code
 	}
-	if anyBarsCancelling(old, command.By) {
+	if m.anyBarsCancelling(old, command.By) {
 		return dems.AlreadyCheckedIn
 	}
 
@@ -75,19 +77,27 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []lot, result 
 		m.vacate(&r.freed[i])
 	}
 	m.endWait(e, customer)
-	booking := seatOf(customer).in(w.category)
-	first := m.book(e, booking, w.seats)
+	result.Party = m.bookParty(e, seatOf(customer).in(w.category), w.seats, r.wanted[0].places)
 	m.settleFreed(r)
 
-	result.Booking, result.Customer, result.Party = e.key, command.Customer, m.bookedParty(e, booking, w.seats, first)
+	result.Booking, result.Customer = e.key, command.Customer
 	return dems.OK
 }
 
-// instead returns the want of a customer who has a hold, which fills in what the want leaves out. The hold
-// is kept only if it is exactly what is wanted. Otherwise it counts as released.
-func (w want) instead(h hold) want {
+// wantOf returns the want of a command for some seats of its event.
+func wantOf(command *dems.Command, e *event, seats uint32) want {
+	return want{
+		event: e, category: e.categoryNamed(command.Category), seats: seats, picked: command.Places, apart: command.Apart,
+	}
+}
+
+// instead returns the want of a customer who has a hold, which fills in what the want leaves out. The hold is kept
+// if it is exactly what is wanted, and from level 4 on also if a part of it is. Otherwise it counts as released.
+func (s *state) instead(w want, h hold) want {
 	w.seats, w.category = cmp.Or(w.seats, uint32(h.seats)), cmp.Or(w.category, h.category)
-	if w.seats == uint32(h.seats) && w.category == h.category {
+	isPart := w.seats < uint32(h.seats) && feature.Has(s.Level(), feature.Tickets)
+	isCovered := w.seats == uint32(h.seats) || isPart
+	if isCovered && w.category == h.category {
 		w.kept = w.seats
 	}
 	return w
@@ -130,8 +140,9 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 	}
 
 	c := m.customer(command.Customer)
-	w := want{event: e, category: e.categoryNamed(command.Category), seats: command.Count()}
-	if code := m.judgeOne(m.newRequest(command, c), w); code != dems.OK {
+	r, w := m.newRequest(command, c), wantOf(command, e, command.Count())
+	if code := m.judgeOne(r, w); code != dems.OK {
+		result.Party.Places = r.atFault
 		return code
 	}
 	if m.ownHolds(c) >= dems.MaxHolds {
@@ -141,9 +152,9 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 	customer := m.enrol(command.Customer, c)
 	m.endWait(e, customer)
 	h := m.newHold(seatOf(customer).in(w.category), w.seats, m.inSeconds(command.Seconds))
-	m.hold(e, h)
+	m.hold(e, h, r.wanted[0].places)
 
-	result.Outcome, result.Holds = dems.Held, []dems.Hold{m.holdView(e, h)}
+	result.Outcome, result.Holds = dems.Held, []dems.Hold{m.holdView(m.current(e), h)}
 	return dems.OK
 }
 
@@ -168,12 +179,16 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 	}
 
 	lots := c.bookedLots(e)
-	if code := mayCancel(lots, command.By); code != dems.OK {
+	if code := m.mayCancel(lots, command.By); code != dems.OK {
 		return code
 	}
 
 	result.Outcome, result.Booking, result.Customer = dems.Cancelled, e.key, command.Customer
 	result.Party = m.commonParty(lots)
+	if e.house != nil {
+		all := lot{event: e, tickets: c.ticketsOf(e)}
+		result.Party.Places = all.placeNames()
+	}
 	m.cancel(lots)
 	return dems.OK
 }
@@ -221,11 +236,11 @@ func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code
 }
 
 // mayCancel returns the refusal of a user who gives up some lots, or OK.
-func mayCancel(lots []lot, by dems.UserID) dems.Code {
+func (s *state) mayCancel(lots []lot, by dems.UserID) dems.Code {
 	switch {
 	case anyBarsPayer(lots, by):
 		return dems.ForbiddenRole
-	case anyBarsCancelling(lots, by):
+	case s.anyBarsCancelling(lots, by):
 		return dems.AlreadyCheckedIn
 	}
 	return dems.OK
@@ -237,10 +252,13 @@ func anyBarsPayer(lots []lot, by dems.UserID) bool {
 }
 
 // anyBarsCancelling reports whether some lots have a ticket that a user may not cancel because it is
-// checked in.
-func anyBarsCancelling(lots []lot, by dems.UserID) bool {
-	hasCheckIn := func(l lot) bool { return slices.ContainsFunc(l.tickets, l.event.isCheckedIn) }
-	return !by.IsManager() && slices.ContainsFunc(lots, hasCheckIn)
+// checked in. Managers may, and from level 4 on only those of the event's city.
+func (s *state) anyBarsCancelling(lots []lot, by dems.UserID) bool {
+	return slices.ContainsFunc(lots, func(l lot) bool {
+		isInCharge := by.City == l.event.key.ID.City || !feature.Has(s.Level(), feature.Tickets)
+		mayCancelUsed := by.IsManager() && isInCharge
+		return !mayCancelUsed && slices.ContainsFunc(l.tickets, l.event.isCheckedIn)
+	})
 }
 
 // cancel removes some lots of a customer for good, and gives their seats to those who wait.

@@ -53,16 +53,19 @@ func (e *event) categoryNamed(name string) category {
 }
 
 // sells reports whether a new seat can have a category. An event with categories sells no seat
-// without one.
+// without one, unless its plan has such places.
 func (e *event) sells(c category) bool {
 	if c == noCategory {
-		return len(e.quotas) == 0
+		return len(e.quotas) == 0 || e.isNumbered(c)
 	}
 	return c != unknownCategory
 }
 
 // freeIn returns how many seats a category has left, whatever the capacity.
 func (e *event) freeIn(c category) uint32 {
+	if e.isNumbered(c) {
+		return uint32(e.house.hall.Free(e.quota(c).name))
+	}
 	if c == noCategory {
 		return dems.MaxCapacity
 	}
@@ -74,8 +77,41 @@ func (e *event) freeIn(c category) uint32 {
 	return q.seats - q.taken()
 }
 
-// fits reports whether both the event and the category have some free seats.
-func (e *event) fits(c category, seats uint32) bool { return seats <= min(e.free(), e.freeIn(c)) }
+// available returns how many seats can be sold: those that both the capacity and some category have left.
+func (e *event) available() uint32 {
+	left := uint32(0)
+	if e.sells(noCategory) {
+		left = e.freeIn(noCategory)
+	}
+	for i := range e.quotas {
+		left += e.freeIn(e.quotas[i].number)
+	}
+	return min(e.free(), left)
+}
+
+// fits reports whether the event and the category have the free seats that a party waits for, and a gap if it needs one.
+func (e *event) fits(d demand) bool {
+	if uint32(d.seats) > min(e.free(), e.freeIn(d.category)) {
+		return false
+	}
+	return d.apart || !e.isNumbered(d.category) || e.house.hall.HasGap(e.quota(d.category).name, int(d.seats))
+}
+
+// couldFit reports whether a party would fit if no seat were taken or blocked.
+func (e *event) couldFit(d demand) bool {
+	q, most := e.quota(d.category), e.capacity
+	switch {
+	case e.isNumbered(d.category):
+		numbered, _ := e.plan().layout.Category(q.name)
+		most = min(most, uint32(numbered.Places))
+		if !d.apart {
+			most = min(most, uint32(numbered.Longest))
+		}
+	case d.category != noCategory:
+		most = min(most, q.seats)
+	}
+	return uint32(d.seats) <= most
+}
 
 // count adds to the seats that an open event has booked and held of a category.
 func (e *event) count(c category, booked, held int) {
@@ -128,7 +164,7 @@ func (e *event) byCategory() *dems.ByCategory {
 
 	views := make(dems.ByCategory, len(e.quotas))
 	for i, q := range e.quotas {
-		available := min(e.free(), q.seats-q.taken())
+		available := min(e.free(), e.freeIn(q.number))
 		views[i] = dems.CategoryView{Name: q.name, Booked: q.booked, Held: q.held, Available: available}
 	}
 	return &views

@@ -14,8 +14,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// The code of a ticket is one block of AES: its number and codeMark, encrypted with a secret key. So it
+// The code of a ticket is one block of AES: its number and a mark, encrypted with a secret key. So it
 // takes no memory, names its ticket, and a guess is right once in 2^64 times.
+// The mark is the salt of the leader that issued the ticket, or codeMark for a ticket from below level 4.
 const codeMark = "DEMScode"
 
 // codeKeys are the keys of all tickets. They are empty below level 3. A restored cluster has a further key
@@ -23,6 +24,56 @@ const codeMark = "DEMScode"
 type codeKeys struct {
 	version uint64    // index of the last entry that changed them
 	keys    []codeKey // by first; shared with snapshots, so never changed in place
+	salts   []salt    // likewise. A new one changes no code that exists, so it leaves the version alone
+}
+
+// salt is the mark of the tickets from a number on, up to the next salt's.
+type salt struct{ first, mark uint64 }
+
+func (s *salt) hash() hash { return hashOf(saltSeed, s.first, s.mark) }
+
+func saltFields(c *cluster.Codec, s *salt) { c.Uints(&s.first, &s.mark) }
+
+// markOf returns the mark of a ticket.
+func (k *codeKeys) markOf(number uint64) uint64 {
+	at, exact := search(k.salts, number, func(s salt) uint64 { return s.first })
+	switch {
+	case exact:
+		return k.salts[at].mark
+	case at > 0:
+		return k.salts[at-1].mark
+	}
+	return binary.BigEndian.Uint64([]byte(codeMark))
+}
+
+// useSalt makes a mark that of the next tickets. It replaces one that no ticket has had.
+func (m *Machine) useSalt(mark uint64) {
+	next, salts := salt{first: m.lastBooking + 1, mark: mark}, m.codes.salts
+	if last := len(salts) - 1; last >= 0 {
+		if salts[last].mark == mark {
+			return
+		}
+		if salts[last].first == next.first {
+			m.common.remove(salts[last].hash())
+			salts = salts[:last]
+		}
+	}
+
+	m.codes.salts = append(slices.Clip(salts), next)
+	m.common.add(next.hash())
+}
+
+// beginTickets prepares the state for level 4. The orders that exist show revision 1 from now on, so the reads that
+// show tickets get a new version.
+func (m *Machine) beginTickets(raise *cluster.Change) {
+	m.lastOrderRevision = 1
+
+	m.common.remove(m.codes.hash())
+	m.codes.version = m.index
+	m.common.add(m.codes.hash())
+
+	derived := sha256.Sum256(raise.Secret[:])
+	m.useSalt(binary.BigEndian.Uint64(derived[:]))
 }
 
 // codeKey is the key of the tickets from a number on, up to the next key's. The last key is pending until
@@ -59,7 +110,7 @@ func (k *codeKeys) fillIn(tickets []dems.Ticket) {
 		t := &tickets[i]
 		if block := k.keyOf(t.Number).block; block != nil {
 			binary.BigEndian.PutUint64(t.Code[:], t.Number)
-			copy(t.Code[8:], codeMark)
+			binary.BigEndian.PutUint64(t.Code[8:], k.markOf(t.Number))
 			block.Encrypt(t.Code[:], t.Code[:])
 		}
 	}
@@ -76,7 +127,7 @@ func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
 
 		key.block.Decrypt(plain[:], code[:])
 		number := binary.BigEndian.Uint64(plain[:])
-		if string(plain[8:]) == codeMark && k.keyOf(number) == key {
+		if binary.BigEndian.Uint64(plain[8:]) == k.markOf(number) && k.keyOf(number) == key {
 			return number
 		}
 	}
@@ -110,7 +161,7 @@ func (m *Machine) putCodeKey(key codeKey) {
 	earlier := slices.DeleteFunc(slices.Clone(m.codes.keys), func(k codeKey) bool { return k.first >= key.first })
 
 	m.common.remove(m.codes.hash())
-	m.codes = codeKeys{version: m.index, keys: append(earlier, key)}
+	m.codes.version, m.codes.keys = m.index, append(earlier, key)
 	m.common.add(m.codes.hash())
 }
 

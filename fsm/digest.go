@@ -82,6 +82,13 @@ const (
 	orderSeed
 	checkInSeed
 	codeKeysSeed
+	level4HeadSeed
+	saltSeed
+	refusedKeySeed
+	apartSeed
+	planSeed
+	ticketPlaceSeed
+	holdPlaceSeed
 )
 
 // seedFor returns the seed for a record of bytes that belongs to something with a number. The
@@ -148,6 +155,9 @@ func (s *state) Digest() cluster.Digest {
 func (s *state) headDigest(total sum) cluster.Digest {
 	if feature.Has(s.Level(), feature.BoxOffice) {
 		total.add(s.level2Head())
+	}
+	if feature.Has(s.Level(), feature.Tickets) {
+		total.add(hashOf(level4HeadSeed, s.lastOrderRevision))
 	}
 
 	types := s.catalogue.types
@@ -223,6 +233,11 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 	}
 
 	common.add(s.codes.hash())
+	common.addSum(sumOf(s.codes.salts, (*salt).hash))
+	for _, stored := range s.plans {
+		common.add(stored.hash())
+		p.count()
+	}
 	common.addSum(s.catalogue.recompute())
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
@@ -240,6 +255,7 @@ func (s *state) eventSum(stored *event, p *pace) (total sum) {
 	e.tag = eventTag(e.key)
 	total.add(e.hash())
 	total.add(e.detailsHash())
+	total.addSum(e.placesSum(p))
 
 	for number, booking := range e.bookings.All() {
 		total.add(s.bookingHash(&e, number, booking, s.customers.at(s.customerOf(booking))))

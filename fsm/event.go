@@ -37,10 +37,12 @@ type event struct {
 	checkIns packed.Map[checkIn] // likewise
 	holds    packed.Map[hold]    // by number
 	waits    packed.Map[wait]    // by number
+	house    *house              // nil without a plan
 
 	// The rest follows from those.
 
 	heldSeats uint32
+	outside   uint32  // tickets that are checked out
 	quotas    []quota // by name
 	line      line
 }
@@ -136,6 +138,7 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	}
 
 	state.sum.remove(dropped.hash())
+	state.sum.removeSum(dropped.placesSum(nil))
 	m.dropDetails(state, dropped)
 	m.timers.removeList(dropped)
 
@@ -177,6 +180,7 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	opened.checkIns.Share()
 	opened.holds.Share()
 	opened.waits.Share()
+	opened.house = e.house.copy()
 	m.events.Replace(e.number, opened)
 	return opened
 }

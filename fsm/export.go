@@ -11,7 +11,7 @@ import (
 
 // Export returns the events of a city in chronological order, or those of all cities for the zero
 // City. Each is followed by its bookings, holds and waits, these in the order in which they were made.
-// Before them come the types that managers have added or labelled.
+// Before them come the types that managers have added or labelled, and the plans.
 func (s *Snapshot) Export(city dems.City) iter.Seq[dems.ExportLine] { return s.export(city) }
 
 // Export is Snapshot.Export for a picture, which is cheaper to take and to keep.
@@ -26,6 +26,11 @@ func (s *state) export(city dems.City) iter.Seq[dems.ExportLine] {
 			}
 		}
 
+		for _, p := range s.plansOf(city) {
+			if !yield(dems.ExportLine{Kind: dems.ExportPlan, Plan: &p.Plan}) {
+				return
+			}
+		}
 		for e := range s.selected(selection{city: city}) {
 			if !s.exportEvent(e, yield) {
 				return
@@ -40,26 +45,27 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		return false
 	}
 
-	put := func(of seat, seats uint32, line dems.ExportLine) bool {
-		line.Event.Key, line.Customer, line.Party = e.key, s.userOf(of), s.party(e, of, seats)
+	put := func(of seat, line dems.ExportLine) bool {
+		line.Event.Key, line.Customer, line.Revision = e.key, s.userOf(of), s.revisionOf(s.orderOf(of))
 		return yield(line)
 	}
 
 	for _, l := range s.lots(e) {
-		line := dems.ExportLine{Kind: dems.ExportBooking}
+		line := dems.ExportLine{Kind: dems.ExportBooking, Party: s.partyOf(&l)}
 		if feature.Has(s.Level(), feature.Orders) {
-			line.Tickets = new(l.appendTicketViews(nil))
+			line.Tickets = new(l.appendTicketViews(nil, line.Places))
 			if planted.Has(planted.ForgetfulExport) {
 				(*line.Tickets)[0].CheckedIn = time.Time{}
 			}
 		}
-		if !put(l.seat, l.size(), line) {
+		if !put(l.seat, line) {
 			return false
 		}
 	}
 	for _, h := range e.holds.All() {
 		line := dems.ExportLine{Kind: dems.ExportHold, Expires: instant(h.expires), Offer: h.offer}
-		if !put(h.seat, uint32(h.seats), line) {
+		line.Party = s.partyOf(new(h.lot(e)))
+		if !put(h.seat, line) {
 			return false
 		}
 	}
@@ -67,7 +73,8 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 	position := uint32(0)
 	for _, w := range e.waits.All() {
 		position++
-		if !put(w.seat(), uint32(w.seats), dems.ExportLine{Kind: dems.ExportWait, Position: position}) {
+		line := dems.ExportLine{Kind: dems.ExportWait, Position: position, Party: s.waitView(e, w, position).Party}
+		if !put(w.seat(), line) {
 			return false
 		}
 	}

@@ -83,21 +83,21 @@ func TestKeysAreFairByBytes(t *testing.T) {
 	}
 
 	small := h.machine.keys.queue(user("TORC0001"))
-	if keys := &h.machine.keys; small.count != 20 || keys.bytes > 6000 || keys.count != 25 {
-		t.Errorf("%d keys of %d bytes, %d of them small", keys.count, keys.bytes, small.count)
+	if keys := &h.machine.keys; small.count() != 20 || keys.bytes > 6000 || keys.count != 25 {
+		t.Errorf("%d keys of %d bytes, %d of them small", keys.count, keys.bytes, small.count())
 	}
 }
 
 func TestFewKeysKeepNoLargeChunk(t *testing.T) {
 	var table keyTable
 	for i := range 5000 {
-		table.push(user("TORC0001"), appendKeyRecord(nil, nameOfKey(user("TORC0001"), fmt.Sprint(i)), 0, 0, nil))
+		table.push(user("TORC0001"), appendKeyRecord(nil, nameOfKey(user("TORC0001"), fmt.Sprint(i)), 0, 0, nil), false)
 	}
 	for table.count > 1 {
-		table.pop(table.first(mostKeys))
+		table.pop(mostKeys)
 	}
 
-	chunk := table.first(mostKeys).chunks[0]
+	chunk := table.first(mostKeys).kept.chunks[0]
 	if size := int(chunk.dropped) + cap(chunk.records); size > 200 {
 		t.Errorf("one key keeps %d bytes", size)
 	}

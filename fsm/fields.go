@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/fsm/internal/packed"
 
 	"github.com/zeebo/xxh3"
 )
@@ -138,22 +139,39 @@ func partyFields(c *cluster.Codec, p *dems.Party) {
 
 func checkInFields(c *cluster.Codec, key *dems.EventKey, number *uint64, scan *checkIn) {
 	c.Event(key)
-	c.Uints(number, &scan.time)
+	c.Uint(number)
+	uint48Fields(c, &scan.time)
 	c.User(&scan.by)
+}
+
+func uint48Fields(c *cluster.Codec, value *packed.Uint48) {
+	number := value.Value()
+	c.Uint(&number)
+	c.Check(number <= packed.Max48, "too large")
+	if c.Reading() {
+		*value = packed.NewUint48(number)
+	}
+}
+
+// orderRevisionFields follow each order from level 4 on.
+func orderRevisionFields(c *cluster.Codec, o *order) {
+	uint48Fields(c, &o.revision)
+	uint48Fields(c, &o.offered)
 }
 
 // orderRecord is an order with names in place of numbers. Its items have no seats.
 type orderRecord struct {
 	customer       dems.UserID
 	id             string
-	began, expires uint64
+	began, expires packed.Uint48
 	items          []dems.Item
 }
 
 func orderFields(c *cluster.Codec, o *orderRecord) {
 	c.User(&o.customer)
 	cluster.Text(c, &o.id, dems.MaxOwnNameBytes)
-	c.Uints(&o.began, &o.expires)
+	uint48Fields(c, &o.began)
+	uint48Fields(c, &o.expires)
 	cluster.List(c, &o.items, dems.MaxOrderItems, 9, func(c *cluster.Codec, i *dems.Item) {
 		c.Event(&i.Event)
 		cluster.Text(c, &i.Category, dems.MaxOwnNameBytes)

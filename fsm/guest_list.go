@@ -26,7 +26,9 @@ func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
 		for number, booking := range e.bookings.From(from) {
 			guest := s.guest(e, booking)
-			guest.Number, guest.CheckedIn = number, e.checkedInAt(number)
+			ticket := e.ticketView(number)
+			guest.Number, guest.CheckedIn, guest.Outside = number, ticket.CheckedIn, ticket.Outside
+			guest.Place = e.placeName(number)
 			if !yield(number, guest) {
 				return
 			}
@@ -41,9 +43,13 @@ const heldSeatsApart = 128
 func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
 		for number, h := range e.holds.From(from / heldSeatsApart) {
-			guest := s.guest(e, h.seat)
+			guest, held := s.guest(e, h.seat), h.lot(e)
+			places := held.places()
 			for i := range uint64(h.seats) {
 				guest.Number, guest.Expires = number*heldSeatsApart+i, instant(h.expires)
+				if places != nil {
+					guest.Place = e.plan().layout.Name(places[i])
+				}
 				if !yield(guest.Number, guest) {
 					return
 				}

@@ -51,7 +51,8 @@ func (m *Machine) addFact(f *cluster.Fact, applied *Applied) {
 	before := len(h.Tail)
 	f.ID.Index, f.Effects, f.Before, f.Holders = m.index, m.effects, m.before, m.holders
 	f.Orders, f.Dropped = withoutCodes(m.changedOrders), m.dropped
-	f.Captioned = f.Result.Outcome == dems.Removed && feature.Has(m.Level(), feature.Catalogue)
+	isRemovedEvent := f.Command.Op == dems.RemoveEvent && f.Result.Code == dems.OK
+	f.Captioned = isRemovedEvent && feature.Has(m.Level(), feature.Catalogue)
 	c := m.writerOf(h.Tail)
 	cluster.FactFields(c, f)
 	h.Tail, m.effects, m.before, m.holders = c.Data(), m.effects[:0], nil, nil

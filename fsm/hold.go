@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/internal/planted"
+	"dems/internal/seating"
 )
 
 // hold keeps seats of one category for a customer. The event and the customer both have it. A held order
@@ -29,7 +30,7 @@ func (s *state) holdHash(seed uint64, e *event, h hold, c *customer) hash {
 func (s *state) holdView(e *event, h hold) dems.Hold {
 	return dems.Hold{
 		Customer: s.userOf(h.seat), Event: e.key, Expires: instant(h.expires), Offer: h.offer,
-		Party: s.party(e, h.seat, uint32(h.seats)),
+		Party: s.partyOf(new(h.lot(e))),
 	}
 }
 
@@ -75,10 +76,11 @@ func (m *Machine) newHold(of seat, seats uint32, expires uint64) hold {
 }
 
 // hold adds a hold that the rules allow.
-func (m *Machine) hold(e *event, h hold) {
+func (m *Machine) hold(e *event, h hold, places []seating.Place) {
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
 	e.holds.Set(h.number, h)
+	m.occupy(state, new(h.lot(e)), places)
 	e.count(h.category, 0, int(h.seats))
 	m.closeEvent(state, e)
 	m.timers.ends.Set(h.timer(e))
@@ -102,6 +104,8 @@ func (m *Machine) unhold(e *event, h hold) {
 	if removed, _ := e.holds.Delete(h.number); removed != h {
 		m.fail("hold %d of %s is not that of %s", h.number, e.key, m.userOf(h.seat))
 	}
+	opened := h.lot(e)
+	opened.leavePlaces(state)
 	e.count(h.category, 0, -int(h.seats))
 	m.closeEvent(state, e)
 	m.forgetHold(state, e, h)
@@ -135,6 +139,6 @@ func (s *state) endingWith(e *event, h hold) []lot {
 func (s *state) release(l *lot, reason dems.Reason) dems.SeatEffect {
 	return dems.SeatEffect{
 		Customer: s.userOf(l.seat), Event: l.event.key, Outcome: dems.Released, Reason: reason,
-		Party: s.party(l.event, l.seat, l.size()),
+		Party: s.partyOf(l),
 	}
 }

@@ -29,6 +29,9 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkOrders(booked); err != nil {
 		return err
 	}
+	if err := m.checkSeating(); err != nil {
+		return err
+	}
 	if err := m.checkHistory(); err != nil {
 		return err
 	}
@@ -82,13 +85,15 @@ func (m *Machine) checkKeys() error {
 	t := &m.keys
 	count, size := 0, 0
 	for number, q := range t.queues.All() {
-		if q.number != number || t.queue(q.owner) != q || t.byOwner.Len() != t.queues.Len() {
+		if q.count() == 0 || q.number != number || t.queue(q.owner) != q || t.byOwner.Len() != t.queues.Len() {
 			return broken("the idempotency keys of %s are not found", q.owner)
 		}
-		if err := m.checkKeyQueue(q); err != nil {
-			return err
+		for _, list := range q.lists() {
+			if err := m.checkKeyList(list); err != nil {
+				return err
+			}
 		}
-		count, size = count+q.count, size+q.bytes
+		count, size = count+q.count(), size+q.bytes()
 	}
 
 	if count != t.count || size != t.bytes || count > m.limits.keys {
@@ -105,7 +110,7 @@ func (m *Machine) checkKeys() error {
 	return nil
 }
 
-func (m *Machine) checkKeyQueue(q *keyQueue) error {
+func (m *Machine) checkKeyList(q *keyList) error {
 	var err error
 	count, size, last := 0, 0, q.since
 	q.each(func(record keyRecord) bool {

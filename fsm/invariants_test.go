@@ -53,7 +53,7 @@ var damages = map[string]func(m *Machine){
 			e := m.addEvent(state, key("seminar", id))
 			m.setAttributes(state, e, attributes{capacity: 1})
 			m.closeEvent(state, e)
-			m.book(e, seatOf(c.number), 1)
+			m.book(e, seatOf(c.number), 1, nil)
 		}
 	},
 	"sessions out of order": func(m *Machine) { slices.Reverse(m.sessions.open) },
@@ -70,7 +70,7 @@ var damages = map[string]func(m *Machine){
 	"key of the future": func(m *Machine) { m.clock = 1 },
 	"key not indexed": func(m *Machine) {
 		q := m.keys.first(oldestKey)
-		q.index.places.Remove(q.index.hash(keyName(q.chunks[0].records)), q.chunks[0].place)
+		q.kept.index.places.Remove(q.kept.index.hash(keyName(q.kept.chunks[0].records)), q.kept.chunks[0].place)
 	},
 	"too many keys":        func(m *Machine) { m.limits.keys = 1 },
 	"members out of order": func(m *Machine) { slices.Reverse(m.cluster.members) },
@@ -183,7 +183,7 @@ func TestDigestShowsEveryDamage(t *testing.T) {
 			b.results = bytes.Clone(b.results)
 			b.results[1] ^= 1
 		},
-		"key":              func(m *Machine) { m.keys.first(oldestKey).chunks[0].records[20] ^= 1 },
+		"key":              func(m *Machine) { m.keys.first(oldestKey).kept.chunks[0].records[20] ^= 1 },
 		"time of cluster":  func(m *Machine) { m.cluster.time++ },
 		"suffrage":         func(m *Machine) { m.cluster.members[0].Suffrage = cluster.Nonvoter },
 		"condition":        func(m *Machine) { m.cluster.statuses[0].Condition = cluster.Rejoining },

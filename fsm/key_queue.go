@@ -1,161 +1,118 @@
 package fsm
 
 import (
-	"bytes"
-	"encoding/binary"
+	"iter"
 	"slices"
 
 	"dems"
+
+	"github.com/zeebo/xxh3"
 )
 
-// A key has one record: its name (16 bytes), the fingerprint of its request (8 bytes), the log time
-// when it was stored (uvarint, Unix milliseconds), and the length (uvarint) and bytes of the result.
-// Records are in chunks of bytes that are only appended to, so a million keys are little work for the
-// garbage collector, and snapshots share them.
-
-// keyRecord is a decoded record. It shares memory with the queue.
-type keyRecord struct {
-	name        keyName
-	fingerprint uint64
-	time        uint64
-	result      []byte
-	whole       []byte
-}
-
-func appendKeyRecord(dst []byte, name keyName, fingerprint, time uint64, result []byte) []byte {
-	dst = append(dst, name[:]...)
-	dst = binary.LittleEndian.AppendUint64(dst, fingerprint)
-	dst = binary.AppendUvarint(dst, time)
-	dst = binary.AppendUvarint(dst, uint64(len(result)))
-	return append(dst, result...)
-}
-
-// parseKeyRecord decodes the record at the beginning of data, which must be well-formed.
-func parseKeyRecord(data []byte) keyRecord {
-	record := keyRecord{name: keyName(data), fingerprint: binary.LittleEndian.Uint64(data[16:])}
-	at := 24
-	var size int
-	record.time, size = binary.Uvarint(data[at:])
-	at += size
-	length, size := binary.Uvarint(data[at:])
-	at += size
-	record.result = data[at : at+int(length)]
-	record.whole = data[:at+int(length)]
-	return record
-}
-
-// keyQueue is the keys of one user, oldest first.
+// keyQueue is the keys of one user. From level 4 on, those of refusals are a list of their own, which a full table
+// forgets first. Repeating a refused request does no harm, and repeating a successful one may.
 type keyQueue struct {
 	generation uint64
 	owner      dems.UserID
 	tag        uint64 // of the owner
 	number     uint32 // in the table
-	chunks     []keyChunk
-	count      int
-	bytes      int    // of all records
-	since      uint64 // time of the oldest record
+	kept       keyList
+	refused    *keyList // nil if there are none
 
-	// Snapshots do not read the rest, so it changes in place although they share the queue.
-
-	index *keyIndex
+	// Snapshots do not read the ranks, so they change in place although they share the queue.
 	ranks [rankingCount]int // where each ranking has the queue
 }
 
-// keyChunk is some records. The place of a record is the number of bytes that were pushed before it,
-// modulo 2^32; a queue is much smaller than that.
-type keyChunk struct {
-	place   uint32 // of the first record
-	dropped uint32 // bytes before it that are still in memory
-	records []byte // never empty
+func (q *keyQueue) count() int {
+	if q.refused == nil {
+		return q.kept.count
+	}
+	return q.kept.count + q.refused.count
 }
 
-// The sizes of a queue's first chunk and of its largest, unless one record is larger.
-const (
-	firstKeyChunkBytes = 128
-	keyChunkBytes      = 64 << 10
-)
+func (q *keyQueue) bytes() int {
+	if q.refused == nil {
+		return q.kept.bytes
+	}
+	return q.kept.bytes + q.refused.bytes
+}
+
+// since returns the time of the oldest record.
+func (q *keyQueue) since() uint64 { return q.losing(oldestKey).since }
+
+// losing returns the list that loses a key when the queue is the first by a ranking.
+func (q *keyQueue) losing(by ranking) *keyList {
+	if q.refused == nil {
+		return &q.kept
+	}
+	if by == oldestKey && q.kept.count > 0 && q.kept.since < q.refused.since {
+		return &q.kept
+	}
+	return q.refused
+}
+
+// lists returns the lists that have keys, each with the seed of its records in the digest.
+func (q *keyQueue) lists() iter.Seq2[uint64, *keyList] {
+	return func(yield func(uint64, *keyList) bool) {
+		if q.kept.count > 0 && !yield(keySeed, &q.kept) {
+			return
+		}
+		if q.refused != nil {
+			yield(refusedKeySeed, q.refused)
+		}
+	}
+}
 
 // find returns the record with a name. The receiver may be nil.
 func (q *keyQueue) find(name keyName) (keyRecord, bool) {
 	if q == nil {
 		return keyRecord{}, false
 	}
-
-	place, found := q.index.find(name, q.at)
-	if !found {
-		return keyRecord{}, false
+	if record, found := q.kept.find(name); found {
+		return record, true
 	}
-	return parseKeyRecord(q.at(place)), true
+	return q.refused.find(name)
 }
 
-// at returns the bytes from the beginning of a record on.
-func (q *keyQueue) at(place uint32) []byte {
-	first := q.chunks[0].place
-	at, exact := search(q.chunks, place-first, func(c keyChunk) uint32 { return c.place - first })
-	if !exact {
-		at--
+// push appends a copy of a record, whose name must be new, and returns its hash.
+func (q *keyQueue) push(record []byte, isRefusal bool) hash {
+	if !isRefusal {
+		q.kept.push(record)
+		return keyHash(keySeed, q.tag, record)
 	}
-	return q.chunks[at].records[place-q.chunks[at].place:]
+
+	if q.refused == nil {
+		q.refused = &keyList{index: &keyIndex{seed: q.kept.index.seed}}
+	}
+	q.refused.push(record)
+	return keyHash(refusedKeySeed, q.tag, record)
 }
 
-// push appends a copy of a record, whose name must be new. Chunks grow with the queue, so a user with
-// few keys takes little memory.
-func (q *keyQueue) push(record []byte) {
-	var last keyChunk
-	if q.count > 0 {
-		last = q.chunks[len(q.chunks)-1]
-	} else {
-		q.since = parseKeyRecord(record).time
+// pop removes the oldest record of the losing list, and returns it with its hash.
+func (q *keyQueue) pop(by ranking) (keyRecord, hash) {
+	list := q.losing(by)
+	record := list.pop()
+	if list == &q.kept {
+		return record, keyHash(keySeed, q.tag, record.whole)
 	}
 
-	place := last.place + uint32(len(last.records))
-	if len(record) > cap(last.records)-len(last.records) {
-		size := max(len(record), min(keyChunkBytes, firstKeyChunkBytes+q.bytes/2))
-		q.chunks = append(q.chunks, keyChunk{place: place, records: slices.Grow([]byte(nil), size)})
+	if list.count == 0 {
+		q.refused = nil
 	}
-
-	chunk := &q.chunks[len(q.chunks)-1]
-	chunk.records = append(chunk.records, record...)
-	q.index.places.Add(q.index.hash(keyName(record)), place)
-	q.count++
-	q.bytes += len(record)
+	return record, keyHash(refusedKeySeed, q.tag, record.whole)
 }
 
-// pop removes the oldest record of a queue that is not empty, and returns it.
-func (q *keyQueue) pop() keyRecord {
-	chunk := &q.chunks[0]
-	record := parseKeyRecord(chunk.records)
-	size := len(record.whole)
-
-	q.index.places.Remove(q.index.hash(record.name), chunk.place)
-	q.count--
-	q.bytes -= size
-	*chunk = keyChunk{chunk.place + uint32(size), chunk.dropped + uint32(size), chunk.records[size:]}
-
-	switch {
-	case len(chunk.records) == 0:
-		*chunk = keyChunk{}
-		q.chunks = q.chunks[1:]
-	case int(chunk.dropped) > 2*q.bytes: // the few keys of a user who had many keep no large chunk
-		chunk.records, chunk.dropped = bytes.Clone(chunk.records), 0
+// copy returns a queue that can change while a snapshot reads this one.
+func (q *keyQueue) copy() *keyQueue {
+	copied := new(*q)
+	copied.kept.chunks = slices.Clone(q.kept.chunks)
+	if q.refused != nil {
+		copied.refused = new(*q.refused)
+		copied.refused.chunks = slices.Clone(q.refused.chunks)
 	}
-
-	if q.count > 0 {
-		q.since = parseKeyRecord(q.chunks[0].records).time
-	}
-	return record
+	return copied
 }
 
-// each calls visit for every record, oldest first. It reports whether visit always returned true.
-func (q *keyQueue) each(visit func(keyRecord) bool) bool {
-	for i := range q.chunks {
-		for rest := q.chunks[i].records; len(rest) > 0; {
-			record := parseKeyRecord(rest)
-			if !visit(record) {
-				return false
-			}
-			rest = rest[len(record.whole):]
-		}
-	}
-	return true
+func keyHash(seed, owner uint64, record []byte) hash {
+	return xxh3.Hash128Seed(record, seedFor(seed, owner))
 }

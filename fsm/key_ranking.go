@@ -20,8 +20,8 @@ func (r ranking) precedes(a, b *keyQueue) bool {
 	switch {
 	case weightA != weightB:
 		return weightA > weightB
-	case a.since != b.since:
-		return a.since < b.since
+	case a.since() != b.since():
+		return a.since() < b.since()
 	}
 	return a.owner.Compare(b.owner) < 0
 }
@@ -30,9 +30,9 @@ func (r ranking) precedes(a, b *keyQueue) bool {
 func (r ranking) measure(q *keyQueue) int64 {
 	switch r {
 	case mostKeys:
-		return int64(q.count)
+		return int64(q.count())
 	case mostBytes:
-		return int64(q.bytes)
+		return int64(q.bytes())
 	}
 	return 0
 }

@@ -97,52 +97,53 @@ func (t *keyTable) prepare(seed uint64) {
 	}
 }
 
-// push appends a copy of a record, whose name must be new, to the queue of an owner. It returns the queue.
-func (t *keyTable) push(owner dems.UserID, record []byte) *keyQueue {
+// push appends a copy of a record, whose name must be new, to the queue of an owner. It returns its hash.
+func (t *keyTable) push(owner dems.UserID, record []byte, isRefusal bool) hash {
 	t.count++
 	t.bytes += len(record)
 
 	if q := t.queue(owner); q != nil {
 		q = t.open(q)
-		q.push(record)
+		added := q.push(record, isRefusal)
 		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
 		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
-		return q
+		return added
 	}
 
-	q := &keyQueue{generation: t.generation, owner: owner, tag: userTag(owner), index: &keyIndex{seed: t.seed}}
-	q.push(record)
+	q := &keyQueue{generation: t.generation, owner: owner, tag: userTag(owner)}
+	q.kept.index = &keyIndex{seed: t.seed}
+	added := q.push(record, isRefusal)
 	q.number = t.queues.Add(q)
 	t.byOwner.Add(hashOfUser(t.seed, owner), q.number)
 	for by := range rankingCount {
 		t.heaps[by].by = by
 		heap.Push(&t.heaps[by], q)
 	}
-	return q
+	return added
 }
 
 // first returns the first queue by a ranking. The table must not be empty.
 func (t *keyTable) first(by ranking) *keyQueue { return t.heaps[by].queues[0] }
 
-// pop removes the oldest record of a queue, and returns it.
-func (t *keyTable) pop(q *keyQueue) keyRecord {
-	q = t.open(q)
-	record := q.pop()
+// pop removes a record of the first queue by a ranking, and returns it with its hash.
+func (t *keyTable) pop(by ranking) (keyRecord, hash) {
+	q := t.open(t.first(by))
+	record, removed := q.pop(by)
 	t.count--
 	t.bytes -= len(record.whole)
 
-	if q.count == 0 {
+	if q.count() == 0 {
 		t.queues.Remove(q.number)
 		t.byOwner.Remove(hashOfUser(t.seed, q.owner), q.number)
 	}
 	for by := range rankingCount {
-		if q.count == 0 {
+		if q.count() == 0 {
 			heap.Remove(&t.heaps[by], q.ranks[by])
 		} else {
 			heap.Fix(&t.heaps[by], q.ranks[by])
 		}
 	}
-	return record
+	return record, removed
 }
 
 // open returns the queue to change: the queue itself, or a copy if a snapshot shares it.
@@ -151,13 +152,13 @@ func (t *keyTable) open(q *keyQueue) *keyQueue {
 		return q
 	}
 
-	opened := *q
-	opened.generation, opened.chunks = t.generation, slices.Clone(q.chunks)
-	t.queues.Replace(q.number, &opened)
+	opened := q.copy()
+	opened.generation = t.generation
+	t.queues.Replace(q.number, opened)
 	for by := range rankingCount {
-		t.heaps[by].queues[q.ranks[by]] = &opened
+		t.heaps[by].queues[q.ranks[by]] = opened
 	}
-	return &opened
+	return opened
 }
 
 // inOrder returns the queues by their owners.
@@ -179,16 +180,16 @@ func (t *keyTable) copy() keyTable {
 	return copied
 }
 
-func (q *keyQueue) hash(record []byte) hash { return xxh3.Hash128Seed(record, seedFor(keySeed, q.tag)) }
-
 func (t *keyTable) recompute(p *pace) (total sum) {
 	for _, q := range t.queues.All() {
-		fresh := keyQueue{tag: userTag(q.owner)}
-		q.each(func(record keyRecord) bool {
-			total.add(fresh.hash(record.whole))
-			p.count()
-			return true
-		})
+		tag := userTag(q.owner)
+		for seed, list := range q.lists() {
+			list.each(func(record keyRecord) bool {
+				total.add(keyHash(seed, tag, record.whole))
+				p.count()
+				return true
+			})
+		}
 	}
 	return total
 }
@@ -202,7 +203,8 @@ func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, r
 	var buffer [128]byte // most records fit
 	owner, record := m.keyOwner(user), appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
 	m.keys.prepare(secret(m.sessions.open))
-	m.common.add(m.keys.push(owner, record).hash(record))
+	isRefusal := dems.Code(result[0]) != dems.OK // a result begins with its code
+	m.common.add(m.keys.push(owner, record, isRefusal && feature.Has(m.Level(), feature.Tickets)))
 
 	for m.keys.bytes > m.limits.keyBytes {
 		applied.noteForgotten(m.forgetKey(mostBytes))
@@ -215,11 +217,10 @@ func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, r
 // keyLifetime is dems.KeyLifetime in milliseconds.
 const keyLifetime = uint64(dems.KeyLifetime / time.Millisecond)
 
-// forgetKey forgets the oldest key of the first queue by a ranking, and returns its age in milliseconds.
+// forgetKey forgets a key of the first queue by a ranking, and returns its age in milliseconds.
 func (m *Machine) forgetKey(by ranking) (age uint64) {
-	q := m.keys.first(by)
-	record := m.keys.pop(q)
-	m.common.remove(q.hash(record.whole))
+	record, removed := m.keys.pop(by)
+	m.common.remove(removed)
 	return m.clock - record.time
 }
 
@@ -245,7 +246,7 @@ func (m *Machine) expireKeys() {
 	}
 
 	for range most {
-		if m.keys.count == 0 || m.keys.first(oldestKey).since+keyLifetime >= m.clock {
+		if m.keys.count == 0 || m.keys.first(oldestKey).since()+keyLifetime >= m.clock {
 			return
 		}
 		m.forgetKey(oldestKey)

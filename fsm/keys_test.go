@@ -175,7 +175,7 @@ func TestKeyTable(t *testing.T) {
 	var contents [][]keyRecord
 	for i := range 20_000 / race.Slowdown {
 		if len(list) > 0 && random.IntN(100) < 45 {
-			table.pop(table.first(oldestKey))
+			table.pop(oldestKey)
 			list = list[1:]
 		} else {
 			result := []byte(strings.Repeat("x", random.IntN(60)))
@@ -183,7 +183,7 @@ func TestKeyTable(t *testing.T) {
 				result = make([]byte, keyChunkBytes+random.IntN(100))
 			}
 			name := nameOfKey(user("TORC0001"), fmt.Sprint(i))
-			table.push(nobody, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result))
+			table.push(nobody, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result), false)
 			list = append(list, keyRecord{name: name, fingerprint: uint64(i), time: uint64(i) << 20, result: result})
 		}
 		if random.IntN(2000) == 0 {
@@ -205,7 +205,7 @@ func TestKeyTable(t *testing.T) {
 		}
 	}
 	for table.count > 0 {
-		table.pop(table.first(oldestKey))
+		table.pop(oldestKey)
 	}
 	if queues := table.queues.Len() + table.heaps[mostKeys].Len(); queues != 0 || table.bytes != 0 {
 		t.Errorf("of an empty table %d queues and %d bytes are left", queues, table.bytes)
@@ -215,7 +215,7 @@ func TestKeyTable(t *testing.T) {
 // eachKey calls visit for every record, by owner and then oldest first.
 func eachKey(table *keyTable, visit func(keyRecord) bool) {
 	for _, q := range table.inOrder() {
-		q.each(visit)
+		q.kept.each(visit)
 	}
 }
 
@@ -243,9 +243,9 @@ func TestKeyIndexUnderCollisions(t *testing.T) {
 	places := make([]uint32, len(names))
 	for i := range names {
 		names[i], places[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
-		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil))
+		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil), false)
 	}
-	index := table.first(oldestKey).index
+	index := table.first(oldestKey).kept.index
 	unknown := nameOfKey(user("TORC0001"), "unknown")
 	for _, place := range places {
 		for _, name := range append(names, unknown) {

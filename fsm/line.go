@@ -25,6 +25,7 @@ type queue struct {
 type demand struct {
 	category category
 	seats    uint8
+	apart    bool
 }
 
 func (l line) search(d demand) int {
@@ -73,7 +74,7 @@ func (e *event) firstThatFits() (first uint64) {
 			next, isBetter = q.numbers.Last(), q.numbers.Last() > first
 		}
 
-		if isBetter && e.fits(q.category, uint32(q.seats)) {
+		if isBetter && e.fits(q.demand) {
 			first = next
 		}
 	}
@@ -84,7 +85,7 @@ func (e *event) firstThatFits() (first uint64) {
 func (e *event) plantedFirst() (first uint64) {
 	var fewest uint8
 	for number, w := range e.waits.All() {
-		fits := e.fits(w.category, uint32(w.seats))
+		fits := e.fits(w.demand)
 		if fits && (first == 0 || w.seats < fewest) {
 			first, fewest = number, w.seats
 		}

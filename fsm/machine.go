@@ -34,11 +34,13 @@ type Machine struct {
 	request       seatRequest       // see newRequest
 	idle          []uint32          // customers with own IDs that were left with nothing
 	timedWork     int               // how many more holds and waits may end because their time is over
+	timedFacts    uint32            // how many timed changes it has made; its commands are numbered after them
 	writer        cluster.Codec     // see writerOf
 	commands      []dems.Command    // zero memory for the next batch
 	results       []byte            // memory for the results of the next batch
 	answer        dems.Order        // memory for the last putOrder's result, which is encoded before the next command
 	encoded       []byte            // memory for the last request that had a key
+	issued        []uint64          // memory for the numbers of new tickets
 	prefetched    uint64            // has no meaning; the compiler would drop reads whose results nobody keeps
 }
 
@@ -124,12 +126,16 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 		return Applied{}, fmt.Errorf("index %d raises the level to %d: %w", index, entry.Change.Level, cluster.ErrNewer)
 	}
 
-	m.index, m.timedWork = index, m.limits.timedWork
-	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
-		m.confirm(entry.Time)
-	}
-
+	m.index, m.timedWork, m.timedFacts = index, m.limits.timedWork, 0
 	applied := Applied{Kind: entry.Kind}
+	if entry.Salt != 0 && feature.Has(m.Level(), feature.Tickets) {
+		m.useSalt(entry.Salt)
+	}
+	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {
+		before := m.now.atLeast
+		m.confirm(entry.Time)
+		m.openSales(before, &applied)
+	}
 	switch entry.Kind {
 	case cluster.BatchEntry:
 		m.applyBatch(&entry.Batch, cluster.Unstamped(data), &applied)

@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 
 	"github.com/zeebo/xxh3"
 )
@@ -30,7 +31,11 @@ type order struct {
 	number   uint32
 	items    []item // each has a seat
 
-	began, expires uint64 // Unix milliseconds of confirmed time; 0 if it is booked
+	// These are Unix milliseconds of confirmed time, and 0 if it is booked. offered is the end of the offers that it has
+	// taken over, if there were any.
+	began, expires, offered packed.Uint48
+
+	revision packed.Uint48 // 0 if it has not changed since the raise to level 4
 }
 
 // item is an event and a category of which an order has seats.
@@ -41,7 +46,31 @@ type item struct {
 
 func orderTag(c *customer, id string) uint64 { return xxh3.HashStringSeed(id, c.tag) }
 
-func (o *order) isHeld() bool { return o.expires != 0 }
+func (o *order) isHeld() bool { return o.expires.Value() != 0 }
+
+// revisionOf returns the revision that an order shows: 0 for nil, and below level 4.
+func (s *state) revisionOf(o *order) uint64 {
+	if o == nil || !feature.Has(s.Level(), feature.Tickets) {
+		return 0
+	}
+	return max(o.revision.Value(), 1)
+}
+
+// nextOrderRevision returns a revision that no order has had, or 0 below level 4.
+func (m *Machine) nextOrderRevision() packed.Uint48 {
+	if feature.Has(m.Level(), feature.Tickets) {
+		m.lastOrderRevision++
+	}
+	return packed.NewUint48(m.lastOrderRevision)
+}
+
+// revise gives an order whose seats have changed a new revision, and returns it as it is then.
+func (m *Machine) revise(o *order) *order {
+	next := new(*o)
+	next.revision = m.nextOrderRevision()
+	m.setOrder(o, next)
+	return next
+}
 
 func (o *order) seat(c category) seat {
 	return seat{owner: packed.NewUint32(o.number), category: c, inOrder: true}
@@ -112,7 +141,10 @@ func (s *state) compareOrders(a, b *order) int {
 
 // orderHash needs the events and the categories of the items, so an order changes before those go.
 func (s *state) orderHash(o *order) hash {
-	h := hashOf(orderSeed, orderTag(s.customers.at(o.customer), o.id), o.began, o.expires)
+	h := hashOf(orderSeed, orderTag(s.customers.at(o.customer), o.id), o.began.Value(), o.expires.Value())
+	if o.revision.Value()|o.offered.Value() != 0 {
+		h = hashOf(orderSeed, h.Hi, h.Lo, o.revision.Value(), o.offered.Value())
+	}
 	for _, i := range o.items {
 		e := s.events.at(i.event)
 		h = hashOf(orderSeed, h.Hi, h.Lo, e.tag, e.quota(i.category).tag)
@@ -208,14 +240,18 @@ const usualTickets = 16
 func (s *state) overwriteView(view *dems.Order, o *order) {
 	items := slices.Grow(view.Items[:0], len(o.items))[:len(o.items)]
 	*view = dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked, Items: items}
+	view.Revision = s.revisionOf(o)
 	if o.isHeld() {
-		view.State, view.Expires = dems.Held, instant(o.expires)
+		view.State, view.Expires = dems.Held, instant(o.expires.Value())
 	}
 
 	var numbers [usualTickets]uint64
 	for at, i := range o.items {
 		l := s.lotIn(numbers[:], o, i)
-		items[at].Item, items[at].Tickets = l.item(l.size()), l.appendTicketViews(items[at].Tickets[:0])
+		shown := &items[at]
+		shown.Item = l.item(l.size())
+		shown.Places = l.placeNames()
+		shown.Tickets = l.appendTicketViews(shown.Tickets[:0], shown.Places)
 	}
 }
 
@@ -274,7 +310,7 @@ func (m *Machine) drop(lots []lot) {
 
 	for _, former := range touched {
 		if o := m.orders.Get(former.number); o != nil {
-			m.changedOrders = append(m.changedOrders, m.orderView(o))
+			m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
 		} else {
 			m.changedOrders = append(m.changedOrders, m.endedOrder(former))
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/fsm/internal/packed"
 	"dems/internal/feature"
 )
 
@@ -27,10 +28,17 @@ func (m *Machine) checkOrders(bookings int) error {
 		if err := m.checkQuotas(e); err != nil {
 			return err
 		}
+		outside := uint32(0)
 		for number, scan := range e.checkIns.All() {
 			if _, isTicket := e.bookings.Get(number); !isTicket || !isUser(scan.by, m.cities) {
 				return broken("%s has an impossible check-in of %d", e.key, number)
 			}
+			if scan.outside {
+				outside++
+			}
+		}
+		if outside != e.outside {
+			return broken("%d guests of %s are outside, counted as %d", outside, e.key, e.outside)
 		}
 	}
 	return nil
@@ -53,6 +61,18 @@ func (m *Machine) checkCodeKeys() error {
 			return broken("key %d of codes is impossible", i)
 		}
 	}
+
+	salts, hasTickets := m.codes.salts, feature.Has(m.Level(), feature.Tickets)
+	if (len(salts) > 0) != hasTickets || (m.lastOrderRevision > 0) != hasTickets || m.lastOrderRevision > packed.Max48 {
+		return broken("%d salts and %d revisions of orders at level %d", len(salts), m.lastOrderRevision, m.Level())
+	}
+	last := uint64(0)
+	for i, s := range salts {
+		if s.first <= last || s.first > m.lastBooking+1 {
+			return broken("salt %d of codes is impossible", i)
+		}
+		last = s.first
+	}
 	return nil
 }
 
@@ -63,15 +83,17 @@ func (m *Machine) checkOrder(number uint32, o *order) error {
 		return broken("order %q is not found, or has another number or tag", o.id)
 	case !dems.ValidOrderID(o.id) || len(o.items) == 0 || len(o.items) > dems.MaxOrderItems:
 		return broken("order %q of %s has %d items, or an impossible ID", o.id, c.id, len(o.items))
-	case !o.isHeld() && o.began != 0:
-		return broken("order %q of %s is booked, and held since %d", o.id, c.id, o.began)
+	case !o.isHeld() && o.began.Value() != 0:
+		return broken("order %q of %s is booked, and held since %d", o.id, c.id, o.began.Value())
+	case o.revision.Value() > m.lastOrderRevision || o.offered.Value() > o.expires.Value():
+		return broken("order %q of %s has an impossible revision, or ends before its offer", o.id, c.id)
 	}
 
 	seats := uint32(0)
 	for at, l := range m.lotsOf(o) {
 		seats += l.size()
 		isDoubled := slices.Index(o.items, o.items[at]) != at
-		if l.size() == 0 || l.hold.expires != o.expires || isDoubled || seats > dems.MaxSeats {
+		if l.size() == 0 || l.hold.expires != o.expires.Value() || isDoubled || seats > dems.MaxSeats {
 			return broken("item %d of order %q of %s is impossible", at, o.id, c.id)
 		}
 	}
@@ -140,7 +162,7 @@ func (m *Machine) checkLine(e *event) error {
 			return broken("the line of %s is out of order", e.key)
 		case !isSold || seats == 0 || seats > e.seatsPerCustomer():
 			return broken("somebody waits for %d seats that %s does not sell", seats, e.key)
-		case e.fits(q.category, seats):
+		case e.fits(q.demand) && !m.awaitsOpening(e):
 			return broken("%s has %d free seats, and somebody is waiting for %d", e.key, e.free(), seats)
 		}
 

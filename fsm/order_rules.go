@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"dems"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
 	"dems/internal/planted"
 )
 
@@ -15,6 +17,10 @@ const noItem = -1
 func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) dems.Code {
 	c := m.customer(command.Customer)
 	former := m.orders.find(c, command.OrderID)
+	if !command.If.Holds(m.revisionOf(former)) {
+		return dems.PreconditionFailed
+	}
+
 	r := m.newRequest(command, c)
 
 	code, at := m.requestItems(r, former)
@@ -23,7 +29,7 @@ func (m *Machine) operatePutOrder(command *dems.Command, result *dems.Result) de
 	}
 	if code != dems.OK {
 		if at != noItem {
-			result.Item = new(at)
+			result.Item, result.Party.Places = new(at), r.atFault
 		}
 		return code
 	}
@@ -55,7 +61,10 @@ func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 		}
 
 		c := e.categoryNamed(wanted.Category)
-		r.want(want{event: e, category: c, seats: wanted.Seats, kept: min(wanted.Seats, r.freedIn(e, c))})
+		r.want(want{
+			event: e, category: c, seats: wanted.Seats, kept: min(wanted.Seats, r.freedIn(e, c)),
+			picked: wanted.Places, apart: wanted.Apart,
+		})
 	}
 	return dems.OK, noItem
 }
@@ -82,7 +91,7 @@ func (m *Machine) judgeOrder(r *seatRequest, former *order) (dems.Code, int) {
 
 	for i := range r.freed {
 		l := &r.freed[i]
-		if anyBarsCancelling([]lot{l.without(r.kept(l))}, r.command.By) {
+		if m.anyBarsCancelling([]lot{r.givenUp(l)}, r.command.By) {
 			return dems.AlreadyCheckedIn, r.successor(l)
 		}
 	}
@@ -95,7 +104,7 @@ func (r *seatRequest) barredPayer() (at int, barred bool) {
 	by := r.command.By
 	for at, w := range r.wanted {
 		isUnchanged := func(l lot) bool {
-			return l.event == w.event && l.category == w.category && len(l.tickets) == int(w.seats)
+			return l.event == w.event && l.category == w.category && len(l.tickets) == int(w.seats) && !w.movesTickets(&l)
 		}
 		if w.event.barsPayer(by) && !slices.ContainsFunc(r.freed, isUnchanged) {
 			return at, true
@@ -120,24 +129,29 @@ func (r *seatRequest) freedHolds() (count int) {
 	return count
 }
 
-// without returns what is given up of a lot of which some seats are kept. Those are the oldest tickets,
-// checked-in ones first. A hold is always given up, and made anew.
-func (l *lot) without(kept uint32) lot {
-	if l.isHeld() {
+// givenUp returns what the request does not keep of a lot. It keeps the tickets whose places are picked again, then
+// the checked-in ones, and of each the oldest. A hold is always given up, and made anew.
+func (r *seatRequest) givenUp(l *lot) lot {
+	at := r.successor(l)
+	if l.isHeld() || at < 0 {
 		return *l
 	}
+	w := &r.wanted[at]
 
-	var checkedIn, others []uint64
+	var picked, checkedIn, others []uint64
 	for _, number := range l.tickets {
-		if l.event.isCheckedIn(number) {
+		switch place, _ := l.event.placeOfTicket(number); {
+		case w.picked != "" && slices.Contains(w.places, place):
+			picked = append(picked, number)
+		case l.event.isCheckedIn(number):
 			checkedIn = append(checkedIn, number)
-		} else {
+		default:
 			others = append(others, number)
 		}
 	}
 
 	lost := *l
-	lost.tickets = slices.Concat(checkedIn, others)[kept:]
+	lost.tickets = slices.Concat(picked, checkedIn, others)[w.kept:]
 	slices.Sort(lost.tickets)
 	return lost
 }
@@ -163,35 +177,41 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 
 	for i := range r.freed {
 		if l := &r.freed[i]; l.inOrder {
-			m.shrink(l, r.kept(l))
+			m.shrink(r, l)
 		}
 	}
 
-	for _, w := range r.wanted {
-		if next.isHeld() {
-			m.hold(w.event, m.newHold(next.seat(w.category), w.seats, next.expires))
-		} else if lacking := w.seats - r.keptTickets(w); lacking > 0 {
-			m.book(w.event, next.seat(w.category), lacking)
-		}
+	for i := range r.wanted {
+		m.fillItem(r, next, &r.wanted[i])
 	}
 	return next
 }
 
-// keptTickets returns how many of the kept seats of a want are tickets already, and not held.
-func (r *seatRequest) keptTickets(w want) uint32 {
-	isBooked := func(l lot) bool { return l.event == w.event && l.category == w.category && !l.isHeld() }
-	if !slices.ContainsFunc(r.freed, isBooked) {
-		return 0
+// fillItem holds the seats of a want, or books those of which the order has no tickets yet.
+func (m *Machine) fillItem(r *seatRequest, o *order, w *want) {
+	if o.isHeld() {
+		m.hold(w.event, m.newHold(o.seat(w.category), w.seats, o.expires.Value()), w.places)
+		return
 	}
-	return w.kept
+
+	lacking, places := w.seats, w.places
+	if len(r.former(w).tickets) > 0 {
+		lacking -= w.kept
+		if len(places) > 0 {
+			places = m.reseat(m.lotOf(o, item{w.event.number, w.category}), places)
+		}
+	}
+	if lacking > 0 {
+		m.book(w.event, o.seat(w.category), lacking, places)
+	}
 }
 
 // shrink gives up what an order does not keep of a lot, and notes that for the next fact.
-func (m *Machine) shrink(l *lot, kept uint32) {
-	if lost := l.without(kept); lost.size() > 0 {
+func (m *Machine) shrink(r *seatRequest, l *lot) {
+	if lost := r.givenUp(l); lost.size() > 0 {
 		m.vacate(&lost)
 	}
-	if kept < l.size() {
+	if kept := r.kept(l); kept < l.size() {
 		m.dropped = append(m.dropped, l.item(l.size()-kept))
 	}
 }
@@ -203,27 +223,52 @@ func (m *Machine) nextOrder(r *seatRequest, former *order, c *customer) *order {
 	for i, w := range r.wanted {
 		next.items[i] = item{w.event.number, w.category}
 	}
+	next.revision = m.nextOrderRevision()
 	if r.command.Seconds == 0 {
 		return next
 	}
 
-	next.began, next.expires = m.now.atMost, m.inSeconds(r.command.Seconds)
-	if former == nil {
-		return next
+	began, expires, offered := m.now.atMost, m.inSeconds(r.command.Seconds), m.offeredUntil(r, former)
+	if former != nil {
+		began = former.began.Value()
+		if r.command.By.IsCustomer() { // it has an hour, or the time that a shop or a manager has given the order
+			expires = min(expires, max(began+1000*dems.MaxHoldSeconds, former.expires.Value()))
+		}
 	}
 
-	// A customer has an hour, or the time that a shop or a manager has given the order.
-	next.began = former.began
-	if r.command.By.IsCustomer() {
-		next.expires = min(next.expires, max(former.began+1000*dems.MaxHoldSeconds, former.expires))
-	}
+	next.began, next.offered = packed.NewUint48(began), packed.NewUint48(offered)
+	next.expires = packed.NewUint48(max(expires, offered))
 	return next
 }
 
-// operateCancelOrder checks in this order: existence, whether it is only to be released, paid, checked in.
+// offeredUntil returns the end of the offers that a held order takes over, or 0. It keeps the time of earlier offers
+// until it gives up an event, so they cannot be traded for a long hold of something else.
+func (s *state) offeredUntil(r *seatRequest, former *order) (end uint64) {
+	if !feature.Has(s.Level(), feature.Tickets) {
+		return 0
+	}
+
+	isGivenUp := func(t tally) bool {
+		return !slices.ContainsFunc(r.wanted, func(w want) bool { return w.event == t.event })
+	}
+	if former != nil && !slices.ContainsFunc(r.tallies, isGivenUp) {
+		end = former.offered.Value()
+	}
+	for i := range r.freed {
+		if h := r.freed[i].hold; h.offer {
+			end = max(end, h.expires)
+		}
+	}
+	return end
+}
+
+// operateCancelOrder checks in this order: precondition,
+// existence, whether it is only to be released, paid, checked in.
 func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result) dems.Code {
 	o := m.orders.find(m.customer(command.Customer), command.OrderID)
 	switch {
+	case !command.If.Holds(m.revisionOf(o)):
+		return dems.PreconditionFailed
 	case o == nil:
 		return dems.OrderNotFound
 	case command.OnlyHeld && !o.isHeld():
@@ -231,7 +276,7 @@ func (m *Machine) operateCancelOrder(command *dems.Command, result *dems.Result)
 	}
 
 	lots := m.lotsOf(o)
-	if code := mayCancel(lots, command.By); code != dems.OK {
+	if code := m.mayCancel(lots, command.By); code != dems.OK {
 		return code
 	}
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"dems/fsm/internal/packed"
+
 	"dems"
 )
 
@@ -289,7 +291,7 @@ func TestDamagedOrdersAreFound(t *testing.T) {
 		digest, invalid bool
 	}{
 		"an order's ID":         {func(_ *Machine, _ *event, o *order) { o.id = "p" }, true, true},
-		"an order's state":      {func(_ *Machine, _ *event, o *order) { o.expires = 1 }, true, true},
+		"an order's state":      {func(_ *Machine, _ *event, o *order) { o.expires = packed.NewUint48(1) }, true, true},
 		"a lost item":           {func(_ *Machine, _ *event, o *order) { o.items = o.items[1:] }, true, true},
 		"items in other order":  {func(_ *Machine, _ *event, o *order) { o.items = []item{o.items[1], o.items[0]} }, true, false},
 		"a ticket's category":   {func(_ *Machine, e *event, _ *order) { ticket(e, func(s *seat) { s.category++ }) }, true, true},

@@ -10,7 +10,7 @@ import (
 // Picture is the events at one index. It shares memory with the machine, copy on write. Its methods
 // only read and may run concurrently with everything.
 type Picture struct {
-	machine Machine // which has nothing but the level, the catalogue, events, orders, and the IDs of customers
+	machine Machine // which has nothing but the level, the catalogue, plans, events, orders, and the IDs of customers
 	last    dems.Position
 }
 
@@ -21,6 +21,7 @@ func (m *Machine) Picture() *Picture {
 		cities: m.cities, index: m.index, states: slices.Clone(m.states), events: m.events,
 		customers: customerTable{Table: m.customers.Table}, orders: orderTable{Table: m.orders.Table},
 		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
+		plans: m.plans,
 	}}}
 	m.share()
 	return p
@@ -95,17 +96,29 @@ func (p *Picture) BrowseBriefly(b *dems.Browse) cluster.Answer {
 
 // browse declines once it has had the time to pass over so many events.
 func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
+	result, fill := dems.Result{Sequence: p.Index()}, p.machine.browseEvents
+	if b.Subject != dems.BrowseEvents {
+		fill, budget = p.machine.browseSeating, budget/skippedPerStep
+	}
+
+	if !fill(b, budget, &result) {
+		return cluster.Answer{Declined: cluster.DeclinedLong}
+	}
+	return cluster.Answer{Version: p.Index(), Result: cluster.AppendResults(nil, []dems.Result{result})}
+}
+
+// browseEvents fills in a page of events. It reports false if the budget ends before.
+func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bool {
 	wanted := selection{
 		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
 		from: dayOf(b.From), until: dayOf(b.Until),
 		after: position{b.After, placeOf(b.After.Place())},
 	}
 
-	result := dems.Result{Sequence: p.Index()}
 	query := fold(b.Query)
-	for e := range p.machine.selected(wanted) {
-		if (!b.Available || !e.full()) && e.matches(query) {
-			result.Events = append(result.Events, e.view())
+	for e := range s.selected(wanted) {
+		if (!b.Available || e.available() > 0) && e.matches(query) {
+			result.Events = append(result.Events, e.browsedView())
 			budget -= skippedPerStep
 		} else {
 			budget--
@@ -115,8 +128,8 @@ func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
 			break
 		}
 		if budget < 0 {
-			return cluster.Answer{Declined: cluster.DeclinedLong}
+			return false
 		}
 	}
-	return cluster.Answer{Version: p.Index(), Result: cluster.AppendResults(nil, []dems.Result{result})}
+	return true
 }

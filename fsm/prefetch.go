@@ -54,14 +54,18 @@ func (m *Machine) prefetchKeys(commands []dems.Command) (read uint64) {
 	var found [prefetchedCommands]*keyQueue
 	queues := m.keys.queues.Guesses(&m.keys.byOwner, hashes[:len(commands)], found[:0])
 	for _, q := range queues {
-		read += q.generation + uint64(q.count) + uint64(q.ranks[oldestKey])
+		read += q.generation + uint64(q.kept.count) + uint64(q.ranks[oldestKey])
 	}
 	for _, q := range queues {
-		read += q.index.seed + uint64(q.chunks[len(q.chunks)-1].place)
+		if list := &q.kept; list.count > 0 {
+			read += list.index.seed + uint64(list.chunks[len(list.chunks)-1].place)
+		}
 	}
 	for _, q := range queues {
-		records := q.chunks[len(q.chunks)-1].records
-		read += q.index.places.Touch() + uint64(records[len(records)-1])
+		if list := &q.kept; list.count > 0 {
+			records := list.chunks[len(list.chunks)-1].records
+			read += list.index.places.Touch() + uint64(records[len(records)-1])
+		}
 	}
 	return read
 }

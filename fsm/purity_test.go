@@ -47,6 +47,7 @@ func TestImports(t *testing.T) {
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/planted",                        // nothing, in this build
 		"dems/internal/feature", "dems/internal/field", // tables
+		"dems/internal/seating",    // plans and the choice of places; test/structure holds that it is pure
 		"dems/fsm/internal/packed", // containers; test/structure holds that they are pure
 		"dems/internal/legacy",     // decoders; test/structure holds that they are pure
 	}

@@ -16,6 +16,7 @@ const usualAnswerBytes = 64
 //     customer; for a schedule also the caption
 //     of one of their events, or an event that it waits for; 0 if none did. For an own ID with none
 //     of these, the last entry that forgot a customer of its group
+//   - a ticket: as for its customer; if it is not found, the last entry that touched any event
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
@@ -26,7 +27,7 @@ const usualAnswerBytes = 64
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
-//     the raise to level 3
+//     the raise to level 3 and are touched by that to level 4
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
 //
@@ -79,6 +80,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	if feature.Has(level, feature.Catalogue) {
 		version = max(version, m.catalogue.version)
 	}
+	if feature.Has(level, feature.Tickets) {
+		version = max(version, m.ticketsVersion())
+	}
 	return cluster.Answer{Version: version, Result: cluster.AppendResults(make([]byte, 0, usualAnswerBytes), results)}
 }
 
@@ -91,6 +95,8 @@ func (m *Machine) read(command *dems.Command, result *dems.Result) uint64 {
 		return m.catalogue.find(typeOf(command.Event)).version
 	case dems.GetBookingSchedule:
 		return max(m.readSchedule(command.Customer, result), m.codes.version)
+	case dems.GetTicket:
+		return m.readTicket(command, result)
 	case dems.GetOrder:
 		return max(m.readOrder(command, result), m.codes.version)
 	case dems.GetBooking:
@@ -115,7 +121,7 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 	}
 	if command.Op == dems.PreviewRemoval {
 		_, result.Code = m.previewRemoval(command, e, result)
-		return max(m.catalogue.lastTouched(), m.catalogue.version, m.now.version)
+		return max(m.catalogue.lastTouched(), m.catalogue.version, m.now.version, m.ticketsVersion())
 	}
 	result.Event = e.view()
 	switch after := command.After; {
@@ -128,6 +134,14 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 		result.Seats, result.Next = pageOf(m.guests(e, after), after, command.Limit)
 	}
 	return e.version
+}
+
+// ticketsVersion is at least the index of the raise to level 4, and 0 before that.
+func (s *state) ticketsVersion() uint64 {
+	if !feature.Has(s.Level(), feature.Tickets) {
+		return 0
+	}
+	return s.codes.version
 }
 
 // countOf returns how many events of a type all cities have.

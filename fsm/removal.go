@@ -6,13 +6,21 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
+	"dems/internal/seating"
 )
 
 // removal is what happens to the seats of an event that is removed. It is planned on the state before.
 type removal struct {
-	booked  []lot    // in the order of their oldest tickets
-	targets []*event // of each of these; nil if it is cancelled
-	held    []lot    // the holds of the event, with the other items of their orders
+	booked []lot  // in the order of their oldest tickets
+	moves  []move // of each of these
+	held   []lot  // the holds of the event, with the other items of their orders
+}
+
+// move says where a booking of a removed event goes.
+type move struct {
+	target *target // nil if it is cancelled
+	cause  dems.Cause
+	places []seating.Place // in the target
 }
 
 func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result) dems.Code {
@@ -35,8 +43,9 @@ func (m *Machine) operateRemoveEvent(command *dems.Command, result *dems.Result)
 		m.releaseForRemoval(state, removed, &plan.held[i])
 	}
 	for i := range plan.booked {
-		m.rebook(state, &plan.booked[i], plan.targets[i], &result.Affected[i])
+		m.rebook(state, &plan.booked[i], &plan.moves[i], &result.Affected[i])
 	}
+	m.reviseAffected(plan.booked, result.Affected)
 	m.dropEvent(state, removed)
 
 	for i := range plan.held {
@@ -60,28 +69,55 @@ func (m *Machine) releaseForRemoval(state *cityState, removed *event, l *lot) {
 	}
 }
 
-// rebook moves a lot of a removed event to a target, with its order and its category. For nil it cancels it.
-func (m *Machine) rebook(state *cityState, l *lot, target *event, affected *dems.Affected) {
+// rebook moves a lot of a removed event to a target, with its order and its category. Without one it cancels it.
+// From level 4 on, the tickets keep their numbers, and so their codes.
+func (m *Machine) rebook(state *cityState, l *lot, to *move, affected *dems.Affected) {
 	m.forgetTickets(state, l.event, l)
-	if target == nil {
+	if to.target == nil {
 		if l.inOrder {
 			m.replaceItem(l)
 		}
 		return
 	}
 
+	target := m.events.at(to.target.event.number)
 	moved := l.seat.in(target.categoryNamed(affected.Category))
 	m.endWait(target, m.customerOf(moved))
-	affected.Party = m.bookedParty(target, moved, l.size(), m.book(target, moved, l.size()))
+	if feature.Has(m.Level(), feature.Tickets) {
+		m.addTickets(target, moved, l.tickets, to.places)
+		affected.Ticket = l.tickets[0]
+	} else {
+		affected.Party = m.bookParty(target, moved, l.size(), nil)
+	}
 	if l.inOrder {
 		m.replaceItem(l, item{target.number, moved.category})
+	}
+}
+
+// reviseAffected gives each order that a removal has changed, and has not ended, one new revision.
+func (m *Machine) reviseAffected(lots []lot, affected []dems.Affected) {
+	if !feature.Has(m.Level(), feature.Tickets) {
+		return
+	}
+
+	before := m.lastOrderRevision
+	for i := range lots {
+		if !lots[i].inOrder {
+			continue
+		}
+		o := m.orders.Get(lots[i].owner.Value())
+		if o != nil && o.revision.Value() <= before {
+			o = m.revise(o)
+		}
+		affected[i].Revision = m.revisionOf(o)
 	}
 }
 
 // previewRemoval fills in what the removal of an event would do, and changes nothing. It checks in this
 // order: same event, existence of the target, bookings, size.
 func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *dems.Result) (removal, dems.Code) {
-	later, code := m.targetsOf(command, removed)
+	held := m.heldWith(removed)
+	later, code := m.targetsOf(command, removed, held)
 	if code != dems.OK {
 		return removal{}, code
 	}
@@ -89,17 +125,37 @@ func (m *Machine) previewRemoval(command *dems.Command, removed *event, result *
 		return removal{}, dems.HasBookings
 	}
 
-	plan := removal{booked: m.lots(removed), held: m.heldWith(removed)}
-	if len(plan.booked)+len(plan.held)+removed.waits.Len() > m.limits.removedLots {
+	plan := removal{booked: m.lots(removed), held: held}
+	lots := len(plan.booked) + len(plan.held) + removed.waits.Len()
+	if lots > m.limits.removedLots {
 		return removal{}, dems.HasBookings
 	}
-	plan.targets = m.chooseTargets(plan.booked, later)
+	plan.moves = m.chooseTargets(plan.booked, later)
+	plan.choosePlaces()
+	affected, released := m.affected(&plan), m.released(&plan, removed)
+	if lots+placesAsLots(affected, released) > m.limits.removedLots {
+		return removal{}, dems.HasBookings
+	}
 
-	result.Event, result.Affected, result.Released = removed.view(), m.affected(&plan), m.released(&plan, removed)
+	result.Event, result.Affected, result.Released = removed.view(), affected, released
 	if feature.Has(m.Level(), feature.Catalogue) {
 		result.Captions = captionsOf(later.taken)
 	}
 	return plan, dems.OK
+}
+
+// placesAsLots returns how many lots with the longest names take as many bytes as the places of a removal.
+func placesAsLots(affected []dems.Affected, released []dems.SeatEffect) int {
+	const lotBytes = 256
+
+	size := 0
+	for i := range affected {
+		size += len(affected[i].Places)
+	}
+	for i := range released {
+		size += len(released[i].Places)
+	}
+	return size / lotBytes
 }
 
 // heldWith returns the holds of an event in their order, each with the other items of its order.
@@ -116,9 +172,9 @@ func (s *state) heldWith(e *event) (lots []lot) {
 
 // chooseTargets returns the target of each lot. A customer's seats move together, when the turn of the
 // oldest comes.
-func (s *state) chooseTargets(lots []lot, later *targets) []*event {
-	chosen := make([]*event, len(lots))
-	var together packed.Map[*event] // by customer, for those with several lots
+func (s *state) chooseTargets(lots []lot, later *targets) []move {
+	chosen := make([]move, len(lots))
+	var together packed.Map[move] // by customer, for those with several lots
 
 	for i := range lots {
 		c := s.customers.at(s.customerOf(lots[i].seat))
@@ -137,13 +193,48 @@ func (s *state) chooseTargets(lots []lot, later *targets) []*event {
 	return chosen
 }
 
+// choosePlaces seats the bookings in their targets. Those whose former places are all free there get them first.
+// The targets have counted the seats, so the others find places, if not always together.
+func (r *removal) choosePlaces() {
+	var others []int
+	for i := range r.booked {
+		l, to := &r.booked[i], &r.moves[i]
+		if to.target == nil || !to.target.event.plan().has(l.event.quota(l.category).name) {
+			continue
+		}
+
+		house := to.target.event.house
+		same, lacking := house.plan.sameAs(l.event.plan(), l.places())
+		isForSale := len(same) > 0 && len(lacking) == 0 && !slices.ContainsFunc(same, house.hall.IsBlocked)
+		if isForSale && house.openHall().Take(same...) {
+			to.places = same
+		} else {
+			others = append(others, i)
+		}
+	}
+
+	for _, i := range others {
+		l, to := &r.booked[i], &r.moves[i]
+		hall := to.target.event.house.openHall()
+		to.places = hall.Best(l.event.quota(l.category).name, int(l.size()), true)
+		hall.Take(to.places...)
+	}
+}
+
 func (s *state) affected(plan *removal) []dems.Affected {
 	affected := make([]dems.Affected, len(plan.booked))
 	for i := range plan.booked {
 		l, a := &plan.booked[i], &affected[i]
-		a.Customer, a.Outcome, a.Party = s.userOf(l.seat), dems.Cancelled, s.party(l.event, l.seat, l.size())
-		if target := plan.targets[i]; target != nil {
-			a.Outcome, a.Event = dems.Rebooked, target.key
+		a.Customer, a.Outcome, a.Party = s.userOf(l.seat), dems.Cancelled, s.partyOf(l)
+
+		to := &plan.moves[i]
+		if to.target != nil {
+			e := to.target.event
+			a.Outcome, a.Event, a.Places = dems.Rebooked, e.key, e.plan().names(to.places)
+			a.Apart = len(to.places) > 0 && !e.plan().layout.Together(to.places)
+		}
+		if feature.Has(s.Level(), feature.Tickets) {
+			a.Tickets, a.Cause = &l.tickets, to.cause
 		}
 	}
 	return affected

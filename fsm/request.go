@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/seating"
 )
 
 // seatRequest is a change of one customer's seats: what it gives up, and what it wants instead. Every operation that
@@ -14,7 +15,8 @@ type seatRequest struct {
 	customer *customer // nil if the state has none yet
 	freed    []lot
 	wanted   []want
-	tallies  []tally // one for each of their events
+	tallies  []tally        // one for each of their events
+	atFault  dems.PlaceList // the places for which judge has refused it
 }
 
 // want is seats of one event and category.
@@ -23,6 +25,14 @@ type want struct {
 	category category
 	seats    uint32
 	kept     uint32 // those that the customer has already; they cannot be refused
+	passedOn bool   // the seat is another customer's, so it needs neither the window nor room
+
+	picked dems.PlaceList
+	apart  bool
+
+	// judge fills in the rest.
+	places  []seating.Place // of all its seats
+	atFault dems.PlaceList  // the picked places for which it is refused
 }
 
 // tally counts the customer's seats of one event, before and after the request.
@@ -91,7 +101,10 @@ func (r *seatRequest) unsold() int {
 }
 
 // seatChecks are the refusals of new seats, in the order of their checks.
-var seatChecks = []dems.Code{dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.MonthlyLimit}
+var seatChecks = []dems.Code{
+	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
+	dems.MonthlyLimit,
+}
 
 // judge returns the earliest of the seatChecks that a want fails, and the first want that fails it. Kept
 // seats count from the beginning, and new ones are added in the order of their wants.
@@ -103,7 +116,7 @@ func (s *state) judge(r *seatRequest) (refusal dems.Code, at int) {
 		}
 
 		if refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal) {
-			refusal, at = code, i
+			refusal, at, r.atFault = code, i, r.wanted[i].atFault
 		}
 	}
 	return refusal, at
@@ -112,25 +125,41 @@ func (s *state) judge(r *seatRequest) (refusal dems.Code, at int) {
 // addWant counts the new seats of a want, and checks them. The window does not bind managers.
 func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	if w.seats == w.kept {
-		return dems.OK
+		return r.findPlaces(w)
 	}
 
 	e, t := w.event, r.tally(w.event)
 	t.after += int(w.seats - w.kept)
-	fitsEvent := t.after-t.before <= int(e.free())
-	fitsCategory := w.seats <= e.freeIn(w.category)+r.freedIn(e, w.category)
 
+	isBoundByWindow := !r.command.By.IsManager() && !w.passedOn
 	switch {
-	case !r.command.By.IsManager() && !e.onSale(s.now.atLeast):
+	case isBoundByWindow && !e.onSale(s.now.atLeast):
 		return dems.SalesClosed
 	case t.after > int(e.seatsPerCustomer()):
 		return dems.TooManySeats
-	case !fitsEvent || !fitsCategory:
-		return dems.EventFull
-	case !s.withinLimit(r.command.Customer, r.customer, e, r.moreEventsLike(e)):
+	}
+	if code := r.findRoom(w, t); code != dems.OK {
+		return code
+	}
+	if !s.withinLimit(r.command.Customer, r.customer, e, r.moreEventsLike(e)) {
 		return dems.MonthlyLimit
 	}
 	return dems.OK
+}
+
+// findRoom checks the capacity, the category and the places for a want that its tally includes.
+func (r *seatRequest) findRoom(w *want, t *tally) dems.Code {
+	if w.passedOn {
+		return dems.OK
+	}
+
+	e := w.event
+	fitsEvent := t.after-t.before <= int(e.free())
+	fitsCategory := w.seats <= e.freeIn(w.category)+r.freedIn(e, w.category)+r.pickedBlocked(w)
+	if !fitsEvent || !fitsCategory {
+		return dems.EventFull
+	}
+	return r.findPlaces(w)
 }
 
 // moreEventsLike returns by how much the request changes the number of events that the monthly limit
@@ -145,9 +174,10 @@ func (r *seatRequest) moreEventsLike(e *event) (more int) {
 }
 
 // settleFreed ends a request that was carried out: the seats that it has not kept go to those who wait.
+// Other places for the same seats may have opened a gap, too.
 func (m *Machine) settleFreed(r *seatRequest) {
 	for i := range r.freed {
-		if l := &r.freed[i]; r.kept(l) < l.size() {
+		if l := &r.freed[i]; r.kept(l) < l.size() || l.event.house != nil {
 			m.settle(l.event)
 		}
 	}

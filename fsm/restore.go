@@ -85,6 +85,9 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 
 		catalogueBlock: in.takeCatalogue, shelfBlock: in.takeShelf, departureBlock: in.takeDeparture,
 		codeKeysBlock: in.takeCodeKeys, checkInBlock: in.takeCheckIn, orderBlock: in.takeOrder,
+
+		level4HeadBlock: in.takeLevel4Head, saltBlock: takeInto(&m.codes.salts, 1<<31-1, saltFields),
+		refusedKeyBlock: in.takeOwnedKey, planBlock: in.takePlan, houseBlock: in.takeHouse,
 	}
 	return in
 }
@@ -206,9 +209,12 @@ func (in *snapshotReader) takeBlock(kind blockKind) error {
 	if kind >= catalogueBlock && !feature.Has(in.machine.Level(), feature.Catalogue) {
 		return bad("a block of kind %d at level 2", kind)
 	}
+	if kind >= level4HeadBlock && !feature.Has(in.machine.Level(), feature.Tickets) {
+		return bad("a block of kind %d at level 3", kind)
+	}
 
 	if kind != in.kind {
-		in.kind, in.named = kind, 0
+		in.kind, in.named, in.lastOwner = kind, 0, nobody
 	}
 	c := cluster.NewReader(in.payload.Bytes())
 	for len(c.Data()) > 0 {

@@ -93,7 +93,10 @@ func (in *snapshotReader) takeWait(c *cluster.Codec) error {
 		return bad("a wait for %s in an order", key)
 	}
 
-	w := wait{wanted.owner, demand{wanted.category, seats}}
+	w := wait{wanted.owner, demand{category: wanted.category, seats: seats}}
+	if feature.Has(in.level, feature.Seating) {
+		c.Flag(&w.apart)
+	}
 	e.waits.Set(number, w)
 	e.line.add(number, w.demand)
 	waiter.openClaims().waits.Set(e.seatKey(user), packed.NewUint48(number))

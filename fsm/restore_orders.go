@@ -60,6 +60,9 @@ func (in *snapshotReader) takeCodeKeys(c *cluster.Codec) error {
 func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
 	key, number, scan := dems.EventKey{}, uint64(0), checkIn{}
 	checkInFields(c, &key, &number, &scan)
+	if feature.Has(in.level, feature.Tickets) {
+		c.Flag(&scan.outside)
+	}
 
 	e, err := in.nextEvent(key, true)
 	if err != nil {
@@ -69,7 +72,7 @@ func (in *snapshotReader) takeCheckIn(c *cluster.Codec) error {
 	if _, isTicket := e.bookings.Get(number); !isTicket || number <= e.checkIns.Last() {
 		return bad("a check-in of no ticket of %s, or one out of order", key)
 	}
-	e.checkIns.Set(number, scan)
+	e.addCheckIn(number, scan)
 	return nil
 }
 
@@ -90,6 +93,9 @@ func (in *snapshotReader) takeOrder(c *cluster.Codec) error {
 		return bad("order %q is out of order", o.id)
 	}
 	o.began, o.expires, in.lastOrder = read.began, read.expires, o
+	if feature.Has(in.level, feature.Tickets) {
+		orderRevisionFields(c, o)
+	}
 
 	for _, i := range read.items {
 		if !i.Event.Valid() || !m.cities.Has(i.Event.ID.City) {

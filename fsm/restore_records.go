@@ -76,7 +76,7 @@ func (in *snapshotReader) takeKeyOf(owner dems.UserID, c *cluster.Codec) error {
 	if m.keys.count == 0 {
 		m.keys.prepare(in.hasher.Sum64()) // which covers the sessions
 	}
-	m.keys.push(owner, record)
+	m.keys.push(owner, record, in.kind == refusedKeyBlock)
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 
 // The rules are checked in this order, and the first that fails gives the answer: syntax
 // (check), role, city, customer, precondition, existence, paid, category, duplicate, sales window,
-// seats per customer, capacity, monthly limit.
+// seats per customer, capacity, places, monthly limit.
 
 // operate executes an operation whose syntax was checked. It fills result in; a refusal has only a
 // code, and perhaps the item or the ticket that it concerns.
@@ -46,6 +46,14 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateCheckIn(command, result)
 	case dems.UndoCheckIn:
 		result.Code = m.operateUndoCheckIn(command, result)
+	case dems.CheckOut:
+		result.Code = m.operateCheckOut(command, result)
+	case dems.ReplaceTicket:
+		result.Code = m.operateReplaceTicket(command, result)
+	case dems.PutPlan:
+		result.Code = m.operatePutPlan(command, result)
+	case dems.RemovePlan:
+		result.Code = m.operateRemovePlan(command, result)
 	default:
 		m.read(command, result)
 	}
@@ -71,7 +79,17 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	}
 
 	next := former.with(command)
-	if code := next.check(command.Event.ID); code != dems.OK {
+	plan, code := m.planFor(command, former, &next)
+	if code == dems.OK {
+		code = next.check(command.Event.ID)
+	}
+	if code != dems.OK {
+		return code
+	}
+
+	house, code, places := former.houseFor(plan, next.values().Blocked)
+	if code != dems.OK {
+		result.Party.Places = atFault(places)
 		return code
 	}
 
@@ -83,7 +101,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		return dems.CapacityBelowBooked
 	default:
 		m.announce(e, &next)
-		m.dismissUnfit(e, &next, quotas)
+		m.dismissUnfit(e, &event{attributes: next, quotas: quotas, house: house})
 		e, result.Outcome = m.openEvent(state, e), dems.Updated
 	}
 
@@ -92,6 +110,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		next.revision = m.lastRevision
 	}
 	e.quotas = quotas
+	e.setHouse(state, house)
 	m.setAttributes(state, e, next)
 	m.closeEvent(state, e)
 

@@ -126,10 +126,10 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 		for _, number := range c.ticketsIn(numbers[:], e) {
 			booking, _ := e.bookings.Get(number)
 			party := s.party(e, booking, 1)
-			tickets = append(tickets, dems.Ticket{
-				Number: number, Event: e.key, Category: party.Category, OrderID: party.OrderID,
-				CheckedIn: e.checkedInAt(number),
-			})
+			ticket := e.ticketView(number)
+			ticket.Event, ticket.Category, ticket.OrderID = e.key, party.Category, party.OrderID
+			ticket.Place = e.placeName(number)
+			tickets = append(tickets, ticket)
 		}
 	}
 

@@ -54,12 +54,10 @@ func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 	return party
 }
 
-// bookedParty is party for seats that have just been booked.
-func (s *state) bookedParty(e *event, of seat, seats uint32, first uint64) dems.Party {
-	party := s.party(e, of, seats)
-	if party.Seats > 0 {
-		party.Ticket = first
-	}
+// partyOf is party for a lot, with its places.
+func (s *state) partyOf(l *lot) dems.Party {
+	party := s.party(l.event, l.seat, l.size())
+	party.Places = l.placeNames()
 	return party
 }
 

@@ -242,7 +242,7 @@ func TestShopHasManySharesOfTheKeys(t *testing.T) {
 	s.do(orders...)
 	s.flood("TORC0001", 200)
 
-	if !s.do(orders[0])[0].Replayed || s.machine.keys.queue(user("TORC0001")).count != 10 {
+	if !s.do(orders[0])[0].Replayed || s.machine.keys.queue(user("TORC0001")).count() != 10 {
 		t.Error("one customer has taken keys from a shop")
 	}
 }

@@ -94,6 +94,11 @@ const (
 	codeKeysBlock
 	checkInBlock
 	orderBlock
+	level4HeadBlock // this and the following are of level 4
+	saltBlock
+	refusedKeyBlock
+	planBlock
+	houseBlock
 	blockKindCount
 )
 
@@ -113,7 +118,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	out.writeSessions(m)
 	queues := m.keys.inOrder()
 	if len(queues) > 0 && queues[0].owner == nobody {
-		out.writeKeys(keyBlock, queues[0])
+		out.writeKeys(keyBlock, nobody, &queues[0].kept)
 		queues = queues[1:]
 	}
 	out.writeLists(m)
@@ -121,13 +126,16 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		out.writeLevel2(m)
 	}
 	for _, q := range queues {
-		out.writeKeys(ownedKeyBlock, q)
+		out.writeKeys(ownedKeyBlock, q.owner, &q.kept)
 	}
 	if feature.Has(s.Level(), feature.Catalogue) {
 		out.writeLevel3(m)
 	}
 	if feature.Has(s.Level(), feature.Orders) {
 		out.writeOrders(m)
+	}
+	if feature.Has(s.Level(), feature.Tickets) {
+		out.writeLevel4(m, queues)
 	}
 	out.closeBlock()
 	digest := s.Digest()
@@ -222,11 +230,11 @@ func (o *snapshotWriter) writeCustomers(m *state) {
 	}
 }
 
-func (o *snapshotWriter) writeKeys(kind blockKind, q *keyQueue) {
-	q.each(func(record keyRecord) bool {
+func (o *snapshotWriter) writeKeys(kind blockKind, owner dems.UserID, list *keyList) {
+	list.each(func(record keyRecord) bool {
 		o.record(kind, func(c *cluster.Codec) {
-			if kind == ownedKeyBlock {
-				c.User(&q.owner)
+			if kind != keyBlock {
+				c.User(&owner)
 			}
 			c.Fixed(record.whole)
 		})
@@ -280,6 +288,9 @@ func (o *snapshotWriter) writeLevel2(m *state) {
 			user := m.userOf(w.seat())
 			o.record(waitBlock, func(c *cluster.Codec) { waitFields(c, &e.key, &number, &user) })
 			o.addParty(m.party(e, w.seat(), uint32(w.seats)))
+			if feature.Has(m.Level(), feature.Seating) {
+				o.block.Flag(&w.apart)
+			}
 		}
 	}
 }
@@ -312,6 +323,9 @@ func (o *snapshotWriter) writeOrders(m *state) {
 	for _, e := range m.allEvents() {
 		for number, scan := range e.checkIns.All() {
 			o.record(checkInBlock, func(c *cluster.Codec) { checkInFields(c, &e.key, &number, &scan) })
+			if feature.Has(m.Level(), feature.Tickets) {
+				o.block.Flag(&scan.outside)
+			}
 		}
 	}
 
@@ -325,6 +339,41 @@ func (o *snapshotWriter) writeOrders(m *state) {
 
 		record := orderRecord{m.customers.at(next.customer).id, next.id, next.began, next.expires, items}
 		o.record(orderBlock, func(c *cluster.Codec) { orderFields(c, &record) })
+		if feature.Has(m.Level(), feature.Tickets) {
+			orderRevisionFields(&o.block, next)
+		}
+	}
+}
+
+func (o *snapshotWriter) writeLevel4(m *state, queues []*keyQueue) {
+	o.record(level4HeadBlock, func(c *cluster.Codec) { c.Uint(&m.lastOrderRevision) })
+	putAll(o, saltBlock, m.codes.salts, saltFields)
+	for _, q := range queues {
+		if q.refused != nil {
+			o.writeKeys(refusedKeyBlock, q.owner, q.refused)
+		}
+	}
+
+	for _, p := range m.plans {
+		o.record(planBlock, func(c *cluster.Codec) { cluster.PlanFields(c, &p.Plan) })
+	}
+	for _, e := range m.allEvents() {
+		if e.house != nil {
+			o.record(houseBlock, func(c *cluster.Codec) { writeHouse(c, e) })
+		}
+	}
+}
+
+// writeHouse writes an event, and the places of its tickets and then of its holds, in their order.
+func writeHouse(c *cluster.Codec, e *event) {
+	c.Event(&e.key)
+	for _, place := range e.house.tickets.All() {
+		c.Uint(new(uint64(place.Value())))
+	}
+	for _, places := range e.house.holds.All() {
+		for _, place := range places {
+			c.Uint(new(uint64(place)))
+		}
 	}
 }
 

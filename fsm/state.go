@@ -22,6 +22,7 @@ type state struct {
 	orders      orderTable
 	codes       codeKeys
 	catalogue   catalogue
+	plans       []*plan // by ID; shared with snapshots and pictures, so never changed in place
 	registry    registry
 	sessions    sessionTable
 	keys        keyTable
@@ -30,6 +31,8 @@ type state struct {
 	topology    cluster.Topology
 	history     cluster.History
 	boxOffice
+	lastOrderRevision uint64 // of any order, so none is used twice; 0 below level 4
+
 	common sum // of the records that belong to no city
 }
 

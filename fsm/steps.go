@@ -12,6 +12,8 @@ const (
 	briefSteps = 256
 	// skippedPerStep is how many events a search or a removal passes over in the time of a step.
 	skippedPerStep = 4
+	// placesPerStep is how many places of a map are written in the time of a step.
+	placesPerStep = 256
 )
 
 // Steps returns about how many microseconds Query takes. It is brief itself.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 
 	"github.com/tidwall/btree"
 )
@@ -13,10 +14,12 @@ import (
 // Seats are only taken during a removal, so an event that has no room for a shape is never tried for it
 // again. Beyond that, a customer passes over no more events and months than it has seats.
 type targets struct {
-	state   *state
-	removed *event
-	found   []*target // in order
-	shapes  btree.Map[string, *candidates]
+	state    *state
+	removed  *event
+	released releasedHolds
+	found    []*target // in order, without the full ones
+	last     *target   // the latest so far, full or not
+	shapes   btree.Map[string, *candidates]
 
 	lastShape shape // of the last call of candidatesFor
 	lastList  *candidates
@@ -30,8 +33,9 @@ type targets struct {
 }
 
 type target struct {
-	event *event
+	event *event // from releasedHolds
 	left  uint32
+	most  uint32 // of one customer
 
 	// leftIn has the seats that are left in the categories of the removed event, by their numbers there. It is 0
 	// for those that this event does not sell.
@@ -52,9 +56,12 @@ const targetsAtOnce = 64
 
 // targetsOf returns the targets of a removal. Unless the command names one, they are the later events of
 // the type and the city that are on sale: for a short ID those with short IDs, for an own ID those with
-// the same title.
-func (s *state) targetsOf(command *dems.Command, removed *event) (*targets, dems.Code) {
+// the same title. held is what the removal releases.
+func (s *state) targetsOf(command *dems.Command, removed *event, held []lot) (*targets, dems.Code) {
 	t := &targets{state: s, removed: removed}
+	if t.keepsTickets() {
+		t.released = s.releasedBeside(removed, held)
+	}
 
 	switch {
 	case command.To == removed.key:
@@ -67,6 +74,7 @@ func (s *state) targetsOf(command *dems.Command, removed *event) (*targets, dems
 		}
 		t.add(named)
 
+	case t.keepsTickets() && removed.key.ID.IsOwn() && removed.values().Title == "": // it is of no series
 	case command.Bookings == dems.Rebook:
 		city := removed.key.ID.City
 		t.shelf, t.next = s.city(city).shelf(typeOf(removed.key)), removed.next(city, typeOf(removed.key))
@@ -78,15 +86,23 @@ func (s *state) targetsOf(command *dems.Command, removed *event) (*targets, dems
 	return t, dems.OK
 }
 
-// add adds an event that is later than the others, unless it is full.
+// keepsTickets reports whether the removal follows the rules of level 4.
+func (t *targets) keepsTickets() bool { return feature.Has(t.state.Level(), feature.Tickets) }
+
+// add adds an event that is later than the others.
 func (t *targets) add(e *event) {
+	e = t.released.from(e)
+	added := &target{event: e, left: e.free(), most: e.seatsPerCustomer()}
+	if t.keepsTickets() {
+		added.most = dems.MaxSeats
+	}
+	t.last = added
 	if e.full() {
 		return
 	}
 
-	added := &target{event: e, left: e.free()}
 	if e.sells(noCategory) {
-		added.leftIn[noCategory] = added.left
+		added.leftIn[noCategory] = e.freeIn(noCategory)
 	}
 	for _, q := range t.removed.quotas {
 		added.leftIn[q.number] = e.freeIn(e.categoryNamed(q.name))
@@ -103,7 +119,8 @@ func (t *targets) extend() bool {
 	looked := 0
 	for e := range t.state.listed(t.shelf, t.next) {
 		isOfSeries := !t.removed.key.ID.IsOwn() || e.title() == t.removed.title()
-		if isOfSeries && e.onSale(t.state.now.atLeast) {
+		wouldBeGivenAway := t.keepsTickets() && e.isPaid() && !t.removed.isPaid()
+		if isOfSeries && !wouldBeGivenAway && e.onSale(t.state.now.atLeast) {
 			t.add(e)
 		}
 
@@ -118,13 +135,8 @@ func (t *targets) extend() bool {
 	return looked > 0
 }
 
-// take takes seats for all the lots of a customer in the first target where it can book them, and returns
-// that event, or nil.
-func (t *targets) take(c *customer, lots []lot) *event {
-	if limit, limited := t.state.catalogue.monthlyLimit(); limited && limit == 0 && t.removed.key.IsForeign(c.id) {
-		return nil // in every month
-	}
-
+// take takes seats for all the lots of a customer in the first target where it can book them.
+func (t *targets) take(c *customer, lots []lot) move {
 	var wanted shape
 	seats := uint32(0)
 	for i := range lots {
@@ -132,19 +144,59 @@ func (t *targets) take(c *customer, lots []lot) *event {
 		seats += lots[i].size()
 	}
 
-	list := t.candidatesFor(&wanted)
+	if chosen := t.first(c, &wanted, seats); chosen != nil {
+		t.takeOf(chosen, &wanted, seats)
+		return move{target: chosen}
+	}
+	if !t.keepsTickets() {
+		return move{}
+	}
+
+	for t.extend() { // first may have stopped before the last target
+	}
+	if t.last == nil {
+		return move{cause: dems.NoTarget}
+	}
+	return move{cause: dems.Cause(t.refusalOfLast(c, &wanted, seats).String())}
+}
+
+// refusalOfLast returns why the last target does not take a customer whom no target takes. It checks in the order of
+// a booking: category, duplicate, capacity, monthly limit.
+func (t *targets) refusalOfLast(c *customer, wanted *shape, seats uint32) dems.Code {
+	e := t.last.event
+	for number, count := range wanted {
+		if count > 0 && !e.sells(e.categoryNamed(t.removed.quota(category(number)).name)) {
+			return dems.UnknownCategory
+		}
+	}
+	if code := t.released.seated(c, e); code != dems.OK {
+		return code
+	}
+	if !t.last.hasRoom(wanted, seats) {
+		return dems.EventFull
+	}
+	return dems.MonthlyLimit
+}
+
+// first returns the first target where a customer can book some seats, or nil.
+func (t *targets) first(c *customer, wanted *shape, seats uint32) *target {
+	if limit, limited := t.state.catalogue.monthlyLimit(); limited && limit == 0 && t.removed.key.IsForeign(c.id) {
+		return nil // in every month
+	}
+
+	list := t.candidatesFor(wanted)
 	for at := 0; at < len(list.targets) || t.addCandidate(list); {
 		next := list.targets[at]
 		switch {
-		case !next.hasRoom(&wanted, seats):
+		case !next.hasRoom(wanted, seats):
 			copy(list.targets[1:], list.targets[:at]) // those before it are few, and those after it may be many
 			list.targets = list.targets[1:]
 		case !t.withinLimit(c, next.event):
 			at = list.afterMonthOf(next.event)
-		case c.seated(next.event) != dems.OK:
+		case t.released.seated(c, next.event) != dems.OK:
 			at++
 		default:
-			return t.takeOf(next, &wanted, seats)
+			return next
 		}
 	}
 	return nil
@@ -189,10 +241,11 @@ func (l *candidates) afterMonthOf(e *event) int {
 
 // withinLimit reports whether the monthly limit allows a customer an event instead of the removed one.
 func (t *targets) withinLimit(c *customer, e *event) bool {
+	more := 1 - t.released.fewerEventsLike(c, e)
 	if t.removed.countsWith(e, c.id) {
-		return t.state.withinLimit(c.id, c, e, 0)
+		more--
 	}
-	return t.state.withinLimit(c.id, c, e, 1)
+	return t.state.withinLimit(c.id, c, e, more)
 }
 
 func (t *target) hasRoom(wanted *shape, seats uint32) bool {
@@ -201,10 +254,10 @@ func (t *target) hasRoom(wanted *shape, seats uint32) bool {
 			return false
 		}
 	}
-	return seats <= min(t.left, t.event.seatsPerCustomer())
+	return seats <= min(t.left, t.most)
 }
 
-func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) *event {
+func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) {
 	if chosen.left == chosen.event.free() {
 		t.taken = append(t.taken, chosen.event)
 	}
@@ -213,5 +266,4 @@ func (t *targets) takeOf(chosen *target, wanted *shape, seats uint32) *event {
 	for c, count := range wanted {
 		chosen.leftIn[c] -= uint32(count)
 	}
-	return chosen.event
 }

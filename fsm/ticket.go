@@ -2,11 +2,9 @@ package fsm
 
 import (
 	"slices"
-	"time"
 
 	"dems"
 	"dems/fsm/internal/packed"
-	"dems/internal/planted"
 )
 
 // ticketIndex finds the event of a ticket. It is not part of the state: it follows from the events. To
@@ -40,62 +38,82 @@ func (e *event) ticket(number uint64) (lot, bool) {
 	return lot{event: e, seat: booking, tickets: []uint64{number}}, true
 }
 
-// checkIn is the scan that let a ticket in.
-type checkIn struct {
-	time uint64 // of the command, in Unix milliseconds
-	by   dems.UserID
-}
-
-func (c checkIn) hash(e *event, number uint64) hash {
-	return hashOf(checkInSeed, e.tag, number, c.time, userTag(c.by))
-}
-
-func (e *event) isCheckedIn(number uint64) bool {
-	_, found := e.checkIns.Get(number)
-	return found
-}
-
-// checkedInAt returns when a ticket was checked in, or the zero time.
-func (e *event) checkedInAt(number uint64) time.Time {
+// ticketView returns a ticket with its number and its check-in.
+func (e *event) ticketView(number uint64) dems.Ticket {
+	ticket := dems.Ticket{Number: number}
 	if scan, found := e.checkIns.Get(number); found {
-		return instant(scan.time)
+		ticket.CheckedIn, ticket.Outside = instant(scan.time.Value()), scan.outside
 	}
-	return time.Time{}
+	return ticket
 }
 
-// appendTicketViews appends the tickets of a lot with their numbers and check-ins. A hold has none.
-func (l *lot) appendTicketViews(views []dems.Ticket) []dems.Ticket {
+// appendTicketViews appends the tickets of a lot with their numbers, check-ins and places. A hold has none.
+func (l *lot) appendTicketViews(views []dems.Ticket, places dems.PlaceList) []dems.Ticket {
+	if l.isHeld() {
+		return views
+	}
+
+	at := len(views)
 	views = slices.Grow(views, len(l.tickets))
 	for _, number := range l.tickets {
-		views = append(views, dems.Ticket{Number: number, CheckedIn: l.event.checkedInAt(number)})
+		views = append(views, l.event.ticketView(number))
+	}
+	for place := range places.All() {
+		views[at].Place = place
+		at++
 	}
 	return views
 }
 
-// answerWith makes a lot of one ticket the answer of an operation. Facts keep the answer, so it has no code.
+// answerWith makes a lot of one ticket the answer of an operation, without its code.
 func (s *state) answerWith(result *dems.Result, l *lot, scan *checkIn) {
 	party := s.party(l.event, l.seat, 1)
 	ticket := dems.Ticket{
 		Number: l.tickets[0], Event: l.event.key, Customer: s.userOf(l.seat), Category: party.Category,
-		OrderID: party.OrderID,
+		OrderID: party.OrderID, Place: l.event.placeName(l.tickets[0]),
 	}
 	if scan != nil {
-		ticket.CheckedIn, ticket.By = instant(scan.time), scan.by
+		ticket.CheckedIn, ticket.By, ticket.Outside = instant(scan.time.Value()), scan.by, scan.outside
 	}
 	result.Tickets = []dems.Ticket{ticket}
 }
 
-// operateCancelTicket checks in this order: existence, paid, checked in. For a customer, the tickets of
-// others do not exist.
-func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result) dems.Code {
+// namedTicket returns the ticket of a command. For a customer, the tickets of others do not exist.
+func (m *Machine) namedTicket(command *dems.Command) (lot, bool) {
 	l, found := m.findTicket(command.Ticket)
 	isHidden := found && command.By.IsCustomer() && command.By != m.userOf(l.seat)
-	if !found || isHidden {
+	return l, found && !isHidden
+}
+
+// showTicket is answerWith for those who may see the code.
+func (s *state) showTicket(result *dems.Result, l *lot) {
+	s.answerWith(result, l, nil)
+	view := l.event.ticketView(l.tickets[0])
+	result.Tickets[0].CheckedIn, result.Tickets[0].Outside = view.CheckedIn, view.Outside
+	s.codes.fillIn(result.Tickets)
+}
+
+// readTicket fills a ticket in and returns its version. A number never has another customer.
+func (m *Machine) readTicket(command *dems.Command, result *dems.Result) uint64 {
+	l, found := m.namedTicket(command)
+	if !found {
+		result.Code = dems.UnknownTicket
+		return m.catalogue.lastTouched()
+	}
+
+	m.showTicket(result, &l)
+	return m.customers.at(m.customerOf(l.seat)).version
+}
+
+// operateCancelTicket checks in this order: existence, paid, checked in.
+func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result) dems.Code {
+	l, found := m.namedTicket(command)
+	if !found {
 		return dems.UnknownTicket
 	}
 
 	lots := []lot{l}
-	if code := mayCancel(lots, command.By); code != dems.OK {
+	if code := m.mayCancel(lots, command.By); code != dems.OK {
 		return code
 	}
 
@@ -103,74 +121,4 @@ func (m *Machine) operateCancelTicket(command *dems.Command, result *dems.Result
 	m.answerWith(result, &l, nil)
 	m.cancel(lots)
 	return dems.OK
-}
-
-// operateCheckIn checks in this order: existence of the event, of the ticket, its event, checked in.
-func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dems.Code {
-	_, e := m.find(command.Event)
-	if e == nil {
-		return dems.EventNotFound
-	}
-
-	number := m.codes.ticketOf(command.Code)
-	l, found := m.findTicket(number)
-	switch {
-	case !found:
-		return dems.UnknownTicket
-	case l.event != e:
-		return dems.WrongEvent
-	}
-
-	earlier, found := e.checkIns.Get(number)
-	if planted.Has(planted.SecondScan) {
-		found = found && earlier.by == command.By
-	}
-	if found {
-		m.answerWith(result, &l, &earlier)
-		return dems.AlreadyCheckedIn
-	}
-
-	scan := &checkIn{time: milliseconds(command.Time), by: command.By}
-	m.setCheckIn(&l, scan)
-	result.Outcome = dems.CheckedIn
-	m.answerWith(result, &l, scan)
-	return dems.OK
-}
-
-func (m *Machine) operateUndoCheckIn(command *dems.Command, result *dems.Result) dems.Code {
-	_, e := m.find(command.Event)
-	switch {
-	case e == nil:
-		return dems.EventNotFound
-	case !e.isCheckedIn(command.Ticket):
-		return dems.NotCheckedIn
-	}
-
-	l, found := e.ticket(command.Ticket)
-	if !found {
-		m.fail("%s has a check-in of %d, which is no ticket", e.key, command.Ticket)
-		return dems.NotCheckedIn
-	}
-
-	m.setCheckIn(&l, nil)
-	result.Outcome = dems.Undone
-	m.answerWith(result, &l, nil)
-	return dems.OK
-}
-
-// setCheckIn checks a lot of one ticket in, or undoes that for nil.
-func (m *Machine) setCheckIn(l *lot, scan *checkIn) {
-	state, number := m.city(l.event.key.ID.City), l.tickets[0]
-	e := m.openEvent(state, l.event)
-
-	if former, found := e.checkIns.Delete(number); found {
-		state.sum.remove(former.hash(e, number))
-	}
-	if scan != nil {
-		e.checkIns.Set(number, *scan)
-		state.sum.add(scan.hash(e, number))
-	}
-
-	m.closeEvent(state, e)
-	m.touchCustomer(m.customerOf(l.seat))
 }

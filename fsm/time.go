@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"dems"
@@ -136,14 +137,13 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 		return "the cluster has not begun level 2"
 	}
 
-	for place := uint32(0); m.timedWork > 0; place++ {
+	for m.timedWork > 0 {
 		due, found := m.timers.ends.Min()
 		if !found || due.time > m.now.atLeast {
 			break
 		}
 
-		fact := cluster.Fact{ID: dems.Position{Place: place}}
-		fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: m.events.at(due.event).key}
+		fact := m.timedFact(m.events.at(due.event))
 		if !m.end(due, &fact) {
 			m.fail("%s has no hold or list %d that is due", fact.Command.Event, due.hold)
 			break
@@ -151,6 +151,42 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 		m.addFact(&fact, applied)
 	}
 	return ""
+}
+
+// timedFact returns the beginning of the entry's next timed change.
+func (m *Machine) timedFact(e *event) cluster.Fact {
+	fact := cluster.Fact{ID: dems.Position{Place: m.timedFacts}}
+	fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: e.key}
+	m.timedFacts++
+	return fact
+}
+
+// openSales serves the lists of the events whose sales have opened since a time. It comes first in the entry that
+// brings the time, so no command overtakes those who wait.
+func (m *Machine) openSales(since uint64, applied *Applied) {
+	if m.timers.lists == 0 || !feature.Has(m.Level(), feature.Tickets) {
+		return
+	}
+
+	var opened []*event
+	m.timers.edges.Ascend(timer{time: since + 1}, func(edge timer) bool {
+		if edge.time > m.now.atLeast {
+			return false
+		}
+		e := m.events.at(edge.event)
+		if opens, _ := e.opens(); opens == edge.time && e.firstThatFits() != 0 {
+			opened = append(opened, e)
+		}
+		return true
+	})
+
+	slices.SortFunc(opened, compareEvents)
+	for _, e := range opened {
+		fact := m.timedFact(e)
+		fact.Timed = dems.OpenSales
+		m.serve(e)
+		m.addFact(&fact, applied)
+	}
 }
 
 // end ends what a timer stands for, and completes the fact. It reports whether there was such a thing.

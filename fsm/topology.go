@@ -119,7 +119,7 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 	}
 
 	next.Level = max(change.Level, m.Level())
-	m.beginFeatures(m.Level(), next.Level)
+	m.beginFeatures(m.Level(), next.Level, change)
 	if needsID {
 		m.dropLacking(change)
 	}
@@ -144,7 +144,7 @@ func (m *Machine) firstTopology(change *cluster.Change) (first cluster.Topology,
 
 // beginFeatures prepares the state for the features that a raise brings, in the order of their levels.
 // The others need no preparation.
-func (m *Machine) beginFeatures(from, to cluster.Level) {
+func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	if feature.Begins(from, to, feature.History) {
 		m.beginHistory()
 	}
@@ -156,6 +156,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level) {
 	}
 	if feature.Begins(from, to, feature.Orders) {
 		m.awaitCodeKey(1)
+	}
+	if feature.Begins(from, to, feature.Tickets) {
+		m.beginTickets(raise)
 	}
 }
 

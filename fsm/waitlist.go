@@ -5,11 +5,13 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/feature"
+	"dems/internal/seating"
 )
 
 // A waiting list is in the order of the numbers of its waits. No wait ever fits: whatever frees a seat
 // ends with settle or serve. Serving frees no seat, so it never spreads to another event. Nobody waits
-// for an event of which they have a seat.
+// for an event of which they have a seat. The one exception is a list that awaits the opening of sales.
 
 // wait is a party on a waiting list, as its event has it.
 type wait struct {
@@ -21,19 +23,23 @@ type wait struct {
 func (w wait) seat() seat { return seat{owner: w.customer, category: w.category} }
 
 func (s *state) waitHash(e *event, number uint64, w wait, c *customer) hash {
-	return s.withParty(seatHash(waitSeed, e, number, c), e, w.seat(), uint32(w.seats))
+	h := s.withParty(seatHash(waitSeed, e, number, c), e, w.seat(), uint32(w.seats))
+	if w.apart {
+		return hashOf(apartSeed, h.Hi, h.Lo)
+	}
+	return h
 }
 
 func (s *state) waitView(e *event, w wait, position uint32) dems.Wait {
-	return dems.Wait{
-		Customer: s.userOf(w.seat()), Event: e.key, Position: position, Party: s.party(e, w.seat(), uint32(w.seats)),
-	}
+	party := s.party(e, w.seat(), uint32(w.seats))
+	party.Apart = w.apart
+	return dems.Wait{Customer: s.userOf(w.seat()), Event: e.key, Position: position, Party: party}
 }
 
 // waitEffect returns an effect on a party that has waited.
 func (s *state) waitEffect(e *event, w wait, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
-	view := s.waitView(e, w, 0)
-	return dems.SeatEffect{Customer: view.Customer, Event: e.key, Outcome: outcome, Reason: reason, Party: view.Party}
+	party := s.party(e, w.seat(), uint32(w.seats))
+	return dems.SeatEffect{Customer: s.userOf(w.seat()), Event: e.key, Outcome: outcome, Reason: reason, Party: party}
 }
 
 // wait returns the number of the customer's wait for an event. The receiver and the event may be nil.
@@ -56,7 +62,7 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 	}
 
 	user, c := command.Customer, m.customer(command.Customer)
-	wanted := demand{category: e.categoryNamed(command.Category), seats: uint8(command.Count())}
+	wanted := demand{category: e.categoryNamed(command.Category), seats: uint8(command.Count()), apart: command.Apart}
 	if code := m.joinable(e, wanted, user, c); code != dems.OK {
 		return code
 	}
@@ -85,7 +91,9 @@ func (m *Machine) joinable(e *event, wanted demand, user dems.UserID, c *custome
 		return dems.SalesClosed
 	case uint32(wanted.seats) > e.seatsPerCustomer():
 		return dems.TooManySeats
-	case e.fits(wanted.category, uint32(wanted.seats)):
+	case feature.Has(m.Level(), feature.Tickets) && !e.couldFit(wanted):
+		return dems.TooManySeats
+	case e.fits(wanted):
 		return dems.SeatsAvailable
 	case !m.withinLimit(user, c, e, 1):
 		return dems.MonthlyLimit
@@ -119,8 +127,7 @@ func (m *Machine) dismiss(e *event, number uint64, reason dems.Reason) {
 }
 
 // dismissUnfit ends the waits that could never be served once the event has other attributes.
-func (m *Machine) dismissUnfit(e *event, next *attributes, quotas []quota) {
-	changed := event{attributes: *next, quotas: quotas}
+func (m *Machine) dismissUnfit(e, changed *event) {
 	reasonFor := func(d demand) dems.Reason {
 		switch {
 		case !changed.sells(changed.categoryNamed(e.quota(d.category).name)):
@@ -155,12 +162,18 @@ func (m *Machine) settle(e *event) {
 	m.serve(e)
 }
 
+// awaitsOpening reports whether the list of an event is not served yet. openSales serves it.
+func (s *state) awaitsOpening(e *event) bool {
+	opens, _ := e.opens()
+	return s.now.atLeast < opens && feature.Has(s.Level(), feature.Tickets)
+}
+
 // serve gives the free seats of an event to the first in line who fit.
 func (m *Machine) serve(e *event) {
 	for m.failure == nil {
 		e = m.current(e)
 		number := e.firstThatFits()
-		if number == 0 {
+		if number == 0 || m.awaitsOpening(e) {
 			return
 		}
 		m.effects = append(m.effects, m.seatParty(e, m.unwait(e, number)))
@@ -174,16 +187,21 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 		return m.waitEffect(e, w, dems.Left, dems.ReasonMonthlyLimit)
 	}
 
+	var places []seating.Place
+	if e.isNumbered(w.category) {
+		places = e.house.hall.Best(e.quota(w.category).name, int(seats), w.apart)
+	}
+
 	effect := m.waitEffect(e, w, dems.Booked, dems.ReasonWaitlist)
 	if e.offerSeconds() == 0 {
-		effect.Party = m.bookedParty(e, w.seat(), seats, m.book(e, w.seat(), seats))
+		effect.Party = m.bookParty(e, w.seat(), seats, places)
 		return effect
 	}
 
 	offer := m.newHold(w.seat(), seats, m.inSeconds(e.offerSeconds()))
 	offer.offer = true
-	m.hold(e, offer)
-	effect.Outcome, effect.Expires = dems.Held, instant(offer.expires)
+	m.hold(e, offer, places)
+	effect.Outcome, effect.Expires, effect.Places = dems.Held, instant(offer.expires), e.plan().names(places)
 	return effect
 }
 

@@ -1,0 +1,190 @@
+package fsm
+
+import (
+	"dems"
+	"dems/fsm/internal/packed"
+	"dems/internal/feature"
+	"dems/internal/planted"
+)
+
+// A ticket is unused, inside or outside:
+//
+//	unused ── checkIn ──► inside ── checkOut ──► outside ── checkIn ──► inside
+//
+// undoCheckIn, and a move to another event, make it unused again.
+
+// checkIn is the first scan that let a ticket in.
+type checkIn struct {
+	time    packed.Uint48 // of the command, in Unix milliseconds
+	outside bool
+	by      dems.UserID
+}
+
+func (c checkIn) hash(e *event, number uint64) hash {
+	h := hashOf(checkInSeed, e.tag, number, c.time.Value(), userTag(c.by))
+	if c.outside {
+		return hashOf(checkInSeed, h.Hi, h.Lo)
+	}
+	return h
+}
+
+// isCheckedIn reports whether a ticket is used: inside or outside.
+func (e *event) isCheckedIn(number uint64) bool {
+	_, found := e.checkIns.Get(number)
+	return found
+}
+
+// scannedTicket returns the ticket that is shown at a door. It checks in this order: existence of the event, of the
+// ticket, its event.
+func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (lot, dems.Code) {
+	_, e := m.find(command.Event)
+	if e == nil {
+		return lot{}, dems.EventNotFound
+	}
+
+	number := command.Ticket
+	if number == 0 {
+		number = m.codes.ticketOf(command.Code)
+	}
+	l, found := m.findTicket(number)
+	switch {
+	case !found:
+		return lot{}, dems.UnknownTicket
+	case l.event == e:
+		return l, dems.OK
+	case feature.Has(m.Level(), feature.Tickets):
+		result.Booking = l.event.key
+	}
+	return lot{}, dems.WrongEvent
+}
+
+func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dems.Code {
+	l, code := m.scannedTicket(command, result)
+	if code != dems.OK {
+		return code
+	}
+
+	scan, isUsed := l.event.checkIns.Get(l.tickets[0])
+	if planted.Has(planted.SecondScan) {
+		isUsed = isUsed && scan.by == command.By
+	}
+	switch {
+	case !isUsed:
+		scan = checkIn{time: packed.NewUint48(milliseconds(command.Time)), by: command.By}
+	case scan.outside:
+		scan.outside, result.Again = false, true
+	default:
+		m.answerWith(result, &l, &scan)
+		return dems.AlreadyCheckedIn
+	}
+
+	m.setCheckIn(&l, &scan)
+	result.Outcome = dems.CheckedIn
+	m.answerWith(result, &l, &scan)
+	return dems.OK
+}
+
+func (m *Machine) operateCheckOut(command *dems.Command, result *dems.Result) dems.Code {
+	if command.All {
+		return m.checkOutAll(command.Event, result)
+	}
+
+	l, code := m.scannedTicket(command, result)
+	if code != dems.OK {
+		return code
+	}
+	scan, isUsed := l.event.checkIns.Get(l.tickets[0])
+	if !isUsed || scan.outside {
+		return dems.NotInside
+	}
+
+	scan.outside = true
+	m.setCheckIn(&l, &scan)
+	result.Outcome = dems.CheckedOut
+	m.answerWith(result, &l, &scan)
+	return dems.OK
+}
+
+func (m *Machine) checkOutAll(key dems.EventKey, result *dems.Result) dems.Code {
+	_, e := m.find(key)
+	if e == nil {
+		return dems.EventNotFound
+	}
+
+	count := e.checkIns.Len() - int(e.outside)
+	inside := make([]uint64, 0, count)
+	for number, scan := range e.checkIns.All() {
+		if len(inside) == count {
+			break
+		}
+		if !scan.outside {
+			inside = append(inside, number)
+		}
+	}
+
+	for _, number := range inside {
+		l, found := e.ticket(number)
+		if !found {
+			m.fail("%s has a check-in of %d, which is no ticket", e.key, number)
+			break
+		}
+		scan, _ := e.checkIns.Get(number)
+		scan.outside = true
+		m.setCheckIn(&l, &scan)
+	}
+
+	result.Outcome, result.Count = dems.CheckedOut, uint32(count)
+	return dems.OK
+}
+
+func (m *Machine) operateUndoCheckIn(command *dems.Command, result *dems.Result) dems.Code {
+	_, e := m.find(command.Event)
+	switch {
+	case e == nil:
+		return dems.EventNotFound
+	case !e.isCheckedIn(command.Ticket):
+		return dems.NotCheckedIn
+	}
+
+	l, found := e.ticket(command.Ticket)
+	if !found {
+		m.fail("%s has a check-in of %d, which is no ticket", e.key, command.Ticket)
+		return dems.NotCheckedIn
+	}
+
+	m.setCheckIn(&l, nil)
+	result.Outcome = dems.Undone
+	m.answerWith(result, &l, nil)
+	return dems.OK
+}
+
+// setCheckIn replaces the check-in of a lot of one ticket. With nil the ticket is unused.
+func (m *Machine) setCheckIn(l *lot, scan *checkIn) {
+	state, number := m.city(l.event.key.ID.City), l.tickets[0]
+	e := m.openEvent(state, l.event)
+	e.dropCheckIn(state, number)
+	if scan != nil {
+		e.addCheckIn(number, *scan)
+		state.sum.add(scan.hash(e, number))
+	}
+	m.closeEvent(state, e)
+	m.touchCustomer(m.customerOf(l.seat))
+}
+
+func (e *event) addCheckIn(number uint64, scan checkIn) {
+	e.checkIns.Set(number, scan)
+	if scan.outside {
+		e.outside++
+	}
+}
+
+// dropCheckIn removes the check-in of a ticket from an open event, if there is one.
+func (e *event) dropCheckIn(state *cityState, number uint64) {
+	scan, found := e.checkIns.Delete(number)
+	if found {
+		state.sum.remove(scan.hash(e, number))
+	}
+	if scan.outside {
+		e.outside--
+	}
+}

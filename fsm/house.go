@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"dems"
+	"dems/fsm/internal/packed"
+	"dems/internal/seating"
+)
+
+// house is the places of an event that has a plan. Every ticket and hold in a category of the plan has its places here.
+type house struct {
+	plan    *plan
+	tickets packed.Map[packed.Uint32]   // the place of each ticket, by its number
+	holds   packed.Map[[]seating.Place] // those of each hold; a list is never changed in place
+
+	// The hall follows from those and from the event's details.
+	hall     *seating.Hall
+	ownsHall bool // nothing else reads it
+}
+
+func newHouse(p *plan) *house { return &house{plan: p, hall: p.empty} }
+
+// copy returns a house that can change while this one is read. The receiver may be nil.
+func (h *house) copy() *house {
+	if h == nil {
+		return nil
+	}
+
+	copied := new(*h)
+	copied.ownsHall = false
+	copied.tickets.Share()
+	copied.holds.Share()
+	return copied
+}
+
+// openHall returns the hall to change.
+func (h *house) openHall() *seating.Hall {
+	if !h.ownsHall {
+		h.hall, h.ownsHall = h.hall.Clone(), true
+	}
+	return h.hall
+}
+
+// seatTicket gives a ticket a place, and reports whether that was not taken.
+func (h *house) seatTicket(number uint64, place seating.Place) bool {
+	h.tickets.Set(number, packed.NewUint32(uint32(place)))
+	return h.openHall().Take(place)
+}
+
+// seatHold is seatTicket for a hold. It keeps the list.
+func (h *house) seatHold(number uint64, places []seating.Place) bool {
+	h.holds.Set(number, places)
+	return h.openHall().Take(places...)
+}
+
+// plan returns the plan of the event, or nil.
+func (e *event) plan() *plan {
+	if e.house == nil {
+		return nil
+	}
+	return e.house.plan
+}
+
+// isNumbered reports whether the seats of a category have places.
+func (e *event) isNumbered(c category) bool {
+	return e.house != nil && c != unknownCategory && e.house.plan.has(e.quota(c).name)
+}
+
+// placeOfTicket returns the place of a ticket, if it has one.
+func (e *event) placeOfTicket(number uint64) (seating.Place, bool) {
+	if e.house == nil {
+		return 0, false
+	}
+	place, found := e.house.tickets.Get(number)
+	return seating.Place(place.Value()), found
+}
+
+// placeName returns the place of a ticket as results show it, or "".
+func (e *event) placeName(number uint64) string {
+	if place, found := e.placeOfTicket(number); found {
+		return e.plan().layout.Name(place)
+	}
+	return ""
+}
+
+// places returns those of the lot in the order of its tickets, or nil. The caller must not change them.
+func (l *lot) places() (places []seating.Place) {
+	if l.event.house == nil {
+		return nil
+	}
+	if l.isHeld() {
+		places, _ = l.event.house.holds.Get(l.hold.number)
+		return places
+	}
+
+	for _, number := range l.tickets {
+		if place, found := l.event.placeOfTicket(number); found {
+			places = append(places, place)
+		}
+	}
+	return places
+}
+
+func (l *lot) placeNames() dems.PlaceList { return l.event.plan().names(l.places()) }
+
+func ticketPlaceHash(e *event, number uint64, place seating.Place) hash {
+	return hashOf(ticketPlaceSeed, e.tag, number, uint64(place))
+}
+
+func holdPlacesSum(e *event, number uint64, places []seating.Place) (total sum) {
+	for i, place := range places {
+		total.add(hashOf(holdPlaceSeed, e.tag, number, uint64(i), uint64(place)))
+	}
+	return total
+}
+
+// placesSum is the sum of the records of the event's house.
+func (e *event) placesSum(p *pace) (total sum) {
+	if e.house == nil {
+		return total
+	}
+
+	for number, place := range e.house.tickets.All() {
+		total.add(ticketPlaceHash(e, number, seating.Place(place.Value())))
+		p.count()
+	}
+	for number, places := range e.house.holds.All() {
+		total.addSum(holdPlacesSum(e, number, places))
+		p.count()
+	}
+	return total
+}
+
+// occupy gives a lot of an open event the places that the rules allow. Seats that are only counted get none.
+func (m *Machine) occupy(state *cityState, l *lot, places []seating.Place) {
+	if len(places) == 0 {
+		return
+	}
+
+	e := l.event
+	if !e.house.openHall().Take(places...) {
+		m.fail("a place of %s is taken twice: %q", e.key, e.plan().names(places))
+	}
+	if l.isHeld() {
+		e.house.holds.Set(l.hold.number, places)
+		state.sum.addSum(holdPlacesSum(e, l.hold.number, places))
+	}
+	for i, number := range l.tickets {
+		e.house.tickets.Set(number, packed.NewUint32(uint32(places[i])))
+		state.sum.add(ticketPlaceHash(e, number, places[i]))
+	}
+}
+
+// leavePlaces undoes occupy.
+func (l *lot) leavePlaces(state *cityState) {
+	e, places := l.event, l.places()
+	if len(places) == 0 {
+		return
+	}
+
+	e.house.openHall().Release(places...)
+	if l.isHeld() {
+		e.house.holds.Delete(l.hold.number)
+		state.sum.removeSum(holdPlacesSum(e, l.hold.number, places))
+		return
+	}
+	for i, place := range places {
+		e.house.tickets.Delete(l.tickets[i])
+		state.sum.remove(ticketPlaceHash(e, l.tickets[i], place))
+	}
+}

@@ -1,0 +1,195 @@
+package fsm
+
+import (
+	"slices"
+	"strconv"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+// This file has what addEvent does about plans and blocked places.
+
+// planFor returns the plan that an event's next attributes name, or nil. It completes them with the categories and the
+// capacity that follow from the plan.
+func (s *state) planFor(command *dems.Command, former *event, next *attributes) (*plan, dems.Code) {
+	values, patch := next.values(), command.Patch
+	p := s.findPlan(values.Plan)
+	if values.Plan != "" && (p == nil || p.ID.City() != command.Event.ID.City) {
+		return nil, dems.UnknownPlan
+	}
+	if p == nil && former.house == nil {
+		return nil, dems.OK
+	}
+
+	replaced := former.plan()
+	if patch.Changes(dems.ParamCategories) {
+		replaced = nil // they are the request's, so none is left over from a plan
+	}
+	var fit bool
+	values.Categories, fit = withCategoriesOf(p, replaced, values.Categories)
+	if !fit {
+		return nil, dems.UnknownCategory
+	}
+	if p == nil && !patch.Changes(dems.ParamBlocked) {
+		values.Blocked = ""
+	}
+	next.details = newDetails(values)
+
+	// A capacity that was set apart from the sum stays until a request names the plan again.
+	if p != nil && command.Capacity == 0 {
+		if patch.Changes(dems.ParamPlan) || former.capacity == p.seatsWith(former.categories()) {
+			next.capacity = p.seatsWith(values.Categories)
+		}
+	}
+	return p, dems.OK
+}
+
+// withCategoriesOf returns some categories with those of a plan, and without those of the plan that it replaces. Both
+// may be nil. It reports false if they are too many.
+func withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categories, bool) {
+	var text []byte
+	add := func(name string, seats int) { text = append(text, name+"="+strconv.Itoa(seats)+","...) }
+
+	for name, seats := range categories.All() {
+		if !p.has(name) && !replaced.has(name) {
+			add(name, int(seats))
+		}
+	}
+	if p != nil && !p.has("") {
+		for _, c := range p.layout.Categories() {
+			add(c.Name, c.Places)
+		}
+	}
+	return dems.ParseCategories(string(text))
+}
+
+// seatsWith returns the number of the plan's places and of the seats in other categories.
+func (p *plan) seatsWith(categories dems.Categories) uint32 {
+	total := p.Places
+	for name, seats := range categories.All() {
+		if !p.has(name) {
+			total += seats
+		}
+	}
+	return total
+}
+
+// houseFor returns the house that the event would have with a plan, which may be nil, and some blocked places. A
+// refusal comes with the places at fault.
+func (e *event) houseFor(p *plan, blocked dems.PlaceList) (*house, dems.Code, []string) {
+	if p == e.plan() && blocked == e.values().Blocked {
+		return e.house.copy(), dems.OK, nil
+	}
+
+	next := e.house.copy()
+	if p != e.plan() {
+		var lacking []string
+		next, lacking = e.moveInto(p)
+		if len(lacking) > 0 || e.hasCountedSeatsOf(p) {
+			return nil, dems.PlaceInUse, lacking
+		}
+	}
+
+	if unknown := next.block(blocked); len(unknown) > 0 {
+		return nil, dems.UnknownPlace, unknown
+	}
+	return next, dems.OK, nil
+}
+
+// hasCountedSeatsOf reports whether the event has seats without places that bar another plan: any that were taken
+// without a plan, or those of a category that the plan numbers.
+func (e *event) hasCountedSeatsOf(p *plan) bool {
+	if e.house == nil {
+		return e.booked()+e.held() > 0
+	}
+	return slices.ContainsFunc(e.quotas, func(q quota) bool {
+		return q.taken() > 0 && p.has(q.name) && !e.isNumbered(q.number)
+	})
+}
+
+// moveInto returns a house of another plan with the event's taken places, or those that the plan lacks.
+func (e *event) moveInto(p *plan) (next *house, lacking []string) {
+	if p != nil {
+		next = newHouse(p)
+	}
+	if e.house == nil {
+		return next, nil
+	}
+
+	for number, place := range e.house.tickets.All() {
+		same, others := p.sameAs(e.plan(), []seating.Place{seating.Place(place.Value())})
+		lacking = append(lacking, others...)
+		if len(lacking) == 0 {
+			next.seatTicket(number, same[0])
+		}
+	}
+	for number, places := range e.house.holds.All() {
+		same, others := p.sameAs(e.plan(), places)
+		lacking = append(lacking, others...)
+		if len(lacking) == 0 {
+			next.seatHold(number, same)
+		}
+	}
+	return next, lacking
+}
+
+// sameAs returns the places that have the names and categories of some in another plan, and the names that this one
+// lacks. The receiver may be nil.
+func (p *plan) sameAs(other *plan, places []seating.Place) (same []seating.Place, lacking []string) {
+	if p == other {
+		return places, nil
+	}
+
+	for _, place := range places {
+		name := other.layout.Name(place)
+		if found, exists := p.find(name, other.layout.CategoryOf(place)); exists {
+			same = append(same, found)
+		} else {
+			lacking = append(lacking, name)
+		}
+	}
+	return same, lacking
+}
+
+// mostBlocked bounds the places that the ranges of one list name together, so ranges that overlap cannot hold up
+// the machine.
+const mostBlocked = 2 * dems.MaxPlaces
+
+// block replaces the blocked places, or returns the first place or range that it cannot block. The receiver may be nil.
+func (h *house) block(blocked dems.PlaceList) (unknown []string) {
+	if h == nil {
+		return slices.Collect(blocked.All())
+	}
+
+	var places []seating.Place
+	for name := range blocked.All() {
+		some, found := h.plan.layout.Expand(name)
+		places = append(places, some...)
+		if !found || len(places) > mostBlocked {
+			return []string{name}
+		}
+	}
+
+	if len(places) > 0 || h.hall != h.plan.empty {
+		h.openHall().SetBlocked(places)
+	}
+	return nil
+}
+
+// setHouse replaces the house of an open event with one from houseFor.
+func (e *event) setHouse(state *cityState, next *house) {
+	if next != nil && next.plan == e.plan() { // it has the same records
+		e.house = next
+		return
+	}
+
+	state.sum.removeSum(e.placesSum(nil))
+	e.house = next
+	state.sum.addSum(e.placesSum(nil))
+}
+
+// atFault returns the places that a refusal names.
+func atFault(names []string) dems.PlaceList {
+	return dems.NewPlaceList(names[:min(len(names), dems.MaxSeats)]...)
+}

@@ -1,0 +1,190 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/seating"
+)
+
+// plan is a plan as a manager has put it, with what follows from its rows. It never changes.
+type plan struct {
+	dems.Plan
+	layout *seating.Plan
+	empty  *seating.Hall // events share it until a place is taken or blocked
+}
+
+// newPlan returns nil if the rows have a mistake.
+func newPlan(put dems.Plan) *plan {
+	lines := make([]seating.Line, len(put.Rows))
+	for i, row := range put.Rows {
+		lines[i] = seating.Line(row)
+	}
+	layout, err := seating.Compile(lines)
+	if err != nil {
+		return nil
+	}
+
+	put.Places = uint32(layout.Len())
+	return &plan{Plan: put, layout: layout, empty: seating.NewHall(layout)}
+}
+
+func (p *plan) hash() hash { return hashFields(planSeed, &p.Plan, cluster.PlanFields) }
+
+// summary returns the plan without its rows.
+func (p *plan) summary() dems.Plan { return dems.Plan{ID: p.ID, Name: p.Name, Places: p.Places} }
+
+// has reports whether the plan has places of a category. The receiver may be nil.
+func (p *plan) has(category string) bool {
+	if p == nil {
+		return false
+	}
+	_, found := p.layout.Category(category)
+	return found
+}
+
+// find returns the place with a name, if it is of a category. The receiver may be nil.
+func (p *plan) find(name, category string) (seating.Place, bool) {
+	if p == nil {
+		return 0, false
+	}
+	place, found := p.layout.Find(name)
+	return place, found && p.layout.CategoryOf(place) == category
+}
+
+// names returns some places as results show them. The receiver may be nil if there are none.
+func (p *plan) names(places []seating.Place) dems.PlaceList {
+	if len(places) == 0 {
+		return ""
+	}
+
+	text := make([]byte, 0, 128)
+	for _, place := range places {
+		text = append(p.layout.AppendName(text, place), ',')
+	}
+	return dems.PlaceList(text[:len(text)-1])
+}
+
+func (s *state) searchPlan(id dems.PlanID) (at int, found bool) {
+	return search(s.plans, id, func(p *plan) dems.PlanID { return p.ID })
+}
+
+// findPlan returns a plan, or nil.
+func (s *state) findPlan(id dems.PlanID) *plan {
+	if at, found := s.searchPlan(id); found {
+		return s.plans[at]
+	}
+	return nil
+}
+
+// isUsed reports whether an event has a plan. It visits every event, and only managers who change a plan ask.
+func (s *state) isUsed(p *plan) bool {
+	for _, e := range s.events.All() {
+		if e.plan() == p {
+			return true
+		}
+	}
+	return false
+}
+
+// operatePutPlan accepts the same plan again even while it is in use, so a setup can be repeated.
+func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dems.Code {
+	former, next := m.findPlan(command.Plan.ID), newPlan(*command.Plan)
+	switch {
+	case next == nil:
+		return dems.MalformedRequest
+	case former == nil && len(m.plans) >= dems.MaxPlans:
+		return dems.TooManyPlans
+	case former == nil:
+		m.addPlan(next)
+		result.Outcome = dems.Created
+	case former.Name == next.Name && slices.Equal(former.Rows, next.Rows):
+		result.Outcome = dems.Updated
+	case m.isUsed(former):
+		return dems.PlanInUse
+	default:
+		m.dropPlan(former)
+		m.addPlan(next)
+		result.Outcome = dems.Updated
+	}
+
+	result.Plans = []dems.Plan{next.summary()}
+	return dems.OK
+}
+
+func (m *Machine) operateRemovePlan(command *dems.Command, result *dems.Result) dems.Code {
+	removed := m.findPlan(command.Plan.ID)
+	switch {
+	case removed == nil:
+		return dems.PlanNotFound
+	case m.isUsed(removed):
+		return dems.PlanInUse
+	}
+
+	m.dropPlan(removed)
+	result.Outcome, result.Plans = dems.Removed, []dems.Plan{removed.summary()}
+	return dems.OK
+}
+
+func (m *Machine) addPlan(p *plan) {
+	at, _ := m.searchPlan(p.ID)
+	m.plans = slices.Concat(m.plans[:at], []*plan{p}, m.plans[at:])
+	m.common.add(p.hash())
+}
+
+func (m *Machine) dropPlan(p *plan) {
+	at, _ := m.searchPlan(p.ID)
+	m.plans = slices.Concat(m.plans[:at], m.plans[at+1:])
+	m.common.remove(p.hash())
+}
+
+// plansOf returns the plans of a city, or all for the zero City.
+func (s *state) plansOf(city dems.City) []*plan {
+	isOthers := func(p *plan) bool { return city != dems.City{} && p.ID.City() != city }
+	return slices.DeleteFunc(slices.Clone(s.plans), isOthers)
+}
+
+// browseSeating fills in plans or the places of an event. It reports false if that takes more than some steps.
+func (s *state) browseSeating(b *dems.Browse, steps int, result *dems.Result) bool {
+	if b.Subject == dems.BrowsePlaces {
+		return s.browsePlaces(dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}, steps, result)
+	}
+
+	if b.Plan == "" {
+		if len(s.plans) > steps {
+			return false
+		}
+		for _, p := range s.plansOf(b.City) {
+			result.Plans = append(result.Plans, p.summary())
+		}
+		return true
+	}
+
+	p := s.findPlan(b.Plan)
+	if p == nil {
+		result.Code = dems.PlanNotFound
+		return true
+	}
+	result.Plans = []dems.Plan{p.Plan}
+	return len(p.Rows)/skippedPerStep+p.layout.Len()/placesPerStep <= steps
+}
+
+func (s *state) browsePlaces(key dems.EventKey, steps int, result *dems.Result) bool {
+	var e *event
+	if s.cities.Has(key.ID.City) {
+		_, e = s.find(key)
+	}
+
+	switch {
+	case e == nil:
+		result.Code = dems.EventNotFound
+	case e.house == nil:
+		result.Code = dems.PlanNotFound
+	case e.plan().layout.Len()/placesPerStep > steps:
+		return false
+	default:
+		result.Map = &dems.PlaceMap{Plan: e.plan().ID, State: string(e.house.hall.AppendState(nil))}
+	}
+	return true
+}

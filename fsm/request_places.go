@@ -1,0 +1,160 @@
+package fsm
+
+import (
+	"slices"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+// This file has the check of places, which judge makes after that of the capacity. A request has one want for each
+// event and category, and a gap has one category, so the wants do not compete for places.
+
+// former returns the lot that the request frees of a want's event and category, or an empty one.
+func (r *seatRequest) former(w *want) lot {
+	for i := range r.freed {
+		if l := &r.freed[i]; l.event == w.event && l.category == w.category {
+			return *l
+		}
+	}
+	return lot{event: w.event}
+}
+
+// findPlaces gives a want its places, or returns why it cannot have any.
+func (r *seatRequest) findPlaces(w *want) dems.Code {
+	switch {
+	case w.picked != "":
+		return r.pickPlaces(w)
+	case !w.event.isNumbered(w.category):
+		return dems.OK
+	}
+
+	w.places = r.choosePlaces(w)
+	switch {
+	case w.places != nil:
+		return dems.OK
+	case w.apart: // its own places were counted as free, but are blocked
+		return dems.EventFull
+	}
+	return dems.NotTogether
+}
+
+func (r *seatRequest) pickPlaces(w *want) dems.Code {
+	e, former := w.event, r.former(w)
+	own := former.places()
+
+	var unknown, taken []string
+	for name := range w.picked.All() {
+		place, found := e.plan().find(name, e.quota(w.category).name)
+		switch {
+		case !found:
+			unknown = append(unknown, name)
+		case slices.Contains(own, place), r.mayPick(e, place):
+			w.places = append(w.places, place)
+		default:
+			taken = append(taken, name)
+		}
+	}
+
+	switch {
+	case len(unknown) > 0:
+		w.atFault = atFault(unknown)
+		return dems.UnknownPlace
+	case len(taken) > 0:
+		w.atFault = atFault(taken)
+		return dems.PlaceTaken
+	}
+	return dems.OK
+}
+
+// mayPick reports whether the request can pick a place that its customer does not have yet.
+func (r *seatRequest) mayPick(e *event, place seating.Place) bool {
+	isKeptBack := e.house.hall.IsBlocked(place) && !r.command.By.IsManager()
+	return !e.house.hall.IsTaken(place) && !isKeptBack
+}
+
+// pickedBlocked returns how many blocked places a manager picks. They do not count as free, and yet they fit.
+func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
+	if w.picked == "" || !r.command.By.IsManager() {
+		return 0
+	}
+
+	e := w.event
+	for name := range w.picked.All() {
+		place, found := e.plan().find(name, e.quota(w.category).name)
+		if found && e.house.hall.IsBlocked(place) && r.mayPick(e, place) {
+			count++
+		}
+	}
+	return count
+}
+
+// choosePlaces returns the places of a want that has picked none, or nil.
+func (r *seatRequest) choosePlaces(w *want) []seating.Place {
+	hall, category, former := w.event.house.hall, w.event.quota(w.category).name, r.former(w)
+	own, size := former.places(), int(w.seats)
+
+	switch {
+	case len(own) == 0:
+		return hall.Best(category, size, w.apart)
+	case len(own) == size:
+		return own
+	case former.isHeld():
+		return chooseAnew(hall, category, own, w)
+	case len(own) > size:
+		return own // each ticket that stays keeps its place
+	}
+
+	more := hall.Beside(own, size-len(own))
+	if more == nil {
+		more = hall.Best(category, size-len(own), w.apart)
+	}
+	if more == nil {
+		return nil
+	}
+	return slices.Concat(own, more)
+}
+
+// chooseAnew returns the best places for a hold of another size, or nil. One that shrinks is never refused.
+func chooseAnew(hall *seating.Hall, category string, own []seating.Place, w *want) []seating.Place {
+	without := hall.Clone()
+	without.Release(own...)
+
+	best := without.Best(category, int(w.seats), w.apart)
+	if best == nil && int(w.seats) < len(own) {
+		return own[:w.seats]
+	}
+	return best
+}
+
+// movesTickets reports whether a want picks a place that the tickets of a lot do not have.
+func (w *want) movesTickets(l *lot) bool {
+	if w.picked == "" {
+		return false
+	}
+	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(l.placeNames().All()))
+}
+
+// reseat moves those tickets of a lot that are not in some places to the first of these that no ticket has. It
+// returns the places that are left.
+func (m *Machine) reseat(l lot, places []seating.Place) (left []seating.Place) {
+	own := l.places()
+	left = slices.DeleteFunc(slices.Clone(places), func(p seating.Place) bool { return slices.Contains(own, p) })
+
+	var moved lot
+	for i, place := range own {
+		if !slices.Contains(places, place) {
+			moved.tickets = append(moved.tickets, l.tickets[i])
+		}
+	}
+	if len(moved.tickets) == 0 {
+		return left
+	}
+
+	state := m.city(l.event.key.ID.City)
+	moved.event = m.openEvent(state, l.event)
+	moved.leavePlaces(state)
+	m.occupy(state, &moved, left[:len(moved.tickets)])
+	m.closeEvent(state, moved.event)
+	return left[len(moved.tickets):]
+}
