@@ -31,7 +31,8 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 		parsed, _ := dems.ParseOp(d.Name)
 		route := d.Method + " " + variable.ReplaceAllString(d.Path, "{}")
 		inPath := op.Places().Path
-		needsLookup := d.Effect != dems.Reads && d.Effect != dems.Changes
+		needsLookup := d.Effect != dems.Reads && d.Effect != dems.Changes && op != dems.PutPlan // no operation reads plans
+		namesCity := d.Parameters.Has(dems.ParamEventID) || d.Parameters.Has(dems.ParamPlanID)
 
 		for rule, holds := range map[string]bool{
 			"its name is its own":                       parsed == op,
@@ -41,7 +42,7 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 			"its path names only its parameters":        strings.Count(d.Path, "{") == len(slices.Collect(inPath.All())),
 			"only query and body are optional":          d.Optional&^d.Parameters == 0 && d.Optional&inPath == 0,
 			"CustomerOrManager needs a customerID":      d.Permission != dems.CustomerOrManager || op.ForCustomer(),
-			"ManagerOfCity needs an eventID":            !op.ForOwnCity() || d.Parameters.Has(dems.ParamEventID),
+			"ManagerOfCity needs an eventID or planID":  !op.ForOwnCity() || namesCity,
 			"Lookup is a read if it adds or removes":    needsLookup == (d.Lookup.Describe().Effect == dems.Reads),
 			"its Level is above 1 unless 0.1.0 has it":  (d.Level > 1) == (op > dems.PreviewRemoval),
 			"it has all parameters that its Lookup has": d.Lookup.Parameters()&^d.Parameters == 0,
@@ -90,8 +91,9 @@ func TestIncompleteOperationDoesNotExist(t *testing.T) {
 // TestEveryParameterIsCarried follows each parameter from a request through the encoding of log
 // entries into the JSON of logs and bodies, and into the address.
 func TestEveryParameterIsCarried(t *testing.T) {
-	for _, op := range dems.Ops() {
-		request, parsed := draw.ExtendedRequest(op), extended(t, op)
+	for _, request := range extendedRequests() {
+		parsed := mustParse(t, request)
+		op := parsed.Op
 
 		encoded := cluster.Append(nil, &parsed, cluster.CommandFields)
 		command, err := cluster.Decode(encoded, op.String(), cluster.CommandFields)
@@ -108,6 +110,9 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		path, query := op.Describe().Path, url.Values{}
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
+			if isAtDoor(op, p) && want == "" && got == nil {
+				continue
+			}
 			_, isNumber := got.(float64)
 			if _, isText := got.(string); p.IsValue() && !isText && parsesAlike(request, p, got) {
 				got = want
@@ -139,20 +144,46 @@ func parsesAlike(request dems.Request, p dems.Parameter, value any) bool {
 	return err == nil && reflect.DeepEqual(got, want)
 }
 
+// isAtDoor reports whether a parameter is one of those of which a scan needs exactly one.
+func isAtDoor(op dems.Op, p dems.Parameter) bool {
+	return op.Parameters().Has(dems.ParamCode) && (p == dems.ParamCode || p == dems.ParamTicket || p == dems.ParamAll)
+}
+
+// extendedRequests returns one for each operation, and those of scans without a code.
+func extendedRequests() (requests []dems.Request) {
+	for _, op := range dems.Ops() {
+		requests = append(requests, draw.ExtendedRequest(op))
+		for p, text := range map[dems.Parameter]string{dems.ParamTicket: "812", dems.ParamAll: "true"} {
+			if op.Parameters().Has(p) && isAtDoor(op, p) {
+				scan := draw.ExtendedRequest(op)
+				scan.Code, *scan.Field(p) = "", text
+				requests = append(requests, scan)
+			}
+		}
+	}
+	return requests
+}
+
 func extended(t *testing.T, op dems.Op) dems.Command {
 	t.Helper()
+	return mustParse(t, draw.ExtendedRequest(op))
+}
 
-	command, err := draw.Cities.Parse(draw.ExtendedRequest(op))
+func mustParse(t *testing.T, request dems.Request) dems.Command {
+	t.Helper()
+
+	command, err := draw.Cities.Parse(request)
 	if err != nil {
-		t.Fatalf("draw.ExtendedRequest for %s is refused: %v", op, err)
+		t.Fatalf("the request for %s is refused: %v", request.Op, err)
 	}
 	return command
 }
 
 func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
 	set := map[string]bool{"Time": true, "Key": true}
-	for _, op := range dems.Ops() {
-		for _, command := range []dems.Command{draw.Example(t, op), extended(t, op)} {
+	for _, request := range extendedRequests() {
+		parsed := mustParse(t, request)
+		for _, command := range []dems.Command{draw.Example(t, parsed.Op), parsed} {
 			for field, value := range reflect.ValueOf(command).Fields() {
 				set[field.Name] = set[field.Name] || !value.IsZero()
 			}
@@ -171,6 +202,9 @@ func TestOnlyOptionalParametersMayBeLeftOut(t *testing.T) {
 		for p := range op.Parameters().All() {
 			request := draw.ExtendedRequest(op)
 			*request.Field(p) = ""
+			if p == dems.ParamCode {
+				request.Ticket = "812"
+			}
 
 			_, err := draw.Cities.Parse(request)
 			if op.Describe().Optional.Has(p) != (err == nil) {

@@ -143,7 +143,7 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 
 	types := map[field.Kind]any{
 		field.Text: "", field.TimeOfDay: dems.TimeOfDay(0), field.Instant: time.Time{}, field.Number: uint32(0), field.Day: dems.Date{},
-		field.Quotas: dems.Categories(""), field.Switch: false,
+		field.Quotas: dems.Categories(""), field.Switch: false, field.PlanID: dems.PlanID(""), field.Places: dems.PlaceList(""),
 	}
 	for n, row := range field.Table {
 		p, member := dems.Parameter(row.Parameter), members.Type().Field(n)
@@ -152,6 +152,7 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 			inCaption++
 		}
 
+		isText := row.Kind == field.Text || row.Kind == field.Places
 		for rule, holds := range map[string]bool{
 			"the JSON tag has its name":        member.Tag.Get("json") == row.Name+",omitzero" && p.String() == row.Name,
 			"the type is that of its kind":     member.Type == reflect.TypeOf(types[row.Kind]),
@@ -159,9 +160,9 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 			"field.Of finds it":                field.Of(p) == &field.Table[n],
 			"addEvent may have it":             dems.AddEvent.Describe().Optional.Has(p),
 			"Caption has it if the row says":   shown == row.Caption && (!shown || captioned.Tag == member.Tag),
-			"texts and numbers have a limit":   (row.Max > 0) == (row.Kind == field.Text || row.Kind == field.Number),
+			"texts and numbers have a limit":   (row.Max > 0) == (isText || row.Kind == field.Number),
 			"numbers have a unit":              (row.Unit != "") == (row.Kind == field.Number),
-			"only texts are long":              !row.Long || row.Kind == field.Text,
+			"only texts are long":              !row.Long || isText,
 			"it has help":                      row.Help != "",
 			"it follows one of its kind":       row.After == 0 || row.After < n && field.Table[row.After].Kind == row.Kind,
 			"level 2 has just the first eight": (row.Level() > 2) == (n >= field.First),

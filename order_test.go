@@ -91,7 +91,7 @@ func TestEachCodeHasOneText(t *testing.T) {
 
 		at := rapid.IntRange(0, len(text)-1).Draw(t, "at")
 		other := text[:at] + rapid.StringMatching("[A-Z0-9]").Draw(t, "letter") + text[at+1:]
-		if len(text) != 26 || other != text && dems.ScannedCode(other) == code {
+		if len(text) != 26 || (strings.NewReplacer("0", "O", "1", "I").Replace(other) == text) != (dems.ScannedCode(other) == code) {
 			t.Fatalf("%s is read as %s", other, text)
 		}
 	})

@@ -163,7 +163,7 @@ const (
 
 	wrongPlaces = `places is a list with a different place for each seat, as in ["Stalls/A/7","Stalls/A/5"].`
 	wrongApart  = "apart is true or false."
-	wrongPlanID = "The ID of a plan is a city of this cluster, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
+	wrongPlanID = "planID is a city of this cluster, a colon and 1 to 64 of a-z 0-9 . _ - as in TOR:main."
 	wrongName   = "name is text of at most 200 characters, without line breaks or other control characters."
 	wrongRank   = "rank is a whole number from 1 to 100000."
 	wrongRows   = `rows is a list of lines of at most 1 MiB, as in ` +

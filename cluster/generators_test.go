@@ -103,7 +103,7 @@ func drawEntry(t *rapid.T) cluster.Entry {
 	case cluster.RestoreEntry:
 		return cluster.Entry{Kind: kind, Backup: drawBackupID(t)}
 	}
-	return cluster.Entry{Kind: kind, Batch: cluster.Batch{
+	return cluster.Entry{Kind: kind, Salt: rapid.Uint64Range(0, 2).Draw(t, "salt"), Batch: cluster.Batch{
 		Session:  rapid.Uint64Min(1).Draw(t, "session"),
 		Number:   rapid.Uint64Min(1).Draw(t, "batch number"),
 		Commands: append([]dems.Command{draw.Command(t)}, draw.List(t, "commands", draw.Command)...),

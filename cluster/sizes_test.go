@@ -16,6 +16,7 @@ func TestLargestRemovalFits(t *testing.T) {
 	bytesOf := func(result dems.Result) int { return len(cluster.AppendResults(nil, []dems.Result{result})) }
 	party := dems.Party{Seats: dems.MaxSeats, Category: name, OrderID: name, Ticket: 1 << 62}
 	moved := dems.Affected{Customer: customer, Outcome: dems.Rebooked, Event: event, Party: party}
+	moved.Tickets, moved.Revision = &[]uint64{1 << 48}, 1<<48
 	left := dems.SeatEffect{Customer: customer, Event: event, Outcome: dems.Left, Reason: dems.ReasonEventRemoved, Party: party}
 	booking := bytesOf(dems.Result{Affected: []dems.Affected{moved}}) - bytesOf(dems.Result{})
 	wait := bytesOf(dems.Result{Released: []dems.SeatEffect{left}}) - bytesOf(dems.Result{})
@@ -26,6 +27,19 @@ func TestLargestRemovalFits(t *testing.T) {
 	}
 	if names := (dems.MaxCapacity + dems.MaxWaiting) * len(customer.Name+party.OrderID); names > cluster.MaxPackedSealedBytes {
 		t.Errorf("its names take %d bytes if they cannot be compressed", names)
+	}
+}
+
+func TestOnlyAPlanMakesALargerEntry(t *testing.T) {
+	rows := []dems.PlanRow{{Places: strings.Repeat("1", dems.MaxPlanBytes)}}
+	put := dems.Command{Op: dems.PutPlan, Plan: &dems.Plan{ID: "TOR:main", Rows: rows}}
+	entry := cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 1, Number: 1}}
+
+	for _, next := range []dems.Command{put, {Op: dems.BookEvent}} {
+		entry.Batch.Commands = append(entry.Batch.Commands, next)
+		if _, err := cluster.DecodeEntry(cluster.AppendEntry(nil, &entry)); (err == nil) != (next == put) {
+			t.Errorf("%d commands: %v", len(entry.Batch.Commands), err)
+		}
 	}
 }
 

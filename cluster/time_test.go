@@ -26,12 +26,20 @@ func TestStamp(t *testing.T) {
 		t.Error("Unstamped does not give the proposer's bytes")
 	}
 
+	salted := cluster.Salt(stamped, uint64(cluster.ChangeEntry))
+	if !bytes.Equal(cluster.Unstamped(salted), batch) || cluster.LevelOfEntry(salted) != cluster.Level4 {
+		t.Error("a salt hides the proposer's bytes, or needs no level")
+	}
+
 	damaged := bytes.Clone(stamped)
 	damaged[1] ^= 1
 	restoration := cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}, Time: at}
 
 	for name, data := range map[string][]byte{
 		"a damaged time":               damaged,
+		"two salts":                    cluster.Salt(salted, 1),
+		"a salt inside a stamp":        cluster.Stamp(cluster.Salt(batch, 1), at),
+		"an empty salt":                cluster.Salt(batch, 0),
 		"two stamps":                   cluster.Stamp(stamped, at),
 		"bounds in the wrong order":    cluster.Stamp(batch, cluster.Time{AtLeast: at.AtMost, AtMost: at.AtLeast}),
 		"a time entry without a stamp": cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry}),

@@ -39,6 +39,10 @@ func Details(t *rapid.T) dems.Details {
 			*value = rapid.Uint32Range(0, uint32(row.Max)).Draw(t, row.Name)
 		case *dems.Categories:
 			*value = Maybe(t, row.Name, Categories)
+		case *dems.PlanID:
+			*value = Maybe(t, row.Name, PlanID)
+		case *dems.PlaceList:
+			*value = maybePlaces(t, 2)
 		case *bool:
 			*value = rapid.Bool().Draw(t, row.Name)
 		case *dems.Date:
@@ -77,6 +81,8 @@ func extend(t *rapid.T, view *dems.EventView) {
 	}
 	if own(t) {
 		addTicketing(t, view)
+		view.Outside = rapid.Uint32Range(0, view.CheckedIn).Draw(t, "outside")
+		view.Withheld = rapid.Uint32Range(0, view.Available()).Draw(t, "withheld")
 	}
 }
 

@@ -97,8 +97,16 @@ func Command(t *rapid.T) dems.Command {
 			if c.Bookings == dems.Rebook && own(t) {
 				c.To = target(t, c.Event.ID.City)
 			}
+		case dems.ParamCode: // it follows the ticket, and takes its place
+			if rapid.Bool().Draw(t, "by code") {
+				c.Code, c.Ticket = TicketCode(t), 0
+			}
+		case dems.ParamAll:
+			if own(t) {
+				c.All, c.Code, c.Ticket = true, dems.TicketCode{}, 0
+			}
 		default:
-			if field.Of(p) == nil && !orderParameter(t, &c, p) {
+			if field.Of(p) == nil && !orderParameter(t, &c, p) && !seatingParameter(t, &c, p) {
 				t.Fatalf("draw.Command lacks the parameter %s", p)
 			}
 		}
@@ -116,11 +124,16 @@ func EventView(t *rapid.T) dems.EventView {
 }
 
 func Affected(t *rapid.T) dems.Affected {
-	party := Maybe(t, "party", Party)
-	if rapid.Bool().Draw(t, "rebooked") {
-		return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Rebooked, Event: Event(t), Party: party}
+	affected := dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Cancelled, Party: Maybe(t, "party", Party)}
+	if own(t) {
+		affected.Tickets = new(rapid.SliceOfN(rapid.Uint64(), 1, 3).Draw(t, "tickets"))
+		affected.Revision = rapid.Uint64().Draw(t, "revision")
+		affected.Cause = rapid.SampledFrom([]dems.Cause{dems.NoTarget, "event_full"}).Draw(t, "cause")
 	}
-	return dems.Affected{Customer: User(t, dems.Customer), Outcome: dems.Cancelled, Party: party}
+	if rapid.Bool().Draw(t, "rebooked") {
+		affected.Outcome, affected.Event, affected.Cause = dems.Rebooked, Event(t), ""
+	}
+	return affected
 }
 
 // Maybe returns a value from draw, or the zero value.
@@ -146,6 +159,7 @@ func Seat(t *rapid.T) dems.Seat {
 	if own(t) {
 		seat.Category, seat.OrderID = Maybe(t, "category", Category), Maybe(t, "order", OrderID)
 		seat.CheckedIn, seat.Expires = Maybe(t, "checked in", Time), Maybe(t, "expires", Time)
+		seat.Place, seat.Outside = Maybe(t, "place", Place), rapid.Bool().Draw(t, "outside")
 	}
 	return seat
 }
@@ -154,7 +168,7 @@ func Result(t *rapid.T) dems.Result {
 	seats, ofType := List(t, "seats", Seat), Maybe(t, "type", Type)
 	return dems.Result{
 		Code:     rapid.SampledFrom(append(dems.Codes(), dems.OK)).Draw(t, "code"),
-		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.Undone)).Draw(t, "outcome")),
+		Outcome:  dems.Outcome(rapid.ByteRange(0, byte(dems.CheckedOut)).Draw(t, "outcome")),
 		Replayed: rapid.Bool().Draw(t, "replayed"),
 		Sequence: rapid.Uint64().Draw(t, "sequence"),
 		Event:    Maybe(t, "event", EventView),
@@ -178,5 +192,9 @@ func Result(t *rapid.T) dems.Result {
 		New:      rapid.Bool().Draw(t, "new"),
 		Item:     rapid.Ptr(rapid.IntRange(0, dems.MaxOrderItems-1), true).Draw(t, "item"),
 		Tickets:  List(t, "tickets", Ticket),
+		Again:    rapid.Bool().Draw(t, "again"),
+		Count:    rapid.Uint32Range(0, dems.MaxCapacity).Draw(t, "count"),
+		Plans:    List(t, "plans", Plan),
+		Map:      Maybe(t, "map", placeMap),
 	}
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // ExampleRequest returns a request for an operation in which every parameter has a canonical value
-// other than its default, except for what Command.Extensions reports.
+// other than its default, except for what Command.Extensions reports. Of code, ticket and all it has the code.
 func ExampleRequest(op dems.Op) dems.Request {
-	return dems.Request{
+	r := dems.Request{
 		Op: op.String(), By: "TORM0001", CustomerID: "MTLC0002",
 		EventID: "TORM100519", EventType: "seminar",
 		NewEventID: "MTLA110519", NewEventType: "conference",
@@ -19,7 +19,13 @@ func ExampleRequest(op dems.Op) dems.Request {
 		Capacity: "3", Bookings: "cancel", Limit: "7", After: "16", Seconds: "90", Label: "Talks & <more>",
 		OrderID: "Cart:7|a", Items: `[{"eventType":"seminar","eventID":"TORM100519","seats":2,"category":"stalls"}]`,
 		HoldSeconds: "120", Ticket: "812", Code: "AEBAGBAFAYDQQCIKBMGA2DQPCA",
+		PlanID: "TOR:main", Name: `Main "hall"`,
+		Rows: `[{"section":"Stalls","row":"A","category":"stalls","places":"1-3","rank":2}]`,
 	}
+	if op.Parameters().Has(dems.ParamCode) {
+		r.Ticket = ""
+	}
+	return r
 }
 
 // Example returns the command of ExampleRequest.
@@ -43,11 +49,13 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.IfMatch, r.IfNoneMatch = "7", "*"
 	r.Seats, r.Category, r.State = "2", "stalls", "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
+	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
 
 	for n, row := range field.Table[field.First:] {
 		*r.Field(dems.Parameter(row.Parameter)) = map[field.Kind]string{
 			field.Text: "é", field.TimeOfDay: "10:15", field.Instant: fmt.Sprintf("%d-01-01T00:00:00Z", 2020+n),
 			field.Number: "1", field.Day: "2019-05-10", field.Quotas: "stalls=3,student=1", field.Switch: "true",
+			field.PlanID: "TOR:main", field.Places: "Stalls/A/1-2,Stalls/A/3",
 		}[row.Kind]
 	}
 	return r

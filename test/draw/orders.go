@@ -23,10 +23,12 @@ func Categories(t *rapid.T) dems.Categories {
 
 // Party draws a party that is not zero.
 func Party(t *rapid.T) dems.Party {
-	return dems.Party{
+	party := dems.Party{
 		Seats: rapid.Uint32Range(1, dems.MaxSeats).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		OrderID: Maybe(t, "order", OrderID), Ticket: rapid.Uint64().Draw(t, "ticket"),
 	}
+	party.Places, party.Apart = maybePlaces(t, party.Seats), own(t)
+	return party
 }
 
 // TicketCode draws a code that is not zero.
@@ -44,7 +46,9 @@ func Ticket(t *rapid.T) dems.Ticket {
 	}
 	if rapid.Bool().Draw(t, "checked in") {
 		ticket.Customer, ticket.CheckedIn, ticket.By = User(t, dems.Customer), Time(t), User(t, dems.Manager)
+		ticket.Outside = rapid.Bool().Draw(t, "outside")
 	}
+	ticket.Place = Maybe(t, "place", Place)
 	return ticket
 }
 
@@ -54,6 +58,7 @@ func Items(t *rapid.T) (items []dems.Item) {
 		item := dems.Item{
 			Event: Event(t), Seats: rapid.Uint32Range(1, 25).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		}
+		item.Places, item.Apart = maybePlaces(t, item.Seats), own(t)
 		if !slices.ContainsFunc(items, func(other dems.Item) bool { return other.Event == item.Event }) {
 			items = append(items, item)
 		}
@@ -64,11 +69,13 @@ func Items(t *rapid.T) (items []dems.Item) {
 // Order draws a held or a booked order.
 func Order(t *rapid.T) dems.Order {
 	order := dems.Order{ID: OrderID(t), Customer: User(t, dems.Customer), State: dems.Booked}
+	order.Revision = rapid.Uint64Range(0, 200).Draw(t, "revision")
 	if rapid.Bool().Draw(t, "held") {
 		order.State, order.Expires = dems.Held, Time(t)
 	}
 
 	for _, item := range Items(t) {
+		item.Apart = false
 		order.Items = append(order.Items, dems.OrderItem{Item: item})
 	}
 	if order.State == dems.Booked {
@@ -94,8 +101,6 @@ func orderParameter(t *rapid.T, c *dems.Command, p dems.Parameter) bool {
 		c.OnlyHeld = rapid.Bool().Draw(t, "only held")
 	case dems.ParamTicket:
 		c.Ticket = rapid.Uint64Min(1).Draw(t, "ticket")
-	case dems.ParamCode:
-		c.Code = TicketCode(t)
 	default:
 		return false
 	}
