@@ -160,9 +160,9 @@ func startNginx(c *harness.Cluster, server string) string {
 }
 
 func TestStreamBehindNginx(t *testing.T) {
-	page, err := os.ReadFile("../../docs/coding/batch.md")
+	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
-	manual := regexp.MustCompile("(?s)```text\n(location .*?)```").FindSubmatch(page)[1]
+	manual := regexp.MustCompile("(?s)```text\n(location = /v1/batch .*?)```").FindSubmatch(page)[1]
 
 	c := harness.StartProcesses(t, 1)
 	for i, proxy := range []struct {

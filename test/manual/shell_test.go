@@ -93,8 +93,12 @@ func (s *shell) run(script string) error {
 	return nil
 }
 
-// write stores a script, with free ports, and returns its path.
+// systemFolder matches the beginning of an absolute path in /etc or /var.
+var systemFolder = regexp.MustCompile(`\B/(etc|var)/`)
+
+// write stores a script and returns its path. The script gets free ports, and its own /etc and /var.
 func (s *shell) write(name, script string) string {
+	script = systemFolder.ReplaceAllString(script, s.scratch+"$0")
 	name = filepath.Join(s.scratch, name)
 	err := os.WriteFile(name, []byte(s.withFreePorts(script)), 0o600)
 	if err != nil {
