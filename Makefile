@@ -10,24 +10,22 @@ LINT = $(GO) vet $(1); "$(CURDIR)/bin/lint/staticcheck" $(1)
 NFPM := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3
 # The folder with the programs for the package, which gets the package, too.
 PROGRAMS := bin
-# The tests of other packages that make test leaves out. They need promtool, ps, root and two code generators.
-DEMANDING_TESTS := TestAlertRules TestDevFindsProcessesInAnyFolder TestDiskFullOfRaftLog TestGeneratedClients
+# The folder of a test decides where it runs: docs/internals/testing.md. .ci/run fails if a test runs nowhere.
+#
+# The folders with real processes that make test-full runs.
+ROOMS := $(addprefix dems/test/,faults machine release browser manual)
+# The folders whose clusters run in virtual time. Their tests may get no processor for minutes.
+STORIES := $(addprefix dems/test/,lifecycle health feed boxoffice)
+SIMULATION := dems/test/simulation
+# All other packages have unit and property tests.
+UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $(SIMULATION),$(shell go list -e -find ./...))
+# Those of them that need the race detector, because their code or their tests start goroutines or share data with some.
+CONCURRENT = $(filter $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' \
+	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"' .))),$(UNITS))
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
-# A pattern for -run and -skip that matches exactly the given names.
-NAMED = '^($(subst $() ,|,$(strip $(1))))$$'
-ROOMS := $(addprefix dems/test/,faults machine release browser)
-PROCESSES := dems/test/smoke $(ROOMS) dems/test/manual
-SIMULATION := dems/test/simulation
-# The packages whose clusters all run in virtual time. Their tests may get no processor for minutes.
-VIRTUAL_TIME := dems/test/lifecycle $(SIMULATION) dems/test/health dems/test/feed dems/test/boxoffice
-# The tests of test/compare that start etcd and measure it. Neither target runs them, nor those of PEER_PACKAGES.
-ETCD_TESTS := TestCompare TestLeaderOfEtcdIsKilled
-# The packages of test/compare whose tests need the servers of PostgreSQL and Redis. make reliability runs them.
-PEER_PACKAGES := ./internal/postgres ./internal/redis ./internal/peer
-PACKAGES = $(filter-out $(PROCESSES),$(shell go list -e -find ./...))
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
-PLANTED = $(sort $(dir $(shell grep -rlx --include='*_test.go' '//go:build planted' .)))
+PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
 # One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
@@ -37,9 +35,11 @@ test test-full race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends. Under it, a larger heap costs more time than it saves.
-RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -exec 'env CGO_ENABLED=0 GOGC=100'
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
 # Runs a command on the processor time that nothing else wants.
 WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
+# Many tests wait more than they compute, so more of them run at once than a small machine has processors.
+AT_ONCE := -parallel 4
 FUZZTIME := 10s
 SOAK := 30m
 # More flags for go test, for example TESTFLAGS=-v.
@@ -104,8 +104,8 @@ tools: ## check that the programs for make test-full are there, and say what to 
 .PHONY: lint
 lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags planted ./...
-	$(GO) run $(STATICCHECK) -tags planted ./...
+	$(GO) vet -tags planted,machine ./...
+	$(GO) run $(STATICCHECK) -tags planted,machine ./...
 	tsc -p frontend/console
 	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
 
@@ -121,32 +121,31 @@ lint-rest: ## lint what make lint does not compile: other build tags, macOS, the
 		go tool ogen --config ogen.yml --target ogen --package ogen openapi.json; \
 		$(call LINT,.)
 
-# The tests of real processes measure time, so here no other test runs beside them. They run programs that are not part of
-# the test's binary, so a cached result says nothing (-count=1). lint does what -vet=off leaves out.
+# Real processes are not part of a test's binary, so a cached result says nothing (-count=1).
+# lint does what -vet=off leaves out.
 .PHONY: test
-test: ## the tests that need only Go, make and a shell; takes a few minutes
-	$(GO) test -vet=off $(TESTFLAGS) -skip $(call NAMED,$(DEMANDING_TESTS)) $(filter-out $(SIMULATION),$(PACKAGES))
-	$(GO) test -vet=off $(TESTFLAGS) $(SIMULATION) -args -seeds 10 -many 1
-	go test -vet=off -count=1 $(TESTFLAGS) ./test/smoke
+test: ## unit and property tests, and the main tests of real processes; needs only Go, make and a shell
+	$(GO) test -vet=off $(AT_ONCE) $(TESTFLAGS) $(UNITS)
+	go test -vet=off -count=1 $(AT_ONCE) $(TESTFLAGS) ./test/smoke
 	@printf '%s\n' '' 'make test has passed. It leaves out:' \
-		'  the linters, the race detector, the planted bugs, and 90 of the 100 seeds of the simulation;' \
+		'  the linters, the race detector, the simulation, and the stories of clusters in virtual time;' \
 		'  the tests that need root or other programs: browser, containers, disks, nginx, alert rules, generated clients;' \
 		'  the released programs, the manual with its examples, and the longer tests of real processes.' \
 		'make test-full has all of that. make tools says what it needs.'
 
 # Two parts run side by side. The output of the second is kept until both have ended, so that their lines do not mix.
 .PHONY: test-full
-test-full: tools ## all that make test leaves out; needs root, a git clone and more programs
+test-full: tools ## the linters, and every behaviour that make test leaves out; needs root, a git clone and more programs
 	@log=$$(mktemp); trap 'cat "$$log"; rm -f "$$log"' EXIT; \
 		$(MAKE) --no-print-directory -j 2 in-real-time meanwhile MEANWHILE_LOG="$$log"
 
-# These tests have deadlines or measure time, so they run one after the other. Some call make, which must not look for the
+# These tests have deadlines, so their folders run one after the other. Some call make, which must not look for the
 # jobs of this one.
 .PHONY: in-real-time
 in-real-time:
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 30m $(TESTFLAGS) -skip $(call NAMED,$(WITHOUT)) -p 1 $(ROOMS)
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 10m $(TESTFLAGS) ./test/manual
-	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(VIRTUAL_TIME),$(PACKAGES))
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 $(AT_ONCE) $(TESTFLAGS) \
+		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
+	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(CONCURRENT)
 
 .PHONY: meanwhile
 meanwhile:
@@ -156,11 +155,10 @@ meanwhile:
 # The first step compiles for the race detector, before in-real-time needs that.
 .PHONY: at-any-speed
 at-any-speed:
-	CGO_ENABLED=1 $(GO) list -race -test -export $(PACKAGES) >/dev/null
+	CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
 	$(MAKE) --no-print-directory lint lint-rest
-	cd test/compare; $(GO) test -vet=off -timeout 40m $(TESTFLAGS) -skip $(call NAMED,$(ETCD_TESTS)) . ./internal/rush
-	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) $(VIRTUAL_TIME)
-	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) -tags planted -run 'Plant|^TestSeeds$$|^TestManyWrong$$' $(PLANTED)
+	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) $(SIMULATION)
+	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) $(STORIES)
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
@@ -174,16 +172,18 @@ screenshot: ## the README's pictures: a festival's day, and a cluster in which a
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 10m $(TESTFLAGS) $(PACKAGES)
+	$(RACE) -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES) $(SIMULATION)
 
 .PHONY: reliability
-reliability: ## the tests behind docs/internals/testing.md, at full scale, with the figures (takes more than an hour)
+reliability: export DEMS_RELIABILITY := full
+reliability: ## repetition and statistics: all seeds, the planted bugs, the limits on time, the peers (takes hours)
+	go test -count=1 -timeout 60m -v $(TESTFLAGS) -p 1 -tags planted -run Plant $(PLANTED)
+	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES)
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -run OrdersAgainstModel ./fsm -args -order-seeds 400
-	go test -count=1 -timeout 90m -v $(TESTFLAGS) ./test/simulation -args -seeds 1000 -many 1000
-	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant ./test/simulation -args -seeds 1000
-	DEMS_RELIABILITY=full go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/smoke $(ROOMS)
-	DEMS_RELIABILITY=full go test -count=1 -timeout 30m -v $(TESTFLAGS) ./test/lifecycle ./test/feed
-	cd test/compare && go test -count=1 -v $(TESTFLAGS) $(PEER_PACKAGES)
+	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
+	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant $(SIMULATION) -args -seeds 1000
+	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)
+	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
 
 .PHONY: replay
 replay: ## play one seed of the simulation with its whole trace: make replay SEED=7
@@ -191,7 +191,7 @@ replay: ## play one seed of the simulation with its whole trace: make replay SEE
 
 .PHONY: soak
 soak: ## random failures for SOAK (default 30m): every answer checked, memory and disk watched
-	DEMS_SOAK=$(SOAK) go test -count=1 -timeout 25h -v -run '^TestSoak$$' $(TESTFLAGS) ./test/machine
+	DEMS_SOAK=$(SOAK) go test -count=1 -timeout 25h -v -run '^TestSoak$$' $(TESTFLAGS) ./test/reliability
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzz target for FUZZTIME (default 10s)

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,19 +32,12 @@ func readAlertFile(t *testing.T, path string) string {
 	return string(data)
 }
 
-func TestAlertRules(t *testing.T) {
+func TestAlertsHaveTestsAndDocumentation(t *testing.T) {
 	tests, manual := readAlertFile(t, alertTests), readAlertFile(t, "../../docs/operating/monitoring.md")
 	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(readAlertFile(t, alertRules), -1) {
 		if !strings.Contains(tests, "alertname: "+alert[1]+"\n") || !strings.Contains(manual, "`"+alert[1]+"`") {
 			t.Errorf("%s lacks a test or a line in the manual", alert[1])
 		}
-	}
-
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is missing; Debian's package prometheus has it")
-	}
-	if output, err := exec.Command("promtool", "test", "rules", alertTests).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, output)
 	}
 }
 

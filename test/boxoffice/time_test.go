@@ -3,14 +3,13 @@ package boxoffice
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 var (
@@ -22,7 +21,7 @@ var (
 
 // office is a cluster of three nodes, led by n1, with a front end and an event of one seat.
 type office struct {
-	*testcluster.Cluster
+	*story.Cluster
 	t     *testing.T
 	core  *frontend.Core
 	ahead time.Duration // of the front end's clock
@@ -32,14 +31,12 @@ type office struct {
 type errorsOf map[string]time.Duration
 
 func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	story.Run(t, func(t *testing.T) {
 		o := &office{t: t, ahead: clocks["fe1"]}
-		o.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+		o.Cluster = story.Start(t, 3, func(config *node.Config) {
 			ahead := clocks[string(config.ID)]
 			config.Level, config.Now = level, func() time.Time { return time.Now().Add(ahead) }
-			config.EnableFaults = true
-		}})
+		})
 		o.core = o.Core("fe1")
 
 		o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 1})
@@ -51,16 +48,8 @@ func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office))
 // want has a command done, and fails unless it gets the code.
 func (o *office) want(code dems.Code, command dems.Command) dems.Result {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), 5*time.Second)
-	defer cancel()
-
-	do := o.core.Read
-	if command.Op.Mutates() {
-		do = o.core.Do
-	}
-
 	command.Time = time.Now().Add(o.ahead)
-	reply, err := do(ctx, command)
+	reply, err := story.Ask(o.core, 5*time.Second, command)
 	if got := max(reply.Result.Code, dems.CodeOf(err)); got != code {
 		o.t.Fatalf("%s: %v (%v), want %v", command.Op, got, err, code)
 	}

@@ -5,6 +5,8 @@ package faults
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -142,4 +144,22 @@ func askWith(t *testing.T, pki, address string) error {
 	defer cancel()
 	_, err := endpoint.Replica(address).Status(ctx)
 	return err
+}
+
+// openFrontEnd opens an endpoint with the certificate of a front end. The caller closes it.
+func openFrontEnd(t *testing.T, pki, name string) *transport.Endpoint {
+	t.Helper()
+	credentials, err := transport.LoadCredentials(pki, transport.RoleFrontEnd, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	endpoint, err := transport.Listen(transport.Config{Credentials: credentials, PacketConn: socket, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return endpoint
 }

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"dems/drill/report"
-	"dems/internal/planted"
 	"dems/test/internal/harness"
 )
 
@@ -50,7 +49,7 @@ func TestDrill(t *testing.T) {
 	} {
 		t.Run(test.scenario, func(t *testing.T) {
 			within := *c
-			within.T, within.Cluster.T = t, t
+			within.T = t
 			changesLimit := "--change-limit=" + strconv.FormatBool(test.rounds > 1)
 			got, r := drill(&within, test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7", changesLimit)
 			if r == nil {
@@ -186,58 +185,5 @@ func TestDrillOfAnotherCluster(t *testing.T) {
 	one.WaitEqual(10 * time.Second)
 	if one.PID("n1") != before {
 		t.Error("n1 was killed")
-	}
-}
-
-// drillUntilItFails repeats a drill that passes, a few times. A short drill meets some bugs only two
-// or three times, so it can also miss them: that depends on its seed and on the order of its requests.
-func drillUntilItFails(c *harness.DevCluster, scenario string, more ...string) (got harness.Outcome, r *report.Report) {
-	c.T.Helper()
-	const (
-		mostDrills = 4
-		deadline   = 5 * time.Minute // a drill allows itself minutes to search and explain wrong histories
-	)
-	for range mostDrills {
-		got, r = c.DrillWithin(deadline, scenario, more...)
-		if r == nil || !r.Passed {
-			break
-		}
-		c.T.Logf("the drill with seed %d has found nothing", r.Seed)
-	}
-	return got, r
-}
-
-// TestDrillFindsPlantedBugs runs drills on clusters with a planted bug: each drill finds it and
-// names the right invariant. This shows that the checks can fail.
-func TestDrillFindsPlantedBugs(t *testing.T) {
-	t.Parallel()
-	program := harness.PlantedDemsd(t)
-	for _, test := range []struct {
-		bug      planted.Bug
-		scenario string
-		rounds   int
-		broken   string // the invariant that it violates
-	}{
-		// The second round cuts the leader off from the other nodes, but not from the front end: it
-		// goes on answering with the state that it has.
-		{planted.StaleRead, "partition", 2, "wrong answers"},
-		// A wrong answer gets through only if the wrong node votes first.
-		{planted.DoubleVote, "wrong-results", 6, "wrong answers"},
-		{planted.LostRecord, "leader-kill", 1, "double-applied"},
-		{planted.MonthlyLimit, "slow-network", 2, "wrong answers"},
-		{planted.EarlyExpiry, "slow-network", 1, "changes against the rules"},
-	} {
-		t.Run(string(test.bug), func(t *testing.T) {
-			c := harness.StartDevWith(t, program, 3, t.TempDir(), "DEMS_BUG="+string(test.bug))
-			got, r := drillUntilItFails(c, test.scenario, "--rounds", strconv.Itoa(test.rounds))
-			if got.Status != 1 || r == nil || r.Passed {
-				t.Fatalf("the drill did not find the bug: %v", got)
-			}
-			at := slices.IndexFunc(r.Invariants, func(i report.Invariant) bool { return i.Name == test.broken })
-			if at < 0 || r.Invariants[at].Broken == 0 || len(r.Invariants[at].Examples) == 0 {
-				t.Errorf("%s was not found broken: %q", test.broken, r.Objections())
-			}
-			t.Logf("%q; the search took %.1f s", r.Objections(), r.Histories.Seconds)
-		})
 	}
 }

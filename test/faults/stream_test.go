@@ -7,14 +7,16 @@ import (
 	"testing"
 
 	"dems/client"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
 func TestStreamSurvivesKills(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	c := harness.StartProcesses(t, 3)
 	second := c.AddFrontEnd("fe2")
 	second.WaitHealthy(harness.ReadyDeadline)
-	leader, lines := c.Leader(), harness.Scale(40_000, 1_000_000)
+	leader, lines := c.Leader(), testscale.Of(40_000, 1_000_000)
 
 	config := client.Config{Endpoints: []string{c.URL, second.URL}, Token: c.Tokens()}
 	harness.StreamTurns(t, config, 1, lines, func(line int) {

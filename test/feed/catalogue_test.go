@@ -134,7 +134,7 @@ func TestExportAndFeedGiveOwnEvents(t *testing.T) {
 		ledgers := []*ledger.Ledger{first}
 		var seen []byte
 
-		s.inject("n1", cluster.WrongResults)
+		s.Inject("n1", cluster.WrongResults)
 		for round, limit := range []*int{new(3), nil, new(1), new(2)} {
 			s.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: limit}})
 			s.do(addingType("play", fmt.Sprint("Round ", round)))

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/testscale"
 )
 
 // model is the events as a consumer rebuilds them. It knows no booking rule.
@@ -175,10 +175,10 @@ func (f *front) load(seed uint64) (stop func() int) {
 // exports that are made under load, while a node fails.
 func TestExportAndFeedGiveTheState(t *testing.T) {
 	failures := map[string]func(*site){
-		"wrong-state": func(s *site) { s.inject("n1", cluster.WrongState) },
+		"wrong-state": func(s *site) { s.Inject("n1", cluster.WrongState) },
 	}
-	if os.Getenv("DEMS_RELIABILITY") == "full" {
-		failures["wrong-results"] = func(s *site) { s.inject("n1", cluster.WrongResults) }
+	if testscale.Full {
+		failures["wrong-results"] = func(s *site) { s.Inject("n1", cluster.WrongResults) }
 		failures["killed leader"] = func(s *site) { s.KillNode(s.WaitLeader()) }
 		failures["growth"] = func(s *site) {
 			s.Place("n4", "n4:7000")

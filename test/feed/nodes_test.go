@@ -94,7 +94,7 @@ func TestLiarsAreNotBelieved(t *testing.T) {
 		_, export := s.get(http.StatusOK, auditor, "/v1/export")
 
 		other := serve(s.t, s.Core("fe2"))
-		s.inject("n1", cluster.WrongResults)
+		s.Inject("n1", cluster.WrongResults)
 		slow := cluster.Fault{Kind: cluster.Slow, Delay: time.Second / 5}
 		if err := s.Node("n3").Inject(s.t.Context(), slow); err != nil {
 			s.t.Fatal(err)

@@ -146,7 +146,7 @@ func TestExportAndFeedGiveOrders(t *testing.T) {
 		ledgers := []*ledger.Ledger{first}
 		var seen []byte
 
-		s.inject("n1", cluster.WrongResults)
+		s.Inject("n1", cluster.WrongResults)
 		for range 6 {
 			for range 150 {
 				s.try(s.randomSale(random))

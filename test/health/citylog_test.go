@@ -57,13 +57,13 @@ func TestCityLogIsRepairedFromAPeer(t *testing.T) {
 		h.must(os.Truncate(h.cityLog("n1"), 0))
 		h.write(3)
 		h.wantWhole()
-		h.wantLine(h.read(h.logs, "n1"), "level=ERROR", h.cityLog("n1"), "truncated")
+		h.wantLine(h.Log.Of("n1"), "level=ERROR", h.cityLog("n1"), "truncated")
 
 		h.StopNode("n2")
 		h.must(os.Remove(h.cityLog("n2")))
 		h.StartNode("n2")
 		h.wantWhole()
-		h.wantLine(h.read(h.logs, "n2"), "level=ERROR", h.cityLog("n2"), "deleted")
+		h.wantLine(h.Log.Of("n2"), "level=ERROR", h.cityLog("n2"), "deleted")
 	})
 }
 

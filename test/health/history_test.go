@@ -146,7 +146,7 @@ func TestDamagedSegmentsAreRepaired(t *testing.T) {
 
 		h.awaitSegments("n1", want)
 		h.awaitSegments("n2", want)
-		h.wantLine(h.read(h.logs, "n2"), "level=ERROR", "damaged", files[2])
+		h.wantLine(h.Log.Of("n2"), "level=ERROR", "damaged", files[2])
 		h.wantMetric("n2", "dems_node_history_fetched_segments_total 3")
 
 		h.StopNode("n3")
@@ -350,7 +350,7 @@ func TestRaiseIsLearnedFromASnapshot(t *testing.T) {
 		h.must(h.core.Transfer(h.t.Context(), "n2")) // n1 remembers how far n3 was
 		h.StartNode("n3")
 		h.wantWhole()
-		h.wantLine(h.read(h.logs, "n3"), "installed a snapshot")
+		h.wantLine(h.Log.Of("n3"), "installed a snapshot")
 		if got := h.read(h.level1("n3")); got != h.read(h.level1("n1")) {
 			h.t.Errorf("n3 has\n%s", got)
 		}

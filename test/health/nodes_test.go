@@ -24,7 +24,7 @@ func TestIdleClusterRaisesNoAlarm(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
 		time.Sleep(2 * time.Second)
-		applied, logged := h.Status("n1").Applied, len(h.read(h.logs, "n2"))
+		applied, logged := h.Status("n1").Applied, len(h.Log.Of("n2"))
 
 		for range 13 {
 			time.Sleep(time.Second)
@@ -37,7 +37,7 @@ func TestIdleClusterRaisesNoAlarm(t *testing.T) {
 		}
 
 		h.write(1)
-		if log := h.read(h.logs, "n2")[logged:]; h.states() != allHealthy || strings.Contains(log, "problem") {
+		if log := h.Log.Of("n2")[logged:]; h.states() != allHealthy || strings.Contains(log, "problem") {
 			h.t.Errorf("after the first write: %s\n%s", h.states(), log)
 		}
 	})

@@ -296,7 +296,7 @@ func (h *harness) wantNoLoss(bookings int) {
 		}
 		h.StopNode(id)
 		h.wantBookings(id, ".", bookings+1)
-		h.wantNone(h.read(h.logs, string(id)), "earlier moment", "verdict")
+		h.wantNone(h.Log.Of(string(id)), "earlier moment", "verdict")
 	}
 }
 
@@ -348,7 +348,7 @@ func TestUncommittedEntriesAreDroppedQuietly(t *testing.T) {
 
 		h.startAlone("n2", "n3")
 		h.startAlone("n1")
-		h.wantLine(h.read(h.logs, "n1"), "clearing log suffix")
+		h.wantLine(h.Log.Of("n1"), "clearing log suffix")
 		h.wantNoLoss(lostBookings)
 	})
 }
@@ -366,6 +366,6 @@ func TestFrontEndFollowsWhenAllNodesReturn(t *testing.T) {
 		h.startAlone(h.IDs()...)
 		h.wantServed()
 		h.awaitStates(allHealthy)
-		h.wantLine(h.read(h.logs, "fe1"), "level=ERROR", "has lost entries that this front end has acknowledged")
+		h.wantLine(h.Log.Of("fe1"), "level=ERROR", "has lost entries that this front end has acknowledged")
 	})
 }

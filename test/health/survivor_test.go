@@ -24,7 +24,7 @@ func testSurvivor(h *harness) {
 	h.start()
 	for _, id := range h.IDs() {
 		h.KillNode(id)
-		h.wantNone(h.read(h.logs, string(id)), "survivor")
+		h.wantNone(h.Log.Of(string(id)), "survivor")
 	}
 
 	h.must(os.RemoveAll(h.Dir("n2")))
@@ -43,7 +43,7 @@ func testSurvivor(h *harness) {
 		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
 	}
 
-	log := h.read(h.logs, "n1")
+	log := h.Log.Of("n1")
 	h.wantLine(log, "level=WARN", "code=survivor", "demsd recover")
 	h.wantLine(log, "component=raft", `error="the peer refuses Raft messages`)
 	h.wantNone(log, "with error code 1")

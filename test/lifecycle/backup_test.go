@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +14,7 @@ import (
 	"dems/frontend"
 	"dems/node"
 	"dems/node/storage"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 
 	"github.com/hashicorp/raft"
 )
@@ -38,13 +37,7 @@ func (s *site) restore(saved []byte, nodes int) *site {
 	}
 
 	next := &site{t: s.t, booked: s.booked}
-	next.Cluster = testcluster.New(s.t, testcluster.Config{
-		Nodes: nodes, Logger: func(string) slog.Handler { return slog.NewTextHandler(s, nil) },
-		Change: func(config *node.Config) {
-			config.EnableFaults = true
-			withoutSnapshots(config)
-		},
-	})
+	next.Cluster = story.New(s.t, nodes, withoutSnapshots)
 	for _, id := range next.IDs() {
 		if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved), nil, next.Dir(id)); err != nil {
 			s.t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,7 +20,7 @@ import (
 	"dems/frontend"
 	"dems/node"
 	"dems/test/internal/release"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 var (
@@ -147,12 +146,8 @@ func startReleased(t *testing.T, level cluster.Level) *site {
 	s.must(err)
 	s.must(json.Unmarshal(text, &topology))
 
-	s.Cluster = testcluster.New(t, testcluster.Config{
-		Logger: func(string) slog.Handler { return slog.NewTextHandler(s, nil) },
-		Change: func(config *node.Config) {
-			config.EnableFaults = true
-			config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 10, 5
-		},
+	s.Cluster = story.New(t, 3, func(config *node.Config) {
+		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 10, 5
 	})
 	for _, site := range topology.Sites {
 		if site.Phase == cluster.Removed {

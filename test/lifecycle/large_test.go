@@ -2,13 +2,13 @@ package lifecycle
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/testscale"
 	"dems/node"
 )
 
@@ -16,7 +16,7 @@ import (
 // it takes gigabytes of memory, and has results and a segment of more than 64 MiB, which no short IDs can have.
 func TestRemovalOfVeryManyOwnIDs(t *testing.T) {
 	customers := 2000
-	if os.Getenv("DEMS_RELIABILITY") == "full" {
+	if testscale.Full {
 		customers = 400_000
 	}
 

@@ -12,18 +12,14 @@ import (
 	"dems/cluster"
 	"dems/node"
 	"dems/test/faultnet"
-	"dems/test/race"
 )
 
 var cut = faultnet.Link{Cut: true}
 
-// atBothLevels runs a test with a cluster of three nodes at level 1 and at the highest one. Under the race
-// detector, only the latter runs.
+// atBothLevels runs a test with a cluster of three nodes at level 1 and at the highest one.
 func atBothLevels(t *testing.T, test func(*site)) {
 	t.Parallel()
-	if race.Slowdown == 1 {
-		t.Run("level 1", func(t *testing.T) { run(t, 3, atLevel1, test) })
-	}
+	t.Run("level 1", func(t *testing.T) { run(t, 3, atLevel1, test) })
 	t.Run("the highest level", func(t *testing.T) { run(t, 3, nil, test) })
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"dems/drill/report"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -26,10 +27,10 @@ func TestComposeDrill(t *testing.T) {
 	for _, test := range []struct {
 		scenario string
 		rounds   int
-	}{{"leader-kill", harness.Scale(1, 20)}, {"partition", harness.Scale(1, 5)}, {"wrong-results", 2}} {
+	}{{"leader-kill", testscale.Of(1, 20)}, {"partition", testscale.Of(1, 5)}, {"wrong-results", 2}} {
 		t.Run(test.scenario, func(t *testing.T) {
 			within := *c
-			within.T, within.Cluster.T = t, t
+			within.T = t
 			within.drill(test.scenario, test.rounds)
 		})
 	}

@@ -186,7 +186,7 @@ func TestCompose(t *testing.T) {
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			within := *c
-			within.T, within.Cluster.T = t, t
+			within.T = t
 			part.run(t, &within)
 			c.URL = within.URL
 		})

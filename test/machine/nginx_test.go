@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"dems/client"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -160,6 +161,7 @@ func startNginx(c *harness.Cluster, server string) string {
 }
 
 func TestStreamBehindNginx(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
 	manual := regexp.MustCompile("(?s)```text\n(location = /v1/batch .*?)```").FindSubmatch(page)[1]
@@ -170,13 +172,13 @@ func TestStreamBehindNginx(t *testing.T) {
 		lines  int // of one request
 	}{
 		{"location / { proxy_pass http://127.0.0.1:8080; }", 10_000},
-		{"client_max_body_size 0; location / { proxy_pass http://127.0.0.1:8080; }", harness.Scale(20_000, 80_000)},
-		{string(manual), harness.Scale(20_000, 500_000)},
+		{"client_max_body_size 0; location / { proxy_pass http://127.0.0.1:8080; }", testscale.Of(20_000, 80_000)},
+		{string(manual), testscale.Of(20_000, 500_000)},
 	} {
 		url := startNginx(&c.Cluster, proxy.server)
 		c.PostTurns(url, uint8(1+i), proxy.lines)
 
 		config := client.Config{Endpoints: []string{url}, Token: c.Tokens()}
-		harness.StreamTurns(t, config, uint8(11+i), harness.Scale(12_000, 200_000), func(int) {})
+		harness.StreamTurns(t, config, uint8(11+i), testscale.Of(12_000, 200_000), func(int) {})
 	}
 }

@@ -204,3 +204,8 @@ func expectPackagedRelay(c *harness.Cluster, file string) {
 		t.Errorf("the relay of the package sends %s: %v", hook.Body, err)
 	}
 }
+
+func TestAlertRules(t *testing.T) {
+	t.Parallel()
+	harness.RunTool(t, "../../packaging", "promtool", "test", "rules", "alerts_test.yml")
+}

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +16,7 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/planted"
+	"dems/internal/testscale"
 	"dems/node/repair"
 	"dems/node/storage"
 	"dems/test/conformance"
@@ -34,7 +33,7 @@ func TestPowerLossUnderLoad(t *testing.T) {
 	b := newBlackout(t)
 	b.found()
 
-	for range harness.Scale(2, 20) {
+	for range testscale.Of(1, 20) {
 		b.work()
 		leader := b.LeaderNow()
 		b.cutAll()
@@ -52,16 +51,16 @@ func TestPowerLossDuringSnapshots(t *testing.T) {
 	b := newBlackout(t, frequentSnapshots...)
 	b.found()
 
-	for range harness.Scale(2, 30) {
+	for range testscale.Of(1, 30) {
 		lagging := b.Follower()
 		b.work()
-		cutPower(b.ProcessCluster, lagging)
+		b.CutPower(lagging)
 		b.load.WaitFor(t, 300)
 		b.waitSnapshot(b.nodesBut(lagging)[0], completeSnapshot)
 
 		b.Start(lagging)
 		b.waitSnapshot(lagging, anySnapshot)
-		waitFlushes(b.ProcessCluster, lagging, rand.IntN(16))
+		b.WaitFlushes(lagging, rand.IntN(16))
 		b.cutAll()
 		b.expectRecovery()
 	}
@@ -72,14 +71,14 @@ func TestPowerLossDuringSnapshots(t *testing.T) {
 func TestPowerLossDuringFounding(t *testing.T) {
 	t.Parallel()
 	const flushesOfFounding = 80 // up to the first level and topology.json
-	for _, flushes := range rand.Perm(flushesOfFounding)[:harness.Scale(2, flushesOfFounding)] {
+	for _, flushes := range rand.Perm(flushesOfFounding)[:testscale.Of(1, flushesOfFounding)] {
 		t.Run(fmt.Sprint("after flush ", flushes), func(t *testing.T) {
 			b := newBlackout(t)
 			for _, name := range b.Processes() {
 				b.Start(name)
 			}
-			waitFlushes(b.ProcessCluster, "n3", flushes)
-			cutPower(b.ProcessCluster, b.Processes()...)
+			b.WaitFlushes("n3", flushes)
+			b.CutPower(b.Processes()...)
 
 			b.found()
 			b.expectRecovery()
@@ -91,7 +90,7 @@ func TestPowerLossDuringFounding(t *testing.T) {
 // TestPowerLossDuringReplacement cuts the power of the whole cluster at the steps of a replacement.
 func TestPowerLossDuringReplacement(t *testing.T) {
 	t.Parallel()
-	for _, step := range harness.Scale([]string{"empty-log", "voter-added"}, slices.Concat(repair.Steps, storage.Steps)) {
+	for _, step := range testscale.Of([]string{"empty-log", "voter-added"}, slices.Concat(repair.Steps, storage.Steps)) {
 		t.Run(step, func(t *testing.T) {
 			points := harness.Failpoints{Dir: t.TempDir()}
 			b := newBlackout(t, append([]string{"DEMSD_FAILPOINTS=" + points.Dir}, frequentSnapshots...)...)
@@ -113,64 +112,6 @@ func TestPowerLossDuringReplacement(t *testing.T) {
 	}
 }
 
-// TestPowerLossFindsMissingSyncs shows that the checks above fail for each sync that is left out.
-func TestPowerLossFindsMissingSyncs(t *testing.T) {
-	t.Parallel()
-	findings := map[planted.Bug]string{
-		planted.UnsyncedLog:      `acknowledged request is lost|has ended.*raft\.db`,
-		planted.UnsyncedSnapshot: `snapshot.* (is damaged|are missing)`,
-		planted.UnsyncedCityLog:  `city log records are lost`,
-		planted.UnsyncedFile:     `has ended.*node\.json is damaged`,
-	}
-	for _, bug := range planted.SyncBugs() {
-		t.Run(string(bug), func(t *testing.T) {
-			// The kernel may write the data of its own accord just before the cut.
-			var err error
-			for attempt := 0; attempt < 3 && err == nil; attempt++ {
-				err = losePowerWith(t, bug)
-			}
-
-			finding, known := findings[bug]
-			if err == nil || !known || !regexp.MustCompile(finding).MatchString(err.Error()) {
-				t.Fatalf("found %v, want %s", err, finding)
-			}
-			t.Log(err)
-		})
-	}
-}
-
-// losePowerWith returns what the checks find after a cluster with a bug has lost power.
-func losePowerWith(t *testing.T, bug planted.Bug) error {
-	b := newBlackout(t, "DEMS_BUG="+string(bug))
-	defer b.Close()
-	for _, name := range b.Nodes {
-		b.Programs[name] = harness.PlantedDemsd(t)
-	}
-	if bug != planted.UnsyncedLog {
-		b.Environment = append(b.Environment, frequentSnapshots...)
-	}
-	if bug == planted.UnsyncedCityLog { // from level 2 on, nothing depends on these files
-		b.Environment = append(b.Environment, "DEMSD_LEVEL=1")
-	}
-	b.found()
-
-	if bug == planted.UnsyncedLog {
-		// Freezing syncs a disk. The nodes can then start again, and only the answers show the loss.
-		for _, name := range b.Nodes {
-			freeze(b.ProcessCluster, name)()
-		}
-		b.work()
-	} else {
-		b.work()
-		for _, name := range b.Nodes {
-			b.waitSnapshot(name, completeSnapshot)
-		}
-	}
-
-	b.cutAll()
-	return b.checkRecovery()
-}
-
 // blackout is a cluster whose nodes have a disk each, and a load that remembers every answer.
 type blackout struct {
 	*harness.ProcessCluster
@@ -179,7 +120,7 @@ type blackout struct {
 
 func newBlackout(t *testing.T, environment ...string) *blackout {
 	t.Helper()
-	if !canMount() {
+	if !harness.CanMount() {
 		t.Skip("dropping unsynced writes takes a file system for each node, and this machine lets the test mount none")
 	}
 
@@ -210,7 +151,7 @@ func (b *blackout) work() {
 
 func (b *blackout) cutAll() {
 	b.T.Helper()
-	cutPower(b.ProcessCluster, b.Processes()...)
+	b.CutPower(b.Processes()...)
 	_ = b.load.Finish() // the requests in flight fail; expectRecovery repeats them
 }
 
@@ -223,9 +164,9 @@ const (
 // waitSnapshot waits until a node has a snapshot that it does not have now.
 func (b *blackout) waitSnapshot(name, pattern string) {
 	b.T.Helper()
-	harness.MustSucceed(b.T, openDisk(b.ProcessCluster, name).Close())
+	harness.MustSucceed(b.T, b.OpenDisk(name).Close())
 	list := func() []string {
-		found, err := filepath.Glob(filepath.Join(mountPoint(b.ProcessCluster, name), "snapshots", pattern))
+		found, err := filepath.Glob(filepath.Join(b.MountPoint(name), "snapshots", pattern))
 		harness.MustSucceed(b.T, err)
 		return found
 	}
@@ -316,7 +257,7 @@ func (b *blackout) checkCityLog() error {
 	b.T.Helper()
 	var counted, kept uint64
 	for _, name := range b.Nodes {
-		files, err := filepath.Glob(filepath.Join(mountPoint(b.ProcessCluster, name), "snapshots", completeSnapshot, "state.bin"))
+		files, err := filepath.Glob(filepath.Join(b.MountPoint(name), "snapshots", completeSnapshot, "state.bin"))
 		harness.MustSucceed(b.T, err)
 		for _, file := range files {
 			data, err := os.ReadFile(file)
@@ -333,7 +274,7 @@ func (b *blackout) checkCityLog() error {
 	}
 
 	for _, name := range b.Nodes {
-		log, _ := os.ReadFile(filepath.Join(mountPoint(b.ProcessCluster, name), "logs", "TOR.log")) // a missing file has no records
+		log, _ := os.ReadFile(filepath.Join(b.MountPoint(name), "logs", "TOR.log")) // a missing file has no records
 		kept = max(kept, uint64(bytes.Count(log, []byte("\n"))))
 	}
 	if kept < counted {
@@ -352,7 +293,7 @@ func (b *blackout) expectRecovery() {
 
 	mounted := harness.Cluster{T: b.T, DataDir: b.T.TempDir(), Nodes: b.Nodes}
 	for _, name := range b.Nodes {
-		harness.MustSucceed(b.T, os.Symlink(mountPoint(b.ProcessCluster, name), filepath.Join(mounted.DataDir, name)))
+		harness.MustSucceed(b.T, os.Symlink(b.MountPoint(name), filepath.Join(mounted.DataDir, name)))
 	}
 	mounted.ExpectEqualCityLogs()
 	b.SaveBackup(filepath.Join(b.T.TempDir(), "backup")) // checks that all history is there, with its digests

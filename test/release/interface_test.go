@@ -21,6 +21,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
 )
@@ -61,6 +62,10 @@ func TestReleasedInterface(t *testing.T) {
 				t.Errorf("removed or changed since %s:\n%s", r.Commit, report)
 			}
 		})
+	}
+
+	if !testscale.Full {
+		return
 	}
 
 	// This tests the comparison, so one release is enough.

@@ -3,7 +3,6 @@
 package release
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,32 +15,6 @@ import (
 
 // statusTwin is the exit status of a node whose original answers.
 const statusTwin = 6
-
-// copyOf copies the folders of a cluster, and gives the copies addresses of their own. It starts nothing.
-func copyOf(c *harness.ProcessCluster) *harness.ProcessCluster {
-	c.T.Helper()
-	copied := &harness.ProcessCluster{
-		Cluster:  harness.NewCluster(c.T, filepath.Join(c.T.TempDir(), "copy"), len(c.Nodes)),
-		Children: map[string]*harness.Child{}, Addresses: map[string]string{},
-	}
-
-	var resumes []func()
-	for _, name := range c.Nodes { // as a snapshot of the disks would
-		resumes = append(resumes, c.Suspend(name))
-		copied.Addresses[name] = harness.FreeAddress(c.T)
-	}
-	harness.RunTool(c.T, "", "cp", "-a", c.DataDir, copied.DataDir)
-	for _, resume := range resumes {
-		resume()
-	}
-
-	for _, name := range c.Processes() {
-		harness.MustSucceed(c.T, os.Remove(filepath.Join(copied.DataDir, name, "log")))
-	}
-	copied.URL = "http://" + harness.FreeAddress(c.T)
-	c.T.Cleanup(copied.Close)
-	return copied
-}
 
 // TestRehearsalBesideProduction starts copies of all folders, and a front end for them. One original is
 // down at first. The originals run a release, which knows nothing of copies.
@@ -58,7 +31,7 @@ func rehearseBeside(t *testing.T, r release.Release) {
 	}
 	c.WaitEqual(harness.ReadyDeadline)
 
-	copied := copyOf(c)
+	copied := c.Copy()
 	copied.Start("fe1")
 
 	harness.ExpectRefusal(t, copied.RunToEnd("n1"), statusTwin, c.Addresses["n1"], "demsd recover", "demsd restore")

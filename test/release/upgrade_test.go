@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"dems/cluster"
-	"dems/internal/planted"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
@@ -51,7 +49,7 @@ func switchTo(c *harness.ProcessCluster, program, name string) {
 
 // newOlderTraffic is newTrafficFrom for front ends of which one is of a release.
 func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *harness.Traffic {
-	tr := &harness.Traffic{Every: harness.Scale(10*time.Millisecond, 0), T: t, Targets: targets, Run: rand.Text(), Unsent: unsentMembers[r.Level]}
+	tr := &harness.Traffic{Every: harness.Pace, T: t, Targets: targets, Run: rand.Text(), Unsent: unsentMembers[r.Level]}
 	return tr.Prepare(first, writers)
 }
 
@@ -145,7 +143,7 @@ func (c *rollingUpgrade) upgradeAndRaise() {
 	switchTo(c.ProcessCluster, harness.Demsd(), "fe1") // without load: its clients have no other front end
 	c.step(func() {
 		harness.MustSucceed(c.T, c.Child("n2").End(syscall.SIGTERM))
-		expectBlocked(&c.ProcessCluster.Cluster, c.from.Level, "node n2 does not answer")
+		expectBlocked(&c.Cluster, c.from.Level, "node n2 does not answer")
 		if c.from.Level == 1 {
 			harness.ExpectRefusal(c.T, c.Try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
 		}
@@ -191,7 +189,7 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	before.Finish()
 	c.steady = []*harness.Traffic{before, after}
 	c.struck = newOlderTraffic(t, r, harness.TrafficWriters, 4, c.REST(), c.newer.REST())
-	versions, err := versions(&c.ProcessCluster.Cluster)
+	versions, err := versions(&c.Cluster)
 	if err != nil || versions["n1"] != harness.OldVersion || versions["fe1"] != harness.OldVersion || versions["fe2"] == harness.OldVersion {
 		t.Fatalf("%v, %v: no mixture of versions", versions, err)
 	}
@@ -244,38 +242,4 @@ func expectSnapshots(c *harness.ProcessCluster) {
 			c.T.Errorf("%s has no snapshot: %v", name, err)
 		}
 	}
-}
-
-// TestWrongVersionIsVotedOut upgrades one node to a version that counts monthly limits incorrectly.
-// Clients notice nothing. The node is replaced repeatedly, because every incarnation is wrong,
-// until it is quarantined; its results never enter the state. Then the upgrade is reverted.
-func TestWrongVersionIsVotedOut(t *testing.T) {
-	t.Parallel()
-	wrong := harness.PlantedDemsd(t)
-	c := harness.StartProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // which ordinary programs ignore
-	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
-	tr.Start()
-	tr.WaitFor(1000)
-	victim := c.Leader()
-	before := c.Sequence()
-	c.Programs = map[string]string{victim: wrong}
-	c.Restart(victim)
-	c.WaitIncident("quarantine", victim, before, 2*time.Minute)
-	c.ExpectOnlyReplaced(victim, before)
-	tr.WaitFor(500)
-	delete(c.Programs, victim)
-	c.Restart(victim)
-	c.Replace(victim)
-	c.WaitHealthy(harness.ReadyDeadline)
-	tr.WaitFor(500)
-	tr.Finish()
-	tr.Verify()
-	tr.ExpectClean()
-	c.ExpectOnlyReplaced(victim, before)
-	for _, n := range c.WaitEqual(30 * time.Second).Nodes {
-		if incarnations := uint64(cluster.MaxReplacementsPerHour + 2); n.ID == victim && n.Incarnation != incarnations || n.ID != victim && n.Incarnation != 1 {
-			t.Errorf("%s has incarnation %d", n.ID, n.Incarnation)
-		}
-	}
-	t.Logf("%d answers; the wrong version was replaced %d times and then kept out", tr.Done.Load(), cluster.MaxReplacementsPerHour)
 }

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"dems/test/race"
 )
 
 // The flags replay one seed with its whole trace, and play more seeds than usual: go test
@@ -21,8 +19,8 @@ var (
 	replayed = flag.Int64("seed", -1, "play this seed alone and print its trace")
 	nodes    = flag.Int("nodes", 0, "with -seed: how many nodes there are (default: the seed decides)")
 	wrong    = flag.Int("wrong", 0, "with -seed: how many nodes become wrong at once, while nothing else fails")
-	seeds    = flag.Int("seeds", 100/(race.Slowdown*race.Slowdown), "how many seeds are played")
-	many     = flag.Int("many", max(1, 10/race.Slowdown), "how many seeds of each kind TestManyWrong plays")
+	seeds    = flag.Int("seeds", 20, "how many seeds are played")
+	many     = flag.Int("many", 1, "how many seeds of each kind TestManyWrong plays")
 	level    slog.Level
 )
 

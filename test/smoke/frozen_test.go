@@ -20,21 +20,17 @@ import (
 // incarnations are those of the nodes of a cluster, by name.
 type incarnations map[string]uint64
 
-// TestReleasedData runs clusters on what frozen/regenerate.sh let each release write.
+// TestReleasedData restores clusters from the backup and from one data folder that each release wrote.
 func TestReleasedData(t *testing.T) { harness.EachRelease(t, openReleasedData) }
 
 func openReleasedData(t *testing.T, r release.Release) {
-	restoreWithRelease := func(t *testing.T, backup string) {
-		harness.RunTool(t, "", filepath.Join(harness.ReleasedPrograms(t, r), "demsd"), "restore", "--from", backup, "--data-dir", t.TempDir())
-	}
 	restore := func(t *testing.T, backup string) {
 		dataDir := t.TempDir()
 		for _, name := range harness.NodeNames(3) {
 			harness.RunTool(t, "", harness.Demsd(), "restore", "--from", backup, "--data-dir", filepath.Join(dataDir, name))
 		}
 
-		c, saved := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
-		restoreWithRelease(t, saved)
+		c := expectReleasedData(t, r, dataDir, incarnations{"n1": 1, "n2": 1, "n3": 1})
 		if r.Level >= 2 {
 			expectCursorOfAnotherCluster(&c.Cluster, r)
 		}
@@ -43,9 +39,6 @@ func openReleasedData(t *testing.T, r release.Release) {
 		}
 	}
 
-	t.Run("folders", func(t *testing.T) {
-		restoreWithRelease(t, openFrozenFolders(t, r))
-	})
 	t.Run("backup", func(t *testing.T) {
 		restore(t, harness.ReleasedFile(r, "cluster.backup"))
 	})
@@ -56,10 +49,7 @@ func openReleasedData(t *testing.T, r release.Release) {
 	})
 }
 
-// TestFrozenFolders is the part of TestReleasedData that needs no program of a release, and so no git history.
-func TestFrozenFolders(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, r release.Release) { openFrozenFolders(t, r) })
-}
+func TestFrozenFolders(t *testing.T) { harness.EachRelease(t, openFrozenFolders) }
 
 // frozenFolders returns a copy of the data folders that a release wrote.
 func frozenFolders(t *testing.T, r release.Release) string {
@@ -68,24 +58,23 @@ func frozenFolders(t *testing.T, r release.Release) string {
 	return dataDir
 }
 
-// openFrozenFolders checks a cluster on the folders of a release, and returns a backup of it.
-func openFrozenFolders(t *testing.T, r release.Release) (backup string) {
+// openFrozenFolders checks a cluster on the folders of a release.
+func openFrozenFolders(t *testing.T, r release.Release) {
 	if r.Level < 2 {
-		_, backup = expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n1": 1, "n2": 1, "n3": 2})
-		return backup
+		expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n1": 1, "n2": 1, "n3": 2})
+		return
 	}
 
-	c, backup := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
+	c := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
 	expectCursorResumes(&c.Cluster, r)
 	if r.Level >= 3 {
 		expectReleasedTickets(&c.Cluster, r)
 	}
-	return backup
 }
 
 // expectReleasedData starts a cluster with new certificates, checks its content, books a seat, and saves a backup.
-func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) (c *harness.DevCluster, backup string) {
-	c = harness.StartDev(t, dataDir)
+func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes incarnations) *harness.DevCluster {
+	c := harness.StartDev(t, dataDir)
 	c.Nodes = slices.Sorted(maps.Keys(nodes))
 	c.WaitEqual(harness.ReadyDeadline)
 	booking := func(customer string) conformance.Operation {
@@ -131,5 +120,5 @@ func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes i
 	if saved.Records["TOR"] != 12 {
 		t.Errorf("city log records %v, want 11 old ones and a new one in TOR", saved.Records)
 	}
-	return c, saved.File
+	return c
 }

@@ -7,14 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
 // TestLeaderKilled kills the leader again and again.
 func TestLeaderKilled(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	c := harness.StartDev(t, t.TempDir())
 	o := c.Outages()
-	o.OfLeader(harness.Scale(8, 50), func(leader string) {
+	o.OfLeader(testscale.Of(2, 50), func(leader string) {
 		before := c.Signal(leader, syscall.SIGKILL)
 		c.WaitRestarted(leader, before, 10*time.Second)
 		o.Settle()

@@ -91,17 +91,3 @@ func TestTwoWrongAnswersDoNotConvict(t *testing.T) {
 		}
 	}
 }
-
-// TestWrongStateIsFoundWithoutClients alters a node's state while there are no requests of clients.
-func TestWrongStateIsFoundWithoutClients(t *testing.T) {
-	t.Parallel()
-	c := harness.StartDev(t, t.TempDir())
-	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM010133", "eventType": "seminar", "capacity": 100})
-	victim, before := c.Follower(), c.Sequence()
-	injected := c.Fault(victim, "wrong-state")
-	seen := c.WaitReplaced(victim, before, 30*time.Second)
-	t.Logf("%s: convicted %v after its state was altered, voter again after %v", victim,
-		harness.Rounded(seen["conviction"].Sub(injected)), harness.Rounded(seen["readdition"].Sub(injected)))
-	c.ExpectOnlyReplaced(victim, before)
-	c.WaitEqual(20 * time.Second)
-}

@@ -1,6 +1,8 @@
 // Command tally sums up what make test and make test-full printed with TESTFLAGS=-v, and fails unless every
-// test of the module has passed and none was skipped. It runs in the root of the module, reads standard input,
-// and runs no test itself. Its last line is "N passed, M failed".
+// test of the module has passed or belongs to make reliability, and none was skipped. It runs in the root of the
+// module, reads standard input, and runs no test itself.
+//
+// Its last line is "N passed, M failed".
 package main
 
 import (
@@ -20,6 +22,7 @@ const module = "dems"
 
 var (
 	declaration = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
+	buildLine   = regexp.MustCompile(`(?m)^//go:build .*`)
 	// A test may have printed something without a newline before its result.
 	testResult    = regexp.MustCompile(`--- (PASS|FAIL|SKIP): (\S+) \(`)
 	packageResult = regexp.MustCompile(`^(?:ok  |FAIL)\t(\S+)`)
@@ -80,7 +83,7 @@ func tally(output string, status int, wanted []test) (passed int, failures []str
 
 	for _, t := range wanted {
 		if results[t] == "" {
-			failures = append(failures, fmt.Sprint(t, " ran neither in make test nor in make test-full"))
+			failures = append(failures, fmt.Sprint(t, " runs in no gate"))
 		}
 	}
 	return passed, failures
@@ -111,7 +114,8 @@ func readResults(output string) map[test]string {
 	return results
 }
 
-// declaredTests returns the tests and fuzz targets in the source of a module, whatever their build tags.
+// declaredTests returns the tests and fuzz targets in the source of a module, whatever their build tags,
+// except those that only make reliability runs.
 func declaredTests(source fs.FS) ([]test, error) {
 	var tests []test
 	err := fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -126,11 +130,24 @@ func declaredTests(source fs.FS) ([]test, error) {
 
 		text, err := fs.ReadFile(source, name)
 		for _, match := range declaration.FindAllSubmatch(text, -1) {
-			tests = append(tests, test{path.Join(module, path.Dir(name)), string(match[1])})
+			if !isForReliability(path.Dir(name), string(buildLine.Find(text)), string(match[1])) {
+				tests = append(tests, test{path.Join(module, path.Dir(name)), string(match[1])})
+			}
 		}
 		return err
 	})
 	return tests, err
+}
+
+// isForReliability reports whether make reliability alone selects a test. It follows the Makefile.
+func isForReliability(folder, constraint, name string) bool {
+	switch strings.TrimPrefix(constraint, "//go:build ") {
+	case "planted", "linux && planted":
+		return strings.Contains(name, "Plant")
+	case "", "linux":
+		return folder == "test/reliability"
+	}
+	return false
 }
 
 // isOutsideModule reports whether a folder is hidden, is test data, or is a module of its own.

@@ -22,7 +22,7 @@ func TestTally(t *testing.T) {
 		"all":   {output: first + second, passed: 3},
 		"twice": {output: first + second + first, passed: 3},
 		"only its namesake ran": {
-			output: first, passed: 2, failure: "dems/two TestA ran neither in make test nor in make test-full",
+			output: first, passed: 2, failure: "dems/two TestA runs in no gate",
 		},
 		"skipped once": {
 			output: "    --- SKIP: TestA/case (0.00s)\nok  \tdems/one\t0.1s\n" + first + second,
@@ -55,8 +55,13 @@ func TestDeclaredTests(t *testing.T) {
 		"one/testdata/c_test.go": other,
 		"nested/go.mod":          file(""),
 		"nested/d_test.go":       other,
+
+		"one/e_test.go": file("//go:build planted\nfunc TestPlanted(t *testing.T) {}\nfunc TestE(t *testing.T) {}"),
+
+		"test/reliability/f_test.go": other,
+		"test/reliability/g_test.go": file("//go:build rare\nfunc TestG(t *testing.T) {}"),
 	})
-	want := []test{{"dems", "FuzzA"}, {"dems/one", "TestB"}}
+	want := []test{{"dems", "FuzzA"}, {"dems/one", "TestB"}, {"dems/one", "TestE"}, {"dems/test/reliability", "TestG"}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
 	}

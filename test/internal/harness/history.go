@@ -21,6 +21,8 @@ const (
 	// historyWindow is the length of one history. After the check, its operations are forgotten and
 	// its events are removed.
 	historyWindow = 30 * time.Second
+	// historyRate is the number of requests in a second.
+	historyRate = 200
 	// settleDeadline bounds the end of a window: learning every open outcome and removing the
 	// events.
 	settleDeadline = time.Minute
@@ -69,7 +71,7 @@ func (h *histories) window(ctx context.Context) {
 	}
 	defer api.Close()
 	recorder := history.NewRecorder()
-	traffic, err := drilltraffic.Prepare(ctx, drilltraffic.Config{API: api, Recorder: recorder, Rate: SoakRate, Seed: h.seed + uint64(h.windows)})
+	traffic, err := drilltraffic.Prepare(ctx, drilltraffic.Config{API: api, Recorder: recorder, Rate: historyRate, Seed: h.seed + uint64(h.windows)})
 	if err != nil {
 		if ctx.Err() == nil {
 			h.t.Errorf("window %d: %v", h.windows, err)
@@ -131,20 +133,3 @@ func (h *histories) keep(operations []history.Operation) {
 	}
 	h.t.Logf("window %d is kept in %s: %v", h.windows, file.Name(), err)
 }
-
-const (
-	ShortSoak = 8 * time.Second
-	// LongSoak is the duration from which a soak first fills all bounded storage and then checks
-	// that nothing grows.
-	LongSoak = 5 * time.Minute
-	// SoakKeys is the number of idempotency keys that are used before the measurement: as many as
-	// are remembered, so that later keys replace earlier ones and the state has its final size.
-	SoakKeys = 1_000_000
-	// FillTime bounds the use of these keys, which takes two or three minutes on an idle machine.
-	FillTime = 20 * time.Minute
-	// SoakRate is the number of requests in a second, of all writers together.
-	SoakRate = 200
-	// WrongNodes is the number of nodes that are made wrong in a long soak. A node that is wrong
-	// more than three times an hour is quarantined.
-	WrongNodes = 6
-)

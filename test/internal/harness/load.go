@@ -74,7 +74,7 @@ type loaded interface {
 
 // NewLoad adds the events and returns a load that has not started.
 func NewLoad(c loaded) *Load {
-	l := &Load{run: rand.Text()}
+	l := &Load{run: rand.Text(), Every: Pace}
 	l.Use(c)
 	for i := range loadEvents {
 		c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": loadEvent(i), "eventType": "seminar", "capacity": 100_000})

@@ -97,8 +97,8 @@ type ProcessCluster struct {
 	Disks       bool              // each node has its own disk
 	Programs    map[string]string // the demsd of each process that does not run that of this source
 
-	Mu       sync.Mutex
-	Children map[string]*Child
+	mu       sync.Mutex
+	children map[string]*Child
 }
 
 // StartProcesses starts nodes and a front end.
@@ -133,7 +133,7 @@ func (c *ProcessCluster) StartAll() {
 func (c *ProcessCluster) Prepare() {
 	t := c.T
 	t.Helper()
-	c.Children, c.Addresses, c.urls = map[string]*Child{}, map[string]string{}, map[string]string{}
+	c.children, c.Addresses, c.urls = map[string]*Child{}, map[string]string{}, map[string]string{}
 	if err := errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func (c *ProcessCluster) Prepare() {
 	for _, name := range c.Nodes {
 		c.Issue(transport.RoleNode, name)
 		if c.Disks {
-			MustSucceed(t, MakeDisk(c.Image(name)))
+			MustSucceed(t, makeDisk(c.Image(name)))
 		}
 	}
 	c.Issue(transport.RoleFrontEnd, "fe1")
@@ -215,18 +215,18 @@ func (c *ProcessCluster) CommandOf(name string) []string {
 	}
 	command := append([]string{program}, args...)
 	if _, isNode := c.Addresses[name]; isNode && c.Disks {
-		command = append(slices.Concat(OnDisk, []string{c.Image(name), folder}), command...)
+		command = append(slices.Concat(onDisk, []string{c.Image(name), folder}), command...)
 	}
 	return command
 }
 
-// Start starts a node or a front end.
-func (c *ProcessCluster) Start(name string) {
+// Start starts a node or a front end. The flags override its usual ones.
+func (c *ProcessCluster) Start(name string, flags ...string) {
 	c.T.Helper()
-	started := StartChild(c.T, filepath.Join(c.DataDir, name), c.Environment, c.CommandOf(name)...)
-	c.Mu.Lock()
-	defer c.Mu.Unlock()
-	c.Children[name] = started
+	started := StartChild(c.T, filepath.Join(c.DataDir, name), c.Environment, append(c.CommandOf(name), flags...)...)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.children[name] = started
 }
 
 // AddFrontEnd starts another front end that the test can restart. It does not wait for it.
@@ -245,9 +245,9 @@ func (c *ProcessCluster) Started() []string {
 
 // Child returns a process that was started.
 func (c *ProcessCluster) Child(name string) *Child {
-	c.Mu.Lock()
-	defer c.Mu.Unlock()
-	return c.Children[name]
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.children[name]
 }
 
 // Suspend stops a process without ending it, until resume is called.
@@ -360,4 +360,30 @@ func (c *ProcessCluster) Crash() {
 // ShortLogs has nodes take snapshots and cut their logs within a short test.
 var ShortLogs = []string{
 	"DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=200", "DEMSD_TRAILING_LOGS=100",
+}
+
+// Copy copies the folders of a cluster, and gives the copies addresses of their own. It starts nothing.
+func (c *ProcessCluster) Copy() *ProcessCluster {
+	c.T.Helper()
+	copied := &ProcessCluster{
+		Cluster:  NewCluster(c.T, filepath.Join(c.T.TempDir(), "copy"), len(c.Nodes)),
+		children: map[string]*Child{}, Addresses: map[string]string{},
+	}
+
+	var resumes []func()
+	for _, name := range c.Nodes { // as a snapshot of the disks would
+		resumes = append(resumes, c.Suspend(name))
+		copied.Addresses[name] = FreeAddress(c.T)
+	}
+	RunTool(c.T, "", "cp", "-a", c.DataDir, copied.DataDir)
+	for _, resume := range resumes {
+		resume()
+	}
+
+	for _, name := range c.Processes() {
+		MustSucceed(c.T, os.Remove(filepath.Join(copied.DataDir, name, "log")))
+	}
+	copied.URL = "http://" + FreeAddress(c.T)
+	c.T.Cleanup(copied.Close)
+	return copied
 }

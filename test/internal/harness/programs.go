@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dems/internal/testscale"
 )
 
 // Programs is the folder with demsd and demsctl, built once for all tests.
@@ -106,7 +108,7 @@ func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Co
 // Eventually calls a condition until it returns nil, and fails the test if that takes too long.
 func Eventually(t *testing.T, within time.Duration, what string, condition func() error) {
 	t.Helper()
-	ticker := time.NewTicker(10 * time.Millisecond)
+	ticker := time.NewTicker(testscale.Of(25*time.Millisecond, 10*time.Millisecond))
 	defer ticker.Stop()
 	deadline := time.NewTimer(within)
 	defer deadline.Stop()

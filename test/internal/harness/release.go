@@ -84,8 +84,6 @@ func (c *Cluster) ObjectsOf(text []byte) (objects []map[string]any) {
 	return objects
 }
 
-// This file has the checks of releases that know level 3.
-
 // SoldOrder is what these tests read of the answer about an order.
 type SoldOrder struct {
 	Order struct {

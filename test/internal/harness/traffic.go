@@ -9,13 +9,13 @@ import (
 	random "math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"dems/frontend/rest"
+	"dems/internal/testscale"
 	"dems/test/conformance"
 	"dems/test/fakecluster"
 )
@@ -34,18 +34,6 @@ const (
 	// maxProblems is how many problems of each kind are reported in full.
 	maxProblems = 5
 )
-
-// Full reports whether the tests run at the scale of the claims in docs/internals/testing.md, or at the
-// short one.
-var Full = os.Getenv("DEMS_RELIABILITY") == "full"
-
-// Scale chooses between the two scales.
-func Scale[T any](short, long T) T {
-	if Full {
-		return long
-	}
-	return short
-}
 
 // Traffic runs writers that have their own events and customers, so that the answers to each can be
 // compared with the answers of its own state machine. Each writer has one request in progress.
@@ -140,7 +128,7 @@ func NewTraffic(t *testing.T, writers int, targets ...conformance.REST) *Traffic
 // different numbers.
 func NewTrafficFrom(t *testing.T, first, writers int, targets ...conformance.REST) *Traffic {
 	t.Helper()
-	return (&Traffic{Every: Scale(10*time.Millisecond, 0), T: t, Targets: targets, Run: rand.Text()}).Prepare(first, writers)
+	return (&Traffic{Every: Pace, T: t, Targets: targets, Run: rand.Text()}).Prepare(first, writers)
 }
 
 // Prepare makes the writers and their events.
@@ -223,8 +211,10 @@ func (tr *Traffic) Finish() {
 }
 
 // WaitFor waits until more requests were answered.
+// The short scale, with its slower pace, waits for a fifth of them.
 func (tr *Traffic) WaitFor(more int64) {
 	tr.T.Helper()
+	more = testscale.Of((more+4)/5, more)
 	target := tr.Done.Load() + more
 	Eventually(tr.T, 60*time.Second+time.Duration(more)*5*time.Millisecond, fmt.Sprintf("%d more answers", more), func() error {
 		if done := tr.Done.Load(); done < target {

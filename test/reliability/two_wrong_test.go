@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -36,7 +37,7 @@ const (
 // test does so with 100 new clusters, since the result depends on which node is convicted first.
 func TestTwoWrongNodes(t *testing.T) {
 	t.Parallel()
-	for round := range harness.Scale(1, 100) {
+	for round := range testscale.Of(1, 100) {
 		t.Run(fmt.Sprint("cluster ", round+1), func(t *testing.T) {
 			c := harness.StartDev(t, t.TempDir())
 			c.Demsctl("cluster", "transfer", "n3")

@@ -1,6 +1,6 @@
 //go:build linux
 
-package machine
+package reliability
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 	"dems/transport/faulty"
 )
@@ -72,9 +73,9 @@ var failures = []failure{
 
 // diskFailures need nodes with disks of their own.
 var diskFailures = []failure{
-	{"slow disk", func(c *chaos, victim string) { slowDisk(c.ProcessCluster, victim, c.waitAnswers) }},
+	{"slow disk", func(c *chaos, victim string) { c.SlowDisk(victim, c.waitAnswers) }},
 	{"hanging disk", func(c *chaos, victim string) {
-		thaw := freeze(c.ProcessCluster, victim)
+		thaw := c.Freeze(victim)
 		c.waitAnswers()
 		thaw()
 	}},
@@ -120,12 +121,10 @@ func (c *chaos) stutter(victim string) {
 // TestCorrectNodesAreNeverConvicted injects every failure that a correct node can suffer, and
 // restarts all nodes one after the other. No node is accused, no request fails, no answer is wrong.
 func TestCorrectNodesAreNeverConvicted(t *testing.T) {
-	if !harness.Full { // the full load needs the whole machine
-		t.Parallel()
-	}
+	harness.AloneIfMeasured(t)
 	kinds := failures
 	start := harness.StartProcesses
-	if canMount() {
+	if harness.CanMount() {
 		kinds, start = append(kinds[:len(kinds):len(kinds)], diskFailures...), harness.StartOnDisks
 	} else {
 		t.Log("without slow and hanging disks: this machine lets the tests mount nothing")
@@ -133,7 +132,7 @@ func TestCorrectNodesAreNeverConvicted(t *testing.T) {
 	seed := random.Uint64()
 	t.Logf("seed %d", seed)
 	c := &chaos{ProcessCluster: start(t, 3), random: random.New(random.NewPCG(seed, 0)), counts: map[string]int{}}
-	c.traffic = harness.NewTraffic(t, harness.Scale(harness.TrafficWriters, 8*harness.TrafficWriters), c.REST())
+	c.traffic = harness.NewTraffic(t, testscale.Of(harness.TrafficWriters, 8*harness.TrafficWriters), c.REST())
 	begin := time.Now()
 	c.traffic.Start()
 	happening := ""
@@ -142,7 +141,7 @@ func TestCorrectNodesAreNeverConvicted(t *testing.T) {
 			t.Logf("happening last: %s", happening)
 		}
 	}()
-	wanted := harness.Scale[int64](10_000, 1_000_000)
+	wanted := testscale.Of[int64](10_000, 1_000_000)
 	order := c.random.Perm(len(kinds))
 	for number := 0; number < len(order) || c.traffic.Done.Load() < wanted; number++ {
 		happens := kinds[order[number%len(order)]]

@@ -4,45 +4,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
 	"dems/node"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 const requestTimeout = 5 * time.Second
 
 // site is a cluster with a front end, and its operator.
 type site struct {
-	*testcluster.Cluster
+	*story.Cluster
 	t      *testing.T
 	core   *frontend.Core
 	booked int
-
-	mu  sync.Mutex
-	log strings.Builder
 }
 
-func (s *site) Write(line []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.log.Write(line)
-}
-
-func (s *site) logged() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.log.String()
-}
+func (s *site) logged() string { return s.Log.String() }
 
 var event = dems.EventKey{Type: dems.Seminar, ID: dems.EventID{
 	City: dems.City{'M', 'T', 'L'}, Slot: dems.Morning, Date: dems.Date{Year: 27, Month: 5, Day: 1},
@@ -52,29 +37,14 @@ var manager = dems.UserID{City: event.ID.City, Role: dems.Manager, Number: 1}
 
 // run runs a test with a healthy cluster that has one event. Change may be nil.
 func run(t *testing.T, nodes int, change func(*node.Config), test func(*site)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(start(t, nodes, change)) })
+	story.Run(t, func(t *testing.T) { test(start(t, nodes, change)) })
 }
 
 func start(t *testing.T, nodes int, change func(*node.Config)) *site {
-	s := &site{t: t}
-	t.Cleanup(func() {
-		if t.Failed() {
-			lines := strings.SplitAfter(s.logged(), "\n")
-			t.Log(strings.Join(lines[max(0, len(lines)-40):], ""))
-		}
-	})
-
-	s.Cluster = testcluster.Start(t, testcluster.Config{
-		Nodes: nodes, Logger: func(string) slog.Handler { return slog.NewTextHandler(s, nil) },
-		Change: func(config *node.Config) {
-			config.EnableFaults = true
-			config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 40, 20
-			if change != nil {
-				change(config)
-			}
-		},
-	})
+	frequentSnapshots := func(config *node.Config) {
+		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 40, 20
+	}
+	s := &site{t: t, Cluster: story.Start(t, nodes, frequentSnapshots, change)}
 	s.core = s.Core("fe1")
 	if _, err := ask(s.core, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000}); err != nil {
 		t.Fatal(err)
@@ -84,14 +54,7 @@ func start(t *testing.T, nodes int, change func(*node.Config)) *site {
 }
 
 func ask(core *frontend.Core, command dems.Command) (frontend.Reply, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-
-	command.Time = time.Now()
-	if command.Op.Mutates() {
-		return core.Do(ctx, command)
-	}
-	return core.Read(ctx, command)
+	return story.Ask(core, requestTimeout, command)
 }
 
 // book books a seat and reads that it is there.
@@ -126,10 +89,7 @@ func (s *site) load() (stop func()) {
 }
 
 func (s *site) try(change cluster.Change) error {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	_, err := s.core.Change(ctx, change)
-	return err
+	return story.Change(s.core, requestTimeout, change)
 }
 
 func (s *site) change(change cluster.Change) {
@@ -214,9 +174,7 @@ func (s *site) awaitHealth() {
 func (s *site) convict(id cluster.NodeID) {
 	s.t.Helper()
 	before := s.Status(id).Incarnation
-	if err := s.Node(id).Inject(s.t.Context(), cluster.Fault{Kind: cluster.WrongState}); err != nil {
-		s.t.Fatal(err)
-	}
+	s.Inject(id, cluster.WrongState)
 	s.awaitNode(id, "is replaced", func(n cluster.NodeView) bool {
 		return n.Incarnation == before+1 && n.State == cluster.Healthy && n.Problems.All() == nil
 	})

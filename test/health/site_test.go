@@ -3,10 +3,8 @@
 package health_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,15 +22,14 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/node"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 type harness struct {
-	*testcluster.Cluster
+	*story.Cluster
 	t       *testing.T
 	core    *frontend.Core
 	handler http.Handler
-	logs    string // the folder with the log of each server
 	metrics map[cluster.NodeID]*prometheus.Registry
 	writes  uint32
 	shift   time.Duration // of the clock by which commands get their time
@@ -45,25 +41,13 @@ func simulate(t *testing.T, change func(*node.Config), body func(h *harness)) {
 }
 
 func simulateNodes(t *testing.T, nodes int, change func(*node.Config), body func(h *harness)) {
-	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, logs: t.TempDir(), metrics: map[cluster.NodeID]*prometheus.Registry{}}
-		h.Cluster = testcluster.New(t, testcluster.Config{
-			Nodes: nodes,
-			Logger: func(name string) slog.Handler {
-				file, err := os.OpenFile(filepath.Join(h.logs, name), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-				h.must(err)
-				t.Cleanup(func() { file.Close() })
-				return slog.NewTextHandler(file, nil)
-			},
-			Change: func(config *node.Config) {
-				h.metrics[config.ID] = prometheus.NewRegistry()
-				config.Metrics, config.EnableFaults = h.metrics[config.ID], true
-				config.ShortOf = func() string { return "" }
-				if change != nil {
-					change(config)
-				}
-			},
-		})
+	story.Run(t, func(t *testing.T) {
+		h := &harness{t: t, metrics: map[cluster.NodeID]*prometheus.Registry{}}
+		h.Cluster = story.New(t, nodes, func(config *node.Config) {
+			h.metrics[config.ID] = prometheus.NewRegistry()
+			config.Metrics = h.metrics[config.ID]
+			config.ShortOf = func() string { return "" }
+		}, change)
 		h.core = h.Core("fe1")
 		h.handler = rest.NewHandler(h.core, rest.Config{})
 		body(h)
@@ -97,12 +81,10 @@ func (h *harness) write(records int) {
 
 	for range records {
 		h.writes++
-		ctx, cancel := context.WithTimeout(h.t.Context(), 10*time.Second)
-		_, err := h.core.Do(ctx, dems.Command{
+		_, err := story.Ask(h.core, 10*time.Second, dems.Command{
 			Op: dems.AddEvent, Time: time.Now().Add(h.shift), By: by, Capacity: h.writes,
 			Event: dems.EventKey{Type: dems.Seminar, ID: event},
 		})
-		cancel()
 		h.must(err)
 	}
 }
@@ -181,6 +163,6 @@ func (h *harness) wantShown(id cluster.NodeID, code, detail string) {
 		h.t.Errorf("anybody learns where the data folder is:\n%s", checks)
 	}
 
-	h.wantLine(h.read(h.logs, string(id)), "level=WARN", "code="+code, detail)
+	h.wantLine(h.Log.Of(string(id)), "level=WARN", "code="+code, detail)
 	h.wantMetric(id, fmt.Sprintf("dems_node_problem{code=%q} 1", code))
 }

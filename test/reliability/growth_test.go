@@ -1,6 +1,6 @@
 //go:build linux
 
-package harness
+package reliability
 
 import (
 	"errors"
@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"dems/test/internal/harness"
 )
 
 const (
@@ -27,21 +29,21 @@ const (
 
 // growth records the memory and disk space of processes until finish.
 type growth struct {
-	cluster *ProcessCluster
+	cluster *harness.ProcessCluster
 	ending  sync.Once
 	stop    chan struct{}
 	running sync.WaitGroup
 
 	mu     sync.Mutex
-	Memory map[string][]int64 // private bytes, by process; only of processes that never restart
+	memory map[string][]int64 // private bytes, by process; only of processes that never restart
 	disk   map[string][]int64 // bytes of a node's folder, without its history and city logs
 	seen   map[string]bool    // snapshots, as NODE/NAME
 }
 
-// WatchGrowth begins to record the memory of the steady processes, which never restart, and the
+// watchGrowth begins to record the memory of the steady processes, which never restart, and the
 // disk space of all nodes.
-func WatchGrowth(c *ProcessCluster, steady ...string) *growth {
-	g := &growth{cluster: c, stop: make(chan struct{}), Memory: map[string][]int64{}, disk: map[string][]int64{}, seen: map[string]bool{}}
+func watchGrowth(c *harness.ProcessCluster, steady ...string) *growth {
+	g := &growth{cluster: c, stop: make(chan struct{}), memory: map[string][]int64{}, disk: map[string][]int64{}, seen: map[string]bool{}}
 	c.T.Cleanup(func() { g.Finish() })
 	g.running.Go(func() {
 		ticker := time.NewTicker(growthInterval)
@@ -60,9 +62,9 @@ func WatchGrowth(c *ProcessCluster, steady ...string) *growth {
 
 func (g *growth) measure(steady []string) {
 	for _, name := range steady {
-		if bytes, err := OwnMemory(g.cluster.Child(name).Command.Process.Pid); err == nil {
+		if bytes, err := ownMemory(g.cluster.Child(name).Command.Process.Pid); err == nil {
 			g.mu.Lock()
-			g.Memory[name] = append(g.Memory[name], bytes)
+			g.memory[name] = append(g.memory[name], bytes)
 			g.mu.Unlock()
 		}
 	}
@@ -99,8 +101,8 @@ func (g *growth) measure(steady []string) {
 	}
 }
 
-// OwnMemory returns the bytes of a process's memory that are not backed by files.
-func OwnMemory(pid int) (int64, error) {
+// ownMemory returns the bytes of a process's memory that are not backed by files.
+func ownMemory(pid int) (int64, error) {
 	data, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "status"))
 	if err != nil {
 		return 0, err
@@ -128,13 +130,16 @@ func (g *growth) Snapshots() int {
 	return len(g.seen)
 }
 
-// ExpectLevel checks that nothing grew from the second third of the time to the last one.
-func (g *growth) ExpectLevel(t *testing.T) {
+// expectLevel checks that nothing grew from the second third of the time to the last one.
+func (g *growth) expectLevel(t *testing.T) {
 	t.Helper()
-	for what, all := range map[string]map[string][]int64{"memory": g.Memory, "disk": g.disk} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	for what, all := range map[string]map[string][]int64{"memory": g.memory, "disk": g.disk} {
 		for name, series := range all {
-			earlier, later, grows := Trend(series)
-			t.Logf("%s of %s: %.1f MiB in the second third of the time, %.1f MiB in the last", what, name, Mebibytes(earlier), Mebibytes(later))
+			earlier, later, grows := trend(series)
+			t.Logf("%s of %s: %.1f MiB in the second third of the time, %.1f MiB in the last", what, name, mebibytes(earlier), mebibytes(later))
 			if grows {
 				t.Errorf("the %s of %s grows: %s", what, name, sketch(series))
 			}
@@ -142,9 +147,9 @@ func (g *growth) ExpectLevel(t *testing.T) {
 	}
 }
 
-// Trend returns the medians of the second and of the last third of a series, and whether it grows
+// trend returns the medians of the second and of the last third of a series, and whether it grows
 // from one to the other.
-func Trend(series []int64) (earlier, later int64, grows bool) {
+func trend(series []int64) (earlier, later int64, grows bool) {
 	third := len(series) / 3
 	if third == 0 {
 		return 0, 0, true // nothing was measured, which shows nothing
@@ -154,15 +159,34 @@ func Trend(series []int64) (earlier, later int64, grows bool) {
 	return earlier, later, float64(later) > maxGrowth*float64(earlier)+growthSlack
 }
 
-func Mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
+func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 
 // sketch reduces a series to twenty numbers.
 func sketch(series []int64) string {
 	var text []string
 	for i := range 20 {
 		if at := i * len(series) / 20; at < len(series) {
-			text = append(text, fmt.Sprintf("%.1f", Mebibytes(series[at])))
+			text = append(text, fmt.Sprintf("%.1f", mebibytes(series[at])))
 		}
 	}
 	return strings.Join(text, " ") + " MiB"
+}
+
+// TestTrend checks which series count as growing.
+func TestTrend(t *testing.T) {
+	t.Parallel()
+	level, leaking, sawtooth := []int64{}, []int64{}, []int64{}
+	for i := range int64(300) {
+		level = append(level, 100<<20+i%7<<20)
+		leaking = append(leaking, 100<<20+i<<20/4)
+		sawtooth = append(sawtooth, 60<<20+i%30<<20)
+	}
+	for name, test := range map[string]struct {
+		series []int64
+		grows  bool
+	}{"level": {level, false}, "leaking": {leaking, true}, "sawtooth": {sawtooth, false}, "nothing": {nil, true}} {
+		if _, _, grows := trend(test.series); grows != test.grows {
+			t.Errorf("%s grows: %t", name, grows)
+		}
+	}
 }

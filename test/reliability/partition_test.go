@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"maps"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -47,7 +48,7 @@ var networkFaults = []networkFault{
 // and in one, by faults inside the process: every fault ends by itself, no request fails meanwhile,
 // no answer is wrong, and no node is accused.
 func TestNetworkFaults(t *testing.T) {
-	duration := harness.Scale(time.Second, 3*time.Second)
+	duration := testscale.Of(time.Second, 3*time.Second)
 	c := harness.StartDev(t, t.TempDir())
 	o := c.Outages()
 	for _, happens := range networkFaults {

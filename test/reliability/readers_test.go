@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -18,10 +19,10 @@ import (
 // clients get their lists, and no server needs much memory.
 func TestUnreadLists(t *testing.T) {
 	const readers, maxMemory = 64, 1 << 30
-	events := harness.Scale(5_000, 320_000)
+	events := testscale.Of(5_000, 320_000)
 	c := harness.StartProcesses(t, 3)
 	c.AddEvents(events)
-	watched := harness.WatchGrowth(c, c.Processes()...)
+	watched := watchGrowth(c, c.Processes()...)
 	for number := range readers {
 		token := c.NewUserClient(fmt.Sprintf("TORM%04d", 100+number/4), 1).Token
 		connection, err := net.Dial("tcp", strings.TrimPrefix(c.URL, "http://"))
@@ -53,14 +54,14 @@ func TestUnreadLists(t *testing.T) {
 	tr.Verify()
 	tr.ExpectClean()
 	watched.Finish()
-	for name, series := range watched.Memory {
+	for name, series := range watched.memory {
 		most := int64(0)
 		for _, bytes := range series {
 			most = max(most, bytes)
 		}
-		t.Logf("%s: at most %.0f MiB", name, harness.Mebibytes(most))
+		t.Logf("%s: at most %.0f MiB", name, mebibytes(most))
 		if most > maxMemory {
-			t.Errorf("%s took %.0f MiB", name, harness.Mebibytes(most))
+			t.Errorf("%s took %.0f MiB", name, mebibytes(most))
 		}
 	}
 }

@@ -1,12 +1,13 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestLeaderStopped(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir())
 	o := c.Outages()
-	o.OfLeader(harness.Scale(3, 10), func(leader string) {
+	o.OfLeader(testscale.Of(3, 10), func(leader string) {
 		resume := c.Suspend(leader)
 		c.WaitLed(leader)
 		o.Settle()
@@ -28,7 +29,7 @@ func TestLeaderStopped(t *testing.T) {
 func TestLeadershipHandedOver(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir())
 	o := c.Outages()
-	o.OfLeader(harness.Scale(5, 20), func(leader string) {
+	o.OfLeader(testscale.Of(5, 20), func(leader string) {
 		c.Lead(c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)])
 		o.Settle()
 	})

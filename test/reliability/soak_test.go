@@ -1,6 +1,6 @@
 //go:build linux
 
-package machine
+package reliability
 
 import (
 	"context"
@@ -15,12 +15,29 @@ import (
 	"dems/test/internal/harness"
 )
 
+const (
+	shortSoak = 8 * time.Second
+	// longSoak is the duration from which a soak first fills all bounded storage and then checks
+	// that nothing grows.
+	longSoak = 5 * time.Minute
+	// soakKeys is the number of idempotency keys that are used before the measurement: as many as
+	// are remembered, so that later keys replace earlier ones and the state has its final size.
+	soakKeys = 1_000_000
+	// fillTime bounds the use of these keys, which takes two or three minutes on an idle machine.
+	fillTime = 20 * time.Minute
+	// soakRate is the number of requests in a second, of all writers together.
+	soakRate = 200
+	// wrongNodes is the number of nodes that are made wrong in a long soak. A node that is wrong
+	// more than three times an hour is quarantined.
+	wrongNodes = 6
+)
+
 // soakTime returns the duration of the soak: $DEMS_SOAK, or a short time.
 func soakTime(t *testing.T) time.Duration {
 	t.Helper()
 	text := os.Getenv("DEMS_SOAK")
 	if text == "" {
-		return harness.ShortSoak
+		return shortSoak
 	}
 	duration, err := time.ParseDuration(text)
 	if err != nil || duration < time.Second || duration > 24*time.Hour {
@@ -45,22 +62,22 @@ func TestSoak(t *testing.T) {
 	t.Logf("seed %d, for %v", seed, duration)
 	c := &chaos{random: random.New(random.NewPCG(seed, 0)), counts: map[string]int{}}
 	interval, trailing := "500ms", uint64(20)
-	if duration >= harness.LongSoak {
+	if duration >= longSoak {
 		// With a million keys a snapshot has a hundred megabytes. A late node must be able to read
 		// one before it needs the next.
 		interval, trailing = "2s", 400
 	}
 	c.ProcessCluster = harness.StartProcesses(t, 3, "DEMSD_SNAPSHOT_INTERVAL="+interval,
 		fmt.Sprint("DEMSD_SNAPSHOT_THRESHOLD=", 2*trailing), fmt.Sprint("DEMSD_TRAILING_LOGS=", trailing))
-	if duration >= harness.LongSoak {
-		fillKeys(&c.ProcessCluster.Cluster)
+	if duration >= longSoak {
+		fillKeys(&c.Cluster)
 	}
 	c.traffic = harness.NewTraffic(t, harness.TrafficWriters, c.REST())
-	c.traffic.Every = harness.TrafficWriters * time.Second / harness.SoakRate
+	c.traffic.Every = harness.TrafficWriters * time.Second / soakRate
 	steady, others := c.Nodes[0], c.Nodes[1:]
 	away := func(c *chaos, victim string) { c.away(victim, trailing) }
 	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", away})
-	growth := harness.WatchGrowth(c.ProcessCluster, steady, "fe1")
+	growth := watchGrowth(c.ProcessCluster, steady, "fe1")
 	c.traffic.Start()
 	competing := harness.StartHistories(&c.Cluster, seed)
 	c.WaitHealthy(60 * time.Second)
@@ -102,8 +119,8 @@ func TestSoak(t *testing.T) {
 	if installed == 0 || competing.Groups == 0 {
 		t.Error("too little happened for this to show anything")
 	}
-	if duration >= harness.LongSoak {
-		growth.ExpectLevel(t)
+	if duration >= longSoak {
+		growth.expectLevel(t)
 	}
 }
 
@@ -111,7 +128,7 @@ func TestSoak(t *testing.T) {
 // entry. They keep the trailing entries before a snapshot.
 func (c *chaos) away(victim string, trailing uint64) {
 	c.Kill(victim)
-	reached := applied(&c.ProcessCluster.Cluster)
+	reached := applied(&c.Cluster)
 	harness.Eventually(c.T, 5*time.Minute, "the others are far ahead of "+victim, func() error {
 		for _, name := range c.Nodes {
 			taken := harness.Snapshots(c.DataDir, name)
@@ -138,8 +155,8 @@ func applied(c *harness.Cluster) (index uint64) {
 
 // wrongDue returns how many nodes should have been made wrong by now.
 func wrongDue(since, duration time.Duration) int {
-	most := harness.WrongNodes
-	if duration < harness.LongSoak {
+	most := wrongNodes
+	if duration < longSoak {
 		most = 1
 	}
 	return min(most, int(2*int64(most)*int64(since)/int64(duration)+1)/2)
@@ -148,14 +165,14 @@ func wrongDue(since, duration time.Duration) int {
 // fillKeys books with as many idempotency keys as are remembered.
 func fillKeys(c *harness.Cluster) {
 	c.T.Helper()
-	ctx, cancel := context.WithTimeout(c.T.Context(), 2*harness.FillTime)
+	ctx, cancel := context.WithTimeout(c.T.Context(), 2*fillTime)
 	defer cancel()
 	config := generator.Defaults
 	config.Endpoints, config.Token = []string{c.URL}, c.Tokens()
-	config.Duration, config.Operations = harness.FillTime, harness.SoakKeys
+	config.Duration, config.Operations = fillTime, soakKeys
 	config.Warmup, config.Customers = 0, harness.FirstWritersCustomer
 	report, err := generator.Run(ctx, config)
-	if err != nil || report.Operations < harness.SoakKeys {
+	if err != nil || report.Operations < soakKeys {
 		c.T.Fatalf("filling the table of keys: %+v, %v", report, err)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-package smoke
+package faults
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dems/drill/report"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -17,7 +18,7 @@ import (
 func sell(c *harness.DevCluster, customers, seats int, more ...string) *report.Report {
 	c.T.Helper()
 	deadline := 20 * time.Minute
-	if os.Getenv("DEMS_RELIABILITY") != "full" {
+	if !testscale.Full {
 		deadline = 3 * harness.ProgramDeadline
 		more = append(more, "--customers", strconv.Itoa(customers), "--seats", strconv.Itoa(seats), "--clients", "16")
 	}
@@ -65,7 +66,7 @@ func TestDrillOnSaleAtLevel2(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir(), "DEMSD_LEVEL=2")
 
 	sale := sell(c, 600, 30).Sale
-	if sale.Joined < sale.Customers/2 || sale.Offers*sale.Expired == 0 || sale.Events != 0 {
+	if sale.Joined < testscale.Of(1, sale.Customers/2) || sale.Offers*sale.Expired == 0 || sale.Events != 0 {
 		t.Errorf("%+v", *sale)
 	}
 }

@@ -1,4 +1,6 @@
-package conformance
+//go:build linux
+
+package machine
 
 import (
 	"context"
@@ -13,12 +15,14 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/test/fakecluster"
+	"dems/test/internal/harness"
 )
 
 // TestGeneratedClients generates clients from openapi.json with oapi-codegen and ogen, compiles
 // them, and books a seat with each. A change of one field of an event must change no other.
 // It needs the modules of test/clients.
 func TestGeneratedClients(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../clients")); err != nil {
 		t.Fatal(err)
@@ -65,7 +69,10 @@ func TestGeneratedClients(t *testing.T) {
 
 // frontEndWithAnEvent starts a front end where seminar/TORM100519 can be booked.
 func frontEndWithAnEvent(t *testing.T) *fakecluster.FrontEnd {
-	_, frontEnd := startAt(t, cluster.MaxLevel)
+	nodes, frontEnd := fakecluster.New(t)
+	_, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel})
+	harness.MustSucceed(t, err)
+
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, frontEnd.URL+"/v1/events/seminar/TORM100519",
 		strings.NewReader(`{"capacity":2}`))
 	if err != nil {

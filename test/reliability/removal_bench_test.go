@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // BenchmarkRemovalStall removes an event with 100,000 tickets, while a customer books and cancels another event
 // without a pause. It reports the slowest of those requests, from the removal until a second after its answer.
 //
-//	go test ./test/faults -run '^$' -bench RemovalStall -benchtime 3x
+//	go test ./test/reliability -run '^$' -bench RemovalStall -benchtime 3x
 func BenchmarkRemovalStall(b *testing.B) {
 	const tickets = 100_000
 	for _, seats := range []int{1, 4} {

@@ -1,13 +1,15 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
 	generator "dems/drill/load"
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -36,7 +38,7 @@ func preload(c *harness.Cluster, bookings uint64) {
 // and read: no client notices, and the node is replaced.
 func TestWrongNodeIsReplaced(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir())
-	preload(&c.Cluster, harness.Scale[uint64](10_000, 50_000))
+	preload(&c.Cluster, testscale.Of[uint64](10_000, 50_000))
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	tr.Start()
 	var searches []time.Duration
@@ -54,14 +56,14 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 			}
 			tr.WaitFor(500) // until the change of leader has no effect any more
 			quietBegin := time.Now()
-			tr.WaitFor(harness.Scale[int64](2000, 10_000))
+			tr.WaitFor(testscale.Of[int64](2000, 10_000))
 			before := c.Sequence()
 			quiet := tr.Between(quietBegin, time.Now())
 			injected := c.Fault(victim, test.kind)
 			seen := c.WaitReplaced(victim, before, 30*time.Second)
 			readded := seen["readdition"]
 			during := tr.Between(injected, readded)
-			tr.WaitFor(harness.Scale[int64](1000, 10_000))
+			tr.WaitFor(testscale.Of[int64](1000, 10_000))
 			found, replaced := seen["conviction"].Sub(injected), readded.Sub(injected)
 			t.Logf("%s (%s): convicted after %v, removed after %v, voter again after %v", test.role, victim, harness.Rounded(found),
 				harness.Rounded(seen["removal"].Sub(injected)), harness.Rounded(replaced))
@@ -75,6 +77,41 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 		})
 	}
 	harness.ExpectEachWithin(t, "found", searches, longestSearch)
+	tr.Finish()
+	tr.Verify()
+	tr.ExpectClean()
+	c.WaitEqual(20 * time.Second)
+	c.ExpectEqualCityLogs()
+	t.Logf("%d answers, all checked against the model", tr.Done.Load())
+}
+
+// TestOneWrongAndOneDead kills one of five nodes at the moment at which another one becomes wrong.
+func TestOneWrongAndOneDead(t *testing.T) {
+	t.Parallel()
+	c := harness.StartProcesses(t, 5)
+	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
+	tr.Start()
+	tr.WaitFor(testscale.Of[int64](1000, 10_000))
+	for _, kind := range []string{"wrong-results", "wrong-state"} {
+		for _, role := range []string{"follower", "leader"} {
+			leader := c.Leading()
+			at := slices.Index(c.Nodes, leader)
+			wrong, dead := c.Nodes[(at+1)%5], c.Nodes[(at+2)%5]
+			if role == "leader" {
+				dead = leader
+			}
+			before := c.Sequence()
+			begin := time.Now()
+			c.Kill(dead)
+			c.Fault(wrong, kind)
+			c.WaitReplaced(wrong, before, harness.StepDeadline)
+			t.Logf("%s, and the %s killed: voter again after %v", kind, role, harness.Rounded(time.Since(begin)))
+			c.Start(dead)
+			c.WaitHealthy(harness.StepDeadline)
+			tr.WaitFor(testscale.Of[int64](500, 5000))
+			c.ExpectOnlyReplaced(wrong, before)
+		}
+	}
 	tr.Finish()
 	tr.Verify()
 	tr.ExpectClean()

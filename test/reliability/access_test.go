@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
 
@@ -21,7 +22,7 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 	tr := harness.NewTraffic(t, 8, c.REST())
 	tr.Every = 20 * time.Millisecond
 	tr.Start()
-	quiet := during(&c.Cluster, tr, harness.Scale[int64](1000, 10_000))
+	quiet := during(tr, testscale.Of[int64](1000, 10_000))
 	greedy := c.NewUserClient("OTWC0001", connections)
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
@@ -40,7 +41,7 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 	}
 	defer group.Wait()
 	defer cancel()
-	busy := during(&c.Cluster, tr, harness.Scale[int64](1000, 10_000))
+	busy := during(tr, testscale.Of[int64](1000, 10_000))
 	cancel()
 	group.Wait()
 	tr.Finish()
@@ -55,7 +56,7 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 }
 
 // during returns the figures of the next answers of a traffic.
-func during(c *harness.Cluster, tr *harness.Traffic, answers int64) harness.Figures {
+func during(tr *harness.Traffic, answers int64) harness.Figures {
 	begin := time.Now()
 	tr.WaitFor(answers)
 	return tr.Between(begin, time.Now())

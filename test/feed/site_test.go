@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dems"
@@ -22,7 +21,7 @@ import (
 	"dems/frontend/rest"
 	"dems/node"
 	"dems/test/faultnet"
-	"dems/test/testcluster"
+	"dems/test/internal/story"
 )
 
 // auditor is the token of an auditor. That of a customer or a manager is the user's ID.
@@ -30,7 +29,7 @@ const auditor = "auditor"
 
 // site is a cluster with a front end.
 type site struct {
-	*testcluster.Cluster
+	*story.Cluster
 	*front
 }
 
@@ -45,11 +44,8 @@ type front struct {
 }
 
 func run(t *testing.T, level cluster.Level, test func(*site)) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		nodes := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-			config.EnableFaults, config.Level = true, level
-		}})
+	story.Run(t, func(t *testing.T) {
+		nodes := story.Start(t, 3, func(config *node.Config) { config.Level = level })
 		nodes.Network.SetAll(faultnet.Link{Delay: 200 * time.Microsecond}) // QUIC paces by the round-trip time
 
 		s := &site{Cluster: nodes, front: serve(t, nodes.Core("fe1"))}
@@ -253,11 +249,8 @@ func seat(op dems.Op, customer dems.UserID, event dems.EventKey) dems.Command {
 
 // try executes a command, which the rules may refuse.
 func (f *front) try(command dems.Command) dems.Code {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-
 	command.Time = time.Now().UTC().Truncate(time.Millisecond)
-	reply, err := f.core.Do(ctx, command)
+	reply, err := story.Ask(f.core, 20*time.Second, command)
 	if err != nil {
 		f.t.Errorf("%v: %v", command.Op, err)
 		return dems.CodeOf(err)
@@ -293,17 +286,7 @@ func (f *front) fill(event dems.EventKey, count int) {
 
 func (f *front) change(change cluster.Change) {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 20*time.Second)
-	defer cancel()
-
-	if _, err := f.core.Change(ctx, change); err != nil {
+	if err := story.Change(f.core, 20*time.Second, change); err != nil {
 		f.t.Fatalf("%+v: %v", change, err)
-	}
-}
-
-func (s *site) inject(id cluster.NodeID, kind cluster.FaultKind) {
-	s.t.Helper()
-	if err := s.Node(id).Inject(s.t.Context(), cluster.Fault{Kind: kind}); err != nil {
-		s.t.Fatal(err)
 	}
 }

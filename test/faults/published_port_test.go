@@ -1,11 +1,10 @@
 //go:build linux
 
-package machine
+package faults
 
 import (
 	"net"
 	"net/netip"
-	"path/filepath"
 	"testing"
 
 	"dems/test/faultnet"
@@ -15,16 +14,11 @@ import (
 // TestContainerIsMadeAgain has n3 behind a published port. It comes back at another inner address, while the host
 // still sends the ports of the other nodes and of the front end to the old one.
 func TestContainerIsMadeAgain(t *testing.T) {
+	t.Parallel()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
 	c.Prepare()
 	inner := func() net.Addr { return net.UDPAddrFromAddrPort(netip.MustParseAddrPort(harness.FreeAddress(t))) }
-	startAt := func(address net.Addr) {
-		command := append(c.CommandOf("n3"), "--listen", address.String())
-		started := harness.StartChild(t, filepath.Join(c.DataDir, "n3"), nil, command...)
-		c.Mu.Lock()
-		defer c.Mu.Unlock()
-		c.Children["n3"] = started
-	}
+	startAt := func(address net.Addr) { c.Start("n3", "--listen", address.String()) }
 
 	socket, err := net.ListenPacket("udp", c.Addresses["n3"])
 	harness.MustSucceed(t, err)

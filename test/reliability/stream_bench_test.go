@@ -1,6 +1,6 @@
 //go:build linux
 
-package faults
+package reliability
 
 import (
 	"bufio"
@@ -49,7 +49,7 @@ func startForBenchmark(b *testing.B) (url string, pid int) {
 
 // BenchmarkStreamMemory reports the most memory of a new front end during one stream.
 //
-//	go test ./test/faults -run '^$' -bench StreamMemory -benchtime 1x
+//	go test ./test/reliability -run '^$' -bench StreamMemory -benchtime 1x
 func BenchmarkStreamMemory(b *testing.B) {
 	for _, lines := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint("lines=", lines), func(b *testing.B) {
@@ -61,7 +61,7 @@ func BenchmarkStreamMemory(b *testing.B) {
 					if line%2000 != 0 {
 						return
 					}
-					bytes, err := harness.OwnMemory(pid)
+					bytes, err := ownMemory(pid)
 					if err != nil {
 						b.Fatal(err)
 					}
@@ -77,7 +77,7 @@ func BenchmarkStreamMemory(b *testing.B) {
 // BenchmarkBookingsBesideStream compares, in turns, single bookings over 64 connections, one stream,
 // and single bookings over 1 and over 64 connections beside a stream.
 //
-//	go test ./test/faults -run '^$' -bench BookingsBesideStream -benchtime 1x
+//	go test ./test/reliability -run '^$' -bench BookingsBesideStream -benchtime 1x
 func BenchmarkBookingsBesideStream(b *testing.B) {
 	url, _ := startForBenchmark(b)
 	run := func(connections int, batch bool, duration time.Duration) benchload.Report {

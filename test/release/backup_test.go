@@ -1,0 +1,30 @@
+//go:build linux
+
+package release
+
+import (
+	"path/filepath"
+	"testing"
+
+	"dems/test/conformance"
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// TestReleaseRestoresNewBackup opens the folders of each release and saves a backup. The cluster has
+// kept its level, so the release can restore that backup.
+func TestReleaseRestoresNewBackup(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, r release.Release) {
+		dataDir := t.TempDir()
+		harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "folders.tar.gz"), dataDir))
+
+		c := harness.StartDev(t, dataDir)
+		c.Must("TORC0100", conformance.Operation{
+			"op": "bookEvent", "customerID": "TORC0100", "eventID": "TORM100530", "eventType": "seminar", "key": "new",
+		})
+		saved := c.SaveBackup(filepath.Join(t.TempDir(), "backup"))
+
+		old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
+		harness.RunTool(t, "", old, "restore", "--from", saved.File, "--data-dir", t.TempDir())
+	})
+}

@@ -1,0 +1,11 @@
+//go:build linux
+
+package reliability
+
+import (
+	"testing"
+
+	"dems/test/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
