@@ -287,6 +287,7 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 		RetryAfter: retryAfter(answer.Header), Body: body, Replayed: isReplayed(answer.Header),
 		UnknownCode: unknownCode, Item: problem.Item,
 		Ticket: problem.Ticket, CheckedIn: problem.CheckedIn, By: problem.By,
+		Places: problem.Places, Event: typeName(problem.EventType).key(problem.EventID),
 	}}
 	if problem.Detail == "" {
 		failed.err.Detail = code.Advice()

@@ -15,8 +15,8 @@ import (
 	"dems/internal/input"
 )
 
-// maxLineBytes is the longest line that front ends read.
-const maxLineBytes = 64 << 10
+// maxLineBytes is the longest line that front ends read. That is a plan's; most others have at most 64 KiB.
+const maxLineBytes = dems.MaxPlanBytes + 1<<10
 
 // batchLine is a line as it is sent, the same at every attempt.
 type batchLine struct {

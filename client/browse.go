@@ -25,6 +25,10 @@ type EventPage struct {
 //
 // A page is longer than the limit if it would end with an event whose key Next cannot hold.
 func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, error) {
+	if browse.Subject != dems.BrowseEvents {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "Browse returns events; call Plans, GetPlan or Places."}
+	}
+
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}
 	ofType := dems.EventKey{Type: browse.Type, TypeName: browse.TypeName}
 	if browse.Type == dems.OwnType && !ofType.ValidType() { // without a name, all types would come

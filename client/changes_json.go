@@ -55,6 +55,12 @@ type changeBody struct {
 	Orders      []orderBody `json:"orders"`
 	Dropped     []itemBody  `json:"dropped"`
 
+	Place    string      `json:"place"`
+	Again    bool        `json:"again"`
+	All      bool        `json:"all"`
+	Inside   uint32      `json:"count"`
+	Replaced *ticketBody `json:"replaced"`
+
 	Other otherMembers `json:",embed"`
 }
 
@@ -70,7 +76,10 @@ type affectedBody struct {
 	ID       dems.EventID `json:"eventID"`
 	Type     typeName     `json:"eventType"` // if the removed event had another
 	dems.Party
-	Other otherMembers `json:",embed"`
+	Tickets  *[]uint64    `json:"tickets"`
+	Cause    dems.Cause   `json:"cause"`
+	Revision uint64       `json:"revision"`
+	Other    otherMembers `json:",embed"`
 }
 
 type effectBody struct {
@@ -118,7 +127,7 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 	if change.Op == 0 {
 		change.Timed = dems.Timed(body.Op)
 	}
-	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales}, change.Timed) {
+	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales}, change.Timed) {
 		name, _ := jsontext.AppendQuote(nil, body.Op) // the decoder has refused invalid UTF-8
 		unknown.add("/op", name)
 	}
@@ -126,6 +135,8 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 	switch change.Op {
 	case dems.AddEvent:
 		change.Patch = takePatch(body.Other)
+	case dems.PutPlan, dems.RemovePlan:
+		change.Plan = takePlan(body.Other, &unknown)
 	case dems.RemoveEvent:
 		takeMember(body.Other, "title", &change.Title)
 		takeMember(body.Other, "date", &change.Date)
@@ -153,6 +164,9 @@ func (b *changeBody) addOtherMembers(unknown *Unknown) {
 	if b.Order != nil {
 		b.Order.addOtherMembers(unknown, "/order")
 	}
+	if b.Replaced != nil {
+		b.Replaced.addOtherMembers(unknown, "/replaced")
+	}
 	addOtherMembersOfAll(unknown, "/orders", b.Orders)
 	addOtherMembersOfAll(unknown, "/items", b.Items)
 	addOtherMembersOfAll(unknown, "/dropped", b.Dropped)
@@ -166,15 +180,21 @@ func (b *changeBody) change() dems.Change {
 			Time: b.Time, By: b.By, Key: b.Key, Customer: b.Customer, Capacity: b.Capacity, Bookings: b.Bookings,
 			Seconds: cmp.Or(b.Seconds, b.HoldSeconds),
 			Event:   b.EventType.key(b.EventID), OldEvent: b.OldType.key(b.OldID),
-			Label: b.Label, To: b.To, Party: b.Party, OnlyHeld: bool(b.State),
+			Label: b.Label, To: b.To, Party: b.Party, OnlyHeld: bool(b.State), All: b.All,
 		},
-		CheckedIn: b.CheckedIn,
-		Orders:    convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
+		CheckedIn: b.CheckedIn, Again: b.Again, Inside: b.Inside,
+		Orders: convert(b.Orders, (*orderBody).order), Dropped: convert(b.Dropped, (*itemBody).item),
 	}
 	if b.NewType != "" || b.NewID != (dems.EventID{}) {
 		c.Event = b.NewType.key(b.NewID)
 	}
 
+	if b.Place != "" {
+		c.Places = dems.NewPlaceList(b.Place)
+	}
+	if b.Replaced != nil {
+		c.Replaced = new(b.Replaced.ticket())
+	}
 	if len(b.Items) > 0 {
 		c.Items = new(convert(b.Items, (*itemBody).item))
 	}
@@ -190,7 +210,10 @@ func (b *changeBody) change() dems.Change {
 	}
 
 	for _, a := range b.Affected {
-		affected := dems.Affected{Customer: a.Customer, Outcome: a.Outcome, Party: a.Party}
+		affected := dems.Affected{
+			Customer: a.Customer, Outcome: a.Outcome, Party: a.Party,
+			Tickets: a.Tickets, Cause: a.Cause, Revision: a.Revision,
+		}
 		if a.Outcome == dems.Rebooked {
 			affected.Event = cmp.Or(a.Type, b.EventType).key(a.ID)
 		}
@@ -265,6 +288,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		dems.Party
 		Tickets   []ticketBody `json:"tickets"`
 		CheckedIn uint32       `json:"checkedIn"`
+		Outside   uint32       `json:"outside"`
 
 		Other otherMembers `json:",embed"`
 	}
@@ -273,6 +297,10 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		return ExportedLine{}, err
 	}
 
+	var plan *dems.Plan
+	if body.Kind == dems.ExportPlan {
+		plan = takePlan(body.Other, &unknown)
+	}
 	unknown.addMembers("", body.Other)
 	addOtherMembersOfAll(&unknown, "/tickets", body.Tickets)
 	if body.Kind != "" && body.Kind.Op() == 0 {
@@ -282,11 +310,14 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 
 	line := dems.ExportLine{
 		Kind: body.Kind, Customer: body.Customer, Expires: body.Expires, Offer: body.Offer, Position: body.Position,
-		Label: body.Label, Party: body.Party,
+		Label: body.Label, Party: body.Party, Plan: plan,
 		Event: dems.EventView{
 			Key: body.Type.key(body.ID), Capacity: body.Capacity, Booked: body.Booked, Held: body.Held,
-			Waiting: body.Waiting, Revision: body.Revision, CheckedIn: body.CheckedIn,
+			Waiting: body.Waiting, Revision: body.Revision, CheckedIn: body.CheckedIn, Outside: body.Outside,
 		},
+	}
+	if body.OrderID != "" { // the revision is the order's
+		line.Revision, line.Event.Revision = body.Revision, 0
 	}
 	if len(body.Tickets) > 0 {
 		line.Tickets = new(convert(body.Tickets, (*ticketBody).ticket))

@@ -49,6 +49,10 @@ type Error struct {
 	Ticket    uint64
 	CheckedIn time.Time
 	By        dems.UserID
+	// Places are those that are unknown, taken or in use: the first 100.
+	Places dems.PlaceList
+	// Event is the right event of a ticket that was refused with WrongEvent.
+	Event dems.EventKey
 }
 
 // CodeName returns the code as the front end has named it, whether or not this client knows it.

@@ -11,8 +11,8 @@ import (
 	"dems"
 )
 
-// maxExportLineBytes is the size of the longest line of an export that is read.
-const maxExportLineBytes = 64 << 10
+// maxExportLineBytes is the size of the longest line of an export that is read. That is a plan's.
+const maxExportLineBytes = 2 * dems.MaxPlanBytes
 
 // Exported describes a whole export. Changes after Position, in Cluster, continue it.
 type Exported struct {
@@ -22,8 +22,8 @@ type Exported struct {
 	Bookmark string // Position with a check of the history, for ChangesQuery; "" from front ends before 0.3.0
 }
 
-// Export calls each with every added or labelled type, and every event, booking, hold and wait, as they were at one
-// position. Types come first, and an event comes before its bookings, holds and waits.
+// Export calls each with every added or labelled type, and every plan, event, booking, hold and wait, as they were
+// at one position. Types and plans come first, and an event comes before its bookings, holds and waits.
 // Auditors and operators get all cities, managers their own.
 //
 // An export that breaks off cannot be resumed, because the next one is of another position. So after

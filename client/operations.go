@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net/http"
 
+	"dems/internal/feature"
+
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
@@ -120,7 +122,11 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if c.config.UserLog != nil {
 		asked = command.AppendMembers(nil, command.Op.LoggedParameters())
 	}
-	return record[Result](ctx, c, r, command.Op.String(), id, asked)
+	result, err := record[Result](ctx, c, r, command.Op.String(), id, asked)
+	if feature.Has(command.Op.Describe().Level, feature.Tickets) {
+		err = explainOlder(err, dems.UpgradeRequired)
+	}
+	return result, err
 }
 
 // record is fetch for an operation that the user log records.

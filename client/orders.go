@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,12 +10,26 @@ import (
 
 // PutOrder states what an order of a customer shall be: all of it happens, or nothing. With holdSeconds it holds
 // the seats, or extends the hold. With 0 it books them, which confirms a held order and exchanges the seats of a
-// booked one. Each item needs at least one seat. Error.Item says which item was refused.
+// booked one. Each item needs Seats or Places. Error.Item says which item was refused.
 func (c *Client) PutOrder(
 	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
 ) (*Result, error) {
+	return c.PutOrderIf(ctx, customer, orderID, items, holdSeconds, dems.Precondition{})
+}
+
+// PutOrderIf is PutOrder if the order meets a condition; otherwise the error is PreconditionFailed. Confirm with the
+// Revision of the held order, so that a late report of a payment cannot undo a refund.
+func (c *Client) PutOrderIf(
+	ctx context.Context, customer dems.UserID, orderID string, items []dems.Item, holdSeconds uint32,
+	condition dems.Precondition,
+) (*Result, error) {
+	items = slices.Clone(items)
+	for i := range items {
+		items[i].Seats = seatsOf(items[i])
+	}
+
 	command := orderCommand(dems.PutOrder, customer, orderID)
-	command.Items, command.Seconds = new(slices.Clone(items)), holdSeconds
+	command.Items, command.Seconds, command.If = &items, holdSeconds, condition
 	return c.Do(ctx, command)
 }
 
@@ -26,6 +41,15 @@ func (c *Client) GetOrder(ctx context.Context, customer dems.UserID, orderID str
 // CancelOrder gives up an order, whether it is held or booked.
 func (c *Client) CancelOrder(ctx context.Context, customer dems.UserID, orderID string) (*Result, error) {
 	return c.Do(ctx, orderCommand(dems.CancelOrder, customer, orderID))
+}
+
+// CancelOrderIf is CancelOrder if the order meets a condition; otherwise the error is PreconditionFailed.
+func (c *Client) CancelOrderIf(
+	ctx context.Context, customer dems.UserID, orderID string, condition dems.Precondition,
+) (*Result, error) {
+	command := orderCommand(dems.CancelOrder, customer, orderID)
+	command.If = condition
+	return c.Do(ctx, command)
 }
 
 // ReleaseOrder gives up an order only if it is held. A booked one stays, and the error is AlreadyBooked. So
@@ -70,9 +94,12 @@ func (c *Client) SwapSeats(
 }
 
 func seatsCommand(op dems.Op, customer dems.UserID, seats dems.Item) dems.Command {
-	party := dems.Party{Seats: seats.Seats, Category: seats.Category}
+	party := dems.Party{Seats: seatsOf(seats), Category: seats.Category, Places: seats.Places, Apart: seats.Apart}
 	return dems.Command{Op: op, Customer: customer, Event: seats.Event, Party: party}
 }
+
+// seatsOf returns the seats of an item, which may leave their number to its places.
+func seatsOf(item dems.Item) uint32 { return cmp.Or(item.Seats, uint32(item.Places.Len())) }
 
 // ListHolds is ListBookings for the seats that are held.
 func (c *Client) ListHolds(ctx context.Context, event dems.EventKey, after uint64, limit int) (*Result, error) {

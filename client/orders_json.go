@@ -17,13 +17,14 @@ type orderBody struct {
 	State    dems.Outcome `json:"state"`
 	Expires  time.Time    `json:"expires"`
 	Items    []itemBody   `json:"items"`
+	Revision uint64       `json:"revision"`
 	Other    otherMembers `json:",embed"`
 }
 
 func (b *orderBody) order() dems.Order {
 	return dems.Order{
 		ID: b.ID, Customer: b.Customer, State: b.State, Expires: b.Expires,
-		Items: convert(b.Items, (*itemBody).orderItem),
+		Items: convert(b.Items, (*itemBody).orderItem), Revision: b.Revision,
 	}
 }
 
@@ -34,16 +35,18 @@ func (b orderBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 
 // itemBody is an item in a change.
 type itemBody struct {
-	Type     typeName     `json:"eventType"`
-	ID       dems.EventID `json:"eventID"`
-	Seats    uint32       `json:"seats"`
-	Category string       `json:"category"`
-	Tickets  []ticketBody `json:"tickets"`
-	Other    otherMembers `json:",embed"`
+	Type     typeName       `json:"eventType"`
+	ID       dems.EventID   `json:"eventID"`
+	Seats    uint32         `json:"seats"`
+	Category string         `json:"category"`
+	Tickets  []ticketBody   `json:"tickets"`
+	Places   dems.PlaceList `json:"places"`
+	Apart    bool           `json:"apart"`
+	Other    otherMembers   `json:",embed"`
 }
 
 func (b *itemBody) item() dems.Item {
-	return dems.Item{Event: b.Type.key(b.ID), Seats: b.Seats, Category: b.Category}
+	return dems.Item{Event: b.Type.key(b.ID), Seats: b.Seats, Category: b.Category, Places: b.Places, Apart: b.Apart}
 }
 
 func (b *itemBody) orderItem() dems.OrderItem {
@@ -59,11 +62,18 @@ func (b itemBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 type ticketBody struct {
 	Number    uint64       `json:"ticket"`
 	CheckedIn time.Time    `json:"checkedIn"`
+	Outside   bool         `json:"outside"`
+	Place     string       `json:"place"`
+	Customer  dems.UserID  `json:"customerID"`
+	OrderID   string       `json:"orderID"`
 	Other     otherMembers `json:",embed"`
 }
 
 func (b *ticketBody) ticket() dems.Ticket {
-	return dems.Ticket{Number: b.Number, CheckedIn: b.CheckedIn}
+	return dems.Ticket{
+		Number: b.Number, CheckedIn: b.CheckedIn, Outside: b.Outside, Place: b.Place,
+		Customer: b.Customer, OrderID: b.OrderID,
+	}
 }
 
 func (b ticketBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
