@@ -52,6 +52,10 @@ func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 	case dems.Reads, dems.Changes, dems.Removes:
 		return false
 	case dems.AddsOrChanges:
+		if command.Op.Describe().Lookup == 0 {
+			return true
+		}
+
 		// A user who may not look may not add either, and gets that refusal from the nodes.
 		reply, err := g.Read(ctx, command.Lookup())
 		switch code := reply.Result.Code; {

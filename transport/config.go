@@ -64,7 +64,7 @@ const (
 	maxReplyBytes = cluster.MaxResultsBytes
 	// maxRequestBytes is the largest request, in bytes: an entry or MaxQueries queries, and the
 	// call.
-	maxRequestBytes = cluster.MaxEntryBytes + maxBearerBytes + 1024
+	maxRequestBytes = cluster.MaxPlanEntryBytes + maxBearerBytes + 1024
 	// maxBearerBytes is the longest bearer token that a call carries, in bytes. It is part of the
 	// protocol. The longer tokens of identity providers never reach a node.
 	maxBearerBytes = 8 << 10

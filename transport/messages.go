@@ -75,7 +75,7 @@ func failureFields(c *cluster.Codec, value *cluster.ReplicaError) {
 }
 
 func entryFields(c *cluster.Codec, entry *[]byte) {
-	c.Bytes(entry, cluster.MaxEntryBytes)
+	c.Bytes(entry, cluster.MaxPlanEntryBytes)
 	c.Check(len(*entry) > 0, "an entry has no bytes")
 }
 
@@ -115,6 +115,7 @@ func queriesFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 const (
 	searchQuery    = cluster.ListQuery + 1      // it has a text to search for
 	ownBrowseQuery = cluster.CatalogueQuery + 1 // it needs feature.Catalogue
+	seatingQuery   = ownBrowseQuery + 1         // it needs feature.Seating
 )
 
 // kindSent returns the kind with which a query is sent.
@@ -122,6 +123,8 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 	switch {
 	case query.Kind != cluster.BrowseQuery:
 		return query.Kind
+	case feature.Has(query.Browse.Level(), feature.Seating):
+		return seatingQuery
 	case feature.Has(query.Browse.Level(), feature.Catalogue):
 		return ownBrowseQuery
 	case query.Browse.Query != "":
@@ -132,10 +135,10 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(ownBrowseQuery))
+	cluster.Integer(c, &sent, int(seatingQuery))
 
 	kind := sent
-	if sent == searchQuery || sent == ownBrowseQuery {
+	if sent == searchQuery || sent >= ownBrowseQuery {
 		cluster.Text(c, &query.Browse.Query, dems.MaxTitleCharacters*utf8.UTFMax)
 		kind = cluster.BrowseQuery
 	}
@@ -154,8 +157,11 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 	case cluster.BrowseQuery:
 		c.Uint(&query.From)
 		browseFields(c, &query.Browse)
-		if sent == ownBrowseQuery {
+		if sent >= ownBrowseQuery {
 			ownBrowseFields(c, &query.Browse)
+		}
+		if sent == seatingQuery {
+			seatingBrowseFields(c, &query.Browse)
 		}
 		c.Check(sent == kindSent(query), "a page that is asked for with the kind of another level")
 	default:
@@ -178,6 +184,12 @@ func ownBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	c.EventID(&browse.ID)
 	c.Flag(&browse.ShortOnly)
 	cursorPlaceFields(c, &browse.After)
+}
+
+// seatingBrowseFields follow ownBrowseFields in a seatingQuery.
+func seatingBrowseFields(c *cluster.Codec, browse *dems.Browse) {
+	cluster.Integer(c, &browse.Subject, int(dems.BrowsePlaces))
+	cluster.Text(c, &browse.Plan, cluster.MaxNameBytes)
 }
 
 // cursorPlaceFields follow a cursor. They have the place of an own event.

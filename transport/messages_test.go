@@ -237,7 +237,7 @@ func TestMalformedRequests(t *testing.T) {
 		"HTTP":              []byte("GET / HTTP/1.1\r\n\r\n"),
 		"a later procedure": rawRequest("later", nothing{}, nothingFields),
 		"no entry":          rawRequest("propose", nothing{}, nothingFields),
-		"too large":         rawRequest("propose", make([]byte, cluster.MaxEntryBytes+1024), entryFields),
+		"too large":         rawRequest("propose", make([]byte, cluster.MaxPlanEntryBytes+1024), entryFields),
 	} {
 		t.Run(what, func(t *testing.T) { kind(t, sendRaw(t, replica, request), cluster.BadRequest) })
 	}

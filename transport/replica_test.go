@@ -176,10 +176,10 @@ func TestSizeLimits(t *testing.T) {
 	// Under the race detector, copying the largest reply can outlast callTimeout.
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	if reply, err := replica.Propose(ctx, make([]byte, cluster.MaxEntryBytes)); err != nil || len(reply.Results) != cluster.MaxEntryBytes {
+	if reply, err := replica.Propose(ctx, make([]byte, cluster.MaxPlanEntryBytes)); err != nil || len(reply.Results) != cluster.MaxPlanEntryBytes {
 		t.Errorf("the largest entry: %v", err)
 	}
-	_, err := replica.Propose(ctx, make([]byte, cluster.MaxEntryBytes+1))
+	_, err := replica.Propose(ctx, make([]byte, cluster.MaxPlanEntryBytes+1))
 	kind(t, err, cluster.BadRequest)
 	_, err = replica.Propose(ctx, nil)
 	kind(t, err, cluster.BadRequest)

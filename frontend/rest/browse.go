@@ -9,7 +9,7 @@ import (
 	"dems/frontend/rest/internal/pages"
 )
 
-// browser serves pages of events.
+// browser serves pages of events, plans, and the places of events.
 type browser struct {
 	pages         *pages.Cache
 	catalogue     *knownCatalogue
@@ -30,15 +30,20 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 		return err
 	}
 
+	browse.ShortOnly = api.IsReleasedClient(x.request)
+	return b.servePage(ctx, x, browse)
+}
+
+// servePage answers with a page that equal requests share.
+func (b *browser) servePage(ctx context.Context, x *exchange, browse dems.Browse) error {
 	key := x.pageKey()
-	browse.ShortOnly = key.ShortOnly
 	get := func(ctx context.Context) (*pages.Page, error) { return b.pages.Get(ctx, key, browse) }
 	page, err := api.ReadByCost(ctx, get, x.beginLongWork)
 	if err != nil {
 		return err
 	}
 
-	if len(page.Body) > api.PieceBytes {
+	if x.isLongFor(page) {
 		if err := x.takeSlot(); err != nil {
 			return err
 		}
@@ -55,15 +60,21 @@ func (b *browser) join(x *exchange) (isServed bool, err error) {
 	}
 
 	page, err := b.pages.Join(x.request.Context(), x.pageKey())
-	if page == nil || len(page.Body) > api.PieceBytes {
+	if page == nil || x.isLongFor(page) {
 		return false, err
 	}
 	x.showPage(page)
 	return true, nil
 }
 
+// isLongFor reports whether the response with a page is long. It is not if the client has the page already.
+func (x *exchange) isLongFor(page *pages.Page) bool {
+	return len(page.Body) > api.PieceBytes && !api.HasTag(x.request.Header["If-None-Match"], page.Tag[0])
+}
+
 func (x *exchange) pageKey() pages.Key {
-	return pages.Key{Query: x.request.URL.RawQuery, ShortOnly: api.IsReleasedClient(x.request)}
+	address := x.request.URL
+	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsReleasedClient(x.request)}
 }
 
 // showPage makes a page the response.

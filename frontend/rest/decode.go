@@ -123,7 +123,7 @@ func decodeBody(data []byte, target any) error {
 
 // wanted returns what a field of a type takes.
 func wanted(field reflect.Type) string {
-	if field == reflect.TypeFor[value]() { // only items cannot be null
+	if field == reflect.TypeFor[value]() { // a detail can be null, and all other values are lists
 		return "a JSON array"
 	}
 
@@ -132,6 +132,8 @@ func wanted(field reflect.Type) string {
 		return wanted(field.Elem())
 	case reflect.String:
 		return "a JSON string"
+	case reflect.Bool:
+		return "true or false"
 	case reflect.Slice:
 		return "a JSON array of strings"
 	}

@@ -47,6 +47,11 @@ func (x *exchange) read() (err error) {
 	if err := x.checkConditions(); err != nil {
 		return err
 	}
+	if x.route.op == dems.PutPlan {
+		if err := api.CheckPlanner(x.by); err != nil {
+			return err
+		}
+	}
 	if err := x.readBody(); err != nil {
 		return err
 	}
@@ -72,14 +77,14 @@ func (x *exchange) readBody() error {
 	}
 
 	var data []byte
-	tooLarge := x.request.ContentLength > api.MaxBodyBytes
+	largest := int64(api.LargestBody(x.route.op))
+	tooLarge := x.request.ContentLength > largest
 	if !tooLarge {
-		data, err = io.ReadAll(io.LimitReader(x.request.Body, api.MaxBodyBytes+1))
+		data, err = io.ReadAll(io.LimitReader(x.request.Body, largest+1))
 	}
-	if tooLarge || len(data) > api.MaxBodyBytes {
+	if limit := api.BodyLimit(x.route.op, data); tooLarge || len(data) > limit {
 		x.header.Set("Connection", "close") // the rest of the body is not worth reading
-		return dems.Errorf(dems.PayloadTooLarge,
-			"A body has at most %d bytes; send a smaller one.", api.MaxBodyBytes)
+		return dems.Errorf(dems.PayloadTooLarge, "A body has at most %d bytes; send a smaller one.", limit)
 	}
 	if err != nil {
 		x.header.Set("Connection", "close")

@@ -40,12 +40,9 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 	x.slot = held
 	defer func() { x.slot = nil }()
 
-	var lines io.Writer = stream{&x.response}
-	if api.IsReleasedClient(x.request) {
-		if err := f.checkExportReadable(ctx, filter.City); err != nil {
-			return err
-		}
-		lines = shortLines{lines} // the state may have changed since
+	lines, err := f.readableExport(ctx, x, filter.City)
+	if err != nil {
+		return err
 	}
 
 	err = f.feed.Export(ctx, filter.City, func(export frontend.Export) (io.Writer, error) {

@@ -99,6 +99,12 @@ func (o *operations) parse(ctx context.Context, x *exchange) (dems.Command, erro
 		return dems.Command{}, err
 	}
 
+	if x.route.op == dems.PutPlan { // checking it lays out all its places
+		if err := x.beginLongWork(ctx); err != nil {
+			return dems.Command{}, err
+		}
+	}
+
 	request := x.operation()
 	return api.Parse(ctx, &known, o.catalogue, &request)
 }
@@ -125,11 +131,11 @@ func (o *operations) reply(x *exchange, command *dems.Command, reply *frontend.R
 		x.header.Set("Location", locationOf(command, result))
 		x.status = http.StatusCreated
 	}
-	if result.Event.Revision != 0 && (command.Op == dems.AddEvent || command.Op == dems.GetEvent) {
-		x.header.Set("ETag", dems.ETag(result.Event.Revision))
+	isTagged := result.Order != nil || command.Op == dems.AddEvent || command.Op == dems.GetEvent
+	if revision := revisionOf(result); isTagged && revision != 0 {
+		x.header["Etag"] = []string{dems.ETag(revision)}
 	}
-
-	if result.Order != nil {
+	if result.Order != nil || command.Op == dems.ReplaceTicket {
 		x.header.Set("Cache-Control", "no-store") // it has codes; the other answers with codes are those to GET
 	}
 	if api.IsFrequent(command.Op, result) {
@@ -172,7 +178,14 @@ func locationOf(command *dems.Command, result *dems.Result) string {
 	switch {
 	case command.Op == dems.AddType:
 		return typesPath
-	case command.Op == dems.CheckIn && len(result.Tickets) > 0:
+	case command.Op == dems.PutPlan:
+		return command.Target()
+	case command.All:
+		lookup.Op = dems.GetEvent
+	case len(result.Tickets) == 0:
+	case command.Op == dems.ReplaceTicket:
+		lookup.Op, lookup.Ticket = dems.GetTicket, result.Tickets[0].Number
+	case command.Op == dems.CheckIn, command.Op == dems.CheckOut:
 		lookup.Op, lookup.Ticket = dems.UndoCheckIn, result.Tickets[0].Number
 	}
 

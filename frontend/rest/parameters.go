@@ -29,7 +29,7 @@ func operationRoute(op dems.Op) route {
 	if places.Body != 0 {
 		body := bodyType(places.Body)
 		r.body = func() any { return reflect.New(body).Interface() }
-		r.mayLackBody = op == dems.AddType
+		r.mayLackBody = op == dems.AddType || op == dems.ReplaceTicket
 	}
 	return r
 }
@@ -61,6 +61,10 @@ func fieldType(p dems.Parameter) reflect.Type {
 		return reflect.TypeFor[detail[string]]()
 	case p.IsNumber():
 		return reflect.TypeFor[number]()
+	case p == dems.ParamApart, p == dems.ParamAll:
+		return reflect.TypeFor[bool]()
+	case p == dems.ParamCustomerID, p == dems.ParamOrderID: // an empty receiver of a ticket is not the same as none
+		return reflect.TypeFor[*string]()
 	case p.IsValue():
 		return reflect.TypeFor[value]()
 	}
@@ -98,6 +102,14 @@ func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 		switch member := reflect.ValueOf(body).Elem().Field(index).Addr().Interface().(type) {
 		case *string:
 			*request.Field(p) = *member
+		case **string:
+			if *member != nil {
+				request.Give(p, **member)
+			}
+		case *bool:
+			if *member {
+				*request.Field(p) = "true"
+			}
 		case *number:
 			*request.Field(p) = member.text
 		case *value:
@@ -131,8 +143,8 @@ func (x *exchange) checkConditions() error {
 	for _, name := range writeConditions {
 		if x.request.Header[name] != nil && !x.route.judges(name) {
 			return api.Malformed("This request cannot be made conditional with %s, so nothing was done. "+
-				"Only PUT and DELETE of an event take If-Match and If-None-Match; their lines in a batch take "+
-				"ifMatch and ifNoneMatch.", name)
+				"Only PUT and DELETE of an event or an order take If-Match and If-None-Match; their lines in a "+
+				"batch take ifMatch and ifNoneMatch.", name)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
+	"dems/internal/feature"
 )
 
 // The feed and the export have to be whole, so a released client is refused if it could not parse a part. It
@@ -30,23 +31,52 @@ func (c *consumer) checkReadable(page *frontend.ChangePage) error {
 	return nil
 }
 
-// checkExportReadable refuses the export of a city if it has a line that a released client cannot parse.
-func (f *feeds) checkExportReadable(ctx context.Context, city dems.City) error {
+// readableExport returns a writer that passes an export on while the client of a request can parse it. It refuses the
+// export of a city that has a line which the client cannot parse.
+func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City) (io.Writer, error) {
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
-	if possible, err := f.catalogue.mayHaveOwnNames(timely); err != nil || !possible {
-		return err
+
+	var (
+		lines   = checkedLines{to: stream{&x.response}}
+		mayFail bool
+		err     error
+	)
+	switch {
+	case api.IsReleasedClient(x.request):
+		lines.check = checkShortLines
+		mayFail, err = f.catalogue.mayHaveOwnNames(timely)
+	case api.ReadsOnlyBriefLines(x.request):
+		lines.check = api.CheckBriefLines
+		mayFail = feature.Has(f.catalogue.cluster.Standing().Level, feature.Seating)
+	default:
+		return lines.to, nil
+	}
+	if err != nil || !mayFail {
+		return lines, err
 	}
 
-	return f.feed.Export(ctx, city, func(frontend.Export) (io.Writer, error) { return shortLines{io.Discard}, nil })
+	// The state may change after this trial, so the export itself is checked, too.
+	trial := checkedLines{to: io.Discard, check: lines.check}
+	return lines, f.feed.Export(ctx, city, func(frontend.Export) (io.Writer, error) { return trial, nil })
 }
 
-// shortLines passes on whole lines of an export, and fails at those that a released client cannot parse.
-type shortLines struct{ to io.Writer }
-
-func (s shortLines) Write(lines []byte) (int, error) {
+func checkShortLines(lines []byte) error {
 	if !api.IsShortExport(lines) {
-		return 0, api.ClientTooOld()
+		return api.ClientTooOld()
 	}
-	return s.to.Write(lines)
+	return nil
+}
+
+// checkedLines passes on whole lines of an export, unless a check refuses them.
+type checkedLines struct {
+	to    io.Writer
+	check func(lines []byte) error
+}
+
+func (c checkedLines) Write(lines []byte) (int, error) {
+	if err := c.check(lines); err != nil {
+		return 0, err
+	}
+	return c.to.Write(lines)
 }

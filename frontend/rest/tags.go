@@ -29,7 +29,7 @@ func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Com
 	return o.cluster.Do(ctx, command)
 }
 
-// doIfAny does a command if its event has one of some revisions, which are sorted highest first.
+// doIfAny does a command if its event or order has one of some revisions, which are sorted highest first.
 //
 // A command has room for one revision, so a read chooses it. The nodes still check it when they apply the
 // command, and revisions are never reused, so no change since the read is overwritten.
@@ -37,14 +37,13 @@ func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Com
 // A repeated request may read another revision than the first attempt did. The nodes then refuse the command as
 // a reuse of its key, which has no effect. One of the other revisions gives the stored answer.
 func (o *operations) doIfAny(ctx context.Context, command dems.Command, revisions []uint64) (frontend.Reply, error) {
-	read := dems.Command{Op: dems.GetEvent, By: command.By, Event: command.Event, Time: command.Time}
-	reply, err := o.cluster.Read(ctx, read)
+	reply, err := o.cluster.Read(ctx, command.Lookup())
 	if err != nil {
 		return reply, err
 	}
 
 	// The present revision goes first, and else the one that a first attempt has most likely replaced.
-	present := reply.Result.Event.Revision
+	present := revisionOf(&reply.Result)
 	first := max(0, slices.IndexFunc(revisions, func(revision uint64) bool { return revision <= present }))
 
 	for _, revision := range slices.Concat(revisions[first:], revisions[:first]) {
@@ -55,4 +54,12 @@ func (o *operations) doIfAny(ctx context.Context, command dems.Command, revision
 		}
 	}
 	return reply, err
+}
+
+// revisionOf returns the revision of the order or the event that a result has, or 0.
+func revisionOf(result *dems.Result) uint64 {
+	if result.Order != nil {
+		return result.Order.Revision
+	}
+	return result.Event.Revision
 }

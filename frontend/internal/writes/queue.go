@@ -153,12 +153,21 @@ func fitting(requests []*request, limit int) int {
 
 	bytes := 0
 	for i, r := range requests {
-		bytes += cluster.CommandBytes(&r.commands[0])
+		bytes += roomFor(&r.commands[0])
 		if bytes > cluster.MaxBatchBytes {
 			return i
 		}
 	}
 	return len(requests)
+}
+
+// roomFor returns how much of cluster.MaxBatchBytes a command takes. A plan has a batch to itself: it may be larger
+// than that, and even a short one can keep the nodes busy for milliseconds.
+func roomFor(command *dems.Command) int {
+	if command.Op == dems.PutPlan {
+		return cluster.MaxBatchBytes
+	}
+	return cluster.CommandBytes(command)
 }
 
 // takeTurnsLocked puts everybody's first request before everybody's second, and so on.

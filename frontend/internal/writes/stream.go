@@ -100,7 +100,7 @@ func share(requests []*request, limit int) {
 	var streams []*request
 	singles, bytes := requests[:0], 0
 	for _, r := range requests {
-		bytes += cluster.CommandBytes(&r.commands[0])
+		bytes += roomFor(&r.commands[0])
 		if r.isStream {
 			streams = append(streams, r)
 		} else {
@@ -117,7 +117,7 @@ func share(requests []*request, limit int) {
 				continue
 			}
 
-			size := cluster.CommandBytes(&r.commands[turn])
+			size := roomFor(&r.commands[turn])
 			if room == 0 || bytes+size > cluster.MaxBatchBytes {
 				r.commands = r.commands[:turn]
 				continue

@@ -37,11 +37,13 @@ func (s stamp) samePeriod(other stamp, period time.Duration) bool {
 	return s.leader/length == other.leader/length && s.commands/uint64(length) == other.commands/uint64(length)
 }
 
-// follow takes a picture if an entry that was just applied begins a period.
+// follow takes a picture if an entry that was just applied begins a period, or changes a plan. So plans are never
+// out of date, and a manager reads back what was just put.
 func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) {
 	before := p.stamp
 	p.stamp, p.applied = stamp{entry.AppendedAt.UnixMilli(), machine.Clock()}, time.Now()
-	if !p.stamp.samePeriod(before, PicturePeriod) {
+	changesPlans := p.last != nil && !p.last.HasPlansOf(machine)
+	if changesPlans || !p.stamp.samePeriod(before, PicturePeriod) {
 		p.last = machine.Picture()
 	}
 }

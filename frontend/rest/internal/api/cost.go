@@ -27,13 +27,18 @@ func ReadByCost[T any](ctx context.Context, read Read[T], admit func(context.Con
 	return read(ctx)
 }
 
-// CanBeLongChange reports whether a command can make the nodes visit every seat of an event.
+// CanBeLongChange reports whether a command can make the nodes visit every seat of an event or of a plan.
 func CanBeLongChange(command *dems.Command) bool {
-	return command.Op == dems.RemoveEvent || command.Op == dems.AddEvent && command.Patch != nil
+	changesDetails := command.Op == dems.AddEvent && command.Patch != nil
+	return changesDetails || command.Op == dems.RemoveEvent || command.Plan != nil || command.All
 }
 
 // WasLongChange reports whether a command may have made them visit many.
 func WasLongChange(command *dems.Command, result *dems.Result) bool {
+	if command.Plan != nil || command.All { // the result does not say what they have cost
+		return true
+	}
+
 	event := &result.Event
 	return CanBeLongChange(command) && event.Booked+event.Held+event.Waiting >= manySeats
 }

@@ -14,7 +14,7 @@ func IsFrequent(op dems.Op, result *dems.Result) bool {
 	return result.Order != nil || isBooking && len(result.Tickets) == 0
 }
 
-// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. No text in it needs escaping.
+// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. Only places need escaping.
 func AppendFrequent(dst []byte, result *dems.Result) []byte {
 	dst = append(dst, '{')
 	if result.Outcome != dems.NoOutcome {
@@ -34,9 +34,11 @@ func appendBooking(dst []byte, result *dems.Result) []byte {
 
 	party := &result.Party
 	dst = appendNumber(dst, `,"seats":`, uint64(party.Seats))
+	dst = appendFlag(dst, `,"apart":true`, party.Apart)
 	dst = appendWord(dst, `,"category":"`, party.Category)
 	dst = appendWord(dst, `,"orderID":"`, party.OrderID)
-	return append(appendNumber(dst, `,"ticket":`, party.Ticket), '}')
+	dst = appendNumber(dst, `,"ticket":`, party.Ticket)
+	return append(appendPlaces(dst, party.Places), '}')
 }
 
 func appendOrder(dst []byte, order *dems.Order) []byte {
@@ -52,7 +54,7 @@ func appendOrder(dst []byte, order *dems.Order) []byte {
 		}
 		dst = appendItem(dst, &order.Items[i])
 	}
-	return append(dst, "]}"...)
+	return append(appendNumber(append(dst, ']'), `,"revision":`, order.Revision), '}')
 }
 
 func appendItem(dst []byte, item *dems.OrderItem) []byte {
@@ -61,7 +63,7 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 	dst = strconv.AppendUint(append(dst, `,"seats":`...), uint64(item.Seats), 10)
 	dst = appendWord(dst, `,"category":"`, item.Category)
 	if len(item.Tickets) == 0 {
-		return append(dst, '}')
+		return append(appendPlaces(dst, item.Places), '}')
 	}
 
 	dst = append(dst, `,"tickets":[`...)
@@ -71,7 +73,7 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 		}
 		dst = appendTicket(dst, &item.Tickets[i], "", "")
 	}
-	return append(dst, "]}"...)
+	return append(appendPlaces(append(dst, ']'), item.Places), '}')
 }
 
 // appendTicket appends a ticket, with a category and an order unless they are empty.
@@ -81,7 +83,29 @@ func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byt
 		dst = append(ticket.Code.AppendText(append(dst, `,"code":"`...)), '"')
 	}
 	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
-	return append(appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn), '}')
+	dst = appendInstant(dst, `,"checkedIn":"`, ticket.CheckedIn)
+	dst = appendFlag(dst, `,"outside":true`, ticket.Outside)
+	return append(appendText(dst, `,"place":`, ticket.Place), '}')
+}
+
+// appendPlaces appends the member places, unless there are none.
+func appendPlaces(dst []byte, places dems.PlaceList) []byte {
+	if places == "" {
+		return dst
+	}
+
+	before := `,"places":[`
+	for place := range places.All() {
+		dst, before = appendText(dst, before, place), ","
+	}
+	return append(dst, ']')
+}
+
+func appendFlag(dst []byte, member string, isSet bool) []byte {
+	if !isSet {
+		return dst
+	}
+	return append(dst, member...)
 }
 
 // appendWord appends a member whose value needs no escaping, unless that is empty. The text before the value ends

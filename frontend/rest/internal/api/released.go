@@ -25,7 +25,8 @@ func IsReleasedClient(request *http.Request) bool {
 // ClientTooOld returns the refusal of an answer that has to be whole, and is not short.
 func ClientTooOld() error {
 	return dems.Errorf(dems.UpgradeRequired, "This client is too old for the answer, which has own IDs, own types, "+
-		"orders or several seats of one customer; use the Go client or demsctl of version 0.3.0 or later.")
+		"orders, several seats of one customer, plans or the opening of sales; "+
+		"use the Go client or demsctl of version 0.3.0 or later.")
 }
 
 // Shorten leaves out of a result what a released client cannot parse. The counts of events stay as they are. It
@@ -90,7 +91,7 @@ func IsShortChange(c *dems.Change) bool {
 	changesType := slices.ContainsFunc(c.Affected, func(a dems.Affected) bool {
 		return a.Outcome == dems.Rebooked && !a.Event.SameType(c.Event)
 	})
-	laterOp := feature.Has(c.Op.Describe().Level, feature.Catalogue)
+	laterOp := feature.Has(c.Op.Describe().Level, feature.Catalogue) || c.Timed == dems.OpenSales
 	return !laterOp && !ownUser && !ownEvent && !ownOthers && !changesType && hasOnlySingleSeats(c)
 }
 
@@ -107,9 +108,29 @@ func IsShortExport(lines []byte) bool {
 
 		err := json.Unmarshal(text, &line)
 		hasOwnID := strings.Contains(line.Customer, ":") || strings.Contains(line.Event, ":")
-		if err != nil || hasOwnID || line.Kind == dems.ExportType || !isOneSeat(line.Party) {
+		isLaterKind := line.Kind == dems.ExportType || line.Kind == dems.ExportPlan
+		if err != nil || hasOwnID || isLaterKind || !isOneSeat(line.Party) {
 			return false
 		}
 	}
 	return true
+}
+
+// ReadsOnlyBriefLines reports whether a request is from the Go client of version 0.3.0. It passes on what it does not
+// know, but takes an export for damaged if a line has more than maxBriefLineBytes. Only places make one so long.
+func ReadsOnlyBriefLines(request *http.Request) bool {
+	return request.UserAgent() == "dems-client/0.3.0"
+}
+
+const maxBriefLineBytes = 64 << 10
+
+// CheckBriefLines refuses some whole lines of an export if one is too long for that client.
+func CheckBriefLines(lines []byte) error {
+	for line := range bytes.Lines(lines) {
+		if len(line) > maxBriefLineBytes {
+			return dems.Errorf(dems.UpgradeRequired, "This client is too old for the export, which has a plan or "+
+				"a list of places of more than 64 KiB; use the Go client or demsctl of version 0.4.0 or later.")
+		}
+	}
+	return nil
 }

@@ -88,8 +88,12 @@ func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tic
 // appendTickets appends the members for the tickets of one event. The booking has a category or an order if all its
 // tickets have the same.
 func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
+	var places []string
 	category, order := tickets[0].Category, tickets[0].OrderID
 	for i := range tickets {
+		if tickets[i].Place != "" {
+			places = append(places, tickets[i].Place)
+		}
 		if tickets[i].Category != category {
 			category = ""
 		}
@@ -99,6 +103,7 @@ func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	}
 	dst = strconv.AppendInt(append(dst, `,"seats":`...), int64(len(tickets)), 10)
 	dst = appendWord(appendWord(dst, `,"category":"`, category), `,"orderID":"`, order)
+	dst = appendPlaces(dst, dems.NewPlaceList(places...))
 
 	dst = append(dst, `,"tickets":[`...)
 	for i := range tickets {

@@ -27,6 +27,7 @@ var statuses = map[dems.Code]int{
 	dems.OrderNotFound:         http.StatusNotFound,
 	dems.UnknownTicket:         http.StatusNotFound,
 	dems.NotCheckedIn:          http.StatusNotFound,
+	dems.PlanNotFound:          http.StatusNotFound,
 	dems.NotFound:              http.StatusNotFound,
 	dems.MethodNotAllowed:      http.StatusMethodNotAllowed,
 	dems.PayloadTooLarge:       http.StatusRequestEntityTooLarge,
@@ -53,6 +54,14 @@ var statuses = map[dems.Code]int{
 	dems.InOrder:               http.StatusConflict,
 	dems.WrongEvent:            http.StatusConflict,
 	dems.AlreadyCheckedIn:      http.StatusConflict,
+	dems.NotInside:             http.StatusConflict,
+	dems.UnknownPlan:           http.StatusConflict,
+	dems.PlanInUse:             http.StatusConflict,
+	dems.TooManyPlans:          http.StatusConflict,
+	dems.PlaceInUse:            http.StatusConflict,
+	dems.UnknownPlace:          http.StatusConflict,
+	dems.PlaceTaken:            http.StatusConflict,
+	dems.NotTogether:           http.StatusConflict,
 	dems.HistoryGone:           http.StatusGone,
 	dems.PreconditionFailed:    http.StatusPreconditionFailed,
 	dems.IdempotencyKeyReused:  http.StatusUnprocessableEntity,
@@ -76,7 +85,11 @@ func Created(op dems.Op, result *dems.Result) bool {
 
 // AlwaysCreates reports whether every success of an operation makes something new.
 func AlwaysCreates(op dems.Op) bool {
-	return op == dems.CheckIn || op.Describe().Effect == dems.Adds && !MayUpdate(op)
+	switch op {
+	case dems.CheckIn, dems.CheckOut, dems.ReplaceTicket:
+		return true
+	}
+	return op.Describe().Effect == dems.Adds && !MayUpdate(op)
 }
 
 // MayUpdate reports whether an operation that makes something new updates it if it exists.

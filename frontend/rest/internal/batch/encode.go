@@ -102,7 +102,7 @@ func (a *answerEncoder) describe(sequence uint64, agreeing, asked int) {
 // problemBody adds the JSON of a problem.
 func (a *answerEncoder) problemBody(refusal *dems.Result, detail string, sequence uint64) {
 	code := refusal.Code
-	if refusal.Item != nil || len(refusal.Tickets) > 0 {
+	if refusal.Item != nil || len(refusal.Tickets) > 0 || refusal.Party.Places != "" || code == dems.WrongEvent {
 		problem := code.Problem(api.StatusOf(code), detail).With(refusal)
 		problem.Sequence = sequence
 		a.value(&problem)

@@ -16,10 +16,15 @@ type lineReader struct {
 	stream  *stream
 	decoder lineDecoder
 	names   streamNames
+	longest int // the most bytes that any line of the user can have
 }
 
 func newLineReader(s *stream) *lineReader {
-	return &lineReader{stream: s, names: streamNames{stream: s, known: s.request.Known}}
+	r := &lineReader{stream: s, names: streamNames{stream: s, known: s.request.Known}, longest: MaxLineBytes}
+	if api.CheckPlanner(s.request.By) == nil {
+		r.longest = dems.MaxPlanBytes + lineHeadBytes
+	}
+	return r
 }
 
 // run reads the request to its end. Once the stream has ended it discards the rest, because a client
@@ -33,7 +38,7 @@ func (r *lineReader) run() {
 
 // readLines reads lines until the request or the stream ends.
 func (r *lineReader) readLines() {
-	text := input.NewLines(r.stream, MaxLineBytes)
+	text := input.NewLines(r.stream, r.longest)
 	for r.stream.open.Err() == nil {
 		data, number, err := text.Next()
 		if err == io.EOF {
@@ -66,12 +71,7 @@ func (r *lineReader) readLines() {
 
 // parse checks the syntax of a line. It returns a command, or what to browse.
 func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
-	if len(data) > MaxLineBytes {
-		return dems.Command{}, nil, dems.Errorf(dems.PayloadTooLarge,
-			"A line has at most %d bytes; send one operation a line.", MaxLineBytes)
-	}
-
-	request, err := r.decoder.decode(data)
+	request, err := r.decode(data)
 	if err != nil {
 		return dems.Command{}, nil, err
 	}
@@ -82,6 +82,47 @@ func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 		return dems.Command{}, &browse, err
 	}
 
+	if request.Op == dems.PutPlan.String() {
+		command, err := r.parsePlan(request)
+		return command, nil, err
+	}
+
 	command, err := api.Parse(r.stream.open, &r.names.known, &r.names, request)
 	return command, nil, err
+}
+
+var errLongLine = dems.Errorf(dems.PayloadTooLarge,
+	"A line has at most %d bytes, or %d with blocked places and %d with a plan; send one operation a line.",
+	MaxLineBytes, api.LargestBody(dems.AddEvent), api.LargestBody(dems.PutPlan))
+
+// decode returns the operation of a line, unless the line is too long for that operation.
+func (r *lineReader) decode(data []byte) (*dems.Request, error) {
+	request, err := r.decoder.decode(data)
+	if len(data) <= MaxLineBytes {
+		return request, err
+	}
+	if err != nil || len(data) > r.longest {
+		return nil, errLongLine
+	}
+
+	op, _ := dems.ParseOp(request.Op)
+	if limit := api.BodyLimit(op, data); limit == MaxLineBytes || len(data) > limit+lineHeadBytes {
+		return nil, errLongLine
+	}
+	return request, nil
+}
+
+// parsePlan checks a plan, which is long work.
+func (r *lineReader) parsePlan(request *dems.Request) (dems.Command, error) {
+	if err := api.CheckPlanner(request.By); err != nil {
+		return dems.Command{}, err
+	}
+
+	work := r.stream.config.Pacer.For(request.By)
+	if err := work.Begin(r.stream.open); err != nil {
+		return dems.Command{}, err
+	}
+	defer work.End()
+
+	return api.Parse(r.stream.open, &r.names.known, &r.names, request)
 }

@@ -26,6 +26,9 @@ const (
 	MaxStreamsOfShop = MaxStreams - MaxStreamsOfOne
 	// MaxLineBytes is the longest line of a batch, in bytes, without its end.
 	MaxLineBytes = api.MaxBodyBytes
+	// lineHeadBytes is what a plan or blocked places may take beyond their api.BodyLimit: the line also has the
+	// operation, the IDs and the key.
+	lineHeadBytes = 1 << 10
 	// MaxAnswerBytes is how many bytes of answers may wait for the client. Then the stream stops
 	// reading. They are the answers to about 90,000 bookings.
 	MaxAnswerBytes = 16 << 20

@@ -3,16 +3,13 @@ package pages
 import (
 	"context"
 	"errors"
-	"strconv"
 	"sync"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"dems"
 	"dems/frontend"
 	"dems/frontend/internal/cost"
-	"dems/frontend/rest/internal/api"
+	"dems/internal/wait"
 )
 
 const (
@@ -23,6 +20,9 @@ const (
 	maxAge = 450 * time.Millisecond
 	// maxPages is how many pages are kept. The largest have 170 KB, or some megabytes with descriptions.
 	maxPages = 128
+	// costRatio is how many times as long as it took to make a page Outlast keeps it. So a crowd that needs new pages
+	// gets a tenth of the time.
+	costRatio = 10
 )
 
 // Cache holds pages of events that were asked for a moment ago. Requests for the same page share it,
@@ -42,11 +42,11 @@ type Source interface {
 
 // Key names a page as a request does, so that finding it needs no parsing.
 type Key struct {
-	Query     string // of the URL
-	ShortOnly bool
+	Path, Query string // of the URL
+	ShortOnly   bool
 }
 
-// Page is a page of events, ready to be sent. Callers share it, and must not change it.
+// Page is a page of events, some plans or a map, ready to be sent. Callers share it, and must not change it.
 type Page struct {
 	Body            []byte   // JSON
 	Sequence, Votes []string // values of the headers
@@ -63,6 +63,7 @@ type entry struct {
 	ready chan struct{} // closed when the rest is set
 	page  *Page
 	err   error
+	took  time.Duration
 }
 
 // NewCache returns an empty cache. The source has the deadline for each page.
@@ -112,6 +113,30 @@ func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, er
 		p.fill(ctx, key, found, browse)
 	}
 	return found.await(ctx)
+}
+
+// Outlast waits until the page that is held has had its time, and drops it. A later Get returns a page that was asked
+// for after the call. All who have waited share that one.
+func (p *Cache) Outlast(ctx context.Context, key Key) error {
+	p.mu.Lock()
+	found := p.held[key]
+	p.mu.Unlock()
+	if found == nil {
+		return nil
+	}
+
+	select {
+	case <-found.ready:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	left := min(costRatio*found.took, renewalAge) - time.Since(found.asked)
+	if left > 0 && !wait.For(ctx, left) {
+		return ctx.Err()
+	}
+	p.forget(key, found)
+	return nil
 }
 
 func (e *entry) await(ctx context.Context) (*Page, error) {
@@ -200,7 +225,7 @@ func (p *Cache) fill(ctx context.Context, key Key, found *entry, browse dems.Bro
 
 	reply, err := p.source.Browse(ctx, browse)
 	if err == nil {
-		found.page, err = newPage(&reply, browse.Limit)
+		found.page, err = newPage(&reply, &browse)
 	}
 	found.err = err
 }
@@ -210,26 +235,7 @@ func (p *Cache) finish(key Key, found *entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	found.before = nil
+	found.before, found.took = nil, time.Since(found.asked)
 	close(found.ready)
 	time.AfterFunc(maxAge-time.Since(found.asked), func() { p.forget(key, found) })
-}
-
-func newPage(reply *frontend.Reply, limit int) (*Page, error) {
-	content := reply.Result.PageBody(limit)
-	body, err := json.Marshal(content)
-	if err != nil {
-		return nil, err
-	}
-
-	// The sequence is the only member that changes while the events do not.
-	member := strconv.AppendUint([]byte(`"sequence":`), content.Sequence, 10)
-	page := &Page{Body: body, Tag: []string{api.ContentTag(body, member)}}
-	if reply.Sequence > 0 {
-		page.Sequence = []string{strconv.FormatUint(reply.Sequence, 10)}
-	}
-	if reply.Asked > 0 {
-		page.Votes = []string{strconv.Itoa(reply.Agreeing) + "/" + strconv.Itoa(reply.Asked)}
-	}
-	return page, nil
 }

@@ -1,0 +1,40 @@
+package api
+
+import (
+	"bytes"
+
+	"dems"
+)
+
+// maxBlockingBytes bounds a request that blocks places. It has room for the longest list of them, even if JSON escapes
+// all that is not ASCII.
+const maxBlockingBytes = 256 << 10
+
+// LargestBody returns how many bytes a body of an operation can have. The zero Op stands for other routes.
+func LargestBody(op dems.Op) int {
+	switch op {
+	case dems.PutPlan:
+		return dems.MaxPlanBytes
+	case dems.AddEvent:
+		return maxBlockingBytes
+	}
+	return MaxBodyBytes
+}
+
+// BodyLimit returns how many bytes a body with some content may have. Only plans and blocked places get more than
+// MaxBodyBytes.
+func BodyLimit(op dems.Op, content []byte) int {
+	if op == dems.AddEvent && !bytes.Contains(content, []byte(`"blocked"`)) {
+		return MaxBodyBytes
+	}
+	return LargestBody(op)
+}
+
+// CheckPlanner refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
+// been read, compiled and stored in the log. It leaves a malformed user to Parse.
+func CheckPlanner(by string) error {
+	if user, valid := dems.ParseUserID(by); valid && !user.IsManager() {
+		return dems.Errorf(dems.ForbiddenRole, "Only the managers of its city put a plan.")
+	}
+	return nil
+}

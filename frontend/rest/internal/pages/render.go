@@ -1,0 +1,51 @@
+package pages
+
+import (
+	"strconv"
+
+	"dems"
+	"dems/frontend"
+	"dems/frontend/rest/internal/api"
+
+	"github.com/go-json-experiment/json"
+)
+
+// newPage renders the answer of the nodes. A refusal is an error.
+func newPage(reply *frontend.Reply, browse *dems.Browse) (*Page, error) {
+	content, err := contentOf(&reply.Result, browse)
+	if err != nil {
+		return nil, err
+	}
+	body, err := json.Marshal(content)
+	if err != nil {
+		return nil, err
+	}
+
+	// The sequence is the only member that changes while the events do not. Plans and maps have none.
+	member := strconv.AppendUint([]byte(`"sequence":`), reply.Result.Sequence, 10)
+	page := &Page{Body: body, Tag: []string{api.ContentTag(body, member)}}
+	if reply.Sequence > 0 {
+		page.Sequence = []string{strconv.FormatUint(reply.Sequence, 10)}
+	}
+	if reply.Asked > 0 {
+		page.Votes = []string{strconv.Itoa(reply.Agreeing) + "/" + strconv.Itoa(reply.Asked)}
+	}
+	return page, nil
+}
+
+// contentOf returns a value with the JSON of a page.
+func contentOf(result *dems.Result, browse *dems.Browse) (any, error) {
+	switch {
+	case result.Code != dems.OK:
+		return nil, &dems.Error{Code: result.Code}
+	case browse.Subject == dems.BrowseEvents:
+		return result.PageBody(browse.Limit), nil
+	case browse.Subject == dems.BrowsePlaces && result.Map != nil:
+		return result.Map, nil
+	case browse.Subject == dems.BrowsePlans && browse.Plan == "":
+		return map[string][]dems.Plan{"plans": result.Plans}, nil
+	case browse.Subject == dems.BrowsePlans && len(result.Plans) == 1:
+		return map[string]dems.Plan{"plan": result.Plans[0]}, nil
+	}
+	return nil, &dems.Error{Code: dems.UpgradeRequired} // the Source knows only events
+}

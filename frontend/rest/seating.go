@@ -1,0 +1,63 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"dems"
+	"dems/frontend/rest/internal/api"
+)
+
+// seatingRoutes returns the routes that read plans and the places of events.
+func (b *browser) seatingRoutes() []route {
+	return []route{
+		{method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/places", may: known, public: true,
+			serve: b.places, join: b.join},
+		{method: http.MethodGet, path: "/v1/plans", may: known, public: true, parameters: []string{"city"},
+			serve: b.plans},
+		{method: http.MethodGet, path: "/v1/plans/{planID}", may: known, public: true, serve: b.plans},
+	}
+}
+
+// places serves the map of an event.
+func (b *browser) places(ctx context.Context, x *exchange) error {
+	if err := b.authenticator.checkUser(x); err != nil {
+		return err
+	}
+
+	request := dems.Request{EventType: x.variables["eventType"], EventID: x.variables["eventID"]}
+	browse, err := b.catalogue.parseBrowse(ctx, &request)
+	if err != nil {
+		return err
+	}
+
+	browse.Subject = dems.BrowsePlaces
+	return b.servePage(ctx, x, browse)
+}
+
+// plans serves a plan, or a list of plans. It shows every change that was acknowledged before the request.
+func (b *browser) plans(ctx context.Context, x *exchange) error {
+	if err := b.authenticator.checkUser(x); err != nil {
+		return err
+	}
+
+	browse, err := b.catalogue.parseBrowse(ctx, &dems.Request{City: x.parameter("city")})
+	if err != nil {
+		return err
+	}
+	browse.Subject = dems.BrowsePlans
+
+	if text, isNamed := x.variables["planID"]; isNamed {
+		id, valid := dems.ParsePlanID(text)
+		if !valid {
+			return api.Malformed("%s is not the ID of a plan, which is a city, a colon and a name, as in TOR:main.",
+				api.Shown(text))
+		}
+		browse.Plan = id
+	}
+
+	if err := b.pages.Outlast(ctx, x.pageKey()); err != nil {
+		return err
+	}
+	return b.servePage(ctx, x, browse)
+}
