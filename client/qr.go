@@ -42,7 +42,7 @@ func (q *QRCode) SVG(scale int) string { return qrpicture.Rows(q.Rows).SVG(max(s
 // QRScan is the result of ScanQRCode.
 type QRScan struct {
 	Reply
-	// Text is empty if no QR code was found. It need not be the code of a ticket.
+	// Text is empty if no QR code was found, or several. It need not be the code of a ticket.
 	Text string `json:"text"`
 }
 

@@ -32,7 +32,8 @@ var (
 	errDamaged = api.Malformed("The frame is damaged, or is neither JPEG nor PNG; send another.")
 )
 
-// Read returns the text of a QR code in a JPEG or PNG file, or "" if it finds none.
+// Read returns the text of a QR code in a JPEG or PNG file, or "" if it finds none. Of several codes it returns
+// none: a sheet may have the tickets of guests who are not there.
 func Read(file []byte) (string, error) {
 	picture, err := decode(file)
 	if err != nil {
@@ -66,25 +67,50 @@ func decode(file []byte) (image.Image, error) {
 	return picture, nil
 }
 
-// search looks for a code from each side. The library stops at the first three corners, and the data of about one
-// code in 150 resembles a corner. From another side, the real ones come first.
+// search returns the text of the only code in a picture, or "".
 func search(picture image.Image) string {
 	pixels, err := gozxing.NewHybridBinarizer(gozxing.NewLuminanceSourceFromImage(picture)).GetBlackMatrix()
 	if err != nil {
 		return "" // it has no contrast
 	}
 
+	text := takeCode(pixels)
+	if text == "" || takeCode(pixels) != "" {
+		return ""
+	}
+	return text
+}
+
+// takeCode returns the text of a code, and wipes its corners. It looks from each side: the library stops at the first
+// three corners, and the data of about one code in 150 resembles one. From another side, the real ones come first.
+func takeCode(pixels *gozxing.BitMatrix) string {
 	for range 4 {
 		corners := findCorners(pixels)
 		if corners == nil {
 			return ""
 		}
 		if text := readBetween(pixels, corners); text != "" {
+			wipe(pixels, corners.GetTopLeft(), corners.GetTopRight(), corners.GetBottomLeft())
 			return text
 		}
 		pixels.Rotate90()
 	}
 	return ""
+}
+
+// wipe makes the middles of corners light.
+func wipe(pixels *gozxing.BitMatrix, corners ...*detector.FinderPattern) {
+	for _, corner := range corners {
+		middle := image.Pt(int(corner.GetX()), int(corner.GetY()))
+		area := image.Rectangle{Min: middle, Max: middle}.Inset(-int(3 * corner.GetEstimatedModuleSize()))
+		area = area.Intersect(image.Rect(0, 0, pixels.GetWidth(), pixels.GetHeight()))
+
+		for y := area.Min.Y; y < area.Max.Y; y++ {
+			for x := area.Min.X; x < area.Max.X; x++ {
+				pixels.Unset(x, y)
+			}
+		}
+	}
 }
 
 // findCorners returns the three corners of a code, or nil. It wipes a picture that has too many, because the

@@ -75,6 +75,20 @@ func TestCodesThatResembleTheirCornersAreRead(t *testing.T) {
 	}
 }
 
+func TestOfTwoCodesNoneIsRead(t *testing.T) {
+	codes := []image.Image{draw(t, example, 4), draw(t, dems.TicketCode{1}.String(), 4)}
+	side := codes[0].Bounds().Dx()
+	sheet := image.NewGray(image.Rect(0, 0, side, 2*side))
+	for i := range sheet.Pix {
+		x, y := i%side, i/side
+		sheet.Set(x, y, codes[y/side].At(x, y%side))
+	}
+
+	if got := search(sheet); got != "" {
+		t.Errorf("%s is read", got)
+	}
+}
+
 // wallOfCorners returns the largest frame, tiled with corners.
 func wallOfCorners(tb testing.TB) image.Image {
 	tb.Helper()
