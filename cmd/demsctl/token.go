@@ -15,14 +15,20 @@ import (
 )
 
 func tokenCommand(p *cli.Program) *cobra.Command {
-	return &cobra.Command{
+	var link, draws bool
+	var lifetime time.Duration
+	command := &cobra.Command{
 		Use:   "token",
 		Short: "Print a token for --user, or for an operator, for other programs",
 		Long: `Sign a token with the key in DEMS_KEY and print it. It is valid for an hour. Without --user it
-names an operator with your name.`,
+names an operator with your name.
+
+--link prints an address that signs --user in to the console of the first --endpoint, and --qr also
+draws it for a phone's camera. A link is valid for 12 hours, and is as secret as its token.`,
 		Example: `  export DEMS_KEY=dems-pki/tokens.key
-  curl -H @<(echo "Authorization: Bearer $(demsctl token --user OTWC0007)") http://127.0.0.1:8080/v1/identity`,
-		RunE: func(*cobra.Command, []string) error {
+  curl -H @<(echo "Authorization: Bearer $(demsctl token --user OTWC0007)") http://127.0.0.1:8080/v1/identity
+  demsctl token --endpoint https://tickets.example.org --user TORD:gate-1 --qr --for 3d`,
+		RunE: func(command *cobra.Command, _ []string) error {
 			config, err := p.ClientConfig()
 			if err != nil {
 				return err
@@ -30,13 +36,32 @@ names an operator with your name.`,
 			if config.Token == nil {
 				return errors.New("there is no token: name a tokens.key in DEMS_KEY")
 			}
-			token, err := config.Token(config.User)
-			if err == nil {
-				_, err = fmt.Fprintln(p.Stdout, token)
+
+			isLink, hasLifetime := link || draws, command.Flags().Changed("for")
+			var token string
+			switch {
+			case hasLifetime:
+				token, err = signToken(p, config.User, lifetime)
+			case isLink:
+				token, err = signToken(p, config.User, linkLifetime)
+			default:
+				token, err = config.Token(config.User)
 			}
+			if err != nil {
+				return err
+			}
+
+			if isLink {
+				return printLink(p, &config, token, draws)
+			}
+			_, err = fmt.Fprintln(p.Stdout, token)
 			return err
 		},
 	}
+	command.Flags().BoolVar(&link, "link", false, "print a link that signs in to the console")
+	command.Flags().BoolVar(&draws, "qr", false, "print that link, and draw it as a QR code")
+	command.Flags().DurationVar(&lifetime, "for", 0, "how long the token of --user is valid, as in 8h or 3d; at most 90d")
+	return command
 }
 
 func revokeCommand(p *cli.Program) *cobra.Command {

@@ -67,3 +67,20 @@ func (r Rows) SVG(scale int) string {
 		`shape-rendering="crispEdges"><rect width="%[2]d" height="%[2]d" fill="#fff"/><path d="%[3]s"/></svg>`,
 		len(r)*scale, len(r), path.String())
 }
+
+// Terminal returns lines of half blocks. They set their colours, so the code is black on white in a dark terminal too.
+func (r Rows) Terminal() string {
+	const blackOnWhite, plain = "\x1b[30;107m", "\x1b[0m"
+	blocks := []rune(" ▀▄█")
+
+	var text strings.Builder
+	for y := 0; y < len(r); y += 2 {
+		upper, lower := r[y], r[min(y+1, len(r)-1)]
+		text.WriteString(blackOnWhite)
+		for x := range len(upper) {
+			text.WriteRune(blocks[upper[x]-'0'+2*(lower[x]-'0')])
+		}
+		text.WriteString(plain + "\n")
+	}
+	return text.String()
+}
