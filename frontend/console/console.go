@@ -2,8 +2,8 @@
 // embedded as they are. The page is a client of the REST interface and of nothing else.
 //
 // Modules and styles are in folders by reader: visitor, manager, door and operator. No such folder imports from
-// another. The parts that several need are in common, which imports from none of them. console.js and who.js are the
-// frame: console.js makes a Session and its views for each user.
+// another. The parts that several need are in common, which imports from none of them. console.js, who.js and link.js
+// are the frame: console.js makes a Session and its views for each user.
 //
 // In common, a view reads through Load (load.js), writes through Action (action.js), and shows the states of both with
 // parts.js. Only the operator's stream of votes and sample bookings use the Api directly. Only ids.js takes an ID
@@ -14,7 +14,8 @@
 // Details, holds, waiting lists and changes need level 2, and are offered where Session.hasBoxOffice is true or an
 // event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs and types, end dates, the target
 // of a removal, the terms of sale, orders, tickets and the door need level 3, and are offered where
-// Session.hasCatalogue is true.
+// Session.hasCatalogue is true. Halls, new codes, transfers and stepping out need level 4: see Session.hasPlaces.
+// hall.js reads a plan, hallmap.js draws it, and picks.js holds a choice of places.
 package console
 
 import (

@@ -8,19 +8,29 @@ import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
 import {ImportView} from './manager/import.js';
 import {listen} from './common/input.js';
+import {LinkView, takeToken} from './link.js';
 import {mark} from './operator/loom.js';
 import {changed, html, render} from './common/markup.js';
 import {finishSignIn} from './common/provider.js';
 import {Session} from './common/session.js';
+import {tab} from './common/storage.js';
 import {WhoView} from './who.js';
 
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
 const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
+/** wishKey names the link to an event with which somebody has come who is not signed in yet. */
+const wishKey = 'dems-wish';
+
+/** @type {string | undefined} the token of a link, until the user has accepted or declined it */
+let offered = takeToken();
+
 /** Frame holds a session and its views. */
 class Frame {
   /** @type {import('./common/types.js').View | undefined} */
   shown = undefined;
+  /** @type {LinkView | undefined} */
+  #link = undefined;
   #left = new AbortController();
 
   /**
@@ -50,13 +60,9 @@ class Frame {
 
   /** draw shows the view that the address names, if the user may see it. */
   draw() {
-    const asked = location.hash.slice(1);
-    const name = asked === 'who' || this.#tabs().includes(asked) ? asked : this.#home();
-    if (name !== asked && this.session.identity.value) { // until the user is known, the address keeps the wish
-      history.replaceState(null, '', `#${name}`);
-    }
-
-    const view = this.views[name];
+    offered = takeToken() ?? offered;
+    const name = offered ? 'who' : this.#route();
+    const view = offered ? this.#linkView(offered) : this.views[name];
     if (view !== this.shown) {
       this.#left.abort();
       this.#left = new AbortController();
@@ -70,6 +76,40 @@ class Frame {
     document.title = `${view.title} · DEMS`;
     render(header, this.#header());
     render(main, view.render());
+  }
+
+  /** route returns the name of the view to show, and corrects the address. */
+  #route() {
+    const {identity, role} = this.session;
+    const wish = role && tab.take(wishKey);
+    if (wish) {
+      history.replaceState(null, '', wish);
+    }
+
+    const [asked, detail] = location.hash.slice(1).split('/');
+    if (asked === 'events' && identity.value && !role) {
+      tab.set(wishKey, detail && location.hash);
+    }
+
+    const name = asked === 'who' || this.#tabs().includes(asked) ? asked : this.#home();
+    if (name !== asked && identity.value) { // until the user is known, the address keeps the wish
+      history.replaceState(null, '', `#${name}`);
+    }
+    return name;
+  }
+
+  /** @param {string} token */
+  #linkView(token) {
+    if (this.#link?.token !== token) {
+      this.#link = new LinkView(this.session, token, (accepted) => {
+        offered = undefined;
+        this.#link = undefined;
+        if (accepted) {
+          enter(accepted);
+        }
+      });
+    }
+    return this.#link;
   }
 
   /** @param {Failure} failure */
@@ -144,6 +184,7 @@ function enter(credentials, problem = '') {
 listen(() => frame?.shown?.handlers ?? {});
 addEventListener('draw', () => frame?.draw());
 addEventListener('hashchange', changed);
+addEventListener('storage', () => frame?.session.credentials.haveLeftDevice && enter(new Credentials()));
 document.querySelector('.skip')?.addEventListener('click', (event) => {
   event.preventDefault(); // the address names the view
   main.focus();

@@ -10,6 +10,10 @@ import {beginSignIn} from './common/provider.js';
 /** @type {Record<string, string>} names to begin with, for the roles that have no numbers */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
 
+/** stayField is the choice to keep a token beyond the tab. */
+export const stayField = html`
+  <label class="row tick"><input type="checkbox" name="stay">Stay signed in on this device</label>`;
+
 export class WhoView {
   title = 'Who are you?';
   /** @type {Record<string, string>} */
@@ -25,7 +29,7 @@ export class WhoView {
       const user = completeUserID(`${given.get('city')}${given.get('role')}`, String(given.get('number')));
       this.enter(new Credentials({'Dems-User': user}));
     },
-    token: (form) => this.#useToken(String(new FormData(form).get('token'))),
+    token: (form) => this.#useToken(String(new FormData(form).get('token')), form.elements.stay.checked),
     signIn: (button) => beginSignIn(this.#signIns()[button.value]).catch((error) => {
       this.problem = asFailure(error).message;
     }),
@@ -58,11 +62,14 @@ export class WhoView {
       ${identity.failure && !credentials.areEmpty && html`<p><button data-do="leave">Sign out</button></p>`}`;
   }
 
-  /** @param {string} pasted may come with quotes, its scheme, or the line breaks of a terminal */
-  #useToken(pasted) {
-    const token = pasted.replace(/["']/g, '').replace(/^\s*Bearer\s/i, '').replace(/\s/g, '');
+  /**
+   * @param {string} pasted may come with quotes, its scheme, or the line breaks of a terminal, or be a whole link
+   * @param {boolean} stays
+   */
+  #useToken(pasted, stays) {
+    const token = pasted.replace(/["']/g, '').replace(/^\s*Bearer\s|^.*#token=/i, '').replace(/\s/g, '');
     if (/^[!-~]+$/.test(token)) {
-      this.enter(new Credentials(bearer(token)));
+      this.enter(new Credentials(bearer(token), undefined, stays));
     } else {
       this.enter(new Credentials(), 'A token consists of ASCII letters, digits and punctuation. Copy it again.');
     }
@@ -90,7 +97,8 @@ export class WhoView {
         </fieldset>
         <div>
           <label class="lab" for="number">${label}</label>
-          <input id="number" name="number" pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
+          <input id="number" name="number" data-default
+            pattern="${hasCatalogue ? patterns.userName : '[0-9]{1,4}'}" required
             value="${sampleName ?? '0001'}" autocapitalize="off" spellcheck="false" aria-describedby="names">
           <p class="small soft" id="names">
             ${!sampleName && 'Up to four digits.'}
@@ -125,6 +133,7 @@ export class WhoView {
       <section>
         <h2>You are ${user}</h2>
         <p class="soft">${credentials.areRenewable ? 'Your token is renewed while you use this page.' : until}</p>
+        <p class="soft">${credentials.whereKept}</p>
         <p><button data-do="leave">Sign out</button></p>
       </section>`;
   }
@@ -145,12 +154,13 @@ function pasteToken(heading) {
     <form data-submit="token">
       <h2>${heading}</h2>
       <p class="soft">
-        From your organisation, or from <code>demsctl token</code>. It is kept in this tab only, until you close it.
+        From your organisation, or from <code>demsctl token</code>. If you got a link or a QR code, open that instead.
       </p>
       <div>
         <label class="lab" for="token">Token</label>
         <textarea id="token" name="token" spellcheck="false" autocomplete="off" required></textarea>
       </div>
+      ${stayField}
       <p><button class="main">Use this token</button></p>
     </form>`;
 }

@@ -2,7 +2,7 @@
 
 import {Failure, asFailure} from './failure.js';
 import {changed} from './markup.js';
-import {pause} from './time.js';
+import {deadline, pause} from './time.js';
 
 const retryInterval = 1000;
 
@@ -18,8 +18,9 @@ const retryTimeout = 60_000;
  * @property {string} path
  * @property {object} [body]
  * @property {Blob} [file] is sent in place of a body. The path must tell it from other files
- * @property {Record<string, string>} [headers] preconditions
+ * @property {Record<string, string>} [headers] preconditions, to which check may add
  * @property {'backup'} [as]
+ * @property {{attempt: number, all: number}} [patience] in milliseconds, for somebody who cannot wait as long as usual
  * @property {boolean} [once] the route ignores idempotency keys, so the request must not be repeated
  * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened
@@ -118,12 +119,13 @@ export class Action {
   }
 
   /** @param {Order} order */
-  async #deliver({method, path, body, file, headers: conditions, as, once, done, refused}) {
+  async #deliver({method, path, body, file, headers: conditions, as, once, patience, done, refused}) {
     const headers = once ? conditions : {...conditions, 'Idempotency-Key': this.#key};
-    const giveUpAt = Date.now() + retryTimeout;
+    const giveUpAt = Date.now() + (patience?.all ?? retryTimeout);
 
     while (!this.api.ended.aborted) {
-      const answer = await this.api.ask(method, path, {body, file, headers, as}).catch(asFailure);
+      const signal = patience && deadline(patience.attempt);
+      const answer = await this.api.ask(method, path, {body, file, headers, as, signal}).catch(asFailure);
       if (!(answer instanceof Failure)) {
         // The action stays busy until the view shows its effect, so that nobody presses the same button again.
         this.result = await done(answer);

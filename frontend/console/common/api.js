@@ -17,7 +17,8 @@ const fileTimeout = 110_000;
  * @property {Blob} [file] is sent as it is, in place of a body
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'backup' | 'stream' | 'lines'} [as] how the answer is read; default json
+ * @property {'json' | 'text' | 'backup' | 'stream' | 'lines' | 'tagged'} [as] how the answer is read; default json.
+ *   A tagged one has its ETag in tag, and is undefined if it has not changed
  */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
@@ -45,6 +46,9 @@ export class Api {
   async ask(method, path, options = {}) {
     const sent = performance.now();
     const response = await this.#sendWithProof(method, path, options);
+    if (response.status === 304 && options.as === 'tagged') {
+      return undefined;
+    }
     if (!response.ok) {
       const failure = await failureOf(response);
       if (response.status === 401 && !this.ended.aborted) {
@@ -136,6 +140,8 @@ async function contentOf(response, {as = 'json'}) {
       return linesOf(response);
     case 'backup':
       return backupOf(response);
+    case 'tagged':
+      return {...await response.json(), tag: response.headers.get('ETag')};
     case 'stream':
       return response.body;
     default:

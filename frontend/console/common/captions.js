@@ -1,5 +1,6 @@
 // The details of an event in words: title, venue, times, sales window and counts.
 
+import {isolated} from './bidi.js';
 import {daysInFull, when, whenInFull} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
 import {html} from './markup.js';
@@ -98,7 +99,7 @@ export function isBilled({eventID, title, startTime}) {
  * @param {Captioned} event
  */
 export function placeOf(session, {eventID, venue}) {
-  return [venue, session.cityName(cityOf(eventID))].filter(Boolean).join(', ');
+  return [isolated(venue), session.cityName(cityOf(eventID))].filter(Boolean).join(', ');
 }
 
 /**
@@ -108,7 +109,7 @@ export function placeOf(session, {eventID, venue}) {
  */
 export function subjectOf(session, event) {
   const kind = isBilled(event) ? session.cityName(cityOf(event.eventID)) : kindOf(session, event);
-  return [titleOf(event), kind].filter(Boolean).join(', ');
+  return [isolated(titleOf(event)), kind].filter(Boolean).join(', ');
 }
 
 /**
@@ -126,7 +127,7 @@ export function labelOf(session, event) {
  * @param {Captioned} event
  */
 export function nameOf(session, event) {
-  return [titleOf(event), session.typeLabel(event.eventType), whenInFull(event)].filter(Boolean).join(', ');
+  return [isolated(titleOf(event)), session.typeLabel(event.eventType), whenInFull(event)].filter(Boolean).join(', ');
 }
 
 /**
@@ -134,7 +135,7 @@ export function nameOf(session, event) {
  * @param {Details} details
  */
 export function timeAndPlace(details) {
-  return [timesOf(details), details.venue].filter(Boolean).join(', ');
+  return [timesOf(details), isolated(details.venue)].filter(Boolean).join(', ');
 }
 
 /**

@@ -1,11 +1,15 @@
-// The proof of who the user is. It stays in this tab: in sessionStorage, and in the header of each request. No address
-// ever shows a token.
+// The proof of who the user is. It is in the header of each request, and stays in this tab unless the user chooses to
+// keep it on the device.
 
 import {Failure, asFailure} from './failure.js';
 import {refresh} from './provider.js';
+import {device, tab} from './storage.js';
 
 const headersKey = 'dems';
 const grantKey = 'dems-grant';
+
+/** deviceKey has the path, because one host may serve several clusters. */
+const deviceKey = `dems-token ${location.pathname}`;
 
 /** refreshAfter is the part of a token's lifetime after which it is renewed. The rest bridges a provider's outage. */
 const refreshAfter = 0.5;
@@ -23,21 +27,36 @@ export class Credentials {
   /** @type {Promise<void> | undefined} */
   #refreshing = undefined;
   #retryAt = 0;
+  #isStored = false;
 
   /**
    * @param {Record<string, string>} headers a token, or the name where authentication is off; none for nobody
    * @param {Grant} [grant]
+   * @param {boolean} [stays] they outlast the tab
    */
-  constructor(headers = {}, grant = undefined) {
+  constructor(headers = {}, grant = undefined, stays = false) {
     this.headers = headers;
     this.grant = grant;
+    this.stays = stays;
   }
 
-  /** stored returns the credentials that this tab had before it was loaded again. */
+  /** stored returns the credentials that this tab had before it was loaded again, or else those of the device. */
   static stored() {
-    const headers = JSON.parse(sessionStorage.getItem(headersKey) ?? '{}');
-    const grant = sessionStorage.getItem(grantKey);
-    return new Credentials(headers, grant ? JSON.parse(grant) : undefined);
+    const own = new Credentials(tab.get(headersKey), tab.get(grantKey));
+    const kept = device.get(deviceKey);
+    return own.areEmpty && kept ? new Credentials(kept, undefined, true) : own;
+  }
+
+  /** haveLeftDevice reports whether another tab has signed out, or has replaced the token that the tabs share. */
+  get haveLeftDevice() {
+    return this.stays && device.get(deviceKey)?.Authorization !== this.headers.Authorization;
+  }
+
+  get whereKept() {
+    if (!this.#isStored) {
+      return 'This browser blocks storage, so loading the page again signs you out.';
+    }
+    return this.stays ? 'You stay signed in on this device.' : 'You are signed in until you close this tab.';
   }
 
   get areEmpty() {
@@ -49,15 +68,19 @@ export class Credentials {
   }
 
   store() {
-    sessionStorage.setItem(headersKey, JSON.stringify(this.headers));
-    if (this.areRenewable) {
-      sessionStorage.setItem(grantKey, JSON.stringify(this.grant));
-    } else {
-      sessionStorage.removeItem(grantKey);
+    tab.set(grantKey, this.areRenewable ? this.grant : undefined);
+    this.#isStored = tab.set(headersKey, this.stays ? {} : this.headers);
+    if (this.stays) {
+      this.#isStored = device.set(deviceKey, this.headers);
     }
   }
 
   forget() {
+    if (device.get(deviceKey)?.Authorization === this.headers.Authorization) {
+      device.set(deviceKey, undefined);
+    }
+
+    this.stays = false;
     this.headers = {};
     this.grant = undefined;
     this.store();

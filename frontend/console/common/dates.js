@@ -29,10 +29,29 @@ export function dateOf({eventID, date}) {
  * @param {Captioned} event
  */
 export function lastDayOf(event) {
-  const {startTime = '', endTime = '', endDate} = event;
+  const {startTime = '', endTime = ''} = event;
   const date = dateOf(event);
   const endsNextDay = date !== '' && endTime > '00:00' && endTime < startTime;
-  return endDate ?? (endsNextDay ? dayOffset(date, 1) : date);
+  return endDateOf(event) ?? (endsNextDay ? dayOffset(date, 1) : date);
+}
+
+/**
+ * endDateOf returns the stated last day. An event that ends at 00:00 has no part of that day.
+ * @param {Captioned} event
+ */
+export function endDateOf(event) {
+  const {endDate, endTime} = event;
+  return endDate && endDate > dateOf(event) && endTime === '00:00' ? dayOffset(endDate, -1) : endDate;
+}
+
+/**
+ * lastingInto drops the events that end as a day begins, which the cluster may list for that day.
+ * @template {Captioned} T
+ * @param {string} date
+ * @param {T[]} events
+ */
+export function lastingInto(date, events) {
+  return events.filter((event) => lastDayOf(event) >= date);
 }
 
 /**
@@ -73,7 +92,7 @@ export function isPast(event) {
 
 /** @param {Captioned} event */
 export function hasSeveralDays(event) {
-  return (event.endDate ?? '') > dateOf(event);
+  return (endDateOf(event) ?? '') > dateOf(event);
 }
 
 /**

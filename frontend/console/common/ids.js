@@ -113,6 +113,19 @@ export function randomName() {
  * @param {string} text
  */
 export function holdsTicketCode(text) {
-  const runs = text.match(new RegExp(`[A-Za-z2-7]{${codeLength},}`, 'g')) ?? [];
+  const runs = text.match(/(?:[A-Za-z0-7]{5}[\s-]?){5}[A-Za-z0-7]/g) ?? []; // a ticket prints it in groups of five
   return runs.some((run) => /[2-7]|[A-Z]{2}/.test(run));
+}
+
+/**
+ * beforeTicketCode cuts a text after twelve characters of anything that may become the code of a ticket. Somebody who
+ * types a code pauses before it can be recognised. The other 14 characters are too many to guess.
+ * @param {string} text
+ */
+export function beforeTicketCode(text) {
+  const hasMixedWord = /[a-z]\d|\d[a-z]/i.test(text);
+  const asPrinted = /[a-z0-7]{12}(?=[a-z0-7]+$)|\b(?:[a-z0-7]{5}[\s-]){2}[a-z0-7]{2}/i;
+  const inFours = /\b(?:[a-z0-7]{4}[\s-]){2}[a-z0-7]{4}/i;
+  const found = asPrinted.exec(text) ?? (hasMixedWord ? inFours.exec(text) : null);
+  return found ? text.slice(0, found.index + found[0].length) : text;
 }

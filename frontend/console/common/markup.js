@@ -4,6 +4,8 @@
 // @ts-nocheck
 /* eslint-disable */
 
+import {confine, hasControls} from './bidi.js';
+
 export class Markup {
   constructor(text) {
     this.text = text;
@@ -41,6 +43,9 @@ export function render(element, {text}) {
     drawn.set(element, text);
     const template = document.createElement('template');
     template.innerHTML = text;
+    if (hasControls(text)) {
+      confine(template.content);
+    }
     matchChildren(element, template.content);
   }
 }

@@ -16,13 +16,16 @@ const reasons = {
   event_full: 'Not enough of those seats are free any more. Choose fewer, or others.',
   in_order: 'These seats belong to an order. They are exchanged where they were ordered.',
   not_held: 'The seat is no longer held. The hold has expired, or was booked or released elsewhere.',
+  not_together: 'No row has that many free places together. Allow seats apart, pick places, or choose fewer.',
   not_waiting: 'The place on the waiting list is no longer there. Its turn may have come; look at the bookings.',
   order_not_found: 'The order is no longer there. It has expired, or was cancelled elsewhere.',
-  precondition_failed: 'Somebody else has changed or removed this event meanwhile. Look at it again first.',
+  plan_in_use: 'An event uses this plan. Save a changed plan under another ID, and give that to the event.',
+  precondition_failed: 'Somebody else has changed or removed this event or order meanwhile. Look at it again first.',
   sales_closed: 'This event is not on sale now: its sales have closed, or have not opened yet.',
   seats_available: 'A seat has become free, so there is no need to wait. Book it instead.',
   too_many_seats: 'That is more seats than one customer may have of this event. Choose fewer.',
   unknown_category: 'The categories of this event have changed. Choose again.',
+  unknown_ticket: 'The ticket is no longer there. It was cancelled or replaced elsewhere.',
   waitlist_full: 'The waiting list is full. Choose another event, or ask again later.',
 };
 

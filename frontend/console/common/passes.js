@@ -1,6 +1,7 @@
 // Tickets with their QR codes, for the screen and for paper. A code leaves the page only in the body of a request.
 
 import {moment} from './captions.js';
+import {placeWords} from './hall.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
 import {loaded} from './parts.js';
@@ -20,8 +21,10 @@ export class Passes {
   /**
    * @param {import('./session.js').Session} session
    * @param {() => Booking[]} bookings returns those whose tickets are shown
+   * @param {(booking: Booking, ticket: Ticket) => unknown} [buttons] for a ticket
    */
-  constructor(session, bookings) {
+  constructor(session, bookings, buttons) {
+    this.buttons = buttons;
     this.session = session;
     this.bookings = bookings;
   }
@@ -79,9 +82,11 @@ export class Passes {
       <li class="pass" data-key="${ticket.ticket}">
         <div class="for-what">
           ${summary(this.session, booking)}
+          ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
           <p class="claim">${[share, category].filter(Boolean).join(', ')}</p>
           ${checkedIn && html`<p class="claim">Checked in ${moment(checkedIn)}</p>`}
           <p class="id">${numbers.filter(Boolean).join(', ')}</p>
+          ${this.buttons?.(booking, ticket)}
         </div>
         <div class="stub">
           ${rows ? picture(rows, ticket) : html`<p class="blank soft">${substitute}</p>`}

@@ -1,6 +1,7 @@
 // Tokens from an identity provider: authorization code with PKCE, and refresh tokens.
 
 import {Failure} from './failure.js';
+import {tab} from './storage.js';
 import {deadline} from './time.js';
 
 const pendingKey = 'dems-sign-in';
@@ -28,7 +29,9 @@ export async function beginSignIn(provider) {
   const state = crypto.randomUUID();
   const verifier = crypto.randomUUID() + crypto.randomUUID();
   const back = location.origin + location.pathname;
-  sessionStorage.setItem(pendingKey, JSON.stringify({provider, state, verifier, back}));
+  if (!tab.set(pendingKey, {provider, state, verifier, back})) {
+    throw new Failure('This sign-in needs storage, which the browser blocks. Allow cookies for this site.');
+  }
 
   const address = new URL(provider.authorize);
   const parameters = {
@@ -57,8 +60,7 @@ async function challengeOf(verifier) {
 /** finishSignIn exchanges the code in the page's address for a grant. It returns none if no provider led here. */
 export async function finishSignIn() {
   const answer = new URLSearchParams(location.search);
-  const pending = JSON.parse(sessionStorage.getItem(pendingKey) ?? '{}');
-  sessionStorage.removeItem(pendingKey);
+  const pending = tab.take(pendingKey) ?? {};
   if (!answer.has('state')) {
     return undefined;
   }

@@ -1,6 +1,6 @@
 // Reading a search field. Its text becomes part of an address, and addresses end up in logs.
 
-import {holdsTicketCode} from './ids.js';
+import {beforeTicketCode, holdsTicketCode} from './ids.js';
 import {pause} from './time.js';
 
 /** typingPause is how many milliseconds after the last key a search follows. A hand scanner types faster. */
@@ -25,5 +25,5 @@ export function searchIn(field, former) {
   if (holdsTicketCode(field.value)) {
     field.value = former;
   }
-  return field.value.replaceAll('\t', ' ').trim();
+  return beforeTicketCode(field.value.replaceAll('\t', ' ').trim());
 }

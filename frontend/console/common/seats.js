@@ -45,14 +45,17 @@ export function groupBy(values, keyFor) {
 }
 
 /**
- * merged adds up the seats of parties that have the same key. Otherwise each sum is like the first of its parties.
+ * merged adds up the seats and places of parties that have the same key. Otherwise each sum is like its first party.
  * @template {Party} T
  * @param {T[]} parties
  * @param {(party: T) => string} keyFor
  * @returns {T[]}
  */
 export function merged(parties, keyFor) {
-  return groupBy(parties, keyFor).map((group) => ({...group[0], seats: seatsIn(group)}));
+  return groupBy(parties, keyFor).map((group) => {
+    const places = group.flatMap((party) => party.places ?? party.place ?? []);
+    return {...group[0], seats: seatsIn(group), places: places.length > 0 ? places : undefined};
+  });
 }
 
 /**
@@ -89,9 +92,21 @@ export function freeIn(event) {
  * roomsOf returns the free seats of each category, or those of an event that has none.
  * @param {Event} event
  */
-export function roomsOf({available, byCategory = {}}) {
-  const rooms = Object.values(byCategory).map((category) => category.available);
-  return rooms.length > 0 ? rooms : [available];
+export function roomsOf(event) {
+  const rooms = [...freeByCategory(event).values()];
+  return rooms.length > 0 ? rooms : [event.available];
+}
+
+/**
+ * freeByCategory is empty for an event without categories. A plan's places may have none beside seats that have one,
+ * and are then under the empty name.
+ * @param {Event} event
+ * @returns {Map<string, number>}
+ */
+export function freeByCategory({available, byCategory = {}, plan}) {
+  const free = new Map(Object.entries(byCategory).map(([name, counts]) => [name, counts.available]));
+  const others = [...free.values()].reduce((rest, seats) => rest - seats, available);
+  return plan && free.size > 0 && others > 0 ? new Map([['', others], ...free]) : free;
 }
 
 /**

@@ -4,10 +4,14 @@ import {Api} from './api.js';
 import {Failure, asFailure} from './failure.js';
 import {cityOf, roleOf} from './ids.js';
 import {Load, always} from './load.js';
+import {tab} from './storage.js';
 import {defaultTypes} from './words.js';
 
 /** setupInterval is how soon an upgrade or a change of cities, types or settings shows, in milliseconds. */
 const setupInterval = 3000;
+
+/** viewsKey names what the views keep for a reload. */
+const viewsKey = 'dems-views';
 
 /** defaultLimit is the monthly limit of every cluster below level 3. */
 const defaultLimit = 3;
@@ -54,6 +58,27 @@ export class Session {
   end() {
     this.#ended.abort();
     this.credentials.forget();
+    tab.set(viewsKey, undefined);
+  }
+
+  /**
+   * keep makes some fields of a view outlast a reload, and gives them the values that they had before one.
+   * @template {object} T
+   * @param {string} name
+   * @param {T} view
+   * @param {(keyof T)[]} fields plain data without secrets
+   */
+  keep(name, view, fields) {
+    const values = () => Object.fromEntries(fields.map((field) => [field, view[field]]));
+    Object.assign(view, tab.get(viewsKey)?.[name]);
+
+    let kept = JSON.stringify(values());
+    addEventListener('draw', () => {
+      if (JSON.stringify(values()) !== kept) {
+        kept = JSON.stringify(values());
+        tab.set(viewsKey, {...tab.get(viewsKey), [name]: values()});
+      }
+    }, {signal: this.#ended.signal});
   }
 
   /** findBoxOffice asks in ways that every role may: the registry names the level only from level 3 on. */
@@ -81,6 +106,11 @@ export class Session {
   /** @returns {boolean} whether the cluster is known to have level 3: own IDs and types, settings, and orders */
   get hasCatalogue() {
     return (this.registry.value?.level ?? 0) >= 3;
+  }
+
+  /** @returns {boolean} whether the cluster is known to have level 4: halls, replaced tickets, and stepping out */
+  get hasPlaces() {
+    return (this.registry.value?.level ?? 0) >= 4;
   }
 
   /** @returns {number | null | undefined} null if there is no limit, and undefined while it is not known */

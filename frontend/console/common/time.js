@@ -3,16 +3,20 @@
 /** requestTimeout is in milliseconds. A server that works has answered by then. */
 const requestTimeout = 15_000;
 
-/** @type {any} The types of TypeScript 4.8 lack AbortSignal.any. */
-const signals = AbortSignal;
-
 /**
- * either returns a signal that ends with the first of the given ones.
+ * either returns a signal that ends with the first of the given ones. Safari has AbortSignal.any only from 17.4 on.
  * @param {(AbortSignal | undefined)[]} given
  * @returns {AbortSignal}
  */
 export function either(...given) {
-  return signals.any(given.filter(Boolean));
+  const first = new AbortController();
+  for (const signal of given) {
+    if (signal?.aborted) {
+      first.abort();
+    }
+    signal?.addEventListener('abort', () => first.abort(), {signal: first.signal});
+  }
+  return first.signal;
 }
 
 /**
@@ -20,7 +24,9 @@ export function either(...given) {
  * @returns {AbortSignal}
  */
 export function deadline(milliseconds = requestTimeout) {
-  return signals.timeout(milliseconds);
+  const late = new AbortController();
+  setTimeout(() => late.abort(), milliseconds);
+  return late.signal;
 }
 
 /** @param {number} milliseconds */

@@ -27,21 +27,32 @@
  * @property {number} [seatsPerCustomer]
  * @property {Record<string, number>} [categories]
  * @property {boolean} [paid]
+ * @property {string} [plan] from level 4 on
+ * @property {string[]} [blocked] places and ranges; lists of events lack them
  */
 
 /** @typedef {EventKey & Details} Captioned */
-/** @typedef {{seats?: number, category?: string, orderID?: string}} Party Some seats of one customer and event. */
+/**
+ * @typedef {{seats?: number, category?: string, orderID?: string, places?: string[], place?: string, apart?: boolean}}
+ * Party Some seats of one customer and event.
+ */
 /** @typedef {{booked: number, available: number, held?: number}} Counts They count seats. */
 /**
- * @typedef {Counts & {capacity: number, waiting?: number, checkedIn?: number, byCategory?: Record<string, Counts>}}
- * Seats
+ * @typedef {Counts & {capacity: number, waiting?: number, checkedIn?: number, inside?: number,
+ *   byCategory?: Record<string, Counts>}} Seats
  */
 /** @typedef {Captioned & Seats & {city: string, revision?: number}} Event It has a revision from level 2 on. */
 /** @typedef {Event & {date: string}} Listed */
 /** @typedef {{events: Listed[], next?: string}} EventPage */
-/** @typedef {Partial<Captioned> & Party & {customerID: string, outcome: string}} Affected With a type if it is new. */
+/**
+ * @typedef {Partial<Captioned> & Party & {customerID: string, outcome: string, tickets?: number[], cause?: string}}
+ * Affected With a type if it is new.
+ */
 /** @typedef {Party & {ticket: number, code: string, checkedIn?: string}} Ticket */
-/** @typedef {Party & {customerID: string, ticket?: number, checkedIn?: string}} Guest One seat of a guest list. */
+/**
+ * @typedef {Party & {customerID: string, ticket?: number, checkedIn?: string, outside?: boolean}} Guest One seat of a
+ * guest list.
+ */
 /** @typedef {Captioned & Party & {tickets?: Ticket[]}} Booking All booked seats of an event. */
 /** @typedef {Captioned & Party & {expires: string, offer?: boolean}} Hold One for each order and category. */
 /** @typedef {Captioned & Party & {position: number}} Wait */
@@ -73,6 +84,7 @@
  * @property {string} [category]
  * @property {string} [orderID]
  * @property {number} [ticket]
+ * @property {{ticket: number, customerID?: string}} [replaced] the ticket that a replacement has ended
  * @property {{items: Item[], expires?: string}} [order] as it is afterwards
  * @property {Item[]} [dropped] the seats that orders have lost
  */

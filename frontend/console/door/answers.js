@@ -1,7 +1,8 @@
 // The outcome of a scan in words. Each kind also has a sign and a shape of its own, so none depends on colour.
 
-import {headingOf} from '../common/captions.js';
+import {headingOf, labelOf} from '../common/captions.js';
 import {when} from '../common/dates.js';
+import {placeWords} from '../common/hall.js';
 import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {clock, count, day} from '../common/words.js';
@@ -12,6 +13,7 @@ import {clock, count, day} from '../common/words.js';
 /** signs are paths in a square of 24 units. */
 const signs = {
   in: 'M3 13l6 6L21 5',
+  out: 'M2 12h18m-8-8l8 8-8 8',
   used: 'M12 2v14m0 3v4',
   invalid: 'M4 4l16 16M20 4L4 20',
   open: 'M2 12h4m4 0h4m4 0h4',
@@ -42,9 +44,14 @@ function answerOf(session, scan) {
  * @param {Scan} scan
  * @returns {Answer}
  */
-function checkInAnswer(session, {action, refusal, ticket, code, times}) {
+function checkInAnswer(session, {action, refusal, ticket, proof, times, isOut, isReturn, rightEvent}) {
+  if (action.state === 'done' && isOut) {
+    const title = proof.all ? 'Everybody is out' : 'Stepped out';
+    return {kind: 'out', title, text: 'The same ticket lets a guest back in.'};
+  }
   if (action.state === 'done') {
-    return {kind: 'in', title: 'Come in', text: times > 1 ? `Scanned ${times} times. It lets one guest in.` : ''};
+    const title = isReturn ? 'Come in again' : 'Come in';
+    return {kind: 'in', title, text: times > 1 ? `Scanned ${times} times. It lets one guest in.` : ''};
   }
 
   const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
@@ -54,9 +61,15 @@ function checkInAnswer(session, {action, refusal, ticket, code, times}) {
       const where = ticket?.by === session.user ? 'at this door' : `by ${ticket?.by}`;
       return {kind: 'used', title, text: `Checked in ${where}.`};
     }
+    case 'not_inside':
+      return {kind: 'used', title: 'Not inside', text: 'This ticket has not come in, or has stepped out already.'};
     case 'wrong_event':
-      return {...invalid, text: 'This ticket is for another event.'};
+      return {...invalid, text: `This ticket is for another event. ${rightEvent ? labelOf(session, rightEvent) : ''}`};
     case 'unknown_ticket': {
+      const {code} = proof;
+      if (code === undefined) {
+        return {...invalid, text: `There is no ticket ${proof.ticket}. It may have been cancelled or replaced.`};
+      }
       const length = count(code.length, 'character');
       const wrongLength = `That is not a ticket. It has ${length}, and a code has ${codeLength}.`;
       const unknown = 'There is no such ticket. It was cancelled or replaced, or its code is mistyped or forged.';
@@ -114,10 +127,11 @@ export function answer(session, scan, {canUndo, namesEvent}) {
   ];
 
   return html`
-    <li class="ruling is-${kind}" data-key="${number}">
+    <li class="ruling is-${kind} ${number % 2 === 0 && 'even'}" data-key="${number}">
       <svg viewBox="0 0 24 24" aria-hidden="true"><path d="${signs[kind]}"/></svg>
       <div aria-atomic="true">
         <p class="word"><b>${title}</b></p>
+        ${kind === 'in' && ticket?.place && html`<p class="category"><b>${placeWords([ticket.place])}</b></p>`}
         ${category && html`<p class="category">${category}</p>`}
         ${text && html`<p class="why">${text}</p>`}
         <p class="facts">${facts.filter(Boolean).join(' · ')}</p>

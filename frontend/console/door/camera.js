@@ -1,26 +1,22 @@
-// The camera as a scanner, in browsers that can read codes.
+// The camera as a scanner.
 
+import {Failure, asFailure} from '../common/failure.js';
 import {changed, html} from '../common/markup.js';
 import {note} from '../common/parts.js';
+import {Reader} from './reader.js';
 import {repeat} from '../common/time.js';
 
 /** lookInterval is the time between two pictures that are read, in milliseconds. */
-const lookInterval = 150;
+const lookInterval = 250;
 
 /** forgetAfter is for how many milliseconds a code has to be out of sight before it counts as another scan. */
 const forgetAfter = 3000;
-
-/** @typedef {{detect: (picture: HTMLVideoElement) => Promise<{rawValue: string}[]>}} Detector */
-
-/** @type {any} The types of TypeScript lack BarcodeDetector, as many browsers do. */
-const browser = window;
 
 /** @type {Record<string, string>} by the name of the error */
 const problems = {
   NotAllowedError: 'The browser does not allow it. Allow the camera for this page.',
   NotFoundError: 'This device has none.',
   NotReadableError: 'Another program may be using it.',
-  NotSupportedError: 'This browser cannot read codes.',
 };
 
 export class Camera {
@@ -28,11 +24,15 @@ export class Camera {
   #use = undefined;
   /** @type {Map<string, number>} when each code was last in sight */
   #seen = new Map();
-  #seesSeveral = false;
+  #advice = '';
   #problem = '';
 
-  /** @param {(code: string) => void} scanned is called once for each code that is shown to the camera */
-  constructor(scanned) {
+  /**
+   * @param {import('../common/api.js').Api} api
+   * @param {(code: string) => void} scanned is called once for each code that is shown to the camera
+   */
+  constructor(api, scanned) {
+    this.api = api;
     this.scanned = scanned;
   }
 
@@ -41,16 +41,20 @@ export class Camera {
   }
 
   async switchOn() {
+    if (!navigator.mediaDevices) {
+      this.switchOff('Browsers allow a camera only on pages that are served over https.');
+      return;
+    }
+
     const use = new AbortController();
     this.#use = use;
     this.#problem = '';
     changed();
 
     await this.#attempt(use.signal, async () => {
-      /** @type {Detector} */
-      const detector = new browser.BarcodeDetector();
+      const reader = new Reader(this.api);
       const video = await this.#open(use.signal);
-      repeat(lookInterval, use.signal, () => this.#attempt(use.signal, () => this.#look(detector, video, use.signal)));
+      repeat(lookInterval, use.signal, () => this.#attempt(use.signal, () => this.#look(reader, video, use.signal)));
     });
   }
 
@@ -58,14 +62,12 @@ export class Camera {
     this.#use?.abort();
     this.#use = undefined;
     this.#seen.clear();
-    this.#seesSeveral = false;
+    this.#advice = '';
     this.#problem = problem;
   }
 
-  /** button is empty if the browser cannot read codes. A page without HTTPS has no mediaDevices. */
   button() {
-    const isPossible = 'BarcodeDetector' in window && 'mediaDevices' in navigator;
-    return isPossible && html`
+    return html`
       <button type="button" data-do="camera">${this.isOn ? 'Switch the camera off' : 'Use the camera'}</button>`;
   }
 
@@ -75,11 +77,10 @@ export class Camera {
       return note({key: 'camera', title: 'The camera is off.', text});
     }
 
-    const advice = this.#seesSeveral ? 'Several codes are in sight. Show one at a time.' : 'Show a code to the camera.';
     return this.isOn && html`
       <div class="lens" data-key="lens">
         <video id="lens" playsinline aria-label="The picture of the camera"></video>
-        <p class="soft" role="status">${advice}</p>
+        <p class="soft" role="status">${this.#advice || 'Show one code to the camera.'}</p>
       </div>`;
   }
 
@@ -129,17 +130,21 @@ export class Camera {
 
   /**
    * look reads one picture. Of several codes it takes none: a sheet may have tickets of guests who are not here.
-   * @param {Detector} detector
+   * @param {Reader} reader
    * @param {HTMLVideoElement} video
    * @param {AbortSignal} signal
    */
-  async #look(detector, video, signal) {
-    const found = video.readyState >= video.HAVE_CURRENT_DATA ? await detector.detect(video) : [];
+  async #look(reader, video, signal) {
+    const codes = video.readyState >= video.HAVE_CURRENT_DATA ? await reader.read(video, signal).catch(asFailure) : [];
     if (signal.aborted) {
       return;
     }
+    if (codes instanceof Failure) {
+      this.#advice = `No code can be read now. ${codes.message}`;
+      changed();
+      return;
+    }
 
-    const codes = [...new Set(found.map(({rawValue}) => rawValue))];
     const isNew = codes.length === 1 && !this.#seen.has(codes[0]);
     if (isNew) {
       this.#seen.set(codes[0], Date.now());
@@ -154,7 +159,7 @@ export class Camera {
       }
     }
 
-    this.#seesSeveral = codes.length > 1;
+    this.#advice = codes.length > 1 ? 'Several codes are in sight. Show one at a time.' : '';
     changed();
   }
 }

@@ -4,16 +4,22 @@ import {appointment, headingOf} from '../common/captions.js';
 import {dateOf, lastDayOf} from '../common/dates.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
-import {html} from '../common/markup.js';
-import {loaded, note} from '../common/parts.js';
+import {changed, html} from '../common/markup.js';
+import {choices, loaded, note} from '../common/parts.js';
+import {deadline, either, repeat} from '../common/time.js';
 import {keyOf, today} from '../common/words.js';
 import {answer} from './answers.js';
 import {Camera} from './camera.js';
 import {Picker, turnout} from './picker.js';
-import {Scans} from './scans.js';
+import {Scans, plainCode} from './scans.js';
 
 /** mostEvents bounds the events of one door. A scan may take a request for each. */
 const mostEvents = 8;
+
+/** offlineAfter is for how many milliseconds a front end may be silent until the door says that it is offline. */
+const offlineAfter = 4000;
+
+const directions = {in: 'Coming in', out: 'Stepping out'};
 
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('./scans.js').Scan} Scan */
@@ -22,8 +28,9 @@ export class DoorView {
   title = 'Door';
   /** @type {Listed[]} the events whose tickets are valid here, as they were when they were chosen */
   chosen = [];
-  /** @type {'replace' | 'add' | undefined} what the choice of an event does, while the events are listed */
+  /** @type {'replace' | 'add' | ''} what the choice of an event does, while the events are listed */
   choosing = 'replace';
+  direction = 'in';
 
   /** @type {Load<Listed[], Listed[]>} the chosen events that still exist */
   current = new Load(() => (this.choosing ? undefined : this.chosen), (events, signal) => this.#load(events, signal));
@@ -31,9 +38,10 @@ export class DoorView {
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
-    this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== undefined);
+    this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== '');
     this.scans = new Scans(session.api);
-    this.camera = new Camera((code) => this.#checkIn(code));
+    this.camera = new Camera(session.api, (code) => this.#scan(code));
+    session.keep('door', this, ['chosen', 'choosing', 'direction']);
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -45,16 +53,30 @@ export class DoorView {
       },
       choose: (button) => this.#choose(button.value),
       back: () => {
-        this.choosing = undefined;
+        this.choosing = '';
       },
       drop: (button) => {
         this.chosen = this.chosen.filter((event) => keyOf(event) !== button.value);
         this.#returnFocus();
       },
       scan: (form) => {
-        this.#checkIn(form.elements.code.value);
+        this.#scan(form.elements.code.value);
         form.reset();
         this.#returnFocus();
+      },
+      admit: (form) => {
+        this.#check({ticket: form.elements.ticket.valueAsNumber});
+        form.reset();
+        this.#returnFocus();
+      },
+      allOut: (button) => {
+        this.chosen.forEach((event) => this.scans.check({all: true}, true, [event]));
+        button.closest('details').open = false;
+        this.#returnFocus();
+      },
+      direction: (input) => {
+        this.direction = input.value;
+        this.scans.endRound();
       },
       undo: (button) => this.#withScan(button, (scan) => this.scans.undo(scan)),
       retry: (button) => this.#withScan(button, (scan) => this.scans.enqueue(scan)),
@@ -66,6 +88,7 @@ export class DoorView {
   start(signal) {
     this.picker.page.watch(3000, signal);
     this.current.watch(1000, signal);
+    repeat(500, signal, () => this.scans.retire());
     document.addEventListener('keydown', catchTyping, {signal});
     signal.addEventListener('abort', () => {
       this.camera.switchOff();
@@ -81,7 +104,8 @@ export class DoorView {
   async #load(chosen, signal) {
     const found = [];
     for (const {eventType, eventID} of chosen) {
-      const {events} = await this.session.api.get('/v1/events', {eventType, eventID, limit: 1}, signal);
+      const timely = either(signal, deadline(offlineAfter));
+      const {events} = await this.session.api.get('/v1/events', {eventType, eventID, limit: 1}, timely);
       found.push(...events);
     }
     return found;
@@ -92,16 +116,26 @@ export class DoorView {
     const event = this.picker.page.value?.events.find((listed) => keyOf(listed) === key);
     if (event) {
       this.chosen = this.choosing === 'add' ? [...this.chosen, event] : [event];
-      this.choosing = undefined;
+      this.choosing = '';
       this.scans.endRound();
     }
   }
 
-  /** @param {string} code */
-  #checkIn(code) {
+  /** @param {string} text */
+  #scan(text) {
+    const code = plainCode(text);
+    if (code !== '') {
+      this.#check({code});
+    }
+  }
+
+  /** @param {import('./scans.js').Proof} proof */
+  #check(proof) {
     // A removed event is left out, or it would hide the reason why the others refuse a ticket.
     const existing = this.current.value ?? [];
-    this.scans.checkIn(code, existing.length > 0 ? existing : this.chosen);
+    this.scans.check(proof, this.direction === 'out', existing.length > 0 ? existing : this.chosen);
+    changed();
+    document.querySelector('.round')?.scrollIntoView({block: 'nearest'});
   }
 
   /**
@@ -170,8 +204,18 @@ export class DoorView {
               <h1><bdi>${events.length > 1 ? `${events.length} events` : headingOf(session, events[0])}</bdi></h1>
               ${events.length === 1 && timeLine(events[0])}
             </div>
-            <p class="turnout">${current.value && turnout(current.value)}</p>
+            <p class="turnout">${current.value && turnout(session, current.value)}</p>
           </header>
+          ${current.failure?.isOutage && note({
+            key: 'offline',
+            title: 'This door is offline.',
+            text: `No ticket can be checked until it is back. ${current.failure.message} Trying again.`,
+            refused: true,
+          })}
+          ${session.hasPlaces && html`
+            <p data-key="direction" role="radiogroup" aria-label="Guests are">
+              <span class="pick wide">${choices('direction', directions, this.direction, 'direction')}</span>
+            </p>`}
           <form data-submit="scan" data-key="scan">
             <label class="lab" for="code">Scan a ticket, or type its code</label>
             <input id="code" name="code" autofocus autocomplete="off" autocapitalize="characters" autocorrect="off"
@@ -181,8 +225,8 @@ export class DoorView {
           </form>
           ${camera.render()}
           <ol class="round" data-key="round" aria-label="Answers" aria-live="assertive">${scans.round.map(show)}</ol>
-          ${scans.round.length === 0 && html`<p class="ready" data-key="ready">Ready for a ticket.</p>`}
-          ${current.failure && loaded(current, 'the count', () => '')}
+          ${scans.round.length === 0 && html`<p class="ready" data-key="ready">${this.#readiness()}</p>`}
+          ${current.failure?.isOutage === false && loaded(current, 'the count', () => '')}
         </div>
         ${this.#side(events)}
         ${earlier.length > 0 && html`
@@ -191,6 +235,30 @@ export class DoorView {
             <ol class="earlier">${earlier.map(show)}</ol>
           </section>`}
       </div>`;
+  }
+
+  #readiness() {
+    if (this.current.failure?.isOutage) {
+      return 'Offline.';
+    }
+    return this.direction === 'out' ? 'Ready for a guest who steps out.' : 'Ready for a ticket.';
+  }
+
+  /** forManagers has its own field for a number. In the field for codes, anybody could show one to a scanner. */
+  #forManagers() {
+    return this.session.hasPlaces && this.session.role === 'manager' && html`
+      <form class="by-number" data-submit="admit">
+        <label class="lab" for="ticket">Number of a ticket, for a guest without the code</label>
+        <p class="finder">
+          <input id="ticket" name="ticket" type="number" min="1" required autocomplete="off">
+          <button>Let ${this.direction}</button>
+        </p>
+      </form>
+      <details>
+        <summary>End of the day</summary>
+        <p>Every used ticket then lets a guest in once more. This cannot be undone.</p>
+        <p class="buttons"><button data-do="allOut">Check everybody out</button></p>
+      </details>`;
   }
 
   /** @param {Listed} event */
@@ -202,7 +270,7 @@ export class DoorView {
   #side(events) {
     const rows = events.map((event) => {
       const name = headingOf(this.session, event);
-      const count = this.#latest(event) ? turnout([event]) : html`<b>This event has been removed.</b>`;
+      const count = this.#latest(event) ? turnout(this.session, [event]) : html`<b>This event has been removed.</b>`;
       return html`
         <li data-key="${keyOf(event)}">
           <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>
@@ -221,6 +289,7 @@ export class DoorView {
             html`<button data-do="list" value="add">Add an event</button>` :
             html`<span class="soft">A door takes at most ${mostEvents} events.</span>`}
         </p>
+        ${this.#forManagers()}
       </section>`;
   }
 }
@@ -241,7 +310,8 @@ function timeLine(event) {
  */
 function catchTyping({key, ctrlKey, metaKey, altKey}) {
   const isShortcut = ctrlKey || metaKey || altKey;
-  if (/^\S$/.test(key) && !isShortcut) {
+  const isNumber = document.activeElement?.id === 'ticket' && /\d/.test(key);
+  if (/^\S$/.test(key) && !isShortcut && !isNumber) {
     document.getElementById('code')?.focus();
   }
 }

@@ -1,14 +1,26 @@
-// The requests of a door: scans and their undoing, in the order in which they were asked for.
+// The requests of a door: scans and their undoing.
 
 import {Action} from '../common/action.js';
+import {asFailure} from '../common/failure.js';
 import {changed} from '../common/markup.js';
 import {keyOf} from '../common/words.js';
 
 /** remembered is how many answers are kept. A request whose outcome is open is kept in any case. */
 const remembered = 20;
 
+/** patience is short, because a guest is waiting. A scan must not take effect long after the guest has gone. */
+const patience = {attempt: 5000, all: 15_000};
+
+/** shownFor is for how many milliseconds an answer stays large. The next guest must not pass on it. */
+const shownFor = 6000;
+
 /** @typedef {import('../common/types.js').Captioned} Captioned */
-/** @typedef {{ticket: number, customerID?: string, category?: string, checkedIn?: string, by?: string}} Ticket */
+/**
+ * @typedef {{ticket: number, customerID?: string, category?: string, place?: string, checkedIn?: string, by?: string}}
+ * Ticket
+ */
+/** @typedef {{code?: string, ticket?: number, all?: boolean}} Proof One of the three; it is the body of a request. */
+/** @typedef {{proof: Proof, isOut?: boolean, undo?: Ticket}} Subject */
 
 /**
  * plainCode returns a code without the spaces, dashes and small letters with which people type it.
@@ -19,7 +31,7 @@ export function plainCode(text) {
 }
 
 /**
- * Scan is the check-in of one code, or the undoing of one. It has an action of its own, so it keeps its key while
+ * Scan is a check-in, a check-out or the undoing of a check-in. It has an action of its own, so it keeps its key while
  * later scans are sent.
  */
 export class Scan {
@@ -29,6 +41,13 @@ export class Scan {
   times = 1;
   /** @type {Ticket | undefined} as far as the cluster has told */
   ticket = undefined;
+  /** @type {Captioned | undefined} the event of a ticket that is not valid here */
+  rightEvent = undefined;
+  /** isReturn is true if the guest had stepped out. */
+  isReturn = false;
+  /** sent settles when the action rests. */
+  sent = Promise.resolve();
+  answeredAt = 0;
   /** #tried counts the events that the ticket is known not to be for. */
   #tried = 0;
 
@@ -36,13 +55,14 @@ export class Scan {
    * @param {import('../common/api.js').Api} api
    * @param {number} number counts the scans of this page
    * @param {Captioned[]} events at which the ticket may be valid
-   * @param {{code?: string, undo?: Ticket}} subject one of the two
+   * @param {Subject} subject
    */
-  constructor(api, number, events, {code = '', undo}) {
+  constructor(api, number, events, {proof, isOut = false, undo}) {
     this.action = new Action(api);
     this.number = number;
     this.events = events;
-    this.code = code;
+    this.proof = proof;
+    this.isOut = isOut;
     this.isUndo = undo !== undefined;
     this.ticket = undo;
   }
@@ -62,29 +82,47 @@ export class Scan {
     return this.action.state === 'refused' ? this.action.failure?.code ?? '' : '';
   }
 
-  /** send asks each event in turn, because a refusal does not say which event a ticket is for. */
+  /** @param {Proof} proof */
+  isOf(proof) {
+    return JSON.stringify(proof) === JSON.stringify(this.proof);
+  }
+
+  /** send asks each event in turn, because below level 4 a refusal does not say which event a ticket is for. */
   async send() {
     do {
       await this.action.send(this.#order());
     } while (this.action.state === 'idle'); // the refusal was passed over
 
     this.isQueued = false;
+    this.answeredAt = Date.now();
     changed();
+    this.#findRightEvent();
+  }
+
+  /** findRightEvent looks up the event that a refusal names. Its ID has to do if that fails. */
+  async #findRightEvent() {
+    const {eventType, eventID} = this.action.failure?.problem ?? {};
+    if (this.refusal === 'wrong_event' && eventID) {
+      const page = await this.action.api.get('/v1/events', {eventType, eventID}).catch(asFailure);
+      this.rightEvent = page.events?.[0] ?? {eventType, eventID};
+      changed();
+    }
   }
 
   /** @returns {import('../common/action.js').Order} */
   #order() {
-    const path = `/v1/events/${keyOf(this.event)}/check-ins`;
-    const done = (/** @type {{ticket: Ticket}} */ {ticket}) => {
+    const path = `/v1/events/${keyOf(this.event)}/${this.isOut ? 'check-outs' : 'check-ins'}`;
+    const done = (/** @type {{ticket?: Ticket, again?: boolean}} */ {ticket, again = false}) => {
+      this.isReturn = again;
       this.ticket = ticket;
       return {title: ''}; // answers.js has the words
     };
 
     if (this.isUndo) {
-      return {what: 'Undoing a check-in', method: 'DELETE', path: `${path}/${this.ticket?.ticket}`, done};
+      return {what: 'Undoing a check-in', method: 'DELETE', path: `${path}/${this.ticket?.ticket}`, patience, done};
     }
     const refused = (/** @type {import('../common/failure.js').Failure} */ failure) => this.#goesOnAfter(failure);
-    return {what: 'Checking a ticket in', method: 'POST', path, body: {code: this.code}, done, refused};
+    return {what: 'Checking a ticket', method: 'POST', path, body: this.proof, patience, done, refused};
   }
 
   /**
@@ -105,7 +143,7 @@ export class Scan {
   }
 }
 
-/** Scans sends one scan at a time. The others wait their turn. */
+/** Scans sends each scan at once. Only those of the same ticket wait for each other. */
 export class Scans {
   /** @type {Scan[]} the oldest first */
   all = [];
@@ -115,7 +153,6 @@ export class Scans {
    */
   round = [];
   #count = 0;
-  #last = Promise.resolve();
 
   /** @param {import('../common/api.js').Api} api */
   constructor(api) {
@@ -123,36 +160,34 @@ export class Scans {
   }
 
   /**
-   * checkIn takes a scanned text. If that code has no outcome yet, its scan goes on: under a new key, the guest's own
+   * check takes a ticket. If it has no outcome yet, its scan goes on: under a new key, the guest's own
    * first scan would turn the guest away.
-   * @param {string} text
+   * @param {Proof} proof
+   * @param {boolean} isOut
    * @param {Captioned[]} events
    */
-  checkIn(text, events) {
-    const code = plainCode(text);
-    if (code === '') {
-      return;
-    }
-
+  check(proof, isOut, events) {
     const keys = events.map(keyOf);
-    const open = this.all.find((scan) => scan.isOpen && scan.code === code && keys.includes(keyOf(scan.event)));
+    const last = this.all.filter((scan) => scan.isOf(proof) && keys.includes(keyOf(scan.event))).at(-1);
+    const open = last?.isOpen && !last.isUndo && last.isOut === isOut && last;
     if (open) {
       open.times++;
       this.enqueue(open);
     } else {
-      this.#add(events, {code});
+      this.#add(events, {proof, isOut});
     }
   }
 
   /** @param {Scan} scan */
   undo(scan) {
     if (this.canUndo(scan)) {
-      this.#add([scan.event], {undo: scan.ticket});
+      this.#add([scan.event], {proof: scan.proof, undo: scan.ticket});
     }
   }
 
   /**
-   * canUndo reports whether a scan found its ticket checked in, and is the last word on that ticket.
+   * canUndo reports whether a scan found its ticket checked in, and is the last word on that ticket. Undoing a return
+   * would also undo the first check-in.
    * @param {Scan} scan
    */
   canUndo(scan) {
@@ -160,11 +195,11 @@ export class Scans {
       const hasFailed = isUndo && action.state === 'refused' && refusal !== 'not_checked_in';
       return ticket && ticket.ticket === scan.ticket?.ticket && !hasFailed;
     });
-    return !scan.isUndo && known.at(-1) === scan;
+    return !scan.isUndo && !scan.isOut && !scan.isReturn && known.at(-1) === scan;
   }
 
   /**
-   * enqueue has a scan sent after those that are waiting. One whose outcome is unknown keeps its key.
+   * enqueue has a scan sent. One whose outcome is unknown keeps its key.
    * @param {Scan} scan
    */
   enqueue(scan) {
@@ -175,7 +210,17 @@ export class Scans {
     const isUnderWay = this.round.some(({isQueued}) => isQueued);
     this.round = [...(isUnderWay ? this.round.filter((other) => other !== scan) : []), scan];
     scan.isQueued = true;
-    this.#last = this.#last.then(() => scan.send());
+
+    const earlier = this.all.filter((other) => other.isOf(scan.proof)).map(({sent}) => sent);
+    scan.sent = Promise.all(earlier).then(() => scan.send());
+  }
+
+  /** retire ends a round whose answers have been shown long enough. */
+  retire() {
+    if (this.round.length > 0 && this.round.every((scan) => !scan.isOpen && Date.now() - scan.answeredAt > shownFor)) {
+      this.round = [];
+      changed();
+    }
   }
 
   /** endRound moves the latest answers to the earlier ones, unless one is still to come. */
@@ -187,7 +232,7 @@ export class Scans {
 
   /**
    * @param {Captioned[]} events
-   * @param {{code?: string, undo?: Ticket}} subject
+   * @param {Subject} subject
    */
   #add(events, subject) {
     this.#count++;

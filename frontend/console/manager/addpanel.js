@@ -49,11 +49,17 @@ export class AddPanel {
     this.view = view;
     this.date = date;
     this.slot = slot;
+    this.typedSlot = slot;
+  }
+
+  get unsaved() {
+    return Boolean(this.typed.title || this.typed.description) && 'The new event is not added.';
   }
 
   /** @param {HTMLFormElement} form */
   #read(form) {
     const given = new FormData(form);
+    this.typedSlot = String(given.get('slot'));
     this.typed = editsIn(form, {});
     this.eventType = String(given.get('eventType'));
     this.name = String(given.get('name') ?? '').trim();
@@ -136,6 +142,7 @@ export class AddPanel {
       check: existing ? undefined : () => this.#isFree(draft),
       refused: (failure) => failure.code === 'precondition_failed' && this.view.panel === this && isTaken(),
       done: ({outcome, event}) => {
+        this.typed = {};
         if (this.view.panel === this) {
           this.view.choose(event);
         }
@@ -167,19 +174,20 @@ export class AddPanel {
           <div>
             <label class="lab" for="date">When</label>
             <p class="row">
-              <input id="date" type="date" name="date" value="${this.date}" min="${firstDate}" max="${lastDate}"
-                required autofocus>
+              <input id="date" type="date" name="date" value="${this.typed.date ?? this.date}" min="${firstDate}"
+                max="${lastDate}" required autofocus>
               <span class="pick" role="radiogroup" aria-label="Time of day" ${this.#ownName && html`hidden`}>
-                ${choices('slot', lanes, this.slot)}
+                ${choices('slot', lanes, this.typedSlot)}
               </span>
               <span class="small if-invalid">Choose a date in the years 2000 to 2099.</span>
             </p>
           </div>
           ${this.#typeField()}
-          ${hasCatalogue && nameField(this.#ownName)}
+          ${hasCatalogue && nameField(this.name, this.#ownName)}
           <div data-key="seats">
             <label class="lab" for="seats">Seats</label>
-            <input id="seats" type="number" name="capacity" min="1" max="1000000" value="30" required>
+            <input id="seats" type="number" name="capacity" min="1" max="1000000" value="${this.typed.capacity ?? 30}"
+              required>
           </div>
           ${details}
         </div>
@@ -227,15 +235,18 @@ export class AddPanel {
   }
 }
 
-/** @param {string} name that the event gets if nothing is typed */
-function nameField(name) {
+/**
+ * @param {string} typed
+ * @param {string} name that the event gets if nothing is typed
+ */
+function nameField(typed, name) {
   return html`
     <div class="fields" data-key="name">
       <div>
         <label class="lab" for="name">Own ID, if you want one</label>
         <input id="name" name="name" pattern="${patterns.eventName}" placeholder="${name}" autocapitalize="off"
           title="Up to 64 letters, digits, dots, hyphens and underscores" spellcheck="false" autocomplete="off"
-          aria-describedby="naming">
+          value="${typed}" aria-describedby="naming">
       </div>
       <p class="small soft" id="naming">With an own ID, events can run side by side and be postponed.</p>
     </div>`;

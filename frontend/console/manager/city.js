@@ -7,12 +7,14 @@ import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
 import {EventPanel} from './eventpanel.js';
 import {found} from './found.js';
 import {GuestPanel} from './guestpanel.js';
+import {HallsPanel} from './hallspanel.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
 import {ProgrammeReader} from './programme.js';
+import {sales} from './sales.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
@@ -26,6 +28,8 @@ import {canHaveEvents, keyOf, monthName, monthOffset, today} from '../common/wor
  * @property {(signal: AbortSignal) => void} [watch] keeps the panel up to date until the signal ends
  * @property {string} [key] of the event that it is about
  * @property {string} [opener] selects the button that gets the focus back
+ * @property {string | false} [unsaved] says what is lost with the panel, if anything is
+ * @property {Panel} [former] the panel to which it goes back
  */
 
 const addButton = '.title [data-do=add]';
@@ -42,13 +46,19 @@ export class CityView {
   search = '';
   /** @type {Panel | undefined} */
   panel = undefined;
+  /** @type {Panel | undefined} a panel that was closed with something unsaved */
+  setAside = undefined;
+  showsSales = false;
   #panelClosed = new AbortController();
   /** @type {AbortSignal | undefined} */
   #viewLeft = undefined;
 
   /** @type {Load<import('./programme.js').Question, import('./programme.js').Programme>} */
   programme = new Load(
-    () => ({city: this.session.homeCity, month: this.month, day: this.day, pages: this.pages, q: this.search}),
+    () => {
+      const {month, day, pages, search: q, showsSales: isWhole} = this;
+      return {city: this.session.homeCity, month, day, pages, q, isWhole};
+    },
     (question, signal, previous) => this.reader.answer(question, signal, previous));
   /** @type {Load<string, string[]>} */
   nearest = new Load(
@@ -60,6 +70,7 @@ export class CityView {
     this.session = session;
     this.action = new Action(session.api);
     this.reader = new ProgrammeReader(session.api);
+    session.keep('city', this, ['month', 'day', 'venue', 'showsSales']);
   }
 
   get title() {
@@ -102,6 +113,19 @@ export class CityView {
       },
       guests: () => this.open(new GuestPanel(this)),
       types: () => this.open(new TypesPanel(this)),
+      halls: () => this.open(new HallsPanel(this)),
+      sales: () => {
+        this.showsSales = !this.showsSales;
+        this.#show(this.day || this.month);
+      },
+      reopen: () => {
+        this.open(this.setAside);
+        focusOn('.city .side h2');
+      },
+      forget: () => {
+        this.setAside = undefined;
+        focusOn(addButton);
+      },
       close: () => {
         const opener = this.panel?.key ? `.entry[value="${this.panel.key}"]` : this.panel?.opener;
         this.open(undefined);
@@ -163,6 +187,7 @@ export class CityView {
    */
   showMonth(month) {
     this.#turnTo(month);
+    this.open(undefined);
     location.hash = 'city';
   }
 
@@ -199,6 +224,9 @@ export class CityView {
    * @param {Panel | undefined} panel
    */
   open(panel) {
+    const isLost = (/** @type {Panel | undefined} */ old) => old?.unsaved && old !== panel && old !== panel?.former;
+    this.setAside = [this.panel, this.panel?.former, this.setAside].find(isLost);
+
     this.#panelClosed.abort();
     this.#panelClosed = new AbortController();
     this.panel = panel;
@@ -238,11 +266,18 @@ export class CityView {
         <h1>${this.title}, <span>${this.day ? dayInFull(this.day) : monthName(this.month)}</span></h1>
         <p class="do">
           ${this.session.hasCatalogue && html`<button data-key="types" class="quiet" data-do="types">Types</button>`}
+          ${this.session.hasPlaces && html`<button data-key="halls" class="quiet" data-do="halls">Halls</button>`}
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
         </p>
       </div>
-      <div class="${hasSide && 'two'}">
+      ${this.setAside?.unsaved && note({
+        key: 'set aside',
+        title: this.setAside.unsaved,
+        buttons: html`
+          <button data-do="reopen">Open it again</button><button class="quiet" data-do="forget">Discard it</button>`,
+      })}
+      <div class="${hasSide && 'two'}" data-key="columns">
         ${hasSide && html`<div class="side" data-key="side">${outcome(this.action)}${this.panel?.render()}</div>`}
         <div class="programme" data-key="programme">
           ${this.#tools(date)}
@@ -255,6 +290,9 @@ export class CityView {
   /** @param {import('./programme.js').Programme} programme */
   #events(programme) {
     const context = {session: this.session, chosen: this.panel?.key};
+    if (this.showsSales && !this.search) {
+      return sales(this, programme);
+    }
     if (programme.days) {
       return calendar(programme.days, context);
     }
@@ -263,7 +301,10 @@ export class CityView {
 
   /** @param {string} date the day that stands for what is shown */
   #tools(date) {
-    const busyDays = this.programme.value?.days?.filter(({events}) => events.length > 0) ?? [];
+    const days = this.programme.value?.days;
+    const sold = this.showsSales && !this.day && this.programme.value?.events;
+    /** @type {{date: string}[]} */
+    const busyDays = days?.filter(({events}) => events.length > 0) ?? (sold || []);
     const nextBusy = busyDays.find((one) => one.date >= date) ?? busyDays.at(-1);
     return html`
       <div class="tools" data-key="tools">
@@ -273,6 +314,7 @@ export class CityView {
           <button data-do="day" value="${nextBusy?.date ?? date}" aria-pressed="${String(Boolean(this.day))}"
             >Day</button>
         </p>
+        <p class="spans"><button data-do="sales" aria-pressed="${String(this.showsSales)}">Sales</button></p>
         ${this.session.hasBoxOffice && html`
           <input id="eventSearch" type="search" data-input="search" value="${this.search}" maxlength="200"
             placeholder="Find a title or venue" aria-label="Find a title or venue" autocomplete="off">`}

@@ -1,14 +1,16 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
 import {appointment, headingOf} from '../common/captions.js';
+import {customerIn} from '../common/customer.js';
 import {handout} from './handout.js';
-import {orderPath, patterns, randomName, userID} from '../common/ids.js';
+import {orderPath, randomName} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {aSeat, seatsIn} from '../common/seats.js';
+import {Picks, apartField} from '../common/picks.js';
+import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
@@ -51,6 +53,12 @@ export class CounterPanel {
     this.view = former.view;
     this.key = former.key;
     this.passes = new Passes(this.view.session, () => this.#bookings());
+    this.picks = new Picks(this.view.session, {
+      action: this.view.action,
+      event: () => this.#event,
+      most: () => this.#event.seatsPerCustomer ?? 1,
+    });
+    Object.assign(this.handlers, this.picks.handlers);
   }
 
   /** @returns {Event} */
@@ -61,6 +69,7 @@ export class CounterPanel {
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.current.watch(800, signal);
+    this.picks.watch(signal);
     this.receipt.watch(3000, signal);
     this.passes.pictures.once(signal);
   }
@@ -80,9 +89,14 @@ export class CounterPanel {
     this.#typed = new Map([...fields].map(({dataset, value}) => [dataset.category ?? '', Number(value)]));
   }
 
-  /** parties returns the seats that are wanted. An event with only one kind begins with one. */
+  /** @returns {import('../common/types.js').Party[]} the seats that are wanted */
   #parties() {
-    const names = Object.keys(this.#event.byCategory ?? {});
+    return this.picks.areMade ? this.picks.parties : this.#counted();
+  }
+
+  /** counted returns the numbers in the fields. An event with only one kind of seats begins with one. */
+  #counted() {
+    const names = [...freeByCategory(this.#event).keys()];
     const kinds = names.length > 0 ? names : [''];
     const first = kinds.length === 1 ? 1 : 0;
     return kinds.map((category) => ({category, seats: this.#typed?.get(category) ?? first}));
@@ -108,17 +122,18 @@ export class CounterPanel {
   /** @param {HTMLFormElement} form */
   async #sell(form) {
     this.#read(form);
-    if (this.#obstacle()) {
+    const named = customerIn(form.customer, this.view.session.homeCity);
+    if (this.#obstacle() || named === undefined) {
       return;
     }
 
     const {view} = this;
     const {eventType, eventID} = this.#event;
-    const named = userID(String(new FormData(form).get('customer')));
+    const apart = new FormData(form).has('apart') || undefined;
     const customer = named || `${view.session.homeCity}C:walk-in-${this.#name}`;
     const sale = {customer, orderID: `counter-${this.#name}`};
-    const items = this.#parties().filter(({seats}) => seats > 0).map(({category, seats}) => {
-      return {eventType, eventID, seats, category: category || undefined};
+    const items = this.#parties().filter(({seats}) => seats).map(({category, seats, places}) => {
+      return {eventType, eventID, seats, category: category || undefined, places, apart};
     });
 
     const what = `${aSeat(seatsIn(items))} to ${customer}`;
@@ -127,7 +142,9 @@ export class CounterPanel {
       method: 'PUT',
       path: orderPath(customer, sale.orderID),
       body: {items},
+      refused: (failure) => this.picks.refused(failure),
       done: async () => {
+        this.picks.reset();
         this.sold = sale;
         this.#name = randomName();
         this.#typed = undefined;
@@ -144,7 +161,7 @@ export class CounterPanel {
     const event = this.#event;
     const name = headingOf(this.view.session, event);
     return html`
-      <div class="panel" data-key="counter">
+      <div class="panel ${event.plan && !this.sold && 'broad'}" data-key="counter">
         <div class="head">
           <h2 tabindex="-1">Sell at the counter</h2>
           <button class="quiet" data-do="back">Back</button>
@@ -165,11 +182,10 @@ export class CounterPanel {
 
   /** @param {Event} event */
   #form(event) {
-    const {homeCity} = this.view.session;
     const parties = this.#parties();
     const obstacle = this.#obstacle();
-    const rows = parties.map(({category, seats}, index) => {
-      const {available} = event.byCategory?.[category] ?? event;
+    const rows = this.#counted().map(({category, seats}, index) => {
+      const available = freeByCategory(event).get(category) ?? event.available;
       return html`
         <p class="quota" data-key="seats ${category}">
           <label for="sell${index}">${category || 'Seats'}</label>
@@ -181,11 +197,13 @@ export class CounterPanel {
 
     return html`
       <form class="fields" data-key="sale" data-submit="sell" data-input="count">
-        ${rows}
+        <fieldset class="opts counted" data-key="counted" ${this.picks.areMade && html`disabled`}>
+          ${rows}${event.plan && apartField}
+        </fieldset>
+        ${this.picks.render()}
         <div data-key="buyer">
-          <label class="lab" for="buyer">Customer, or empty for a walk-in</label>
-          <input id="buyer" name="customer" pattern="${patterns.customer}" autocapitalize="off" spellcheck="false"
-            title="ID of the customer, as in ${homeCity}C0001 or ${homeCity}C:48213" autocomplete="off">
+          <label class="lab" for="buyer">Name or ID of the customer, or empty for a walk-in</label>
+          <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This event is paid. Take the money first.</p>`}
         <p class="row" data-key="sell">

@@ -6,10 +6,30 @@ import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {byCustomer, partyOf, tally} from '../common/seats.js';
+import {csvFile} from './sheet.js';
 
 /** @typedef {import('../common/types.js').Guest} Guest */
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {{event: Event, parties: Guest[]}} Guests One for each customer, order and category. */
+
+/**
+ * readGuests returns all booked seats of an event.
+ * @param {import('../common/api.js').Api} api
+ * @param {string} path of the event
+ * @param {AbortSignal} signal
+ * @returns {Promise<{event: Event, seats: Guest[]}>}
+ */
+export async function readGuests(api, path, signal) {
+  const pages = [];
+
+  /** @type {any} */
+  let page = {};
+  do {
+    page = await api.get(`${path}/bookings`, {limit: pageSize, after: page.next}, signal);
+    pages.push(page.bookings);
+  } while (page.next);
+  return {event: page.event, seats: pages.flat()};
+}
 
 /** DoorList saves a file only when it has every page: a list that is cut would turn people away. */
 export class DoorList {
@@ -44,17 +64,8 @@ export class DoorList {
    * @returns {Promise<Guests>}
    */
   async #load(signal) {
-    const {path, view: {session: {api}}} = this.panel;
-    /** @type {Guest[][]} */
-    const pages = [];
-
-    /** @type {any} */
-    let page = {};
-    do {
-      page = await api.get(`${path}/bookings`, {limit: pageSize, after: page.next}, signal);
-      pages.push(page.bookings);
-    } while (page.next);
-    return {event: page.event, parties: partiesOf(pages.flat())};
+    const {event, seats} = await readGuests(this.panel.view.session.api, this.panel.path, signal);
+    return {event, parties: partiesOf(seats)};
   }
 
   render() {
@@ -65,6 +76,7 @@ export class DoorList {
 
     return html`
       <p class="row" data-key="door">
+        <button data-do="guestList">Print the guest list</button>
         <button data-do="door" ${blockedIf(isLoading)}>Download the door list (CSV)</button>
         <span class="soft" role="status">${status}</span>
       </p>
@@ -87,40 +99,35 @@ function partiesOf(seats) {
   const parties = new Map();
   let last = '';
 
-  for (const {customerID, orderID, category, ticket} of seats) {
+  for (const {customerID, orderID, category, ticket, place} of seats) {
     const key = orderID ? `${customerID} ${orderID} ${category ?? ''}` : customerID;
     const goesOn = orderID || (ticket && key === last);
     if (!goesOn) {
       parties.delete(key);
     }
 
-    parties.set(key, {customerID, orderID, category, seats: (parties.get(key)?.seats ?? 0) + 1});
+    const places = place ? [...parties.get(key)?.places ?? [], place] : undefined;
+    parties.set(key, {customerID, orderID, category, places, seats: (parties.get(key)?.seats ?? 0) + 1});
     last = key;
   }
   return [...parties.values()];
 }
 
 /**
- * doorList returns the bookings of an event as CSV that demsctl import reads. The BOM makes Excel read UTF-8.
+ * doorList returns the bookings of an event as CSV that demsctl import reads.
  * @param {Event} event
  * @param {Guest[]} parties
  */
-function doorList({eventID, eventType, title = ''}, parties) {
-  const hasParties = parties.some((party) => partyOf(party));
+function doorList({eventID, eventType, title = '', plan}, parties) {
+  const hasParties = plan || parties.some((party) => partyOf(party));
   const head = ['customerID', 'eventID', 'eventType', 'title', ...(hasParties ? ['seats', 'category', 'orderID'] : [])];
-  const rows = parties.map(({customerID, seats = 1, category = '', orderID = ''}) => {
-    return [customerID, eventID, eventType, title, String(seats), category, orderID].slice(0, head.length);
+  if (plan) {
+    head.push('place');
+  }
+
+  const rows = parties.map(({customerID, seats = 1, category = '', orderID = '', places = []}) => {
+    const cells = [customerID, eventID, eventType, title, String(seats), category, orderID, places.join(', ')];
+    return cells.slice(0, head.length);
   });
-
-  const lines = [head, ...rows].map((row) => row.map(csvCell).join(','));
-  return new Blob([`\ufeff${lines.join('\r\n')}\r\n`], {type: 'text/csv;charset=utf-8'});
-}
-
-/**
- * csvCell keeps a text from becoming a formula, also in a spreadsheet that trims cells or splits at semicolons.
- * @param {string} text
- */
-function csvCell(text) {
-  const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+  return csvFile([head, ...rows]);
 }

@@ -37,6 +37,8 @@ export class Editor {
   categories = new CategoryRows();
   /** @type {Event | undefined} the former base, after a colleague was faster */
   overtaken = undefined;
+  /** hasOwnEnd is true once the manager has typed an end. It then no longer moves with the start. */
+  #hasOwnEnd = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -66,6 +68,7 @@ export class Editor {
   #begin(step) {
     this.base ??= this.panel.event;
     this.step = step;
+    this.#hasOwnEnd = false;
     this.categories.show(this.base?.categories);
     focusOn('[data-submit=save] .fields :is(input:not([type=hidden]), button)');
   }
@@ -80,9 +83,14 @@ export class Editor {
     const base = this.base ?? this.panel.event;
     if (base) {
       this.base = base.revision ? base : undefined;
-      if (this.step === 'postpone') {
-        keepLength(form, base, this.edits);
+
+      const typed = editsIn(form, base);
+      const isNew = (/** @type {string} */ name) => typed[name] !== this.edits[name];
+      this.#hasOwnEnd ||= ['endDate', 'endTime'].some(isNew);
+      if (['date', 'startTime'].some(isNew) && !this.#hasOwnEnd) {
+        keepLength(form, base);
       }
+
       this.edits = editsIn(form, base);
       this.categories.read(form);
       validate(form, this.edits);
@@ -143,6 +151,7 @@ export class Editor {
    */
   #saved(event, sent) {
     if (this.view.panel !== this.panel) {
+      this.edits = {}; // else the closed panel would count as unsaved
       return;
     }
 
@@ -225,7 +234,7 @@ export class Editor {
    * @param {Event} event
    */
   #offers({revision}) {
-    const {hasCatalogue} = this.view.session;
+    const {hasCatalogue, hasPlaces} = this.view.session;
     return Boolean(revision) && html`
       <p class="row offers" data-key="offers">
         ${hasCatalogue && html`
@@ -233,6 +242,7 @@ export class Editor {
           <button data-key="postpone" data-do="postpone">Postpone</button>
           <button data-key="terms" data-do="terms">Categories</button>`}
         <button data-key="edit" data-do="edit">Edit details</button>
+        ${hasPlaces && html`<button data-key="places" data-do="places">Places</button>`}
       </p>`;
   }
 

@@ -7,12 +7,15 @@ import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
 import {Finder} from './finder.js';
 import {guestLine} from './guestline.js';
+import {GuestListPanel} from './guestlist.js';
 import {GuestPanel} from './guestpanel.js';
+import {placeWords} from '../common/hall.js';
 import {Holds} from './holds.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons, pageSize} from './pager.js';
 import {loaded, note, pastTag} from '../common/parts.js';
+import {PlacesPanel} from './placespanel.js';
 import {Recent} from './recent.js';
 import {Removal} from './removal.js';
 import {partyOf} from '../common/seats.js';
@@ -53,6 +56,8 @@ export class EventPanel {
     page: (button) => this.pager.turn(button),
     guest: (button) => this.showGuest(button.value),
     counter: () => this.#leaveFor(new CounterPanel(this)),
+    places: () => this.#leaveFor(new PlacesPanel(this)),
+    guestList: () => this.#leaveFor(new GuestListPanel(this)),
     keep: () => {
       const opener = this.editor.overtaken ? '[data-submit=save] input' : '[data-do=remove]';
       this.removal.asked = undefined;
@@ -81,6 +86,12 @@ export class EventPanel {
   /** @returns {import('../common/types.js').Event | undefined} */
   get event() {
     return this.details.value?.event;
+  }
+
+  /** @returns {string | false} */
+  get unsaved() {
+    const hasEdits = Object.keys(this.editor.edits).length > 0;
+    return hasEdits && `Your edit of “${headingOf(this.view.session, this.shown)}” is not saved.`;
   }
 
   /** @param {AbortSignal} signal */
@@ -174,8 +185,9 @@ export class EventPanel {
     const hasTickets = this.view.session.hasCatalogue;
     const first = cursors.length * pageSize + 1;
     const pages = Math.max(Math.ceil(event.booked / pageSize), cursors.length + 1);
-    const rows = bookings.map(({customerID, ticket, category, orderID, checkedIn}, index) => {
-      const facts = [hasTickets && `ticket ${ticket}`, partyOf({category, orderID}), checkedIn && 'checked in'];
+    const rows = bookings.map(({customerID, ticket, category, orderID, place, checkedIn}, index) => {
+      const seat = [placeWords([place]), partyOf({category, orderID})];
+      const facts = [hasTickets && `ticket ${ticket}`, ...seat, checkedIn && 'checked in'];
       return html`
         <li data-key="${ticket ?? customerID}">
           <span class="soft">${first + index}</span>${guestLine(customerID, facts)}${fateOf?.(customerID)}

@@ -1,10 +1,10 @@
 // The search for a ticket, an order or a customer among the seats of an event.
 
 import {pageSize} from '../common/browse.js';
+import {customerIn} from '../common/customer.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {completeUserID, patterns} from '../common/ids.js';
 import {guestLine} from './guestline.js';
 import {loaded, note} from '../common/parts.js';
 import {merged, partyOf} from '../common/seats.js';
@@ -37,9 +37,10 @@ export class Finder {
   handlers = {
     findBy: (select) => {
       this.kind = select.value;
+      select.form.elements.sought.setCustomValidity('');
       this.#ask(undefined);
     },
-    find: (form) => this.#find(String(new FormData(form).get('sought')).trim()),
+    find: (form) => this.#find(form.elements.sought),
     endFinding: () => {
       this.#ask(undefined);
       focusOn('#sought');
@@ -65,12 +66,16 @@ export class Finder {
     this.seats.refresh();
   }
 
-  /** @param {string} text */
-  #find(text) {
-    if (this.kind === 'customer') {
-      this.panel.showGuest(completeUserID(`${this.panel.view.session.homeCity}C`, text));
-    } else {
-      this.#ask({kind: this.kind, text, press: ++this.#presses});
+  /** @param {HTMLInputElement} field */
+  #find(field) {
+    if (this.kind !== 'customer') {
+      this.#ask({kind: this.kind, text: field.value.trim(), press: ++this.#presses});
+      return;
+    }
+
+    const customer = customerIn(field, this.panel.view.session.homeCity);
+    if (customer) {
+      this.panel.showGuest(customer);
     }
   }
 
@@ -117,7 +122,7 @@ export class Finder {
     const options = Object.entries(kinds).map(([kind, words]) => html`
       <option value="${kind}" ${kind === this.kind && html`selected`}>${words}</option>`);
     const [pattern, example, name] = {
-      customer: [patterns.userName, `${homeCity}C0001`, 'ID of the customer'],
+      customer: ['.*', `${homeCity}C0001`, 'ID of the customer'],
       ticket: ['\\s*[1-9][0-9]{0,14}\\s*', '812', 'Number of the ticket'],
       order: ['\\s*[A-Za-z0-9._:\\|\\-]{1,64}\\s*', 'cart-7', 'Name of the order'],
     }[this.kind] ?? [];

@@ -2,14 +2,17 @@
 
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
+import {customerIn} from '../common/customer.js';
+import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
-import {completeUserID, customerPath, patterns} from '../common/ids.js';
+import {customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, confirmation, loaded, pastTag} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {aSeat, partyOf} from '../common/seats.js';
+import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 
 /** @typedef {import('./cancellations.js').Cancellation} Cancellation */
@@ -21,6 +24,7 @@ export class GuestPanel {
   asked = '';
   /** handedOut is the key of the booking whose tickets are shown, or empty. */
   handedOut = '';
+  transfer = new Transfer(this);
 
   /** @type {Load<string, Schedule>} */
   schedule = new Load(
@@ -29,9 +33,11 @@ export class GuestPanel {
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
+    ...this.transfer.handlers,
     findGuest: (form) => {
-      this.customer = completeUserID(`${this.view.session.homeCity}C`, String(new FormData(form).get('customer')));
-      form.elements.customer.value = this.customer;
+      const field = form.elements.customer;
+      this.customer = customerIn(field, this.view.session.homeCity) ?? '';
+      field.value = this.customer || field.value;
       this.asked = '';
       this.handedOut = '';
       this.view.action.moveOn();
@@ -77,6 +83,18 @@ export class GuestPanel {
     this.passes.pictures.once(signal);
   }
 
+  /**
+   * showTickets turns to a customer's tickets for an event.
+   * @param {string} customer
+   * @param {import('../common/types.js').EventKey} event
+   */
+  showTickets(customer, event) {
+    this.customer = customer;
+    this.handedOut = keyOf(event);
+    Object.assign(document.getElementById('guest') ?? {}, {value: customer});
+    return this.schedule.refresh();
+  }
+
   async #cancel() {
     const {schedule: {value: schedule}, customer, view} = this;
     const wanted = schedule && this.#cancellations.all(schedule).find(({path}) => path === this.asked);
@@ -107,7 +125,7 @@ export class GuestPanel {
         </div>
         ${!former && html`
           <form class="finder" data-key="finder" data-submit="findGuest">
-            <input id="guest" name="customer" pattern="${patterns.userName}" placeholder="${session.homeCity}C0001"
+            <input id="guest" name="customer" data-default placeholder="${session.homeCity}C0001"
               aria-label="ID of the customer" title="ID of the customer, as in ${session.homeCity}C0001" required
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
@@ -148,12 +166,14 @@ export class GuestPanel {
     const all = this.#cancellations.booking(booking);
     const isShown = key === this.handedOut;
     const lines = tickets.map((ticket) => {
-      const facts = [`Ticket ${ticket.ticket}`, partyOf(ticket), ticket.checkedIn && 'checked in'];
+      const seat = [placeWords([ticket.place]), partyOf(ticket)];
+      const facts = [`Ticket ${ticket.ticket}`, ...seat, ticket.checkedIn && 'checked in'];
       const one = this.#cancellations.ticket(booking, ticket);
       return html`
         <li data-key="${ticket.ticket}">
           <span>${facts.filter(Boolean).join(', ')}</span>
-          ${tickets.length > 1 && [this.#button(one, 'Cancel'), this.#question(one)]}
+          <span>${this.transfer.button(ticket)}${tickets.length > 1 && this.#button(one, 'Cancel')}</span>
+          ${this.#question(one)}${this.transfer.form(ticket)}
         </li>`;
     });
 

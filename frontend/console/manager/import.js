@@ -2,7 +2,7 @@
 
 import {Action} from '../common/action.js';
 import {columns} from './importcolumns.js';
-import {ImportFile, maxFileBytes} from './importfile.js';
+import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
 import {changedRows, changes, deeds, notes, obstacle, problems, refusals, rest} from './importreport.js';
 import {plain} from './importwords.js';
@@ -129,22 +129,16 @@ export class ImportView {
       return;
     }
 
-    const [{name, size}] = files;
+    const [{name}] = files;
     const reject = (/** @type {string} */ text) => {
       this.rejection = {title: `${name} was not read.`, text};
     };
     if (files.length > 1) {
       return reject('Drop one file at a time.');
     }
-    if (size > maxFileBytes) {
-      return reject(`The limit is ${maxFileBytes >> 20} MiB. Split it, or use the command demsctl import.`);
-    }
 
-    const bytes = await files[0].arrayBuffer().catch(() => undefined);
-    if (!bytes) {
-      return reject('It is a folder, or the browser may not open it.');
-    }
-    this.#open(new ImportFile(name, new Blob([bytes])));
+    const content = await contentOf(files[0]);
+    return content instanceof Blob ? this.#open(new ImportFile(name, content)) : reject(content);
   }
 
   /**
@@ -170,14 +164,7 @@ export class ImportView {
    * @param {string} value
    */
   #set(name, value) {
-    if (!this.file) {
-      return;
-    }
-
-    this.file.options[name] = value;
-    if (name === 'sheet') { // another sheet has other columns
-      this.file.meanings.clear();
-    }
+    this.file?.set(name, value);
     this.#renew();
   }
 

@@ -1,6 +1,6 @@
 // The columns of a spreadsheet: their first values, and what each is read as.
 
-import {meanings} from './importwords.js';
+import {meanings, planMeanings} from './importwords.js';
 import {html} from '../common/markup.js';
 import {count} from '../common/words.js';
 
@@ -27,7 +27,8 @@ export function columns(file, {tables, guessed}) {
 
   const lists = tables.map((table) => {
     const shown = table.columns.filter((column) => showsAll || !isUntouched(column));
-    const content = count(table.rows, table.bookings ? 'booking' : 'event');
+    const noun = table.bookings ? 'booking' : 'event';
+    const content = count(table.rows, file.isPlan ? 'row' : noun);
     return html`
       <div data-key="table ${table.sheet}">
         ${tables.length > 1 && html`<h3>${table.sheet} <span class="soft">${content}</span></h3>`}
@@ -62,7 +63,7 @@ function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
         ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">a guess</small>`}
         <select data-key="select" data-change="meaning" name="${key}" aria-label="Read ${name} as">
           ${option(['ignore', 'Not read'])}
-          ${Object.entries(meanings).map(([group, names]) => html`
+          ${Object.entries(file.isPlan ? planMeanings : meanings).map(([group, names]) => html`
             <optgroup label="${group}">${Object.entries(names).map(option)}</optgroup>`)}
         </select>
       </p>

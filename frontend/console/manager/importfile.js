@@ -5,7 +5,7 @@ import {pause} from '../common/time.js';
 import {today} from '../common/words.js';
 
 /** maxFileBytes is the front end's limit. A browser may not read a refusal while it is still sending. */
-export const maxFileBytes = 8 << 20;
+const maxFileBytes = 8 << 20;
 
 /** settleTime is for how many milliseconds a choice must stay. Arrow keys pass through the options of a select. */
 const settleTime = 200;
@@ -64,6 +64,19 @@ function parameterOf([name, value]) {
   return [name.startsWith('only-') ? 'only' : name, value];
 }
 
+/**
+ * contentOf returns a copy of a file, or why it cannot be read.
+ * @param {File} file
+ */
+export async function contentOf(file) {
+  if (file.size > maxFileBytes) {
+    return `The limit is ${maxFileBytes >> 20} MiB. Split it, or use the command demsctl.`;
+  }
+
+  const bytes = await file.arrayBuffer().catch(() => undefined);
+  return bytes ? new Blob([bytes]) : 'It is a folder, or the browser may not open it.';
+}
+
 export class ImportFile {
   /** @type {Record<string, string>} the answers to questions, by their names: see parameterOf */
   options = {};
@@ -82,10 +95,24 @@ export class ImportFile {
   /**
    * @param {string} name
    * @param {Blob} content a copy, which stays the same if the file is saved again
+   * @param {boolean} [isPlan] it has the places of a hall, and no events or bookings
    */
-  constructor(name, content) {
+  constructor(name, content, isPlan = false) {
     this.name = name;
     this.content = content;
+    this.isPlan = isPlan;
+  }
+
+  /**
+   * set answers a question.
+   * @param {string} name
+   * @param {string} value
+   */
+  set(name, value) {
+    this.options[name] = value;
+    if (name === 'sheet') { // another sheet has other columns
+      this.meanings.clear();
+    }
   }
 
   /**
@@ -132,7 +159,8 @@ export class ImportFile {
    */
   async #askWithGuesses(api, signal) {
     const send = async (/** @type {string} */ query) => {
-      const answer = await api.ask('POST', `/v1/import/preview?${query}`, {file: this.content, signal});
+      const path = `/v1/import/${this.isPlan ? 'plan' : 'preview'}?${query}`;
+      const answer = await api.ask('POST', path, {file: this.content, signal});
       return {...answer, query, guessed: []};
     };
     const keyOf = (/** @type {string} */ mapping) => mapping.slice(0, mapping.lastIndexOf('='));

@@ -21,7 +21,7 @@ export const settledByAnswer = [
  */
 export function questions(file, preview, session) {
   const form = new Form(file, preview);
-  const hasEvents = preview.tables.some((table) => !table.bookings);
+  const hasEvents = !file.isPlan && preview.tables.some((table) => !table.bookings);
   const likelyYear = file.asked.get('year');
 
   const controls = {
@@ -37,6 +37,7 @@ export function questions(file, preview, session) {
         ${session.types.map(([name, label]) => html`<option value="${name}">${label}</option>`)}
       </datalist>
       <p class="soft small">${session.hasCatalogue ? 'Choose one, or write a new one.' : 'Choose one.'}</p>`),
+    'category': () => form.field('category', 'Category of the places that have none', ''),
     'add-types': () => form.tick('add-types', 'Add the new types', 'A type cannot be removed later.'),
     'capacity': () => form.field('capacity', 'Seats of the events that have none', numberFrom(1, 1_000_000)),
     'year': () => form.field('year', 'Year of the dates that have none', numberFrom(2000, 2099),

@@ -24,6 +24,8 @@ export const meanings = {
     timeZone: 'Time zone',
   },
   'Sales': {
+    plan: 'Plan of the hall',
+    blocked: 'Blocked places',
     categories: 'Categories',
     seatsPerCustomer: 'Seats a customer',
     paid: 'Paid',
@@ -37,10 +39,26 @@ export const meanings = {
     quantity: 'Seats booked',
     companions: 'People beside the guest',
     category: 'Category',
+    place: 'Place',
     orderID: 'Order',
     ticket: 'Ticket number',
   },
   'Rows to skip': {status: 'Status', cancelled: 'Cancelled', active: 'Active'},
+};
+
+/** @type {Record<string, Record<string, string>>} the same for the plan of a hall */
+export const planMeanings = {
+  Plan: {
+    section: 'Section',
+    row: 'Row',
+    rows: 'Range of rows',
+    place: 'Place, or places',
+    lastPlace: 'Last place',
+    count: 'Number of places',
+    position: 'Position in the row',
+    category: 'Category',
+    rank: 'Rank',
+  },
 };
 
 /** @param {string} name of a meaning, or of a field of events */

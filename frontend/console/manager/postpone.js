@@ -1,7 +1,7 @@
 // The step in which a manager gives an event a new date, time or venue. The editor saves it.
 
 import {appointment, moment} from '../common/captions.js';
-import {dayLength, dayOffset} from '../common/dates.js';
+import {dateOf, dayLength} from '../common/dates.js';
 import {appointmentFields} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {html} from '../common/markup.js';
@@ -10,22 +10,28 @@ import {count} from '../common/words.js';
 /** @typedef {import('../common/types.js').Event} Event */
 
 /**
- * keepLength moves the last day of an event along with a new first one.
+ * keepLength moves the end of an event along with a new start, so that it lasts as long as before.
  * @param {HTMLFormElement} form
  * @param {Event} event as it was
- * @param {import('./fields.js').Texts} edits before this input
  */
-export function keepLength(form, {date, endDate}, edits) {
-  const [first, last] = ['date', 'endDate'].map((name) => {
-    return /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
-  });
-  if (!date || !endDate || !first || !last) {
+export function keepLength(form, event) {
+  const {date, startTime, endDate, endTime} = /** @type {Record<string, HTMLInputElement | undefined>} */ (
+    /** @type {unknown} */ (form.elements));
+  if (!startTime || !endTime || date?.validity.valid === false) {
     return;
   }
 
-  const hasMoved = first.validity.valid && first.value !== (edits.date ?? date);
-  if (hasMoved) {
-    last.value = dayOffset(first.value, (Date.parse(endDate) - Date.parse(date)) / dayLength);
+  const hasTimes = Boolean(event.startTime && event.endTime && startTime.value);
+  const at = (/** @type {string} */ day, time = '') => Date.parse(`${day}T${hasTimes ? time : '00:00'}Z`);
+  const length = at(event.endDate ?? dateOf(event), event.endTime) - at(dateOf(event), event.startTime);
+  const start = at(date?.value ?? dateOf(event), startTime.value);
+  const end = new Date(start + (length < 0 ? length + dayLength : length)).toISOString();
+
+  if (hasTimes) {
+    endTime.value = end.slice(11, 16);
+  }
+  if (endDate && event.endDate) {
+    endDate.value = end.slice(0, 10);
   }
 }
 

@@ -1,6 +1,7 @@
 // Reading the events that the manager's view shows: a month, a day, or those that a search finds.
 
 import {pageSize, readEvents} from '../common/browse.js';
+import {endDateOf} from '../common/dates.js';
 import {daysOf, keyOf} from '../common/words.js';
 
 /** mostInCell is how many events a day of the month shows. Below level 3, no day has more. */
@@ -9,13 +10,16 @@ export const mostInCell = 9;
 /** mostFound is how many events a search shows. */
 export const mostFound = 50;
 
+/** mostPages bounds a month that is read whole, for its sales. */
+const mostPages = 20;
+
 /** restPerEvent is for how many milliseconds each event that was read puts off the next reading. */
 const restPerEvent = 10;
 
 /** @typedef {import('../common/api.js').Api} Api */
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('../common/browse.js').IndexedPage} Page */
-/** @typedef {{city: string, month: string, day: string, pages: number, q: string}} Question */
+/** @typedef {{city: string, month: string, day: string, pages: number, q: string, isWhole: boolean}} Question */
 
 /** @typedef {{date: string, events: Listed[], hasMore: boolean}} Day */
 /**
@@ -89,7 +93,7 @@ export class ProgrammeReader {
  * @param {AbortSignal} signal
  * @returns {Promise<Reading>}
  */
-async function read(api, {city, month, day, pages, q}, signal) {
+async function read(api, {city, month, day, pages, q, isWhole}, signal) {
   if (q) {
     /** @type {Page} */
     const page = await api.get('/v1/events', {city, q, from: `${month}-01`, limit: mostFound}, signal);
@@ -98,6 +102,12 @@ async function read(api, {city, month, day, pages, q}, signal) {
   if (day) {
     const {events, next, sequence} = await readEvents(api, {city, from: day, until: day}, signal, pages);
     return {events: eventsOn(day, events), hasMore: Boolean(next), sequence};
+  }
+  if (isWhole) {
+    const [from, until] = [`${month}-01`, daysOf(month).at(-1)];
+    const {events, next, sequence} = await readEvents(api, {city, from, until}, signal, mostPages);
+    const within = events.filter((event) => (endDateOf(event) ?? event.date) >= from);
+    return {events: within, hasMore: Boolean(next), sequence};
   }
   return readMonth(api, city, month, signal);
 }
@@ -190,5 +200,5 @@ class Run {
  * @param {Listed[]} events
  */
 function eventsOn(date, events) {
-  return events.filter((event) => event.date <= date && date <= (event.endDate ?? event.date));
+  return events.filter((event) => event.date <= date && date <= (endDateOf(event) ?? event.date));
 }

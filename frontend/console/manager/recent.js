@@ -25,6 +25,8 @@ const deeds = {
   leaveWaitlist: () => 'left the waiting list',
   cancelTicket: ({ticket}) => `cancelled ticket ${ticket}`,
   checkIn: ({ticket}) => `checked in ticket ${ticket}`,
+  checkOut: ({ticket}) => ticket ? `checked out ticket ${ticket}` : 'checked everybody out',
+  replaceTicket: ({ticket, replaced}) => `replaced ticket ${replaced?.ticket} with ticket ${ticket}`,
   undoCheckIn: ({ticket}) => `undid the check-in of ticket ${ticket}`,
 };
 
@@ -103,7 +105,7 @@ export class Recent {
  */
 function deedOf(session, change, key) {
   const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
-  const who = by === customerID ? by : `${by}, for ${customerID},`;
+  const who = by === customerID || !customerID ? by : `${by}, for ${customerID},`;
   if (isOfOrder(change)) {
     return orderDeed(who, change, key);
   }
@@ -129,6 +131,8 @@ function deedOf(session, change, key) {
     }
     case 'swapEvent':
       return `${who} swapped ${isHere ? `to ${name(target)}` : `here from ${name(event)}`}${aside(change)}.`;
+    case 'openSales':
+      return 'Sales opened.';
     case 'closeSales':
       return 'Sales closed.';
     default:

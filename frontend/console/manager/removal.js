@@ -2,10 +2,12 @@
 
 import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
 import {isPast, whenBeside, whenInFull} from '../common/dates.js';
+import {placeWords} from '../common/hall.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
+import {RefundPanel, causeOf} from './refunds.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {byCustomer, groupBy, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
@@ -13,6 +15,9 @@ import {keyOf, list} from '../common/words.js';
 
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
+
+const ticketsKept = 'Moved tickets stay valid, also on paper.';
+const ticketsVoid = 'Moved guests get new tickets, and their printed ones stop working. Tell them.';
 
 const fates = {
   rebook: 'Move people to another event',
@@ -137,7 +142,8 @@ export class Removal {
     const query = {bookings: 'rebook', to: to && keyOf(to)};
     /** @type {Partial<Plan>} */
     const {affected: parties = [], released = []} = await api.get(`${path}/removal`, query, signal);
-    const affected = byCustomer(parties);
+    const apart = new Set(parties.filter((party) => party.apart).map(({customerID}) => customerID));
+    const affected = byCustomer(parties).map((booking) => ({...booking, apart: apart.has(booking.customerID)}));
 
     const moves = [];
     for (const bookings of groupBy(affected.filter(isMoved), (booking) => this.#targetOf(booking))) {
@@ -173,12 +179,48 @@ export class Removal {
       headers: asked.revision ? {'If-Match': `"${asked.revision}"`} : undefined,
       check: fate === 'rebook' ? () => this.#hasShownTitles(plan, asked) : undefined,
       done: ({affected = [], released = []}) => {
-        if (panel.view.panel === panel) {
-          panel.view.open(undefined);
+        const {view, shown} = panel;
+        const lost = affected.filter((/** @type {Affected} */ party) => !isMoved(party));
+        const target = onlyTargetOf(plan);
+        const explain = (/** @type {Affected} */ party) => fate === 'rebook' ? causeOf(party, target) : '';
+
+        panel.editor.edits = {};
+        if (lost.length > 0) {
+          view.open(new RefundPanel(view.session, shown, lost, explain));
+        } else if (view.panel === panel) {
+          view.open(undefined);
         }
-        return {title: 'The event is removed.', text: report(byCustomer(affected), released)};
+
+        const text = `${report(byCustomer(affected), released)} ${this.#aboutTickets(affected)}`;
+        return {title: 'The event is removed.', text};
       },
     });
+  }
+
+  /** @param {Affected[]} affected */
+  #aboutTickets(affected) {
+    const {hasCatalogue, hasPlaces} = this.panel.view.session;
+    if (!hasCatalogue || !affected.some(isMoved)) {
+      return '';
+    }
+    return hasPlaces ? ticketsKept : ticketsVoid;
+  }
+
+  /**
+   * remarks says why guests are not moved, and what the others have to know.
+   * @param {Plan} plan
+   */
+  #remarks(plan) {
+    const {affected} = plan;
+    const to = onlyTargetOf(plan);
+    const lost = groupBy(affected.filter((booking) => !isMoved(booking)), (booking) => causeOf(booking, to));
+    const apart = affected.filter((booking) => booking.apart);
+    const sentences = [
+      ...lost.map((all) => `${tally(all, 'booking')} cannot move: ${causeOf(all[0], to)}.`),
+      apart.length > 0 && `${tally(apart, 'booking')} would sit apart.`,
+      this.#aboutTickets(affected),
+    ];
+    return sentences.filter(Boolean).map((sentence) => html`<span class="move">${sentence}</span>`);
   }
 
   /**
@@ -205,13 +247,15 @@ export class Removal {
     }
 
     const names = new Map(plan.moves.map(({event}) => [keyOf(event), this.#name(event)]));
-    const moves = new Map(plan.affected.map((booking) => [booking.customerID, names.get(this.#targetOf(booking))]));
+    const moves = new Map(plan.affected.map((booking) => [booking.customerID, booking]));
     return (/** @type {string} */ customer) => {
       if (this.fate === 'refuse') {
         return html`<span>keeps the seat</span>`;
       }
-      const target = this.fate === 'rebook' && moves.get(customer);
-      return target ? html`<span>→ ${target}</span>` : html`<span class="loses">loses the seat</span>`;
+      const booking = moves.get(customer);
+      const target = this.fate === 'rebook' && booking && names.get(this.#targetOf(booking));
+      const places = booking?.places && `: ${placeWords(booking.places)}${booking.apart ? ' (apart)' : ''}`;
+      return target ? html`<span>→ ${target}${places}</span>` : html`<span class="loses">loses the seat</span>`;
     };
   }
 
@@ -245,7 +289,8 @@ export class Removal {
   }
 
   /** @param {Plan} plan */
-  #consequences({affected, moves, released}) {
+  #consequences(plan) {
+    const {affected, moves, released} = plan;
     const {shown, event, details, view} = this.panel;
     const isKept = (/** @type {Affected} */ booking) => this.fate === 'rebook' && isMoved(booking);
     const moved = affected.filter(isKept);
@@ -259,7 +304,8 @@ export class Removal {
     const endsOthers = released.some((ended) => keyOf(ended) !== this.panel.key);
     const others = endsOthers ? 'Held orders end with their seats of other events. ' : '';
     const ends = released.length > 0 ? `${endings(released)} will end. ${others}` : '';
-    const targets = moved.length > 0 && moves.map((move) => this.#move(move));
+    const isMove = this.fate === 'rebook' && affected.length > 0;
+    const targets = isMove && [moves.map((move) => this.#move(move)), this.#remarks(plan)];
     const name = [shown.title, whenInFull(shown)].filter(Boolean).join(', ');
     const again = this.asked?.isRepeated && 'Seats have changed, so people would get another title. Look again. ';
     const question = this.asked && isPossible && confirmation({
@@ -290,6 +336,11 @@ export class Removal {
 /** @param {Affected} booking */
 function isMoved({outcome}) {
   return outcome === 'rebooked';
+}
+
+/** @param {Plan} plan */
+function onlyTargetOf({to, moves}) {
+  return to ?? (moves.length === 1 ? moves[0].event : undefined);
 }
 
 /** @param {Plan} [plan] */

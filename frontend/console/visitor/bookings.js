@@ -1,6 +1,7 @@
 // The bookings of a customer.
 
 import {isPast} from '../common/dates.js';
+import {placeWords} from '../common/hall.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
 import {isOfConsole} from './order.js';
@@ -29,7 +30,7 @@ export function bookingsOf(view) {
         return html`
           ${ticketed.length > 1 && html`
             <p class="all" data-key="all"><button data-do="tickets">Show all tickets</button></p>`}
-          ${allowance(session, customer, listing.month, [...bookings, ...claims.holds])}
+          ${allowance(session, customer, listing, [...bookings, ...claims.holds])}
           <ul class="tickets">${[...coming, ...past].map((booking) => entry(view, booking))}</ul>`;
       })}
     </section>`;
@@ -65,16 +66,18 @@ function seatLines(tickets) {
     return group.length === 1 && tickets.length > 1 ? ['1 seat', words].filter(Boolean).join(', ') : words;
   });
 
+  const places = placeWords(tickets.map(({place}) => place));
   const inside = tickets.filter(({checkedIn}) => checkedIn).length;
   const checkIns = inside > 0 && (inside === tickets.length ? 'Checked in' : `${inside} checked in`);
-  return [...parties, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);
+  return [...parties, places, checkIns].filter(Boolean).map((line) => html`<p class="claim">${line}</p>`);
 }
 
 /**
  * @param {EventsView} view
  * @param {Booking} booking
  */
-function question(view, {seats = 1}) {
+function question(view, booking) {
+  const {seats = 1} = booking;
   const blocked = blockedIf(view.action.busy);
   const them = seats === 1 ? 'it' : 'them';
   return note({
@@ -83,6 +86,7 @@ function question(view, {seats = 1}) {
     text: `Somebody else can have ${them} at once.`,
     buttons: html`
       <button class="main" data-do="give" ${blocked}>Give ${them} back</button>
+      ${seats > 1 && html`<button data-do="tickets" value="${keyOf(booking)}" ${blocked}>Choose one ticket</button>`}
       <button class="quiet" data-do="keep" autofocus ${blocked}>Keep ${them}</button>`,
   });
 }
@@ -106,10 +110,13 @@ function buttons(view, booking) {
   const toTickets = booking.tickets && html`
     <button class="quiet show" data-key="tickets" data-do="tickets" value="${key}" aria-label="${show}: ${label}"
       >${show}</button>`;
+  const toMore = view.mayAddTo(booking) && html`
+    <button class="quiet" data-key="more" data-do="more" value="${key}" aria-label="Add a seat to ${label}"
+      ${blockedIf(view.action.busy)}>Add a seat</button>`;
 
   return html`
     ${why && html`<p class="small soft" data-key="why">${why}</p>`}
-    <p class="do">${toTickets}${changes}${toCalendar}</p>`;
+    <p class="do">${toTickets}${toMore}${changes}${toCalendar}</p>`;
 }
 
 /**

@@ -23,7 +23,8 @@ export function choicesFor(view, event) {
       button(view, event, 'takeOut', 'Take out', hasRoom), hasRoom && button(view, event, 'collect', 'Add more'));
   }
   if (view.bookingOf(event)) {
-    return html`<span class="yours">${view.bookingFor ? 'Booked' : 'Yours'}</span>`;
+    const yours = html`<span class="yours">${view.bookingFor ? 'Booked' : 'Yours'}</span>`;
+    return view.mayAddTo(event) ? options(yours, button(view, event, 'book', 'Add a seat')) : yours;
   }
   if (claims.waitOn(event)) {
     return options(claims.leaveButton(event, 'row'));
@@ -45,7 +46,7 @@ export function choicesFor(view, event) {
   }
   if (view.needsShop(event)) {
     const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
-    return options(shut('Sold by the shop'), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
+    return options(shop(event), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
   }
   return waysToBook(view, event);
 }
@@ -83,7 +84,7 @@ function forStranger(view, event, hasSeat) {
   if (!hasSeat) {
     return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to wait'));
   }
-  return options(event.paid ? shut('Sold by the shop') : button(view, event, 'signIn', 'Sign in to book'));
+  return options(event.paid ? shop(event) : button(view, event, 'signIn', 'Sign in to book'));
 }
 
 /**
@@ -123,4 +124,13 @@ function options(...parts) {
 /** @param {string} reason stands in place of a button */
 function shut(reason) {
   return html`<span class="shut">${reason}</span>`;
+}
+
+/**
+ * shop links to the first https address in the description of a paid event.
+ * @param {Listed} event
+ */
+function shop({description = ''}) {
+  const [address] = /https:\/\/[^\s<>"]*[^\s<>".,;:!?)]/.exec(description) ?? [];
+  return address ? html`<a class="button" href="${address}">Buy at the shop</a>` : shut('Sold by the shop');
 }

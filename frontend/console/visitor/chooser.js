@@ -1,9 +1,10 @@
-// The choice of a category and a number of seats, for events that have them.
+// The choice of a category and a number of seats, or of places, for events that have them.
 
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
-import {aSeat} from '../common/seats.js';
+import {Picks, apartField} from '../common/picks.js';
+import {aSeat, freeByCategory, seatsIn} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
@@ -17,17 +18,39 @@ export class Chooser {
   #opened = undefined;
   #seats = 1;
   #category = '';
+  #isApart = false;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     party: (form) => this.#read(form),
     chosen: (form) => this.#submit(form),
     chosenForOrder: ({form}) => form.reportValidity() && this.#submit(form, true),
+    waitTogether: () => this.event && this.view.claims.join(this.event, this.#party(this.event)),
   };
 
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
     this.view = view;
+    this.picks = new Picks(view.session, {
+      action: view.action,
+      event: () => this.#mapped(),
+      most: () => this.event ? view.order.roomFor(this.event) : 0,
+      owned: () => this.#owned(),
+    });
+  }
+
+  /** @returns {Event | undefined} the event, if its places can be picked. A swap gets the best ones. */
+  #mapped() {
+    const {event, view} = this;
+    return event && !view.swapping && !view.needsShop(event) ? event : undefined;
+  }
+
+  /** @returns {(string | undefined)[]} the customer's places at the event */
+  #owned() {
+    const {event, view} = this;
+    const held = view.claims.holds.filter((hold) => event && keyOf(hold) === keyOf(event));
+    const tickets = (event && view.bookingOf(event)?.tickets) ?? [];
+    return [...held.flatMap(({places = []}) => places), ...tickets.map(({place}) => place)];
   }
 
   /** @returns {Event | undefined} the event with its newest counts, while the choice is open */
@@ -40,7 +63,7 @@ export class Chooser {
    * @param {Event} event
    */
   isNeeded(event) {
-    return categoriesOf(event).length > 0 || this.#choosesNumber(event);
+    return categoriesOf(event).length > 0 || this.#choosesNumber(event) || Boolean(event.plan);
   }
 
   /** @param {Event} event */
@@ -52,13 +75,18 @@ export class Chooser {
   open(event) {
     const isOpen = this.#opened && keyOf(this.#opened) === keyOf(event); // then the fields keep what they hold
     if (!isOpen) {
-      const roomy = categoriesOf(event).find(([, {available}]) => available >= this.view.seatsWanted);
+      const roomy = categoriesOf(event).find(([, available]) => available >= this.view.seatsWanted);
       this.#category = roomy?.[0] ?? '';
       this.#seats = 1;
+      this.#isApart = false;
+      this.picks.reset();
     }
 
     this.#opened = event;
-    focusOn('.chooser :is(select, input)');
+    focusOn('.chooser :is(select, input, .do button)');
+    if (event.plan) {
+      document.querySelector('.chooser')?.scrollIntoView(); // the map needs the room below
+    }
   }
 
   close() {
@@ -68,7 +96,8 @@ export class Chooser {
   /** @param {HTMLFormElement} form */
   #read(form) {
     const given = new FormData(form);
-    this.#category = String(given.get('category') ?? '');
+    this.#category = String(given.get('category') ?? this.#category);
+    this.#isApart = given.has('apart');
     if (given.has('seats') && form.checkValidity()) {
       this.#seats = Number(given.get('seats'));
     }
@@ -82,10 +111,15 @@ export class Chooser {
       return undefined;
     }
 
+    const {areMade, parties} = this.picks;
+    if (areMade) {
+      return parties.length > 0 && view.book(event, parties, collects);
+    }
+
     const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
-        return view.book(event, party, collects);
+        return view.book(event, [party], collects);
       case 'wait':
         return view.claims.join(event, party);
       default:
@@ -100,7 +134,8 @@ export class Chooser {
   #party(event) {
     const names = categoriesOf(event).map(([name]) => name);
     const seats = this.#choosesNumber(event) ? this.#seats : this.view.seatsWanted;
-    return {seats, category: names.includes(this.#category) ? this.#category : names.at(0)};
+    const category = names.includes(this.#category) ? this.#category : names.at(0);
+    return {seats, category: category || undefined, apart: this.#isApart || undefined};
   }
 
   /**
@@ -109,12 +144,21 @@ export class Chooser {
    * @returns {'book' | 'wait' | 'buy' | 'nothing'}
    */
   #next(event) {
+    if (this.picks.areMade) {
+      return this.picks.parties.length > 0 ? 'book' : 'nothing';
+    }
+
     const {seats, category = ''} = this.#party(event);
-    const {available} = category && event.byCategory ? event.byCategory[category] : event;
+    const available = freeByCategory(event).get(category) ?? event.available;
     if (available >= seats) {
       return this.view.needsShop(event) ? 'buy' : 'book';
     }
-    return this.view.mayWaitFor(event) && !this.view.claims.holdOn(event) ? 'wait' : 'nothing';
+    return this.#mayWait(event) && seats <= capacityOf(event, category) ? 'wait' : 'nothing';
+  }
+
+  /** @param {Event} event */
+  #mayWait(event) {
+    return this.view.mayWaitFor(event) && !this.view.claims.holdOn(event) && !this.view.bookingOf(event);
   }
 
   /**
@@ -123,7 +167,7 @@ export class Chooser {
    */
   #shortage(event) {
     const {seats, category = ''} = this.#party(event);
-    const capacity = Math.min(event.capacity, event.categories?.[category] ?? Infinity);
+    const capacity = capacityOf(event, category);
     if (seats <= capacity) {
       return 'Not enough seats are free.';
     }
@@ -137,27 +181,37 @@ export class Chooser {
     }
 
     const next = this.#next(event);
-    const seats = aSeat(this.#party(event).seats);
+    const {areMade, parties} = this.picks;
+    const party = this.#party(event);
+    const seats = aSeat(seatsIn(areMade ? parties : [party]));
+    const isRefusedTogether = view.action.state === 'refused' && view.action.failure?.code === 'not_together';
+    const choosesAnew = !areMade && view.order.placesOf({...event, ...party}).length > 0;
+    const anew = choosesAnew && 'The places in your order are chosen anew with these. To keep them, pick on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
     const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
     const {words, advice} = {
-      book: {words: view.swapping ? 'Swap to this category' : take, advice: ''},
+      book: {words: view.swapping ? 'Swap to this category' : take, advice: anew},
       wait: {words: `Wait for ${seats}`, advice: `${this.#shortage(event)} You can join the waiting list.`},
       buy: {words: '', advice: 'That is free now. Buy it at the shop.'},
-      nothing: {words: '', advice: this.#shortage(event)},
+      nothing: {words: '', advice: !areMade && this.#shortage(event)},
     }[next];
 
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
         aria-label="Which seats">
         <p><b>Which seats?</b>${view.label(event)}.</p>
-        <div class="row">${this.#categoryField(event)}${this.#numberField(event)}</div>
-        <p role="status">${advice}</p>
-        <p class="do">
+        <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
+          ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
+        </fieldset>
+        ${this.picks.render()}
+        <p role="status" data-key="advice">${advice}</p>
+        <p class="do" data-key="do">
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(view.action.busy)}>${words}</button>`}
           ${mayBeginOrder && html`
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(view.action.busy)}
               >Add to order</button>`}
+          ${isRefusedTogether && !areMade && this.#mayWait(event) && html`
+            <button type="button" data-key="together" data-do="waitTogether">Wait for ${seats} together</button>`}
           <button type="button" class="quiet" data-key="leave" data-do="dismiss">Leave it</button>
         </p>
       </form>`;
@@ -166,9 +220,9 @@ export class Chooser {
   /** @param {Event} event */
   #categoryField(event) {
     const {category} = this.#party(event);
-    const options = categoriesOf(event).map(([name, {available}]) => html`
-      <option data-key="${name}" value="${name}" ${name === category && html`selected`}
-        >${name}, ${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</option>`);
+    const options = categoriesOf(event).map(([name, available]) => html`
+      <option data-key="is ${name}" value="${name}" ${name === category && html`selected`}
+        >${name || 'numbered'}, ${available > 0 ? `${available.toLocaleString('en')} free` : 'full'}</option>`);
 
     return options.length > 0 && html`
       <div data-key="category">
@@ -189,6 +243,14 @@ export class Chooser {
 }
 
 /** @param {Event} event */
-function categoriesOf({byCategory = {}}) {
-  return Object.entries(byCategory);
+function categoriesOf(event) {
+  return [...freeByCategory(event)];
+}
+
+/**
+ * @param {Event} event
+ * @param {string} category
+ */
+function capacityOf({capacity, categories}, category) {
+  return Math.min(capacity, categories?.[category] ?? Infinity);
 }

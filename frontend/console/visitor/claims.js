@@ -1,12 +1,14 @@
 // A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
 
 import {duration} from '../common/captions.js';
-import {catchFocus, focusOn} from '../common/input.js';
+import {placeWords} from '../common/hall.js';
+import {catchFocus} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
-import {blockedIf, confirmation} from '../common/parts.js';
+import {blockedIf} from '../common/parts.js';
 import {groupBy, partyOf} from '../common/seats.js';
 import {summary} from '../common/summary.js';
+import {ifUnchanged} from './unchanged.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -19,9 +21,6 @@ const quiet = html`class="quiet"`;
 
 /** Claims is the part of the customer's view that joins and leaves lists, and books and releases holds. */
 export class Claims {
-  /** @type {{key: string, place: Place} | undefined} the list that is to be left, once that is confirmed */
-  leaving = undefined;
-
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     join: (button) => {
@@ -30,14 +29,25 @@ export class Claims {
       return this.view.asksForSeats(event) || this.join(event);
     },
     leave: (button) => {
-      this.view.dropIntentions();
-      this.leaving = {key: button.value, place: button.dataset.place};
+      const {value: key, dataset: {place}} = button;
+      this.view.question.ask(button, {
+        at: `${place} ${key}`,
+        title: `Give up position ${this.waitOn(eventOf(key))?.position.toLocaleString('en')} on the waiting list?`,
+        text: 'Joining again puts you at its end.',
+        yes: 'Leave the list',
+        act: () => this.#leave({key, place}),
+      });
     },
-    confirm: () => this.leaving && this.#leave(this.leaving),
     take: (button) => this.#sendFromSide('Booking', 'POST', 'bookings', eventOf(button.value)),
-    release: (button) => this.#sendFromSide('Releasing', 'DELETE', `holds/${button.value}`, eventOf(button.value)),
+    release: (button) => {
+      const key = button.value;
+      this.askToRelease(button, key, () => this.#sendFromSide('Releasing', 'DELETE', `holds/${key}`, eventOf(key)));
+    },
     takeOrder: (button) => this.#bookOrder(button.value),
-    releaseOrder: (button) => this.#sendOrder('Releasing', button.value, 'DELETE', '?state=held'),
+    releaseOrder: (button) => {
+      const id = button.value;
+      this.askToRelease(button, `order ${id}`, () => this.#sendOrder('Releasing', id, 'DELETE', '?state=held'));
+    },
   };
 
   /** @param {import('./events.js').EventsView} view */
@@ -65,13 +75,14 @@ export class Claims {
     return this.waits.find((wait) => keyOf(wait) === keyOf(event));
   }
 
-  /** stay withdraws the question about leaving, and returns the focus to the button that raised it. */
-  stay() {
-    const {leaving} = this;
-    this.leaving = undefined;
-    if (leaving) {
-      focusOn(`[data-do=leave][data-place=${leaving.place}][value="${leaving.key}"]`);
-    }
+  /**
+   * @param {HTMLButtonElement} button
+   * @param {string} at
+   * @param {() => unknown} act
+   */
+  askToRelease(button, at, act) {
+    const text = 'Somebody else can have the seats at once.';
+    this.view.question.ask(button, {at, title: 'Release this hold?', text, yes: 'Yes, release it', act});
   }
 
   /**
@@ -102,7 +113,8 @@ export class Claims {
    */
   async #sendOrder(doing, id, method, query, body) {
     this.view.askedAt = '';
-    await this.view.send(`${doing} order ${id}`, method, `orders/${encodeURIComponent(id)}${query}`, body);
+    const steps = ifUnchanged(this.view, id, this.holds.filter(({orderID}) => orderID === id));
+    await this.view.send(`${doing} order ${id}`, method, `orders/${encodeURIComponent(id)}${query}`, body, steps);
     catchFocus('.bookings h2');
   }
 
@@ -179,13 +191,7 @@ export class Claims {
    * @param {Place} place
    */
   question(event, place) {
-    const wait = this.leaving?.key === keyOf(event) && this.leaving.place === place && this.waitOn(event);
-    return wait && confirmation({
-      title: `Give up position ${wait.position.toLocaleString('en')} on the waiting list?`,
-      text: 'Joining again puts you at its end.',
-      yes: 'Leave the list',
-      blocked: this.view.action.busy,
-    });
+    return this.waitOn(event) && this.view.question.render(`${place} ${keyOf(event)}`);
   }
 
   /**
@@ -213,7 +219,7 @@ export class Claims {
         <li data-key="${entryKey(first)}">
           ${holds.map((hold) => this.#item(hold))}
           <p class="claim">${first.offer ? 'Offered from the waiting list' : kind}: ${this.timeLeft(first)}</p>
-          ${this.#holdButtons(holds)}
+          ${this.view.question.render(entryKey(first)) || this.#holdButtons(holds)}
         </li>`;
     });
     return section('holds', 'Held seats', entries);
@@ -252,6 +258,7 @@ export class Claims {
       <div class="item">
         ${summary(this.view.session, claim)}
         ${party && html`<p>${party}</p>`}
+        ${claim.places && html`<p>${placeWords(claim.places)}</p>`}
       </div>`;
   }
 }

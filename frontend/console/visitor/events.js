@@ -7,9 +7,10 @@ import {kindOf, labelOf, salesAt} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
+import {customerIn} from '../common/customer.js';
 import {isPast} from '../common/dates.js';
 import {download} from '../common/download.js';
-import {cityOf, customerPath, patterns, userID} from '../common/ids.js';
+import {cityOf, customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Listing} from './listing.js';
 import {Load} from '../common/load.js';
@@ -18,8 +19,9 @@ import {News} from './news.js';
 import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
 import {blockedIf, outcome} from '../common/parts.js';
-import {keepPlace, takePlace} from './place.js';
+import {Question} from './question.js';
 import {partyOf} from '../common/seats.js';
+import {tab} from '../common/storage.js';
 import {KnownTerms} from './terms.js';
 import {Tickets} from './tickets.js';
 import {either, repeat} from '../common/time.js';
@@ -27,6 +29,9 @@ import {eventOf, keyOf} from '../common/words.js';
 
 /** Another event is offered after refusals with these codes. */
 const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
+
+/** resumeKey names where a stranger went to sign in. That outlasts the session, and the visit to a provider. */
+const resumeKey = 'dems-place';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
@@ -53,6 +58,7 @@ export class EventsView {
     this.session = session;
     this.listing = new Listing(session, () => !this.tickets.areShown);
     this.action = new Action(session.api);
+    this.question = new Question(this);
     this.claims = new Claims(this);
     this.news = new News(this);
     this.nextFree = new NextFree(this);
@@ -66,11 +72,17 @@ export class EventsView {
       ...this.listing.handlers,
       ...this.claims.handlers,
       ...this.chooser.handlers,
+      ...this.chooser.picks.handlers,
       ...this.order.handlers,
       ...this.tickets.handlers,
       customer: (input) => this.#bookFor(input),
       book: (button) => this.#choose(button, false),
       collect: (button) => this.#choose(button, true),
+      more: (button) => this.#chooseMore(eventOf(button.value)),
+      confirm: async () => {
+        await this.question.asked?.act();
+        this.question.asked = undefined;
+      },
       signIn: (button) => {
         this.askedAt = button.value;
         location.hash = 'who';
@@ -82,17 +94,17 @@ export class EventsView {
       swap: (button) => {
         this.swapping = eventOf(button.value);
         this.giving = undefined;
-        this.claims.leaving = undefined;
+        this.question.asked = undefined;
         this.chooser.close();
       },
       cancel: (button) => {
         this.giving = eventOf(button.value);
         this.swapping = undefined;
-        this.claims.leaving = undefined;
+        this.question.asked = undefined;
         this.chooser.close();
       },
       keep: () => {
-        this.claims.stay();
+        this.question.withdraw();
         this.dropIntentions();
       },
       calendar: (button) => this.#addToCalendar(eventOf(button.value)),
@@ -132,6 +144,8 @@ export class EventsView {
     this.#resume(signal);
     this.listing.start(signal);
     this.tickets.start(signal);
+    this.chooser.picks.watch(signal);
+    addEventListener('hashchange', () => scrollTo(0, 0), {signal});
     this.schedule.watch(400, signal);
     this.nextFree.offer.watch(1000, signal);
     this.news.unread.watch(700, signal);
@@ -144,10 +158,10 @@ export class EventsView {
    */
   #resume(signal) {
     if (this.session.isStranger) {
-      signal.addEventListener('abort', () => keepPlace({position: this.listing.position, row: this.askedAt}));
+      signal.addEventListener('abort', () => tab.set(resumeKey, {position: this.listing.position, row: this.askedAt}));
     }
 
-    const place = takePlace();
+    const place = tab.take(resumeKey);
     if (!place) {
       return;
     }
@@ -201,7 +215,7 @@ export class EventsView {
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
     // A field that names nobody must not go on booking for the customer before.
-    this.bookingFor = input.reportValidity() ? userID(input.value) : '';
+    this.bookingFor = customerIn(input, this.session.homeCity) ?? '';
     this.dropIntentions();
     this.action.moveOn();
   }
@@ -210,7 +224,7 @@ export class EventsView {
     this.swapping = undefined;
     this.giving = undefined;
     this.nextFree.miss = undefined;
-    this.claims.leaving = undefined;
+    this.question.asked = undefined;
     this.chooser.close();
   }
 
@@ -221,7 +235,22 @@ export class EventsView {
   #choose(button, collects) {
     const event = eventOf(button.value);
     this.askedAt = button.dataset.from ?? button.value;
-    return this.asksForSeats(event) || this.book(event, undefined, collects);
+    return this.asksForSeats(event) || this.book(event, [], collects);
+  }
+
+  /**
+   * chooseMore opens the choice of seats for a booked event, which the programme need not show.
+   * @param {EventKey} booked
+   */
+  async #chooseMore(booked) {
+    const event = this.listed(booked) ?? await withRevision(this.session.api, this.#captioned(booked));
+    if (event) {
+      this.dropIntentions();
+      this.action.moveOn();
+      this.askedAt = keyOf(event);
+      changed(); // a form that was open must not keep its numbers
+      this.chooser.open(event);
+    }
   }
 
   /**
@@ -252,12 +281,14 @@ export class EventsView {
   /**
    * book takes seats: in a swap, into the order if one is open or is to begin, and else at once.
    * @param {EventKey} event
-   * @param {import('../common/types.js').Party} [party] if there was a choice
+   * @param {import('../common/types.js').Party[]} parties none if there was no choice; only picked places make several
    */
-  async book(event, party, collects = false) {
+  async book(event, parties, collects = false) {
+    const party = parties.at(0);
     const isForOrder = (collects || this.order.isOpen) && !this.#isHeldApart(event);
     const {swapping: old, customer} = this;
     const {eventType, eventID} = event;
+    const items = (party ? parties : [{}]).map((one) => ({eventType, eventID, ...one}));
     const wanted = this.#captioned(event); // the listing forgets it if it is removed meanwhile
     if (old) {
       await this.send(`Swapping to ${this.label(event, party)}`, 'POST', 'swaps', {
@@ -266,11 +297,14 @@ export class EventsView {
         oldEventID: old.eventID,
         oldEventType: old.eventType,
         category: party?.category,
+        apart: party?.apart,
       });
     } else if (isForOrder) {
-      await this.order.add(event, party);
+      await this.order.add(items);
+    } else if (party?.places || this.bookingOf(event)) {
+      await this.order.bookAtOnce(items);
     } else {
-      await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', {eventType, eventID, ...party});
+      await this.send(`Booking ${this.label(event, party)}`, 'POST', 'bookings', items[0]);
     }
 
     const code = this.action.failure?.code ?? '';
@@ -295,9 +329,10 @@ export class EventsView {
   /**
    * @param {string} doing
    * @param {string} method
-   * @param {string} path below the customer's
+   * @param {string} path below the customer's, unless it begins with a slash
    * @param {object} [body]
    * @param {object} [steps]
+   * @param {Record<string, string>} [steps.headers]
    * @param {() => Promise<boolean>} [steps.check] runs first, and reports whether the request is to be sent
    * @param {() => import('../common/action.js').Words} [steps.report] runs once the view shows the effect, and names it
    */
@@ -307,9 +342,11 @@ export class EventsView {
     return this.action.send({
       what,
       method,
-      path: `${customerPath(this.customer)}/${path}`,
+      path: path.startsWith('/') ? path : `${customerPath(this.customer)}/${path}`,
       body,
+      headers: steps.headers,
       check: steps.check,
+      refused: (failure) => this.chooser.picks.refused(failure),
       done: async ({wait}) => {
         this.dropIntentions();
         this.listing.events.refresh();
@@ -366,6 +403,16 @@ export class EventsView {
   mayWaitFor(event) {
     const isOnSale = salesAt(event, this.session.api.clock.now()) === 'open'; // no manager joins a list otherwise
     return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
+  }
+
+  /**
+   * mayAddTo reports whether the customer can have another seat beside the booked ones.
+   * @param {Captioned} booked
+   */
+  mayAddTo(booked) {
+    const event = this.listed(booked) ?? booked;
+    const isOnSale = this.salesOf(event) === 'open' && !isPast(event) && !this.needsShop(event);
+    return isOnSale && !this.swapping && !this.#isHeldApart(event) && this.order.roomFor(event) > 0;
   }
 
   /** @param {EventKey} event */
@@ -462,7 +509,7 @@ export class EventsView {
       <p class="for">
         <label for="customer">Booking for</label>
         <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"
-          pattern="${patterns.customer}" title="A customer, as in MTLC0001 or MTLC:48213" spellcheck="false"
+          data-default title="A customer, as in MTLC0001 or MTLC:48213" spellcheck="false"
           autocapitalize="off" autocomplete="off">
         <span class="soft">The log names both of you.</span>
       </p>`;
@@ -478,6 +525,7 @@ export class EventsView {
         <p>
           <b>Swapping ${this.label(booking)}.</b>
           Choose what you want instead. ${kept}
+          ${this.session.hasCatalogue && 'You get new tickets, and printed ones stop working.'}
         </p>
         <button data-do="keep" autofocus ${blockedIf(this.action.busy)}>Keep it</button>
       </div>`;

@@ -9,15 +9,18 @@ import {count, keyOf, monthName} from '../common/words.js';
 const mostPips = 6;
 
 /**
- * allowance shows how much of a month's limit a customer has used. Without a limit it shows nothing.
+ * allowance shows how much of a month's limit a customer has used. It shows nothing while neither the customer's seats
+ * nor the listed events are in another city.
  * @param {import('../common/session.js').Session} session
  * @param {string} customer
- * @param {string} month
+ * @param {import('./listing.js').Listing} listing
  * @param {import('../common/types.js').Captioned[]} seats bookings and holds, which count alike: once for each event
  */
-export function allowance(session, customer, month, seats) {
+export function allowance(session, customer, {month, events}, seats) {
+  const isAway = (/** @type {{eventID: string}} */ {eventID}) => cityOf(eventID) !== cityOf(customer);
+  const matters = seats.some(isAway) || events.value?.events.some(isAway);
   const limit = session.monthlyLimit;
-  if (limit === null || limit === undefined) {
+  if (limit === null || limit === undefined || !matters) {
     return false;
   }
 
@@ -26,8 +29,7 @@ export function allowance(session, customer, month, seats) {
     return html`<div class="away"><p class="small">Events outside ${home} cannot be booked.</p></div>`;
   }
 
-  const away = seats.filter(({eventID}) => cityOf(eventID) !== cityOf(customer));
-  const used = new Set(away.filter((seat) => dateOf(seat).startsWith(month)).map(keyOf)).size;
+  const used = new Set(seats.filter(isAway).filter((seat) => dateOf(seat).startsWith(month)).map(keyOf)).size;
   const meter = limit > mostPips ?
     html`<progress max="${limit}" value="${used}"></progress>` :
     Array.from({length: limit}, (_, index) => html`<i class="${index < used && 'on'}"></i>`);

@@ -1,7 +1,9 @@
 // The programme: the events of a month as customers search them, a page at a time.
 
 import {nounOf} from '../common/captions.js';
-import {firstDayFrom, slotOf} from '../common/dates.js';
+import {firstDayFrom, lastingInto, slotOf} from '../common/dates.js';
+import {Sharing, linkedEvent} from './eventlink.js';
+import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -36,6 +38,7 @@ export class Listing {
   firstDay = '';
   /** @type {string[]} where each page after the first begins, up to the one that is shown */
   cursors = [];
+  sharing = new Sharing();
 
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
@@ -46,6 +49,7 @@ export class Listing {
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
+    share: () => this.sharing.share(),
     filter: (control) => {
       this.filter[control.name] = control.value;
       this.#beginAt('');
@@ -94,6 +98,7 @@ export class Listing {
   constructor(session, isShown) {
     this.session = session;
     this.isShown = isShown;
+    session.keep('listing', this, ['position']);
   }
 
   /** @returns {Position} */
@@ -120,6 +125,14 @@ export class Listing {
 
   /** @param {Extras} extras */
   render(extras) {
+    if (linkedEvent()) {
+      const text = 'It has been removed, or the link is incomplete.';
+      return [this.sharing.render(), loaded(this.events, 'the event', ({events: all}) => {
+        const gone = note({key: 'nothing', title: 'There is no such event.', text});
+        return all.length > 0 ? this.#day({date: all[0].date, all}, extras) : gone;
+      })];
+    }
+
     const events = () => html`
       ${!this.search && this.#strip()}
       <div id="programme" tabindex="-1" data-key="programme">
@@ -142,8 +155,27 @@ export class Listing {
   async #loadPage(query, signal) {
     const {api, registry, hasCatalogue} = this.session;
     const limit = registry.value && !hasCatalogue ? monthSize : pageSize;
+    if (query.eventID) {
+      return this.#loadOne(query, signal);
+    }
+
+    /** @type {EventPage} */
     const {events, next} = await api.get('/v1/events', {...query, limit}, signal);
-    return {events, next};
+    return {events: lastingInto(query.from, events), next};
+  }
+
+  /**
+   * loadOne finds a short ID by its day, which works at any level.
+   * @param {Record<string, string>} event
+   * @param {AbortSignal} signal
+   */
+  async #loadOne({eventType, eventID}, signal) {
+    const date = this.session.hasCatalogue ? undefined : readShortID(eventID)?.date;
+    const filter = date ? {city: cityOf(eventID), from: date, until: date, limit: monthSize} : {eventID};
+
+    /** @type {EventPage} */
+    const {events} = await this.session.api.get('/v1/events', {eventType, ...filter}, signal);
+    return {events: events.filter((event) => event.eventID.toLowerCase() === eventID.toLowerCase())};
   }
 
   /** findOpening returns the month of the next event. If none is to come, it also finds a month that had one. */
@@ -186,7 +218,7 @@ export class Listing {
     const {eventType, city, available} = this.filter;
     const range = {from: this.#from(), until: this.search ? '' : this.#dates().slice(-1)[0]};
     const query = {eventType, city, available, q: this.search, ...range, after: this.cursors.at(-1) ?? ''};
-    return this.opening.value && this.isShown() ? query : undefined;
+    return this.opening.value && this.isShown() ? linkedEvent() ?? query : undefined;
   }
 
   /** from returns the first day of the list. A search begins today, unless the user has been looking back. */
@@ -299,9 +331,10 @@ export class Listing {
    * @param {Extras} extras
    */
   #day({date, all}, extras) {
+    const hasYear = this.search || linkedEvent();
     return html`
       <section class="day" id="${date}" data-key="${date}">
-        <h2>${day(date)}${this.search && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
+        <h2>${day(date)}${hasYear && html` <span class="small soft">${date.slice(0, 4)}</span>`}</h2>
         <div>${all.map((event) => row(this.session, event, date, extras(event)))}</div>
       </section>`;
   }

@@ -17,6 +17,9 @@ const mostNotices = 100;
 /** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load goes on. */
 const pagesAtOnce = 20;
 
+const ticketsKept = 'Your tickets stay valid, also on paper. Look at them for your seats.';
+const ticketsVoid = 'You have new tickets. Those that you printed or saved no longer work.';
+
 /** @typedef {import('../common/feed.js').Cursor} Cursor */
 /** @typedef {import('./notices.js').Notice} Notice */
 /** @typedef {import('../common/types.js').Captioned} Captioned */
@@ -193,6 +196,7 @@ export class News {
       <li data-key="${key}">
         <b>${headline}</b>
         ${this.#subject(notice)}. ${cause}
+        ${notice.target && this.session.hasCatalogue && (notice.keepsTickets ? ticketsKept : ticketsVoid)}
         ${moments}
         ${isBookable && html`
           <button class="main" data-do="take" value="${keyOf(event)}" ${blockedIf(this.view.action.busy)}

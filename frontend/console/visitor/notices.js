@@ -21,6 +21,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @property {string} [by]
  * @property {number} [seats]
  * @property {string} [orderID]
+ * @property {boolean} [keepsTickets] a move has left the tickets valid
  */
 
 /** times are the details that say when an event is, beside its date. */
@@ -50,6 +51,8 @@ export const sentences = {
   'order released': ({by, orderID}) => ['Your hold was released.', `${by} released order ${orderID}.`],
   'order cancelled': ({by, orderID}) => ['Your order was cancelled.', `${by} cancelled order ${orderID}.`],
   'cancelTicket': ({by}) => ['One of your tickets was cancelled.', `${by} cancelled it.`],
+  'replaceTicket': ({by}) => ['You have a new ticket.', `${by} issued it. The former code of its seat is void.`],
+  'passed on': ({by}) => ['One of your tickets was passed on.', `${by} gave it to somebody else.`],
   'rebooked': () => ['Your booking was moved.', 'The event was removed.'],
   'cancelled': () => ['Your booking was cancelled.', 'The event was removed.'],
   'new time': () => ['Your event has a new time.', kept],
@@ -122,9 +125,11 @@ function noticesOf(change, customer) {
 
   const deeds = isOfOrder(change) ? orderNews(change) : [{kind: op, event, target, expires, seats}];
   const asked = isOwn(change) && by !== customer ? deeds : [];
+  const passed = change.replaced && isOwn(change.replaced) && !isOwn(change) ? [{kind: 'passed on', event}] : [];
   const removed = {...event, ...membersIn(change, ['title', 'date'])};
-  const fates = byCustomer(affected.filter(isOwn)).map(({outcome, eventType = event.eventType, eventID}) => ({
+  const fates = byCustomer(affected.filter(isOwn)).map(({outcome, eventType = event.eventType, eventID, tickets}) => ({
     kind: outcome,
+    keepsTickets: Boolean(tickets),
     event: removed,
     target: eventID ? {eventType, eventID} : undefined,
   }));
@@ -134,7 +139,8 @@ function noticesOf(change, customer) {
   const expired = groupBy(effects.filter(isOwn).filter(endsOrder), ({orderID = ''}) => orderID).map(expiryOf);
   const moved = change.holders?.includes(customer) ? [moveOf(change, event)] : [];
 
-  const known = [...asked, ...fates, ...moved, ...expired, ...followed].filter(({kind}) => kind in sentences);
+  const all = [...asked, ...passed, ...fates, ...moved, ...expired, ...followed];
+  const known = all.filter(({kind}) => kind in sentences);
   return known.map((notice, index) => ({...notice, key: `${id} ${time} ${index}`, time, by}));
 }
 

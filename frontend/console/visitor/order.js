@@ -1,10 +1,12 @@
 // The order in which a customer collects seats of several events. The cluster holds it, so the page keeps nothing.
 
+import {placeWords} from '../common/hall.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {aSeat, merged, seatsIn} from '../common/seats.js';
+import {ifUnchanged} from './unchanged.js';
 import {count, keyOf} from '../common/words.js';
 import {summary} from '../common/summary.js';
 
@@ -43,7 +45,9 @@ export class Order {
     removeItem: (button) => this.#change(button.value, -Infinity),
     takeOut: (button) => this.#takeOut(button.value),
     extend: () => this.#sendFromSide('Holding the order longer', this.holds),
-    dropOrder: () => this.#sendFromSide('Releasing the order', []),
+    dropOrder: (button) => {
+      this.view.claims.askToRelease(button, 'order', () => this.#sendFromSide('Releasing the order', []));
+    },
     confirmOrder: () => this.#book(),
     toOrder: () => {
       document.querySelector('.order')?.scrollIntoView();
@@ -103,13 +107,38 @@ export class Order {
   }
 
   /**
-   * add holds more seats, and begins an order if there is none.
-   * @param {EventKey} event
-   * @param {import('../common/types.js').Party} [party] if there was a choice
+   * placesOf returns the places that the order has of an event and category.
+   * @param {Item} item
    */
-  add(event, party) {
-    const items = merged([...this.holds, {...event, ...party}], itemKey);
-    return this.#hold(`Adding ${this.view.label(event, party)} to the order`, items);
+  placesOf(item) {
+    return this.holds.find((hold) => itemKey(hold) === itemKey(item))?.places ?? [];
+  }
+
+  /**
+   * add holds more seats of an event, and begins an order if there is none.
+   * @param {Item[]} added
+   */
+  add(added) {
+    const items = merged([...this.holds, ...added], itemKey).map((item) => {
+      return {...item, apart: added.find((one) => itemKey(one) === itemKey(item))?.apart};
+    });
+    return this.#hold(`Adding ${this.#label(added)} to the order`, items);
+  }
+
+  /**
+   * bookAtOnce books seats of an event in an order of their own. Only an order can name places, or add to a booking.
+   * @param {Item[]} items
+   */
+  bookAtOnce(items) {
+    const steps = ifUnchanged(this.view, this.#nextID, []);
+    const body = {items: items.map(plainItem)};
+    return this.view.send(`Booking ${this.#label(items)}`, 'PUT', `orders/${this.#nextID}`, body, steps);
+  }
+
+  /** @param {Item[]} items of one event */
+  #label(items) {
+    const [{eventType, eventID, category}] = items;
+    return this.view.label({eventType, eventID}, {seats: seatsIn(items), category: items[1] ? undefined : category});
   }
 
   /**
@@ -123,7 +152,8 @@ export class Order {
     }
 
     const seats = Math.max(seatsIn([item]) + difference, 0);
-    const items = this.holds.map((hold) => hold === item ? {...hold, seats} : hold).filter((one) => one.seats !== 0);
+    const resized = {...item, seats, places: item.places?.slice(0, seats)};
+    const items = this.holds.map((hold) => hold === item ? resized : hold).filter((one) => one.seats !== 0);
     const label = this.view.label(item, {category: item.category});
     return this.#sendFromSide(seats > 0 ? `Holding ${aSeat(seats)} of ${label}` : `Taking out ${label}`, items);
   }
@@ -154,19 +184,10 @@ export class Order {
    * @param {Item[]} items
    */
   #hold(doing, items) {
-    const check = () => this.#isCurrent();
+    const steps = ifUnchanged(this.view, this.#id, this.holds);
     return items.length > 0 ?
-      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}, {check}) :
-      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, {check});
-  }
-
-  /** isCurrent fails while the schedule may be out of date. A request would drop the items that the page lacks. */
-  async #isCurrent() {
-    const {failure} = this.view.schedule;
-    if (failure) {
-      throw failure;
-    }
-    return true;
+      this.view.send(doing, 'PUT', this.#path(), {items: items.map(plainItem), holdSeconds}, steps) :
+      this.view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, steps);
   }
 
   async #book() {
@@ -177,11 +198,16 @@ export class Order {
     };
 
     view.askedAt = '';
-    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, {report: showTickets});
+    const steps = {...ifUnchanged(view, this.#id, holds), report: showTickets};
+    await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, steps);
+  }
+
+  get #id() {
+    return this.holds[0]?.orderID ?? this.#nextID;
   }
 
   #path() {
-    return `orders/${encodeURIComponent(this.holds[0]?.orderID ?? this.#nextID)}`;
+    return `orders/${encodeURIComponent(this.#id)}`;
   }
 
   render() {
@@ -215,6 +241,7 @@ export class Order {
           ${isLate && html`<button data-key="extend" data-do="extend" ${blocked}>Hold it longer</button>`}
           <button class="quiet" data-key="drop" data-do="dropOrder" ${blocked}>Release the order</button>
         </p>
+        ${view.question.render('order')}
       </section>`;
   }
 
@@ -223,7 +250,7 @@ export class Order {
     const {view} = this;
     const {seats = 1, category} = hold;
     const label = view.label(hold, {category});
-    const hasAll = this.roomFor(hold) < 1;
+    const hasAll = this.roomFor(hold) < 1 || Boolean(hold.places); // one more seat would lose the picked places
 
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
       <button data-do="${name}" value="${itemKey(hold)}" aria-label="${words}: ${label}"
@@ -235,6 +262,7 @@ export class Order {
     return html`
       <li data-key="${itemKey(hold)}">
         ${summary(view.session, hold)}
+        ${hold.places && html`<p data-key="places">${placeWords(hold.places)}</p>`}
         ${view.needsShop(hold) && html`<p data-key="paid">Sold by the shop.</p>`}
         <p class="steps" data-key="steps">
           <span>${seats === 1 && hasAll ? party : steps}</span>
@@ -261,9 +289,9 @@ function itemKey(item) {
 }
 
 /**
- * plainItem returns the members that a request may have.
+ * plainItem returns the members that a request may have. If some seats have no place yet, the cluster chooses all.
  * @param {Item} item
  */
-export function plainItem({eventType, eventID, seats, category}) {
-  return {eventType, eventID, seats, category};
+export function plainItem({eventType, eventID, seats, category, places, apart}) {
+  return {eventType, eventID, seats, category, places: places?.length === seats ? places : undefined, apart};
 }

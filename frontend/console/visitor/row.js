@@ -2,6 +2,7 @@
 
 import {about, caption, demand, isBilled, placeOf} from '../common/captions.js';
 import {hasSeveralDays, isPast, slotOf, timeOf, when} from '../common/dates.js';
+import {linkTo} from './eventlink.js';
 import {html} from '../common/markup.js';
 import {pastTag} from '../common/parts.js';
 import {freeIn} from '../common/seats.js';
@@ -50,7 +51,7 @@ function byTitle(session, event, days) {
   return html`
     <span class="hour"><b>${startTime}</b>${endTime && html` <span class="small soft">to ${endTime}</span>`}</span>
     <span class="what">
-      <b class="named"><bdi>${title}</bdi></b>
+      <b class="named"><a href="${linkTo(event)}"><bdi>${title}</bdi></a></b>
       <span class="soft">${placeOf(session, event)} ${pastTag(event)}</span>
       ${days}
     </span>`;
@@ -71,7 +72,7 @@ function byType(session, event, days) {
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
       <span>${type}, ${session.cityName(event.city)} ${pastTag(event)}${days}</span>
-      <span class="id">${event.eventID}</span>
+      <span class="id"><a href="${linkTo(event)}">${event.eventID}</a></span>
     </span>`;
 }
 

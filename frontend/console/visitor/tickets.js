@@ -1,7 +1,7 @@
 // Tickets to show at the door, on a phone or on paper.
 
 import {isPast} from '../common/dates.js';
-import {focusOn} from '../common/input.js';
+import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
@@ -24,6 +24,16 @@ export class Tickets {
       this.view.action.moveOn();
       this.open(button.value ? [button.value] : undefined);
     },
+    cancelTicket: (button) => this.#ask(button, {
+      title: `Give ticket ${button.value} back?`,
+      text: 'Somebody else can have its seat at once. Your other tickets stay valid.',
+      yes: 'Give it back',
+    }, ['Cancelling', 'DELETE', '']),
+    replaceTicket: (button) => this.#ask(button, {
+      title: `Get a new code for ticket ${button.value}?`,
+      text: 'You keep the seat. The old code stops working, also on paper.',
+      yes: 'Replace the code',
+    }, ['Replacing', 'POST', '/replacements']),
     print: () => print(),
     programme: () => history.back(),
   };
@@ -31,7 +41,40 @@ export class Tickets {
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
     this.view = view;
-    this.passes = new Passes(view.session, () => this.#bookings());
+    this.passes = new Passes(view.session, () => this.#bookings(), (...both) => this.#buttons(...both));
+  }
+
+  /**
+   * @param {HTMLButtonElement} button of a ticket
+   * @param {{title: string, text: string, yes: string}} words
+   * @param {string[]} request its name for people, its method, and its path below the ticket's
+   */
+  #ask(button, words, [doing, method, path]) {
+    const ticket = button.value;
+    const body = method === 'POST' ? {} : undefined;
+    const act = async () => {
+      await this.view.send(`${doing} ticket ${ticket}`, method, `/v1/tickets/${ticket}${path}`, body);
+      catchFocus('.passes h1');
+    };
+    this.view.question.ask(button, {...words, at: `pass ${ticket}`, act});
+  }
+
+  /**
+   * @param {Booking} booking
+   * @param {import('../common/types.js').Ticket} ticket
+   * @returns {unknown}
+   */
+  #buttons(booking, {ticket, checkedIn}) {
+    const {view} = this;
+    const button = (/** @type {string} */ name, /** @type {string} */ words) => html`
+      <button class="quiet" data-do="${name}" value="${ticket}" aria-label="${words}: ticket ${ticket}"
+        ${blockedIf(view.action.busy)}>${words}</button>`;
+
+    return view.question.render(`pass ${ticket}`) || (!checkedIn && html`
+      <p class="do">
+        ${!view.needsShop(booking) && button('cancelTicket', 'Give back')}
+        ${view.session.hasPlaces && button('replaceTicket', 'Get a new code')}
+      </p>`);
   }
 
   /** @param {AbortSignal} signal */
@@ -59,7 +102,9 @@ export class Tickets {
    */
   open(events) {
     if (!this.#left?.aborted && !this.areShown) {
-      history.pushState({ticketsOf: this.view.customer, events}, '');
+      const bookings = this.view.schedule.value?.bookings.filter((booking) => events?.includes(keyOf(booking)));
+      const numbers = bookings?.flatMap(({tickets = []}) => tickets.map(({ticket}) => ticket));
+      history.pushState({ticketsOf: this.view.customer, events, numbers}, '');
       this.#arrive();
     }
   }
@@ -70,11 +115,15 @@ export class Tickets {
     focusOn('.passes h1, .bookings h2');
   }
 
-  /** @returns {Booking[]} */
+  /** @returns {Booking[]} also those to which a removal has moved the shown tickets */
   #bookings() {
-    const events = history.state?.events;
+    const {events, numbers = []} = history.state ?? {};
+    const isWanted = (/** @type {Booking} */ booking) => {
+      return events.includes(keyOf(booking)) || booking.tickets?.some(({ticket}) => numbers.includes(ticket));
+    };
+
     const bookings = this.areShown ? this.view.schedule.value?.bookings ?? [] : [];
-    return bookings.filter((booking) => events ? events.includes(keyOf(booking)) : !isPast(booking));
+    return bookings.filter((booking) => events ? isWanted(booking) : !isPast(booking));
   }
 
   /** @param {unknown} news stands below the heading */
@@ -105,7 +154,7 @@ export class Tickets {
     return html`
       <p class="advice">
         ${count(number, 'ticket')}. Show ${number === 1 ? 'it' : 'them'} at the door, on the screen or on paper.
-        <span class="soft">A code lets one person in, once, so keep it to yourself.</span>
+        <span class="soft">A code lets one person in, so keep it to yourself.</span>
       </p>
       ${this.passes.render(this.view.customer)}`;
   }

@@ -1,0 +1,202 @@
+// The places of a plan, and their names. The front end has checked every plan that gets here.
+
+import {isolated} from './bidi.js';
+import {groupBy} from './seats.js';
+
+/** mostDrawn is how many places are drawn at once. A larger hall has parts. */
+const mostDrawn = 1200;
+
+/** longestRow is the length at which the drawing of a row goes on in the next line. */
+const longestRow = 120;
+
+/** mostSections is how many sections can each have a part. More of them share parts. */
+const mostSections = 400;
+
+/** @typedef {{section?: string, row?: string, category?: string, places: string}} Line */
+/** @typedef {{name?: string, rows: Line[]}} Plan */
+
+/**
+ * @typedef {object} Place
+ * @property {number} index in the plan's order, and so in the state of an event
+ * @property {string} name as in Stalls/A/7
+ * @property {string} label
+ * @property {string} [category]
+ * @property {boolean} followsAisle
+ */
+
+/** @typedef {{section: string, name: string, places: Place[]}} Row */
+/** @typedef {{name: string, rows: Row[]}} Part */
+/** @typedef {{places: Place[], parts: Part[]}} Hall */
+
+/** trim removes the same blanks as the cluster. */
+function trim(text = '') {
+  return text.replace(/^[ \u00a0\u3000]+|[ \u00a0\u3000]+$/g, '');
+}
+
+/** @type {WeakMap<Plan, Hall>} */
+const halls = new WeakMap();
+
+/**
+ * hallOf returns the places of a plan, and the parts in which they are drawn. It works them out once.
+ * @param {Plan | undefined} plan
+ */
+export function hallOf(plan) {
+  if (plan && !halls.has(plan)) {
+    halls.set(plan, layOut(plan));
+  }
+  return plan && halls.get(plan);
+}
+
+/**
+ * @param {Plan} plan
+ * @returns {Hall}
+ */
+function layOut(plan) {
+  /** @type {Place[]} */
+  const places = [];
+  /** @type {Map<string, Row & {endsInAisle: boolean}>} */
+  const rows = new Map();
+
+  for (const line of plan.rows) {
+    const [section, name] = [line.section, line.row].map(trim);
+    const key = `${section}/${name}`;
+    const row = rows.get(key) ?? {section, name, places: [], endsInAisle: false};
+    rows.set(key, row);
+
+    line.places.split('|').forEach((block, number) => {
+      row.endsInAisle ||= number > 0;
+      for (const label of block.split(',').map(trim).filter(Boolean).flatMap(labelsOf)) {
+        const {category} = line;
+        const place = {index: places.length, name: `${key}/${label}`, label, category, followsAisle: row.endsInAisle};
+        places.push(place);
+        row.places.push(place);
+        row.endsInAisle = false;
+      }
+    });
+  }
+
+  const sections = groupBy([...rows.values()].flatMap(wrapped), ({section}) => section);
+  const goesBySection = places.length > mostDrawn && sections.length <= mostSections;
+  return {places, parts: (goesBySection ? sections : [sections.flat()]).flatMap(partsOf)};
+}
+
+/**
+ * labelsOf returns the labels of a range such as 1-16, 18-1, 01-12, W1-W4 or A-F. Anything else is one label.
+ * @param {string} item
+ */
+function labelsOf(item) {
+  const dash = item.indexOf(item.includes('-') ? '-' : '–');
+  if (dash < 0) {
+    return [item];
+  }
+
+  const ends = [item.slice(0, dash), item.slice(dash + 1)].map(trim);
+  if (/^([A-Z],[A-Z]|[a-z],[a-z])$/.test(ends.join())) {
+    const [first, last] = ends.map((letter) => letter.charCodeAt(0));
+    return numbersFrom(first, last).map((code) => String.fromCharCode(code));
+  }
+
+  const [from, to] = ends.map((end) => /^(.*?)(\d+)$/.exec(end));
+  if (!from || !to || from[1] !== to[1]) {
+    return [item];
+  }
+  const [first, last] = [Number(from[2]), Number(to[2])];
+  const width = (last < first ? to : from)[2].length;
+  return numbersFrom(first, last).map((number) => from[1] + String(number).padStart(width, '0'));
+}
+
+/**
+ * @param {number} first
+ * @param {number} last
+ */
+function numbersFrom(first, last) {
+  const distance = last - first;
+  return Array.from({length: Math.abs(distance) + 1}, (_, index) => first + index * Math.sign(distance));
+}
+
+/**
+ * @param {Row} row
+ * @returns {Row[]}
+ */
+function wrapped(row) {
+  return Array.from({length: Math.ceil(row.places.length / longestRow)}, (_, index) => {
+    return {...row, places: row.places.slice(index * longestRow, (index + 1) * longestRow)};
+  });
+}
+
+/**
+ * partsOf cuts rows into parts that can be drawn.
+ * @param {Row[]} rows
+ * @returns {Part[]}
+ */
+function partsOf(rows) {
+  /** @type {Row[][]} */
+  const parts = [];
+  let room = 0;
+  for (const row of rows) {
+    if (row.places.length > room) {
+      parts.push([]);
+      room = mostDrawn;
+    }
+    parts[parts.length - 1].push(row);
+    room -= row.places.length;
+  }
+
+  return parts.map((part) => {
+    const from = `From ${placeWords([part[0].places[0].name])}`;
+    return {name: parts.length > 1 ? from : part[0].section || 'Other places', rows: part};
+  });
+}
+
+/**
+ * split returns the row of a name, with its last slash, and the label.
+ * @param {string} name
+ */
+function split(name) {
+  const at = name.lastIndexOf('/') + 1;
+  return [name.slice(0, at), name.slice(at)];
+}
+
+/**
+ * expanded returns the names that names and ranges stand for.
+ * @param {string[]} ranges
+ */
+export function expanded(ranges) {
+  return ranges.map(split).flatMap(([row, item]) => labelsOf(item).map((label) => row + label));
+}
+
+/**
+ * asRanges is the reverse of expanded. It makes whole rows short enough for a request.
+ * @param {Set<string>} names
+ */
+export function asRanges(names) {
+  return [...names].flatMap((name) => {
+    const [row, label] = split(name);
+    if (!/^(0|[1-9]\d{0,8})$/.test(label)) {
+      return [name];
+    }
+
+    const first = Number(label);
+    if (first > 0 && names.has(row + (first - 1))) {
+      return [];
+    }
+    let last = first;
+    while (names.has(row + (last + 1))) {
+      last++;
+    }
+    return [last > first ? `${name}-${last}` : name];
+  });
+}
+
+/**
+ * placeWords names places for people: Stalls, row A, places 5, 6; Balcony, row C, place 1.
+ * @param {(string | undefined)[]} names those that are not set are left out
+ */
+export function placeWords(names = []) {
+  const parts = names.flatMap((name) => name ? [name.split('/').map(isolated)] : []);
+  return groupBy(parts, ([section, row]) => `${section}/${row}`).map((all) => {
+    const [[section, row]] = all;
+    const labels = `${all.length === 1 ? 'place' : 'places'} ${all.map(([, , label]) => label).join(', ')}`;
+    return [section, row && `row ${row}`, labels].filter(Boolean).join(', ');
+  }).join('; ');
+}

@@ -1,0 +1,63 @@
+// The hall of an event, and which of its places are taken.
+
+import {hallOf} from './hall.js';
+import {Load} from './load.js';
+import {loaded} from './parts.js';
+import {keyOf} from './words.js';
+
+/** @type {Record<string, import('./hallmap.js').State>} */
+const statesByLetter = {'.': 'free', 'x': 'taken', '#': 'blocked'};
+
+/** Occupancy loads the plan once. It polls the state, which is sent only if it has changed. */
+export class Occupancy {
+  /**
+   * @param {import('./api.js').Api} api
+   * @param {() => import('./types.js').Captioned | undefined} event returns the one whose map is shown
+   */
+  constructor(api, event) {
+    const question = () => {
+      const shown = event();
+      return shown?.plan ? keyOf(shown) : undefined;
+    };
+
+    /** @type {Load<string, {plan: string, state: string, tag: string}>} */
+    this.places = new Load(question, async (key, signal, previous) => {
+      const headers = previous?.tag ? {'If-None-Match': previous.tag} : undefined;
+      return await api.ask('GET', `/v1/events/${key}/places`, {headers, signal, as: 'tagged'}) ?? previous;
+    });
+    /** @type {Load<string, import('./hall.js').Plan>} */
+    this.plan = new Load(() => this.places.value?.plan, (id, signal) => readPlan(api, id, signal));
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.places.watch(1000, signal);
+    this.plan.once(signal);
+  }
+
+  get hall() {
+    return hallOf(this.plan.value);
+  }
+
+  /** states returns a function that is quick enough to be asked for every place of a stadium. */
+  states() {
+    const state = this.places.value?.state ?? '';
+    return (/** @type {import('./hall.js').Place} */ {index}) => statesByLetter[state[index]] ?? 'taken';
+  }
+
+  /** @param {() => unknown} show is called once the hall is there */
+  render(show) {
+    return loaded(this.places, 'the places', () => loaded(this.plan, 'the plan', show));
+  }
+}
+
+/**
+ * @param {import('./api.js').Api} api
+ * @param {string} id
+ * @param {AbortSignal} signal
+ * @returns {Promise<import('./hall.js').Plan>}
+ */
+export async function readPlan(api, id, signal) {
+  const {plan} = await api.get(`/v1/plans/${id}`, {}, signal);
+  return plan;
+}

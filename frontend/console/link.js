@@ -1,0 +1,95 @@
+// Links that sign in. They have a token in their fragment, which no browser sends to a server.
+
+import {Api} from './common/api.js';
+import {Credentials, bearer} from './common/credentials.js';
+import {Failure, asFailure} from './common/failure.js';
+import {Load, always} from './common/load.js';
+import {html} from './common/markup.js';
+import {loaded, note} from './common/parts.js';
+import {stayField} from './who.js';
+
+const prefix = '#token=';
+
+/** takeToken removes a link's token from the address and from the tab's history, and returns it. */
+export function takeToken() {
+  if (!location.hash.startsWith(prefix)) {
+    return undefined;
+  }
+
+  const token = location.hash.slice(prefix.length);
+  history.replaceState(null, '', location.pathname);
+  return token;
+}
+
+/** LinkView says whom a link signs in, and asks first: anybody can send such a link. */
+export class LinkView {
+  title = 'Sign in';
+
+  /** @type {import('./common/types.js').Handlers} */
+  handlers = {
+    accept: (form) => {
+      this.credentials.stays = form.elements.stay.checked;
+      this.decide(this.credentials);
+    },
+    decline: () => this.decide(undefined),
+  };
+
+  /**
+   * @param {import('./common/session.js').Session} session of the user so far
+   * @param {string} token
+   * @param {(accepted: Credentials | undefined) => void} decide
+   */
+  constructor(session, token, decide) {
+    this.session = session;
+    this.token = token;
+    this.credentials = new Credentials(bearer(token));
+    this.decide = decide;
+
+    /** @type {Load<boolean, import('./common/types.js').Identity | {refusal: string}>} */
+    this.identity = new Load(always, async (_, signal) => {
+      const answer = await new Api(this.credentials, signal, () => {}).get('/v1/identity').catch(asFailure);
+      if (answer instanceof Failure && answer.isOutage) {
+        throw answer;
+      }
+      return answer instanceof Failure ? {refusal: answer.message} : answer;
+    });
+  }
+
+  /** @param {AbortSignal} signal */
+  start(signal) {
+    this.identity.once(signal);
+  }
+
+  render() {
+    const {identity, user} = this.session;
+    return html`
+      <h1>Sign in with a link</h1>
+      <div class="ways">
+        <div>
+          ${loaded(identity, 'the console', () => loaded(this.identity, 'the link', (named) => this.#offer(named)))}
+          <p data-key="decline"><button data-do="decline">${user ? `Stay ${user}` : 'Go on without it'}</button></p>
+        </div>
+      </div>`;
+  }
+
+  /** @param {import('./common/types.js').Identity | {refusal: string}} named */
+  #offer(named) {
+    if ('refusal' in named || !named.role) {
+      const text = 'refusal' in named ? named.refusal : 'This cluster uses no tokens.';
+      return note({key: 'link', title: 'This link signs nobody in.', text, refused: true});
+    }
+
+    const {user} = this.session;
+    const name = named.user ?? named.name;
+    const replaces = user !== '' && user !== name;
+    return html`
+      <form class="opts" data-submit="accept" data-key="offer">
+        <h2>This link signs in ${name}, ${/^[ao]/.test(named.role) ? 'an' : 'a'} ${named.role}.</h2>
+        ${named.expires && html`
+          <p class="soft">It is good until ${new Date(named.expires).toLocaleString('en-GB')}.</p>`}
+        ${replaces && html`<p><b>You are ${user} now, and would be signed out.</b></p>`}
+        ${stayField}
+        <p><button class="main" ${!replaces && html`autofocus`}>Sign in as ${name}</button></p>
+      </form>`;
+  }
+}

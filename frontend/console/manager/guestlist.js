@@ -1,0 +1,66 @@
+// The guest list of an event, for paper.
+
+import {appointment, headingOf, moment} from '../common/captions.js';
+import {readGuests} from './doorlist.js';
+import {byName} from './entry.js';
+import {placeWords} from '../common/hall.js';
+import {Load, always} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {loaded} from '../common/parts.js';
+import {Sheet} from './sheet.js';
+import {count} from '../common/words.js';
+
+/** @typedef {{seats: import('../common/types.js').Guest[], time: string}} Guests */
+
+/** GuestListPanel reads the list once, and says when. It has no codes, so a lost sheet lets nobody in. */
+export class GuestListPanel {
+  sheet = new Sheet();
+
+  /** @type {Load<boolean, Guests>} */
+  guests = new Load(always, async (_, signal) => {
+    const {api} = this.former.view.session;
+    const {seats} = await readGuests(api, this.former.path, signal);
+    seats.sort((one, other) => byName(one.customerID, other.customerID));
+    return {seats, time: new Date(api.clock.now()).toISOString()};
+  });
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {...this.sheet.handlers, back: () => this.former.comeBack()};
+
+  /** @param {import('./eventpanel.js').EventPanel} former */
+  constructor(former) {
+    this.former = former;
+    this.key = former.key;
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.guests.once(signal);
+  }
+
+  render() {
+    const {shown, view} = this.former;
+    return html`
+      <div class="panel broad printed" data-key="guest list">
+        <div class="head">
+          <h2 tabindex="-1">Guest list: <bdi>${headingOf(view.session, shown)}</bdi></h2>
+          <button class="quiet" data-do="back">Back</button>
+        </div>
+        <p class="fact"><span>${appointment(shown)}</span></p>
+        ${loaded(this.guests, 'the guest list', (guests) => this.#table(guests))}
+      </div>`;
+  }
+
+  /** @param {Guests} guests */
+  #table({seats, time}) {
+    const used = seats.filter(({checkedIn}) => checkedIn).length;
+    const table = this.sheet.render(`guests-${this.former.shown.eventID}`, seats, {
+      'Customer': ({customerID}) => customerID,
+      'Ticket': ({ticket}) => ticket,
+      'Place': ({place, category}) => placeWords([place]) || category,
+      'Order': ({orderID}) => orderID,
+      'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', stepped out' : ''}` : '☐',
+    });
+    return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
+  }
+}

@@ -1,0 +1,154 @@
+// The panel in which a manager gives an event a hall, and blocks places. It needs level 4.
+
+import {appointment, headingOf} from '../common/captions.js';
+import {asRanges, expanded} from '../common/hall.js';
+import {HallMap} from '../common/hallmap.js';
+import {plansOf} from './hallspanel.js';
+import {Load, always} from '../common/load.js';
+import {html} from '../common/markup.js';
+import {Occupancy} from '../common/occupancy.js';
+import {blockedIf, loaded} from '../common/parts.js';
+import {count} from '../common/words.js';
+
+/** @typedef {import('../common/hall.js').Place} Place */
+/** @typedef {import('../common/types.js').Event} Event */
+
+export class PlacesPanel {
+  /** @type {Set<string>} */
+  #chosen = new Set();
+  #takesRows = false;
+  /** @type {string | undefined} the plan that is selected, and not saved yet */
+  #wanted = undefined;
+
+  /** @type {Load<boolean, {event: Event}>} */
+  current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
+
+  /** @param {import('./eventpanel.js').EventPanel} former */
+  constructor(former) {
+    this.former = former;
+    this.view = former.view;
+    this.key = former.key;
+    this.plans = plansOf(this.view.session);
+    this.occupancy = new Occupancy(this.view.session.api, () => this.current.value?.event);
+    this.map = new HallMap(() => this.occupancy.hall, (place, row) => this.#toggle(place, row));
+
+    /** @type {import('../common/types.js').Handlers} */
+    this.handlers = {
+      ...this.map.handlers,
+      back: () => former.comeBack(),
+      rows: (box) => {
+        this.#takesRows = box.checked;
+      },
+      plan: (select) => {
+        this.#wanted = select.value;
+      },
+      usePlan: () => this.#save('Changing the hall', 'The hall is changed.', {plan: this.#wanted || null}),
+      block: () => this.#block([...this.#blocked(), ...this.#chosen]),
+      unblock: () => this.#block([...this.#blocked()].filter((name) => !this.#chosen.has(name))),
+    };
+  }
+
+  /** @param {AbortSignal} signal */
+  watch(signal) {
+    this.current.watch(2000, signal);
+    this.plans.once(signal);
+    this.occupancy.watch(signal);
+    this.map.watch(signal);
+  }
+
+  #blocked() {
+    return new Set(expanded(this.current.value?.event.blocked ?? []));
+  }
+
+  /**
+   * @param {Place} place
+   * @param {Place[]} row
+   */
+  #toggle(place, row) {
+    const change = this.#chosen.has(place.name) ? 'delete' : 'add';
+    for (const {name} of this.#takesRows ? row : [place]) {
+      this.#chosen[change](name);
+    }
+  }
+
+  /** @param {string[]} names all that are to be blocked */
+  #block(names) {
+    const blocked = new Set(names);
+    const title = `The event has ${count(blocked.size, 'blocked place')}.`;
+    return this.#save('Changing the blocked places', title, {blocked: asRanges(blocked)});
+  }
+
+  /**
+   * save is conditional, because a list of blocked places replaces a colleague's.
+   * @param {string} what
+   * @param {string} title
+   * @param {object} body
+   */
+  #save(what, title, body) {
+    return this.view.send({
+      what,
+      method: 'PUT',
+      path: this.former.path,
+      headers: {'If-Match': `"${this.current.value?.event.revision}"`},
+      body,
+      done: async ({event}) => {
+        await this.current.refresh();
+        this.#chosen.clear();
+        this.#wanted = undefined;
+        return {title, text: `${event.available.toLocaleString('en')} of ${count(event.capacity, 'seat')} are free.`};
+      },
+    });
+  }
+
+  render() {
+    const {shown} = this.former;
+    return html`
+      <div class="panel broad" data-key="places">
+        <div class="head"><h2 tabindex="-1">Places</h2><button class="quiet" data-do="back">Back</button></div>
+        <p class="fact"><b><bdi>${headingOf(this.view.session, shown)}</bdi></b><span>${appointment(shown)}</span></p>
+        ${loaded(this.current, 'the event', ({event}) => [
+          loaded(this.plans, 'the halls', (plans) => this.#halls(event, plans)),
+          event.plan && this.occupancy.render(() => this.#blocking()),
+        ])}
+      </div>`;
+  }
+
+  /**
+   * @param {Event} event
+   * @param {import('./hallspanel.js').Listed[]} plans
+   */
+  #halls({plan = ''}, plans) {
+    const wanted = this.#wanted ?? plan;
+    const options = plans.map(({planID, name, places}) => html`
+      <option value="${planID}" ${planID === wanted && html`selected`}
+        >${name || planID}, ${count(places, 'place')}</option>`);
+
+    return html`
+      <p class="row" data-key="halls">
+        <label class="lab" for="plan">Hall</label>
+        <select id="plan" data-change="plan"><option value="">No numbered seats</option>${options}</select>
+        <button data-do="usePlan" ${blockedIf(this.view.action.busy || wanted === plan)}>Use it</button>
+        ${plans.length === 0 && html`<span class="soft">Upload a plan under “Halls” first.</span>`}
+      </p>`;
+  }
+
+  #blocking() {
+    const blocked = this.#blocked();
+    const inHall = this.occupancy.states();
+    const stateOf = (/** @type {Place} */ place) => this.#chosen.has(place.name) ? 'chosen' : inHall(place);
+    const toFree = [...this.#chosen].filter((name) => blocked.has(name)).length;
+    const button = (/** @type {string} */ verb, /** @type {number} */ places) => html`
+      <button data-do="${verb.toLowerCase()}" ${blockedIf(this.view.action.busy || places === 0)}
+        >${verb} ${places > 0 ? count(places, 'place') : 'places'}</button>`;
+
+    return html`
+      ${this.map.render({stateOf, mayPress: () => true})}
+      <p class="row" data-key="blocking">
+        ${button('Block', this.#chosen.size - toFree)}${button('Unblock', toFree)}
+        <label class="row tick">
+          <input type="checkbox" data-change="rows" ${this.#takesRows && html`checked`}>Choose whole rows
+        </label>
+      </p>
+      <p class="small soft">Only a manager can sell a blocked place. One that is taken keeps its ticket.</p>`;
+  }
+}

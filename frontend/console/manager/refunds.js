@@ -1,0 +1,80 @@
+// The guests who lose their seats in a removal: why, and the list of them for refunds.
+
+import {nameOf} from '../common/captions.js';
+import {html} from '../common/markup.js';
+import {Sheet} from './sheet.js';
+
+/** @typedef {import('../common/types.js').Affected} Affected */
+/** @typedef {import('../common/types.js').Event} Event */
+
+/** @type {Record<string, string>} */
+const causes = {
+  no_target: 'there is no event to move to',
+  unknown_category: 'the other event lacks their category',
+  event_full: 'the other event has too few free seats',
+  already_booked: 'they have booked the other event already',
+  already_held: 'they hold seats of the other event',
+  too_many_seats: 'the other event allows a customer fewer seats',
+  monthly_limit: 'they have reached the monthly limit',
+};
+
+/**
+ * causeOf says why some seats are not moved. Below level 4 the cluster does not say, but the target may show it.
+ * @param {Affected} party
+ * @param {Event} [to] the one target
+ */
+export function causeOf({cause, category, seats = 1}, to) {
+  if (cause) {
+    return causes[cause] ?? `the other event refuses them (${cause})`;
+  }
+  if (!to) {
+    return 'no later event can take them';
+  }
+
+  const names = Object.keys(to.categories ?? {});
+  if (category ? !names.includes(category) : names.length > 0) {
+    return causes.unknown_category;
+  }
+  const unknown = 'the other event has no room for them, they have booked it, or a limit forbids it';
+  return seats > (to.seatsPerCustomer ?? 1) ? causes.too_many_seats : unknown;
+}
+
+/** RefundPanel lists the cancelled seats. The event is gone, so the console cannot ask for them again. */
+export class RefundPanel {
+  sheet = new Sheet();
+  handlers = this.sheet.handlers;
+  unsaved = 'The list of whom to refund is closed.';
+
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {Event} event
+   * @param {Affected[]} parties
+   * @param {(party: Affected) => string} explain
+   */
+  constructor(session, event, parties, explain) {
+    this.session = session;
+    this.event = event;
+    this.parties = parties;
+    this.explain = explain;
+  }
+
+  render() {
+    return html`
+      <div class="panel broad printed" data-key="refunds">
+        <div class="head">
+          <h2 tabindex="-1">Whom to refund</h2>
+          <button class="quiet" data-do="close">Close</button>
+        </div>
+        <p class="fact">
+          <b>${nameOf(this.session, this.event)}</b><span>Print or save this list before you leave the page.</span>
+        </p>
+        ${this.sheet.render(`refunds-${this.event.eventID}`, this.parties, {
+          Customer: ({customerID}) => customerID,
+          Order: ({orderID}) => orderID,
+          Seats: ({seats = 1, category}) => [seats, category].filter(Boolean).join(' '),
+          Tickets: ({tickets}) => tickets?.join(' '),
+          Cause: this.explain,
+        })}
+      </div>`;
+  }
+}

@@ -1,0 +1,78 @@
+// The step in which a manager gives a ticket to another customer, or gives it a new code. It needs level 4.
+
+import {customerIn} from '../common/customer.js';
+import {catchFocus, focusOn} from '../common/input.js';
+import {html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
+
+/** @typedef {import('../common/types.js').Ticket} Ticket */
+
+export class Transfer {
+  /** ticket is the number of the one whose form is open, or 0. */
+  ticket = 0;
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    transfer: (button) => {
+      this.ticket = Number(button.value);
+    },
+    keepTicket: () => {
+      const opener = `[data-do=transfer][value="${this.ticket}"]`;
+      this.ticket = 0;
+      focusOn(opener);
+    },
+    passOn: (form) => {
+      const receiver = customerIn(form.elements.receiver, this.panel.view.session.homeCity);
+      return receiver && this.#replace(receiver);
+    },
+    newCode: () => this.#replace(undefined),
+  };
+
+  /** @param {import('./guestpanel.js').GuestPanel} panel */
+  constructor(panel) {
+    this.panel = panel;
+  }
+
+  /** @param {string | undefined} customerID of the receiver */
+  async #replace(customerID) {
+    const {panel, ticket: old} = this;
+    await panel.view.send({
+      what: customerID ? `Transferring ticket ${old} to ${customerID}` : `Replacing ticket ${old}`,
+      method: 'POST',
+      path: `/v1/tickets/${old}/replacements`,
+      body: {customerID},
+      done: async ({ticket}) => {
+        this.ticket = 0;
+        await panel.showTickets(ticket.customerID, ticket);
+        return {title: `${ticket.customerID} has ticket ${ticket.ticket}.`, text: `Ticket ${old} is no longer valid.`};
+      },
+    });
+    catchFocus('.city .side h2');
+  }
+
+  /** @param {Ticket} ticket */
+  button({ticket, checkedIn}) {
+    return this.panel.view.session.hasPlaces && !checkedIn && html`
+      <button class="quiet" data-do="transfer" value="${ticket}" aria-label="Transfer ticket ${ticket}"
+        >Transfer</button>`;
+  }
+
+  /** @param {Ticket} ticket */
+  form({ticket}) {
+    const blocked = blockedIf(this.panel.view.action.busy);
+    return ticket === this.ticket && html`
+      <form class="note fields" data-key="transfer" data-submit="passOn">
+        <div>
+          <label class="lab" for="receiver">Who gets ticket ${ticket}?</label>
+          <input id="receiver" name="receiver" required autocapitalize="off" spellcheck="false" autocomplete="off"
+            autofocus>
+        </div>
+        <p>The seat gets a new ticket. The old one stops working, also on paper.</p>
+        <p class="do">
+          <button class="main" ${blocked}>Transfer it</button>
+          <button type="button" data-do="newCode" ${blocked}>Only a new code</button>
+          <button type="button" class="quiet" data-do="keepTicket">Keep it</button>
+        </p>
+      </form>`;
+  }
+}

@@ -1,0 +1,52 @@
+// The guard of a request that states a whole order. Another tab or a shop may have changed that order.
+
+import {Failure, asFailure} from '../common/failure.js';
+import {orderPath} from '../common/ids.js';
+import {keyOf} from '../common/words.js';
+
+/** @typedef {import('../common/types.js').Item} Item */
+
+const outdated = 'The order was changed elsewhere, such as in another tab. Look at it again first.';
+
+/**
+ * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
+ * cluster also refuses if the order changes between the look and the request.
+ * @param {import('./events.js').EventsView} view
+ * @param {string} id of the order
+ * @param {Item[]} shown its held items; none for a new order
+ */
+export function ifUnchanged({session, customer, schedule}, id, shown) {
+  /** @type {Record<string, string>} */
+  const headers = {};
+
+  const check = async () => {
+    if (schedule.failure) {
+      throw schedule.failure;
+    }
+
+    const answer = await session.api.get(orderPath(customer, id)).catch(asFailure);
+    const isNew = answer.code === 'order_not_found' && shown.length === 0;
+    if (isNew) {
+      return true;
+    }
+    if (answer instanceof Failure) {
+      throw answer;
+    }
+
+    const {state, items, revision} = answer.order;
+    if (state !== 'held' || contentOf(items) !== contentOf(shown)) {
+      await schedule.refresh();
+      throw new Failure(outdated, 412);
+    }
+    if (revision) {
+      headers['If-Match'] = `"${revision}"`;
+    }
+    return true;
+  };
+  return {check, headers};
+}
+
+/** @param {Item[]} items */
+function contentOf(items) {
+  return items.map((item) => [keyOf(item), item.category, item.seats, [...item.places ?? []].sort()]).sort().join('|');
+}
