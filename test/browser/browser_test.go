@@ -55,9 +55,8 @@ const unusedFeatures = "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIO
 
 // startBrowser starts a browser without a window. It ends with the test.
 //
-// Its test must not be parallel. Chromium aborts requests when a network interface comes or goes, as it does in the
-// tests with containers.
-func startBrowser(t *testing.T) context.Context {
+// It must not run beside the tests with containers: Chromium aborts requests when a network interface comes or goes.
+func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	program, err := exec.LookPath("chromium")
 	if err != nil {
@@ -67,7 +66,7 @@ func startBrowser(t *testing.T) context.Context {
 		chromedp.IgnoreCertErrors, chromedp.Flag("enable-blink-features", "ComputedAccessibilityInfo"),
 		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true),
 		chromedp.Flag("disable-features", unusedFeatures))
-	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	t.Cleanup(stop)
 	browser, _ := chromedp.NewContext(allocator)
 	t.Cleanup(func() { _ = chromedp.Cancel(browser) }) // waits for its end
@@ -320,18 +319,5 @@ func (w *window) resize(width int64, scheme string) {
 	features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}}
 	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}); err != nil {
 		w.t.Fatal(err)
-	}
-}
-
-// expectUsable checks the view that is shown from the width of a phone to that of a wide screen,
-// light and dark.
-func (w *window) expectUsable(view string) {
-	w.t.Helper()
-	for i, width := range []int64{380, 700, 1024, 1600} {
-		scheme := []string{"light", "dark"}[i%2]
-		w.resize(width, scheme)
-		for _, fault := range evaluate[[]string](w, audit) {
-			w.t.Errorf("%s, %d pixels, %s: %s", view, width, scheme, fault)
-		}
 	}
 }

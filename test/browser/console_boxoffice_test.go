@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/arran4/golang-ical"
+	ics "github.com/arran4/golang-ical"
 	"github.com/chromedp/chromedp"
 
 	"dems"
@@ -152,6 +152,7 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 	p.claim("MTLC0001", "holds", saturday)
 	release := p.delay("DELETE")
 	w.clickOn("[data-do=release]")
+	w.click("Yes, release it")
 	p.must("MTLC0001", http.MethodDelete, "/v1/customers/MTLC0001/holds/"+saturday, "")
 	release()
 	w.shows("The seat is no longer held.")
@@ -160,6 +161,7 @@ func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
 
 	p.claim("MTLC0001", "holds", saturday)
 	w.clickOn("[data-do=release]")
+	w.click("Yes, release it")
 	w.shows("1 free of 1")
 }
 

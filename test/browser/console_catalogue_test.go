@@ -59,16 +59,6 @@ func (w *window) scrollTo(selector string) {
 	evaluate[bool](w, fmt.Sprintf(`document.querySelector(%q).scrollIntoView(), true`, selector))
 }
 
-// inspectWidths inspects the view on a phone and on a desk, with an element on the screen.
-func (w *window) inspectWidths(view, selector string) {
-	w.t.Helper()
-	for _, width := range []int64{380, 1400} {
-		w.resize(width, "light")
-		w.scrollTo(selector)
-		w.inspect(view)
-	}
-}
-
 // testPageOwnCustomer takes a customer with an own ID through a theatre's programme.
 func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 	p.stageTheatre()
@@ -111,9 +101,9 @@ func testPageOwnCustomer(t *testing.T, p *consoleProxy) {
 		"Now: Sat 5 Nov 2033 to Mon 7 Nov 2033, 18:00–12:00. Before: Fri 29 Apr 2033 to Tue 17 May 2033.")
 	w.shows("Drama")
 	w.has(1, ".news li")
-	w.inspectWidths("theatre-news", "body")
+	w.inspectLooks("theatre-news", "body")
 	w.click("Got it")
-	w.inspectWidths("theatre-events", `[id="2033-05-20"]`)
+	w.inspectLooks("theatre-events", `[id="2033-05-20"]`)
 
 	w.catchFiles()
 	w.clickOn(fmt.Sprintf("[data-do=calendar][value=%q]", festival))
@@ -141,13 +131,13 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM:"+strings.Repeat("M", 64), 1400)
 	w.has(17, fmt.Sprintf(".month [value=%q]", festival))
 	w.shows("The Importance of Being Earnest")
-	w.inspectWidths("theatre-month", `[data-key="2033-05-17"]`)
+	w.inspectLooks("theatre-month", `[data-key="2033-05-17"]`)
 	w.click("All events of Tue 24 May")
 	w.has(200, "[data-do=choose]")
 	w.clickOn(`[value="constructor/TOR:talk-199"]`)
 	w.shows("0 of 30 seats booked")
 	w.shows("Builders' talk, TOR:talk-199")
-	w.inspectWidths("theatre-day", `[data-key^="day "]`)
+	w.inspectLooks("theatre-day", `[data-key^="day "]`)
 
 	w.click("Add an event")
 	w.fill("#type", "play")
@@ -155,7 +145,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.fill("#title", "Macbeth")
 	w.fill("#endDate", "2033-05-25")
 	w.hasOnScreen(".submit .main")
-	w.inspectWidths("theatre-add", ".side")
+	w.inspectLooks("theatre-add", ".side")
 	w.click("Add it")
 	w.shows("Tue 24 May 2033 to Wed 25 May 2033")
 
@@ -165,6 +155,8 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.hasOnScreen("[data-key=save]")
 	w.inspect("theatre-edit")
 	w.fill("#date", "2033-06-01")
+	w.until(`endDate.value === '2033-06-02'`)
+	w.fill("#endDate", "2033-05-31")
 	w.click("Save")
 	w.has(1, "#endDate:invalid")
 	w.fill("#endDate", "")
@@ -189,7 +181,7 @@ func testPageOwnManager(t *testing.T, p *consoleProxy) {
 	w.fill("#target", peterPan)
 	w.shows("3 to Peter Pan, Sat 21 May, 19:30 another title")
 	w.click("Remove it, move 3, cancel 0")
-	w.inspectWidths("theatre-removal", "[data-key=people]")
+	w.inspectLooks("theatre-removal", "[data-key=people]")
 	w.click("Remove it with 3 bookings")
 	w.shows("3 bookings moved, 0 cancelled. People now have seats for “Peter Pan”.")
 

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -48,7 +47,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.shows("childrenstheatre")
 	w.click("Edit the type Children's théâtre")
 	w.fill("#typeLabel", "For children")
-	w.inspectSchemes("season-types", "body")
+	w.inspectLooks("season-types", "body")
 	w.click("Relabel “Children's théâtre”")
 	w.shows("The type has its new label.")
 
@@ -80,7 +79,7 @@ func managerSetsCategories(p *consoleProxy, w *window, event string) {
 	w.has(1, ".quota input:invalid")
 	w.fill(".quota:last-of-type [name=categoryName]", "Child")
 	w.fill("#seatsPerCustomer", "4")
-	w.inspectSchemes("season-categories", ".panel")
+	w.inspectLooks("season-categories", ".panel")
 
 	w.do(chromedp.EmulateViewport(1400, 900))
 	w.scrollTo("body")
@@ -100,7 +99,7 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 	w.fill("#date", "2033-06-30")
 	w.until(`endDate.value === '2033-07-01'`)
 	w.fill("#venue", "Studio")
-	w.inspectSchemes("season-postpone", ".panel")
+	w.inspectLooks("season-postpone", ".panel")
 
 	p.on("PUT", afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.press("Postpone it")
@@ -137,7 +136,7 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.shows("Not enough of those seats are free any more.")
 	w.click("Leave it")
 	w.fill("[data-category=box]", "1")
-	w.inspectSchemes("counter-form", "body")
+	w.inspectLooks("counter-form", "body")
 
 	p.on("PUT", afterApplying(dropConnection))
 	w.press("Sell 3 seats")
@@ -148,7 +147,7 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 
 	walkIn := regexp.MustCompile(`TORC:walk-in-\w+`).FindString(evaluate[string](w, `document.body.innerText`))
 	codes := expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
-	w.inspectSchemes("counter-tickets", "body")
+	w.inspectLooks("counter-tickets", "body")
 	managerPrintsTickets(w, codes)
 
 	w.press("Next sale")
@@ -203,14 +202,9 @@ func expectHandout(t *testing.T, w *window, schedule string, tickets int) []stri
 // managerPrintsTickets reads the last ticket from the page as it would be printed.
 func managerPrintsTickets(w *window, codes []string) {
 	w.t.Helper()
-	onPaper := emulation.SetEmulatedMediaParams{Media: "print"}
-	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, onPaper); err != nil {
-		w.t.Fatal(err)
-	}
-
+	w.onPaper()
 	w.until(`document.body.innerText.startsWith('Tosca')`)
 	w.until(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
-	w.savePicture("counter-paper")
 	w.expectQRCode(len(codes)-1, codes[len(codes)-1])
 	w.resize(1400, "light")
 }
@@ -229,7 +223,7 @@ func testPageGuests(t *testing.T, p *consoleProxy) {
 	w := p.open("TORM0001", 1400)
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
 	w.shows("TORC:bob\n2 seats, box, order cart-7, until ")
-	w.inspectSchemes("guests-event", "body")
+	w.inspectLooks("guests-event", "body")
 
 	// The customer pays while the manager is asked whether to release the order.
 	w.find("order", "cart-7")
@@ -248,7 +242,7 @@ func testPageGuests(t *testing.T, p *consoleProxy) {
 	w.press(alice)
 	w.press("Cancel ticket 2")
 	w.shows("Cancel ticket 2 of TORC:alice?")
-	w.inspectSchemes("guests-ticket", "body")
+	w.inspectLooks("guests-ticket", "body")
 	w.typeKeys(kb.Enter) // the harmless answer has the focus
 	w.until(`document.activeElement.ariaLabel === 'Cancel ticket 2'`)
 	p.expectChanges(1)

@@ -3,7 +3,9 @@
 package browser
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -75,17 +77,17 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w := p.open("", 1400)
 	w.click("Who are you?")
 	w.click("Be a door")
-	w.inspectSchemes("door-who", "body")
+	w.inspectLooks("door-who", "body")
 	w.click("Go on")
 	w.has(1, `.me [title="TORD:gate-1"]`)
 	w.press("Check in: A Midsummer Night's Dream, Sun 15 May 2033, 19:30, Main stage")
 	w.shows("1 of 2 in")
-	w.inspectSchemes("door-ready", "body")
+	w.inspectLooks("door-ready", "body")
 
 	w.scan(" " + strings.ToLower(codes[0][:5]) + "-" + codes[0][5:10] + " " + codes[0][10:])
 	w.answers("Come in\n\nstalls")
 	w.shows("2 of 2 in")
-	w.inspectSchemes("door-in", "body")
+	w.inspectLooks("door-in", "body")
 
 	w.scan(codes[0])
 	w.answers("Checked in at this door.")
@@ -96,15 +98,15 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.scan(codes[1])
 	w.answers("Checked in by TORD:gate-2.")
 	w.until(`/Already in since \d\d:\d\d/.test(document.querySelector('.round').innerText)`)
-	w.inspectSchemes("door-used", "body")
+	w.inspectLooks("door-used", "body")
 
 	w.scan(otherEvent)
-	w.answers("Not valid here\n\nThis ticket is for another event.")
+	w.answers("Not valid here\n\nThis ticket is for another event. A Midsummer Night's Dream, Toronto, Sun 22 May")
 	w.scan(codes[2])
 	w.answers("There is no such ticket.")
 	w.scan("<b>")
 	w.answers("It has 3 characters, and a code has 26.")
-	w.inspectSchemes("door-invalid", "body")
+	w.inspectLooks("door-invalid", "body")
 
 	w.press("Undo ticket 1")
 	w.answers("Undone")
@@ -114,6 +116,8 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.scan(codes[0])
 	w.answers("Come in")
 	p.expectChanges(8)
+	w.advance(time.Minute)
+	w.shows("Ready for a ticket.")
 
 	kept := evaluate[string](w, `JSON.stringify([location.href, {...sessionStorage}, {...localStorage},
 	  performance.getEntries().map(({name}) => name), document.documentElement.outerHTML, code.value])`)
@@ -129,7 +133,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(5)
 	w := p.openDoor(380)
 
-	// Scans wait their turn, and no answer hides another.
+	// No answer hides another.
 	release := p.delay(doorCheckIns)
 	for _, code := range []string{codes[0], "forged", codes[1], codes[0]} {
 		w.scan(code)
@@ -137,7 +141,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.has(3, ".round .is-open")
 	release()
 	w.answers("Scanned 2 times. It lets one guest in.", "Not valid here", "Come in")
-	w.inspectSchemes("door-round", "body")
+	w.inspectLooks("door-round", "body")
 
 	// The ticket is checked in, but the door does not hear of it. Later attempts are turned away unseen.
 	p.on(doorCheckIns, afterApplying(dropConnection))
@@ -147,7 +151,7 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.advance(2 * time.Minute)
 	w.has(1, ".round [data-do=retry]")
 	w.answers("That is not a refusal.")
-	w.inspectSchemes("door-unknown", "body")
+	w.inspectLooks("door-unknown", "body")
 
 	// The next guest does not wait for that one, whose next scan still has the first key.
 	p.on(doorCheckIns, passOn)
@@ -178,7 +182,24 @@ func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
 	w.answers("The cause. Asking again.")
 	w.advance(2 * time.Minute)
 	w.answers("Not checked\n\nThe cause. Nothing has changed. Scan again.")
-	w.shows("Could not load the count.")
+	w.shows("This door is offline.")
+	w.inspectLooks("door-offline", "body")
+
+	// A scan that hangs holds up no other.
+	p.on("GET /v1/events", passOn)
+	p.on(doorCheckIns, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		body, _ := io.ReadAll(r.Body) // the front end refuses one that is cut
+		if strings.Contains(string(body), codes[4]) {
+			<-r.Context().Done()
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		frontEnd.ServeHTTP(w, r)
+	})
+	w.scan(codes[4])
+	w.scan(codes[2])
+	w.has(2, ".round > :is(.is-open:first-child, .is-in)")
+	w.has(0, ".note.no")
 }
 
 // testPageDoorOfConvention has a manager find talks among 200 of a day, and check in for two of them.
@@ -207,7 +228,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.click("Later events")
 	w.shows("Talk 039")
 	w.has(20, ".candidates li")
-	w.inspectSchemes("door-choice", "body")
+	w.inspectLooks("door-choice", "body")
 	w.click("Earlier events")
 	w.shows("Talk 000")
 
@@ -231,7 +252,7 @@ func testPageDoorOfConvention(t *testing.T, p *consoleProxy) {
 	w.scan(first[0])
 	w.answers("ticket 1 · TORC:alice · Talk 007")
 	w.shows("2 of 4 in")
-	w.inspectSchemes("door-several", "body")
+	w.inspectLooks("door-several", "body")
 	w.click("Undo ticket 3")
 	w.shows("1 of 4 in")
 
@@ -278,14 +299,11 @@ func (w *window) showCamera(codes ...string) {
 func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(3)
 	w := p.openDoor(380)
-	evaluate[bool](w, `delete window.BarcodeDetector, dispatchEvent(new Event('draw'))`)
-	w.has(0, "[data-do=camera]")
-
 	evaluate[bool](w, codeReader)
 	w.press("Use the camera")
 	w.showCamera(codes[0])
 	w.answers("Come in")
-	w.inspectSchemes("door-camera", "body")
+	w.inspectLooks("door-camera", "body")
 
 	// A code counts once, however long it stays, and although it is lost for a moment.
 	w.advance(time.Minute)
@@ -323,4 +341,9 @@ func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
 	w.shows("The browser does not allow it.")
 	w.scan(codes[1])
 	w.answers("Come in")
+
+	w.do(chromedp.Reload())
+	evaluate[bool](w, `delete Navigator.prototype.mediaDevices`)
+	w.click("Use the camera")
+	w.shows("only on pages that are served over https")
 }

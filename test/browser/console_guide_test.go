@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -27,14 +26,15 @@ func testPageGuide(t *testing.T, p *consoleProxy) {
 
 	guideImports(w)
 	guideSells(w)
+	guidePostpones(w)
+	guideOpensDoor(w, w.readTicket("Tea with the author"), w.readTicket("Hamlet"))
+	guideCancels(w)
+
 	if file := os.Getenv("DEMS_SCREENSHOT"); file != "" {
 		if err := os.WriteFile(file, pictureBoxOffice(p, w), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	guidePostpones(w)
-	guideOpensDoor(w, w.readTicket("Tea with the author"), w.readTicket("Hamlet"))
-	guideCancels(w)
 }
 
 // changeRole picks another user of Toronto. Without a name it takes the one that the page proposes.
@@ -74,14 +74,9 @@ func (w *window) pressFirst(selector, condition string) {
 }
 
 func guideImports(w *window) {
-	programme, err := filepath.Abs("../../examples/festival.csv")
-	if err != nil {
-		w.t.Fatal(err)
-	}
-
 	w.changeRole("Manage a city", "")
 	w.pressNamed("Import")
-	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{programme}))
+	w.uploadFile("../../examples/festival.csv")
 	w.tabTo("Add the new types")
 	w.do(chromedp.KeyEvent(" "))
 	w.shows("17 new events.")
@@ -90,6 +85,17 @@ func guideImports(w *window) {
 	w.has(1, fmt.Sprintf(".entry[value=%q]", guideTea))
 	w.pressNamed("Day")
 	w.shows("11 events in 4 venues")
+
+	w.pressNamed("Halls")
+	w.uploadFile("../../examples/harbour-hall.csv")
+	w.pressNamed("Save 300 places")
+	w.shows("is saved.")
+	w.pressNamed("Close")
+	w.pressOn(fmt.Sprintf(".entry[value=%q]", guideHamlet))
+	w.pressNamed("Places")
+	w.fill("#plan", "TOR:harbour-hall")
+	w.pressNamed("Use it")
+	w.shows("The hall is changed.")
 }
 
 func guideSells(w *window) {
@@ -99,7 +105,7 @@ func guideSells(w *window) {
 	w.pressFirst("form button", `control.innerText.trim() === 'Add to order'`)
 	w.has(1, ".order li")
 	w.pressOn(fmt.Sprintf(`.ev [value=%q]`, guideHamlet))
-	w.fill("#category", "stalls")
+	w.click("Stalls, row G, place 10, free")
 	w.pressNamed("Add a seat to the order")
 	w.pressNamed("Book 3 seats")
 	w.has(3, ".qr")
@@ -116,28 +122,27 @@ func guideSells(w *window) {
 	w.shows("4 of 4 seats booked")
 }
 
-// pictureBoxOffice sells more seats, and returns a picture of the festival's first day for the README.
+// pictureBoxOffice sells more seats, and returns a picture of a visitor who picks places, for the README.
 func pictureBoxOffice(p *consoleProxy, w *window) []byte {
-	sales := []struct {
-		event, category string
-		orders, seats   int
-	}{
-		{guideHamlet, "stalls", 41, 4}, {guideHamlet, "balcony", 14, 3}, {"play/TOR:peter-pan", "child", 40, 5},
-		{"play/TOR:puppets", "", 12, 4}, {"concert/TOR:brass", "", 22, 4}, {"concert/TOR:jazz", "", 25, 6},
-		{"concert/TOR:quartet", "stalls", 45, 2}, {"talk/TOR:harbour", "", 9, 2}, {"talk/TOR:sleep", "", 16, 2},
-		{"workshop/TOR:bread", "", 6, 2}, {"workshop/TOR:dumplings", "", 5, 1},
+	p.put(guideHamlet, eventFields{"blocked": []string{"Stalls/L/9-12"}})
+	for number := range 66 {
+		category := []string{"stalls", "stalls", "stalls", "balcony"}[number%4]
+		p.order(fmt.Sprint("TORC", 1000+number), "1", 0, orderItem(guideHamlet, 2+number%3, category))
 	}
-	number := 1040
-	for _, sale := range sales {
-		for range sale.orders {
-			number++
-			p.order(fmt.Sprint("TORC", number), fmt.Sprint(number), 0, orderItem(sale.event, sale.seats, sale.category))
-		}
+	for number := 9; number < 66; number += 7 {
+		p.cancel(fmt.Sprint("TORC", 1000+number), guideHamlet)
 	}
+	p.claim("TORC:zoe", "bookings", "concert/TOR:jazz")
+	p.claim("TORC:zoe", "bookings", guideTea)
 
 	w.resize(1280, "light")
-	w.pressNamed("Day")
-	w.until(`document.querySelector('[aria-label$=" 5 of 12 booked"]') !== null`)
+	w.changeRole("Book events", "zoe")
+	w.follow("events/" + guideHamlet)
+	w.has(1, ".ev")
+	w.pressNamed("Choose seats")
+	for place := 9; place <= 11; place++ {
+		w.click(fmt.Sprintf("Stalls, row J, place %d, free", place))
+	}
 	evaluate[bool](w, `document.activeElement.blur(), scrollTo(0, 0), true`)
 	return w.screenshot()
 }

@@ -104,7 +104,7 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.shows("3 new events.")
 	w.shows("<b>Zoë</b> & Trio")
 	w.shows("Mon 4 Jul 2033, 20:00")
-	w.expectUsable("the preview of an import")
+	w.inspectLooks("the preview of an import", "body", allWidths...)
 	p.expectExported(`"kind"`, 0)
 
 	w.press("Import 3 rows")
@@ -135,7 +135,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.shows("1 of 3 rows cannot be imported yet.")
 	w.lacks("--")
 	w.click("Take only the rows with RSVP: Yes")
-	w.expectUsable("the preview of a guest list")
+	w.inspectLooks("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
 	w.shows("2 rows are not chosen.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)

@@ -5,8 +5,6 @@ package browser
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 )
@@ -216,29 +214,5 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen(".ask-line")
 		w.inspect("events")
 		w.click("TORC0001 customer") // this view asks for nothing while the next window works
-	}
-}
-
-// inspect audits the view that is shown, and saves its picture.
-func (w *window) inspect(view string) {
-	w.t.Helper()
-	name := fmt.Sprintf("%s-%d", view, evaluate[int](w, `innerWidth`))
-	faults := evaluate[[]string](w, audit)
-	if len(faults) > 0 {
-		w.t.Errorf("%s has %d faults: %q", name, len(faults), faults[:min(len(faults), 5)])
-	}
-
-	w.savePicture(name)
-}
-
-// savePicture saves what the window shows, if DEMS_PICTURES names a folder.
-func (w *window) savePicture(name string) {
-	w.t.Helper()
-	folder := os.Getenv("DEMS_PICTURES")
-	if folder == "" {
-		return
-	}
-	if err := os.WriteFile(filepath.Join(folder, name+".png"), w.screenshot(), 0o644); err != nil {
-		w.t.Fatal(err)
 	}
 }

@@ -86,18 +86,21 @@ func testPageOrders(_ *testing.T, p *consoleProxy) {
 }
 
 func customerChoosesSeats(p *consoleProxy, w *window) {
+	p.order("TORC:early", "1", 0, orderItem(opera, 1, "box"))
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
 	w.fill("#category", "box")
-	w.fill("#party", "3")
-	w.click("Wait for 3 seats")
-	w.shows("3 seats, box")
+	w.fill("#party", "2")
+	w.click("Wait for 2 seats")
+	w.shows("2 seats, box")
 	w.clickOn(".waits [data-do=leave]")
 	w.click("Leave the list")
+	w.has(0, ".waits")
+	p.cancel("TORC:early", opera)
 
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", nextOpera))
 	w.fill("#category", "stalls")
 	w.fill("#party", "3")
-	w.inspectWidths("orders-choice", `[id="2033-05-22"]`)
+	w.inspectLooks("orders-choice", `[id="2033-05-22"]`)
 
 	// The categories change while the request is on its way.
 	release := p.delay("POST .*/bookings")
@@ -132,7 +135,7 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	p.order(alice, "2", 600, orderItem(gala, 2, ""))
 	w.shows("Pay at the shop to book.")
 	w.has(0, "[data-do=takeOrder], [data-do=take]")
-	w.inspectWidths("orders-held", "body")
+	w.inspectLooks("orders-held", "body")
 
 	booked := p.order(alice, "2", 0, orderItem(gala, 2, ""))
 	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
@@ -154,7 +157,7 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	w.shows(code)
 	w.shows("Checked in")
 	w.has(2, ".qr")
-	w.inspectWidths("orders-tickets", "body")
+	w.inspectLooks("orders-tickets", "body")
 
 	const kept = `JSON.stringify([localStorage, sessionStorage, location, history.state, performance.getEntries()])`
 	if strings.Contains(evaluate[string](w, kept), code) {
@@ -181,7 +184,7 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 	w.click("Categories")
 	w.addCategory("Floor", "8")
 	w.addCategory("balcony", "4")
-	w.inspectWidths("orders-edit", ".quotas")
+	w.inspectLooks("orders-edit", ".quotas")
 	w.click("Save")
 	w.shows("floor: 0 of 8 booked")
 	p.expectEvent(gala, `"categories":{"balcony":4,"floor":8}`, `"paid":true`, `"seatsPerCustomer":6`)
@@ -211,9 +214,10 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 	w.shows("1 hold (4 seats) will end. Held orders end with their seats of other events.")
 	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses")
 	w.click("Remove it, move 1, cancel 1")
-	w.inspectWidths("orders-removal", ".panel")
+	w.inspectLooks("orders-removal", ".panel")
 	w.click("Remove it with 2 bookings (6 seats)")
 	w.shows("1 booking (4 seats) moved, 1 (2 seats) cancelled.")
+	w.until(`/TORC:bob\t3\t2 stalls\t\d+ \d+\tthe other event has too few free seats/.test(document.body.innerText)`)
 }
 
 func shopAndDoorHaveTokens(p *consoleProxy, w *window) {

@@ -115,7 +115,7 @@ func testPageConventionDay(t *testing.T, p *consoleProxy) {
 	p.stageConvention()
 	w := p.open("TORM0001", 1400)
 	w.has(2*9, ".month .entry")
-	w.inspectSchemes("convention-month", "body")
+	w.inspectLooks("convention-month", "body")
 
 	release := p.delay(`GET /v1/events\?.*until=2033-05-24`)
 	w.press("Day")
@@ -130,7 +130,7 @@ func testPageConventionDay(t *testing.T, p *consoleProxy) {
 	w.lacks("TOR:talk")
 	w.until(`((sheet) => sheet.scrollWidth === sheet.clientWidth)(document.querySelector('.sheet'))`)
 	w.until(cutTexts + `.every(({title}) => title.startsWith('What Ten Years') && title.includes('About Queues'))`)
-	w.inspectSchemes("convention-day", "body")
+	w.inspectLooks("convention-day", "body")
 
 	w.press("Opening Words 0, Talk, Tue 24 May, 09:00, Room 1, 10 of 10 booked")
 	w.shows("10 of 10 seats booked")

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
+	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/test/fakecluster"
 )
@@ -35,12 +36,19 @@ const pageClock = `
 // proxyFault handles a request in place of the front end.
 type proxyFault func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler)
 
+// levelledCluster is a fake that says its level, as a real cluster does. The page offers only what that level has.
+type levelledCluster struct{ *fakecluster.Cluster }
+
+func (c levelledCluster) Standing() frontend.Standing {
+	return frontend.Standing{Level: c.Status(context.Background()).Level, InTouch: true}
+}
+
 // consoleProxy stands between a browser and the front end of a fake cluster.
 type consoleProxy struct {
 	t        *testing.T
 	browser  context.Context
 	url      string
-	cluster  *fakecluster.Cluster
+	cluster  levelledCluster
 	frontEnd http.Handler
 
 	mu      sync.Mutex
@@ -50,11 +58,12 @@ type consoleProxy struct {
 
 func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config) *consoleProxy {
 	t.Helper()
-	cluster, err := fakecluster.NewCluster()
+	fake, err := fakecluster.NewCluster()
 	if err != nil {
 		t.Fatal(err)
 	}
 
+	cluster := levelledCluster{fake}
 	p := &consoleProxy{t: t, browser: browser, cluster: cluster, frontEnd: rest.NewHandler(cluster, config)}
 	p.faults = map[string]proxyFault{}
 	server := httptest.NewUnstartedServer(http.StripPrefix(consolePrefix, p))
@@ -272,12 +281,23 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"import of guests", testPageImportOfGuests},
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},
+		{"plans", testPageReadsPlans},
+		{"stadium", testPageStadium},
+		{"visitor's places", testPageVisitorsPlaces},
+		{"manager's places", testPageManagersPlaces},
+		{"upload of a plan", testPageUploadsPlan},
+		{"links", testPageLinks},
+		{"old browser", testPageOldBrowser},
+		{"manager's slips", testPageManagersSlips},
+		{"visitor's slips", testPageVisitorsSlips},
+		{"moved guests", testPageMovesGuests},
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},
 		{"cut backup", testPageCutBackup},
 		{"checksum", testPageChecksum},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			t.Parallel() // a page mostly waits for its next poll
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))
 		})
 	}

@@ -66,7 +66,7 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 	w := p.open("", 1400, provider.URL)
 	signIn := "Sign in at " + provider.Listener.Addr().String()
 	w.click(signIn)
-	w.shows("0 of 3 outside")
+	w.has(1, ".bookings .tickets")
 
 	// The token is renewed before it expires.
 	w.advance(4 * time.Minute)
@@ -79,7 +79,7 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 	// The refresh token outlasts the page. Loading it also ends the requests that are on their second attempt, for
 	// which the next rejection would be final.
 	w.do(chromedp.Navigate(p.url + "/"))
-	w.shows("0 of 3 outside")
+	w.has(1, ".bookings .tickets")
 
 	// An outage of the provider signs nobody out, and its refusal does.
 	provider.expire(http.StatusServiceUnavailable)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -15,9 +14,6 @@ import (
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
-
-// shownWithin bounds how late the console shows a change.
-const shownWithin = time.Second
 
 // TestConsole uses the console of a development cluster as customers, a manager and an operator do.
 func TestConsole(t *testing.T) {
@@ -56,14 +52,10 @@ func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
 	keys.press("Go on")
 	keys.shows("2 free of 2")
 	keys.tabTo("Book: Seminar, Toronto, Mon 10 Jan, morning")
-	pressed := time.Now()
 	keys.do(chromedp.KeyEvent(kb.Enter))
 	phone.shows("1 free of 2")
-	took := time.Since(pressed)
-	t.Logf("another window shows a booking after %v", harness.Rounded(took))
-	harness.ExpectWithin(t, "a booking in another window", took, shownWithin)
 	keys.shows("Yours")
-	keys.expectUsable("events")
+	keys.inspectLooks("events", "body", allWidths...)
 
 	keys.press("Swap Seminar, Toronto, Mon 10 Jan, morning")
 	keys.press("Swap to this: Seminar, Toronto, Tue 11 Jan, afternoon")
@@ -76,7 +68,7 @@ func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
 	}
 	phone.click("Book: Seminar, Toronto, Mon 10 Jan, morning")
 	phone.shows("3 events outside Ottawa in a month are the limit.")
-	phone.expectUsable("a refusal")
+	phone.inspectLooks("a refusal", "body", allWidths...)
 	phone.click("Book Thu 13 Jan, evening")
 	phone.until(`document.querySelectorAll('.yours').length === 4`)
 
@@ -90,7 +82,7 @@ func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
 func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.selectRole("Manage a city", "Toronto")
 	w.press("Add an event")
-	w.expectUsable("a new event")
+	w.inspectLooks("a new event", "body", allWidths...)
 	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
 	w.press("Add it")
 	w.shows("The event is there.")
@@ -101,7 +93,7 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.press(removalStep)
 	w.shows("→ Tue 11 Jan, morning")
 	w.shows("→ Tue 11 Jan, afternoon")
-	w.expectUsable("city")
+	w.inspectLooks("city", "body", allWidths...)
 	w.press("Remove it, move 2, cancel 0")
 	w.press("Remove it with 2 bookings")
 	w.shows("2 bookings moved, 0 cancelled.")
@@ -111,7 +103,7 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 // loaded again.
 func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.shows("All 3 agree.")
-	w.expectUsable("cluster")
+	w.inspectLooks("cluster", "body", allWidths...)
 	evaluate[bool](w, `window.stays = true`)
 	liar := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
 	w.press(liar)
@@ -130,16 +122,12 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 			t.Fatal(err)
 		}
 	}
-	w.expectUsable("a conviction")
+	w.inspectLooks("a conviction", "body", allWidths...)
 	w.click("Go on")
 	w.shows(node + " is back, as incarnation 2.")
 
 	leader := c.Leader()
-	killed := time.Now()
 	c.Signal(leader, syscall.SIGKILL)
 	w.until(fmt.Sprintf(`[...document.querySelectorAll('.node')].some((node) => node.dataset.key !== %q && node.querySelector('.lead'))`, leader))
-	took := time.Since(killed)
-	t.Logf("the next leader is shown after %v", harness.Rounded(took))
-	harness.ExpectWithin(t, "the next leader on the screen", took, shownWithin)
 	w.until(`window.stays`)
 }

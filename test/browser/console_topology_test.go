@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+
+	"dems/cluster"
 )
 
 // addNode fills in the form for a new node and sends it.
@@ -23,14 +25,14 @@ func testPageChangesNodes(_ *testing.T, p *consoleProxy) {
 	w.shows("An upgrade is due.")
 	w.has(0, ".topology form")
 	w.inspect("upgrade")
-	w.click("Upgrade to level 3")
+	w.click(fmt.Sprintf("Upgrade to level %d", cluster.MaxLevel))
 	w.shows("This is one way")
 	w.hasOnScreen("[data-do=confirm]")
 	p.expectChanges(0)
 
 	w.click("Upgrade for good")
-	w.shows("Level 3")
-	w.shows("The level is raised to 3.")
+	w.shows(fmt.Sprintf("Level %d", cluster.MaxLevel))
+	w.shows(fmt.Sprintf("The level is raised to %d.", cluster.MaxLevel))
 	w.shows("by fe1")
 	w.lacks("An upgrade is due.")
 
@@ -97,6 +99,5 @@ func testPageCountsMembers(_ *testing.T, p *consoleProxy) {
 
 	p.showNodes(slices.Repeat([]string{healthyFields}, 9)...)
 	w.shows("All 9 agree.")
-	w.inspect("nine")
-	w.expectUsable("nine nodes")
+	w.inspectLooks("nine nodes", "body", allWidths...)
 }

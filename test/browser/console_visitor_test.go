@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -111,26 +108,6 @@ func (p *consoleProxy) changeOrder(customer string, seconds int, items ...string
 	p.must(customer, http.MethodPut, "/v1/customers/"+customer+"/orders/"+p.heldOrder(customer), body)
 }
 
-// inspectSchemes inspects the view on a phone in the dark and on a desk in the light. With DEMS_PICTURES it
-// also inspects the reverse.
-func (w *window) inspectSchemes(view, selector string) {
-	w.t.Helper()
-	type look struct {
-		width  int64
-		scheme string
-	}
-
-	looks := []look{{380, "dark"}, {1400, "light"}}
-	if os.Getenv("DEMS_PICTURES") != "" {
-		looks = append([]look{{380, "light"}, {1400, "dark"}}, looks...)
-	}
-	for _, one := range looks {
-		w.resize(one.width, one.scheme)
-		w.scrollTo(selector)
-		w.inspect(view + "-" + one.scheme)
-	}
-}
-
 // testPageVisitorsOrder takes a visitor from a theatre's programme to the tickets.
 func testPageVisitorsOrder(_ *testing.T, p *consoleProxy) {
 	p.stageSeason()
@@ -153,7 +130,7 @@ func visitorReadsProgramme(w *window) {
 	if noise := regexp.MustCompile(`(?i)TOR[:E]|seminar|play|evening`).FindString(rows); noise != "" {
 		w.t.Errorf("the programme says %q", noise)
 	}
-	w.inspectSchemes("visitor-season", "body")
+	w.inspectLooks("visitor-season", "body")
 }
 
 // visitorCollectsByKeyboard loses the answer that begins the order.
@@ -161,7 +138,7 @@ func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 	w.press("Choose seats: " + learLabel)
 	w.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.ArrowUp))
 	w.shows("Book 2 seats")
-	w.inspectSchemes("visitor-choice", ".days")
+	w.inspectLooks("visitor-choice", ".days")
 
 	p.on("PUT", afterApplying(dropConnection))
 	w.press("Add to order")
@@ -181,7 +158,7 @@ func visitorCollectsByKeyboard(p *consoleProxy, w *window) {
 	w.do(chromedp.Reload())
 	w.has(2, ".order li")
 	w.until(`/^3 seats held\s\d+ min \d+ s left/.test(document.querySelector('.orderbar').innerText)`)
-	w.inspectSchemes("visitor-order", "body")
+	w.inspectLooks("visitor-order", "body")
 }
 
 func visitorChangesOrder(p *consoleProxy, w *window) {
@@ -221,7 +198,7 @@ func visitorGetsTickets(p *consoleProxy, w *window) {
 
 	p.on("POST /v1/qr-codes", passOn)
 	w.has(3, ".qr")
-	w.inspectSchemes("visitor-tickets", "body")
+	w.inspectLooks("visitor-tickets", "body")
 
 	w.do(chromedp.Reload())
 	w.has(3, ".qr")
@@ -260,23 +237,7 @@ func (w *window) expectQRCode(index int, code string) {
 
 // visitorPrintsTickets prints from a page that is dark.
 func visitorPrintsTickets(w *window) {
-	if folder := os.Getenv("DEMS_PICTURES"); folder != "" {
-		printed, err := chromedp.Call(w.page, page.PrintToPDF, page.PrintToPDFParams{})
-		if err == nil {
-			err = os.WriteFile(filepath.Join(folder, "visitor-tickets.pdf"), printed.Data, 0o644)
-		}
-		if err != nil {
-			w.t.Fatal(err)
-		}
-	}
-
-	w.resize(720, "dark")
-	dark := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}
-	onPaper := emulation.SetEmulatedMediaParams{Media: "print", Features: dark}
-	if _, err := chromedp.Call(w.page, emulation.SetEmulatedMedia, onPaper); err != nil {
-		w.t.Fatal(err)
-	}
-
+	w.onPaper()
 	w.until(`document.body.innerText.startsWith('King Lear')`)
 	w.until(`getComputedStyle(document.querySelector('.pass')).color === 'rgb(0, 0, 0)'`)
 	w.until(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
@@ -293,7 +254,7 @@ func visitorLearnsOfNewPlace(p *consoleProxy, w *window) {
 	w.press("Back to the events")
 	w.has(2, ".ticket")
 	w.has(0, ".order, .orderbar")
-	w.inspectSchemes("visitor-bookings", "body")
+	w.inspectLooks("visitor-bookings", "body")
 
 	w.click("Show all tickets")
 	w.has(3, ".qr")
@@ -406,7 +367,7 @@ func testPageVisitorTurnsPages(t *testing.T, p *consoleProxy) {
 	beginsWith(200)
 	w.click("Add to order: Consensus in Practice, Part 203, Toronto, Wed 25 May, 09:00")
 	w.has(1, ".order li")
-	w.inspectSchemes("visitor-convention", `[data-key="conference/TOR:talk-0202"]`)
+	w.inspectLooks("visitor-convention", `[data-key="conference/TOR:talk-0202"]`)
 	w.click("Go to the order")
 	w.hasOnScreen("[data-do=confirmOrder]")
 
@@ -447,13 +408,13 @@ func testPagePublicEvents(t *testing.T, p *consoleProxy) {
 	w.has(1, "[name=eventType] [value=play]")
 	w.has(1, "#search")
 	w.has(0, ".note, .bookings")
-	w.inspectSchemes("visitor-public", "body")
+	w.inspectLooks("visitor-public", "body")
 
 	const label = "King Lear, Toronto, Fri 3 Jun, 19:30"
 	w.fill("[name=month]", "2033-06")
 	w.press("Sign in to book: " + label)
 	w.shows("Paste a token")
-	w.inspectSchemes("visitor-sign-in", "body")
+	w.inspectLooks("visitor-sign-in", "body")
 	w.do(chromedp.Reload()) // as after the visit to an identity provider
 	w.fill("#token", "token")
 	w.click("Use this token")

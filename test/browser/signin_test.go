@@ -157,7 +157,7 @@ func TestConsoleSignIn(t *testing.T) {
 
 	w := openWindow(t, browser, c.URL, 380, provider.URL)
 	w.shows("Paste a token")
-	w.expectUsable("signing in")
+	w.inspectLooks("signing in", "body", allWidths...)
 	w.click("Sign in at " + provider.Listener.Addr().String())
 	w.shows("MTLC0007")
 	w.shows("Your bookings")

@@ -1,0 +1,289 @@
+//go:build linux
+
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+const (
+	concert      = "seminar/TOR:concert"
+	concertLabel = "Concert, Toronto, Sun 15 May, 19:30"
+)
+
+var smallHall = []dems.PlanRow{
+	{Section: "Stalls", Row: "A", Category: "stalls", Places: "9,7,5 | 3,1,2,4 | 6,8,10"},
+	{Section: "Stalls", Row: "B", Category: "stalls", Places: "1-4 | 5-8"},
+	{Section: "Stalls", Row: "B", Category: "wheelchair", Places: "| W1,W2"},
+}
+
+func planOf(rows []dems.PlanRow) string {
+	body, _ := json.Marshal(map[string]any{"name": "Main hall", "rows": rows}) // it has only texts and numbers
+	return string(body)
+}
+
+// stageHall adds the plan TOR:main, and a concert that does not have it yet.
+func (p *consoleProxy) stageHall(rows []dems.PlanRow) {
+	p.t.Helper()
+	p.raise()
+	p.must("TORM0002", http.MethodPut, "/v1/plans/TOR:main", planOf(rows))
+	p.put(concert, eventFields{
+		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 1, "seatsPerCustomer": 6,
+	})
+}
+
+// takePlace books a place of the concert for another customer.
+func (p *consoleProxy) takePlace(place string) {
+	p.t.Helper()
+	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":[%q]}`
+	p.order("TORC:other", "1", 0, fmt.Sprintf(item, place))
+}
+
+// uploadFile chooses a file in the one field of the page that takes any.
+func (w *window) uploadFile(path string) {
+	w.t.Helper()
+	path, err := filepath.Abs(path)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.do(chromedp.SetUploadFiles(chromedp.CSS("[type=file]"), []string{path}))
+}
+
+// testPageReadsPlans compares the page's places with the cluster's. A difference would sell another place than the
+// one that is pressed.
+func testPageReadsPlans(t *testing.T, p *consoleProxy) {
+	items := []string{
+		"1-3", "18-16", "08-11", "100-098", "W1-W3", "A-C", "z - x", "20–22", "12-bis", "-5", "V1-X2", "甲1-甲2", "A-c",
+		"4-5-6", "0", "\u00a07\u3000", "900000000000001-900000000000002",
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	oneOf := func(texts ...string) string { return texts[random.IntN(len(texts))] }
+
+	var rows []dems.PlanRow
+	for row := range 40 {
+		for _, item := range random.Perm(len(items)) {
+			places := oneOf("", "", "| ", "|,") + items[item] + oneOf("", "", ",|", fmt.Sprint(", n", item))
+			rows = append(rows, dems.PlanRow{Section: oneOf("", "East", " East"), Row: fmt.Sprint(row), Places: places})
+		}
+	}
+	var lines []seating.Line
+	for _, row := range rows {
+		lines = append(lines, seating.Line{Section: row.Section, Row: row.Row, Places: row.Places})
+	}
+	plan, err := seating.Compile(lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	w := p.open(visitor, desk)
+	evaluate[bool](w, `Boolean(import('./console/common/hall.js').then((module) => Object.assign(window, module)))`)
+	w.until(`'hallOf' in window`)
+	got := evaluate[[]string](w, `(window.places = hallOf(`+planOf(rows)+`).places).map((p) => p.name + p.followsAisle)`)
+	if len(got) != plan.Len() {
+		t.Fatalf("the page has %d places, want %d", len(got), plan.Len())
+	}
+	for i := range seating.Place(plan.Len()) {
+		if want := fmt.Sprint(plan.Name(i), plan.AisleBefore(i)); got[i] != want {
+			t.Fatalf("place %d is %s, want %s", i, got[i], want)
+		}
+	}
+	w.until(`((names) => expanded(asRanges(new Set(names))).sort().join() === names.sort().join())(
+	  places.filter(({index}) => index % 7).map(({name}) => name))`)
+}
+
+// testPageStadium opens a map of 40,000 places, and logs how long that takes.
+func testPageStadium(t *testing.T, p *consoleProxy) {
+	var rows []dems.PlanRow
+	for row := range 1000 {
+		section := fmt.Sprint("Block ", 1+row/25)
+		rows = append(rows, dems.PlanRow{Section: section, Row: fmt.Sprint(1 + row%25), Category: "stalls", Places: "1-40"})
+	}
+	p.stageHall(rows)
+	p.put(concert, eventFields{"plan": "TOR:main"})
+
+	w := p.open(visitor, desk)
+	evaluate[bool](w, `addEventListener('click', ({timeStamp}) => { window.pressed = timeStamp; }, true), true`)
+	w.click("Choose seats: " + concertLabel)
+	w.has(40, "[data-do=section]")
+	t.Logf("the sections are shown after %.0f ms", evaluate[float64](w, `performance.now() - pressed`))
+	w.inspectLooks("hall-sections", ".chooser")
+	w.clickOn(`[data-do=section][value="39"]`)
+	w.has(1000, "[data-do=place]")
+	t.Logf("a section is shown after %.0f ms", evaluate[float64](w, `performance.now() - pressed`))
+
+	const answers = `performance.getEntriesByType('resource').filter(({name}) => /\/places$|\/plans\//.test(name))`
+	evaluate[bool](w, `performance.clearResourceTimings(), true`)
+	w.until(answers + `.length >= 2`)
+	w.until(answers + `.every(({responseStatus}) => responseStatus === 304)`)
+
+	w.typeKeys(kb.ArrowDown, kb.End, kb.Enter)
+	w.shows("Block 40, row 2, place 40.")
+	p.takePlace("Block 40/2/40")
+	w.shows("No longer free: Block 40, row 2, place 40.")
+	w.has(0, ".chooser .main")
+	w.click("All sections")
+	w.until(`document.activeElement.innerText.includes('999 of 1,000 places free')`)
+}
+
+// testPageVisitorsPlaces takes the best places, adds a picked one, and changes single tickets.
+func testPageVisitorsPlaces(t *testing.T, p *consoleProxy) {
+	p.stageHall(smallHall)
+	p.put(concert, eventFields{"plan": "TOR:main", "blocked": []string{"Stalls/B/8"}})
+	w := p.open(visitor, desk)
+
+	w.click("Choose seats: " + concertLabel)
+	w.has(1, `[aria-label="Stalls, row B, place 8, blocked"][aria-disabled]`)
+	w.clickOn("#party")
+	w.typeKeys("5", kb.Enter)
+	w.shows("No row has that many free places together.")
+	w.click("Apart, if not together")
+	w.click("Add to order")
+	w.click("One seat fewer: " + concertLabel + ", stalls")
+	w.click("Add more: " + concertLabel)
+	w.click("Stalls, row B, place 7, free")
+	w.click("Add a seat to the order")
+	w.click("Book 5 seats")
+	w.has(5, ".qr")
+	w.shows("Stalls, row B, place 7")
+
+	w.click("Back to the events")
+	w.click("Add a seat to " + concertLabel)
+	w.has(5, "button.is-yours")
+	w.click("Stalls, row B, place W1, wheelchair, free")
+	w.inspectLooks("hall-add", ".ev")
+	w.click("Book a seat")
+	w.click("Cancel " + concertLabel)
+	w.click("Choose one ticket")
+	w.has(6, ".qr")
+
+	w.clickOn("[data-do=cancelTicket]")
+	w.inspectLooks("hall-give-back", "body")
+	w.click("Give it back")
+	w.has(5, ".qr")
+	leaked := p.codesOf(visitor)[0]
+	w.clickOn("[data-do=replaceTicket]")
+	w.click("Replace the code")
+	w.until(fmt.Sprintf(`!document.body.innerText.includes(%q)`, leaked))
+	w.has(5, ".qr")
+
+	ticket := evaluate[string](w, `document.querySelector('.pass').dataset.key`)
+	p.must("TORM0002", http.MethodPost, "/v1/tickets/"+ticket+"/replacements", `{"customerID":"TORC:bob"}`)
+	w.shows("One of your tickets was passed on.")
+	if got := len(p.codesOf(visitor)); got != 4 {
+		t.Errorf("the visitor has %d tickets", got)
+	}
+}
+
+// testPageManagersPlaces gives an event a hall, blocks and sells places, and follows one ticket to the guest list.
+func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
+	p.stageHall(smallHall)
+	w := p.open("TORM0001", desk)
+	w.clickOn(".entry")
+	w.click("Places")
+	w.fill("#plan", "TOR:main")
+	w.click("Use it")
+	w.click("Choose whole rows")
+	w.click("Stalls, row B, place 2, free")
+	w.click("Block 10 places")
+	w.shows("The event has 10 blocked places.")
+	w.click("Choose whole rows")
+	w.click("Stalls, row B, place 3, blocked")
+	w.inspectLooks("hall-block", "body")
+	w.click("Unblock 1 place")
+	w.shows("11 of 20 seats are free.")
+
+	w.click("Back")
+	w.click("Sell at the counter")
+	w.click("Stalls, row A, place 7, free")
+	w.click("Stalls, row B, place W2, wheelchair, blocked")
+	w.fill("#buyer", "Zoë O'Neil")
+	w.inspectLooks("hall-counter", "body")
+	w.click("Sell 2 seats")
+	w.has(2, ".qr")
+
+	w.click("Back")
+	w.click("TORC:Zoe-ONeil")
+	w.click("Transfer ticket 1")
+	w.inspectLooks("hall-transfer", "body")
+	w.typeKeys("bob", kb.Enter)
+	w.shows("TORC:bob has ticket 3.")
+	expectHandout(t, w, p.must("TORC:bob", http.MethodGet, "/v1/customers/TORC:bob/bookings", ""), 1)
+	w.click("Back")
+
+	managerAdmitsByNumber(w)
+	w.click("Toronto")
+	w.click("Print the guest list")
+	w.until(`/TORC:bob\t3\tStalls, row A, place 7\tticket-3\t\d.*stepped out\n.*W2.*☐/.test(document.body.innerText)`)
+	w.inspectLooks("hall-guests", "body")
+	w.onPaper()
+	w.until(`document.body.innerText.startsWith('Guest list: Concert')`)
+	w.resize(desk, "light")
+
+	w.click("Back")
+	w.catchFiles()
+	w.clickOn("[data-do=door]")
+	file := w.nextFile()
+	p.cancel("TORC:bob", concert)
+	w.click("Import")
+	w.shows("Drop a programme")
+	w.dropText("door.csv", file)
+	w.click("Import 1 row")
+	w.shows("door.csv is imported")
+	p.expectExported("Stalls/A/7", 1)
+}
+
+func managerAdmitsByNumber(w *window) {
+	w.click("Door")
+	w.clickOn(".candidates button")
+	w.scan("3")
+	w.answers("That is not a ticket.")
+	w.clickOn("#ticket")
+	w.scan("3")
+	w.answers("Come in\n\nStalls, row A, place 7")
+	w.clickOn("summary")
+	w.inspectLooks("hall-door", "body")
+	w.click("Check everybody out")
+	w.shows("0 of 2 in, 1 stepped out")
+}
+
+// testPageUploadsPlan corrects a plan that has a place twice, saves it, and removes it.
+func testPageUploadsPlan(t *testing.T, p *consoleProxy) {
+	p.raise()
+	w := p.open("TORM0001", desk)
+	upload := func(lines ...string) {
+		path := filepath.Join(t.TempDir(), "Studio 2.csv")
+		if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		w.uploadFile(path)
+	}
+
+	w.click("Halls")
+	upload("Row,Seat", "A,1-4", "A,4")
+	w.shows("This is no plan yet.")
+	w.shows("A/4")
+	w.lacks("--")
+	w.inspectLooks("hall-faulty", "body")
+
+	upload("Row,Seat", "A,1-4", "A,<b>")
+	w.click("Save 5 places")
+	w.click("Show the map")
+	w.has(1, `[aria-label="row A, place <b>, free"]`)
+	w.click("Remove TOR:studio-2")
+	w.inspectLooks("hall-list", "body")
+	w.click("Remove it")
+	w.shows("The plan TOR:studio-2 is removed.")
+}

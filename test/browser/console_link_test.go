@@ -1,0 +1,101 @@
+//go:build linux
+
+package browser
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"dems"
+	"dems/access"
+	"dems/frontend/rest"
+)
+
+// demandTokens lets only those requests of the page pass whose token is a user's ID.
+func (p *consoleProxy) demandTokens() {
+	guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(token string) (access.Identity, error) {
+		if user, valid := dems.ParseUserID(token); valid {
+			return access.UserIdentity(user), nil
+		}
+		return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
+	}})
+	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
+}
+
+// follow opens a link in the page that is open.
+func (w *window) follow(fragment string) {
+	w.t.Helper()
+	evaluate[string](w, `location.hash = "`+fragment+`"`)
+}
+
+// testPageLinks follows a link to an event through a sign-in, and links that sign in.
+func testPageLinks(_ *testing.T, p *consoleProxy) {
+	const isKept = `JSON.stringify(localStorage).includes('Bearer')`
+	p.stageSeason()
+	p.put("play/TOR:gala", eventFields{"description": "Tickets: https://shop.example.org/gala."})
+	p.demandTokens()
+
+	w := p.open("", desk)
+	w.shows("Paste a token")
+	w.follow("events/" + reading)
+	w.until(`location.hash === '#who'`)
+	w.follow("token=" + visitor)
+	w.click("Sign in as " + visitor)
+	w.shows("Sonnets by Candlelight")
+	w.has(1, ".ev")
+	w.until("!" + isKept)
+
+	evaluate[bool](w, `Boolean(navigator.share = async ({url}) => { window.sent = url; })`)
+	w.click("Send the link")
+	w.until(`window.sent === '` + p.url + `/#events/` + reading + `'`)
+	w.inspectLooks("link-event", "body")
+	w.click("The whole programme")
+	w.has(1, `a[href="https://shop.example.org/gala"]`)
+	w.lacks("outside Toronto")
+
+	w.follow("token=forged")
+	w.shows("This link signs nobody in.")
+	w.click("Stay " + visitor)
+	w.shows("Your bookings")
+
+	w.follow("token=TORD:gate-1")
+	w.shows("You are TORC:ann now, and would be signed out.")
+	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
+	w.inspectLooks("link-replace", "body")
+	w.click("Stay signed in on this device")
+	w.click("Sign in as TORD:gate-1")
+	w.until(isKept)
+
+	evaluate[bool](w, `sessionStorage.clear(), true`) // as in a new tab
+	w.do(chromedp.Reload())
+	w.click("TORD:gate-1 door")
+	w.click("Sign out")
+	w.until("!" + isKept)
+}
+
+// testPageOldBrowser books in a browser that blocks storage and lacks newer functions.
+func testPageOldBrowser(t *testing.T, p *consoleProxy) {
+	p.stageSeason()
+	p.demandTokens()
+	w := p.open("", phone)
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: `
+	  delete AbortSignal.any;
+	  delete AbortSignal.timeout;
+	  for (const name of ['localStorage', 'sessionStorage']) {
+	    Object.defineProperty(window, name, {get() { throw new DOMException('', 'SecurityError'); }});
+	  }`}
+	if _, err := chromedp.Call(w.page, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
+		t.Fatal(err)
+	}
+
+	w.do(chromedp.Reload())
+	w.follow("token=" + visitor)
+	w.click("Sign in as " + visitor)
+	w.click("Book: " + readingLabel)
+	w.has(1, ".ticket")
+	w.clickOn(".me")
+	w.shows("This browser blocks storage")
+}

@@ -1,0 +1,213 @@
+//go:build linux
+
+package browser
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"image"
+	"image/draw"
+	"image/png"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"dems/test/internal/harness"
+)
+
+const nightProgramme = `eventID,type,title,venue,date,start,seats per customer,plan
+friday,seminar,Hamlet,Harbour Hall,2093-06-12,19:30,4,TOR:harbour-hall
+saturday,seminar,Hamlet,Harbour Hall,2093-06-13,19:30,4,TOR:harbour-hall
+`
+
+// night is a cluster that demands tokens, and a browser whose camera plays a file.
+type night struct {
+	t       *testing.T
+	cluster *harness.DevCluster
+	browser context.Context
+	width   int64
+	video   string
+}
+
+// TestNight goes from an empty cluster to a guest who steps out and returns.
+func TestNight(t *testing.T) {
+	for name, width := range map[string]int64{"phone": phone, "desk": desk} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := &night{t: t, width: width, video: filepath.Join(t.TempDir(), "camera.y4m")}
+			n.film(image.White)
+			n.browser = startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", n.video))
+			n.cluster = harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_LOG_LEVEL=debug")
+
+			manager := n.signIn("TORM:maria")
+			n.upload(manager)
+			ann, bob := n.signIn("TORC:ann"), n.signIn("TORC:bob")
+			n.race(ann, bob)
+			code := n.printTicket(ann)
+			n.moveShow(manager, ann)
+			n.admit(n.signIn("TORD:gate-1"))
+			n.expectNotLogged(code, "/9j/") // the start of a JPEG in base64
+		})
+	}
+}
+
+// signIn opens the link that demsctl prints, and watches that its token goes nowhere but into its header.
+func (n *night) signIn(user string) *window {
+	key := filepath.Join(n.cluster.DataDir, "pki", "tokens.key")
+	printed := harness.RunDemsctl(n.t, key, "token", "--endpoint", n.cluster.URL, "--user", user, "--link")
+	link := strings.TrimSpace(printed.Stdout)
+	_, token, found := strings.Cut(link, "#token=")
+	if !found {
+		n.t.Fatal(printed)
+	}
+	n.t.Cleanup(func() { n.expectNotLogged(token) })
+
+	w := blankWindow(n.t, n.browser, []string{n.cluster.URL})
+	if err := chromedp.Listen(w.page, func(event any) {
+		if sent, ok := event.(*network.EventRequestWillBeSent); ok {
+			if strings.Contains(fmt.Sprint(sent.Request.URL, sent.Request.Headers["Referer"]), token) {
+				n.t.Errorf("the token is in the address or the Referer of %s", sent.Request.URL)
+			}
+		}
+	}); err != nil {
+		n.t.Fatal(err)
+	}
+
+	w.do(chromedp.EmulateViewport(n.width, 1000), chromedp.Navigate(link))
+	w.shows("This link signs in " + user)
+	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
+	w.click("Sign in as " + user)
+	w.has(1, fmt.Sprintf(".me [title=%q]", user))
+	return w
+}
+
+func (n *night) expectNotLogged(secrets ...string) {
+	for _, secret := range secrets {
+		if n.cluster.Logged(n.cluster.Processes(), secret) > 0 {
+			n.t.Errorf("a log has %s", secret)
+		}
+	}
+}
+
+func (n *night) upload(w *window) {
+	w.click("Halls")
+	w.uploadFile("../../examples/harbour-hall.csv")
+	w.has(300, "[data-do=place]")
+	w.inspectLooks("night-upload", "body", n.width)
+	w.click("Save 300 places")
+	w.shows("The plan TOR:harbour-hall is saved.")
+
+	w.click("Import")
+	w.shows("Drop a programme")
+	w.dropText("june.csv", nightProgramme)
+	w.click("Import 2 rows")
+	w.click("Show June 2093")
+	w.has(2, ".entry")
+}
+
+// holdWrites keeps the page's PUT requests back until it calls letGo.
+const holdWrites = `Boolean(window.fetch = ((send, gate) => async (address, request) => {
+  if (request.method === 'PUT') {
+    window.isHeld = true;
+    await gate;
+  }
+  return send(address, request);
+})(fetch, new Promise((resolve) => { window.letGo = resolve; })))`
+
+// race has both ask for place 6. Bob's request arrives second.
+func (n *night) race(ann, bob *window) {
+	for _, w := range []*window{ann, bob} {
+		w.click("Choose seats: Hamlet, Toronto, Fri 12 Jun, 19:30")
+		w.click("Stalls, row A, place 6, free")
+	}
+	ann.typeKeys(kb.ArrowLeft, " ")
+	bob.click("Stalls, row A, place 7, free")
+
+	evaluate[bool](bob, holdWrites)
+	bob.click("Book 2 seats")
+	bob.until(`window.isHeld === true`)
+	ann.click("Book 2 seats")
+	bob.has(1, `[aria-label="Stalls, row A, place 5, taken"]`)
+	evaluate[bool](bob, `letGo(), true`)
+
+	bob.shows("No longer free: Stalls, row A, place 6.\nThe rest of your choice stays.")
+	bob.has(1, `[aria-label="Stalls, row A, place 7, chosen"]`)
+	bob.inspectLooks("night-race", ".chooser", n.width)
+	bob.click("Book a seat")
+	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, place 7')`)
+}
+
+// printTicket films the printed ticket for place 6, and returns its code.
+func (n *night) printTicket(w *window) string {
+	const pass = `[...document.querySelectorAll('.pass')].find((pass) => pass.innerText.includes('place 6'))`
+	w.clickOn("[data-do=tickets]")
+	w.has(2, ".qr")
+	w.inspectLooks("night-tickets", "body", n.width)
+
+	w.onPaper()
+	stub := evaluate[page.Viewport](w, `(({x, y, width, height}) => ({x, y, width, height, scale: 1.7}))(`+
+		pass+`.querySelector('.stub').getBoundingClientRect())`)
+	printed, err := chromedp.Call(w.page, page.CaptureScreenshot, page.CaptureScreenshotParams{Clip: &stub})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	picture, err := png.Decode(bytes.NewReader(printed.Data))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+
+	n.film(picture)
+	w.resize(n.width, "light")
+	return evaluate[string](w, pass+`.querySelector('code').textContent`)
+}
+
+// film writes a video that shows a picture on a dark table.
+func (n *night) film(picture image.Image) {
+	frame := image.NewGray(image.Rect(0, 0, 640, 480))
+	draw.Draw(frame, frame.Bounds().Inset(60), picture, image.Point{}, draw.Src)
+
+	video := append([]byte("YUV4MPEG2 W640 H480 F5:1 Ip A1:1 C420jpeg\nFRAME\n"), frame.Pix...)
+	video = append(video, bytes.Repeat([]byte{0x80}, len(frame.Pix)/2)...) // no colour
+	if err := os.WriteFile(n.video, video, 0o644); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *night) moveShow(manager, guest *window) {
+	manager.clickOn(`.entry[value="seminar/TOR:friday"]`)
+	manager.click(removalStep)
+	manager.shows("Moved tickets stay valid, also on paper.")
+	manager.shows("→ Hamlet, Sat 13 Jun, 19:30: Stalls, row A, place 7")
+	manager.click("Remove it, move 2, cancel 0")
+	manager.click("Remove it with 2 bookings (3 seats)")
+	manager.shows("The event is removed.")
+
+	guest.shows("Your tickets stay valid, also on paper.")
+	guest.until(`document.querySelector('.pass')?.innerText.includes('Sat 13 Jun')`)
+}
+
+func (n *night) admit(w *window) {
+	evaluate[bool](w, `delete window.BarcodeDetector`)
+	w.click("Show Sat 13 Jun 2093")
+	w.clickOn("[data-do=choose]")
+
+	for i, step := range []struct{ direction, answer, count string }{
+		{"Coming in", "Come in\n\nStalls, row A, place 6", "1 of 3 in"},
+		{"Stepping out", "Stepped out", "0 of 3 in, 1 stepped out"},
+		{"Coming in", "Come in again\n\nStalls, row A, place 6", "1 of 3 in"},
+	} {
+		w.click(step.direction)
+		w.click("Use the camera")
+		w.answers(step.answer)
+		w.shows(step.count)
+		w.inspectLooks(fmt.Sprint("night-door-", i), "body", n.width)
+		w.click("Switch the camera off") // the video never takes the ticket out of sight
+	}
+}
