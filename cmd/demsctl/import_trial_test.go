@@ -102,6 +102,9 @@ func TestAdviceIsTriedOnAGuestList(t *testing.T) {
 	_, stderr := b.run(cli.ExitUsage, "import -", guests)
 	wantText(t, stderr, "demsctl import - --column 'Order #=customerID' --set 'event=TYPE/ID' --only 'Status=Paid'")
 
+	_, stderr = b.run(cli.ExitUsage, "import -", "Order #,Event ID,Email\n70,4711,a@example.org\n")
+	wantText(t, stderr, "demsctl import - --set 'event=TYPE/ID'\n")
+
 	_, stderr = b.run(cli.ExitUsage, line, guests)
 	wantText(t, stderr, `the column has "Paid" (3), "Paid - refunded" (1)`)
 	wantText(t, stderr, "In a dry run with them, 3 of 4 rows arrive: 3 booked, 1 not chosen.\n"+

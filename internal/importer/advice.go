@@ -22,13 +22,21 @@ type Advice struct {
 // Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next, as a year does
 // that for an order of dates, so it plans again with each until no further one helps.
 func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
+	return p.advise(ctx, cluster, nil)
+}
+
+// advise is Advise with some flags to begin with.
+func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) (*Advice, error) {
 	const rounds = 12 // more than there are kinds of flags that depend on each other
 
 	var advised, tried []sheet.Flag
 	plan := p
 
-	for range rounds {
+	for round := range rounds {
 		flags := plan.nextFlags(tried)
+		if round == 0 && first != nil {
+			flags = first
+		}
 		if len(flags) == 0 {
 			break
 		}
@@ -59,7 +67,14 @@ func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 	if len(advice.Flags) == 0 || !p.Blocked() {
 		return advice, nil
 	}
-	return advice, p.tryOut(ctx, advice, plan.reading.CategoryFlag, cluster)
+	if err := p.tryOut(ctx, advice, plan.reading.CategoryFlag, cluster); err != nil {
+		return nil, err
+	}
+
+	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && first == nil {
+		return p.advise(ctx, cluster, []sheet.Flag{*event})
+	}
+	return advice, nil
 }
 
 // tryOut gives advice its trial. It adds the flag for categories, which may be nil, if more rows arrive with it.

@@ -20,6 +20,7 @@ type Trial struct {
 	Refusal string `json:"refusal,omitzero"`
 
 	lacksCategory bool // a row is refused for that
+	lacksEvent    bool // likewise
 	hasBlank      bool // a flag has one, so the event or the day is a stand-in
 }
 
@@ -40,6 +41,7 @@ func (t *Trial) Refused(row Step, code, detail string) error {
 		t.Refusal = fmt.Sprintf("%s: %s: %s", row.Place, code, detail)
 	}
 	t.lacksCategory = t.lacksCategory || code == dems.UnknownCategory.String()
+	t.lacksEvent = t.lacksEvent || code == dems.EventNotFound.String()
 	return nil
 }
 

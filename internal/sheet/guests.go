@@ -20,13 +20,15 @@ var (
 		`(?:address|adresse|id)?$|^username$`)
 	likeName = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
 		`name$|^(?:prenom|nom|nombre|apellidos?|nome|cognome|naam|attendee|guest|participant)$`)
+	likeHalfName = regexp.MustCompile(`^(?:first|last|[fl]name)$`) // a programme may have these, too
 
 	likeAnswer = regexp.MustCompile(`^rsvp(?:status|response)?$|^(?:attending|going|coming|response)$|` +
 		`^(?:will|can|are|do)you(?:be|able|to|plan|planning|on|still)*(?:attend|com|go|join|makeit)|` +
 		`^(?:payment|approval|attendance|guest|refund)status$`)
 	likeQuantity   = regexp.MustCompile(`^(?:howmany|(?:total)?(?:number|no)?of|total)(?:tickets|seats|places|spots)`)
-	likeCompanions = regexp.MustCompile(`^(?:plus(?:ones?|1s?)|\+1s?)$|(?:additional|extra)(?:guests|people)|^howmany.*bringing`)
-	likeCount      = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|` +
+	likeCompanions = regexp.MustCompile(`^(?:plus(?:ones?|1s?)|\+1s?)(?:attending|coming|rsvp)?$|` +
+		`(?:additional|extra)(?:guests|people)|^howmany.*bringing`)
+	likeCount = regexp.MustCompile(`howmany|people|persons|personen|personnes|party|adults|attend|tickets|seats|` +
 		`pax|count$|anzahl|places`)
 	likeOthers    = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
 	likeQuestion  = regexp.MustCompile(`^howmany|you|rsvp$`)
@@ -162,7 +164,7 @@ func (l *layout) findCustomers() {
 		at = l.findID(likeID)
 	}
 
-	switch people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName)); {
+	switch people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName), l.columnsLike(likeHalfName)); {
 	case at >= 0 && l.given[colEventID] != "":
 		l.meanings[at] = heading{column: colCustomer, standing: fixed}
 		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s; %s", Excerpt(l.heading(at)), stored))
@@ -202,6 +204,7 @@ func (l *layout) adviseAgainstNames() {
 // list of another program, whose event is set, that is any column that is not known to say something else.
 func (l *layout) checkUnread() {
 	hasQuantity := l.has(colSeats)
+	hasAnswer := slices.ContainsFunc(l.statuses, func(s statusColumn) bool { return likeAnswer.MatchString(l.folded[s.index]) })
 	for _, i := range l.unread() {
 		name, values := l.folded[i], &l.profiles[i]
 		objects := slices.ContainsFunc(values.samples, func(text string) bool {
@@ -219,9 +222,10 @@ func (l *layout) checkUnread() {
 		case likeName.MatchString(name), likeCategory.MatchString(name), likeGuestID.MatchString(name), l.exported,
 			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !(counts && likeCount.MatchString(name)):
 			continue
-		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, mayCancel),
-			objects && likeAttending.MatchString(name):
+		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, mayCancel):
 			fix = l.suggest(i, colStatus)
+		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
+			fix, hasAnswer = l.suggest(i, colStatus), true
 		case counts && likeOthers.MatchString(name) && (hasQuantity || slices.Contains(values.samples, "0") || values.filled < l.rows):
 			fix = l.flag(i, colCompanions, "a guess: books seats for so many people beside the guest: "+l.countValues(i))
 		case counts && likeCount.MatchString(name) && hasQuantity: // either may be the one that counts

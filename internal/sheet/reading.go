@@ -27,6 +27,8 @@ type Reading struct {
 	DateFlag *Flag
 	// CategoryFlag would read the kinds of tickets in a guest list as categories. It may be nil.
 	CategoryFlag *Flag
+	// EventFlag would replace the one event ID of a guest list, which may be that of another program. It may be nil.
+	EventFlag *Flag
 	// NewTypes are those that Options.AddTypes has made known, in the order in which to add them.
 	NewTypes []dems.NamedType
 

@@ -20,6 +20,7 @@ var (
 	likeDescription = regexp.MustCompile(`desc|beschr|abstract|synops|blurb`)
 	likeCapacity    = regexp.MustCompile(`capac|^max|seats$|limit$`)
 	likeEnd         = regexp.MustCompile(`^end|end$|ende|fin|slut|konec|koniec|^till?$`)
+	likePeriod      = regexp.MustCompile(`^(?:week(?:day)?|dayofweek|matchday|semaine|wochen?(?:tag)?|semana|settimana)$`)
 	likeID          = regexp.MustCompile(`^(?:id|key|uid|uuid|guid|code|slug|identifiant)$`)
 	// likeKey matches more headings, which count only where nothing else tells rows apart.
 	likeKey    = regexp.MustCompile(`(?:id|key|code|kod|nr|no|ref|num\pL*|identifi\pL*|kennung|codi[cg]\pL*)$|^(?:id|n°|cod|num)`)
@@ -89,8 +90,7 @@ func (l *layout) checkDated(options *Options) {
 	} else if at := l.find(nil, isWrittenEventID); at >= 0 {
 		fix = l.suggest(at, colEventID)
 	} else if l.hasBookings() {
-		fix = &Flag{Name: FlagSet, Value: "event=" + eventBlank, Why: "write the event of the list; demsctl export events lists them",
-			StandIn: fmt.Sprintf("event=seminar/%sM010100", options.User.City)}
+		fix = eventFlag(options)
 	} else {
 		fix = &dateFlag
 	}
@@ -98,11 +98,19 @@ func (l *layout) checkDated(options *Options) {
 	l.refuse(fix, "the header has %s, but neither a column eventID nor a column date: add one, or give %s", listCells(l.cells), fix)
 }
 
+func eventFlag(options *Options) *Flag {
+	return &Flag{Name: FlagSet, Value: "event=" + eventBlank, Why: "write the event of the list; demsctl export events lists them",
+		StandIn: fmt.Sprintf("event=seminar/%sM010100", options.User.City)}
+}
+
 var dateFlag = Flag{Name: FlagSet, Value: "date=" + dateBlank, Why: "write the day of the programme", StandIn: "date=2000-01-01"}
 
 // checkDays refuses to put the rows of several days, such as Friday and Saturday, on the one date that is set.
 func (l *layout) checkDays() {
 	at := l.columnMeaning(colDate)
+	if periods := l.columnsLike(likePeriod); at < 0 && len(periods) > 0 {
+		at = periods[0]
+	}
 	if at < 0 || l.given[colDate] == "" || l.isRead(at) || len(l.profiles[at].samples) == 1 || l.profiles[at].mostly(isDate) {
 		return
 	}
@@ -220,6 +228,10 @@ func (r *Reading) noteIgnored(l *layout) {
 	unread := l.unread()
 	if kinds := l.columnsLike(likeCategory); l.hasBookings() && !l.has(colCategory) && len(kinds) > 0 {
 		r.CategoryFlag = l.suggest(kinds[0], colCategory)
+	}
+
+	if at := l.index[colEventID]; l.hasBookings() && at >= 0 && len(l.profiles[at].samples) == 1 && !l.profiles[at].mostly(isWrittenEventID) {
+		r.EventFlag = eventFlag(&r.options)
 	}
 
 	if at := l.find(nil, isDate); at >= 0 && !l.has(colDate) {
