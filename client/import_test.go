@@ -54,3 +54,16 @@ func TestImportTakesAnswers(t *testing.T) {
 	check(t, err, client.ImportCounts{Created: 2, Unchosen: 1}, preview.Counts)
 	check(t, nil, "19:30 2032-01-05", preview.Changes[0].StartTime.String()+" "+preview.LastDate.String())
 }
+
+func TestPreviewPlan(t *testing.T) {
+	s, _ := startRaised(t, nil)
+	file := &client.PlanFile{Content: []byte("Row,Seats\nA,8\nB,10\n"), Category: "stalls"}
+
+	preview, err := s.PreviewPlan(t.Context(), file)
+	check(t, err, true, preview.Plan == nil)
+	check(t, nil, "With them, the hall has 18 places in 2 rows: stalls 18. Its first place is /A/1.", preview.Trial)
+
+	file.Columns = []string{preview.Advice[0].Value}
+	preview, err = s.PreviewPlan(t.Context(), file)
+	check(t, err, dems.PlanRow{Row: "B", Category: "stalls", Places: "1-10"}, preview.Plan.Rows[1])
+}

@@ -16,9 +16,20 @@ func TestDryRunSaysWhatTheRunDoes(t *testing.T) {
 	t.Parallel()
 
 	b, round := newRealBoxOffice(t), 0
+	b.run(cli.ExitDone, "plan put TOR:plain -", "row,places\nA,1-3|4\nB,1-2")
+	b.run(cli.ExitDone, "plan put TOR:priced -", "row,places,category\nA,1-3|4,a\nB,1-2,b")
+	b.run(cli.ExitDone, "plan put TOR:small -", "row,places,category\nA,2-3,a")
+
 	rapid.Check(t, func(t *rapid.T) {
 		round++
 		draw := func(values ...string) string { return rapid.SampledFrom(values).Draw(t, "value") }
+		isSeated := rapid.Bool().Draw(t, "seated")
+		seated := func(values ...string) string {
+			if !isSeated {
+				return ""
+			}
+			return draw(values...)
+		}
 		cities := []string{"TOR", "TOR", "TOR", "TOR", "MTL"}
 		event := func(i int) string { return fmt.Sprintf("seminar/%s:r%d-%d", cities[i], round, i) }
 		anyEvent := func() string { return event(rapid.IntRange(0, len(cities)-1).Draw(t, "event")) }
@@ -59,18 +70,23 @@ func TestDryRunSaysWhatTheRunDoes(t *testing.T) {
 		for range 2 {
 			events := map[string]string{}
 			for i, city := range cities {
-				events[city] += fmt.Sprintf("%s,2031-03-04,%s,%s,%s\n",
-					event(i), draw("9", "4", "2"), draw("4", "2", "1"), draw("", "", "", `"a=3,b=2"`, "a=1"))
+				plan, capacity := seated("TOR:plain", "TOR:priced", "", "TOR:small", "TOR:missing"), draw("9", "4", "2")
+				if plan != "" {
+					capacity = draw("", capacity)
+				}
+				events[city] += fmt.Sprintf("%s,2031-03-04,%s,%s,%s,%s,%s\n", event(i), capacity, draw("4", "2", "1"),
+					draw("", "", "", `"a=3,b=2"`, "a=1"), plan, seated("", "", "/A/2", "/B/1-2"))
 			}
 			for _, city := range []string{"TOR", "MTL"} {
-				compare(b.as(city+"M0001"), "event,date,capacity,seatsPerCustomer,categories\n"+events[city])
+				compare(b.as(city+"M0001"), "event,date,capacity,seatsPerCustomer,categories,plan,blocked\n"+events[city])
 			}
-			outcomeOf(b, "hold "+anyEvent()+" --customer "+anyCustomer(), "")
+			outcomeOf(b, "hold "+anyEvent()+" --customer "+anyCustomer()+draw("", " --seats 2", " --seats 2 --category a"), "")
 
-			bookings := "customer,event,seats,category,orderID\n"
+			bookings := "customer,event,seats,category,orderID,place\n"
 			for range rapid.IntRange(1, 12).Draw(t, "rows") {
 				bookings += strings.Join([]string{
 					anyCustomer(), anyEvent(), draw("", "1", "2", "3"), draw("", "", "", "a", "b"), draw("", "", "x", "y"),
+					seated("", "", "/A/1", "/A/2", "/A/2-3", "/B/1", "/C/1"),
 				}, ",") + "\n"
 			}
 			compare(b, bookings)

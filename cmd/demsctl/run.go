@@ -101,6 +101,7 @@ applied or no answer has a majority; 4 indeterminate, it may have been applied.`
 		revocationsCommand(p), cityCommand(p), settingsCommand(p), feed.Command(p))
 	root.AddCommand(drills.BenchCommand(p), drills.DrillCommand(p))
 	root.AddCommand(sheets.Commands(p)...)
+	root.AddCommand(sheets.PlanCommand(p))
 	root.AddCommand(historyCommands(p)...)
 	commandline.Finish(root, commandline.Version(version))
 	return root

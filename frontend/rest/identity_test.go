@@ -64,7 +64,7 @@ var roleTable = map[string]string{
 	"getChanges": "-✓✓✓✓✓-", "export": "--✓✓✓✓-", "trimHistory": "----✓--",
 	"addType": "-✓✓--✓✓", "getTypes": "-✓✓✓✓✓✓", "getSettings": "-✓✓✓✓✓✓", "putSettings": "----✓--",
 	"getCityLog": "--✓✓✓--", "previewImport": "--✓----", "import": "--✓----", "drawQRCodes": "-✓✓--✓-",
-	"scanQRCode": "--✓---✓",
+	"scanQRCode": "--✓---✓", "previewPlan": "--✓----",
 	"getCluster": "---✓✓--", "watchVotes": "---✓✓--", "getIncidents": "---✓✓--", "metrics": "---✓✓--", "saveSnapshot": "---✓✓--",
 	"upgradeCluster": "----✓--", "putNode": "----✓--", "removeNode": "----✓--", "putCity": "----✓--",
 	"getRevocations": "----✓--", "revoke": "----✓--",

@@ -26,6 +26,8 @@ func (i *importRoutes) routes() []route {
 			parameters: imports.PreviewParameters, repeatable: imports.Repeatable, serve: i.preview},
 		{method: http.MethodPost, path: "/v1/import", may: managers, file: true, stream: true,
 			parameters: imports.ImportParameters, repeatable: imports.Repeatable, serve: i.confirm},
+		{method: http.MethodPost, path: "/v1/import/plan", may: managers, file: true, stream: true,
+			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
 	}
 }
 
@@ -35,6 +37,10 @@ func (i *importRoutes) preview(ctx context.Context, x *exchange) error {
 
 func (i *importRoutes) confirm(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.Import(ctx, request) })
+}
+
+func (i *importRoutes) previewHall(ctx context.Context, x *exchange) error {
+	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.PreviewHall(ctx, request) })
 }
 
 // serve reads the file of a request, and answers what work makes of it. The file has its place until the answer is

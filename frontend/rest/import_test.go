@@ -224,3 +224,17 @@ func TestReportsAreBounded(t *testing.T) {
 	s.confirmation("skip-invalid=true", file.String(), `"created":150,"updated":1`, `"count":150`,
 		`"TOR:new99"`, `!"TOR:new100"`, `"TOR:old"`, "!"+strings.Repeat("x", 201))
 }
+
+func TestPreviewOfAHall(t *testing.T) {
+	const preview, hall = "POST /v1/import/plan?", "row,seat,category\nA,1-4,stalls\nA,4,stalls\n"
+	s := newSite(t, 3)
+
+	s.expect(200, preview, hall, `!"plan"`, "/A/4 occurs twice, in row 2 and in row 3", `"name":"skip-invalid"`)
+	s.expect(200, preview+"skip-invalid=true", hall, `"categories":[{"name":"stalls","places":4}]`,
+		`"plan":{"rows":[{"row":"A","category":"stalls","places":"1-4"}]}`)
+	s.expect(200, preview, `{"name":"Studio","rows":[{"places":"1-9"}]}`, `"format":"json"`, `"places":9`)
+
+	s.expect(400, preview+"column=price%3Dcategory", hall, "there is no column")
+	s.expect(400, preview, "row,seats\nA,1-60000\nB,1-60000\n", "at most 100000")
+	s.as("TORC0001").expect(403, preview, hall, "forbidden_role")
+}

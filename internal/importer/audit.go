@@ -25,6 +25,7 @@ const (
 	lacksCategory = iota
 	hasTooManySeats
 	isOverLimit
+	isSecondBooking
 	lossCount
 )
 
@@ -33,6 +34,7 @@ var lossAdvice = [lossCount]string{
 		"categories first",
 	"have more seats than their events' seatsPerCustomer: import the events with --set seatsPerCustomer=100 first",
 	"are beyond the monthly limit: have an operator raise it for the import",
+	"were passed on to customers who have other seats of the event: give each of these rows an orderID",
 }
 
 type loss struct {
@@ -69,10 +71,12 @@ func (a *Audit) Add(line *dems.ExportLine) {
 
 	var lost *loss
 	switch _, sold := r.quota(line.Category); {
-	case !sold:
+	case !sold && line.Places == "":
 		lost = &a.losses[lacksCategory]
 	case int(had)+int(line.Count()) > r.perCustomer:
 		lost = &a.losses[hasTooManySeats]
+	case had > 0 && line.OrderID == "":
+		lost = &a.losses[isSecondBooking]
 	case isCounted && a.abroad[month] >= *a.monthlyLimit:
 		lost = &a.losses[isOverLimit]
 	default:

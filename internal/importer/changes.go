@@ -26,6 +26,10 @@ func (s *Step) Changes() (changes []Change) {
 		add(dems.ParamCapacity, spellCapacity(s.Present.Capacity), spellCapacity(s.Command.Capacity))
 	}
 
+	if s.Command.Patch == nil {
+		return changes
+	}
+
 	before, after := s.Present.Body().Details, s.After()
 	for p := range dems.ParameterSet(field.Parameters).All() {
 		add(p, before.Text(p), after.Text(p))

@@ -43,9 +43,10 @@ type target struct {
 	key   dems.EventKey // without an ID until the event is known
 	named bool          // the row itself says which ID
 
-	city                       dems.City
-	date                       dems.Date
-	hasCapacity, hasCategories bool
+	city                 dems.City
+	date                 dems.Date
+	hasCapacity, hasPlan bool
+	changesSeats         bool // it has categories, a plan or blocked places
 }
 
 func targetOf(row *sheet.Row) target {
@@ -53,7 +54,8 @@ func targetOf(row *sheet.Row) target {
 	return target{
 		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0,
-		hasCategories: row.Details.Categories != "",
+		hasPlan:      row.Details.Plan != "",
+		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }
 

@@ -45,6 +45,10 @@ func (m *model) Read(_ context.Context, _ Query, each func(dems.ExportLine) erro
 
 func (m *model) Ask(context.Context, []dems.Command, func(*dems.Command, *Answer)) error { return nil }
 
+func (m *model) Plan(context.Context, dems.PlanID) (*dems.Plan, error) { return nil, nil }
+
+func (m *model) Places(context.Context, dems.EventKey) (*dems.PlaceMap, error) { return nil, nil }
+
 func (m *model) book(key dems.EventKey, customer dems.UserID) {
 	event := m.events[key]
 	event.Booked++

@@ -5,12 +5,14 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
+	"dems/internal/seating"
 )
 
 // ledger follows the seats through a dry run, so that it refuses what the cluster would. Its checks are those of the
 // state machine, in their order; a property test compares the two.
 type ledger struct {
-	stocks map[dems.EventKey]*stock // of the events that rows book or give other categories, if they are known
+	stocks map[dems.EventKey]*stock // of the events that rows book or give other seats, if they are known
 	// more has what steps have given guests, beside what Plan.seatsOf says.
 	more  map[guest]int
 	holds map[guest][]dems.Party
@@ -23,6 +25,9 @@ type stock struct {
 	capacity, taken int
 	takenIn         map[string]int // by category
 	rules           rules
+
+	layout *layout // nil without numbered seats, as is hall
+	hall   *seating.Hall
 }
 
 // rules are the details of an event that decide who gets a seat.
@@ -98,7 +103,7 @@ func (p *Plan) openLedger() (questions []dems.Command) {
 	}
 
 	for t := range p.validTargets() {
-		if t.hasCategories && p.booked[t.key] == nil && p.manages(t.city) {
+		if t.changesSeats && p.booked[t.key] == nil && p.manages(t.city) {
 			open(t.key)
 		}
 	}
@@ -132,33 +137,43 @@ func (l *ledger) noteSchedule(customer dems.UserID, answer *Answer) {
 	}
 }
 
-// enterEvent enters a step that adds or changes an event, unless its categories have too few seats.
-func (p *Plan) enterEvent(step *Step) dems.Code {
-	key, after := step.Command.Event, step.After()
-	s := p.ledger.stocks[key]
-	if s == nil && p.booked[key] == nil {
-		return dems.OK
-	}
-	if s == nil {
-		s = newStock(dems.EventView{Key: key})
-	}
-
-	next := rulesOf(key.ID, &after)
-	for category, taken := range s.takenIn {
-		if seats, sold := next.quota(category); category != "" && taken > 0 && (!sold || seats < taken) {
-			return dems.CapacityBelowBooked
+// enterEvent enters a step that adds or changes an event, or returns its refusal with the places at fault.
+func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
+	command, after := &step.Command, step.After()
+	s := p.ledger.stocks[command.Event]
+	if s == nil { // the event is new, or the row leaves its categories and places alone
+		s = &stock{capacity: int(step.Present.Capacity), taken: int(step.Present.Booked + step.Present.Held)}
+		if step.Expected == dems.Updated {
+			after.Plan, after.Blocked = "", ""
 		}
 	}
 
-	s.capacity, s.rules = cmp.Or(int(step.Command.Capacity), s.capacity), next
-	p.ledger.stocks[key] = s
-	return dems.OK
+	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after)
+	if code != dems.OK {
+		return code, places
+	}
+	if next.capacity = cmp.Or(int(command.Capacity), next.capacity); next.capacity < s.taken {
+		return dems.CapacityBelowBooked, ""
+	}
+	for category, taken := range s.takenIn {
+		if seats, sold := next.rules.quota(category); category != "" && taken > 0 && (!sold || seats < taken) {
+			return dems.CapacityBelowBooked, ""
+		}
+	}
+
+	if p.booked[command.Event] != nil {
+		if next.takenIn == nil {
+			next.takenIn = make(map[string]int)
+		}
+		p.ledger.stocks[command.Event] = new(next)
+	}
+	return dems.OK, ""
 }
 
 // seatChecks are the refusals of seats. Of those that the items of an order meet, the earliest counts.
 var seatChecks = []dems.Code{
 	dems.EventNotFound, dems.UnknownCategory, dems.AlreadyBooked, dems.AlreadyHeld, dems.TooManySeats, dems.EventFull,
-	dems.MonthlyLimit,
+	dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.MonthlyLimit,
 }
 
 // expect leaves the new seats of a step to be judged in its turn. Until then, the guest does not have those that
@@ -182,8 +197,19 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 	var undo []func()
 	var refusal dems.Code
 	var culprit dems.Item
+	var atFault dems.PlaceList
+	object := func(item dems.Item, code dems.Code, places dems.PlaceList) {
+		if code != dems.OK && (refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal)) {
+			refusal, culprit, atFault = code, item, places
+		}
+	}
 
-	for _, item := range step.newSeats {
+	placings := make([]placing, 0, 1)
+	for _, item := range step.newSeats { // before any takes over a hold
+		placings = append(placings, p.placingOf(command, item))
+	}
+
+	for i, item := range step.newSeats {
 		g := guest{item.Event, command.Customer}
 		code := dems.OK
 		if s := l.stocks[item.Event]; s != nil {
@@ -192,12 +218,12 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 			code = dems.EventNotFound
 		}
 
-		if code != dems.OK && (refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal)) {
-			refusal, culprit = code, item
-		}
+		object(item, code, "")
+		object(item, placings[i].code, placings[i].atFault)
 	}
 
 	if refusal == dems.OK {
+		carryOut(placings)
 		return nil
 	}
 
@@ -205,7 +231,15 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 		back()
 	}
 	item := indexOfItem(command.OrderItems(), culprit)
-	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, command.Advice(refusal), &item)}
+	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, command.Advice(refusal)+namePlaces(atFault), &item)}
+}
+
+// insteadOf returns an item that takes over a hold. Outside orders, the hold fills in what the command leaves out.
+func insteadOf(hold dems.Party, item dems.Item, command *dems.Command) dems.Item {
+	if command.Op != dems.PutOrder {
+		item.Seats, item.Category = cmp.Or(command.Seats, hold.Count()), cmp.Or(item.Category, hold.Category)
+	}
+	return item
 }
 
 // take enters the seats of an item whatever the rules say, adds how to undo that, and returns what they say. A hold
@@ -229,10 +263,9 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 			continue
 		}
 
-		if !isOrder {
-			item.Seats, item.Category = cmp.Or(command.Seats, hold.Count()), cmp.Or(item.Category, hold.Category)
-		}
-		isKept = item.Category == hold.Category && (item.Seats == hold.Count() || isOrder && item.Seats < hold.Count())
+		item = insteadOf(hold, item, command)
+		keepsPart := isOrder || feature.Has(p.options.Level, feature.Tickets)
+		isKept = item.Category == hold.Category && (item.Seats == hold.Count() || keepsPart && item.Seats < hold.Count())
 		add(hold.Category, -int(hold.Count()))
 		l.holds[g], *undo = slices.Delete(slices.Clone(holds), i, i+1), append(*undo, func() { l.holds[g] = holds })
 	}
@@ -249,7 +282,7 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 	}
 
 	switch quota, sold := s.rules.quota(item.Category); {
-	case !sold && !isKept:
+	case !sold && !isKept && !s.layout.has(item.Category):
 		return dems.UnknownCategory
 	case !isOrder && booked > 0:
 		return dems.AlreadyBooked

@@ -59,6 +59,10 @@ func packValue(value any) string {
 		return *value
 	case *dems.Categories:
 		return string(*value)
+	case *dems.PlanID:
+		return string(*value)
+	case *dems.PlaceList:
+		return string(*value)
 	case *time.Time:
 		data, _ = value.UTC().MarshalBinary()
 	default:
@@ -74,6 +78,10 @@ func unpackValue(target any, value string) {
 		*target = value
 	case *dems.Categories:
 		*target = dems.Categories(value)
+	case *dems.PlanID:
+		*target = dems.PlanID(value)
+	case *dems.PlaceList:
+		*target = dems.PlaceList(value)
 	case *time.Time:
 		_ = target.UnmarshalBinary([]byte(value))
 	default:

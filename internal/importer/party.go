@@ -47,7 +47,7 @@ func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 		return key, false
 	case command.OrderID != "":
 		return partyKey{customer: command.Customer, orderID: command.OrderID}, true
-	case command.Ticket == 0:
+	case command.Ticket == 0 && command.Places == "", row.Line != 0: // a line of NDJSON is a command of its own
 		return key, false
 	}
 
@@ -79,7 +79,10 @@ func (p *Plan) join(row *sheet.Row) {
 		p.parties[key] = joined
 	}
 
-	item := dems.Item{Event: command.Event, Seats: command.Count(), Category: command.Category}
+	item := dems.Item{Event: command.Event, Seats: command.Count(), Category: command.Category, Apart: command.Apart}
+	if command.Places != "" { // they may be ranges, so partyStep counts them
+		item.Places, item.Seats, p.halls.hasPlaces = command.Places, command.Seats, true
+	}
 	joined.parts = append(joined.parts, Part{Place: row.Place, Index: row.Index, Item: item, ticket: command.Ticket})
 	joined.seconds = max(joined.seconds, command.Seconds)
 	p.orders = p.orders || key.orderID != ""
@@ -133,15 +136,26 @@ func (p *Plan) orderQuestions() (questions []dems.Command) {
 func (o *party) noteOrder(answer *Answer) {
 	o.isHeld = answer.Order.State == dems.Held.String()
 	for _, item := range answer.Order.Items {
-		o.present = append(o.present, dems.Item{Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category})
+		o.present = append(o.present,
+			dems.Item{Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category, Places: item.Places})
 	}
+}
+
+// isAsSaid reports whether an item that an order has is the one that rows ask for.
+func isAsSaid(has, said dems.Item) bool {
+	return has.Event == said.Event && has.Category == said.Category && has.Seats == said.Seats && placesAgree(said.Places, has.Places)
+}
+
+// isPresent reports whether the order has an item of the rows.
+func (o *party) isPresent(said dems.Item) bool {
+	return slices.ContainsFunc(o.present, func(has dems.Item) bool { return isAsSaid(has, said) })
 }
 
 func indexOfItem(items []dems.Item, item dems.Item) int {
 	return slices.IndexFunc(items, func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category })
 }
 
-// items adds up the rows by event and category. A ticket that is listed again adds nothing. It stops at more items
+// items adds up the rows by event and category. A ticket or a place that is listed again adds nothing. It stops at more items
 // than an order can have.
 func (o *party) items() (items []dems.Item) {
 	listed := make(map[Part]bool)
@@ -154,8 +168,10 @@ func (o *party) items() (items []dems.Item) {
 			return items
 		case at < 0:
 			items = append(items, part.Item)
-		case part.ticket == 0 || !listed[ticket]:
-			items[at].Seats += part.Seats
+		case part.ticket == 0 && part.Places == "", !listed[ticket]:
+			if items[at].Seats += part.Seats; items[at].Seats <= dems.MaxSeats {
+				items[at].Places = joinPlaces(items[at].Places, part.Places)
+			}
 		}
 		listed[ticket] = true
 	}
@@ -174,6 +190,13 @@ func (p *Plan) partyStep(o *party) Step {
 		if w := p.wishes[part.Index]; w != nil {
 			part.Event = w.key
 		}
+		if part.Places != "" {
+			p.layoutAfter(part.Event).complete(&part.Item)
+			p.keptBytes += len(part.Places)
+		}
+		if p.checkKept() != nil || p.file.Proceed() != nil { // makeSteps reports it
+			return step
+		}
 		if !part.Event.ID.Valid() && lost == nil {
 			lost = p.wishes[part.Index].noEvent()
 			lost.Detail = part.Place.String() + ": " + lost.Detail
@@ -181,21 +204,38 @@ func (p *Plan) partyStep(o *party) Step {
 	}
 
 	items := o.items()
-	step.Refusal = cmp.Or(lost, checkSize(items))
+	step.Refusal = cmp.Or(lost, checkSize(items), o.checkPlaces(items))
 	switch {
 	case step.Refusal != nil:
 	case o.orderID == "":
 		step.Command.Event, step.Command.Seats, step.Command.Category = items[0].Event, items[0].Seats, items[0].Category
+		step.Command.Places = items[0].Places
 		p.compareBooking(&step)
 	default:
 		o.compareOrder(&step, items)
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
-		isPresent := func(item dems.Item) bool { return slices.Contains(o.present, item) }
-		step.Refusal = p.foresee(&step, nil, slices.DeleteFunc(o.items(), isPresent))
+		step.Refusal = p.foresee(&step, nil, slices.DeleteFunc(o.items(), o.isPresent))
 	}
 	return step
+}
+
+// checkPlaces refuses places that make no command.
+func (o *party) checkPlaces(items []dems.Item) *dems.Error {
+	if o.orderID == "" && len(items) > 1 {
+		return &dems.Error{Code: dems.MalformedRequest, Detail: "These places are of several categories; give their rows an orderID."}
+	}
+
+	for _, item := range items {
+		different := len(slices.Compact(slices.Sorted(item.Places.All())))
+		isOneForEach := different == int(item.Seats) && different == item.Places.Len()
+		if item.Places != "" && !isOneForEach {
+			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
+				"The rows say %s. Name one place for each seat, or none.", DescribeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
+		}
+	}
+	return nil
 }
 
 // checkSize refuses more than one command can book.
@@ -227,13 +267,14 @@ func (o *party) compareOrder(step *Step, items []dems.Item) {
 	for _, has := range o.present {
 		isNamed := slices.ContainsFunc(items, func(item dems.Item) bool { return item.Event == has.Event })
 		wouldConfirm := o.isHeld && o.seconds == 0
-		if (isNamed || wouldConfirm) && !slices.Contains(items, has) {
+		isSaid := slices.ContainsFunc(items, func(item dems.Item) bool { return isAsSaid(has, item) })
+		if (isNamed || wouldConfirm) && !isSaid {
 			step.Refusal = o.refuseChange(has, items)
 			return
 		}
 	}
 
-	added := slices.DeleteFunc(items, func(item dems.Item) bool { return slices.Contains(o.present, item) })
+	added := slices.DeleteFunc(items, o.isPresent)
 	step.Command.Items = new(slices.Concat(o.present, added))
 	step.Unchanged = len(added) == 0 && (!o.isHeld || o.seconds != 0)
 	step.Refusal = checkSize(step.Command.OrderItems())
@@ -245,10 +286,10 @@ func (o *party) refuseChange(has dems.Item, items []dems.Item) *dems.Error {
 		code, verb = dems.AlreadyHeld, "holds"
 	}
 	if at := indexOfItem(items, has); at >= 0 {
-		said = fmt.Sprint(items[at].Seats)
+		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats))
 	}
 
-	seats := DescribeSeats(dems.Party{Seats: has.Seats, Category: has.Category, OrderID: o.orderID})
+	seats := DescribeSeats(dems.Party{Seats: has.Seats, Category: has.Category, OrderID: o.orderID, Places: has.Places})
 	return &dems.Error{Code: code, Detail: fmt.Sprintf("%s %s %s for %s, and the rows say %s. Import changes no seats: "+
 		"correct the rows, or change the order with demsctl order put.", o.customer, verb, seats, has.Event, said)}
 }
@@ -264,6 +305,7 @@ func (s *Step) Split() iter.Seq[Step] {
 			row := *s
 			row.Place, row.Index, row.Parts = part.Place, part.Index, nil
 			row.Command.Event, row.Command.Seats, row.Command.Category = part.Event, part.Seats, part.Category
+			row.Command.Places = part.Places
 			if !yield(row) {
 				return
 			}
@@ -275,6 +317,9 @@ func (s *Step) Split() iter.Seq[Step] {
 func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	if code == dems.TooManySeats {
 		detail += " The event's seatsPerCustomer sets that limit."
+	}
+	if code == dems.NotTogether {
+		detail += " A column place can name places that are apart."
 	}
 	if code == dems.UnknownCategory && s.categoryFlag != nil {
 		detail += fmt.Sprintf(" If the file has them, give %s.", s.categoryFlag)

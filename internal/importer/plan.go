@@ -17,13 +17,17 @@ type Cluster interface {
 	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
 	// Ask answers commands that read, and passes on the bodies of those that find something.
 	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
+	// Plan and Places return the plan of a hall and the map of an event, or nil. They may be a second old.
+	Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error)
+	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
 }
 
 // Query asks for a part of the state.
 type Query struct {
 	// Events are of the manager's city. The value says whether their bookings are wanted, too.
 	Events map[dems.EventKey]bool
-	// AllEvents asks for every event of the manager's city, also those that Events does not list.
+	// AllEvents asks for every event of the manager's city, also those that Events does not list. The city's
+	// plans come before them, and holds with the bookings.
 	AllEvents bool
 	// Days asks for all events that begin on some days, in any city.
 	Days map[dems.City]Days
@@ -74,6 +78,7 @@ type Plan struct {
 	parties map[partyKey]*party
 	orders  bool // some rows are items of orders
 
+	halls  halls
 	ledger *ledger // nil unless it is a dry run of a table
 
 	kept []*Step // nil without KeepSteps
@@ -91,6 +96,9 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
 		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
 		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party),
+		halls: halls{
+			named: make(map[int]dems.PlanID), layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
+		},
 	}
 	p.Problems.Headers = reading.Problems
 	if len(reading.Problems) > 0 {
@@ -118,10 +126,15 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.rejectBrokenParties()
-	if err := p.readBookings(ctx, cluster); err != nil || !options.DryRun || file.Format == sheet.NDJSON {
+	if err := p.readBookings(ctx, cluster); err != nil || file.Format == sheet.NDJSON {
 		return p, err
 	}
-	return p, p.ask(ctx, cluster, p.openLedger())
+	if options.DryRun {
+		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
+			return nil, err
+		}
+	}
+	return p, p.readHalls(ctx, cluster)
 }
 
 // Notes name what is left out or assumed, beside the notes of the file.
@@ -156,6 +169,9 @@ func (p *Plan) collect() error {
 		command := &row.Command
 		if !row.Cancelled {
 			p.join(row)
+		}
+		if row.Details.Plan != "" {
+			p.halls.named[row.Index] = row.Details.Plan
 		}
 
 		switch {
@@ -192,7 +208,7 @@ func (p *Plan) collect() error {
 
 // isAnswer reports whether a row is all that a customer says about an event, and not one of several orders or tickets.
 func isAnswer(command *dems.Command) bool {
-	return command.Op == dems.BookEvent && command.OrderID == "" && command.Ticket == 0
+	return command.Op == dems.BookEvent && command.OrderID == "" && command.Ticket == 0 && command.Places == ""
 }
 
 // hasAnswered reports whether a row is an answer, and an earlier one books its customer for its event.
@@ -224,7 +240,7 @@ func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
 // reject leaves a row out.
 func (p *Plan) reject(index int, problems ...*sheet.Problem) {
 	p.invalid[index] = true
-	p.Problems.add(problems)
+	p.Problems.Add(problems...)
 
 	if p.options.KeepCauses {
 		var causes []string
@@ -361,7 +377,7 @@ func (p *Plan) checkNewEvents() {
 		var problems []*sheet.Problem
 		isNew := p.events.get(t.key) == nil && p.manages(t.city)
 
-		if isNew && !t.hasCapacity && p.options.Capacity == 0 {
+		if isNew && !t.hasCapacity && !t.hasPlan && p.options.Capacity == 0 {
 			problem := p.reading.Blame(t.place, "capacity", "",
 				"the event is new and needs a number of seats: write one, or give --capacity")
 			problem.Fix = &sheet.CapacityFlag

@@ -43,8 +43,8 @@ func keyOf(problem *sheet.Problem) groupKey {
 	return groupKey{problem.Column, cmp.Or(problem.Kind, problem.Cause)}
 }
 
-// add counts a row with its problems.
-func (p *Problems) add(problems []*sheet.Problem) {
+// Add counts a row with its problems.
+func (p *Problems) Add(problems ...*sheet.Problem) {
 	p.Rows++
 	if p.groups == nil {
 		p.groups = make(map[groupKey]*Group)

@@ -22,16 +22,18 @@ type Answer struct {
 		Tickets []struct {
 			Category string `json:"category"`
 			OrderID  string `json:"orderID"`
+			Place    string `json:"place"`
 		} `json:"tickets"`
 	} `json:"booking"`
 
 	Order struct {
 		State string `json:"state"`
 		Items []struct {
-			Type     string       `json:"eventType"`
-			ID       dems.EventID `json:"eventID"`
-			Seats    uint32       `json:"seats"`
-			Category string       `json:"category"`
+			Type     string         `json:"eventType"`
+			ID       dems.EventID   `json:"eventID"`
+			Seats    uint32         `json:"seats"`
+			Category string         `json:"category"`
+			Places   dems.PlaceList `json:"places"`
 		} `json:"items"`
 	} `json:"order"`
 
@@ -128,6 +130,9 @@ func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
 		p.ledger.stocks[question.Event] = newStock(dems.EventView{
 			Key: question.Event, Capacity: e.Capacity, Booked: e.Booked, Held: e.Held, Details: &e.Details, ByCategory: e.ByCategory,
 		})
+		if e.Plan != "" {
+			p.halls.current[question.Event] = e.Plan
+		}
 	default:
 		p.noteBooking(question, answer)
 	}
@@ -136,7 +141,7 @@ func (p *Plan) noteAnswer(question *dems.Command, answer *Answer) {
 func (p *Plan) noteBooking(question *dems.Command, answer *Answer) {
 	g := guest{question.Event, question.Customer}
 	for _, ticket := range answer.Booking.Tickets {
-		p.noteSeats(g, dems.Party{Category: ticket.Category, OrderID: ticket.OrderID})
+		p.noteSeats(g, dems.Party{Category: ticket.Category, OrderID: ticket.OrderID, Places: dems.NewPlaceList(ticket.Place)})
 	}
 	if len(answer.Booking.Tickets) == 0 { // below level 3
 		p.noteSeats(g, dems.Party{})
@@ -167,10 +172,11 @@ func (p *Plan) noteSeats(g guest, added dems.Party) {
 	switch {
 	case at >= 0:
 		lots[at].Seats += added.Seats
+		lots[at].Places = joinPlaces(lots[at].Places, added.Places)
 		p.seats[g] = lots
 	case len(lots) > 0 || added != oneSeat:
 		p.seats[g] = append(lots, added)
-		p.keptBytes += int(unsafe.Sizeof(added)) + len(added.Category) + len(added.OrderID)
+		p.keptBytes += int(unsafe.Sizeof(added)) + len(added.Category) + len(added.OrderID) + len(added.Places)
 	}
 
 	state.booked = true
@@ -210,13 +216,13 @@ func (p *Plan) compareBooking(step *Step) {
 
 // agrees reports whether some seats, without those to leave out, are what a row says. An empty cell agrees.
 func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) bool {
-	seats := uint32(0)
+	seats, places := uint32(0), dems.PlaceList("")
 	for _, l := range lots {
 		if !isLeftOut(l) && (row.Category == "" || row.Category == l.Category) {
-			seats += l.Seats
+			seats, places = seats+l.Seats, joinPlaces(places, l.Places)
 		}
 	}
-	return seats > 0 && (row.Seats == 0 || row.Seats == seats)
+	return seats > 0 && (row.Seats == 0 || row.Seats == seats) && placesAgree(row.Places, places)
 }
 
 // DescribeSeats describes a party to people, as in "2 seats (stalls) in order a1".
@@ -227,6 +233,9 @@ func DescribeSeats(party dems.Party) string {
 	}
 	if party.Category != "" {
 		text += " (" + party.Category + ")"
+	}
+	if party.Places != "" {
+		text += " at " + string(party.Places)
 	}
 	if party.OrderID != "" {
 		text += " in order " + party.OrderID

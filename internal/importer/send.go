@@ -29,6 +29,7 @@ type Reply struct {
 	CodeName string // it may be one of a newer cluster
 	Detail   string
 	Item     *int
+	Places   dems.PlaceList
 }
 
 // Listener learns of single rows. An error ends the import.
@@ -85,7 +86,7 @@ func (t *Tally) count(step Step, reply Reply) error {
 	case reply.Code == dems.AlreadyBooked && step.Unasked:
 		t.Unchanged++
 	default:
-		return t.refuse(step, reply.CodeName, step.Explain(reply.Code, reply.Detail, reply.Item))
+		return t.refuse(step, reply.CodeName, step.Explain(reply.Code, reply.Detail+namePlaces(reply.Places), reply.Item))
 	}
 	return nil
 }

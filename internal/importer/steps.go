@@ -125,6 +125,10 @@ func (p *Plan) makeSteps() iter.Seq2[Step, error] {
 		}
 
 		turns := newTurns(func(step Step, err error) bool {
+			if err := cmp.Or(p.checkKept(), p.file.Proceed()); err != nil { // the ranges of rows have grown into places
+				yield(Step{}, err)
+				return false
+			}
 			if step.newSeats != nil { // only now is the order that in which they are sent
 				step.Refusal, step.newSeats = p.enterSeats(&step), nil
 			}
@@ -221,11 +225,23 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	case row.LastDay.Valid() && hasOther:
 		cleared = append(cleared, dems.ParamEndDate)
 	}
+
+	// Naming its plan again would reset an event's capacity. The cluster adds the plan's categories to those of the row.
+	if exists && details.Plan == present.Details.Plan {
+		details.Plan = ""
+	}
+	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
+		if all, fit := l.addCategories(details.Categories, nil); fit {
+			details.Categories = all
+		}
+	}
 	command.Patch = dems.NewPatch(details, cleared...)
 
 	if !exists {
 		step.Expected = dems.Created
-		command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
+		if details.Plan == "" {
+			command.Capacity = cmp.Or(command.Capacity, p.options.Capacity)
+		}
 		command.If.Absent = !named && p.options.HasCatalogue() // somebody may take the ID meanwhile
 		return
 	}
@@ -243,31 +259,32 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	command, user := &step.Command, p.options.User
 	key := command.Event
 
-	if feature.Has(command.Level(), feature.Catalogue) && !p.options.HasCatalogue() {
+	level := command.Level()
+	if feature.Has(level, feature.Seating) && !p.options.HasSeating() {
+		return &dems.Error{Code: dems.UpgradeRequired,
+			Detail: fmt.Sprintf("This needs level %d, to which demsctl cluster upgrade raises the cluster.", level)}
+	}
+	if feature.Has(level, feature.Catalogue) && !p.options.HasCatalogue() {
 		return &dems.Error{Code: dems.UpgradeRequired, Detail: p.explainLevel(command, w) + " " + sheet.NeedsCatalogue + "."}
 	}
 	if !p.options.DryRun {
 		return nil
 	}
 
-	after := command.Patch.Apply(step.Present.Body().Details)
-	after.Date = cmp.Or(after.Date, key.ID.Date)
-
 	var code dems.Code
+	var places dems.PlaceList
 	switch {
-	case command.Level() > p.options.Level:
+	case level > p.options.Level:
 		code = dems.UpgradeRequired
 	case step.Expected == dems.Booked && user.IsCustomer() && command.Customer != user:
 		code = dems.ForbiddenCustomer
 	case step.Expected == dems.Created && !p.manages(key.ID.City):
 		code = dems.ForbiddenCity
-	case after.Validate() != nil: // the row's closes or endDate does not fit the event's opens or date, or the reverse
+	case command.Patch != nil && !step.fitsEvent():
 		code = dems.MalformedRequest
-	case command.Capacity != 0 && command.Capacity < step.Present.Booked+step.Present.Held:
-		code = dems.CapacityBelowBooked
 	case p.ledger == nil:
 	case command.Op == dems.AddEvent:
-		code = p.enterEvent(step)
+		code, places = p.enterEvent(step)
 	default:
 		p.ledger.expect(step, items)
 	}
@@ -275,7 +292,14 @@ func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	if code == dems.OK {
 		return nil
 	}
-	return &dems.Error{Code: code, Detail: command.Advice(code)}
+	return &dems.Error{Code: code, Detail: command.Advice(code) + namePlaces(places)}
+}
+
+// fitsEvent reports whether the row's closes and endDate fit the event's opens and date, and the reverse.
+func (s *Step) fitsEvent() bool {
+	after := s.After()
+	after.Date = cmp.Or(after.Date, s.Command.Event.ID.Date)
+	return after.Validate() == nil
 }
 
 // explainLevel returns the subject of a sentence that says why a command needs a higher level.

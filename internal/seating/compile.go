@@ -66,6 +66,31 @@ func Compile(lines []Line) (*Plan, error) {
 	return plan, nil
 }
 
+// Aisle stands between the labels that Labels returns.
+const Aisle = "|"
+
+// Labels checks one line by itself, and returns its labels and aisles from left to right. A label may occur twice.
+func Labels(line Line) ([]string, error) {
+	p := &Plan{lines: make([]lineInfo, 1), categories: []Category{{Name: line.Category}}}
+	c := compiler{source: []Line{line}, plan: p}
+	if fault := c.readLine(0); fault != "" {
+		return nil, refuse(fault)
+	}
+
+	p.labels = string(c.labels)
+	labels := make([]string, 0, p.Len())
+	for place := range Place(p.Len()) {
+		if p.AisleBefore(place) {
+			labels = append(labels, Aisle)
+		}
+		labels = append(labels, p.Label(place))
+	}
+	if p.lines[0].aisleAfter {
+		labels = append(labels, Aisle)
+	}
+	return labels, nil
+}
+
 type compiler struct {
 	source []Line
 	plan   *Plan
@@ -104,7 +129,7 @@ func (c *compiler) readLine(i int) string {
 	info.first, info.rank = Place(c.plan.Len()), line.Rank
 	info.category, _ = c.plan.findCategory(line.Category)
 	aisle := false
-	for block := range strings.SplitSeq(line.Places, "|") {
+	for block := range strings.SplitSeq(line.Places, Aisle) {
 		// People write a comma beside an aisle, too: "1,2,|,3".
 		block = strings.TrimSuffix(strings.TrimPrefix(trim(block), ","), ",")
 		if block != "" {

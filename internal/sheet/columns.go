@@ -43,14 +43,18 @@ func (l *layout) describe(index int) Column {
 		meaning = l.meanings[index].column
 	}
 
-	heading := oneLine(l.cells[index].text)
-	described := Column{Letters: columnLetters(index), Heading: Cut(heading, maxHeadingBytes), Meaning: meaning.String()}
+	return l.describeAs(index, meaning.String())
+}
+
+func (t *table) describeAs(index int, meaning string) Column {
+	heading := oneLine(t.cells[index].text)
+	described := Column{Letters: columnLetters(index), Heading: Cut(heading, maxHeadingBytes), Meaning: meaning}
 	described.Key = described.Letters
 	if len(heading) <= maxHeadingBytes {
-		described.Key = l.key(index)
+		described.Key = t.key(index)
 	}
 
-	samples := l.profiles[index].samples
+	samples := t.profiles[index].samples
 	for _, sample := range samples[:min(len(samples), shownSamples)] {
 		described.Samples = append(described.Samples, Cut(sample, shownCharacters))
 	}

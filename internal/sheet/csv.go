@@ -33,6 +33,12 @@ func (f *File) findSeparator(sample []byte) byte {
 		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator, limits: &fileLimits}
 		rows, _ := firstRows(reader) // the reader that follows reports errors
 
+		if f.isHeading != nil {
+			if _, weight := f.findTextsHeader(rows); weight > most {
+				best, most = separator, weight
+			}
+			continue
+		}
 		if _, known := f.mappings.findUndatedHeader(append(rows, line{})); known > most {
 			best, most = separator, known
 		}

@@ -8,5 +8,7 @@
 // the rows that were checked are the rows that are sent. Read gives the cells a meaning, and can be called
 // again with other options. Limits.OpenBytes reads within other limits, as a server must.
 //
+// OpenTexts gives the cells of a table about something else, such as a hall, to a caller that knows its headings.
+//
 // Package importer decides which event a Row is. This package asks no cluster and starts no goroutine.
 package sheet

@@ -37,6 +37,9 @@ type File struct {
 	causes   []string // of faults, each once: a file can have millions of faults
 	records  spool
 	encoder  *gob.Encoder // writes to records while the file is being read
+	// For Texts: the caller's knowledge of headings, and the file if it is JSON.
+	isHeading func(string) bool
+	document  []byte
 	// The text that cells have got from merged cells above them.
 	mergedBytes int
 	// Of all records:
@@ -79,6 +82,10 @@ type fault struct {
 // The error is about the file as a whole. Read finds the problems of rows. When the context ends, so
 // do Open and all later passes over the rows.
 func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ...Mapping) (*File, error) {
+	return (&File{name: name, limits: fileLimits, mappings: mappings}).openSource(ctx, source, sheet)
+}
+
+func (f *File) openSource(ctx context.Context, source io.Reader, sheet string) (*File, error) {
 	var copied spool
 	defer copied.close()
 
@@ -86,24 +93,28 @@ func Open(ctx context.Context, source io.Reader, name, sheet string, mappings ..
 	if err != nil {
 		return nil, err
 	}
-	return fileLimits.open(ctx, contents, name, sheet, mappings)
+	return f.open(ctx, contents, sheet)
 }
 
 // OpenBytes is Open with other limits, for a file that is in memory.
 func (l Limits) OpenBytes(ctx context.Context, data []byte, name, sheet string, mappings ...Mapping) (*File, error) {
-	if len(data) > l.FileBytes {
-		return nil, l.fileTooLarge()
-	}
-	return l.open(ctx, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), name, sheet, mappings)
+	return (&File{name: name, limits: l, mappings: mappings}).openBytes(ctx, data, sheet)
 }
 
-func (l Limits) open(ctx context.Context, contents *io.SectionReader, name, sheet string, mappings Mappings) (*File, error) {
-	f := &File{name: name, limits: l, mappings: mappings, stopped: ctx.Err, records: spool{neverSpills: l.InMemory}}
+func (f *File) openBytes(ctx context.Context, data []byte, sheet string) (*File, error) {
+	if len(data) > f.limits.FileBytes {
+		return nil, f.limits.fileTooLarge()
+	}
+	return f.open(ctx, io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), sheet)
+}
+
+func (f *File) open(ctx context.Context, contents *io.SectionReader, sheet string) (*File, error) {
+	f.stopped, f.records = ctx.Err, spool{neverSpills: f.limits.InMemory}
 	buffered := bufio.NewWriterSize(&f.records, 64<<10)
 	f.encoder = gob.NewEncoder(buffered)
 
 	contents = io.NewSectionReader(stoppable{contents, f.Proceed}, 0, contents.Size())
-	if err := cmp.Or(f.read(contents, name, sheet), buffered.Flush(), ctx.Err()); err != nil {
+	if err := cmp.Or(f.read(contents, f.name, sheet), buffered.Flush(), ctx.Err()); err != nil {
 		f.Close()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
@@ -195,6 +206,10 @@ func (f *File) readText(decoded text, name string) error {
 		return err
 	}
 
+	if isJSON := jsonObject.Match(sample) || jsonArray.Match(sample); isJSON && f.isHeading != nil {
+		return f.readDocument(decoded.open())
+	}
+
 	f.Format, err = textFormat(name, sample)
 	if err != nil {
 		return err
@@ -209,7 +224,7 @@ func (f *File) readText(decoded text, name string) error {
 }
 
 func (f *File) readLines(source io.Reader) error {
-	lines := input.NewLines(source, maxLineBytes)
+	lines := input.NewLines(source, maxPlanLineBytes)
 	for {
 		text, number, err := lines.Next()
 		if err == io.EOF {
@@ -282,7 +297,10 @@ var errHidden = errors.New("it is hidden, and is read only if --sheet names it")
 
 // noteSheets says which sheets were read and which were not. It fails if none was.
 func (f *File) noteSheets(skipped []error) error {
-	if len(f.tables) == 0 {
+	switch hasPlans := f.Format == NDJSON; {
+	case hasPlans && len(f.tables) > 0:
+		return errPlansBesideTables
+	case !hasPlans && len(f.tables) == 0:
 		return cmp.Or(errors.Join(skipped...), errNoHeader)
 	}
 

@@ -18,6 +18,7 @@ const (
 	CSV    Format = "csv"
 	XLSX   Format = "xlsx"
 	NDJSON Format = "ndjson"
+	JSON   Format = "json" // only for Texts
 )
 
 const saveAs = "save it as xlsx or CSV"

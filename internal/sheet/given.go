@@ -16,7 +16,7 @@ type Values [columnCount]string
 // set takes a value of --set, such as date=2031-03-04.
 func (v *Values) set(text string) error {
 	name, value, _ := strings.Cut(text, "=")
-	found, known := knownHeading(name)
+	found, known := knownMeaning(name)
 	switch value = input.Trim(value); {
 	case value == "":
 		return errors.New("write a column, = and its value, as in date=2031-03-04")
@@ -71,13 +71,13 @@ func plainValue(text string) string {
 }
 
 // choiceFlag returns the flag that chooses some values of a column.
-func (l *layout) choiceFlag(index int, values []string, why string) *Flag {
+func (t *table) choiceFlag(index int, values []string, why string) *Flag {
 	var list strings.Builder
 	writer := csv.NewWriter(&list)
 	_ = writer.Write(values) // a builder takes everything
 	writer.Flush()
 
-	return &Flag{Name: FlagOnly, Value: l.key(index) + "=" + strings.TrimSuffix(list.String(), "\n"), Why: why}
+	return &Flag{Name: FlagOnly, Value: t.key(index) + "=" + strings.TrimSuffix(list.String(), "\n"), Why: why}
 }
 
 // findChosen returns the chosen values by the index of their column. Two choices for one column add up.
@@ -105,10 +105,12 @@ func (l *layout) checkChosen() {
 }
 
 // unmetChoice returns the index of the first column in which the row has no chosen value, or -1.
-func (p *rowParser) unmetChoice() int {
+func (p *rowParser) unmetChoice() int { return firstUnmet(p.chosen, p.cellAt) }
+
+func firstUnmet(chosen map[int][]string, cellAt func(int) string) int {
 	unmet := -1
-	for index, values := range p.chosen {
-		if (unmet < 0 || index < unmet) && !slices.Contains(values, plainValue(p.cellAt(index))) {
+	for index, values := range chosen {
+		if (unmet < 0 || index < unmet) && !slices.Contains(values, plainValue(cellAt(index))) {
 			unmet = index
 		}
 	}

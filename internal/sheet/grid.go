@@ -83,6 +83,29 @@ func firstRows(source grid) ([]line, error) {
 	return rows, nil
 }
 
+// eachRow passes on some rows that were read, and then the rest of a grid, without blank rows.
+func eachRow(source grid, first []line, add func(line) error) error {
+	for _, row := range first {
+		if err := add(row); err != nil {
+			return err
+		}
+	}
+
+	for {
+		row, err := source.next()
+		if err == io.EOF {
+			return nil
+		}
+
+		if err == nil && !row.isBlank() {
+			err = add(row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
 // columnLetters returns a spreadsheet's name for the column with an index: A for 0.
 func columnLetters(index int) string {
 	letters, _ := excelize.ColumnNumberToName(min(index+1, excelize.MaxColumns))

@@ -43,7 +43,7 @@ var (
 		`(?:ed|group)(?:on|at)$|price|fee|tax|^total|` +
 		`currency|amount|paid.|discount|voucher|code|secret|url|link|slug|id$|^(?:event|order|ticket)(?:type|host|venue|locale)|` +
 		`^ticket(?:number|no)?$|^group$|eventbrite|checke?d?in|` +
-		`^(?:seat|table|row)(?:no|number|row|zone)?$|variation|channel|locale|deliverymethod`)
+		`variation|channel|locale|deliverymethod`)
 )
 
 // inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
@@ -220,6 +220,7 @@ func (l *layout) checkUnread() {
 		case ofEvents && l.given[colEventID] != "" && len(values.samples) > 1:
 			fix = nil
 		case likeName.MatchString(name), likeCategory.MatchString(name), likeGuestID.MatchString(name), l.exported,
+			isPartOfPlace(name) && l.meanings[i].column != colSeats,
 			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !(counts && likeCount.MatchString(name)):
 			continue
 		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, mayCancel):

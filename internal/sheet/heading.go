@@ -23,11 +23,12 @@ const (
 	colCity
 	colCapacity
 	colPerson
-	colSeats // of a booking, as are the next four
+	colSeats // of a booking, as are the next five
 	colCompanions
 	colCategory
 	colOrder
 	colTicket
+	colPlace
 	colStatus
 	colCancelled
 	colActive
@@ -46,6 +47,8 @@ const (
 	colDate        = colDetails + field.Date
 	colEndDate     = colDetails + field.EndDate
 	colCategories  = colDetails + field.Categories
+	colPlan        = colDetails + field.Plan
+	colBlocked     = colDetails + field.Blocked
 	columnCount    = colDetails + field.Count
 
 	colIgnored = columnCount // a column that is not read
@@ -66,6 +69,7 @@ var columnNames = func() [columnCount][]string {
 		colCategory:   {"category"},
 		colOrder:      {"orderID"},
 		colTicket:     {"ticket"},
+		colPlace:      {"place"},
 		colStatus:     {"status"},
 		colCancelled:  {"cancelled"},
 		colActive:     {"active"},
@@ -182,9 +186,12 @@ var headings = func() map[string]heading {
 	}
 
 	for c, names := range columnNames {
+		if c == int(colPlace) { // as a heading it is first of all a venue; see findPlaces
+			continue
+		}
 		for rank, name := range names {
 			found := heading{column(c), fixed, rank}
-			isCommonWord := c >= int(colPerson) && c < int(colDetails) || c == int(colCategories)
+			isCommonWord := c >= int(colPerson) && c < int(colDetails) || slices.Contains([]column{colCategories, colPlan, colBlocked}, column(c))
 			if isCommonWord { // it may mean something else
 				found.standing = usual
 			}
@@ -223,4 +230,12 @@ func knownHeading(text string) (heading, bool) {
 		found, known = headings[foldName(formatHint.ReplaceAllString(text, ""))]
 	}
 	return found, known
+}
+
+// knownMeaning is knownHeading for a word in a flag.
+func knownMeaning(text string) (heading, bool) {
+	if foldName(text) == colPlace.String() {
+		return heading{column: colPlace}, true
+	}
+	return knownHeading(text)
 }

@@ -15,13 +15,14 @@ import (
 // layout says where a table has which column.
 type layout struct {
 	*table
-	meanings []heading        // of the header's cells
-	folded   []string         // the header's cells: see foldName
-	index    [columnCount]int // of the cell; -1 where the table lacks the column, or it is given
-	given    Values
-	chosen   map[int][]string // see findChosen
-	statuses []statusColumn
-	bookings bool
+	meanings   []heading        // of the header's cells
+	folded     []string         // the header's cells: see foldName
+	index      [columnCount]int // of the cell; -1 where the table lacks the column, or it is given
+	given      Values
+	chosen     map[int][]string // see findChosen
+	statuses   []statusColumn
+	bookings   bool
+	placeParts []int // the columns that flags call places, in the order of these
 	// insteadOfNames is the advice for a column of customers that has names or mail addresses, or nil.
 	insteadOfNames *Flag
 	opIndex        int // of the column op, or -1
@@ -54,6 +55,7 @@ func newLayout(t *table, options *Options) *layout {
 	if l.bookings && l.given[colCapacity] != "" {
 		l.given[colSeats], l.given[colCapacity] = l.given[colCapacity], ""
 	}
+	l.findPlaces(options)
 	l.weighHeadings(options)
 
 	for c := range columnCount {
@@ -123,8 +125,8 @@ func (l *layout) name(c column) string {
 	return l.heading(l.index[c])
 }
 
-func (l *layout) heading(index int) string {
-	return cmp.Or(oneLine(l.cells[index].text), columnLetters(index))
+func (t *table) heading(index int) string {
+	return cmp.Or(oneLine(t.cells[index].text), columnLetters(index))
 }
 
 // weighHeadings corrects the meanings that headings have by themselves, by their values and their neighbours.
@@ -170,7 +172,9 @@ func (l *layout) weighHeadings(options *Options) {
 func (l *layout) isForeignToLevel(index int, options *Options) bool {
 	c := l.meanings[index].column
 	needsOrders := c == colCategory || c == colOrder || c == colTicket
-	return needsOrders && !options.HasOrders() && l.cells[index].trimmed() != c.String()
+	needsSeating := c == colPlan || c == colBlocked || c == colPlace
+	isLacking := needsOrders && !options.HasOrders() || needsSeating && !options.HasSeating()
+	return isLacking && l.cells[index].trimmed() != c.String()
 }
 
 // choose returns the index of the cell that gives a column, or -1. Of two columns for one value, as Venue and
@@ -206,7 +210,7 @@ func (l *layout) choose(c column) int {
 	}
 
 	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
-	mayBeSeveral := c == colPerson || c == colStatus || c == colCompanions
+	mayBeSeveral := c == colPerson || c == colPlace && first.standing == mapped || c == colStatus || c == colCompanions
 	isMinor := first.standing == usual || mayBeSeveral || (c == colTitle || c == colVenue) && l.hasBookings()
 	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
 	if len(candidates) > 1 && !isMinor && !allEmpty {
@@ -219,7 +223,8 @@ func (l *layout) choose(c column) int {
 // seat, and in an export None may be the name of an order.
 func (l *layout) insists(index int) bool {
 	c := l.meanings[index].column
-	return l.exported || c == colCompanions || c == colSeats && l.meanings[index].rank == 0
+	isBesidePlan := c == colBlocked && l.has(colPlan)
+	return l.exported || isBesidePlan || c == colCompanions || c == colSeats && l.meanings[index].rank == 0
 }
 
 // refuseDoubled names the columns that give the same value, and advises to keep one.
@@ -255,9 +260,9 @@ func (l *layout) flag(index int, c column, why string) *Flag {
 }
 
 // key returns what names a column in a mapping: its heading, or its letters if that is not unique.
-func (l *layout) key(index int) string {
-	m := newMapping(l.heading(index), colIgnored)
-	if !slices.Equal(m.find(l.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) || strings.Contains(m.heading, "=") {
+func (t *table) key(index int) string {
+	m := newMapping(t.heading(index), colIgnored)
+	if !slices.Equal(m.find(t.cells), []int{index}) || strings.ContainsFunc(m.heading, isControl) || strings.Contains(m.heading, "=") {
 		return columnLetters(index)
 	}
 	return m.heading

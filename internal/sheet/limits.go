@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"dems"
 )
 
 // The limits of a file that Open reads.
@@ -32,6 +34,15 @@ const (
 	maxRowBytes = 1 << 20
 )
 
+// The limits of Texts, which stay in memory. They leave room for several of the largest halls in one file.
+const (
+	maxTextRows      = 500_000
+	maxTextColumns   = 256
+	maxTextCells     = 10_000_000
+	maxTextBytes     = 128 << 20
+	maxDocumentBytes = 8 << 20
+)
+
 // The limits of every file.
 const (
 	// maxPacking is how many times its size the XML of a workbook may have. Tables reach 10 to 30.
@@ -50,6 +61,10 @@ const (
 	maxNumberBytes = 64
 	// maxLineBytes is the longest line that a batch stream takes.
 	maxLineBytes = 64 << 10
+	// maxPlanLineBytes is the longest putPlan.
+	maxPlanLineBytes = dems.MaxPlanBytes + 1<<10
+	// maxBlockingLineBytes is the longest addEvent that blocks places.
+	maxBlockingLineBytes = 256 << 10
 	// headerRows is how many rows, without empty ones, are searched for the header.
 	headerRows = 100
 )

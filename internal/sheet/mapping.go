@@ -27,7 +27,7 @@ func ParseMapping(text string) (Mapping, error) {
 	}
 
 	m := newMapping(input.Trim(text[:at]), colIgnored)
-	found, known := knownHeading(text[at+1:])
+	found, known := knownMeaning(text[at+1:])
 	switch meaning := foldName(text[at+1:]); {
 	case meaning == colIgnored.String():
 		m.column = colIgnored

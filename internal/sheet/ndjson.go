@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -36,7 +37,7 @@ func (r *Reading) parseLine(text string, row *Row) *Problem {
 	request.By = r.options.User.String()
 	command, err := r.catalogue.Parse(request)
 	if err == nil {
-		exported.complete(&command, r.options.Today)
+		exported.complete(&command, &r.options)
 		row.Command, row.Cancelled = command, exported.hasExpired(r.options.Today)
 		return nil
 	}
@@ -50,8 +51,16 @@ func (r *Reading) parseLine(text string, row *Row) *Problem {
 }
 
 func decodeLine(text string) (request dems.Request, exported exportedMembers, err error) {
-	if len(text) > maxLineBytes {
-		return request, exported, fmt.Errorf("the line is too long: the limit is %d KiB", maxLineBytes>>10)
+	limit := maxLineBytes
+	switch {
+	case len(text) <= limit:
+	case strings.Contains(text, `"putPlan"`):
+		limit = maxPlanLineBytes
+	case strings.Contains(text, `"blocked"`):
+		limit = maxBlockingLineBytes
+	}
+	if len(text) > limit {
+		return request, exported, fmt.Errorf("the line is too long: the limit is %d KiB", limit>>10)
 	}
 
 	var members map[string]jsontext.Value

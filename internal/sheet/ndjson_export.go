@@ -8,10 +8,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // CountedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
-var CountedMembers = []string{"booked", "held", "waiting", "checkedIn", "revision", "tickets", "position", "offer"}
+var CountedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside", "revision", "tickets", "position", "offer"}
 
 // exportedMembers are what import reads of a line of an export, beside the parameters of its operation.
 type exportedMembers struct {
@@ -49,12 +50,17 @@ func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (t
 }
 
 // complete gives a command its order, and a hold the time that it has left.
-func (m exportedMembers) complete(command *dems.Command, now time.Time) {
+func (m exportedMembers) complete(command *dems.Command, options *Options) {
 	if m.orderID != "" {
 		command.OrderID = m.orderID
 	}
+
+	longest := float64(dems.MaxHoldSeconds)
+	if feature.Has(options.Level, feature.Tickets) && !options.User.IsCustomer() {
+		longest = dems.MaxShopHoldSeconds
+	}
 	if !m.expires.IsZero() {
-		command.Seconds = uint32(min(max(m.expires.Sub(now).Seconds(), 1), dems.MaxHoldSeconds))
+		command.Seconds = uint32(min(max(m.expires.Sub(options.Today).Seconds(), 1), longest))
 	}
 }
 

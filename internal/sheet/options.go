@@ -49,6 +49,9 @@ func (o *Options) HasCatalogue() bool { return feature.Has(o.Level, feature.Cata
 // HasOrders reports whether the cluster knows several seats, categories and orders.
 func (o *Options) HasOrders() bool { return feature.Has(o.Level, feature.Orders) }
 
+// HasSeating reports whether the cluster knows plans and places.
+func (o *Options) HasSeating() bool { return feature.Has(o.Level, feature.Seating) }
+
 // Flag is an option as a command line has it.
 type Flag struct {
 	Name  string `json:"name"`           // without the hyphens

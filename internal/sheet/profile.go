@@ -74,6 +74,10 @@ func (p *profile) fits(c column) bool {
 		return slices.ContainsFunc(p.samples, likeQuota.MatchString)
 	case colCapacity, colSeats, colTicket, colYear:
 		return p.mostly(isNumber)
+	case colPlan:
+		return p.mostly(isPlanID)
+	case colBlocked:
+		return p.mostly(writtenPlace.MatchString) && !p.mostly(isDate)
 	case colPerson: // only a flag gives it
 		return false
 	case colAllDay, colActive:

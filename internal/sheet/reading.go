@@ -29,6 +29,8 @@ type Reading struct {
 	CategoryFlag *Flag
 	// EventFlag would replace the one event ID of a guest list, which may be that of another program. It may be nil.
 	EventFlag *Flag
+	// PlaceQuestions are problems of headers if a booked event has a plan.
+	PlaceQuestions []*Problem
 	// NewTypes are those that Options.AddTypes has made known, in the order in which to add them.
 	NewTypes []dems.NamedType
 
@@ -75,6 +77,7 @@ func (f *File) Read(options Options) (*Reading, error) {
 		r.Notes = append(r.Notes, l.notes...)
 		if len(l.problems) == 0 {
 			r.noteIgnored(l)
+			r.PlaceQuestions = append(r.PlaceQuestions, l.placeQuestions()...)
 		}
 		r.layouts, r.Problems = append(r.layouts, l), append(r.Problems, l.problems...)
 	}

@@ -297,7 +297,7 @@ func (p *rowParser) prose(c column) string {
 func (p *rowParser) capacity() uint32 {
 	text := p.text(colCapacity)
 	switch {
-	case !p.has(colCapacity):
+	case !p.has(colCapacity) && p.text(colPlan) == "":
 		return p.options.Capacity
 	case text == "":
 		return 0
@@ -345,6 +345,10 @@ func (p *rowParser) readOtherDetails() {
 			}
 		case *dems.Categories:
 			*value = p.categories(c)
+		case *dems.PlanID:
+			*value = p.planID(c)
+		case *dems.PlaceList:
+			*value = p.placeList(c, "", p.cell(c))
 		case *bool:
 			if *value = p.switched(c); !*value {
 				p.clear(row)

@@ -27,9 +27,10 @@ func (p *rowParser) readParty() {
 		party.Seats = max(party.Seats, 1) + p.companions()
 	}
 
+	party.Places = p.bookedPlaces()
 	party.Category = strings.ToLower(p.identifier(colCategory))
 	if at := p.index[colCategory]; at >= 0 && likeCategory.MatchString(p.folded[at]) { // Early Bird is early-bird
-		party.Category = strings.Join(wordsOf(party.Category), "-")
+		party.Category = CategoryName(party.Category)
 	}
 	if party.Category != "" && !dems.ValidCategory(party.Category) {
 		p.fail(colCategory, "write a category of the event: up to 64 of a-z 0-9 . _ -")

@@ -3,7 +3,6 @@ package sheet
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,18 +27,11 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 		return err
 	}
 
-	at, err := f.mappings.findHeader(rows)
-	if err != nil && foreign {
-		if at = f.findForeignHeader(rows); at >= 0 {
-			err = nil
-		}
+	if len(rows) > 0 && isPlansHeader(rows[0].cells) && f.isHeading == nil {
+		return f.readPlans(source, rows[1:])
 	}
-	mayBeTitle := err != nil || f.mappings.countKnown(rows[at].cells) < 2 || f.mappings.isLabelled(rows[at].cells)
-	if mayBeTitle && foreign && len(f.tables) == 0 {
-		if undated, headings := f.mappings.findUndatedHeader(rows); undated >= 0 && (err != nil || undated > at && headings > 2) {
-			at, err = undated, nil
-		}
-	}
+
+	at, err := f.headerAmong(rows, foreign)
 	if err != nil {
 		return err
 	}
@@ -57,32 +49,35 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 	r := &tableReader{
 		file: f, source: source, table: t, meanings: f.mappings.meaningsIn(t.cells), unnamed: make(map[int]bool),
 	}
-	for _, c := range t.cells {
+	for i, c := range t.cells {
 		r.folded = append(r.folded, foldName(c.text))
-	}
-
-	for _, row := range rows[at+1:] {
-		if err := r.add(row); err != nil {
-			return err
+		if f.isHeading != nil { // all cells are names, as the ID of an order is
+			r.meanings[i] = heading{column: colOrder, standing: usual}
 		}
 	}
-	return r.addRest()
+
+	return eachRow(source, rows[at+1:], r.add)
 }
 
-func (r *tableReader) addRest() error {
-	for {
-		row, err := r.source.next()
-		if err == io.EOF {
-			return nil
-		}
+// headerAmong returns the position of the header among the first rows.
+func (f *File) headerAmong(rows []line, foreign bool) (int, error) {
+	if f.isHeading != nil {
+		return f.textsHeaderAmong(rows, foreign)
+	}
 
-		if err == nil && !row.isBlank() {
-			err = r.add(row)
-		}
-		if err != nil {
-			return err
+	at, err := f.mappings.findHeader(rows)
+	if err != nil && foreign {
+		if at = f.findForeignHeader(rows); at >= 0 {
+			err = nil
 		}
 	}
+	mayBeTitle := err != nil || f.mappings.countKnown(rows[at].cells) < 2 || f.mappings.isLabelled(rows[at].cells)
+	if mayBeTitle && foreign && len(f.tables) == 0 {
+		if undated, headings := f.mappings.findUndatedHeader(rows); undated >= 0 && (err != nil || undated > at && headings > 2) {
+			at, err = undated, nil
+		}
+	}
+	return at, err
 }
 
 func (r *tableReader) add(row line) error {

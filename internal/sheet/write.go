@@ -19,7 +19,7 @@ import (
 // so import refuses the file.
 const IncompleteLine = "\"INCOMPLETE: the export broke off here\n"
 
-// Writer writes a table of events or of bookings, so that Open reads back the same values.
+// Writer writes a table of events, bookings or plans, so that Open reads back the same values.
 //
 // A table has its last columns only if a row needs them, so programs that read the table of a cluster without such
 // rows see no change. Until that is known, the rows wait in a temporary store.
@@ -29,8 +29,9 @@ type Writer struct {
 	output io.Writer
 	target encoder // nil while rows wait
 
-	columns []dems.Parameter // all that the table may have
-	widths  []int            // how many of them it may still have; the first is enough so far
+	title   string         // of a sheet
+	columns []outputColumn // all that the table may have
+	widths  []int          // how many of them it may still have; the first is enough so far
 
 	waiting spool
 	encoder *gob.Encoder // writes to waiting, through buffer
@@ -51,6 +52,28 @@ type encoder interface {
 	release()
 }
 
+// outputColumn is a column of an exported table.
+type outputColumn struct {
+	name      string
+	isNumber  bool
+	parameter dems.Parameter // that it shows of an event or a booking
+}
+
+func columnsFor(parameters []dems.Parameter) (columns []outputColumn) {
+	for _, p := range parameters {
+		columns = append(columns, outputColumn{headingFor(p), p.IsNumber(), p})
+	}
+	return columns
+}
+
+// headingFor returns the heading of a parameter. In a table, "places" would be their number.
+func headingFor(p dems.Parameter) string {
+	if p == dems.ParamPlaces {
+		return colPlace.String()
+	}
+	return p.String()
+}
+
 // The columns of exported tables, and the places at which a table may end.
 var (
 	eventColumns = slices.AppendSeq(
@@ -58,31 +81,38 @@ var (
 		dems.ParameterSet(field.Parameters).All(),
 	)
 	eventWidths = []int{
-		slices.Index(eventColumns, dems.ParamDate), slices.Index(eventColumns, dems.ParamEndDate) + 1, len(eventColumns),
+		slices.Index(eventColumns, dems.ParamDate), slices.Index(eventColumns, dems.ParamEndDate) + 1,
+		slices.Index(eventColumns, dems.ParamPlan), len(eventColumns),
 	}
 
 	bookingColumns = []dems.Parameter{
 		dems.ParamCustomerID, dems.ParamEventID, dems.ParamEventType, dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID,
+		dems.ParamPlaces,
 	}
-	bookingWidths = []int{slices.Index(bookingColumns, dems.ParamSeats), len(bookingColumns)}
+	bookingWidths = []int{slices.Index(bookingColumns, dems.ParamSeats), slices.Index(bookingColumns, dems.ParamPlaces), len(bookingColumns)}
 )
 
 // isExportHeader reports whether a header begins as that of exported events does, or is that of exported orders.
 func isExportHeader(cells []cell) bool {
-	isNamed := func(c cell, p dems.Parameter) bool { return c.text == p.String() }
+	isNamed := func(c cell, p dems.Parameter) bool { return c.text == headingFor(p) }
 	released := eventWidths[0]
 
 	ofEvents := len(cells) >= released && slices.EqualFunc(cells[:released], eventColumns[:released], isNamed)
-	return ofEvents || slices.EqualFunc(cells, bookingColumns, isNamed)
+	ofOrders := slices.Contains(bookingWidths[1:], len(cells)) && slices.EqualFunc(cells, bookingColumns[:len(cells)], isNamed)
+	return ofEvents || ofOrders
 }
 
-// NewWriter returns a writer of the lines of one kind, dems.ExportEvent or dems.ExportBooking. Call
+// NewWriter returns a writer of the lines of one kind: events, bookings or plans. Call
 // Finish after the last line, and Close in any case.
 func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, error) {
 	w := &Writer{kind: kind, format: format, output: target, rowsPerSheet: excelize.TotalRows}
-	w.columns, w.widths = eventColumns, eventWidths
-	if kind == dems.ExportBooking {
-		w.columns, w.widths = bookingColumns, bookingWidths
+	switch kind {
+	case dems.ExportBooking:
+		w.title, w.columns, w.widths = "Bookings", columnsFor(bookingColumns), bookingWidths
+	case dems.ExportPlan:
+		w.title, w.columns, w.widths = "Plans", planColumns, []int{len(planColumns)}
+	default:
+		w.title, w.columns, w.widths = "Events", columnsFor(eventColumns), eventWidths
 	}
 
 	if format == NDJSON {
@@ -97,14 +127,9 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 
 // begin writes the header, and the rows that have waited for it.
 func (w *Writer) begin() (err error) {
-	title := "Events"
-	if w.kind == dems.ExportBooking {
-		title = "Bookings"
-	}
-
 	w.columns = w.columns[:w.widths[0]]
 	if w.format == XLSX {
-		w.target, err = newWorkbookWriter(w.output, title, w.columns, w.rowsPerSheet)
+		w.target, err = newWorkbookWriter(w.output, w.title, w.columns, w.rowsPerSheet)
 	} else {
 		w.target = newCSVWriter(w.output, w.columns)
 	}
@@ -125,24 +150,25 @@ func (w *Writer) begin() (err error) {
 
 // commandFor returns the command that makes what a line of an export describes.
 func commandFor(line *dems.ExportLine) *dems.Command {
-	command := &dems.Command{Op: line.Kind.Op(), Event: line.Event.Key, Customer: line.Customer, Label: line.Label}
+	command := &dems.Command{Op: line.Kind.Op(), Event: line.Event.Key, Customer: line.Customer, Label: line.Label, Plan: line.Plan}
 	if line.Kind == dems.ExportEvent {
 		command.Capacity, command.Patch = line.Event.Capacity, dems.NewPatch(line.Event.Body().Details)
 	}
 
-	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == ""
+	isPlainSeat := line.Count() == 1 && line.Category == "" && line.OrderID == "" && line.Places == ""
 	if !isPlainSeat {
-		command.Party = dems.Party{Seats: line.Count(), Category: line.Category, OrderID: line.OrderID}
+		command.Party = dems.Party{Seats: line.Count(), Category: line.Category, OrderID: line.OrderID, Places: line.Places}
 	}
 	return command
 }
 
-// Write adds a row if the line is of the writer's kind. Events in NDJSON have their types before them.
+// Write adds a row if the line is of the writer's kind. Events in NDJSON have the types and plans before them.
 func (w *Writer) Write(line dems.ExportLine) error {
 	if line.Kind == dems.ExportType && w.kind == dems.ExportEvent && w.lines != nil {
 		w.lines.types = append(w.lines.types, commandFor(&line))
 	}
-	if line.Kind != w.kind {
+	isForEvents := line.Kind == dems.ExportPlan && w.kind == dems.ExportEvent && w.lines != nil
+	if line.Kind != w.kind && !isForEvents {
 		return nil
 	}
 
@@ -150,11 +176,14 @@ func (w *Writer) Write(line dems.ExportLine) error {
 	if w.lines != nil {
 		return w.lines.write(command)
 	}
+	if line.Kind == dems.ExportPlan {
+		return w.writePlan(line.Plan)
+	}
 
 	cells := make([]string, len(w.columns))
-	for i, p := range w.columns {
-		cells[i] = cellText(command, p)
-		for cells[i] != "" && i >= w.widths[0] && !isImplied(command, p) {
+	for i, c := range w.columns {
+		cells[i] = cellText(command, c.parameter)
+		for cells[i] != "" && i >= w.widths[0] && !isImplied(command, c.parameter) {
 			w.widths = w.widths[1:]
 		}
 	}
@@ -220,6 +249,8 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 		return command.Category
 	case dems.ParamOrderID:
 		return command.OrderID
+	case dems.ParamPlaces:
+		return string(command.Places)
 	}
 
 	if p == dems.ParamDate && !command.Event.ID.IsOwn() {
@@ -273,10 +304,10 @@ func (w *lineWriter) finish() error {
 // error, and the write that ends a row returns it.
 type csvWriter struct{ *bufio.Writer }
 
-func newCSVWriter(target io.Writer, columns []dems.Parameter) *csvWriter {
+func newCSVWriter(target io.Writer, columns []outputColumn) *csvWriter {
 	names := make([]string, len(columns))
-	for i, p := range columns {
-		names[i] = p.String()
+	for i, c := range columns {
+		names[i] = c.name
 	}
 
 	w := &csvWriter{bufio.NewWriterSize(target, 64<<10)}

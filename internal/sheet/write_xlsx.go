@@ -8,10 +8,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 
 	"github.com/xuri/excelize/v2"
-
-	"dems"
 )
 
 // workbookWriter writes text as cells of the type text, which no spreadsheet computes. A table that
@@ -20,7 +19,7 @@ type workbookWriter struct {
 	target  io.Writer
 	file    *excelize.File
 	title   string
-	columns []dems.Parameter
+	columns []outputColumn
 
 	textStyle    int
 	rowsPerSheet int
@@ -28,7 +27,7 @@ type workbookWriter struct {
 	sheets, row  int
 }
 
-func newWorkbookWriter(target io.Writer, title string, columns []dems.Parameter, rowsPerSheet int) (*workbookWriter, error) {
+func newWorkbookWriter(target io.Writer, title string, columns []outputColumn, rowsPerSheet int) (*workbookWriter, error) {
 	const textFormat = 49 // with it a cell stays text when somebody edits it
 
 	w := &workbookWriter{
@@ -68,10 +67,16 @@ func (w *workbookWriter) startSheet() (err error) {
 	}
 
 	w.row = 0
-	return w.writeRow(func(_ int, p dems.Parameter) any { return p.String() })
+	return w.writeRow(func(_ int, c outputColumn) any { return c.name })
 }
 
 func (w *workbookWriter) write(cells []string) error {
+	for i, text := range cells { // excelize would cut it
+		if len(text) > excelize.TotalCellChars && len(utf16.Encode([]rune(text))) > excelize.TotalCellChars {
+			return fmt.Errorf("the column %s of %s is too long for a cell of a workbook; use --format csv", w.columns[i].name, cells[0])
+		}
+	}
+
 	if w.row == w.rowsPerSheet {
 		if err := w.stream.Flush(); err != nil {
 			return err
@@ -81,12 +86,12 @@ func (w *workbookWriter) write(cells []string) error {
 		}
 	}
 
-	return w.writeRow(func(i int, p dems.Parameter) any {
+	return w.writeRow(func(i int, c outputColumn) any {
 		text := cells[i]
 		switch {
 		case text == "":
 			return nil
-		case p.IsNumber():
+		case c.isNumber:
 			number, _ := strconv.Atoi(text)
 			return number
 		}
@@ -94,10 +99,10 @@ func (w *workbookWriter) write(cells []string) error {
 	})
 }
 
-func (w *workbookWriter) writeRow(value func(int, dems.Parameter) any) error {
+func (w *workbookWriter) writeRow(value func(int, outputColumn) any) error {
 	values := make([]any, len(w.columns))
-	for i, p := range w.columns {
-		values[i] = value(i, p)
+	for i, c := range w.columns {
+		values[i] = value(i, c)
 	}
 
 	w.row++

@@ -97,7 +97,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		as = colDate
 	}
 	isText := slices.Contains(textColumns, as)
-	isID := as == colEventID || as == colCustomer || as == colOrder || as == colCategory
+	isID := as == colEventID || as == colCustomer || as == colOrder || as == colCategory || as == colPlace
 
 	switch {
 	case kind == errorCell:

@@ -177,7 +177,7 @@ func TestSeveralSheets(t *testing.T) {
 	b.expect("all", `seminar/TORM040331|TORC0001
 seminar/TORM040331
 note: ignoring sheet "Sheet1": no header was found: row 1 has "Read me", and a row must name the columns, `+
-		`as in eventID, eventType, capacity
+		`as in eventID, eventType, capacity; for guests, as in name, email, status
 note: ignoring sheet "Old": it is hidden, and is read only if --sheet names it
 note: reading the sheets "Door", "Spring"; --sheet chooses one`)
 

@@ -28,12 +28,13 @@ type exportFlags struct {
 func exportCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "export",
-		Short: "Write events or bookings as CSV, xlsx or NDJSON",
+		Short: "Write events, bookings or plans as CSV, xlsx or NDJSON",
 		Long: `Write a table to standard output that import reads back without loss. A manager gets the own city,
 an auditor or an operator all cities. Holds, waiting lists, check-ins and the numbers and codes of
 tickets are not included. The last columns are there only if a row needs them: date, endDate,
-seatsPerCustomer, categories and paid for events; seats, category and orderID for bookings.
-NDJSON has the own types, too. A warning names the bookings that today's rules would refuse.
+seatsPerCustomer, categories, paid, plan and blocked for events; seats, category, orderID and place
+for bookings. Import plans, events and bookings in this order. The events in NDJSON have the own
+types and the plans with them. A warning names the bookings that today's rules would refuse.
 
 No cell becomes a formula: CSV has an apostrophe before a leading = + - @ or ', and import removes it.
 If the status is not 0, the output is incomplete.
@@ -58,7 +59,9 @@ xlsx leave such fields out with a warning, and such rows with status 2.`,
 			},
 		}
 	}
-	command.AddCommand(
+	plans := table(dems.ExportPlan, "plans", "Write the plans of halls", "  demsctl --user TORM2345 export plans > plans.csv")
+	plans.Args = nil
+	command.AddCommand(plans,
 		table(dems.ExportEvent, "events [EVENT]", "Write events with their details",
 			"  demsctl --user TORM2345 export events > events.csv"),
 		table(dems.ExportBooking, "bookings [EVENT]", "Write bookings, those of each event in their order",
@@ -150,6 +153,9 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 
 	for _, warning := range audit.Warnings() {
 		p.Note(warning)
+	}
+	if table.usesPlans && !table.hasPlans {
+		p.Note("the plans of these events are not included: demsctl export plans writes them, to be imported first")
 	}
 	if table.rows > sheet.MaxRows || output.bytes > sheet.MaxFileBytes {
 		p.Note("this is more than import reads at once: split the file before you import it")

@@ -22,11 +22,12 @@ type guestLot struct {
 // seats of an order may be pages apart, so nothing is passed on before the last page.
 func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey, each func(client.ExportedLine) error) error {
 	type booking struct {
-		first jsontext.Value
-		seats int
+		first  jsontext.Value
+		seats  int
+		places []string
 	}
 	var bookings []booking
-	places := make(map[guestLot]int)
+	indexes := make(map[guestLot]int)
 
 	for after, more := uint64(0), true; more; more = after != 0 {
 		result, err := api.ListBookings(ctx, event, after, dems.MaxPage)
@@ -41,13 +42,20 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		_ = json.Unmarshal(result.Body, &listed) // the client has read it
 
 		for _, seat := range listed.Bookings {
-			var lot guestLot
-			_ = json.Unmarshal(seat, &lot)
-
-			if _, seen := places[lot]; !seen {
-				places[lot], bookings = len(bookings), append(bookings, booking{first: seat})
+			var ticket struct {
+				guestLot
+				Place string `json:"place"`
 			}
-			bookings[places[lot]].seats++
+			_ = json.Unmarshal(seat, &ticket)
+
+			lot := ticket.guestLot
+			if _, seen := indexes[lot]; !seen {
+				indexes[lot], bookings = len(bookings), append(bookings, booking{first: seat})
+			}
+			b := &bookings[indexes[lot]]
+			if b.seats++; ticket.Place != "" {
+				b.places = append(b.places, ticket.Place)
+			}
 		}
 	}
 
@@ -55,8 +63,12 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		var members rawObject
 		_ = json.Unmarshal(b.first, &members)
 
-		delete(members, "ticket")
-		delete(members, "checkedIn")
+		for _, name := range []string{"ticket", "checkedIn", "outside", "place"} {
+			delete(members, name)
+		}
+		if b.places != nil {
+			members["places"], _ = json.Marshal(b.places) // they came as JSON
+		}
 		if b.seats > 1 {
 			members["seats"] = jsontext.Value(strconv.Itoa(b.seats))
 		}

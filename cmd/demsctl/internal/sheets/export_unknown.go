@@ -18,7 +18,7 @@ import (
 
 var (
 	// viewMembers are those of an event's view that its line in an export lacks.
-	viewMembers = []string{"city", "slot", "available", "byCategory"}
+	viewMembers = []string{"city", "slot", "available", "byCategory", "inside"}
 	// derivedMembers are the members of an exported line that are no parameters of its operation.
 	derivedMembers = slices.Concat([]string{"kind"}, viewMembers, sheet.CountedMembers)
 )
@@ -29,6 +29,9 @@ type exportTableWriter struct {
 	output io.Writer // of the Writer
 	format sheet.Format
 	kind   dems.ExportKind
+
+	hasPlans  bool // events come with their plans
+	usesPlans bool // an event names one
 
 	rows      int
 	lostRows  int
@@ -44,8 +47,13 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 	if line.Kind == dems.ExportType && line.Event.Key.ValidType() {
 		return t.Write(line.ExportLine)
 	}
-	if line.Kind != t.kind {
+	if line.Kind == dems.ExportPlan && t.kind == dems.ExportEvent && t.format == sheet.NDJSON {
+		t.hasPlans = true
+	} else if line.Kind != t.kind {
 		return nil
+	}
+	if details := line.Event.Details; details != nil && details.Plan != "" {
+		t.usesPlans = true
 	}
 
 	isNamed := line.Event.Key.Valid() && (line.Kind == dems.ExportEvent || line.Customer.Valid())
@@ -54,7 +62,7 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 	case t.format == sheet.NDJSON:
 		t.rows++
 		return t.passOn(line.JSON)
-	case !isNamed:
+	case !isNamed && line.Plan == nil:
 		if t.lostRows == 0 {
 			t.firstLost = line.Unknown.String()
 		}

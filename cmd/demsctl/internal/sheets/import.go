@@ -55,8 +55,8 @@ title and venue, or else a new one. The other columns are city, eventType, capac
 %s.
 An empty cell keeps the value. Rows that a column marks as cancelled are skipped.
 
-Bookings may have seats, category and orderID. The rows of one customer and orderID are one order,
-which is booked whole or not at all. In a guest list with a column ticket, a customer's rows add up.
+Bookings may have seats, category, place and orderID. The rows of one customer and orderID are one
+order, which is booked whole or not at all. With a column ticket or place, a customer's rows add up.
 The guest list of another program needs its event, as in --set event=seminar/TORE040331.
 Import never changes the seats that a customer has: a row that says otherwise is refused.
 
@@ -73,17 +73,17 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
   demsctl --user TORM2345 import guests.csv --set event=seminar/TORM100519 --only Status=Paid`,
 	}
 
-	job, flags := &importJob{repeated: make(map[string]*repeatedFlag)}, command.Flags()
+	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
 	flags.String(sheet.FlagType, "", "the `type` of rows without one")
 	flags.String(sheet.FlagCapacity, "",
 		"seats of all events if there is no such column, else of new events whose cell is empty or 0")
 	flags.String(sheet.FlagDateOrder, "", "dmy if 03/04/2031 is in April, mdy if it is in March")
 	flags.String(sheet.FlagYear, "", "the `year` of dates without one")
 	flags.Bool(sheet.FlagTwoYears, false, "the dates without a year run from --year into the next")
-	flags.Var(job.repeatable(sheet.FlagColumn), sheet.FlagColumn,
+	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,
 		"`heading=meaning`, as in 'Artists=title' or 'seats=ignore'; repeatable")
-	flags.Var(job.repeatable(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
-	flags.Var(job.repeatable(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
+	flags.Var(repeated.add(sheet.FlagSet), sheet.FlagSet, "`column=value` for all rows, as in date=2031-03-04; repeatable")
+	flags.Var(repeated.add(sheet.FlagOnly), sheet.FlagOnly, "`heading=values` chooses rows, as in 'Status=Paid,Attending'; repeatable")
 	flags.String(sheet.FlagEarliest, "", "starts without AM or PM before this `hour` are after noon; 0 for a clock of 24 hours")
 	flags.String(sheet.FlagZones, "", "keep times that name another zone as they are written, or convert them")
 	flags.Bool(sheet.FlagAddTypes, false, "add the types that the cluster does not have")
@@ -96,10 +96,11 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created and changed, and send nothing")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		given := job.givenFlags(command.Flags())
+		given := givenFlags(command.Flags(), repeated)
 		job.path, job.commandLine = arguments[0], commandLine(p, command, arguments[0], given)
 
-		options, err := importOptions(given)
+		var options importer.Options
+		err := setFlags(given, importer.Flags, options.Set)
 		if err == nil {
 			err = importFile(p, command.Context(), job, options)
 		}
@@ -115,7 +116,6 @@ A file has at most %d MiB and %d rows. A workbook has at most %d MiB when unpack
 type importJob struct {
 	path, sheet, rejects string
 	dryRun               bool
-	repeated             map[string]*repeatedFlag
 	commandLine          []string
 
 	meter   *meter
@@ -178,28 +178,43 @@ func saveMemory(rows int) {
 // openTable reads a file, or standard input for "-", and prints its notes.
 func openTable(p *cli.Program, ctx context.Context, path, sheetName string, columns sheet.Mappings,
 	meter *meter) (*sheet.File, error) {
-	var source io.Reader = p.Stdin
 	if path != "-" {
-		opened, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer opened.Close() // only read
-
-		source = opened
 		meter.show("reading %s", path)
 	}
 
-	file, err := sheet.Open(ctx, source, path, sheetName, columns...)
+	var file *sheet.File
+	err := withSource(p, path, func(source io.Reader) (err error) {
+		file, err = sheet.Open(ctx, source, path, sheetName, columns...)
+		return err
+	})
 	meter.clear()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", sourceName(path), err)
+		return nil, err
 	}
 
 	for _, note := range file.Notes {
 		p.Note(note)
 	}
 	return file, nil
+}
+
+// withSource has a file read, or standard input for "-", and names it in the error.
+func withSource(p *cli.Program, path string, read func(io.Reader) error) error {
+	source := p.Stdin
+	if path != "-" {
+		opened, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer opened.Close() // only read
+
+		source = opened
+	}
+
+	if err := read(source); err != nil {
+		return fmt.Errorf("%s: %w", sourceName(path), err)
+	}
+	return nil
 }
 
 func sourceName(path string) string {

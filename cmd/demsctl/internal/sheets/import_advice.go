@@ -26,20 +26,11 @@ func (j *importJob) explain(ctx context.Context) error {
 		return err
 	}
 
-	if further := advice.Left.Lines(problems); len(further) > 0 {
-		lines = append(append(lines, "", "The flags below bring more to light:"), further...)
-	}
+	lines = append(lines, adviceLines(advice.Left.Lines(problems), advice.Flags)...)
 	if len(advice.Flags) == 0 {
 		return errors.New(strings.Join(lines, "\n"))
 	}
 
-	words := j.commandLine
-	lines = append(lines, "", "The file needs these flags:")
-	for _, flag := range advice.Flags {
-		words, lines = append(words, flag.String()), append(lines, fmt.Sprintf("  %s: %s", &flag, flag.Why))
-	}
-
-	lines = append(lines, "")
 	trial := advice.Trial
 	if trial != nil {
 		lines = append(lines, fmt.Sprintf("In a dry run with them, %d of %d rows arrive: %s.",
@@ -60,5 +51,30 @@ func (j *importJob) explain(ctx context.Context) error {
 	case trial.Counts.Invalid+trial.Counts.Refused > 0:
 		outcome = fmt.Sprintf("With them, this imports all but %d of its rows:", trial.Counts.Invalid+trial.Counts.Refused)
 	}
-	return errors.New(strings.Join(append(lines, outcome, "  "+strings.Join(words, " ")), "\n"))
+	return errors.New(strings.Join(append(lines, outcome, withFlags(j.commandLine, advice.Flags)), "\n"))
+}
+
+// adviceLines lists the further problems that some flags uncover, and explains the flags.
+func adviceLines(further []string, flags []sheet.Flag) (lines []string) {
+	if len(further) > 0 {
+		lines = append([]string{"", "The flags below bring more to light:"}, further...)
+	}
+	if len(flags) == 0 {
+		return lines
+	}
+
+	lines = append(lines, "", "The file needs these flags:")
+	for _, flag := range flags {
+		lines = append(lines, fmt.Sprintf("  %s: %s", &flag, flag.Why))
+	}
+	return append(lines, "")
+}
+
+// withFlags returns the line that shows a command with further flags.
+func withFlags(words []string, flags []sheet.Flag) string {
+	line := "  " + strings.Join(words, " ")
+	for _, flag := range flags {
+		line += " " + flag.String()
+	}
+	return line
 }

@@ -39,8 +39,9 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 	if err == nil {
 		options.Catalogue.Settings, err = readSettings(ctx, c.api)
 	}
-
-	options.Level = feature.Catalogue.Level()
+	if err == nil {
+		options.Level, err = c.levelWithCatalogue(ctx)
+	}
 	if dems.CodeOf(err) != dems.UpgradeRequired {
 		return err
 	}
@@ -56,6 +57,15 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 		options.Level = 1
 	}
 	return nil
+}
+
+// levelWithCatalogue tells apart the levels that have own IDs.
+func (c importCluster) levelWithCatalogue(ctx context.Context) (uint8, error) {
+	_, err := c.Plan(ctx, dems.PlanID(c.api.User().City.String()+":any"))
+	if dems.CodeOf(err) == dems.UpgradeRequired {
+		return feature.Catalogue.Level(), nil
+	}
+	return feature.Seating.Level(), err
 }
 
 // readSettings returns the settings of a cluster of any level.
@@ -146,4 +156,29 @@ func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found 
 		found(&questions[answer.Line-1], &body)
 	}
 	return nil
+}
+
+// Plan implements importer.Cluster.
+func (c importCluster) Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error) {
+	view, err := c.api.GetPlan(ctx, id)
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	return &view.Plan, nil
+}
+
+// Places implements importer.Cluster.
+func (c importCluster) Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error) {
+	view, err := c.api.Places(ctx, event)
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	return &view.PlaceMap, nil
+}
+
+func unlessMissing(err error) error {
+	if code := dems.CodeOf(err); code == dems.PlanNotFound || code == dems.EventNotFound {
+		return nil
+	}
+	return err
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems/cmd/demsctl/internal/cli"
-	"dems/internal/importer"
 	"dems/internal/quote"
 	"dems/internal/sheet"
 )
@@ -24,20 +23,23 @@ func (r *repeatedFlag) Set(text string) error {
 func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
 func (r *repeatedFlag) Type() string   { return "mapping" }
 
-// repeatable returns the value of a flag that may be given several times.
-func (j *importJob) repeatable(name string) *repeatedFlag {
-	j.repeated[name] = new(repeatedFlag)
-	return j.repeated[name]
+// repeatedFlags are those of a command, by name.
+type repeatedFlags map[string]*repeatedFlag
+
+// add returns the value of a flag that may be given several times.
+func (r repeatedFlags) add(name string) *repeatedFlag {
+	r[name] = new(repeatedFlag)
+	return r[name]
 }
 
 // givenFlags returns the flags that differ from their defaults, one for each value.
-func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
+func givenFlags(flags *pflag.FlagSet, repeated repeatedFlags) (given []sheet.Flag) {
 	flags.Visit(func(flag *pflag.Flag) {
 		values := []string{flag.Value.String()}
 		if list, ok := flag.Value.(pflag.SliceValue); ok {
 			values = list.GetSlice()
 		}
-		if list := j.repeated[flag.Name]; list != nil {
+		if list := repeated[flag.Name]; list != nil {
 			values = *list
 		}
 
@@ -54,17 +56,17 @@ func (j *importJob) givenFlags(flags *pflag.FlagSet) (given []sheet.Flag) {
 	return given
 }
 
-// importOptions passes on the flags that say how to read the file.
-func importOptions(given []sheet.Flag) (options importer.Options, err error) {
+// setFlags passes on those of the given flags that have one of some names.
+func setFlags(given []sheet.Flag, names []string, set func(sheet.Flag) error) error {
 	for _, flag := range given {
-		if !slices.Contains(importer.Flags, flag.Name) {
+		if !slices.Contains(names, flag.Name) {
 			continue
 		}
-		if err := options.Set(flag); err != nil {
-			return options, err
+		if err := set(flag); err != nil {
+			return err
 		}
 	}
-	return options, nil
+	return nil
 }
 
 // commandLine returns the command as it was given, in words that a shell reads back.

@@ -100,6 +100,10 @@ func (r *importReport) Planned(step importer.Step) error {
 
 // subject names the event and the customer of a command.
 func subject(c *dems.Command) string {
+	if c.Plan != nil {
+		return string(c.Plan.ID)
+	}
+
 	event := strings.Trim(c.Event.String(), "/")
 	if c.Customer.Valid() {
 		return strings.TrimSpace(event + " for " + c.Customer.String())
@@ -110,7 +114,7 @@ func subject(c *dems.Command) string {
 // describeChanges lists the values that a command sets, with those that they replace.
 func describeChanges(step *importer.Step) string {
 	var changes []string
-	if c := &step.Command; c.Seats > 1 || c.Category != "" || c.OrderID != "" {
+	if c := &step.Command; c.Seats > 1 || c.Category != "" || c.OrderID != "" || c.Places != "" {
 		changes = append(changes, importer.DescribeSeats(c.Party))
 	}
 

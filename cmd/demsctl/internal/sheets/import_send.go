@@ -45,7 +45,9 @@ func (s importSender) Send(ctx context.Context, commands iter.Seq[dems.Command])
 
 func replyOf(answer *client.BatchAnswer) importer.Reply {
 	if refusal := answer.Err; refusal != nil {
-		return importer.Reply{Code: refusal.Code, CodeName: refusal.CodeName(), Detail: refusal.Detail, Item: refusal.Item}
+		return importer.Reply{
+			Code: refusal.Code, CodeName: refusal.CodeName(), Detail: refusal.Detail, Item: refusal.Item, Places: refusal.Places,
+		}
 	}
 
 	var body struct {

@@ -19,10 +19,11 @@ func readState(ctx context.Context, api *client.Client, wanted func(dems.EventKe
 	return readStateLines(ctx, api, wanted, knownOnly(each))
 }
 
-// knownOnly passes on the lines about the events and customers that this version can name. A file to import has no others.
+// knownOnly passes on the lines about the plans, events and customers that this version can name. A file to import has no others.
 func knownOnly(each func(dems.ExportLine) error) func(client.ExportedLine) error {
 	return func(line client.ExportedLine) error {
-		if !line.Event.Key.Valid() || line.Unknown["/customerID"] != "" {
+		isNamed := line.Event.Key.Valid() || line.Plan != nil
+		if !isNamed || line.Unknown["/customerID"] != "" {
 			return nil
 		}
 		return each(line.ExportLine)
@@ -35,6 +36,9 @@ func readStateLines(ctx context.Context, api *client.Client, wanted func(dems.Ev
 	user := api.User()
 	filtered := func(line client.ExportedLine) error {
 		id := line.Unknown.Text("/eventID", line.Event.Key.ID) // every form begins with the city
+		if line.Plan != nil {
+			id = string(line.Plan.ID)
+		}
 		if user.IsManager() && id != "" && !strings.HasPrefix(id, user.City.String()) {
 			return nil
 		}

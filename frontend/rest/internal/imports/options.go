@@ -7,6 +7,7 @@ import (
 
 	"dems/frontend/rest/internal/api"
 	"dems/internal/importer"
+	"dems/internal/planfile"
 	"dems/internal/sheet"
 )
 
@@ -21,31 +22,33 @@ var (
 	// PreviewParameters are those of a preview's query, and ImportParameters those of an import's.
 	PreviewParameters = slices.Concat(importer.Flags, []string{sheetParameter, nameParameter})
 	ImportParameters  = slices.Concat(PreviewParameters, []string{planParameter})
+	// HallParameters are those of the query that reads the plan of a hall.
+	HallParameters = slices.Concat(planfile.Flags, []string{sheetParameter, nameParameter})
 	// Repeatable are those of them that may be sent several times.
 	Repeatable = sheet.Repeatable
 
 	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid}
 )
 
-// parseOptions returns the options that a query sets.
-func parseOptions(query url.Values) (options importer.Options, err error) {
+// parseOptions passes on those of some parameters that a query sets.
+func parseOptions(query url.Values, parameters []string, set func(sheet.Flag) error) error {
 	for _, name := range Repeatable {
 		if len(query[name]) > maxMappings {
-			return options, api.Malformed("The parameter %s was sent too often: the limit is %d.", name, maxMappings)
+			return api.Malformed("The parameter %s was sent too often: the limit is %d.", name, maxMappings)
 		}
 	}
 
-	for _, name := range PreviewParameters {
+	for _, name := range parameters {
 		for _, value := range query[name] {
-			if err := setOption(&options, name, value); err != nil {
-				return options, err
+			if err := setOption(set, name, value); err != nil {
+				return err
 			}
 		}
 	}
-	return options, nil
+	return nil
 }
 
-func setOption(options *importer.Options, name, value string) error {
+func setOption(set func(sheet.Flag) error, name, value string) error {
 	isSwitch := slices.Contains(switches, name)
 
 	switch {
@@ -57,7 +60,7 @@ func setOption(options *importer.Options, name, value string) error {
 		return nil
 	}
 
-	if err := options.Set(sheet.Flag{Name: name, Value: value}); err != nil {
+	if err := set(sheet.Flag{Name: name, Value: value}); err != nil {
 		return api.Malformed("The option %v.", err)
 	}
 	return nil

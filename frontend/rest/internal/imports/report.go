@@ -15,7 +15,18 @@ import (
 // Preview says how a file is read, and what its import would do.
 type Preview struct {
 	// Plan confirms the import. It is empty if the file cannot be imported with these options.
-	Plan   string        `json:"plan,omitzero"`
+	Plan string `json:"plan,omitzero"`
+	FileReport
+	Trial *importer.Trial `json:"trial,omitzero"` // of the advice
+
+	Summary
+	Changes   []Change  `json:"changes"`
+	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
+	LastDate  dems.Date `json:"lastDate,omitzero"`
+}
+
+// FileReport says how a file is read.
+type FileReport struct {
 	Format sheet.Format  `json:"format"`
 	Rows   int           `json:"rows"`
 	Sheets []string      `json:"sheets"`
@@ -25,12 +36,6 @@ type Preview struct {
 	HeaderProblems []sheet.Problem `json:"headerProblems"`
 	Problems       []Problems      `json:"problems"`
 	Advice         []sheet.Flag    `json:"advice"`
-	Trial          *importer.Trial `json:"trial,omitzero"` // of the advice
-
-	Summary
-	Changes   []Change  `json:"changes"`
-	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
-	LastDate  dems.Date `json:"lastDate,omitzero"`
 }
 
 // Summary is what became of the rows, or would.
@@ -142,8 +147,9 @@ func (r *recorder) Planned(step importer.Step) error {
 	// The file is known to be the same. These are the things that the cluster has a say in.
 	fmt.Fprintf(r.digest, "%d %s %s %q\n", step.Index, step.Expected, step.Command.Event, changes)
 	for _, item := range step.Command.OrderItems() {
-		fmt.Fprintf(r.digest, "%s %d %q\n", item.Event, item.Seats, item.Category)
+		fmt.Fprintf(r.digest, "%s %d %q%s\n", item.Event, item.Seats, item.Category, item.Places)
 	}
+	fmt.Fprint(r.digest, step.Command.Places)
 
 	updates := step.Expected == dems.Updated
 	if r.listed[updates] == maxListed {
@@ -185,28 +191,30 @@ func (r *recorder) summary(tally *importer.Tally) Summary {
 
 // describeFile returns a preview without what the steps would do.
 func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
-	preview := &Preview{
-		Format: file.Format, Rows: file.Rows, Tables: plan.Tables(),
-		HeaderProblems: examples(plan.Problems.Headers), Summary: Summary{Counts: plan.Skipped()},
-	}
-
-	for _, name := range file.Sheets {
-		preview.Sheets = append(preview.Sheets, sheet.Cut(name, maxCharacters))
-	}
-
 	notes := slices.Concat(file.Notes, plan.Notes())
+	preview := &Preview{FileReport: reportOn(file.Sheets, notes, &plan.Problems), Summary: Summary{Counts: plan.Skipped()}}
+	preview.Format, preview.Rows, preview.Tables = file.Format, file.Rows, plan.Tables()
+	return preview
+}
+
+// reportOn returns a report with the parts whose size has to be bounded.
+func reportOn(sheets, notes []string, all *importer.Problems) FileReport {
+	report := FileReport{HeaderProblems: examples(all.Headers)}
+	for _, name := range sheets {
+		report.Sheets = append(report.Sheets, sheet.Cut(name, maxCharacters))
+	}
 	for _, note := range notes[:min(len(notes), maxNotes)] {
-		preview.Notes = append(preview.Notes, sheet.Cut(note, maxSentence))
+		report.Notes = append(report.Notes, sheet.Cut(note, maxSentence))
 	}
 
-	for _, group := range plan.Problems.Groups {
+	for _, group := range all.Groups {
 		problems := Problems{Count: group.Count, Examples: examples(group.Examples)}
 		if fix := group.Fix(); fix != nil {
 			problems.Option = fix.Name
 		}
-		preview.Problems = append(preview.Problems, problems)
+		report.Problems = append(report.Problems, problems)
 	}
-	return preview
+	return report
 }
 
 // examples returns the first problems, with texts of a bounded length.

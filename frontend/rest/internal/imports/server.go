@@ -107,11 +107,29 @@ type job struct {
 // withPlan waits for the file's turn, compares it, and calls use. The context of that call ends with the time for
 // planning.
 func (s *Server) withPlan(ctx context.Context, request *Request, use func(context.Context, *job) error) error {
-	options, err := parseOptions(request.Query)
-	if err != nil {
+	var options importer.Options
+	if err := parseOptions(request.Query, PreviewParameters, options.Set); err != nil {
 		return err
 	}
 
+	return s.inTurn(ctx, request, func(ctx context.Context, limits sheet.Limits) (err error) {
+		j := &job{request: request, session: &session{config: &s.config, user: request.Place.user, verify: request.Verify}}
+		j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
+			request.Query.Get(sheetParameter), options.Columns...)
+		if err != nil {
+			return fileError{err}
+		}
+		defer j.file.Close()
+
+		if err := j.prepare(ctx, options); err != nil {
+			return err
+		}
+		return use(ctx, j)
+	})
+}
+
+// inTurn waits for the file's turn, and has work done within the limits and the time of an upload.
+func (s *Server) inTurn(ctx context.Context, request *Request, work func(context.Context, sheet.Limits) error) error {
 	done, err := request.Place.takeTurn(ctx)
 	if err != nil {
 		return err
@@ -125,20 +143,7 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 
 	limits := fileLimits
 	limits.Pause = pace.New(s.config.Requests).Pause
-
-	j := &job{request: request, session: &session{config: &s.config, user: request.Place.user, verify: request.Verify}}
-	j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
-		request.Query.Get(sheetParameter), options.Columns...)
-	if err != nil {
-		return explain(ctx, fileError{err})
-	}
-	defer j.file.Close()
-
-	err = j.prepare(ctx, options)
-	if err == nil {
-		err = use(ctx, j)
-	}
-	return explain(ctx, err)
+	return explain(ctx, work(ctx, limits))
 }
 
 // prepare makes the plan.

@@ -53,7 +53,7 @@ func (s *session) Send(ctx context.Context, commands iter.Seq[dems.Command]) ite
 			r := &answer.result
 			reply := importer.Reply{
 				Outcome: r.Outcome, Replayed: r.Replayed,
-				Code: r.Code, CodeName: r.Code.String(), Detail: answer.detail, Item: r.Item,
+				Code: r.Code, CodeName: r.Code.String(), Detail: answer.detail, Item: r.Item, Places: r.Party.Places,
 			}
 			if !yield(reply, err) {
 				return
@@ -81,9 +81,9 @@ func (s *session) execute(ctx context.Context, commands iter.Seq[dems.Command]) 
 				continue
 			}
 
-			// The next command may need a new type, and the result of a removal may be large.
+			// The next command may need a new type, and a plan or the result of a removal may be large.
 			waiting = append(waiting, checked)
-			isDue := len(waiting) == commandsAtOnce || checked.Op == dems.AddType || checked.Op == dems.RemoveEvent
+			isDue := len(waiting) == commandsAtOnce || checked.Op == dems.AddType || checked.Op == dems.PutPlan || checked.Op == dems.RemoveEvent
 			if isDue && !flush() {
 				return
 			}

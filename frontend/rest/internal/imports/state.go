@@ -65,6 +65,29 @@ func (s *session) browse(ctx context.Context, wanted dems.Browse, each func(dems
 	}
 }
 
+// Plan implements importer.Cluster.
+func (s *session) Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error) {
+	result, err := s.lookAt(ctx, dems.Browse{Subject: dems.BrowsePlans, Plan: id})
+	if err != nil || len(result.Plans) == 0 {
+		return nil, err
+	}
+	return &result.Plans[0], nil
+}
+
+// Places implements importer.Cluster.
+func (s *session) Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error) {
+	result, err := s.lookAt(ctx, dems.Browse{Subject: dems.BrowsePlaces, Type: event.Type, TypeName: event.TypeName, ID: event.ID})
+	return result.Map, err
+}
+
+func (s *session) lookAt(ctx context.Context, wanted dems.Browse) (dems.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
+	defer cancel()
+
+	reply, err := s.config.Cluster.Browse(ctx, wanted)
+	return reply.Result, err
+}
+
 // readLists is Read at level 1, which has no export.
 func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	for _, eventType := range dems.EventTypes {
@@ -145,7 +168,7 @@ func (s *session) Ask(ctx context.Context, questions []dems.Command, found func(
 	return nil
 }
 
-// exportReader passes on the events and bookings of the export that is written to it.
+// exportReader passes on the plans, events, bookings and holds of the export that is written to it.
 type exportReader struct {
 	each func(dems.ExportLine) error
 	rest []byte // of a line that is not complete
@@ -176,13 +199,18 @@ func (r *exportReader) pass(text []byte) error {
 		Booked   uint32          `json:"booked"`
 		Held     uint32          `json:"held"`
 		Waiting  uint32          `json:"waiting"`
+		PlanID   dems.PlanID     `json:"planID"`
+		Rows     []dems.PlanRow  `json:"rows"`
 		dems.Details
 		dems.Party
 	}
 	if err := json.Unmarshal(text, &line); err != nil {
 		return fmt.Errorf("read a line of the export: %w", err)
 	}
-	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking {
+	if line.Kind == dems.ExportPlan {
+		return r.each(dems.ExportLine{Kind: line.Kind, Plan: &dems.Plan{ID: line.PlanID, Rows: line.Rows}})
+	}
+	if line.Kind != dems.ExportEvent && line.Kind != dems.ExportBooking && line.Kind != dems.ExportHold {
 		return nil
 	}
 

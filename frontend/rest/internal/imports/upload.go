@@ -33,7 +33,7 @@ func errFileSize() error {
 }
 
 // useCommand ends each refusal at a limit.
-const useCommand = "The command demsctl import takes much larger files."
+const useCommand = "The command demsctl import takes much larger files, as does demsctl plan put."
 
 // ReadFile reads the body of a request. It gives up on a client that is slow.
 func ReadFile(request *http.Request, connection *http.ResponseController) ([]byte, error) {

@@ -1,0 +1,173 @@
+package sheets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/commandline"
+	"dems/internal/importer"
+	"dems/internal/planfile"
+	"dems/internal/seating"
+)
+
+// PlanCommand returns the commands for the plans of halls.
+func PlanCommand(p *cli.Program) *cobra.Command {
+	list := &cobra.Command{
+		Use: "list", Short: "List the plans", Example: "  demsctl plan list",
+		RunE: func(command *cobra.Command, _ []string) error { return listPlans(command.Context(), p) },
+	}
+
+	command := &cobra.Command{Use: "plan", Short: "Put, list, draw and remove plans of numbered seats", Example: list.Example}
+	command.AddCommand(putPlanCommand(p), list, showPlanCommand(p), removePlanCommand(p))
+	return command
+}
+
+func parsePlanID(text string) (dems.PlanID, error) {
+	id, valid := dems.ParsePlanID(text)
+	if !valid {
+		return "", fmt.Errorf("%q is no ID of a plan: write a city, a colon and a name of a-z 0-9 . _ -, as in TOR:main", text)
+	}
+	return id, nil
+}
+
+func listPlans(ctx context.Context, p *cli.Program) error {
+	api, err := p.Connect()
+	if err != nil {
+		return err
+	}
+	list, err := api.Plans(ctx)
+	if err != nil {
+		return err
+	}
+
+	return p.EmitText(list.Body, func(page io.Writer) {
+		fmt.Fprintln(page, "PLAN\tPLACES\tNAME")
+		for _, plan := range list.Plans {
+			fmt.Fprintf(page, "%s\t%d\t%s\n", plan.ID, plan.Places, plan.Name)
+		}
+	})
+}
+
+func showPlanCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use: "show [ID]", Short: "Draw a plan, or the free places of an event",
+		Long: `Draw a plan as text, from the front row to the back one. | is an aisle. With --event, x is a place
+that was taken up to a second ago and # one that is blocked; the ID may then be left out.
+With -o json and without --event, the output is a file for plan put.`,
+		Example: "  demsctl plan show TOR:main\n  demsctl plan show --event play/TOR:hamlet",
+	}
+	event := command.Flags().String("event", "", "show which places of this `event` are taken and blocked")
+
+	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
+		var id dems.PlanID
+		var key dems.EventKey
+		if len(arguments) > 0 {
+			id, err = parsePlanID(arguments[0])
+		} else if *event == "" {
+			err = errors.New("name a plan, or give --event")
+		}
+		if err == nil && *event != "" {
+			key, err = cli.ParseWholeEvent(*event)
+		}
+		if err != nil {
+			return err
+		}
+		return showPlan(command.Context(), p, id, key)
+	}
+	return command
+}
+
+// shownPlan is the JSON of plan show, and of a dry run.
+type shownPlan struct {
+	Plan  dems.Plan `json:"plan"`
+	State string    `json:"state,omitzero"`
+}
+
+// showPlan draws a plan. One of the ID and the event may be zero.
+func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.EventKey) error {
+	api, err := p.Connect()
+	if err != nil {
+		return err
+	}
+
+	state := ""
+	if event.Valid() {
+		places, err := api.Places(ctx, event)
+		if err != nil {
+			return err
+		}
+		if id != "" && id != places.Plan {
+			return fmt.Errorf("%s has the plan %s, not %s: leave the ID out", event, places.Plan, id)
+		}
+		id, state = places.Plan, places.State
+	}
+
+	view, err := api.GetPlan(ctx, id)
+	if err != nil {
+		return err
+	}
+	layout, err := importer.LayoutOf(&view.Plan)
+	if err != nil {
+		return fmt.Errorf("this demsctl cannot draw the plan: %w", err)
+	}
+	if state != "" && len(state) != layout.Len() {
+		return cli.Failuref(dems.Unavailable, "The event has just got another plan; ask again.")
+	}
+	return drawPlan(p, shownPlan{view.Plan, state}, layout)
+}
+
+func drawPlan(p *cli.Program, shown shownPlan, layout *seating.Plan) error {
+	if p.Output == "json" {
+		return p.EmitValue(shown, nil)
+	}
+
+	text := fmt.Sprintf("%s%s\n%s%s.\n", shown.Plan.ID, cli.Prefixed(": ", shown.Plan.Name),
+		planfile.Draw(layout, shown.State), planfile.Summary(layout))
+	if count := func(letter rune) int { return strings.Count(shown.State, string(letter)) }; shown.State != "" {
+		text += fmt.Sprintf("%d free, %d taken (x), %d blocked (#).\n",
+			count(seating.LetterFree), count(seating.LetterTaken), count(seating.LetterBlocked))
+	}
+	return p.Print(cli.Legible(text))
+}
+
+func removePlanCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use: "remove ID", Short: "Remove a plan that no event uses", Example: "  demsctl --user TORM2345 plan remove TOR:main",
+	}
+	key := keyFlag(command)
+
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		id, err := parsePlanID(arguments[0])
+		if err != nil {
+			return err
+		}
+		result, err := send(command.Context(), p, dems.Command{Op: dems.RemovePlan, Plan: &dems.Plan{ID: id}, Key: *key})
+		if err != nil {
+			return err
+		}
+		return p.EmitText(result.Body, func(page io.Writer) { fmt.Fprintf(page, "Removed: plan %s\n", id) })
+	}
+	return command
+}
+
+func keyFlag(command *cobra.Command) *string {
+	key := command.Flags().String("idempotency-key", "", "ask again under the key of an earlier invocation, to learn its outcome")
+	commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
+	return key
+}
+
+func send(ctx context.Context, p *cli.Program, command dems.Command) (*client.Result, error) {
+	api, err := p.ConnectUser(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return api.Do(ctx, command)
+}

@@ -1,0 +1,75 @@
+package imports
+
+import (
+	"context"
+
+	"dems"
+	"dems/internal/planfile"
+	"dems/internal/sheet"
+)
+
+// HallPreview says how a file is read as the plan of a hall.
+type HallPreview struct {
+	Plan       *HallPlan      `json:"plan,omitzero"` // nil if the file gives none with these options
+	Places     uint32         `json:"places"`
+	Categories []HallCategory `json:"categories"`
+	FileReport
+	Trial string `json:"trial,omitzero"` // the hall that the advice gives
+}
+
+// HallPlan is the body that puts a plan.
+type HallPlan struct {
+	Name string         `json:"name,omitzero"`
+	Rows []dems.PlanRow `json:"rows"`
+}
+
+// HallCategory counts the places of a category.
+type HallCategory struct {
+	Name   string `json:"name"`
+	Places int    `json:"places"`
+}
+
+// PreviewHall makes a plan of a file. It asks nothing of the cluster.
+func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *HallPreview, err error) {
+	var options planfile.Options
+	if err := parseOptions(request.Query, HallParameters, options.Set); err != nil {
+		return nil, err
+	}
+
+	err = s.inTurn(ctx, &request, func(ctx context.Context, limits sheet.Limits) error {
+		texts, err := limits.OpenTexts(ctx, request.File, request.Query.Get(sheetParameter), options.IsHeading)
+		if err == nil {
+			preview, err = describeHall(texts, options)
+		}
+		if err != nil {
+			return fileError{err}
+		}
+		return nil
+	})
+	return preview, err
+}
+
+func describeHall(texts *sheet.Texts, options planfile.Options) (*HallPreview, error) {
+	reading, err := planfile.Read(texts, options)
+	if err != nil {
+		return nil, err
+	}
+	advice, err := reading.Advise()
+	if err != nil {
+		return nil, err
+	}
+
+	preview := &HallPreview{FileReport: reportOn(texts.Sheets, reading.Notes, &reading.Problems), Trial: advice.Outcome()}
+	preview.Format, preview.Rows, preview.Tables, preview.Advice = texts.Format, len(texts.Rows), reading.Tables, advice.Flags
+	if reading.Blocked() {
+		return preview, nil
+	}
+
+	preview.Plan, preview.Places = &HallPlan{reading.Plan.Name, reading.Plan.Rows}, reading.Plan.Places
+	for _, category := range reading.Layout.Categories() {
+		if category.Name != "" {
+			preview.Categories = append(preview.Categories, HallCategory{category.Name, category.Places})
+		}
+	}
+	return preview, nil
+}

@@ -1,0 +1,185 @@
+package importer
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+// halls is what an import knows of numbered seats. A Plan of this package is that of an import, so the plan of a hall
+// is called a layout here.
+type halls struct {
+	named     map[int]dems.PlanID // by the index of a row of events
+	hasPlaces bool                // a row of bookings has places
+
+	layouts map[dems.PlanID]*layout       // nil for one that the cluster lacks
+	current map[dems.EventKey]dems.PlanID // of the events that rows are about
+}
+
+// LayoutOf compiles the rows of a hall's plan.
+func LayoutOf(plan *dems.Plan) (*seating.Plan, error) {
+	lines := make([]seating.Line, len(plan.Rows))
+	for i, row := range plan.Rows {
+		lines[i] = seating.Line(row)
+	}
+	return seating.Compile(lines)
+}
+
+// layoutAfter returns the layout that an event has once the rows of events are imported, or nil.
+func (p *Plan) layoutAfter(key dems.EventKey) *layout {
+	if len(p.halls.layouts) == 0 {
+		return nil
+	}
+	if p.isImported(key) {
+		if id := p.halls.named[p.claims.get(key).index]; id != "" {
+			return p.halls.layouts[id]
+		}
+	}
+	return p.halls.layouts[p.halls.current[key]]
+}
+
+// readHalls reads the layouts that rows need, and for a dry run the places that are taken.
+func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
+	if !p.options.HasSeating() {
+		return nil
+	}
+
+	own, foreign := p.findHalls()
+	if len(p.halls.layouts) > 0 {
+		if err := p.read(ctx, cluster, own, p.noteHallLine); err != nil {
+			return err
+		}
+	}
+	for _, key := range foreign {
+		if err := p.readForeignHall(ctx, cluster, key); err != nil {
+			return err
+		}
+	}
+
+	for key := range p.booked {
+		if l := p.layoutAfter(key); l != nil {
+			p.Problems.Headers = p.reading.PlaceQuestions
+			p.keptBytes += l.Len() // for the hall that a dry run fills
+		}
+	}
+	return p.checkKept()
+}
+
+// findHalls enters the layouts of the manager's city that are wanted, and returns the query for them. It also returns the
+// events of other cities that may have one.
+func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
+	var keys []dems.EventKey
+	namesPlaces := p.halls.hasPlaces || p.reading.PlaceQuestions != nil
+	if namesPlaces || p.ledger != nil {
+		keys = slices.Collect(maps.Keys(p.booked))
+	}
+	for t := range p.validTargets() {
+		if t.changesSeats && p.manages(t.city) {
+			keys = append(keys, t.key)
+		}
+		if t.hasPlan && p.manages(t.city) {
+			p.halls.layouts[p.halls.named[t.index]] = nil
+		}
+	}
+
+	own = Query{Events: make(map[dems.EventKey]bool), AllEvents: true}
+	for _, key := range keys {
+		switch present := p.events.get(key); {
+		case !p.manages(key.ID.City):
+			if namesPlaces || p.halls.current[key] != "" {
+				foreign = append(foreign, key)
+			}
+		case present != nil:
+			if id := present.view().Details.Plan; id != "" {
+				p.halls.current[key], p.halls.layouts[id], own.Events[key] = id, nil, true
+			}
+		}
+	}
+	return own, foreign
+}
+
+// noteHallLine takes a line of the export, which unlike a map is never out of date. Plans come before their events.
+func (p *Plan) noteHallLine(line dems.ExportLine) error {
+	if line.Kind == dems.ExportPlan {
+		if _, wanted := p.halls.layouts[line.Plan.ID]; wanted && p.manages(line.Plan.ID.City()) {
+			return p.keepLayout(line.Plan)
+		}
+		return nil
+	}
+
+	s := p.seatedStock(line.Event.Key)
+	switch {
+	case s == nil:
+	case line.Kind == dems.ExportEvent:
+		blocked, _ := s.layout.expandAll(line.Event.Body().Blocked)
+		s.hall.SetBlocked(blocked)
+	default:
+		s.hall.Take(s.layout.findAll(line.Places)...)
+	}
+	return p.checkKept()
+}
+
+func (p *Plan) keepLayout(plan *dems.Plan) error {
+	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
+
+	compiled, err := LayoutOf(plan)
+	if err != nil {
+		return err
+	}
+	p.halls.layouts[plan.ID] = &layout{Plan: compiled}
+	p.keptBytes += bytesOfPlace*compiled.Len() + bytesOfLine*len(plan.Rows)
+	return p.checkKept()
+}
+
+// seatedStock returns the stock of an event with a hall, which is empty at first. It returns nil if there is none.
+func (p *Plan) seatedStock(key dems.EventKey) *stock {
+	l := p.halls.layouts[p.halls.current[key]]
+	if l == nil || p.ledger == nil {
+		return nil
+	}
+
+	s := p.ledger.stocks[key]
+	if s != nil && s.hall == nil {
+		s.layout, s.hall = l, seating.NewHall(l.Plan)
+		p.keptBytes += l.Len()
+	}
+	return s
+}
+
+// readForeignHall reads an event that the user cannot export.
+func (p *Plan) readForeignHall(ctx context.Context, cluster Cluster, key dems.EventKey) error {
+	places, err := cluster.Places(ctx, key)
+	if err != nil || places == nil {
+		return err
+	}
+
+	p.halls.current[key] = places.Plan
+	if p.halls.layouts[places.Plan] == nil {
+		plan, err := cluster.Plan(ctx, places.Plan)
+		if err != nil || plan == nil {
+			return err
+		}
+		if err := p.keepLayout(plan); err != nil {
+			return err
+		}
+	}
+
+	if s := p.seatedStock(key); s != nil && len(places.State) == s.layout.Len() {
+		s.hall.Take(placesMarked(places.State, seating.LetterTaken)...)
+		s.hall.SetBlocked(placesMarked(places.State, seating.LetterBlocked))
+	}
+	return p.checkKept()
+}
+
+// placesMarked returns the places that have a letter in the state of a hall.
+func placesMarked(state string, letter byte) (places []seating.Place) {
+	for i := range len(state) {
+		if state[i] == letter {
+			places = append(places, seating.Place(i))
+		}
+	}
+	return places
+}

@@ -1,0 +1,193 @@
+package importer
+
+import (
+	"slices"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+// This file has what the ledger does about numbered seats.
+
+// withLayout returns the stock with the layout, the categories, the capacity and the blocked places that an event has
+// after a step, or the refusal of these with the places at fault. The stock itself stays as it is.
+func (s *stock) withLayout(l *layout, command *dems.Command, after *dems.Details) (stock, dems.Code, dems.PlaceList) {
+	next := *s
+	next.rules, next.layout = rulesOf(command.Event.ID, after), l
+	if after.Plan != "" && (l == nil || after.Plan.City() != command.Event.ID.City) {
+		return next, dems.UnknownPlan, ""
+	}
+
+	if l != nil {
+		if code := s.countPlaces(&next, command); code != dems.OK {
+			return next, code, ""
+		}
+
+		var lacking dems.PlaceList
+		if next.hall, lacking = s.moveInto(l); lacking != "" || s.hasCountedSeatsOf(l) {
+			return next, dems.PlaceInUse, lacking
+		}
+	}
+
+	blocked, unknown := l.expandAll(after.Blocked)
+	if unknown != "" {
+		return next, dems.UnknownPlace, unknown
+	}
+	if blocked != nil { // a row can replace the list, but not clear it
+		next.hall.SetBlocked(blocked)
+	}
+	return next, dems.OK, ""
+}
+
+// countPlaces gives the next stock the categories and the capacity that follow from its layout.
+func (s *stock) countPlaces(next *stock, command *dems.Command) dems.Code {
+	l, replaced := next.layout, s.layout
+	if command.Patch.Changes(dems.ParamCategories) {
+		replaced = nil
+	}
+
+	var fit bool
+	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced); !fit {
+		return dems.UnknownCategory
+	}
+	if command.Patch.Changes(dems.ParamPlan) || s.capacity == l.seatsWith(s.rules.categories) {
+		next.capacity = l.seatsWith(next.rules.categories)
+	}
+	if command.Capacity == 0 && next.capacity > dems.MaxCapacity {
+		return dems.InvalidCapacity
+	}
+	return dems.OK
+}
+
+// moveInto returns a hall of a layout with the places that are taken, or the first one that the layout lacks.
+func (s *stock) moveInto(l *layout) (hall *seating.Hall, lacking dems.PlaceList) {
+	if l == s.layout {
+		return s.hall.Clone(), ""
+	}
+
+	hall = seating.NewHall(l.Plan)
+	if s.layout == nil {
+		return hall, ""
+	}
+	for _, place := range placesMarked(string(s.hall.AppendState(nil)), seating.LetterTaken) {
+		same, found := l.findIn(s.layout.CategoryOf(place), s.layout.Name(place))
+		if !found {
+			return nil, dems.NewPlaceList(s.layout.Name(place))
+		}
+		hall.Take(same)
+	}
+	return hall, ""
+}
+
+// hasCountedSeatsOf reports whether seats without places keep the event from getting a layout.
+func (s *stock) hasCountedSeatsOf(l *layout) bool {
+	for category, taken := range s.takenIn {
+		if taken > 0 && l.has(category) && !s.layout.has(category) {
+			return true
+		}
+	}
+	return s.layout == nil && s.taken > 0
+}
+
+// placing is what an item would do to a hall.
+type placing struct {
+	hall         *seating.Hall // nil if the event has none
+	freed, taken []seating.Place
+
+	code    dems.Code
+	atFault dems.PlaceList
+}
+
+// carryOut frees before it takes, since two items of one event free the same hold.
+func carryOut(placings []placing) {
+	placings = slices.DeleteFunc(placings, func(c placing) bool { return c.hall == nil })
+	for _, c := range placings {
+		c.hall.Release(c.freed...)
+	}
+	for _, c := range placings {
+		c.hall.Take(c.taken...)
+	}
+}
+
+// placingOf judges the places of one of a command's items.
+func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
+	s := p.ledger.stocks[item.Event]
+	if s == nil || s.hall == nil && item.Places == "" {
+		return placing{}
+	}
+
+	for _, hold := range p.ledger.holds[guest{item.Event, command.Customer}] {
+		if hold.OrderID == "" {
+			return s.findPlaces(insteadOf(hold, item, command), &hold, p.options.User.IsManager())
+		}
+	}
+	return s.findPlaces(item, nil, p.options.User.IsManager())
+}
+
+// findPlaces judges the places of an item, and changes nothing. The hold is the one that the item takes over, or nil.
+func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager bool) placing {
+	c := placing{hall: s.hall}
+	var own []seating.Place
+	if hold != nil {
+		if c.freed = s.layout.findAll(hold.Places); hold.Category == item.Category {
+			own = c.freed
+		}
+	}
+
+	room := len(own)
+	if item.Places != "" {
+		room += s.pick(&c, item, own, byManager)
+	} else if s.layout.has(item.Category) {
+		if c.taken = s.choose(item, own); c.taken == nil {
+			c.code = dems.NotTogether
+		}
+	}
+
+	if s.layout.has(item.Category) && int(item.Seats) > room+s.hall.Free(item.Category) {
+		c.code, c.atFault = dems.EventFull, ""
+	}
+	return c
+}
+
+// pick enters the places that an item names. It returns how many of them only a manager gets.
+func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager bool) (blocked int) {
+	var unknown, taken []string
+	for name := range item.Places.All() {
+		place, found := s.layout.findIn(item.Category, name)
+		switch {
+		case !found:
+			unknown = append(unknown, name)
+		case slices.Contains(own, place):
+		case s.hall.IsTaken(place), s.hall.IsBlocked(place) && !byManager:
+			taken = append(taken, name)
+		case s.hall.IsBlocked(place):
+			blocked++
+		}
+		c.taken = append(c.taken, place)
+	}
+
+	if unknown != nil {
+		c.code, c.atFault = dems.UnknownPlace, dems.NewPlaceList(unknown...)
+	} else if taken != nil {
+		c.code, c.atFault = dems.PlaceTaken, dems.NewPlaceList(taken...)
+	}
+	return blocked
+}
+
+// choose returns the best places for an item, or nil. Those of a hold of another size count as free.
+func (s *stock) choose(item dems.Item, own []seating.Place) []seating.Place {
+	hall, size := s.hall, int(item.Seats)
+	if len(own) == size {
+		return own
+	}
+	if len(own) > 0 {
+		hall = hall.Clone()
+		hall.Release(own...)
+	}
+
+	best := hall.Best(item.Category, size, false)
+	if best == nil && size < len(own) {
+		return own[:size]
+	}
+	return best
+}

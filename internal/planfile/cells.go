@@ -1,0 +1,108 @@
+package planfile
+
+import (
+	"errors"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/width"
+
+	"dems"
+	"dems/internal/seating"
+)
+
+func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
+
+func parseNumber(text string) (float64, bool) {
+	number, err := strconv.ParseFloat(strings.Replace(width.Fold.String(text), ",", ".", 1), 64)
+	return number, err == nil && !math.IsNaN(number) && !math.IsInf(number, 0)
+}
+
+// isNumber reports whether a text is one number. With a comma it may be a list of two.
+func isNumber(text string) bool {
+	_, valid := parseNumber(text)
+	return valid && !strings.Contains(text, ",")
+}
+
+// parseCount reads a whole number from 1 to the places of the largest plan.
+func parseCount(text string) (int, bool) {
+	number, err := strconv.Atoi(width.Fold.String(text))
+	return number, err == nil && number >= 1 && number <= dems.MaxPlaces
+}
+
+var lastNumber = regexp.MustCompile(`^(.*?)[-_ .:]*((\d+)\D*)$`)
+
+// splitLabel splits a label such as A7 or "Box 2-7b" before its last number.
+func splitLabel(label string) (stem, rest string) {
+	if match := lastNumber.FindStringSubmatch(label); match != nil {
+		return match[1], match[2]
+	}
+	return "", label
+}
+
+// numberIn returns the last number in a label.
+func numberIn(label string) (float64, bool) {
+	if match := lastNumber.FindStringSubmatch(label); match != nil {
+		return parseNumber(match[3])
+	}
+	return 0, false
+}
+
+var (
+	typedRange  = regexp.MustCompile(`(?i)(\d) ?(?:to|thru|through|bis|à|al|t/m|\.{2,3}|[~〜—−‑‐…]) ?(\d)`)
+	typedComma  = regexp.MustCompile(`(?i)(\d) ?(?:[;&、]|and) ?`)
+	spacedList  = regexp.MustCompile(`^\d+(?:-\d+)?(?: (?:\d+(?:-\d+)?|\|))+$`)
+	everyOther  = regexp.MustCompile(`(?i)\b(\d{1,3}) ?[-–] ?(\d{1,3}) ?\(?(odd|even)s?(?: only)?\)?`)
+	mangled     = regexp.MustCompile(`(?i)^(?:\d\d?[-. ]+` + months + `|` + months + `[- ]\d\d?$|\d{4}-\d\d-\d\d|\d\d?[-/.]\d\d[-/.]\d\d(?:\d\d)?$)`)
+	errorValue  = regexp.MustCompile(`^#(?:N/A|[A-Z/0]+[!?])$`)
+	partlyRange = regexp.MustCompile(`(?:^| )\d+ ?[-–] ?\d+(?:$|[ (])`)
+)
+
+const months = `(?:jan|feb|m[aä]r|apr|ma[yi]|jun|jul|aug|sep|o[ck]t|nov|de[cz])`
+
+// plainPlaces rewrites a list of places as people type it, such as "1 to 8; 10" or "1-9 odd", for a plan.
+func plainPlaces(text string) (string, error) {
+	if _, err := strconv.Atoi(text); err == nil {
+		return text, nil
+	}
+	if narrow := width.Fold.String(text); !strings.ContainsFunc(narrow, unicode.IsLetter) {
+		text = narrow
+	}
+	if mangled.MatchString(text) {
+		return "", errors.New("a spreadsheet seems to have made a date of a range; format the column as text and type it again")
+	}
+
+	text = typedComma.ReplaceAllString(typedRange.ReplaceAllString(text, "$1-$2"), "$1,")
+	if spacedList.MatchString(text) {
+		text = strings.ReplaceAll(text, " ", ",")
+	}
+	return everyOther.ReplaceAllStringFunc(text, listEveryOther), nil
+}
+
+func listEveryOther(text string) string {
+	match := everyOther.FindStringSubmatch(text)
+	all, _ := seating.Labels(seating.Line{Places: match[1] + "-" + match[2]}) // three digits are within its limits
+
+	var labels []string
+	for _, label := range all {
+		if isOdd := label[len(label)-1]%2 == 1; isOdd == strings.EqualFold(match[3], "odd") {
+			labels = append(labels, label)
+		}
+	}
+	return strings.Join(labels, ",")
+}
+
+// fitPart makes a text fit into the name of a place. It keeps both ends, since names often differ only in the last word.
+func fitPart(text string) string {
+	const half = seating.MaxPartCharacters / 2
+
+	isBreak := func(r rune) bool { return strings.ContainsRune("/|, ", r) || unicode.IsControl(r) }
+	runes := []rune(strings.Join(strings.FieldsFunc(text, isBreak), " "))
+	if len(runes) > seating.MaxPartCharacters {
+		return string(runes[:half]) + "…" + string(runes[len(runes)-half+1:])
+	}
+	return string(runes)
+}

@@ -1,0 +1,70 @@
+package planfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems"
+)
+
+const documentExample = `write {"name":"Main hall","rows":[{"section":"Stalls","row":"A","places":"1-16"}]}, ` +
+	"or save the places as a table"
+
+// readDocument reads the JSON of a plan: as it is put, as an answer or an export has it, or only its rows.
+func (r *Reading) readDocument() error {
+	if r.options.anyGiven {
+		return fmt.Errorf("--%s are for tables, and this is JSON: leave them out", strings.Join(Flags, ", --"))
+	}
+
+	text := r.texts.Document
+	if bytes.Count(text, []byte("{")) > 2*dems.MaxPlaces { // each object would take a row's memory
+		return errTooManyPlaces
+	}
+
+	var document struct {
+		dems.Plan
+		Wrapped *dems.Plan `json:"plan"`
+		Kind    string     `json:"kind"`
+		Op      string     `json:"op"`
+	}
+	document.Wrapped = &document.Plan
+	var target any = &document
+	if jsontext.Value(text).Kind() == '[' {
+		target = &document.Rows
+	}
+	if err := json.Unmarshal(text, target, json.RejectUnknownMembers(true)); err != nil {
+		return explainJSON(text, err)
+	}
+	if len(document.Rows) == 0 {
+		return errors.New("the JSON has no rows; " + documentExample)
+	}
+
+	r.Plan = dems.Plan{Name: document.Name, Rows: document.Rows}
+	for i, line := range r.Plan.Rows {
+		r.Plan.Rows[i].Category = strings.ToLower(strings.TrimSpace(line.Category))
+	}
+	return nil
+}
+
+func explainJSON(text []byte, err error) error {
+	lineAt := func(offset int64) int { return 1 + bytes.Count(text[:min(int(offset), len(text))], []byte("\n")) }
+
+	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("line %d is not valid JSON: %w", lineAt(broken.ByteOffset), broken.Err)
+	}
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	if !ok {
+		return err
+	}
+
+	fault := "has a value of the wrong kind"
+	if errors.Is(err, json.ErrUnknownName) {
+		fault = "is no field of a plan"
+	}
+	return fmt.Errorf("line %d: %.60q %s; %s", lineAt(wrong.ByteOffset), wrong.JSONPointer.LastToken(), fault, documentExample)
+}
