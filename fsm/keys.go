@@ -107,6 +107,9 @@ func (t *keyTable) push(owner dems.UserID, record []byte, isRefusal bool) hash {
 		added := q.push(record, isRefusal)
 		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
 		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
+		if isRefusal { // a snapshot has them after the other keys, so one may be the oldest
+			heap.Fix(&t.heaps[oldestKey], q.ranks[oldestKey])
+		}
 		return added
 	}
 
