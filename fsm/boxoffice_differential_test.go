@@ -11,14 +11,15 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/race"
 )
 
 // TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
 // fact and the times that are due with the model, follows the facts alone, and trims the history. Of four
-// clusters, one stays at level 2, one skips it, and two go on to the highest level halfway.
+// clusters, one stays at level 2, one skips it, and two go on to level 3 halfway.
 func TestLevel2AgainstModel(t *testing.T) {
-	for seed := range uint64(max(1, 4/race.Slowdown)) {
+	for seed := range uint64(max(1, testscale.Of(1, 4)/race.Slowdown)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -26,14 +27,14 @@ func TestLevel2AgainstModel(t *testing.T) {
 				c.step()
 			}
 
-			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.MaxLevel}[seed])
+			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.Level3}[seed])
 			c.script = c.greed()
 			for c.operations < 3000 {
 				c.step()
 			}
 
 			if seed%2 == 0 {
-				c.orderRaise(cluster.MaxLevel)
+				c.orderRaise(cluster.Level3)
 			}
 			for c.operations < 6000 {
 				c.step()
@@ -82,6 +83,9 @@ func (c *comparison) orderRaise(level cluster.Level) {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
 	c.model.hasCatalogue, c.model.hasOrders = level > cluster.Level2, level > cluster.Level2
+	if level > cluster.Level3 {
+		c.model.beginTickets()
+	}
 }
 
 func (c *comparison) raise(level cluster.Level) {
@@ -115,7 +119,14 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
 		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // Orders has it without codes
-		fact.Captioned = c.model.hasCatalogue && result.Outcome == dems.Removed
+		if result.Outcome == dems.Replaced {
+			fact.Result.Tickets = slices.Clone(result.Tickets)
+			fact.Result.Tickets[0].Code = dems.TicketCode{}
+		}
+		if command.Plan != nil && result.Code != dems.OK {
+			fact.Command.Plan.Rows = nil
+		}
+		fact.Captioned = c.model.hasCatalogue && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)
 	}
 	c.model.endStep()
@@ -153,6 +164,9 @@ func (c *comparison) compareFacts(applied Applied) {
 		c.noteCoverage(&got[i])
 		if c.drawsOrders {
 			c.noteOrderCoverage(&got[i])
+		}
+		if c.drawsPlaces {
+			c.notePlaceCoverage(&got[i])
 		}
 		c.happened[got[i].Op()]++
 		for _, effect := range got[i].Effects {
@@ -192,19 +206,39 @@ func (c *comparison) passTime() {
 	}
 
 	applied := c.apply(&cluster.Entry{Kind: cluster.TimeEntry, Time: c.stamp()})
+	c.expectOpenings()
 	for ended, found := c.model.endNext(); found; ended, found = c.model.endNext() {
-		fact := cluster.Fact{
-			ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: dems.ExpireHold,
-			Command: dems.Command{Time: c.model.atLeast, Customer: ended.Customer, Event: ended.Event},
-			Result:  dems.Result{Sequence: c.index},
-		}
+		timed := dems.ExpireHold
 		if ended.Customer == (dems.UserID{}) {
-			fact.Timed = dems.CloseSales
+			timed = dems.CloseSales
 		}
-		c.expect(fact)
-		c.model.endStep()
+		c.expectTimed(timed, ended.Customer, ended.Event)
 	}
 	c.compareFacts(applied)
+}
+
+// expectTimed notes the model's last step as a timed change.
+func (c *comparison) expectTimed(timed dems.Timed, customer dems.UserID, event dems.EventKey) {
+	c.expect(cluster.Fact{
+		ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: timed,
+		Command: dems.Command{Time: c.model.atLeast, Customer: customer, Event: event},
+		Result:  dems.Result{Sequence: c.index},
+	})
+	c.model.endStep()
+}
+
+// expectOpenings serves the lists that the time of an entry allows. They are those whose sales have just opened.
+func (c *comparison) expectOpenings() {
+	if !c.model.hasTickets {
+		return
+	}
+
+	for _, e := range c.model.sorted() {
+		c.model.serve(e.key)
+		if len(c.model.effects) > 0 {
+			c.expectTimed(dems.OpenSales, dems.UserID{}, e.key)
+		}
+	}
 }
 
 // trim sometimes trims the history.

@@ -30,11 +30,17 @@ func (m *model) onSale(e modelEvent) bool {
 
 func (m *model) meets(c dems.Command) bool {
 	e, found := m.events[c.Event.String()]
+	revision := e.revision
+	if c.OrderID != "" {
+		o, exists := m.orderOf(c.Customer, c.OrderID)
+		revision, found = o.revision, exists
+	}
+
 	switch {
 	case c.If.Absent && found, c.If.Exists && !found:
 		return false
 	case c.If.Revision != 0:
-		return found && e.revision == c.If.Revision
+		return found && revision == c.If.Revision
 	}
 	return true
 }
@@ -106,15 +112,16 @@ func (m *model) holdSeat(c dems.Command) dems.Result {
 		return refused(dems.EventNotFound)
 	}
 
-	h := dems.Hold{Customer: c.Customer, Event: c.Event, Expires: m.after(c.Seconds), Party: c.Party}
-	if code := m.judgeSingle(c, h.Party); code != dems.OK {
-		return refused(code)
+	seated := m.seatAlone(m.judgeSingle(c, c.Party), c, c.Party, dems.Hold{})
+	if seated.Code != dems.OK {
+		return seated
 	}
 	if m.countHolds(c.Customer) >= 10 {
 		return refused(dems.TooManyHolds)
 	}
 
 	m.stopWaiting(c.Customer, c.Event)
+	h := dems.Hold{Customer: c.Customer, Event: c.Event, Expires: m.after(c.Seconds), Party: seated.Party}
 	m.holds = append(m.holds, h)
 	return dems.Result{Outcome: dems.Held, Holds: m.shownHolds(h)}
 }
@@ -157,9 +164,9 @@ func (m *model) joinWaitlist(c dems.Command) dems.Result {
 		return refused(dems.AlreadyWaiting)
 	case !m.onSale(e):
 		return refused(dems.SalesClosed)
-	case c.Count() > e.seatsPerCustomer():
+	case c.Count() > e.seatsPerCustomer(), m.hasTickets && !e.couldServe(c.Party):
 		return refused(dems.TooManySeats)
-	case m.fits(e, c.Party):
+	case m.canServe(e, c.Party):
 		return refused(dems.SeatsAvailable)
 	case m.atLimit(c.Customer, e):
 		return refused(dems.MonthlyLimit)
@@ -184,6 +191,7 @@ func (m *model) leaveWaitlist(c dems.Command) dems.Result {
 }
 
 func (m *model) note(customer dems.UserID, event dems.EventKey, p dems.Party, what dems.Outcome, why dems.Reason) {
+	p.Apart = false
 	effect := dems.SeatEffect{Customer: customer, Event: event, Outcome: what, Reason: why, Party: m.shown(p)}
 	m.effects = append(m.effects, effect)
 }
@@ -202,11 +210,15 @@ func (m *model) settle(event dems.EventKey) {
 	m.serve(event)
 }
 
+func (m *model) awaitsOpening(e modelEvent) bool {
+	return m.hasTickets && m.atLeast.Before(e.details.Opens)
+}
+
 // serve gives seats to the first in line whose request fits, until there is none.
 func (m *model) serve(event dems.EventKey) {
 	e := m.events[event.String()]
-	fitting := those(m.line(event), func(w *dems.Wait) bool { return m.fits(e, w.Party) })
-	if len(fitting) == 0 {
+	fitting := those(m.line(event), func(w *dems.Wait) bool { return m.canServe(e, w.Party) })
+	if len(fitting) == 0 || m.awaitsOpening(e) {
 		return
 	}
 
@@ -220,15 +232,16 @@ func (m *model) serve(event dems.EventKey) {
 	}
 
 	m.leave(w)
+	seated, _ := m.bestFor(e, w.Party)
 	switch {
 	case m.atLimit(w.Customer, e):
 		m.note(w.Customer, event, w.Party, dems.Left, dems.ReasonMonthlyLimit)
 	case seconds == 0:
-		m.note(w.Customer, event, m.issue(w.Customer, event, w.Party), dems.Booked, dems.ReasonWaitlist)
+		m.note(w.Customer, event, m.issue(w.Customer, event, seated), dems.Booked, dems.ReasonWaitlist)
 	default:
-		offer := dems.Hold{Customer: w.Customer, Event: event, Expires: m.after(seconds), Offer: true, Party: w.Party}
+		offer := dems.Hold{Customer: w.Customer, Event: event, Expires: m.after(seconds), Offer: true, Party: seated}
 		m.holds = append(m.holds, offer)
-		m.note(w.Customer, event, w.Party, dems.Held, dems.ReasonWaitlist)
+		m.note(w.Customer, event, seated, dems.Held, dems.ReasonWaitlist)
 		m.effects[len(m.effects)-1].Expires = offer.Expires
 	}
 	m.serve(event)
@@ -337,7 +350,8 @@ func mentions(d *dems.Details, query string) bool {
 }
 
 // forgetKey forgets the oldest key of the user who has most. Of several such users, it is the one with
-// the oldest key, and then the first by ID. A thousand keys of a shop count as one.
+// the oldest key, and then the first by ID. A thousand keys of a shop count as one. From level 4 on, the
+// user's refusals go first.
 func (m *model) forgetKey() {
 	counts := map[string]int{}
 	for _, k := range m.keys {
@@ -355,6 +369,11 @@ func (m *model) forgetKey() {
 		if counts[k.owner] > counts[best.owner] || tie && k.owner < best.owner {
 			chosen = i
 		}
+	}
+
+	owner := m.keys[chosen].owner
+	if at := slices.IndexFunc(m.keys, func(k modelKey) bool { return k.owner == owner && k.goesFirst }); at >= 0 {
+		chosen = at
 	}
 	m.keys = slices.Delete(m.keys, chosen, chosen+1)
 }

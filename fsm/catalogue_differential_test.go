@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/race"
 )
 
@@ -16,7 +17,7 @@ import (
 // ones. Dates, zones and the monthly limit change, and a reader turns pages meanwhile. Of four clusters, two
 // come from level 2 and one from level 1 with their bookings, and one begins at level 3.
 func TestCatalogueAgainstModel(t *testing.T) {
-	for seed := range uint64(max(1, 4/race.Slowdown)) {
+	for seed := range uint64(max(1, testscale.Of(1, 4)/race.Slowdown)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -28,9 +29,9 @@ func TestCatalogueAgainstModel(t *testing.T) {
 				c.raise(cluster.Level2)
 				c.steps(30)
 				c.refuseCatalogue()
-				c.orderRaise(cluster.MaxLevel)
+				c.orderRaise(cluster.Level3)
 			} else {
-				c.raise(cluster.MaxLevel)
+				c.raise(cluster.Level3)
 			}
 
 			c.drawsOwn = true
@@ -59,7 +60,7 @@ func (c *comparison) enoughOfCatalogue() {
 		}
 	}
 	for _, op := range dems.Ops() {
-		if !c.succeeded[op] && !slices.Contains(orderOps, op) {
+		if !c.succeeded[op] && !slices.Contains(orderOps, op) && op.Describe().Level <= 3 {
 			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
 		}
 	}

@@ -171,6 +171,8 @@ func (m *model) targets(c dems.Command, removed modelEvent) []modelEvent {
 		return nil
 	case c.To != dems.EventKey{}:
 		return []modelEvent{m.events[c.To.String()]}
+	case m.hasTickets && removed.isOwn() && removed.details.Title == "":
+		return nil
 	}
 
 	return slices.DeleteFunc(m.sorted(), func(e modelEvent) bool {
@@ -180,6 +182,7 @@ func (m *model) targets(c dems.Command, removed modelEvent) []modelEvent {
 		}
 
 		isBeside := e.city() == removed.city() && e.key.TypeString() == removed.key.TypeString()
-		return !isAlike || !isBeside || e.order() <= removed.order() || !m.onSale(e)
+		isDearer := m.hasTickets && e.details.Paid && !removed.details.Paid
+		return !isAlike || !isBeside || isDearer || e.order() <= removed.order() || !m.onSale(e)
 	})
 }

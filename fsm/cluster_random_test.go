@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/race"
 )
 
@@ -21,7 +22,7 @@ import (
 // snapshot.
 func TestMembershipAgainstModel(t *testing.T) {
 	const entries = 40_000 / race.Slowdown
-	for seed := range uint64(4) {
+	for seed := range testscale.Of[uint64](1, 4) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newClusterComparison(t, seed)

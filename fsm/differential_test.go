@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/race"
 
 	"github.com/google/go-cmp/cmp"
@@ -20,8 +21,8 @@ import (
 // records. One of the machines is now and then replaced by one restored from a snapshot, and
 // snapshots are written again long after they were taken.
 func TestAgainstModel(t *testing.T) {
-	const operations = 100_000 / race.Slowdown
-	for seed := range uint64(4) {
+	operations := 100_000 / max(race.Slowdown, testscale.Of(4, 1))
+	for seed := range testscale.Of[uint64](1, 4) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -106,6 +107,11 @@ type comparison struct {
 	issued      map[dems.TicketCode]uint64 // the ticket of each code that any cluster has shown
 	strayCodes  []dems.TicketCode          // that the former cluster issued after the backup
 	awaitsKey   bool                       // the cluster is restored, and has not been raised yet
+
+	// Level 4.
+
+	drawsPlaces bool         // commands have plans, places, conditions on orders, replacements and check-outs
+	seatings    []pastAnswer // of the pictures of the last step
 }
 
 type cityLog struct {
@@ -124,6 +130,8 @@ type heldSnapshot struct {
 	index    uint64
 	written  []byte
 }
+
+const termEntries = 40 // after so many indexes the salt changes
 
 const comparedKeys = 64 // how many keys the machines and the model remember
 
@@ -149,6 +157,9 @@ func (c *comparison) registerFrontEnd() {
 func (c *comparison) apply(entry *cluster.Entry) Applied {
 	c.t.Helper()
 	c.index += 1 + c.random.Uint64N(3) // Raft has entries of its own in between
+	if c.model.hasTickets && !entry.Time.IsZero() {
+		entry.Salt = 1 + c.index/termEntries
+	}
 	data := cluster.AppendEntry(nil, entry)
 	c.last = data
 	return c.applyData(data)
@@ -217,6 +228,10 @@ func (c *comparison) step() {
 		c.watchOrders()
 		c.auditCommand()
 	}
+	if c.drawsPlaces {
+		c.watchTickets()
+		c.compareSeating()
+	}
 }
 
 // propose applies a batch, and compares all that it brings about.
@@ -226,6 +241,7 @@ func (c *comparison) propose(commands []dems.Command) Applied {
 	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: commands}
 	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stampOf(&batch)})
 
+	c.expectOpenings()
 	c.compareResults(commands, applied.Results)
 	c.compareFacts(applied)
 	c.compareVersions()
@@ -244,6 +260,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 	if err != nil || len(results) != len(commands) {
 		c.t.Fatalf("%d results of %d commands: %v", len(results), len(commands), err)
 	}
+	timed := len(c.facts)
 	for i := range commands {
 		c.learnCodes(&results[i])
 
@@ -258,7 +275,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 			c.t.Fatalf("at %d, command %d: %+v %v\ndiffers from the model (-):\n%s",
 				c.index, i, commands[i], commands[i].OrderItems(), difference(want, results[i]))
 		}
-		c.expectFact(i, &commands[i], want)
+		c.expectFact(timed+i, &commands[i], want)
 		c.operations++
 		c.codes[want.Code]++
 		c.answered(commands[i].Op, want.Code)

@@ -47,6 +47,12 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (lot
 		number = m.codes.ticketOf(command.Code)
 	}
 	l, found := m.findTicket(number)
+	if planted.Has(planted.VoidCode) && !found && number != 0 {
+		for next := range e.bookings.From(number) {
+			l, found = e.ticket(next)
+			break
+		}
+	}
 	switch {
 	case !found:
 		return lot{}, dems.UnknownTicket
@@ -72,7 +78,7 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 	case !isUsed:
 		scan = checkIn{time: packed.NewUint48(milliseconds(command.Time)), by: command.By}
 	case scan.outside:
-		scan.outside, result.Again = false, true
+		scan.outside, result.Again = planted.Has(planted.SecondReturn), true
 	default:
 		m.answerWith(result, &l, &scan)
 		return dems.AlreadyCheckedIn

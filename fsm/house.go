@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -137,7 +138,7 @@ func (m *Machine) occupy(state *cityState, l *lot, places []seating.Place) {
 	}
 
 	e := l.event
-	if !e.house.openHall().Take(places...) {
+	if !e.house.openHall().Take(places...) && !planted.Has(planted.DoublePlace) {
 		m.fail("a place of %s is taken twice: %q", e.key, e.plan().names(places))
 	}
 	if l.isHeld() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/naive"
 )
 
 // model implements the rules a second time, written to be obviously right and not to be fast: one
@@ -40,6 +41,10 @@ type model struct {
 	changed    []dems.Order               // of the last step, as is dropped
 	dropped    []dems.Item
 
+	hasTickets    bool // the level is 4 or higher
+	orderRevision uint64
+	plans         []dems.Plan // by ID
+
 	overtakings int // how often a party was served before one that did not fit
 }
 
@@ -48,6 +53,7 @@ type modelEvent struct {
 	capacity uint32
 	revision uint64
 	details  dems.Details
+	plan     naive.Plan
 }
 
 type modelKey struct {
@@ -57,6 +63,8 @@ type modelKey struct {
 	request dems.Command // without key and time
 	result  dems.Result
 	stored  time.Time
+
+	goesFirst bool // it is of a refusal at level 4
 }
 
 func newModel(maxKeys int) *model {
@@ -74,6 +82,7 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	changes := slices.Contains([]string{
 		"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent", "holdSeat", "releaseHold", "joinWaitlist",
 		"leaveWaitlist", "addType", "putOrder", "cancelOrder", "cancelTicket", "checkIn", "undoCheckIn",
+		"replaceTicket", "checkOut", "putPlan", "removePlan",
 	}, command.Op.String())
 	if m.catalogue.lacksType(command) { // this is not stored under the key
 		return dems.Result{Code: dems.InvalidEventType, Sequence: index}
@@ -106,7 +115,8 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 		if m.raised {
 			owner = command.By.String()
 		}
-		m.keys = append(m.keys, modelKey{owner, command.By, command.Key, request, result, m.now})
+		goesFirst := m.hasTickets && result.Code != dems.OK
+		m.keys = append(m.keys, modelKey{owner, command.By, command.Key, request, result, m.now, goesFirst})
 		if len(m.keys) > m.maxKeys {
 			m.forgetKey()
 		}
@@ -135,11 +145,17 @@ func roleOf(user dems.UserID) string {
 // permission judges the role, the city and the customer of a command.
 func permission(c dems.Command) dems.Code {
 	roles, inCity := []string{"customer", "shop", "manager"}, false
+	subject := c.Event.ID.String()
 	switch c.Op.String() {
+	case "putPlan", "removePlan":
+		roles, inCity, subject = []string{"manager"}, true, string(c.Plan.ID)
 	case "addEvent", "removeEvent", "listBookings", "previewRemoval", "listWaitlist":
 		roles, inCity = []string{"manager"}, true
-	case "checkIn", "undoCheckIn":
+	case "checkIn", "checkOut", "undoCheckIn":
 		roles, inCity = []string{"manager", "door"}, true
+		if c.Op != dems.UndoCheckIn && c.Code == (dems.TicketCode{}) {
+			roles = []string{"manager"}
+		}
 	case "listEventAvailability", "addType":
 		roles = []string{"manager"}
 	case "getEvent":
@@ -149,9 +165,9 @@ func permission(c dems.Command) dems.Code {
 	switch role := roleOf(c.By); {
 	case !slices.Contains(roles, role):
 		return dems.ForbiddenRole
-	case inCity && c.By.String()[:3] != c.Event.ID.String()[:3]:
+	case inCity && c.By.String()[:3] != subject[:3]:
 		return dems.ForbiddenCity
-	case role == "customer" && c.Op != dems.CancelTicket && c.By != c.Customer:
+	case role == "customer" && c.Ticket == 0 && c.By != c.Customer:
 		return dems.ForbiddenCustomer
 	}
 	return dems.OK
@@ -204,6 +220,15 @@ func (m *model) execute(c dems.Command) dems.Result {
 		return m.catalogue.addType(c)
 	case dems.GetEvent:
 		return m.getEvent(c.Event)
+	case dems.ListEventAvailability:
+		return dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: m.list(c.Event.TypeString())}
+	}
+	return m.executeLater(c)
+}
+
+// executeLater is execute for the operations on orders, tickets and plans.
+func (m *model) executeLater(c dems.Command) dems.Result {
+	switch c.Op {
 	case dems.PutOrder:
 		return m.putOrder(c)
 	case dems.GetOrder:
@@ -216,8 +241,18 @@ func (m *model) execute(c dems.Command) dems.Result {
 		return m.checkIn(c)
 	case dems.UndoCheckIn:
 		return m.undoCheckIn(c)
+	case dems.CheckOut:
+		return m.checkOut(c)
+	case dems.GetTicket:
+		return m.getTicket(c)
+	case dems.ReplaceTicket:
+		return m.replaceTicket(c)
+	case dems.PutPlan:
+		return m.putPlan(*c.Plan)
+	case dems.RemovePlan:
+		return m.removePlan(c.Plan.ID)
 	}
-	return dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: m.list(c.Event.TypeString())}
+	return refused(dems.MalformedRequest)
 }
 
 func (m *model) exists(event dems.EventKey) bool {
@@ -241,6 +276,9 @@ func (m *model) view(e modelEvent) dems.EventView {
 		if !t.CheckedIn.IsZero() {
 			view.CheckedIn++
 		}
+		if t.Outside {
+			view.Outside++
+		}
 	}
 	for _, h := range m.holdsAt(e.key) {
 		view.Held += h.Count()
@@ -248,11 +286,14 @@ func (m *model) view(e modelEvent) dems.EventView {
 	}
 
 	var categories dems.ByCategory
-	for name, seats := range e.details.Categories.All() {
+	for name := range e.details.Categories.All() {
 		categories = append(categories, dems.CategoryView{
 			Name: name, Booked: booked[name], Held: held[name],
-			Available: min(seats-booked[name]-held[name], e.capacity-view.Booked-view.Held),
+			Available: m.room(e, name),
 		})
+	}
+	if e.plan != nil {
+		view.Withheld = e.capacity - view.Booked - view.Held - m.available(e)
 	}
 
 	if categories != nil {
@@ -306,11 +347,17 @@ func (m *model) add(c dems.Command) dems.Result {
 		e.capacity = c.Capacity
 	}
 
+	e, hasPlan := m.withPlan(before, e, c)
+	misfit, atFault := e.plan.Admits(before.plan, m.takenAt(e.key), e.details.Blocked)
 	switch d := e.details; {
+	case !hasPlan:
+		return refused(dems.UnknownPlan)
 	case e.capacity == 0:
 		return refused(dems.InvalidCapacity)
 	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes), e.isMisdated():
 		return refused(dems.MalformedRequest)
+	case misfit != dems.OK:
+		return dems.Result{Code: misfit, Party: dems.Party{Places: atFault}}
 	case m.isOversold(e):
 		return refused(dems.CapacityBelowBooked)
 	}
@@ -351,7 +398,7 @@ func (m *model) list(typeName string) []dems.EventView {
 	for _, e := range m.sorted() {
 		if e.key.TypeString() == typeName {
 			e.details.Description = ""
-			events = append(events, m.view(e))
+			events = append(events, m.listedView(e))
 		}
 	}
 	return events
@@ -372,10 +419,8 @@ func (m *model) browse(b dems.Browse, after string) []dems.EventView {
 		case b.ID != (dems.EventID{}) && b.ID != e.key.ID, b.ShortOnly && !isShort:
 		case max(e.day(), b.From.String()) > min(e.lastDay(), cmp.Or(b.Until.String(), "9999")): // no day in common
 		case !mentions(&e.details, b.Query), e.order() <= after:
-		default:
-			if view := m.view(e); !b.Available || view.Booked+view.Held < view.Capacity {
-				page = append(page, view)
-			}
+		case !b.Available || m.available(e) > 0:
+			page = append(page, m.listedView(e))
 		}
 	}
 	return page
@@ -397,10 +442,17 @@ func (m *model) export() (lines []dems.ExportLine) {
 		}
 	}
 
+	for _, plan := range m.plans {
+		lines = append(lines, dems.ExportLine{Kind: dems.ExportPlan, Plan: &plan})
+	}
+
 	for _, e := range m.sorted() {
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: m.view(e)})
 		put := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
 			line.Event.Key, line.Customer, line.Party = e.key, customer, party
+			if o, inOrder := m.orderOf(customer, party.OrderID); inOrder {
+				line.Revision = o.revision
+			}
 			lines = append(lines, line)
 		}
 

@@ -8,10 +8,11 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/ledger"
 )
 
 // The promises of orders, checked on the machine's answers alone. They hold even if the model has
-// the same fault as the machine.
+// the same fault as the machine. The follower's ledgers check places and gaps.
 
 // room is the free seats of an event under "", and those of each of its categories.
 type room map[string]int
@@ -58,10 +59,16 @@ func (c *comparison) auditSeats() {
 	}
 
 	for _, line := range c.exported {
-		if r := rooms[line.Event.Key]; line.Kind == dems.ExportWait && r.fits(line.Party) {
+		if r := rooms[line.Event.Key]; line.Kind == dems.ExportWait && r.fits(line.Party) && c.goesByCounts(&line) {
 			c.t.Fatalf("at %d %+v waits, and the free seats are %v", c.index, line, r)
 		}
 	}
+}
+
+// goesByCounts reports whether a wait is served as soon as enough seats are free.
+func (c *comparison) goesByCounts(wait *dems.ExportLine) bool {
+	e := c.model.events[wait.Event.Key.String()]
+	return !e.plan.Numbers(wait.Category) && !c.model.awaitsOpening(e)
 }
 
 // auditOrders checks that the seats under the name of an order are exactly its items, all held or all booked.
@@ -82,7 +89,7 @@ func (c *comparison) auditOrders() {
 		}
 
 		for _, line := range lines {
-			item := dems.Item{Event: line.Event.Key, Seats: line.Seats, Category: line.Category}
+			item := dems.Item{Event: line.Event.Key, Seats: line.Seats, Category: line.Category, Places: line.Places}
 			hasItem := slices.Contains(itemsOf(*result.Order), item)
 			hasState := (line.Kind == dems.ExportHold) == (result.Order.State == dems.Held)
 			if !hasItem || !hasState || !line.Expires.Equal(result.Order.Expires) {
@@ -108,6 +115,10 @@ func (c *comparison) auditCommand() {
 	applied := c.propose([]dems.Command{command})
 	result := c.resultOf(cluster.Answer{Result: applied.Results})
 
+	facts := factsOf(c.t, applied.Facts)
+	if len(facts) > 0 && facts[0].Timed != "" { // sales have opened, so it was not alone
+		return
+	}
 	if result.Code != dems.OK || result.Replayed {
 		if !reflect.DeepEqual(before, c.exported) {
 			c.t.Fatalf("at %d %+v is not executed, but changes:\n%s", c.index, command, difference(before, c.exported))
@@ -117,11 +128,11 @@ func (c *comparison) auditCommand() {
 
 	if command.Op == dems.PutOrder {
 		order := c.ask(orderQuery(command.Customer, command.OrderID)).Order
-		if order == nil || !slices.Equal(itemsOf(*order), command.OrderItems()) {
+		if order == nil || !slices.EqualFunc(itemsOf(*order), command.OrderItems(), ledger.Fulfils) {
 			c.t.Fatalf("at %d an order of %v is %+v", c.index, command.OrderItems(), order)
 		}
 	}
-	for _, fact := range factsOf(c.t, applied.Facts) {
+	for _, fact := range facts {
 		c.auditOvertaking(before, fact.Effects)
 	}
 }
@@ -147,7 +158,7 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 			hasLeft := slices.ContainsFunc(effects[:i], func(e dems.SeatEffect) bool {
 				return e.Customer == ahead.Customer && e.Event == served.Event
 			})
-			if !hasLeft && r.fits(ahead.Party) {
+			if !hasLeft && r.fits(ahead.Party) && c.goesByCounts(&ahead) {
 				c.t.Fatalf("at %d %+v overtakes %+v, and the free seats are %v", c.index, served, ahead, r)
 			}
 		}
@@ -161,6 +172,9 @@ func (c *comparison) learnCodes(result *dems.Result) {
 	var tickets []dems.Ticket
 	if result.Outcome == dems.NoOutcome && result.Code == dems.OK { // a schedule or a booking
 		tickets = result.Tickets
+	}
+	if result.Outcome == dems.Replaced {
+		tickets = result.Tickets[:1]
 	}
 	for _, item := range cmp.Or(result.Order, &dems.Order{}).Items {
 		tickets = slices.Concat(tickets, item.Tickets)

@@ -12,10 +12,15 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 	"dems/test/race"
 )
 
-var orderSeeds = flag.Uint64("order-seeds", 4, "clusters of TestOrdersAgainstModel, as in 400")
+var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
+	"clusters of TestOrdersAgainstModel and TestPlacesAgainstModel, as in 400")
+
+// coveringClusters is how many clusters have to reach every situation together.
+const coveringClusters = 12
 
 // TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors.
 // Of four clusters, two come from level 2 with their holds and waits, one from level 1, and one begins at level 3.
@@ -24,7 +29,7 @@ func TestOrdersAgainstModel(t *testing.T) {
 	seeds := max(1, *orderSeeds/race.Slowdown)
 	reached := &orderCoverage{happened: map[string]int{}}
 	t.Cleanup(func() {
-		if !t.Failed() && reached.clusters >= 4 {
+		if !t.Failed() && reached.clusters >= coveringClusters {
 			reached.check(t)
 		}
 	})
@@ -57,9 +62,9 @@ func (c *comparison) reachOrders(seed uint64) {
 	if seed%2 == 0 {
 		c.raise(cluster.Level2)
 		c.steps(30)
-		c.orderRaise(cluster.MaxLevel)
+		c.orderRaise(cluster.Level3)
 	} else {
-		c.raise(cluster.MaxLevel)
+		c.raise(cluster.Level3)
 	}
 
 	c.compareVersions()
@@ -79,7 +84,7 @@ func (c *comparison) restore() {
 	c.propose([]dems.Command{c.command(), c.command(), c.command(), c.command()})
 
 	raise := raiseOf("")
-	raise.Level, raise.Cluster[1], raise.Secret[0] = cluster.MaxLevel, byte(len(c.strayCodes)), byte(c.random.Uint32())
+	raise.Level, raise.Cluster[1], raise.Secret[0] = c.first.Level(), byte(len(c.strayCodes)), byte(c.random.Uint32())
 	if applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise}); applied.Refused != "" {
 		c.t.Fatalf("the raise of the restored cluster is refused: %s", applied.Refused)
 	}
@@ -208,14 +213,16 @@ func (o *orderCoverage) check(t *testing.T) {
 		"an order that exists takes over a hold",
 	}
 	for _, op := range dems.Ops() {
-		wanted = append(wanted, op.String()+" succeeds")
+		if op.Describe().Level <= 3 {
+			wanted = append(wanted, op.String()+" succeeds")
+		}
 	}
 
 	newSeats := []string{
 		"forbidden_role", "event_not_found", "unknown_category", "sales_closed", "too_many_seats", "monthly_limit",
 	}
 	duplicates := []string{"already_booked", "already_held"}
-	for op, answers := range map[string][]string{
+	o.require(t, wanted, map[string][]string{
 		"addEvent":     {"capacity_below_booked", "forbidden_role"},
 		"bookEvent":    slices.Concat(newSeats, duplicates, []string{"event_full"}),
 		"holdSeat":     slices.Concat(newSeats, duplicates, []string{"event_full", "too_many_holds"}),
@@ -235,7 +242,12 @@ func (o *orderCoverage) check(t *testing.T) {
 			"already_checked_in",
 		},
 		"undoCheckIn": {"undone", "forbidden_role", "forbidden_city", "not_checked_in"},
-	} {
+	})
+}
+
+// require reports the situations, and the answers of each operation, that were not reached.
+func (o *orderCoverage) require(t *testing.T, wanted []string, answersOf map[string][]string) {
+	for op, answers := range answersOf {
 		for _, answer := range answers {
 			wanted = append(wanted, op+" "+answer)
 		}

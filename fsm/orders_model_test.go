@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/naive"
 )
 
 // Orders in the model. An order's seats are the tickets and holds that have its name.
@@ -15,6 +16,8 @@ type modelOrder struct {
 	state          dems.Outcome // Held or Booked
 	began, expires time.Time
 	items          []dems.Item // for their order alone: seats are counted anew
+	revision       uint64
+	offered        time.Time // the end of the offers that it has taken over
 }
 
 func (m *model) orderOf(customer dems.UserID, id string) (modelOrder, bool) {
@@ -36,6 +39,14 @@ func seatsLike(items []dems.Item, like dems.Item) uint32 {
 		return items[at].Seats
 	}
 	return 0
+}
+
+// placesLike is seatsLike for places.
+func placesLike(items []dems.Item, like dems.Item) []string {
+	if at := indexOfItem(items, like.Event, like.Category); at >= 0 {
+		return naive.Names(items[at].Places)
+	}
+	return nil
 }
 
 func itemsOf(order dems.Order) (items []dems.Item) {
@@ -65,10 +76,11 @@ func (m *model) holdsIn(o modelOrder) []dems.Hold {
 func (m *model) storeOrder(o modelOrder) {
 	var items []dems.Item
 	for _, item := range o.items {
-		item.Seats = uint32(len(m.ticketsIn(o, item)))
+		tickets := m.ticketsIn(o, item)
+		item.Seats, item.Places, item.Apart = uint32(len(tickets)), dems.NewPlaceList(placesOf(tickets)...), false
 		for _, h := range m.holdsIn(o) {
 			if h.Event == item.Event && h.Category == item.Category {
-				item.Seats += h.Seats
+				item.Seats, item.Places = h.Seats, h.Places
 			}
 		}
 
@@ -87,15 +99,26 @@ func (m *model) storeOrder(o modelOrder) {
 // orderView returns an order with its codes. One that does not exist has no state.
 func (m *model) orderView(customer dems.UserID, id string) dems.Order {
 	o, _ := m.orderOf(customer, id)
-	view := dems.Order{ID: id, Customer: customer, State: o.state, Expires: o.expires}
+	view := dems.Order{ID: id, Customer: customer, State: o.state, Expires: o.expires, Revision: o.revision}
 	for _, item := range o.items {
 		view.Items = append(view.Items, dems.OrderItem{Item: item, Tickets: m.withCodes(stubs(m.ticketsIn(o, item)))})
 	}
 	return view
 }
 
-// noteOrder notes for the fact what has become of an order and which seats it has lost. It returns the order.
+// revise gives an order a new revision, if it exists and the level has them.
+func (m *model) revise(customer dems.UserID, id string) {
+	if o, found := m.orderOf(customer, id); found && m.hasTickets {
+		m.orderRevision++
+		o.revision = m.orderRevision
+		m.storeOrder(o)
+	}
+}
+
+// noteOrder revises an order, and notes for the fact what has become of it and which seats it has lost. It returns the
+// order.
 func (m *model) noteOrder(before dems.Order) *dems.Order {
+	m.revise(before.Customer, before.ID)
 	after := m.orderView(before.Customer, before.ID)
 	if len(after.Items) == 0 {
 		ends := map[dems.Outcome]dems.Outcome{dems.Held: dems.Released, dems.Booked: dems.Cancelled}
@@ -111,6 +134,7 @@ func (m *model) noteOrder(before dems.Order) *dems.Order {
 func lostSeats(before, after []dems.Item) (lost []dems.Item) {
 	for _, item := range before {
 		if item.Seats -= min(item.Seats, seatsLike(after, item)); item.Seats > 0 {
+			item.Places = ""
 			lost = append(lost, item)
 		}
 	}
@@ -182,8 +206,10 @@ func (m *model) putOrder(c dems.Command) dems.Result {
 		return refusal
 	}
 
+	o := m.renewed(c, former)
 	brought := slices.Concat(former.items, m.takeOver(c))
-	if refusal := m.judgeItems(c, former, brought); refusal.Code != dems.OK {
+	places, refusal := m.judgeItems(c, former, brought)
+	if refusal.Code != dems.OK {
 		return refusal
 	}
 	if c.Seconds > 0 && !found && m.countHolds(c.Customer) >= 10 {
@@ -193,13 +219,14 @@ func (m *model) putOrder(c dems.Command) dems.Result {
 		return refusal
 	}
 
-	o := m.renewed(c, former)
-	m.fill(o)
+	m.fill(o, places)
 	m.storeOrder(o)
 
 	after := m.noteOrder(before)
-	for _, item := range lostSeats(brought, items) {
-		m.settle(item.Event)
+	for _, item := range brought {
+		if seatsLike(items, item) < item.Seats || m.events[item.Event.String()].plan != nil {
+			m.settle(item.Event)
+		}
 	}
 	return dems.Result{Outcome: o.state, Order: after, New: !found}
 }
@@ -219,7 +246,10 @@ func (m *model) judgeAccess(c dems.Command, former modelOrder) dems.Result {
 		booked = former.items
 	}
 	for _, item := range slices.Concat(items, booked) {
-		if m.mustPay(c.By, item.Event) && seatsLike(booked, item) != seatsLike(items, item) {
+		own := placesOf(m.ticketsIn(former, item))
+		moves := slices.ContainsFunc(naive.Names(item.Places), func(p string) bool { return !slices.Contains(own, p) })
+		changes := moves || seatsLike(booked, item) != seatsLike(items, item)
+		if m.mustPay(c.By, item.Event) && changes {
 			return refusedItem(dems.ForbiddenRole, indexOfItem(items, item.Event, item.Category))
 		}
 	}
@@ -231,7 +261,7 @@ func (m *model) takeOver(c dems.Command) (seats []dems.Item) {
 	for _, item := range c.OrderItems() {
 		if h, isHeld := m.plainHold(c.Customer, item.Event); isHeld {
 			m.revoke(h, dems.ReasonOrder)
-			seats = append(seats, dems.Item{Event: h.Event, Seats: h.Count(), Category: h.Category})
+			seats = append(seats, dems.Item{Event: h.Event, Seats: h.Count(), Category: h.Category, Places: h.Places})
 		}
 		m.stopWaiting(c.Customer, item.Event)
 	}
@@ -239,8 +269,8 @@ func (m *model) takeOver(c dems.Command) (seats []dems.Item) {
 }
 
 // judgeItems builds the state that an order would leave in a copy: first the seats that it keeps of those
-// brought in, and then the new ones. The earliest check that any item fails decides.
-func (m *model) judgeItems(c dems.Command, former modelOrder, brought []dems.Item) dems.Result {
+// brought in, and then the new ones. The earliest check that any item fails decides. It returns the places of each item.
+func (m *model) judgeItems(c dems.Command, former modelOrder, brought []dems.Item) ([]dems.PlaceList, dems.Result) {
 	trial := *m
 	trial.bookings = without(m.bookings, former.hasTicket)
 	trial.holds = without(m.holds, former.hasHold)
@@ -252,25 +282,28 @@ func (m *model) judgeItems(c dems.Command, former modelOrder, brought []dems.Ite
 		}
 	}
 
-	codes := make([]dems.Code, len(items))
+	codes, places := make([]dems.Code, len(items)), make([]dems.PlaceList, len(items))
 	for i, item := range items {
 		if had := seatsLike(brought, item); item.Seats > had {
 			further := dems.Party{Seats: item.Seats - had, Category: item.Category}
 			codes[i] = trial.judge(c.By, c.Customer, item.Event, further)
 			trial.issue(c.Customer, item.Event, further)
 		}
+
+		w := naive.Want{Item: item, By: c.By, Own: placesLike(brought, item), IsBooked: m.ticketsIn(former, item) != nil}
+		codes[i], places[i] = m.judgePlaces(codes[i], w)
 	}
 
 	goesBack := former.state == dems.Booked && c.Seconds > 0
 	if goesBack && !slices.Contains(codes, dems.UnknownCategory) {
-		return refused(dems.AlreadyBooked)
+		return nil, refused(dems.AlreadyBooked)
 	}
 	for _, code := range newSeatRefusals {
 		if at := slices.Index(codes, code); at >= 0 {
-			return refusedItem(code, at)
+			return nil, dems.Result{Code: code, Item: &at, Party: dems.Party{Places: places[at]}}
 		}
 	}
-	return dems.Result{}
+	return places, dems.Result{}
 }
 
 // shrink ends the holds of an order, and the tickets that it is not to keep.
@@ -283,6 +316,8 @@ func (m *model) shrink(c dems.Command, former modelOrder) dems.Result {
 	for _, item := range former.items {
 		tickets := m.ticketsIn(former, item)
 		tickets = slices.Concat(those(tickets, isCheckedIn), without(tickets, isCheckedIn))
+		isPicked := func(t *dems.Ticket) bool { return slices.Contains(placesLike(items, item), t.Place) }
+		tickets = slices.Concat(those(tickets, isPicked), without(tickets, isPicked))
 		surplus := tickets[min(len(tickets), int(seatsLike(items, item))):]
 
 		if code := m.judgeCancelling(c.By, surplus); code != dems.OK {
@@ -309,14 +344,46 @@ func (m *model) renewed(c dems.Command, former modelOrder) modelOrder {
 	if roleOf(c.By) == "customer" && o.expires.After(latest) {
 		o.expires = latest
 	}
+
+	if m.hasTickets {
+		o.offered = m.offeredUntil(o, former)
+		o.expires = later(o.expires, o.offered)
+	}
 	return o
 }
 
-// fill holds or books the seats that an order lacks.
-func (m *model) fill(o modelOrder) {
+// offeredUntil returns the end of the offers that an order takes over. Earlier ones count while it keeps its events.
+func (m *model) offeredUntil(o, former modelOrder) time.Time {
+	end := former.offered
+	for _, had := range former.items {
+		if !slices.ContainsFunc(o.items, func(item dems.Item) bool { return item.Event == had.Event }) {
+			end = time.Time{}
+		}
+	}
+
 	for _, item := range o.items {
-		lacking := item.Seats - uint32(len(m.ticketsIn(o, item)))
+		if h, _ := m.plainHold(o.customer, item.Event); h.Offer {
+			end = later(end, h.Expires)
+		}
+	}
+	return end
+}
+
+// fill holds or books the seats that an order lacks, and gives each item its places.
+func (m *model) fill(o modelOrder, places []dems.PlaceList) {
+	for i, item := range o.items {
+		kept := m.ticketsIn(o, item)
+		lacking := item.Seats - uint32(len(kept))
 		party := dems.Party{Seats: lacking, Category: item.Category, OrderID: o.id}
+
+		if places[i] != "" {
+			assigned := naive.Assign(placesOf(kept), naive.Names(places[i]))
+			for at, t := range kept {
+				t.Place = assigned[at]
+				m.store(t)
+			}
+			party.Places = dems.NewPlaceList(assigned[len(kept):]...)
+		}
 
 		switch {
 		case o.state == dems.Held:

@@ -63,6 +63,9 @@ func (c *comparison) command() dems.Command {
 		return command
 	}
 	command := c.operation()
+	if c.drawsPlaces {
+		command = c.atLevel4(command)
+	}
 	command.Time = c.now
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -177,7 +178,9 @@ func (r *seatRequest) moreEventsLike(e *event) (more int) {
 // Other places for the same seats may have opened a gap, too.
 func (m *Machine) settleFreed(r *seatRequest) {
 	for i := range r.freed {
-		if l := &r.freed[i]; r.kept(l) < l.size() || l.event.house != nil {
+		l := &r.freed[i]
+		mayLeaveGap := l.event.house != nil && !planted.Has(planted.MissedGap)
+		if r.kept(l) < l.size() || mayLeaveGap {
 			m.settle(l.event)
 		}
 	}

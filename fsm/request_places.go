@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -49,7 +50,7 @@ func (r *seatRequest) pickPlaces(w *want) dems.Code {
 		switch {
 		case !found:
 			unknown = append(unknown, name)
-		case slices.Contains(own, place), r.mayPick(e, place):
+		case slices.Contains(own, place), r.mayPick(e, place), planted.Has(planted.DoublePlace):
 			w.places = append(w.places, place)
 		default:
 			taken = append(taken, name)

@@ -30,8 +30,8 @@ func (m *model) holdsOf(customer dems.UserID, event dems.EventKey) []dems.Hold {
 func (m *model) takenAt(event dems.EventKey) []dems.Ticket {
 	seats := m.ticketsAt(event)
 	for _, h := range m.holdsAt(event) {
-		for range h.Count() {
-			seats = append(seats, dems.Ticket{Customer: h.Customer, Event: event, Category: h.Category})
+		for _, place := range eachPlace(h.Party) {
+			seats = append(seats, dems.Ticket{Customer: h.Customer, Event: event, Category: h.Category, Place: place})
 		}
 	}
 	return seats
@@ -52,6 +52,7 @@ func grouped(tickets []dems.Ticket) (groups [][]dems.Ticket) {
 // partyOf counts tickets, and names their category and their order if all have the same.
 func partyOf(tickets []dems.Ticket) dems.Party {
 	party := dems.Party{Seats: uint32(len(tickets)), Category: tickets[0].Category, OrderID: tickets[0].OrderID}
+	party.Places = dems.NewPlaceList(placesOf(tickets)...)
 	for _, t := range tickets {
 		if t.Category != party.Category {
 			party.Category = ""
@@ -80,7 +81,8 @@ func (e modelEvent) categories() map[string]uint32 { return maps.Collect(e.detai
 // sells reports whether a new seat can have a category, or none.
 func (e modelEvent) sells(category string) bool {
 	_, found := e.categories()[category]
-	return found || category == "" && e.details.Categories == ""
+	isPlain := category == "" && e.details.Categories == ""
+	return found || isPlain || e.plan.Numbers(category)
 }
 
 // exceeds reports whether some seats are too many for the event or for one of its categories.
@@ -128,7 +130,8 @@ func (m *model) atLimit(customer dems.UserID, wanted modelEvent) bool {
 
 // newSeatRefusals are those of judge, in the order of the checks.
 var newSeatRefusals = []dems.Code{
-	dems.UnknownCategory, dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.MonthlyLimit,
+	dems.UnknownCategory, dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken,
+	dems.NotTogether, dems.MonthlyLimit,
 }
 
 // judge says whether a user can give a customer further seats of an event that exists.
@@ -178,10 +181,11 @@ func (m *model) mustPay(by dems.UserID, event dems.EventKey) bool {
 // issue books the seats of a party, and returns it with its first ticket.
 func (m *model) issue(customer dems.UserID, event dems.EventKey, party dems.Party) dems.Party {
 	party.Ticket = m.lastTicket + 1
-	for range party.Count() {
+	for _, place := range eachPlace(party) {
 		m.lastTicket++
 		m.bookings = append(m.bookings, dems.Ticket{
 			Number: m.lastTicket, Event: event, Customer: customer, Category: party.Category, OrderID: party.OrderID,
+			Place: place,
 		})
 	}
 	return m.shown(party)
@@ -194,19 +198,27 @@ func (m *model) void(tickets []dems.Ticket) {
 }
 
 // take books seats of the command's event, in place of the customer's hold if there is one. It reports whether
-// that hold was for other seats.
+// that hold was for other seats, or may have left a gap.
 func (m *model) take(c dems.Command, seats uint32) (result dems.Result, isOther bool) {
 	hold, isHeld := m.plainHold(c.Customer, c.Event)
 	party := dems.Party{Seats: cmp.Or(seats, hold.Count()), Category: cmp.Or(c.Category, hold.Category)}
 	isSame := isHeld && party.Seats == hold.Count() && party.Category == hold.Category
 
+	isPart := m.hasTickets && isHeld && party.Seats < hold.Count() && party.Category == hold.Category
+
 	m.dropHold(hold)
-	if code := m.judgeSingle(c, party); code != dems.OK && !isSame {
-		return refused(code), false
+	code := dems.OK
+	if !isSame && !isPart {
+		code = m.judgeSingle(c, party)
 	}
+	seated := m.seatAlone(code, c, party, hold)
+	if seated.Code != dems.OK {
+		return seated, false
+	}
+	isSame = isSame && m.events[c.Event.String()].plan == nil
 
 	m.stopWaiting(c.Customer, c.Event)
-	party = m.issue(c.Customer, c.Event, party)
+	party = m.issue(c.Customer, c.Event, seated.Party)
 	return dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer, Party: party}, isHeld && !isSame
 }
 
@@ -287,7 +299,10 @@ func (m *model) guestList(c dems.Command) dems.Result {
 	if c.OnlyHeld {
 		for _, h := range m.holdsAt(c.Event) {
 			seat := dems.Seat{Customer: h.Customer, Category: h.Category, OrderID: h.OrderID, Expires: h.Expires}
-			result.Seats = append(result.Seats, slices.Repeat([]dems.Seat{seat}, int(h.Count()))...)
+			for _, place := range eachPlace(h.Party) {
+				seat.Place = place
+				result.Seats = append(result.Seats, seat)
+			}
 		}
 		return result
 	}
@@ -295,6 +310,7 @@ func (m *model) guestList(c dems.Command) dems.Result {
 	for _, t := range m.ticketsAt(c.Event) {
 		result.Seats = append(result.Seats, dems.Seat{
 			Number: t.Number, Customer: t.Customer, Category: t.Category, OrderID: t.OrderID, CheckedIn: t.CheckedIn,
+			Outside: t.Outside, Place: t.Place,
 		})
 	}
 	return result

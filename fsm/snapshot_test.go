@@ -16,8 +16,9 @@ import (
 	"dems"
 	"dems/cluster"
 
-	"dems/test/race"
 	"github.com/zeebo/xxh3"
+
+	"dems/test/race"
 )
 
 func snapshotBytes(t testing.TB, s *Snapshot) []byte {
@@ -242,7 +243,8 @@ func repair(data []byte) bool {
 // TestRestoreRefusesOtherVersions expects an error that names the version.
 func TestRestoreRefusesOtherVersions(t *testing.T) {
 	for version, want := range map[byte]string{
-		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "a newer version",
+		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "records are missing",
+		6: "a newer version",
 	} {
 		data := snapshotBytes(t, New(dems.DefaultCities()).Snapshot())
 		data[len(snapshotMagic)] = version

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"dems/internal/planted"
+
 	"dems"
 )
 
@@ -45,7 +47,13 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	}
 
 	m.endWait(l.event, m.customerOf(next))
-	replacement, _ := m.findTicket(m.book(l.event, next, 1, places))
+	number := old.Number
+	if planted.Has(planted.KeptCode) {
+		m.addTickets(l.event, next, l.tickets, places)
+	} else {
+		number = m.book(l.event, next, 1, places)
+	}
+	replacement, _ := m.findTicket(number)
 	if o := m.orderOf(next); o != nil {
 		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))
 	}

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"dems"
+	"dems/internal/seating"
 )
 
 // Apply follows a change. The error says which promises the change breaks:
@@ -17,7 +19,9 @@ import (
 //   - No hold expires and no list closes early, by the time of the change.
 //   - An order is as its change says, and never partly there.
 //   - No ticket gets a former number, is checked in twice, or once it is, is cancelled by others than managers.
-//   - A revision is higher than all former ones of its event.
+//   - A replacement ends an unused ticket of the same seat. From level 4 on, a moved ticket keeps its number.
+//   - Each numbered seat has a place of its category, no place is taken twice, and only managers take blocked ones.
+//   - A revision is higher than all former ones of its event or order.
 //   - A change of dates, times or venue has the former values, and names everybody who has a seat.
 //   - A removal moves bookings only to the events that it may move them to.
 //
@@ -39,6 +43,7 @@ func (l *Ledger) Apply(c *dems.Change) error {
 
 	inOrder := len(l.problems)
 	l.inspectOrders(c)
+	l.reviseOrders(c)
 	for e, before := range l.touched {
 		l.inspect(e, before)
 	}
@@ -73,23 +78,40 @@ func (l *Ledger) operate(c *dems.Change) {
 		l.release(l.event(c.Event), c.Customer, dems.Party{})
 	case dems.JoinWaitlist:
 		l.join(l.event(c.Event), wait{c.Customer, c.Party}, c.Position)
+		l.event(c.Event).mayAwaitOpening = false
 	case dems.LeaveWaitlist:
 		l.leave(l.event(c.Event), c.Customer)
 	case dems.PutOrder, dems.CancelOrder:
 		l.putOrder(c)
-	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.CheckOut:
 		l.useTicket(l.event(c.Event), c)
+	case dems.ReplaceTicket:
+		l.replace(l.event(c.Event), c)
+	case dems.PutPlan, dems.RemovePlan:
+		l.changePlan(c)
 	default:
+		if c.Timed == dems.OpenSales {
+			l.open(l.event(c.Event), c.Time)
+		}
 		if c.Timed == "" || len(c.Effects) == 0 {
 			l.objectf("it changes nothing")
 		}
 	}
 }
 
+// open notes that the list of an event is served because its sales open.
+func (l *Ledger) open(e *event, now time.Time) {
+	if now.Before(e.details.Opens) {
+		l.objectf("the sales of %s open early", e.key)
+	}
+	e.mayAwaitOpening = false
+}
+
 // baseline is what an event had before a step.
 type baseline struct {
-	uncategorised int                 // seats without a category
-	seats         map[dems.UserID]int // of the customers whose seats have changed since
+	uncategorised int                   // seats without a category
+	seats         map[dems.UserID]int   // of the customers whose seats have changed since
+	takers        map[seating.Place]int // how many each place has gained since
 }
 
 // inspect checks the seats of an event after a change.
@@ -101,7 +123,7 @@ func (l *Ledger) inspect(e *event, before *baseline) {
 	if e.free() < 0 {
 		l.objectf("%s has %d bookings and %d holds for %d seats", e.key, e.booked, e.held, e.capacity)
 	}
-	if e.free() > 0 && e.firstThatFits() != nil {
+	if e.free() > 0 && !e.mayAwaitOpening && e.firstThatFits() != nil {
 		l.objectf("%s has %d free seats while %d wait", e.key, e.free(), len(e.waits))
 	}
 
@@ -110,10 +132,11 @@ func (l *Ledger) inspect(e *event, before *baseline) {
 			l.objectf("%s has %d seats taken of %d in %s", e.key, taken.all(), e.categories[category], category)
 		}
 	}
-	if len(e.categories) > 0 && e.taken[""].all() > before.uncategorised {
+	if !e.offers("") && e.taken[""].all() > before.uncategorised {
 		l.objectf("%s has a new seat without a category", e.key)
 	}
 
+	l.inspectPlaces(e, before)
 	for customer, had := range before.seats {
 		l.inspectCustomer(e, customer, had)
 	}
@@ -126,7 +149,7 @@ func (l *Ledger) inspectCustomer(e *event, customer dems.UserID, had int) {
 		return
 	}
 
-	if p.seats > e.seatsPerCustomer() {
+	if p.seats > e.seatsPerCustomer() && !l.movesTickets {
 		l.objectf("%s has %d seats at %s, and may have %d", customer, p.seats, e.key, e.seatsPerCustomer())
 	}
 	if p.waits {

@@ -80,6 +80,10 @@ func (e *event) isSeated(customers []dems.UserID) bool {
 		booked++
 	}
 
+	if !e.knowsOrder() {
+		booked = 0
+	}
+
 	customers = slices.Clone(customers)
 	slices.SortFunc(customers[booked:], dems.UserID.Compare)
 	slices.SortFunc(seated[booked:], dems.UserID.Compare)
@@ -93,9 +97,16 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 		l.count(e, customer, -1)
 	}
 
+	former := e.details
 	e.details, e.categories = details, make(map[string]int)
 	for name, seats := range details.Categories.All() {
 		e.categories[name] = int(seats)
+	}
+	if details.Plan != former.Plan || details.Blocked != former.Blocked {
+		l.furnish(e)
+	}
+	if details.Opens.IsZero() || details.Opens.After(former.Opens) {
+		e.mayAwaitOpening = !details.Opens.IsZero()
 	}
 
 	for _, customer := range seated {
@@ -111,6 +122,15 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 	}
 
 	bookings := e.bookings()
+	if !e.knowsOrder() {
+		turn := func(b booking) int {
+			return slices.IndexFunc(c.Affected, func(a dems.Affected) bool {
+				return a.Customer == b.customer && isSame(a.Party, b.party())
+			})
+		}
+		slices.SortFunc(bookings, func(a, b booking) int { return turn(a) - turn(b) })
+	}
+
 	targets := make(map[dems.UserID]dems.EventKey)
 	for i, one := range c.Affected {
 		if i >= len(bookings) {
@@ -123,6 +143,9 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 			l.objectf("%s is moved before %s, who booked earlier", one.Customer, b.customer)
 		} else if !isSame(b.party(), one.Party) {
 			l.objectf("%s has %+v at %s, and is told of %+v", one.Customer, b.party(), e.key, one.Party)
+		}
+		if !b.hasNumbers(one.Tickets) {
+			l.objectf("%s has other tickets at %s than %v", one.Customer, e.key, *one.Tickets)
 		}
 		if target, moved := targets[one.Customer]; moved && target != one.Event {
 			l.objectf("the seats of %s do not stay together", one.Customer)
@@ -140,7 +163,7 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 		if !e.mayMoveTo(target, c.To) {
 			l.objectf("%s is moved to %s, which is no replacement for %s", one.Customer, target.key, e.key)
 		}
-		l.book(target, one.Customer, one.Party)
+		l.moveIn(target, &one)
 	}
 }
 

@@ -47,6 +47,9 @@ func (e *event) misdescribed(effect *dems.SeatEffect) string {
 		}
 	} else if h, found := e.heldBy(effect); found {
 		party = h.Party
+		if h.Places != effect.Places {
+			return fmt.Sprintf("with the places %q in place of %q", effect.Places, h.Places)
+		}
 	}
 
 	if isSame(party, effect.Party) {

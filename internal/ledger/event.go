@@ -20,6 +20,14 @@ type event struct {
 	seatCount
 	taken     map[string]seatCount // by category; "" has the seats without one
 	checkedIn int
+	outside   int // of those
+
+	hall            *hall // nil without a plan
+	hasMovedTickets bool
+
+	// mayAwaitOpening says that no change has shown sales to be open since they got their time. The list may have to
+	// wait until then, and changes do not tell the time that counts for it.
+	mayAwaitOpening bool
 }
 
 type seatCount struct{ booked, held int }
@@ -38,9 +46,19 @@ type ticket struct {
 	number            uint64 // 0 for one of level 2, until a change names it
 	category, orderID string
 	checkedIn         time.Time
+	outside           bool
+	place             string
 
 	// Tickets are as old as their first known numbers, and those without one as the ledger's count.
 	firstNumber, count uint64
+}
+
+func (t *ticket) isUsed() bool { return !t.checkedIn.IsZero() }
+
+func (t *ticket) isInside() bool { return t.isUsed() && !t.outside }
+
+func (t *ticket) party() dems.Party {
+	return dems.Party{Category: t.category, OrderID: t.orderID, Places: dems.PlaceList(t.place)}
 }
 
 func (t *ticket) compare(other *ticket) int {
@@ -65,7 +83,14 @@ type booking struct {
 }
 
 func (b booking) party() dems.Party {
-	return dems.Party{Seats: uint32(len(b.tickets)), Category: b.tickets[0].category, OrderID: b.tickets[0].orderID}
+	party := b.tickets[0].party()
+	party.Seats = uint32(len(b.tickets))
+	for _, t := range b.tickets[1:] {
+		if t.place != "" {
+			party.Places += dems.PlaceList("," + t.place)
+		}
+	}
+	return party
 }
 
 // isSame reports whether two parties have the same seats, whatever their tickets.
@@ -86,7 +111,8 @@ func (e *event) free() int { return int(e.capacity) - e.all() }
 // offers reports whether a new seat can name a category, or none.
 func (e *event) offers(category string) bool {
 	_, exists := e.categories[category]
-	return exists || category == "" && len(e.categories) == 0
+	isPlain := category == "" && len(e.categories) == 0
+	return exists || isPlain || e.isNumbered(category)
 }
 
 // room returns how many new seats of a category fit.
@@ -94,13 +120,21 @@ func (e *event) room(category string) int {
 	switch {
 	case !e.offers(category):
 		return 0
+	case e.isNumbered(category):
+		return min(e.free(), e.hall.free[category])
 	case category == "":
 		return e.free()
 	}
 	return min(e.free(), e.categories[category]-e.taken[category].all())
 }
 
-func (e *event) fits(party dems.Party) bool { return int(party.Count()) <= e.room(party.Category) }
+func (e *event) fits(party dems.Party) bool {
+	seats := int(party.Count())
+	if seats > e.room(party.Category) {
+		return false
+	}
+	return party.Apart || !e.isNumbered(party.Category) || seats <= e.hall.longestGap(party.Category)
+}
 
 // firstThatFits returns the wait whose turn it is, or nil.
 func (e *event) firstThatFits() *wait {
@@ -176,13 +210,19 @@ func (e *event) seated() []dems.UserID {
 	return append(booked, held...)
 }
 
-// checkIn sets when a ticket was checked in. The zero time undoes that.
-func (e *event) checkIn(t *ticket, at time.Time) {
+// checkIn sets when a ticket was checked in, and whether it has left since. The zero time undoes that.
+func (e *event) checkIn(t *ticket, at time.Time, outside bool) {
 	if !t.checkedIn.IsZero() {
 		e.checkedIn--
 	}
 	if !at.IsZero() {
 		e.checkedIn++
 	}
-	t.checkedIn = at
+	if t.outside {
+		e.outside--
+	}
+	if outside {
+		e.outside++
+	}
+	t.checkedIn, t.outside = at, outside
 }

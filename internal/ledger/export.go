@@ -10,8 +10,14 @@ import (
 
 // load adds a line of an export.
 func (l *Ledger) load(line *dems.ExportLine) {
+	if line.Revision != 0 {
+		l.orderRevisions[orderKey{line.Customer, line.OrderID}] = line.Revision
+	}
+
 	key := line.Event.Key
 	switch line.Kind {
+	case dems.ExportPlan:
+		l.putPlan(line.Plan)
 	case dems.ExportType:
 		l.labels[key.TypeString()] = line.Label
 	case dems.ExportEvent:
@@ -19,9 +25,9 @@ func (l *Ledger) load(line *dems.ExportLine) {
 		e.capacity, l.revisions[key] = line.Event.Capacity, line.Event.Revision
 		l.describe(e, line.Event.Body().Details)
 	case dems.ExportBooking:
-		for _, t := range ticketsOf(line) {
+		for i, t := range ticketsOf(line) {
 			e := l.event(key)
-			e.checkIn(l.issue(e, line.Customer, line.Party, t.Number), t.CheckedIn)
+			e.checkIn(l.issue(e, line.Customer, seatOf(line.Party, i), t.Number), t.CheckedIn, t.Outside)
 		}
 	case dems.ExportHold:
 		l.hold(l.event(key), line.Customer, hold{line.Party, line.Expires, line.Offer})
@@ -48,6 +54,7 @@ func (l *Ledger) Event(key dems.EventKey) dems.EventView {
 	view := dems.EventView{
 		Key: key, Capacity: e.capacity, Booked: uint32(e.booked), Held: uint32(e.held),
 		Waiting: uint32(len(e.waits)), Revision: l.revisions[key], CheckedIn: uint32(e.checkedIn),
+		Outside: uint32(e.outside), Withheld: e.withheld(),
 	}
 	if e.details != (dems.Details{}) {
 		view.Details = new(e.details)
@@ -78,25 +85,30 @@ func (l *Ledger) lines() []dems.ExportLine {
 		}
 	}
 
+	for _, p := range l.plans {
+		lines = append(lines, dems.ExportLine{Kind: dems.ExportPlan, Plan: &p.Plan})
+	}
 	for key, e := range l.events {
 		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: l.Event(key)})
-		lines = e.appendSeats(lines)
+		lines = l.appendSeats(lines, e)
 	}
 	return lines
 }
 
-// appendSeats appends the lines of the event's bookings, holds and waits.
-func (e *event) appendSeats(lines []dems.ExportLine) []dems.ExportLine {
+// appendSeats appends the lines of an event's bookings, holds and waits.
+func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLine {
 	add := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
 		line.Event.Key, line.Customer = e.key, customer
 		line.Party = dems.Party{Seats: party.Count(), Category: party.Category, OrderID: party.OrderID}
+		line.Places, line.Apart = party.Places, party.Apart && line.Kind == dems.ExportWait
+		line.Revision = l.orderRevisions[orderKey{customer, party.OrderID}]
 		lines = append(lines, line)
 	}
 
 	for _, b := range e.bookings() {
 		var tickets []dems.Ticket
 		for _, t := range b.tickets {
-			tickets = append(tickets, dems.Ticket{Number: t.number, CheckedIn: t.checkedIn})
+			tickets = append(tickets, dems.Ticket{Number: t.number, CheckedIn: t.checkedIn, Outside: t.outside, Place: t.place})
 		}
 		add(b.customer, b.party(), dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets})
 	}
@@ -115,8 +127,8 @@ func (e *event) appendSeats(lines []dems.ExportLine) []dems.ExportLine {
 // The order of each event's bookings counts.
 func (l *Ledger) Differences(export []dems.ExportLine) []string {
 	surplus := make(map[string]int)
-	tally(surplus, l.lines(), 1)
-	tally(surplus, l.comparable(export), -1)
+	l.tally(surplus, l.lines(), 1)
+	l.tally(surplus, l.comparable(export), -1)
 	maps.DeleteFunc(surplus, func(_ string, count int) bool { return count == 0 })
 
 	var differences []string
@@ -139,6 +151,9 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 		if line.Customer != (dems.UserID{}) {
 			line.Seats = line.Count()
 		}
+		if line.Revision == 1 && l.orderRevisions[orderKey{line.Customer, line.OrderID}] == 0 {
+			line.Revision = 0 // the raise to level 4 gave it, which is no change
+		}
 		if line.Kind != dems.ExportBooking {
 			continue
 		}
@@ -154,11 +169,16 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 }
 
 // tally adds a number to the count of each line.
-func tally(counts map[string]int, lines []dems.ExportLine, number int) {
+func (l *Ledger) tally(counts map[string]int, lines []dems.ExportLine, number int) {
+	isUnordered := make(map[dems.EventKey]bool)
+	for key, e := range l.events {
+		isUnordered[key] = !e.knowsOrder()
+	}
+
 	booked := make(map[dems.EventKey]int)
 	for i := range lines {
 		text := lines[i].AppendJSON(nil)
-		if lines[i].Kind == dems.ExportBooking {
+		if lines[i].Kind == dems.ExportBooking && !isUnordered[lines[i].Event.Key] {
 			booked[lines[i].Event.Key]++
 			text = fmt.Appendf(text, " as booking %d", booked[lines[i].Event.Key])
 		}

@@ -1,12 +1,13 @@
-// Package ledger rebuilds types, events, tickets, holds, orders and waiting lists from changes alone,
+// Package ledger rebuilds types, plans, events, tickets, holds, orders and waiting lists from changes alone,
 // as a consumer of the feed does, and checks that each change keeps the promises of the box office. Drills
-// and the simulation use it. It shares no code with the state machine on purpose, and starts no goroutine.
+// and the simulation use it. It shares no rule with the state machine on purpose, and starts no goroutine.
 package ledger
 
 import (
 	"fmt"
 
 	"dems"
+	"dems/internal/seating"
 )
 
 // Ledger is the state that follows from an export and the changes after it.
@@ -18,6 +19,9 @@ type Ledger struct {
 	orders    map[orderKey]map[stock]int // the seats of each
 	abroad    map[month]int              // events outside the home city with booked or held seats
 	limit     limitRange
+
+	plans          map[dems.PlanID]*plan
+	orderRevisions map[orderKey]uint64 // the last one of each order, also of those that have ended
 
 	bookings   uint64 // counts the tickets that the ledger has seen
 	lastTicket uint64 // the highest number before the change that is being applied
@@ -32,6 +36,8 @@ type step struct {
 	ordered  map[orderKey]map[stock]int // the former seats of the orders that it has touched
 	issued   map[uint64]bool            // the numbers of new tickets
 	problems []string
+
+	movesTickets bool // it is a removal whose tickets keep their numbers
 }
 
 // New returns the ledger of an export, or of a new cluster if there are no lines.
@@ -39,12 +45,16 @@ func New(position dems.Position, export []dems.ExportLine) (*Ledger, error) {
 	l := &Ledger{
 		position: position, events: make(map[dems.EventKey]*event), revisions: make(map[dems.EventKey]uint64),
 		labels: make(map[string]string), orders: make(map[orderKey]map[stock]int), abroad: make(map[month]int),
+		plans: make(map[dems.PlanID]*plan), orderRevisions: make(map[orderKey]uint64),
 	}
 	l.SetMonthlyLimit(dems.DefaultSettings().MonthlyLimit)
 
 	l.begin(dems.UserID{})
 	for i := range export {
 		l.load(&export[i]) // no limit applies: a new date or a lower limit takes no seat away
+	}
+	for e, before := range l.touched {
+		l.inspectPlaces(e, before)
 	}
 
 	if problems := append(l.problems, l.Differences(export)...); len(problems) > 0 {
@@ -81,7 +91,9 @@ func (l *Ledger) event(key dems.EventKey) *event {
 	}
 
 	if l.touched[e] == nil {
-		l.touched[e] = &baseline{uncategorised: e.taken[""].all(), seats: make(map[dems.UserID]int)}
+		l.touched[e] = &baseline{
+			uncategorised: e.taken[""].all(), seats: make(map[dems.UserID]int), takers: make(map[seating.Place]int),
+		}
 	}
 	return e
 }

@@ -53,7 +53,7 @@ func (l *Ledger) putOrder(c *dems.Change) {
 	}
 
 	order, key := &c.Orders[0], orderKey{c.Customer, c.OrderID}
-	if !slices.Equal(itemsOf(order), c.OrderItems()) || order.State != c.Outcome {
+	if !slices.EqualFunc(itemsOf(order), c.OrderItems(), Fulfils) || order.State != c.Outcome {
 		l.objectf("the order %s is not what was asked for", order.ID)
 	}
 	if c.Op == dems.CancelOrder && l.orders[key] == nil {
@@ -61,15 +61,22 @@ func (l *Ledger) putOrder(c *dems.Change) {
 	}
 
 	for of := range maps.Clone(l.orders[key]) {
-		l.clearItem(l.event(of.event), order, of.category)
+		l.clearItem(l.event(of.event), c, of.category)
 	}
 	for _, item := range order.Items {
 		l.fillItem(l.event(item.Event), order, &item)
 	}
 }
 
+// Fulfils reports whether the item of an order is what was asked for: with the picked places, if there are any.
+func Fulfils(item, asked dems.Item) bool {
+	hasPlaces := asked.Places == "" || slices.Equal(slices.Sorted(item.Places.All()), slices.Sorted(asked.Places.All()))
+	return hasPlaces && item.Event == asked.Event && item.Seats == asked.Seats && item.Category == asked.Category
+}
+
 // clearItem ends the hold of a former item, or cancels the tickets that the order does not keep.
-func (l *Ledger) clearItem(e *event, order *dems.Order, category string) {
+func (l *Ledger) clearItem(e *event, c *dems.Change, category string) {
+	order := &c.Orders[0]
 	party := dems.Party{Category: category, OrderID: order.ID}
 	if e.holdOf(order.Customer, party) >= 0 {
 		l.release(e, order.Customer, party)
@@ -86,11 +93,15 @@ func (l *Ledger) clearItem(e *event, order *dems.Order, category string) {
 		}
 	}
 
-	// Those that are checked in stay first, then the oldest.
+	var picked []string
+	for _, item := range c.OrderItems() {
+		if item.Event == e.key && item.Category == category {
+			picked = slices.Collect(item.Places.All())
+		}
+	}
+
 	tickets := e.ticketsIn(order, category)
-	isIn := func(t *ticket) bool { return !t.checkedIn.IsZero() }
-	isOut := func(t *ticket) bool { return !isIn(t) }
-	tickets = append(slices.DeleteFunc(slices.Clone(tickets), isOut), slices.DeleteFunc(tickets, isIn)...)
+	slices.SortStableFunc(tickets, func(a, b *ticket) int { return a.turnToStay(picked) - b.turnToStay(picked) })
 	for i, t := range tickets {
 		stays := slices.ContainsFunc(kept, func(k dems.Ticket) bool { return k.Number == t.number })
 		if stays != (i < len(kept)) {
@@ -102,6 +113,17 @@ func (l *Ledger) clearItem(e *event, order *dems.Order, category string) {
 	}
 }
 
+// turnToStay orders the tickets of an item that shrinks: those whose places are picked, used ones, the others.
+func (t *ticket) turnToStay(picked []string) int {
+	switch {
+	case slices.Contains(picked, t.place):
+		return 0
+	case t.isUsed():
+		return 1
+	}
+	return 2
+}
+
 // ticketsIn returns the tickets that an order has of a category, oldest first.
 func (e *event) ticketsIn(order *dems.Order, category string) []*ticket {
 	return slices.DeleteFunc(slices.Clone(e.of(order.Customer).tickets), func(t *ticket) bool {
@@ -109,17 +131,44 @@ func (e *event) ticketsIn(order *dems.Order, category string) []*ticket {
 	})
 }
 
-// fillItem adds the hold of an item, or its new tickets.
+// fillItem adds the hold of an item, or its new tickets. Those that it keeps may get other places.
 func (l *Ledger) fillItem(e *event, order *dems.Order, item *dems.OrderItem) {
-	party := dems.Party{Seats: item.Seats, Category: item.Category, OrderID: order.ID}
+	party := dems.Party{Seats: item.Seats, Category: item.Category, OrderID: order.ID, Places: item.Places}
 	if order.State == dems.Held {
 		l.hold(e, order.Customer, hold{Party: party, expires: order.Expires})
 		return
 	}
 
-	for _, t := range item.Tickets {
-		if e.ticket(order.Customer, t.Number) == nil {
-			l.issue(e, order.Customer, party, t.Number)
+	for i, told := range item.Tickets {
+		seat, t := seatOf(party, i), e.ticket(order.Customer, told.Number)
+		if t == nil {
+			l.issue(e, order.Customer, seat, told.Number)
+			continue
+		}
+
+		l.occupy(e, t.party(), -1)
+		t.place = string(seat.Places)
+		l.occupy(e, t.party(), 1)
+	}
+}
+
+// reviseOrders takes the revisions that a change gives the orders that it leaves. Below level 4 it gives none.
+func (l *Ledger) reviseOrders(c *dems.Change) {
+	given := make(map[orderKey]uint64)
+	for _, order := range c.Orders {
+		given[orderKey{order.Customer, order.ID}] = order.Revision
+	}
+	for _, one := range c.Affected {
+		given[orderKey{one.Customer, one.OrderID}] = one.Revision
+	}
+
+	for key, revision := range given {
+		switch former := l.orderRevisions[key]; {
+		case l.orders[key] == nil:
+		case revision > former:
+			l.orderRevisions[key] = revision
+		case len(l.orderRevisions) > 0:
+			l.objectf("the order %s of %s gets revision %d after %d", key.id, key.customer, revision, former)
 		}
 	}
 }
@@ -175,7 +224,8 @@ func (l *Ledger) has(order *dems.Order) bool {
 	}
 
 	isEqual := func(t *ticket, told dems.Ticket) bool {
-		return t.number == told.Number && t.checkedIn.Equal(told.CheckedIn) && told.Code == dems.TicketCode{}
+		isAsUsed := t.checkedIn.Equal(told.CheckedIn) && t.outside == told.Outside
+		return t.number == told.Number && isAsUsed && t.place == told.Place && told.Code == dems.TicketCode{}
 	}
 	for _, item := range order.Items {
 		e := l.events[item.Event]

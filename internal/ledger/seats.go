@@ -1,9 +1,9 @@
 package ledger
 
 import (
-	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"dems"
 )
@@ -34,6 +34,7 @@ func (l *Ledger) account(e *event, customer dems.UserID, party dems.Party, seats
 	p.seats += seats.all()
 	e.tidy(customer)
 
+	l.occupy(e, party, max(-1, min(seats.all(), 1)))
 	taken := e.taken[party.Category]
 	e.taken[party.Category] = seatCount{taken.booked + seats.booked, taken.held + seats.held}
 	e.seatCount = seatCount{e.booked + seats.booked, e.held + seats.held}
@@ -60,20 +61,26 @@ func (l *Ledger) accountOrder(order orderKey, of stock, seats int) {
 	}
 }
 
-// issue adds one ticket of a party. Below level 3 its number is 0.
+// issue adds a new ticket for one seat. Below level 3 its number is 0.
 func (l *Ledger) issue(e *event, customer dems.UserID, party dems.Party, number uint64) *ticket {
 	if number != 0 && (number <= l.lastTicket || l.issued[number]) {
 		l.objectf("the new ticket of %s at %s has the former number %d", customer, e.key, number)
 	}
 	l.issued[number] = true
-	l.bookings++
+	return l.addTicket(e, customer, party, number)
+}
 
-	t := &ticket{number: number, category: party.Category, orderID: party.OrderID, firstNumber: number, count: l.bookings}
+func (l *Ledger) addTicket(e *event, customer dems.UserID, seat dems.Party, number uint64) *ticket {
+	l.bookings++
+	t := &ticket{
+		number: number, category: seat.Category, orderID: seat.OrderID, place: string(seat.Places),
+		firstNumber: number, count: l.bookings,
+	}
 	p := e.enter(customer)
 	at, _ := slices.BinarySearchFunc(p.tickets, t, (*ticket).compare)
 	p.tickets = slices.Insert(p.tickets, at, t)
 
-	l.account(e, customer, party, seatCount{booked: 1})
+	l.account(e, customer, t.party(), seatCount{booked: 1})
 	return t
 }
 
@@ -84,7 +91,7 @@ func (l *Ledger) book(e *event, customer dems.UserID, party dems.Party) {
 	}
 
 	for i := range uint64(party.Count()) {
-		l.issue(e, customer, party, party.Ticket+i)
+		l.issue(e, customer, seatOf(party, int(i)), party.Ticket+i)
 	}
 }
 
@@ -105,16 +112,14 @@ func (l *Ledger) expectNoSeat(e *event, customer dems.UserID) {
 }
 
 func (l *Ledger) cancel(e *event, customer dems.UserID, t *ticket) {
-	if !t.checkedIn.IsZero() {
-		e.checkedIn--
-		if !l.by.IsManager() {
-			l.objectf("ticket %d is checked in, and %s is no manager", t.number, l.by)
-		}
+	if t.isUsed() && !l.by.IsManager() {
+		l.objectf("ticket %d is checked in, and %s is no manager", t.number, l.by)
 	}
+	e.checkIn(t, time.Time{}, false)
 
 	p := e.places[customer]
 	p.tickets = slices.DeleteFunc(p.tickets, func(other *ticket) bool { return other == t })
-	l.account(e, customer, dems.Party{Category: t.category, OrderID: t.orderID}, seatCount{booked: -1})
+	l.account(e, customer, t.party(), seatCount{booked: -1})
 }
 
 // cancelAll cancels the tickets of a customer, who should have so many.
@@ -126,29 +131,6 @@ func (l *Ledger) cancelAll(e *event, customer dems.UserID, seats uint32) {
 
 	for _, t := range tickets {
 		l.cancel(e, customer, t)
-	}
-}
-
-// useTicket cancels a ticket, checks it in, or undoes that.
-func (l *Ledger) useTicket(e *event, c *dems.Change) {
-	t := cmp.Or(e.ticket(c.Customer, c.Ticket), e.ticket(c.Customer, 0))
-	if t == nil || t.category != c.Category || t.orderID != c.OrderID {
-		l.objectf("%s has no ticket %d of that order and category for %s", c.Customer, c.Ticket, e.key)
-		return
-	}
-	t.number = c.Ticket
-
-	switch isIn := !t.checkedIn.IsZero(); {
-	case c.Op == dems.CancelTicket:
-		l.cancel(e, c.Customer, t)
-	case c.Op == dems.CheckIn && isIn:
-		l.objectf("ticket %d is checked in twice", t.number)
-	case c.Op == dems.CheckIn && c.CheckedIn.IsZero():
-		l.objectf("the check-in of ticket %d has no time", t.number)
-	case c.Op == dems.UndoCheckIn && !isIn:
-		l.objectf("ticket %d is not checked in", t.number)
-	default:
-		e.checkIn(t, c.CheckedIn)
 	}
 }
 

@@ -79,6 +79,18 @@ const (
 	SilentTakeover Bug = "silent-takeover"
 	// ForgetfulExport makes nodes leave out of exports when tickets were checked in.
 	ForgetfulExport Bug = "forgetful-export"
+	// DoublePlace makes nodes let a request pick a place that is taken.
+	DoublePlace Bug = "double-place"
+	// MissedGap makes nodes leave the waiting list alone when an order moves to other places and opens a gap.
+	MissedGap Bug = "missed-gap"
+	// VoidCode makes doors take the code of a replaced or cancelled ticket for that of the event's next one.
+	VoidCode Bug = "void-code"
+	// KeptCode makes nodes give a replacement the number and the code of the ticket that it replaces.
+	KeptCode Bug = "kept-code"
+	// SecondReturn makes nodes forget that a guest who stepped out has returned.
+	SecondReturn Bug = "second-return"
+	// Unsalted makes nodes ignore the salts of leaders, so a history that goes back issues its codes again.
+	Unsalted Bug = "unsalted-codes"
 )
 
 // All returns every bug that can be planted.
@@ -92,5 +104,6 @@ func Bugs() []Bug {
 		MajorityFounding, SnapshotGap, FormerMembers, Overtaken, EarlyExpiry, StuckTransfer,
 		FormerMonth, AnyTitle, FixedLimit,
 		OversoldCategory, PartialOrder, BlockedLine, SmallestFirst, SecondScan, SilentTakeover, ForgetfulExport,
+		DoublePlace, MissedGap, VoidCode, KeptCode, SecondReturn, Unsalted,
 	}
 }
