@@ -44,6 +44,8 @@ type Config struct {
 	// ChangeLimit lets the drill change the cluster's monthly limit before each round. It puts the limit back at
 	// the end. That needs level 3.
 	ChangeLimit bool
+	// Places has OnSale sell numbered seats. That needs level 4.
+	Places bool
 }
 
 const (
@@ -74,6 +76,7 @@ func (c Config) Validate() error {
 		"history holds; choose a lower rate or a shorter duration", c.Rate, c.Duration, maxOfHistory)
 	check(c.Timeout >= 0, "timeout: above zero")
 	check(!c.ChangeLimit || c.Scenario != OnSale, "%s does not change the monthly limit", OnSale)
+	check(!c.Places || c.Scenario == OnSale, "places: only for %s; the other scenarios use them at level 4 anyway", OnSale)
 
 	// The level is not known yet, and a sale of orders can have every size that the other one can.
 	_, _, err := c.saleSize(true)

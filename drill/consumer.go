@@ -64,8 +64,8 @@ func newConsumer(ctx context.Context, feeds []feed, each func(*dems.Change)) (*c
 		missed: report.Invariant{Name: "changes missed or repeated", Meaning: "A consumer that changes front ends " +
 			"gets every acknowledged operation once, as it was answered, and none that was refused."},
 		rules: report.Invariant{Name: "changes against the rules", Meaning: "No change oversells an event or a " +
-			"category, passes over a waiting request that fits, splits an order, checks a ticket in twice or ends a hold " +
-			"early; and holds do end."},
+			"category, takes a place twice, passes over a waiting request that fits, splits an order, lets a ticket in " +
+			"twice or ends a hold early; and holds do end."},
 		differs: report.Invariant{Name: "consumer differs", Meaning: "The events, bookings, holds and waiting lists " +
 			"that follow from the changes are those of the cluster."},
 	}

@@ -74,6 +74,11 @@ func (d *drill) prepareSale(ctx context.Context, config traffic.Config) (load, e
 		return nil, fmt.Errorf("%s needs level 2: %s", OnSale, dems.UpgradeRequired.Advice())
 	}
 
+	if d.Places && !feature.Has(d.level(), feature.Seating) {
+		return nil, fmt.Errorf("a sale of places needs level 4: %s", dems.UpgradeRequired.Advice())
+	}
+	config.Places = d.Places
+
 	ofOrders := feature.Has(d.level(), feature.Orders)
 	customers, seats, err := d.saleSize(ofOrders)
 	if err != nil {

@@ -17,6 +17,11 @@ func (s state) take(o *input) (state, bool) {
 		return next, o.Outcome == history.Answered || !next.equal(s)
 	}
 
+	s, fits := s.learnRemoved(o.Command.Event, o.Result.Affected)
+	if !fits {
+		return state{}, false
+	}
+
 	next, result := s.do(&o.timed)
 	isRemoval := o.Command.Op == dems.RemoveEvent
 	switch {
@@ -35,7 +40,7 @@ func (s state) take(o *input) (state, bool) {
 		return next.learnTickets(&o.Command, &o.Result)
 	}
 
-	next, fits := next.learn(&o.Result)
+	next, fits = next.learn(&o.Result)
 	if !fits {
 		return state{}, false
 	}
@@ -55,12 +60,20 @@ func sameAnswer(rules, answer *dems.Result) bool {
 	return a.Code == b.Code && a.Outcome == b.Outcome && sameView(a.Event, b.Event, true) && a.Booking == b.Booking &&
 		a.Old == b.Old && a.Customer == b.Customer && a.Type == b.Type && a.TypeName == b.TypeName &&
 		slices.EqualFunc(a.Events, b.Events, sameListed) && slices.Equal(a.Bookings, b.Bookings) && sameCaptions &&
-		(a.New || !b.New) && sameItem && sameOrder(a.Order, b.Order) && sameTickets(a, b) && sameSeats(a, b)
+		(a.New || !b.New) && sameItem && sameOrder(a.Order, b.Order) && sameTickets(a, b) && sameSeats(a, b) &&
+		a.Again == b.Again && a.Count == b.Count && slices.EqualFunc(a.Plans, b.Plans, sameSummary)
 }
+
+func sameSummary(a, b dems.Plan) bool { return samePlan(&a, &b) && a.Places == b.Places }
 
 // sameSeats compares all parts of two results that have a party.
 func sameSeats(a, b *dems.Result) bool {
+	if a.Code == dems.PlaceInUse { // their order is not promised
+		return slices.Equal(slices.Sorted(a.Party.Places.All()), slices.Sorted(b.Party.Places.All()))
+	}
+
 	sameAffected := func(a, b dems.Affected) bool {
+		a.Tickets, a.Revision = b.Tickets, b.Revision
 		a.Party, b.Party = predicted(a.Party), predicted(b.Party)
 		return a == b
 	}
@@ -127,13 +140,14 @@ func sameTickets(rules, answer *dems.Result) bool {
 func sameTicket(rules, answer dems.Ticket) bool {
 	a, b := rules, answer
 	return (a.Number == 0 || a.Number == b.Number) && b.Number != 0 && a.Event == b.Event && a.Customer == b.Customer &&
-		a.Category == b.Category && a.OrderID == b.OrderID && a.By == b.By && a.CheckedIn.IsZero() == b.CheckedIn.IsZero()
+		a.Category == b.Category && a.OrderID == b.OrderID && a.By == b.By && a.CheckedIn.IsZero() == b.CheckedIn.IsZero() &&
+		a.Outside == b.Outside && a.Place == b.Place
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {
 	first, second := valueOf(a.Details), valueOf(b.Details)
 	if !withDescription {
-		first.Description = second.Description
+		first.Description, first.Blocked = second.Description, ""
 	}
 
 	sameCategories := a.ByCategory == b.ByCategory ||

@@ -81,10 +81,16 @@ func sameType(a, b dems.EventKey) bool { return a.Type == b.Type && a.TypeName =
 
 // replaces reports whether the removal of another event may move bookings to this one. That is the event
 // that the command names. Else it is a later one of the type and city that is on sale: one with a short ID
-// for a short ID, and one with the same title for an own ID.
-func (e *event) replaces(removed *event, c *dems.Command) bool {
+// for a short ID, and one with the same title for an own ID. From level 4 on that needs a title, and a free event
+// has no paid replacement.
+func (e *event) replaces(removed *event, c *dems.Command, isRaised bool) bool {
 	if c.To != (dems.EventKey{}) {
 		return e.key == c.To
+	}
+
+	isUntitled, isDearer := removed.isOwn() && valueOf(removed.details).Title == "", e.isPaid() && !removed.isPaid()
+	if isRuledOut := isUntitled || isDearer; isRuledOut && isRaised {
+		return false
 	}
 
 	isAlike := !e.isOwn()

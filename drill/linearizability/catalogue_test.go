@@ -15,10 +15,10 @@ import (
 // theatreSeeds is how many histories of level 3 are played.
 const theatreSeeds = 10
 
-// newTheatre returns an office at level 3 in which most events and customers have own IDs, and some events an
+// newTheatre returns an office at level 3 or 4 in which most events and customers have own IDs, and some events an
 // own type. All events are in one city.
 func newTheatre(t *testing.T, seed uint64) *office {
-	o := newOfficeAt(t, seed, cluster.MaxLevel)
+	o := newOfficeAt(t, seed, cluster.Level3+cluster.Level(seed%2))
 	manager := dems.UserID{City: cities[0], Role: dems.Manager}
 	o.server.do(dems.Command{Op: dems.AddType, By: manager, Event: dems.KeyOf("play", dems.EventID{})})
 

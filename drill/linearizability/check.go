@@ -9,8 +9,8 @@
 // of a customer, and no event ID that a customer books, and no booking may move to an event of
 // another group. The traffic takes care of that. Operations on the settings belong to every group.
 // The types that a history names have to exist. Groups share no order, and an operation names only tickets that
-// an answer of its group has shown before. A checkIn has the ticket's number in place of its code, or 0 for a
-// code that no ticket has.
+// an answer of its group has shown before. A scan has the ticket's number in place of its code, or 0 for a
+// code that no ticket has. A transfer names its order. Groups share no plan. The cluster may be raised at any time.
 //
 // A hold may end between any two operations once it is due by the clients' clock, so that clock must
 // not be behind the cluster's. Sales must neither open nor close by themselves during a history.

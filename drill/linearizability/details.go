@@ -9,13 +9,21 @@ import (
 // meets reports whether an event, or nil for none, meets a precondition. Clients name only revisions
 // that they have seen.
 func meets(e *event, condition dems.Precondition) bool {
-	switch {
-	case e == nil:
-		return !condition.Exists && condition.Revision == 0
-	case condition.Absent:
-		return false
+	if e == nil {
+		return isMetByNone(condition)
 	}
-	return condition.Revision == 0 || condition.Revision == e.revision && !e.revised
+	return isMet(condition, e.revision, e.revised)
+}
+
+func isMetByNone(condition dems.Precondition) bool {
+	return !condition.Exists && condition.Revision == 0
+}
+
+// isMet reports whether something that exists meets a precondition. It may have been revised since a revision was shown.
+func isMet(condition dems.Precondition, shown uint64, isRevised bool) bool {
+	isCurrent := condition.Revision == shown && !isRevised
+	matches := condition.Revision == 0 || isCurrent
+	return matches && !condition.Absent
 }
 
 // patched returns the details of an event with the fields that a patch names. It returns nil if none is
@@ -39,6 +47,8 @@ func patched(e *event, patch *dems.Patch) *dems.Details {
 	replace(&d.SeatsPerCustomer, given.SeatsPerCustomer, patch.Changes(dems.ParamSeatsPerCustomer))
 	replace(&d.Categories, given.Categories, patch.Changes(dems.ParamCategories))
 	replace(&d.Paid, given.Paid, patch.Changes(dems.ParamPaid))
+	replace(&d.Plan, given.Plan, patch.Changes(dems.ParamPlan))
+	replace(&d.Blocked, given.Blocked, patch.Changes(dems.ParamBlocked))
 
 	if d == (dems.Details{}) {
 		return nil

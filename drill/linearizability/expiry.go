@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"dems"
 )
 
 // No client sees a hold end, so an order of operations can lead to several states.
@@ -49,7 +51,8 @@ func (p possibilities) until(now instant, spent func() bool) possibilities {
 		for _, e := range from.state.events {
 			for _, h := range e.holds {
 				if h.due <= limit {
-					reached = reached.with(from.state.endHold(e.key, h, h.due.time()), max(from.since, h.due))
+					end := func(s state) (state, bool) { return s.endHold(e.key, h, h.due.time()), true }
+					reached = reached.after(from.state, max(from.since, h.due), dems.ReleaseHold, end)
 				}
 			}
 		}

@@ -37,14 +37,15 @@ func (s state) hold(c *dems.Command) (state, dems.Result) {
 	if s.find(c.Event) == nil {
 		return s, refused(dems.EventNotFound)
 	}
-	if code := s.judgeAlone(c, claim{event: c.Event, party: partyOf(c)}); code != dems.OK {
-		return s, refused(code)
+	wanted := claim{event: c.Event, party: partyOf(c), picked: c.Places}
+	if code := s.judgeAlone(c, &wanted); code != dems.OK {
+		return s, wanted.refusal(code)
 	}
 	if s.ownHolds(c.Customer) >= 10 {
 		return s, refused(dems.TooManyHolds)
 	}
 
-	h := hold{party: partyOf(c), due: instantOf(c.Time) + 1000*instant(cmp.Or(c.Seconds, 600))}
+	h := hold{party: wanted.party, due: instantOf(c.Time) + 1000*instant(cmp.Or(c.Seconds, 600))}
 	return s.withHold(c.Event, h), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{h.view(c.Event)}}
 }
 
@@ -98,7 +99,7 @@ func (s state) join(c *dems.Command) (state, dems.Result) {
 		return s, refused(dems.AlreadyWaiting)
 	case !e.isOnSale(c.Time):
 		return s, refused(dems.SalesClosed)
-	case wanted.seats > e.seatsPerCustomer():
+	case wanted.seats > e.seatsPerCustomer(), s.isRaised && !e.couldFit(wanted):
 		return s, refused(dems.TooManySeats)
 	case e.fits(wanted):
 		return s, refused(dems.SeatsAvailable)
@@ -139,16 +140,17 @@ func (s state) waitlist(c *dems.Command) dems.Result {
 }
 
 // serve gives the free seats of an event to the first in line who fit. A customer whom the monthly limit bars
-// leaves the list.
+// leaves the list. From level 4 on, nobody is served before sales open.
 func (s state) serve(key dems.EventKey, now time.Time) state {
 	for {
 		e := s.find(key)
 		at := slices.IndexFunc(e.waits, e.fits)
-		if at < 0 {
+		isEarly := s.isRaised && now.Before(valueOf(e.details).Opens)
+		if at < 0 || isEarly {
 			return s
 		}
 
-		switch next, seconds := e.waits[at], e.offerSeconds(); {
+		switch next, seconds := e.seated(e.waits[at]), e.offerSeconds(); {
 		case s.exceedsLimit(next.customer, key):
 			s = s.with(e.withoutWait(next.customer))
 		case seconds == 0:
@@ -209,7 +211,9 @@ func (e *event) placeOf(customer dems.UserID) int {
 
 func (e *event) waitOf(customer dems.UserID) dems.Wait {
 	at := e.placeOf(customer)
-	return dems.Wait{Customer: customer, Event: e.key, Position: uint32(1 + at), Party: e.waits[at].shown()}
+	wait := dems.Wait{Customer: customer, Event: e.key, Position: uint32(1 + at), Party: e.waits[at].shown()}
+	wait.Apart = e.waits[at].apart
+	return wait
 }
 
 func (e *event) withoutWait(customer dems.UserID) event {

@@ -23,6 +23,9 @@ func (s state) learn(answer *dems.Result) (next state, fits bool) {
 		next, fits = next.learnEnd(h.Event, seatOf(h.Customer, h.Party), h.Expires)
 	}
 
+	if o := answer.Order; fits && o != nil {
+		next, fits = next.learnOrderRevision(o.Customer, o.ID, o.Revision)
+	}
 	if o := answer.Order; fits && o != nil && o.State == dems.Held {
 		return next.learnEnd(o.Items[0].Event, seat{o.Customer, o.ID, o.Items[0].Category}, o.Expires)
 	}
@@ -41,6 +44,49 @@ func (s state) learnRevision(view dems.EventView) (state, bool) {
 	known := *e
 	known.revision, known.revised = view.Revision, false
 	return s.with(known), true
+}
+
+// learnOrderRevision is learnRevision for an order. One that has ended shows none.
+func (s state) learnOrderRevision(customer dems.UserID, id string, shown uint64) (state, bool) {
+	o := s.order(customer, id)
+	switch {
+	case o == nil:
+		return s, shown == 0
+	case !o.revised:
+		return s, shown == o.revision
+	}
+
+	known := *o
+	known.revision, known.revised = shown, false
+	return s.withOrder(known), shown > o.revision
+}
+
+// learnRemoved learns the numbers that a removal lists from level 4 on, on the state before it. They decide the order of
+// the bookings.
+func (s state) learnRemoved(key dems.EventKey, affected []dems.Affected) (_ state, fits bool) {
+	for _, a := range affected {
+		if (a.Tickets != nil) != s.isRaised {
+			return s, false
+		}
+		if a.Tickets == nil {
+			continue
+		}
+
+		which, e := ofSeat(seatOf(a.Customer, a.Party)), s.find(key)
+		if e == nil || len(e.tickets(which)) != len(*a.Tickets) {
+			return s, false
+		}
+
+		var shown []dems.Ticket
+		for i, t := range e.tickets(which) {
+			t.number = (*a.Tickets)[i]
+			shown = append(shown, t.brief())
+		}
+		if s, fits = s.learnNumbers(key, which, shown); !fits {
+			return s, false
+		}
+	}
+	return s, true
 }
 
 // learnEnd learns when a hold ends. All holds of an order end together.
@@ -78,15 +124,25 @@ func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, f
 		learn(answer.Booking, ofCustomer(answer.Customer), consecutive(answer.Party))
 	case dems.RemoveEvent:
 		for _, a := range answer.Affected {
-			learn(a.Event, ofSeat(seatOf(a.Customer, a.Party)), consecutive(a.Party))
+			if !s.isRaised {
+				learn(a.Event, ofSeat(seatOf(a.Customer, a.Party)), consecutive(a.Party))
+			} else if fits {
+				next, fits = next.learnOrderRevision(a.Customer, a.OrderID, a.Revision)
+			}
 		}
 	case dems.GetBookingSchedule:
 		for _, key := range answer.Bookings {
 			shown := without(answer.Tickets, func(t dems.Ticket) bool { return t.Event != key })
 			learn(key, ofCustomer(answer.Customer), shown)
 		}
-	case dems.CheckIn:
-		learn(c.Event, numbered(c.Ticket), answer.Tickets)
+	case dems.CheckIn, dems.CheckOut, dems.GetTicket:
+		if e, _ := s.findTicket(c.Ticket); e != nil {
+			learn(e.key, numbered(c.Ticket), answer.Tickets)
+		}
+	case dems.ReplaceTicket:
+		if answer.Code == dems.OK {
+			return s.learnReplacement(answer.Tickets[0], c.Ticket)
+		}
 	}
 
 	if o := answer.Order; o != nil {
@@ -95,6 +151,15 @@ func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, f
 		}
 	}
 	return next, fits
+}
+
+// learnReplacement gives the newest ticket of an event its number, which has to be above the others and the former one.
+func (s state) learnReplacement(shown dems.Ticket, former uint64) (state, bool) {
+	e := *s.find(shown.Event)
+	isNew := !slices.ContainsFunc(e.bookings, func(t ticket) bool { return t.number >= shown.Number })
+	e.bookings = slices.Clone(e.bookings)
+	e.bookings[len(e.bookings)-1].number = shown.Number
+	return s.with(e), isNew && shown.Number > former
 }
 
 // consecutive returns the tickets of a party that has just been booked, or none if the answer names none.
@@ -124,7 +189,7 @@ func (s state) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []
 			shown = shown[1:]
 		}
 
-		if t.number != 0 && t.number <= highest {
+		if t.number != 0 && t.number <= highest && !t.isMoved {
 			return s, false
 		}
 		highest = max(highest, t.number)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/naive"
 )
 
 // The rules as the specification has them. They share no code with the state machine, so that its
@@ -18,6 +19,8 @@ type state struct {
 	events   []*event // in chronological order
 	orders   []*order // in the order of their last putOrder
 	settings settings
+	plans    []*dems.Plan // by ID
+	isRaised bool         // to level 4
 }
 
 // event is an event with its bookings. It is never changed.
@@ -30,6 +33,7 @@ type event struct {
 	details  *dems.Details // nil if none is set
 	revision uint64        // the last one that an answer has shown
 	revised  bool          // it has a higher revision now, which no answer has shown
+	plan     naive.Plan    // as its details name it
 }
 
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
@@ -37,6 +41,9 @@ func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 // do returns the answer to a command, without a sequence, and the state after it. A refusal and a
 // read return s itself.
 func (s state) do(c *dems.Command) (state, dems.Result) {
+	if !s.isRaised && needsRaise(c) {
+		return s, refused(dems.UpgradeRequired)
+	}
 	if code := permitted(c); code != dems.OK {
 		return s, refused(code)
 	}
@@ -70,6 +77,17 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 		return s.leave(c)
 	case dems.ListWaitlist:
 		return s, s.waitlist(c)
+	}
+	return s.doLater(c)
+}
+
+// doLater is do for the operations on orders, tickets and plans.
+func (s state) doLater(c *dems.Command) (state, dems.Result) {
+	if !s.order(c.Customer, c.OrderID).meets(c.If) {
+		return s, refused(dems.PreconditionFailed)
+	}
+
+	switch c.Op {
 	case dems.PutOrder:
 		return s.putOrder(c)
 	case dems.GetOrder:
@@ -82,6 +100,16 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 		return s.checkIn(c)
 	case dems.UndoCheckIn:
 		return s.undoCheckIn(c)
+	case dems.CheckOut:
+		return s.checkOut(c)
+	case dems.GetTicket:
+		return s, s.getTicket(c)
+	case dems.ReplaceTicket:
+		return s.replaceTicket(c)
+	case dems.PutPlan:
+		return s.putPlan(c.Plan)
+	case dems.RemovePlan:
+		return s.removePlan(c.Plan.ID)
 	}
 	return s, refused(dems.MalformedRequest)
 }
@@ -89,10 +117,13 @@ func (s state) do(c *dems.Command) (state, dems.Result) {
 // permitted checks role, city and customer.
 func permitted(c *dems.Command) dems.Code {
 	roles, isLocal := []dems.Role{dems.Manager, dems.Shop, dems.Customer}, false
+	city := c.Event.ID.City
 	switch c.Op {
+	case dems.PutPlan, dems.RemovePlan:
+		roles, isLocal, city = []dems.Role{dems.Manager}, true, c.Plan.ID.City()
 	case dems.AddEvent, dems.RemoveEvent, dems.ListWaitlist:
 		roles, isLocal = []dems.Role{dems.Manager}, true
-	case dems.CheckIn, dems.UndoCheckIn:
+	case dems.CheckIn, dems.CheckOut, dems.UndoCheckIn:
 		roles, isLocal = []dems.Role{dems.Manager, dems.Door}, true
 	case dems.ListEventAvailability:
 		roles = []dems.Role{dems.Manager}
@@ -101,11 +132,11 @@ func permitted(c *dems.Command) dems.Code {
 	}
 
 	switch {
-	case !slices.Contains(roles, c.By.Role):
+	case !slices.Contains(roles, c.By.Role), c.All && c.By.Role != dems.Manager:
 		return dems.ForbiddenRole
-	case isLocal && c.By.City != c.Event.ID.City:
+	case isLocal && c.By.City != city:
 		return dems.ForbiddenCity
-	case c.By.Role == dems.Customer && c.Op != dems.CancelTicket && c.By != c.Customer:
+	case c.By.Role == dems.Customer && c.Ticket == 0 && c.By != c.Customer:
 		return dems.ForbiddenCustomer
 	}
 	return dems.OK
@@ -121,13 +152,19 @@ func (s state) add(c *dems.Command) (state, dems.Result) {
 	if before != nil {
 		e, outcome = *before, dems.Updated
 	}
+	former := e
 	e.capacity, e.details, e.revised = cmp.Or(c.Capacity, e.capacity), patched(&e, c.Patch), true
+	if !s.furnish(&e, &former, c) {
+		return s, refused(dems.UnknownPlan)
+	}
 
-	switch {
+	switch misfit, atFault := e.plan.Admits(former.plan, e.takenSeats(), valueOf(e.details).Blocked); {
 	case e.capacity == 0:
 		return s, refused(dems.InvalidCapacity)
 	case e.hasEmptyWindow(), e.isMisdated():
 		return s, refused(dems.MalformedRequest)
+	case misfit != dems.OK:
+		return s, dems.Result{Code: misfit, Party: dems.Party{Places: atFault}}
 	case e.isOverfull():
 		return s, refused(dems.CapacityBelowBooked)
 	}
@@ -155,12 +192,12 @@ func (s state) cancel(c *dems.Command) (state, dems.Result) {
 
 	e := s.find(held[0])
 	tickets := e.ticketsOf(c.Customer)
-	if code := e.mayCancel(tickets, c.By); code != dems.OK {
+	if code := s.mayCancel(e, tickets, c.By); code != dems.OK {
 		return s, refused(code)
 	}
 
 	result := dems.Result{Outcome: dems.Cancelled, Booking: e.key, Customer: c.Customer, Party: commonParty(tickets)}
-	return s.unbook(e.key, ofCustomer(c.Customer)).tidy().serve(e.key, c.Time), result
+	return s.unbook(e.key, ofCustomer(c.Customer)).tidy(tickets...).serve(e.key, c.Time), result
 }
 
 func (s state) swap(c *dems.Command) (state, dems.Result) {
@@ -186,7 +223,8 @@ func (s state) bookAlone(c *dems.Command, old *event) (state, dems.Result) {
 	}
 
 	left, given := s, []ticket(nil)
-	wanted := claim{event: e.key, party: party{seat{customer: c.Customer, category: c.Category}, int(c.Seats)}}
+	wanted := claim{event: e.key, party: partyOf(c), picked: c.Places}
+	wanted.seats = int(c.Seats)
 	if old != nil {
 		given = old.ticketsOf(c.Customer)
 		left, wanted.seats = s.unbook(old.key, ofCustomer(c.Customer)), len(given)
@@ -198,20 +236,22 @@ func (s state) bookAlone(c *dems.Command, old *event) (state, dems.Result) {
 	if h, isHeld := e.plainHold(c.Customer); isHeld {
 		left = left.unhold(e.key, h.seat)
 		wanted.seats, wanted.category = cmp.Or(wanted.seats, h.seats), cmp.Or(wanted.category, h.category)
-		if wanted.party == h.party {
-			wanted.kept = h.seats
+		wanted.own = e.placesIn(wanted.seat)
+		isPart := s.isRaised && wanted.seats < h.seats
+		if isCovered := wanted.seats == h.seats || isPart; isCovered && wanted.seat == h.seat {
+			wanted.kept = wanted.seats
 		}
 	}
 	wanted.seats = max(wanted.seats, 1)
 
-	if code := left.judgeAlone(c, wanted); code != dems.OK {
-		return s, refused(code)
+	if code := left.judgeAlone(c, &wanted); code != dems.OK {
+		return s, wanted.refusal(code)
 	}
 
 	next := left.book(e.key, wanted.party)
 	result := dems.Result{Outcome: dems.Booked, Booking: e.key, Customer: c.Customer, Party: wanted.shown()}
 	if old != nil {
-		if code := old.mayCancel(given, c.By); code != dems.OK {
+		if code := s.mayCancel(old, given, c.By); code != dems.OK {
 			return s, refused(code)
 		}
 		next, result.Outcome, result.Old = next.serve(old.key, c.Time), dems.Swapped, old.key
@@ -280,11 +320,14 @@ func (s state) schedule(customer dems.UserID) dems.Result {
 func (e *event) view() dems.EventView {
 	view := dems.EventView{
 		Key: e.key, Capacity: e.capacity, Booked: uint32(len(e.bookings)), Held: uint32(e.held(anySeat)),
-		Waiting: uint32(len(e.waits)), Details: e.details, ByCategory: e.byCategory(),
+		Waiting: uint32(len(e.waits)), Details: e.details, ByCategory: e.byCategory(), Withheld: e.withheld(),
 	}
 	for _, t := range e.bookings {
 		if t.isCheckedIn() {
 			view.CheckedIn++
+		}
+		if t.isOutside {
+			view.Outside++
 		}
 	}
 	return view
@@ -316,6 +359,9 @@ func (s state) without(key dems.EventKey) state {
 // equal reports whether two states are the same. Most events of states that are the same are one
 // and the same in memory.
 func (s state) equal(other state) bool {
+	if s.isRaised != other.isRaised || !slices.EqualFunc(s.plans, other.plans, samePlan) {
+		return false
+	}
 	if s.settings != other.settings || !slices.EqualFunc(s.orders, other.orders, (*order).equal) {
 		return false
 	}

@@ -71,7 +71,7 @@ func TestEqual(t *testing.T) {
 	with := func(s state, at int, capacity uint32, customers ...dems.UserID) state {
 		s = s.with(event{key: w.events[at], capacity: capacity})
 		for _, customer := range customers {
-			s = s.book(w.events[at], party{seat{customer: customer}, 1})
+			s = s.book(w.events[at], party{seat: seat{customer: customer}, seats: 1})
 		}
 		return s
 	}

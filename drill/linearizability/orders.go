@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/naive"
 )
 
 // order is a name for some seats of a customer. The events have the seats. It is never changed.
@@ -13,6 +14,10 @@ type order struct {
 	items    []item // each has a seat
 	isHeld   bool
 	began    instant // of a held one: not later than it has
+	offered  instant // likewise the end of the offers that it has taken over
+
+	revision uint64 // from level 4 on, the last one that an answer has shown
+	revised  bool   // it has a higher revision now, which no answer has shown
 }
 
 // item is an event and a category.
@@ -23,7 +28,28 @@ type item struct {
 
 func (o *order) equal(other *order) bool {
 	return o == other || o.customer == other.customer && o.id == other.id && slices.Equal(o.items, other.items) &&
-		o.isHeld == other.isHeld && o.began == other.began
+		o.isHeld == other.isHeld && o.began == other.began && o.offered == other.offered &&
+		o.revision == other.revision && o.revised == other.revised
+}
+
+// meets reports whether an order, or nil for none, meets a precondition.
+func (o *order) meets(condition dems.Precondition) bool {
+	if o == nil {
+		return isMetByNone(condition)
+	}
+	return isMet(condition, o.revision, o.revised)
+}
+
+// withOrder returns the state in which an order is as given. One that exists keeps its turn.
+func (s state) withOrder(o order) state {
+	at := slices.Index(s.orders, s.order(o.customer, o.id))
+	s.orders = slices.Clone(s.orders)
+	if at < 0 {
+		s.orders = append(s.orders, &o)
+	} else {
+		s.orders[at] = &o
+	}
+	return s
 }
 
 func (o *order) seat(i item) seat { return seat{o.customer, o.id, i.category} }
@@ -68,6 +94,7 @@ func (s state) shownOrder(o *order) *dems.Order {
 
 	for _, i := range o.items {
 		one := dems.OrderItem{Item: dems.Item{Event: i.event, Category: i.category, Seats: uint32(s.seatsIn(o, i))}}
+		one.Places = dems.NewPlaceList(s.find(i.event).placesIn(o.seat(i))...)
 		for _, t := range s.ticketsIn(o, i) {
 			one.Tickets = append(one.Tickets, t.brief())
 		}
@@ -77,10 +104,14 @@ func (s state) shownOrder(o *order) *dems.Order {
 }
 
 // tidy returns the state without the items that have no seats, and without the orders that have no items.
-func (s state) tidy() state {
+// It revises the orders of some tickets that have come, gone or moved.
+func (s state) tidy(changed ...ticket) state {
 	var orders []*order
 	for _, o := range s.orders {
 		rest := *o
+		if slices.ContainsFunc(changed, func(t ticket) bool { return t.customer == o.customer && t.order == o.id }) {
+			rest.revised = s.isRaised
+		}
 		rest.items = without(o.items, func(i item) bool { return s.seatsIn(o, i) == 0 })
 		if len(rest.items) > 0 {
 			orders = append(orders, &rest)
@@ -123,7 +154,7 @@ func (s state) cancelOrder(c *dems.Command) (state, dems.Result) {
 	}
 
 	for _, code := range []dems.Code{dems.ForbiddenRole, dems.AlreadyCheckedIn} {
-		isRefused := func(i item) bool { return s.find(i.event).mayCancel(s.ticketsIn(o, i), c.By) == code }
+		isRefused := func(i item) bool { return s.mayCancel(s.find(i.event), s.ticketsIn(o, i), c.By) == code }
 		if slices.ContainsFunc(o.items, isRefused) {
 			return s, refused(code)
 		}
@@ -155,7 +186,11 @@ func (s state) putOrder(c *dems.Command) (state, dems.Result) {
 
 	r := s.revise(c)
 	if code, at := s.judgeOrder(r); code != dems.OK {
-		return s, refusedItem(code, at)
+		result := refusedItem(code, at)
+		if at >= 0 {
+			result.Party = r.claims[at].refusal(code).Party
+		}
+		return s, result
 	}
 
 	next := s.carryOut(r)
@@ -180,41 +215,68 @@ func (s state) revise(c *dems.Command) *revision {
 		r.former = &order{customer: c.Customer, id: c.OrderID, began: instantOf(c.Time)}
 	}
 	if r.next.isHeld {
-		r.next.began = r.former.began
+		r.next.began, r.next.offered = r.former.began, s.offeredUntil(r)
 	}
+	r.next.revision, r.next.revised = r.former.revision, s.isRaised
 	r.left, r.freed = s.vacate(r.former), r.former.events()
 
 	for _, wanted := range c.OrderItems() {
 		i := item{wanted.Event, wanted.Category}
-		had := s.seatsIn(r.former, i)
+		had, own := s.seatsIn(r.former, i), s.find(i.event).placesIn(r.former.seat(i))
 		if h, isHeld := s.find(i.event).plainHold(c.Customer); isHeld {
 			r.left, r.freed = r.left.unhold(i.event, h.seat), append(r.freed, i.event)
 			if h.category == i.category {
-				had += h.seats
+				had, own = h.seats, naive.Names(h.places)
 			}
 		}
 
 		seats := int(wanted.Seats)
 		r.next.items = append(r.next.items, i)
-		r.claims = append(r.claims, claim{event: i.event, party: party{r.next.seat(i), seats}, kept: min(had, seats)})
+		r.claims = append(r.claims, claim{
+			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart}, kept: min(had, seats),
+			picked: wanted.Places, own: own, isBooked: len(s.ticketsIn(r.former, i)) > 0,
+		})
 	}
 	return r
 }
 
-// seats returns how many seats the order shall have of an event and a category.
-func (r *revision) seats(i item) int {
-	if at := slices.Index(r.next.items, i); at >= 0 {
-		return r.claims[at].seats
+// offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Earlier ones count while
+// it keeps its events.
+func (s state) offeredUntil(r *revision) instant {
+	end, items := r.former.offered, r.command.OrderItems()
+	for _, key := range r.former.events() {
+		if !slices.ContainsFunc(items, func(i dems.Item) bool { return i.Event == key }) {
+			end = 0
+		}
 	}
-	return 0
+
+	for _, i := range items {
+		if h, _ := s.find(i.Event).plainHold(r.next.customer); h.offer && s.isRaised {
+			end = max(end, h.due)
+		}
+	}
+	return end
+}
+
+// claim returns what the order shall have of an event and a category, which may be no seats.
+func (r *revision) claim(i item) claim {
+	if at := slices.Index(r.next.items, i); at >= 0 {
+		return r.claims[at]
+	}
+	return claim{}
+}
+
+// picksOthers reports whether the claim picks a place that it does not have.
+func (c claim) picksOthers() bool {
+	return slices.ContainsFunc(naive.Names(c.picked), func(place string) bool { return !slices.Contains(c.own, place) })
 }
 
 // judgeOrder returns the refusal of a putOrder or OK, and the item that it names or -1.
 func (s state) judgeOrder(r *revision) (dems.Code, int) {
 	c, isNew := r.command, r.former.items == nil
 	for _, i := range slices.Concat(r.next.items, r.former.items) {
-		changesTickets := !r.next.isHeld && r.seats(i) != len(s.ticketsIn(r.former, i))
-		if changesTickets && s.find(i.event).needsPayment(c.By) {
+		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers()
+		if changesTickets && !r.next.isHeld && s.find(i.event).needsPayment(c.By) {
 			return dems.ForbiddenRole, slices.Index(r.next.items, i)
 		}
 	}
@@ -234,8 +296,8 @@ func (s state) judgeOrder(r *revision) (dems.Code, int) {
 	}
 
 	for _, i := range r.former.items {
-		scanned := without(s.ticketsIn(r.former, i), func(t ticket) bool { return !t.isCheckedIn() })
-		if len(scanned) > r.seats(i) && c.By.Role != dems.Manager {
+		_, lost := s.shrink(i.event, r.former.seat(i), r.claim(i))
+		if s.mayCancel(s.find(i.event), lost, c.By) != dems.OK {
 			return dems.AlreadyCheckedIn, slices.Index(r.next.items, i)
 		}
 	}
@@ -251,14 +313,15 @@ func (s state) carryOut(r *revision) state {
 		next = next.with(e)
 	}
 	for _, i := range r.former.items {
-		next = next.shrink(i.event, r.former.seat(i), r.seats(i))
+		next, _ = next.shrink(i.event, r.former.seat(i), r.claim(i))
 	}
 
 	for at, one := range r.claims {
 		if r.next.isHeld {
-			next = next.withHold(one.event, hold{party: one.party, due: s.dueOf(r)})
+			next = next.withHold(one.event, hold{party: one.party, due: max(s.dueOf(r), r.next.offered)})
 		} else {
-			next = next.book(one.event, party{one.seat, one.seats - next.seatsIn(r.next, r.next.items[at])})
+			next = next.book(one.event, party{seat: one.seat, seats: one.seats - next.seatsIn(r.next, r.next.items[at])})
+			next = next.reseat(one)
 		}
 	}
 
@@ -266,20 +329,22 @@ func (s state) carryOut(r *revision) state {
 	return next
 }
 
-// shrink leaves at most so many tickets of an item: those that are checked in, and then the oldest.
-func (s state) shrink(key dems.EventKey, of seat, seats int) state {
+// shrink leaves an item no more tickets than it wants: those whose places it picks, those that are checked in, and then
+// the oldest. It also returns the others.
+func (s state) shrink(key dems.EventKey, of seat, wanted claim) (_ state, lost []ticket) {
 	e := *s.find(key)
 	e.bookings = slices.Clone(e.bookings)
 
 	for _, isCheckedIn := range []bool{false, true} {
 		for at := len(e.bookings) - 1; at >= 0; at-- {
 			t := e.bookings[at]
-			if t.seat == of && t.isCheckedIn() == isCheckedIn && len(e.tickets(ofSeat(of))) > seats {
-				e.bookings = slices.Delete(e.bookings, at, at+1)
+			mayGo := t.seat == of && t.isCheckedIn() == isCheckedIn && !slices.Contains(naive.Names(wanted.picked), t.place)
+			if mayGo && len(e.tickets(ofSeat(of))) > wanted.seats {
+				e.bookings, lost = slices.Delete(e.bookings, at, at+1), append(lost, t)
 			}
 		}
 	}
-	return s.with(e)
+	return s.with(e), lost
 }
 
 // dueOf returns the earliest end of an order that is to be held. A customer has an hour from its beginning, or

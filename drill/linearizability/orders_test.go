@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -34,10 +35,14 @@ func newShop(t *testing.T, seed uint64) *shop {
 		s.do(s.office.command())
 	}
 
-	raise := cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel, Cluster: cluster.ID{1}, Secret: [16]byte{1}}
-	s.server.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise})
+	s.raise(cluster.Level3)
 	s.setLimit(new(2))
 	return s
+}
+
+func (s *shop) raise(level cluster.Level) {
+	raise := cluster.Change{Kind: cluster.Raise, Level: level, Cluster: cluster.ID{1}, Secret: [16]byte{1}}
+	s.server.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise})
 }
 
 // restore makes the server a new cluster, as from a backup of its present state.
@@ -45,23 +50,26 @@ func (s *shop) restore() {
 	s.server.now = time.Time{}
 	s.server.apply(&cluster.Entry{Kind: cluster.RestoreEntry, Backup: s.server.machine.BackupID()})
 	s.server.register()
-	s.server.raise(cluster.MaxLevel)
+	s.server.raise(s.server.machine.Level())
 }
 
 // ask does a command, and records it as the traffic does: without codes.
 func (s *shop) ask(c dems.Command) {
 	c.Time = began.Add(s.now)
 	number := c.Ticket
-	if c.Op == dems.CheckIn {
+	if c.Code != (dems.TicketCode{}) {
 		c.Ticket = 0
 	}
 
 	o := s.do(c)
+	if o.Result.Outcome == dems.Replaced {
+		o.Result.Tickets = o.Result.Tickets[:1] // clients do not get the former one
+	}
 	o.Command.Time, o.Command.Code, o.Command.Ticket = time.Time{}, dems.TicketCode{}, number
 	learn := func(tickets []dems.Ticket, event dems.EventKey) {
 		for i, t := range tickets {
 			if t.Code != (dems.TicketCode{}) {
-				t.Customer, tickets[i].Code = c.Customer, dems.TicketCode{}
+				t.Customer, tickets[i].Code = cmp.Or(t.Customer, c.Customer), dems.TicketCode{}
 				if t.Event == (dems.EventKey{}) {
 					t.Event = event
 				}

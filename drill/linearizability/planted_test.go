@@ -9,12 +9,14 @@ import (
 	"dems/internal/planted"
 )
 
-// TestPlantedBugsOfLevel3 shows that the model does not explain a state machine with one of these bugs.
-func TestPlantedBugsOfLevel3(t *testing.T) {
+// TestPlantedBugsOfTheRules shows that the model does not explain a state machine with one of these bugs.
+func TestPlantedBugsOfTheRules(t *testing.T) {
 	for bug, play := range map[planted.Bug]func(*testing.T, uint64) []history.Operation{
 		planted.FormerMonth: playTheatre, planted.AnyTitle: playTheatre, planted.FixedLimit: playTheatre,
 		planted.OversoldCategory: playShop, planted.PartialOrder: playShop, planted.BlockedLine: playShop,
 		planted.SmallestFirst: playShop, planted.SecondScan: playShop,
+		planted.DoublePlace: playHall, planted.VoidCode: playHall, planted.KeptCode: playHall,
+		planted.SecondReturn: playHall,
 	} {
 		t.Run(string(bug), func(t *testing.T) {
 			defer planted.Plant(bug)()

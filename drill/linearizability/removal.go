@@ -1,13 +1,15 @@
 package linearizability
 
 import (
+	"cmp"
 	"slices"
 
 	"dems"
 )
 
 // remove removes an event. The seats of each customer move together, in booking order, to the first replacement
-// that takes them, if that is what is wanted and there is one. Then the held orders that have the event end.
+// that takes them, if that is what is wanted and there is one. The held orders that have the event end after that,
+// and from level 4 on before.
 func (s state) remove(c *dems.Command) (state, dems.Result) {
 	removed := s.find(c.Event)
 	switch {
@@ -25,80 +27,134 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: s.released(removed, ended)}
 	s = s.without(removed.key)
 
-	parties := removed.parties()
-	targets := s.targets(removed, parties, c)
-	for _, p := range parties {
-		affected := dems.Affected{Customer: p.customer, Outcome: dems.Cancelled, Party: p.shown()}
-		if target := targets[p.customer]; target != nil {
-			s = s.book(target.key, p).moveItem(p.seat, removed.key, target.key)
-			affected.Outcome, affected.Event = dems.Rebooked, target.key
-		}
-		result.Affected = append(result.Affected, affected)
-	}
-
+	judged := s
 	var freed []dems.EventKey
 	for _, o := range ended {
 		s, freed = s.vacate(o), append(freed, o.events()...)
 	}
-	return s.tidy().serveAll(freed, c.Time), result
+	if s.isRaised {
+		judged = s
+	}
+
+	result.Affected = judged.moves(removed, c)
+	s.rehouse(result.Affected)
+	for _, affected := range result.Affected {
+		if affected.Outcome == dems.Rebooked {
+			s = s.move(removed, affected)
+		}
+	}
+	return s.tidy(removed.bookings...).serveAll(freed, c.Time), result
+}
+
+// move books the seats of a removed event in their target. From level 4 on, the tickets keep their numbers.
+func (s state) move(removed *event, a dems.Affected) state {
+	p := party{seat: seatOf(a.Customer, a.Party), seats: int(a.Seats), places: a.Places}
+	s = s.moveItem(p.seat, removed.key, a.Event)
+	if !s.isRaised {
+		return s.book(a.Event, p)
+	}
+
+	e := s.find(a.Event).withoutWait(p.customer)
+	e.bookings = slices.Clone(e.bookings)
+	for i, t := range removed.tickets(ofSeat(p.seat)) {
+		e.bookings = append(e.bookings, ticket{seat: t.seat, number: t.number, place: p.place(i), isMoved: true})
+	}
+
+	// A customer's tickets stay in their order, although they arrive by order and category.
+	var turns []int
+	for i, t := range e.bookings {
+		if t.customer == p.customer {
+			turns = append(turns, i)
+		}
+	}
+	for i, t := range oldestFirst(e.ticketsOf(p.customer)) {
+		e.bookings[turns[i]] = t
+	}
+	return s.with(e)
+}
+
+// oldestFirst returns tickets by their numbers, if all are known. The answer to a removal shows them. Without one,
+// moved tickets count as booked when they were moved.
+func oldestFirst(tickets []ticket) []ticket {
+	tickets = slices.Clone(tickets)
+	if !slices.ContainsFunc(tickets, func(t ticket) bool { return t.number == 0 }) {
+		slices.SortFunc(tickets, func(a, b ticket) int { return cmp.Compare(a.number, b.number) })
+	}
+	return tickets
 }
 
 // parties returns the booked seats by customer, order and category, in the order of their oldest tickets.
 func (e *event) parties() (parties []party) {
-	for _, t := range e.bookings {
+	for _, t := range oldestFirst(e.bookings) {
 		at := slices.IndexFunc(parties, func(p party) bool { return p.seat == t.seat })
 		if at < 0 {
-			at, parties = len(parties), append(parties, party{seat: t.seat})
+			at, parties = len(parties), append(parties, party{seat: t.seat, places: dems.NewPlaceList(e.placesIn(t.seat)...)})
 		}
 		parties[at].seats++
 	}
 	return parties
 }
 
-// targets returns where the customers of a removed event move. The state does not have that event.
-func (s state) targets(removed *event, parties []party, c *dems.Command) map[dems.UserID]*event {
-	if c.Bookings != dems.Rebook {
-		return nil
-	}
+// moves returns where the bookings of a removed event go, with their former places. The state does not have that event.
+func (s state) moves(removed *event, c *dems.Command) (all []dems.Affected) {
+	parties, decided := removed.parties(), make(map[dems.UserID]dems.Affected)
+	for _, p := range parties {
+		affected, isDecided := decided[p.customer]
+		if !isDecided {
+			s, affected = s.target(removed, without(parties, func(other party) bool { return other.customer != p.customer }), c)
+			decided[p.customer] = affected
+		}
 
-	targets := make(map[dems.UserID]*event)
-	for _, first := range parties {
-		if _, isDecided := targets[first.customer]; isDecided {
+		affected.Customer, affected.Party = p.customer, p.shown()
+		if !s.isRaised {
+			affected.Cause = ""
+		}
+		all = append(all, affected)
+	}
+	return all
+}
+
+// target counts the parties of one customer into the first replacement that takes them, if there is one.
+func (s state) target(removed *event, parties []party, c *dems.Command) (state, dems.Affected) {
+	cause := dems.NoTarget
+	for _, e := range s.events {
+		if c.Bookings != dems.Rebook || !e.replaces(removed, c, s.isRaised) {
 			continue
 		}
 
-		targets[first.customer] = nil
-		own := without(parties, func(p party) bool { return p.customer != first.customer })
-		for _, e := range s.events {
-			if !e.replaces(removed, c) {
-				continue
-			}
-			if next, fits := s.admit(e.key, own); fits {
-				s, targets[first.customer] = next, e
-				break
-			}
+		next, code := s.admit(e, parties)
+		if code == dems.OK {
+			return next, dems.Affected{Outcome: dems.Rebooked, Event: e.key}
 		}
+		cause = dems.Cause(code.String())
 	}
-	return targets
+	return s, dems.Affected{Outcome: dems.Cancelled, Cause: cause}
 }
 
-// admit books the parties of one customer, and reports whether the event takes them all. It takes none of a
-// customer who has seats there.
-func (s state) admit(key dems.EventKey, parties []party) (state, bool) {
+// admit books the parties of one customer without places, or returns why the event does not take them all.
+func (s state) admit(e *event, parties []party) (state, dems.Code) {
 	customer := parties[0].customer
-	if s.find(key).seatsOf(customer) > 0 || s.exceedsLimit(customer, key) {
-		return s, false
+	switch {
+	case slices.ContainsFunc(parties, func(p party) bool { return !e.sells(p.category) }):
+		return s, dems.UnknownCategory
+	case e.seatsOf(customer) > 0:
+		return s, e.duplicate(customer)
 	}
 
 	for _, p := range parties {
-		if e := s.find(key); !e.sells(p.category) || !e.fits(p) {
-			return s, false
+		if p.seats > s.find(e.key).available(p.category) {
+			return s, dems.EventFull
 		}
-		s = s.book(key, p)
+		s = s.book(e.key, party{seat: p.seat, seats: p.seats})
 	}
 
-	e := s.find(key)
-	return s, e.seatsOf(customer) <= e.seatsPerCustomer()
+	switch {
+	case !s.isRaised && s.find(e.key).seatsOf(customer) > e.seatsPerCustomer():
+		return s, dems.TooManySeats
+	case s.exceedsLimit(customer, e.key):
+		return s, dems.MonthlyLimit
+	}
+	return s, dems.OK
 }
 
 // moveItem gives the item of some seats another event, if they are in an order.
@@ -111,10 +167,7 @@ func (s state) moveItem(of seat, from, to dems.EventKey) state {
 	moved := *o
 	moved.items = slices.Clone(o.items)
 	moved.items[slices.Index(o.items, item{from, of.category})].event = to
-
-	s.orders = slices.Clone(s.orders)
-	s.orders[slices.Index(s.orders, o)] = &moved
-	return s
+	return s.withOrder(moved)
 }
 
 // released returns the holds and waits that end with an event and some held orders.
@@ -132,7 +185,7 @@ func (s state) released(removed *event, ended []*order) (effects []dems.SeatEffe
 	}
 	for _, o := range ended {
 		for _, i := range o.items {
-			end(i.event, party{o.seat(i), s.seatsIn(o, i)}, dems.Released)
+			end(i.event, s.find(i.event).holdOf(o.seat(i)).party, dems.Released)
 		}
 	}
 	for _, p := range removed.waits {

@@ -145,11 +145,9 @@ func (s *search) step(at *position, o *input) *position {
 
 	next := *at
 	next.possible = nil
+	take := func(before state) (state, bool) { return before.take(o) }
 	for _, before := range at.possible.until(o.latest, s.spent) {
-		after, fits := before.state.take(o)
-		if fits {
-			next.possible = next.possible.with(after, before.since)
-		}
+		next.possible = next.possible.after(before.state, before.since, o.Command.Op, take)
 	}
 
 	if len(next.possible) == 0 {

@@ -41,19 +41,24 @@ func (s seat) String() string {
 // party is some seats that are alike.
 type party struct {
 	seat
-	seats int
+	seats  int
+	places dems.PlaceList // of seats that are taken
+	apart  bool           // of seats that are asked for
 }
 
 // partyOf returns what a command asks for outside of orders.
 func partyOf(c *dems.Command) party {
-	return party{seat{customer: c.Customer, category: c.Category}, max(1, int(c.Seats))}
+	return party{seat: seat{customer: c.Customer, category: c.Category}, seats: max(1, int(c.Seats)), apart: c.Apart}
 }
 
 func (p party) shown() dems.Party {
-	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order}
+	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order, Places: p.places}
 }
 
 func (p party) String() string {
+	if p.places != "" {
+		return fmt.Sprintf("%s for %s", p.places, p.seat)
+	}
 	if p.seats == 1 {
 		return p.seat.String()
 	}
@@ -127,7 +132,8 @@ func (e *event) quota(category string) (int, bool) {
 // sells reports whether a new seat can have a category, or none.
 func (e *event) sells(category string) bool {
 	_, exists := e.quota(category)
-	return exists || category == "" && e.categories() == ""
+	isPlain := category == "" && e.categories() == ""
+	return exists || isPlain || e.plan.Numbers(category)
 }
 
 // room returns how many more seats the event has for a category, or for none. It is negative if too many are taken.
@@ -141,7 +147,12 @@ func (e *event) room(category string) int {
 	return min(free, seats-e.taken(inCategory(category)))
 }
 
-func (e *event) fits(p party) bool { return p.seats <= e.room(p.category) }
+func (e *event) fits(p party) bool {
+	if p.seats > e.room(p.category) {
+		return false
+	}
+	return !e.plan.Numbers(p.category) || e.seated(p).places != ""
+}
 
 // isOverfull reports whether the event or a category has fewer seats than are taken.
 func (e *event) isOverfull() bool {
@@ -157,7 +168,7 @@ func (e *event) byCategory() *dems.ByCategory {
 	for name := range e.categories().All() {
 		views = append(views, dems.CategoryView{
 			Name: name, Booked: uint32(e.booked(inCategory(name))), Held: uint32(e.held(inCategory(name))),
-			Available: uint32(e.room(name)),
+			Available: uint32(e.available(name)),
 		})
 	}
 	return &views
@@ -168,12 +179,16 @@ type claim struct {
 	event dems.EventKey
 	party
 	kept int // of them, those that the customer had before. No rule refuses these
+
+	picked   dems.PlaceList
+	own      []string // the places that the customer had before
+	isBooked bool     // they have tickets
 }
 
 func (c claim) isNew() bool { return c.seats > c.kept }
 
 // judgeAlone judges a claim outside of orders, beside which the customer may have no other seats of the event.
-func (s state) judgeAlone(c *dems.Command, wanted claim) dems.Code {
+func (s state) judgeAlone(c *dems.Command, wanted *claim) dems.Code {
 	switch e := s.find(wanted.event); {
 	case wanted.isNew() && !e.sells(wanted.category):
 		return dems.UnknownCategory
@@ -181,23 +196,33 @@ func (s state) judgeAlone(c *dems.Command, wanted claim) dems.Code {
 		return e.duplicate(c.Customer)
 	}
 
-	code, _ := s.judge(c, []claim{wanted})
+	claims := []claim{*wanted}
+	code, _ := s.judge(c, claims)
+	*wanted = claims[0]
 	return code
 }
 
-// judge checks window, seats per customer, capacity and monthly limit, on a state without the seats that a request
-// gives up or keeps. The kept seats count first, and the new ones follow in the order of the claims. It returns the
-// first claim that fails the earliest check.
+// seatChecks are the refusals of judge, in the order of its checks.
+var seatChecks = []dems.Code{
+	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
+	dems.MonthlyLimit,
+}
+
+// judge makes the seatChecks on a state without the seats that a request gives up or keeps, and gives the claims their
+// places. The kept seats count first, and the new ones follow in the order of the claims. It returns the first claim
+// that fails the earliest check.
 func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 	for _, one := range claims {
-		s = s.book(one.event, party{one.seat, one.kept})
+		s = s.book(one.event, party{seat: one.seat, seats: one.kept})
 	}
 
 	refusals := make([]dems.Code, len(claims))
 	for i, one := range claims {
-		s = s.book(one.event, party{one.seat, one.seats - one.kept})
+		s = s.book(one.event, party{seat: one.seat, seats: one.seats - one.kept})
 
-		switch e := s.find(one.event); {
+		e := s.find(one.event)
+		refusals[i] = e.choose(&claims[i], c.By)
+		switch {
 		case !one.isNew():
 		case c.By.Role != dems.Manager && !e.isOnSale(c.Time):
 			refusals[i] = dems.SalesClosed
@@ -206,11 +231,11 @@ func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 		case e.room(one.category) < 0:
 			refusals[i] = dems.EventFull
 		case s.exceedsLimit(one.customer, e.key):
-			refusals[i] = dems.MonthlyLimit
+			refusals[i] = cmp.Or(refusals[i], dems.MonthlyLimit)
 		}
 	}
 
-	for _, code := range []dems.Code{dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.MonthlyLimit} {
+	for _, code := range seatChecks {
 		if at := slices.Index(refusals, code); at >= 0 {
 			return code, at
 		}

@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,10 @@ type ticket struct {
 	number  uint64      // 0 until an answer has shown it
 	scanner dems.UserID // who has checked it in, if anybody
 	scanned instant     // when; 0 until an answer has shown it
+
+	isOutside bool
+	isMoved   bool // so it may be older than those before it
+	place     string
 }
 
 func (t ticket) isCheckedIn() bool { return t.scanner != dems.UserID{} }
@@ -22,7 +27,12 @@ func (t ticket) String() string {
 	if t.number != 0 {
 		text += fmt.Sprintf(" with ticket %d", t.number)
 	}
-	if t.isCheckedIn() {
+	if t.place != "" {
+		text += " at " + t.place
+	}
+	if t.isOutside {
+		text += " (checked out)"
+	} else if t.isCheckedIn() {
 		text += " (checked in)"
 	}
 	return text
@@ -30,7 +40,7 @@ func (t ticket) String() string {
 
 // brief returns the ticket as an order shows it.
 func (t ticket) brief() dems.Ticket {
-	shown := dems.Ticket{Number: t.number}
+	shown := dems.Ticket{Number: t.number, Outside: t.isOutside, Place: t.place}
 	if t.isCheckedIn() {
 		shown.CheckedIn = t.scanned.time()
 	}
@@ -45,7 +55,10 @@ func (t ticket) answer(key dems.EventKey, outcome dems.Outcome) dems.Result {
 }
 
 // unscanned returns the ticket without a check-in.
-func (t ticket) unscanned() ticket { return ticket{seat: t.seat, number: t.number} }
+func (t ticket) unscanned() ticket {
+	t.scanner, t.scanned, t.isOutside = dems.UserID{}, 0, false
+	return t
+}
 
 func ofCustomer(customer dems.UserID) func(ticket) bool {
 	return func(t ticket) bool { return t.customer == customer }
@@ -66,7 +79,7 @@ func (e *event) ticketsOf(customer dems.UserID) []ticket { return e.tickets(ofCu
 
 // commonParty returns all seats of some tickets, with the category and the order if they share them.
 func commonParty(tickets []ticket) dems.Party {
-	common := party{tickets[0].seat, len(tickets)}
+	common := party{seat: tickets[0].seat, seats: len(tickets), places: dems.NewPlaceList(placesOf(tickets)...)}
 	for _, t := range tickets {
 		if t.category != common.category {
 			common.category = ""
@@ -85,7 +98,10 @@ func (s state) book(key dems.EventKey, p party) state {
 	}
 
 	e := s.find(key).withoutWait(p.customer)
-	e.bookings = slices.Concat(e.bookings, slices.Repeat([]ticket{{seat: p.seat}}, p.seats))
+	e.bookings = slices.Clip(e.bookings)
+	for at := range p.seats {
+		e.bookings = append(e.bookings, ticket{seat: p.seat, place: p.place(at)})
+	}
 	return s.with(e)
 }
 
@@ -96,12 +112,14 @@ func (s state) unbook(key dems.EventKey, which func(ticket) bool) state {
 	return s.with(e)
 }
 
-// mayCancel returns the refusal of a user who gives up some tickets of the event, or OK.
-func (e *event) mayCancel(tickets []ticket, by dems.UserID) dems.Code {
+// mayCancel returns the refusal of a user who gives up some tickets of an event, or OK.
+func (s state) mayCancel(e *event, tickets []ticket, by dems.UserID) dems.Code {
+	isStranger := s.isRaised && by.City != e.key.ID.City
+	isInCharge := by.Role == dems.Manager && !isStranger
 	switch {
 	case len(tickets) > 0 && e.needsPayment(by):
 		return dems.ForbiddenRole
-	case by.Role != dems.Manager && slices.ContainsFunc(tickets, ticket.isCheckedIn):
+	case !isInCharge && slices.ContainsFunc(tickets, ticket.isCheckedIn):
 		return dems.AlreadyCheckedIn
 	}
 	return dems.OK
@@ -125,26 +143,51 @@ func (s state) withTicket(e *event, t ticket) state {
 	return s.with(changed)
 }
 
-func (s state) cancelTicket(c *dems.Command) (state, dems.Result) {
+// namedTicket is findTicket for the user of a command. A customer finds only its own.
+func (s state) namedTicket(c *dems.Command) (*event, ticket) {
 	e, t := s.findTicket(c.Ticket)
-	if e == nil || c.By.Role == dems.Customer && c.By != t.customer {
+	if c.By.Role == dems.Customer && c.By != t.customer {
+		return nil, ticket{}
+	}
+	return e, t
+}
+
+func (s state) cancelTicket(c *dems.Command) (state, dems.Result) {
+	e, t := s.namedTicket(c)
+	if e == nil {
 		return s, refused(dems.UnknownTicket)
 	}
-	if code := e.mayCancel([]ticket{t}, c.By); code != dems.OK {
+	if code := s.mayCancel(e, []ticket{t}, c.By); code != dems.OK {
 		return s, refused(code)
 	}
-	return s.unbook(e.key, numbered(t.number)).tidy().serve(e.key, c.Time), t.unscanned().answer(e.key, dems.Cancelled)
+	return s.unbook(e.key, numbered(t.number)).tidy(t).serve(e.key, c.Time), t.unscanned().answer(e.key, dems.Cancelled)
+}
+
+// atDoor returns the refusal of a scan whose ticket is of an event, or of nil for none. Its code may be OK.
+func (s state) atDoor(c *dems.Command, e *event) dems.Result {
+	switch {
+	case s.find(c.Event) == nil:
+		return refused(dems.EventNotFound)
+	case e == nil:
+		return refused(dems.UnknownTicket)
+	case e.key == c.Event:
+		return dems.Result{}
+	case s.isRaised:
+		return dems.Result{Code: dems.WrongEvent, Booking: e.key}
+	}
+	return refused(dems.WrongEvent)
 }
 
 func (s state) checkIn(c *dems.Command) (state, dems.Result) {
 	e, t := s.findTicket(c.Ticket)
-	switch {
-	case s.find(c.Event) == nil:
-		return s, refused(dems.EventNotFound)
-	case e == nil:
-		return s, refused(dems.UnknownTicket)
-	case e.key != c.Event:
-		return s, refused(dems.WrongEvent)
+	switch refusal := s.atDoor(c, e); {
+	case refusal.Code != dems.OK:
+		return s, refusal
+	case t.isOutside:
+		t.isOutside = false
+		result := t.answer(e.key, dems.CheckedIn)
+		result.Again = true
+		return s.withTicket(e, t), result
 	case t.isCheckedIn():
 		result := t.answer(e.key, dems.NoOutcome)
 		result.Code = dems.AlreadyCheckedIn
@@ -164,4 +207,91 @@ func (s state) undoCheckIn(c *dems.Command) (state, dems.Result) {
 		return s, refused(dems.NotCheckedIn)
 	}
 	return s.withTicket(e, t.unscanned()), t.unscanned().answer(e.key, dems.Undone)
+}
+
+func (s state) checkOut(c *dems.Command) (state, dems.Result) {
+	if e := s.find(c.Event); c.All && e != nil {
+		return s.checkOutAll(*e)
+	}
+
+	e, t := s.findTicket(c.Ticket)
+	switch refusal := s.atDoor(c, e); {
+	case refusal.Code != dems.OK:
+		return s, refusal
+	case !t.isCheckedIn() || t.isOutside:
+		return s, refused(dems.NotInside)
+	}
+
+	t.isOutside = true
+	return s.withTicket(e, t), t.answer(e.key, dems.CheckedOut)
+}
+
+func (s state) checkOutAll(e event) (state, dems.Result) {
+	view := e.view()
+	e.bookings = slices.Clone(e.bookings)
+	for i, t := range e.bookings {
+		e.bookings[i].isOutside = t.isCheckedIn()
+	}
+	return s.with(e), dems.Result{Outcome: dems.CheckedOut, Count: view.CheckedIn - view.Outside}
+}
+
+func (s state) getTicket(c *dems.Command) dems.Result {
+	e, t := s.namedTicket(c)
+	if e == nil {
+		return refused(dems.UnknownTicket)
+	}
+
+	result := t.answer(e.key, dems.NoOutcome)
+	result.Tickets[0].By = dems.UserID{}
+	return result
+}
+
+// replaceTicket ends a ticket, so that no door takes its code any more, and books the same seat anew.
+func (s state) replaceTicket(c *dems.Command) (state, dems.Result) {
+	e, old := s.namedTicket(c)
+	if e == nil {
+		return s, refused(dems.UnknownTicket)
+	}
+
+	t := ticket{seat: seat{cmp.Or(c.Customer, old.customer), cmp.Or(c.OrderID, old.order), old.category}, place: old.place}
+	o := *cmp.Or(s.order(t.customer, t.order), &order{customer: t.customer, id: t.order})
+	if i := (item{e.key, t.category}); !slices.Contains(o.items, i) {
+		o.items = append(slices.Clip(o.items), i)
+	}
+	if code := s.judgeReplacing(c.By, e, old, &o); code != dems.OK {
+		return s, refused(code)
+	}
+
+	s = s.unbook(e.key, numbered(old.number)).book(e.key, party{seat: t.seat, seats: 1, places: dems.PlaceList(t.place)})
+	if t.order != "" {
+		s = s.withOrder(o)
+	}
+	return s.tidy(old, t), t.answer(e.key, dems.Replaced)
+}
+
+// judgeReplacing returns the refusal of a user who gives the seat of a ticket to an order, or OK.
+func (s state) judgeReplacing(by dems.UserID, e *event, old ticket, to *order) dems.Code {
+	isTransfer := to.customer != old.customer
+	stays := !isTransfer && to.id == old.order
+	_, hasHold := e.plainHold(to.customer)
+	seats := 0
+	for _, i := range to.items {
+		seats += s.seatsIn(to, i)
+	}
+
+	switch {
+	case isTransfer && by.Role == dems.Customer, !stays && e.needsPayment(by):
+		return dems.ForbiddenRole
+	case old.isCheckedIn():
+		return dems.AlreadyCheckedIn
+	case stays:
+		return dems.OK
+	case hasHold, to.isHeld:
+		return dems.AlreadyHeld
+	case len(to.items) > 20, seats >= 100, isTransfer && e.seatsOf(to.customer) >= e.seatsPerCustomer():
+		return dems.TooManySeats
+	case isTransfer && s.exceedsLimit(to.customer, e.key):
+		return dems.MonthlyLimit
+	}
+	return dems.OK
 }

@@ -77,6 +77,8 @@ type Config struct {
 	Batch bool
 	IDs   IDs
 	Shop  bool // one shop sends all operations, also those of streams; that needs level 3
+	// Places gives the events of a Sale a hall of 100,000 numbered seats, and each order the best. It needs level 4.
+	Places bool
 }
 
 // Defaults is a load for front ends that are still to be named.
@@ -123,6 +125,7 @@ func (c Config) Validate() error {
 		{c.Mix == Book || c.Mix == Read || c.Mix == Mixed || c.Mix == Orders || c.Mix == Sale,
 			"mix: book, read or mixed; from level 3 on also orders or sale"},
 		{c.Mix != Sale || c.IDs == OwnIDs, "ids: own, because a sale has more customers than there are short IDs"},
+		{!c.Places || c.Mix == Sale, "places: only with the mix sale"},
 		{c.Mix != Orders || c.Events%2 == 0, "events: an even number, because each order is for a pair of them"},
 		{!c.Batch || !c.WithoutKeys, "batch: every line has a key"},
 	} {

@@ -21,8 +21,9 @@ type Report struct {
 	Events      int     `json:"events"`
 	Customers   int     `json:"customers"` // of each city
 	IDs         IDs     `json:"ids"`
-	Shop        bool    `json:"shop,omitempty"` // one shop sent all operations
-	Keys        bool    `json:"keys"`           // changes had idempotency keys
+	Shop        bool    `json:"shop,omitempty"`   // one shop sent all operations
+	Places      bool    `json:"places,omitempty"` // the seats were numbered
+	Keys        bool    `json:"keys"`             // changes had idempotency keys
 	Seed        uint64  `json:"seed"`
 
 	Seconds float64 `json:"seconds"` // from the end of the warm-up to the last answer
@@ -117,7 +118,8 @@ func (l *load) report(cpu time.Duration) *Report {
 	report := &Report{
 		Mix: l.Mix, Connections: l.Connections, Rate: l.Rate, Events: len(l.events), Customers: l.Customers,
 		Batch: l.Batch, Shop: l.Shop, Keys: !l.WithoutKeys, Seed: l.Seed, IDs: cmp.Or(l.IDs, ShortIDs),
-		Kinds: []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
+		Places: l.Places,
+		Kinds:  []Kind{}, Refusals: make(map[string]uint64), Failures: make(map[string]uint64),
 		Seconds: max(0, l.last.Sub(l.counted).Seconds()),
 	}
 	for code, count := range l.codes {

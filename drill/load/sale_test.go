@@ -52,3 +52,36 @@ func TestSaleToFewCustomers(t *testing.T) {
 		t.Errorf("report %+v, sold %+v", report, report.Sold)
 	}
 }
+
+// TestSaleOfPlaces sells twice, and keeps only the second event with its plan.
+func TestSaleOfPlaces(t *testing.T) {
+	nodes, _, config := startCluster(t)
+	if _, err := nodes.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		t.Fatal(err)
+	}
+
+	config.Mix, config.IDs, config.Events, config.Places = Sale, OwnIDs, 1, true
+	for _, config.Keep = range []bool{false, true} {
+		if report, err := Run(t.Context(), config); err != nil || *report.Sold != (Sold{Orders: 300, Seats: 1200}) {
+			t.Fatalf("report %+v, %v", report, err)
+		}
+	}
+
+	api, err := config.connect(config.Timeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+
+	plans, places := 0, 0
+	_, err = api.Export(t.Context(), func(line dems.ExportLine) error {
+		if line.Kind == dems.ExportPlan {
+			plans++
+		}
+		places += line.Places.Len()
+		return nil
+	})
+	if err != nil || plans != 1 || places != 1200 {
+		t.Errorf("%d plans and %d taken places are left, %v", plans, places, err)
+	}
+}

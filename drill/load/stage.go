@@ -28,6 +28,7 @@ type stage struct {
 	pairs     []pair         // of all events, where there are orders
 	sale      *sale          // nil unless the mix is Sale
 	seeded    []dems.Command // bookings made beforehand, for reads; never cancelled
+	plans     []dems.PlanID  // one for each city, where places are sold
 }
 
 // event is an event of the load. Its home customers book it one after the other, from the first
@@ -80,6 +81,12 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 		}
 		if config.Mix == Sale {
 			offer(e, &details)
+		}
+		if config.Places {
+			details.Plan = dems.PlanID(fmt.Sprintf("%s:bench-%s", key.ID.City, run))
+			if err := s.putHall(ctx, api, details.Plan); err != nil {
+				return s, fmt.Errorf("load: the hall cannot be made: %w", err)
+			}
 		}
 		if details != (dems.Details{}) {
 			e.patch = dems.NewPatch(details)
@@ -140,7 +147,7 @@ func (s *stage) clear(ctx context.Context, api *client.Client) error {
 	if err != nil {
 		return fmt.Errorf("load: the events cannot be removed: %w", err)
 	}
-	return nil
+	return s.removeHalls(ctx, api)
 }
 
 // parallel does something with everything in a list, a few at a time, until that fails once.

@@ -67,7 +67,7 @@ func TestFrontEndCloses(t *testing.T) {
 		}()
 	}, first.URL, second.URL)
 	recorder := history.NewRecorder()
-	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: -1, Clients: 16, MaxOperations: 6000 / shortening})
+	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: -1, Clients: 16, MaxOperations: uint64(6000 / shortening)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,14 +89,14 @@ func TestFrontEndCloses(t *testing.T) {
 
 // TestLeaderDies kills the leader of three real nodes under load, and starts it again.
 func TestLeaderDies(t *testing.T) {
-	const operations = 6000 / race.Slowdown
+	operations := 6000 / max(race.Slowdown, shortening)
 	c := testcluster.Start(t, testcluster.Config{})
 	url := c.FrontEnd().URL
 	under := make(chan struct{})
 	api := newNetworkClient(t, operations/4, func() { close(under) }, url)
 	recorder := history.NewRecorder()
 	traffic, err := Prepare(t.Context(), Config{API: api, Recorder: recorder, Rate: 1500, Clients: 24,
-		GroupOperations: 150, MaxOperations: operations})
+		GroupOperations: 150, MaxOperations: uint64(operations)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,9 +24,17 @@ type attempt struct {
 
 // exchange does an operation under its key, in the name of its user.
 func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt {
-	answer, err := api.As(c.By).Do(ctx, *c)
+	sent := *c
+	if c.Code != (dems.TicketCode{}) {
+		sent.Ticket = 0 // it only says what to expect
+	}
+
+	answer, err := api.As(c.By).Do(ctx, sent)
 	if err != nil {
 		return attemptOf(c, err)
+	}
+	if !bytes.Contains(answer.Body, []byte(`"inside"`)) {
+		countAllAsInside(&answer.ResultBody)
 	}
 	got := attempt{outcome: history.Answered, result: resultOf(c, &answer.ResultBody)}
 	if !fits(c, &got.result) || !sameBody(got.result.Body(c.Op), answer.ResultBody) {
@@ -34,6 +43,14 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 	got.codes = takeCodes(&got.result)
 	got.result.Sequence, got.result.Replayed = answer.Sequence, answer.Replayed
 	return got
+}
+
+// countAllAsInside completes the events of an older front end, where nobody can step out.
+func countAllAsInside(body *dems.ResultBody) {
+	body.Event.Inside = body.Event.CheckedIn
+	for i := range body.Events {
+		body.Events[i].Inside = body.Events[i].CheckedIn
+	}
 }
 
 // sameBody reports whether an answer has the expected body. Older front ends leave out the lists of the
@@ -52,6 +69,10 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		v := dems.EventView{
 			Key: e.Key(), Capacity: e.Capacity, Booked: e.Booked,
 			Held: e.Held, Waiting: e.Waiting, Revision: e.Revision, CheckedIn: e.CheckedIn, ByCategory: e.ByCategory,
+			Outside: e.CheckedIn - e.Inside,
+		}
+		if e.Plan != "" {
+			v.Withheld = v.Available() - min(e.Available, v.Available())
 		}
 		if e.Details != (dems.Details{}) {
 			v.Details = &e.Details
@@ -61,7 +82,13 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	r := dems.Result{
 		Outcome: body.Outcome, Event: view(body.Event), Type: body.Type, TypeName: body.TypeName,
 		Customer: cmp.Or(body.Customer, body.Booking.Customer),
-		Booking:  cmp.Or(body.Booking.Key(), body.New.Key()), Old: body.Old.Key(),
+		Booking:  cmp.Or(body.Booking.Key(), body.New.Key()), Old: body.Old.Key(), Again: body.Again,
+	}
+	if body.Count != nil {
+		r.Count = *body.Count
+	}
+	if body.Plan != nil {
+		r.Plans = []dems.Plan{*body.Plan}
 	}
 	if c.Op == dems.SwapEvent {
 		r.Customer = c.Customer // which the answer does not repeat
@@ -87,6 +114,7 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 		}
 		r.Affected = append(r.Affected, dems.Affected{
 			Customer: one.Customer, Outcome: one.Outcome, Event: target, Party: one.Party,
+			Tickets: one.Tickets, Cause: one.Cause, Revision: one.Revision,
 		})
 
 		caption := dems.EventCaption{Event: target, Caption: dems.Caption{Title: one.Title, Date: one.Date}}
@@ -148,8 +176,10 @@ func fits(c *dems.Command, r *dems.Result) bool {
 	switch c.Op {
 	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
 		return fitsOrder(c, r)
-	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.CheckOut, dems.GetTicket, dems.ReplaceTicket:
 		return fitsTicket(c, r)
+	case dems.PutPlan, dems.RemovePlan:
+		return len(r.Plans) == 1 && r.Plans[0].ID == c.Plan.ID
 	case dems.HoldSeat:
 		return isHold && r.Outcome == dems.Held
 	case dems.ReleaseHold:
@@ -188,7 +218,7 @@ var refusals = []dems.Code{
 // isRefusal reports whether the rules of any level refuse with a code.
 func isRefusal(code dems.Code) bool {
 	return slices.Contains(refusals, code) || slices.Contains(officeRefusals, code) ||
-		slices.Contains(orderRefusals, code)
+		slices.Contains(orderRefusals, code) || slices.Contains(hallRefusals, code)
 }
 
 // attemptOf returns the outcome that an error of the client means.

@@ -77,6 +77,7 @@ func addTickets(r *dems.Result, body *dems.ResultBody) {
 
 func orderOf(body *dems.OrderBody) *dems.Order {
 	order := &dems.Order{ID: body.ID, Customer: body.Customer, State: body.State, Expires: body.Expires}
+	order.Revision = body.Revision
 	for _, one := range body.Items {
 		item := dems.OrderItem{Item: one.Item()}
 		for _, ticket := range one.Tickets {
@@ -91,6 +92,7 @@ func ticketOf(b dems.TicketBody) dems.Ticket {
 	return dems.Ticket{
 		Number: b.Number, Code: b.Code, Event: dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID},
 		Customer: b.Customer, Category: b.Category, OrderID: b.OrderID, CheckedIn: b.CheckedIn, By: b.By,
+		Outside: b.Outside, Place: b.Place,
 	}
 }
 
@@ -117,23 +119,34 @@ func fitsOrder(c *dems.Command, r *dems.Result) bool {
 
 // fitsTicket is fits for the operations on a ticket. A checkIn has the number of the ticket beside its code.
 func fitsTicket(c *dems.Command, r *dems.Result) bool {
-	if len(r.Tickets) != 1 || r.Tickets[0].Number != c.Ticket {
+	if c.All {
+		return r.Outcome == dems.CheckedOut
+	}
+	if len(r.Tickets) != 1 || (r.Tickets[0].Number != c.Ticket) != (c.Op == dems.ReplaceTicket) {
 		return false
 	}
 
 	ticket := &r.Tickets[0]
 	switch c.Op {
 	case dems.CheckIn:
-		return r.Outcome == dems.CheckedIn && ticket.Event == c.Event && ticket.By == c.By
+		namesDoor := ticket.By == c.By || r.Again
+		return r.Outcome == dems.CheckedIn && ticket.Event == c.Event && namesDoor
+	case dems.CheckOut:
+		return r.Outcome == dems.CheckedOut && ticket.Event == c.Event
+	case dems.GetTicket:
+		return r.Outcome == dems.NoOutcome
+	case dems.ReplaceTicket:
+		return r.Outcome == dems.Replaced
 	case dems.UndoCheckIn:
 		return r.Outcome == dems.Undone && ticket.Event == c.Event
 	}
 	return r.Outcome == dems.Cancelled
 }
 
-// refusalOf returns a refusal by the rules, with the item or the ticket that it names.
+// refusalOf returns a refusal by the rules, with the item, the ticket, the places or the event that it names.
 func refusalOf(c *dems.Command, failure *client.Error) attempt {
 	result := dems.Result{Code: failure.Code, Sequence: failure.Sequence, Item: failure.Item}
+	result.Party.Places, result.Booking = failure.Places, failure.Event
 	if failure.Ticket != 0 {
 		result.Tickets = []dems.Ticket{{Number: failure.Ticket, CheckedIn: failure.CheckedIn, By: failure.By}}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/drill/history"
@@ -25,7 +26,7 @@ const (
 var invariants = [findingCount]report.Invariant{
 	lost: {Name: "lost", Meaning: "Every booking that was acknowledged is there at the end."},
 	doubled: {Name: "double-applied", Meaning: "Every request takes effect once, however often it is sent: nobody " +
-		"holds two seats of an event, and asking again under a key brings the same answer."},
+		"holds two seats of an event, no code is issued twice, and asking again under a key brings the same answer."},
 	oversold: {Name: "oversold", Meaning: "No event or category ever has more bookings and holds than seats, " +
 		"and the seats taken are those in the schedules."},
 	impossible: {Name: "impossible answers", Meaning: "Every answer can be read, is about what was asked, and is one " +
@@ -81,6 +82,22 @@ func (t *Traffic) inspect(k *task, r *dems.Result) {
 	}
 }
 
+// inspectCodes checks that no code is issued twice, and that no ticket gets a second one.
+func (t *Traffic) inspectCodes(k *task) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.issued == nil {
+		t.issued, t.codes = make(map[dems.TicketCode]uint64), make(codes)
+	}
+	for number, code := range k.codes {
+		if cmp.Or(t.issued[code], number) != number || cmp.Or(t.codes[number], code) != code {
+			t.findings[doubled].Break("%s: ticket %d has a second code, or that of another", k, number)
+		}
+		t.issued[code], t.codes[number] = number, code
+	}
+}
+
 // inspectCategories compares the seats that are taken of each category with those that it has.
 func (t *Traffic) inspectCategories(k *task, view *dems.EventView) {
 	if view.ByCategory == nil || view.Details == nil {
@@ -95,10 +112,11 @@ func (t *Traffic) inspectCategories(k *task, view *dems.EventView) {
 	}
 }
 
-// fitsAnybody reports whether any free seat of an event is enough for anybody who waits.
+// fitsAnybody reports whether any free seat of an event goes to anybody who waits.
 func fitsAnybody(view *dems.EventView) bool {
 	details := cmp.Or(view.Details, &dems.Details{})
-	return details.SeatsPerCustomer <= 1 && details.Categories == ""
+	isOpen := details.Opens.Before(time.Now())
+	return isOpen && details.SeatsPerCustomer <= 1 && details.Categories == "" && details.Plan == ""
 }
 
 // conclude adds what follows from the last state of a group to the findings, once.

@@ -16,11 +16,12 @@ type group struct {
 	number     int
 	events     []dems.EventKey
 	customers  []dems.UserID
-	operations int        // besides those that make the events
-	unique     *unique    // nil: the group is contended
-	office     *office    // nil: the group has no details, holds and waiting lists
-	programme  *programme // nil: the group has no own IDs
-	shop       *shop      // nil: the group has no parties, categories, orders and doors
+	operations int          // besides those that make the events
+	unique     *unique      // nil: the group is contended
+	office     *office      // nil: the group has no details, holds and waiting lists
+	programme  *programme   // nil: the group has no own IDs
+	shop       *shop        // nil: the group has no parties, categories, orders and doors
+	plans      []*dems.Plan // of its events
 	opened     atomic.Bool
 	recent     atomic.Pointer[dems.Command] // the last booking of a contended group; it may be gone again
 

@@ -49,6 +49,9 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		if hasOwn && g.office != nil {
 			g.shop = newShop(g)
 		}
+		if g.shop != nil && t.Places {
+			g.addHalls()
+		}
 		before++
 		return g, true
 	}

@@ -344,7 +344,7 @@ func TestOldGroupsAreRetired(t *testing.T) {
 		}
 		checkFindings(t, traffic)
 		operations := recorder.Operations()
-		if _, groups := replay(t, operations); groups < 60/shortening || len(traffic.ended) > 20 {
+		if _, groups := replay(t, operations); groups < int(60/shortening) || len(traffic.ended) > 20 {
 			t.Errorf("%d groups, of which %d are left", groups, len(traffic.ended))
 		}
 		// Every client that has asked for something in a group reads the schedule afterwards.

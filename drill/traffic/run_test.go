@@ -7,17 +7,21 @@ import (
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/testscale"
 	"dems/test/race"
 )
 
-// shortening is how much shorter runs are under the race detector. They still need some length.
-const shortening = min(race.Slowdown, 3)
+// shortening is how much shorter runs are at the short scale and under the race detector. They still need some length.
+var shortening = testscale.Of[int64](3, min(race.Slowdown, 3))
+
+// isThorough says that runs are long enough for every rare situation.
+var isThorough = shortening == 1
 
 // TestGroupsAreIndependent replays each group alone and gets the same answers, so no group sees the
 // operations of another one.
 func TestGroupsAreIndependent(t *testing.T) {
 	crowds := []int{24, 2, 40}
-	if race.Slowdown > 1 {
+	if !isThorough {
 		crowds = crowds[:1]
 	}
 	answered := make(map[dems.Code]int)
@@ -46,7 +50,7 @@ func TestGroupsAreIndependent(t *testing.T) {
 				}
 			}
 			for outcome := dems.Created; outcome <= dems.Rebooked; outcome++ {
-				if done[outcome] == 0 {
+				if done[outcome] == 0 && testscale.Full {
 					t.Errorf("nothing was %s in %d operations of %d clients", outcome, len(operations), clients)
 				}
 			}
@@ -62,7 +66,7 @@ func TestGroupsAreIndependent(t *testing.T) {
 		})
 	}
 	for _, code := range append([]dems.Code{dems.OK}, refusals...) {
-		if answered[code] == 0 && race.Slowdown == 1 {
+		if answered[code] == 0 && isThorough {
 			t.Errorf("%s was never answered", code)
 		}
 	}

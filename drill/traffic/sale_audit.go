@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/drill/history"
 	"dems/drill/report"
+	"dems/internal/ledger"
 )
 
 // audit checks a sale of orders. It keeps three accounts, from the answers to the shop, from the changes and from an
@@ -168,7 +169,9 @@ func (a *audit) checkWholeLocked(in *account, order *dems.Order) {
 			tickets = int(wanted.Seats)
 		}
 
-		matches := func(item dems.OrderItem) bool { return item.Item == wanted && len(item.Tickets) == tickets }
+		matches := func(item dems.OrderItem) bool {
+			return ledger.Fulfils(item.Item, wanted) && len(item.Tickets) == tickets
+		}
 		isWhole = isWhole && slices.ContainsFunc(order.Items, matches)
 	}
 
@@ -211,18 +214,25 @@ type seat struct {
 	block
 	order    string
 	customer dems.UserID
+	place    string
 }
 
-// sold returns the seats of the booked orders by their tickets. A ticket that two seats have breaks the invariant.
+// sold returns the seats of the booked orders by their tickets. Two seats with one ticket or place break the invariant.
 func (in *account) sold(once *report.Invariant) map[uint64]seat {
-	seats := make(map[uint64]seat)
+	seats, sitting := make(map[uint64]seat), make(map[seat]uint64)
 	for _, order := range in.orders {
 		for _, item := range order.Items {
 			for _, ticket := range item.Tickets {
 				if other, isSold := seats[ticket.Number]; isSold {
 					once.Break("by %s, ticket %d is in %s and in %s", in.source, ticket.Number, other.order, order.ID)
 				}
-				seats[ticket.Number] = seat{block{item.Event, item.Category}, order.ID, order.Customer}
+				seats[ticket.Number] = seat{block{item.Event, item.Category}, order.ID, order.Customer, ticket.Place}
+
+				place := seat{block: block{event: item.Event}, place: ticket.Place}
+				if other, isTaken := sitting[place]; isTaken && ticket.Place != "" {
+					once.Break("by %s, tickets %d and %d have the place %q", in.source, other, ticket.Number, ticket.Place)
+				}
+				sitting[place] = ticket.Number
 			}
 		}
 	}

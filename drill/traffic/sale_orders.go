@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ const (
 var fates = []fate{confirmed, released, confirmed, confirmed, expired, confirmed}
 
 // OrderSale is the load of a drill in which one shop sells the seats of two events in orders, and two doors
-// then scan every ticket. It needs level 3.
+// then scan every ticket. It needs level 3. With Config.Places the seats are numbered, and orders get the best.
 //
 // The shop holds an order for each customer. It confirms two in three, and releases the others or lets them
 // expire. A customer whose order is refused joins a waiting list. The shop learns of offers from the changes, and
@@ -91,6 +92,9 @@ func PrepareOrderSale(
 		event := free.WithID(dems.EventID{City: city, Name: fmt.Sprintf("%s_%d", g.programme.name, i+1)})
 		g.events = append(g.events, event)
 		s.stock.addEvent(event, (seats+i)/events)
+		if t.Places {
+			g.addPlan(city, s.stock.rows(event))
+		}
 	}
 	for i := range customers {
 		customer := g.programme.customer(city, i)
@@ -130,10 +134,16 @@ func (s *OrderSale) Run(ctx context.Context) error {
 func (s *OrderSale) IsOver() bool { return s.isOver.Load() }
 
 func (s *OrderSale) open(u until) error {
-	for _, event := range s.group.events {
+	for i, event := range s.group.events {
 		details := dems.Details{
 			Title: "On sale", Date: s.group.programme.days[0], OfferSeconds: saleSeconds, Paid: true,
 			SeatsPerCustomer: mostSeats, Categories: s.stock.categories(event),
+		}
+		if s.traffic.Places {
+			details.Plan = s.group.plans[i].ID
+			if k := s.traffic.workers[0].perform(u, s.group, putPlan(s.group.plans[i])); k.Result.Outcome != dems.Created {
+				return fmt.Errorf("traffic: the plan of the sale was not made: %s", cmp.Or(k.Error, k.Result.Code.String()))
+			}
 		}
 		if err := s.traffic.openSale(u, s.group, event, uint32(s.stock[block{event: event}]), details); err != nil {
 			return err
@@ -182,7 +192,7 @@ func (s *OrderSale) come(u until, w *worker, number int) {
 	customer := s.group.customers[number]
 
 	held := s.order(u, w, customer, s.wish(number), s.fates[customer])
-	if held.Result.Code == dems.EventFull {
+	if held.Result.Code == dems.EventFull || held.Result.Code == dems.NotTogether {
 		s.join(u, w, held)
 	}
 	s.count(func(f *report.Sale) { f.Arrived++ })
@@ -300,6 +310,7 @@ func (s *OrderSale) sellRest(u until, w *worker, event dems.EventView) {
 			customers := s.group.customers
 			customer := customers[len(customers)-1-int(s.returned.Add(1))%len(customers)]
 			item := dems.Item{Event: event.Key, Seats: min(category.Available, mostSeats), Category: category.Name}
+			item.Apart = s.traffic.Places
 			s.order(u, w, customer, []dems.Item{item}, confirmed)
 			return
 		}

@@ -42,6 +42,22 @@ func (s stock) categories(event dems.EventKey) dems.Categories {
 	return dems.Categories(strings.Join(parts, ","))
 }
 
+// rowPlaces is how many places a full row of a sale has.
+const rowPlaces = 24
+
+// rows returns the plan of an event, which has a section for each category.
+func (s stock) rows(event dems.EventKey) (rows []dems.PlanRow) {
+	for _, category := range saleCategories {
+		for left := s[block{event, category.name}]; left > 0; left -= rowPlaces {
+			rows = append(rows, dems.PlanRow{
+				Section: category.name, Row: fmt.Sprint(len(rows) + 1), Category: category.name,
+				Places: fmt.Sprint("1-", min(left, rowPlaces)),
+			})
+		}
+	}
+	return rows
+}
+
 func seatsOf(items []dems.Item) (seats int) {
 	for _, item := range items {
 		seats += int(item.Seats)

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -20,6 +21,7 @@ var categoryLists = []dems.Categories{"stalls=5,student=2", "stalls=4,student=3"
 type shop struct {
 	name   string          // begins the IDs of its orders, so that no other group has them
 	events []dems.EventKey // most requests go to these. Every second one mostly has categories
+	plans  []*dems.Plan    // of those; nil below level 4
 
 	mu      sync.Mutex
 	orders  []dems.Order  // the last ones, as are the tickets; they may be gone
@@ -43,21 +45,21 @@ func (s *shop) learn(k *task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	remember := func(number uint64, event dems.EventKey) {
-		if code, isShown := k.codes[number]; isShown {
-			ticket := dems.Ticket{Number: number, Code: code, Event: event, Customer: k.Command.Customer}
+	remember := func(ticket dems.Ticket, event dems.EventKey) {
+		if code, isShown := k.codes[ticket.Number]; isShown {
+			ticket.Code, ticket.Event, ticket.Customer = code, event, cmp.Or(ticket.Customer, k.Command.Customer)
 			s.tickets = appendRecent(s.tickets, ticket)
 		}
 	}
 	for _, ticket := range k.Result.Tickets {
-		remember(ticket.Number, ticket.Event)
+		remember(ticket, ticket.Event)
 	}
 
 	if order := k.Result.Order; order != nil && len(order.Items) > 0 {
 		s.orders = appendRecent(s.orders, *order)
 		for _, item := range order.Items {
 			for _, ticket := range item.Tickets {
-				remember(ticket.Number, item.Event)
+				remember(ticket, item.Event)
 			}
 		}
 	}
@@ -100,11 +102,16 @@ func (s *shop) furnish(c *dems.Command, random *rand.Rand) {
 	if s.hasCategories(c.Event) != (random.IntN(12) == 0) {
 		details.Categories = categoryLists[random.IntN(len(categoryLists))]
 	}
-	c.Patch = dems.NewPatch(details, named...)
-
 	if c.Capacity != 0 {
 		c.Capacity = 3 + random.Uint32N(4)
 	}
+
+	if s.plans != nil && s.hasCategories(c.Event) {
+		details.Plan, c.Capacity = s.plans[random.IntN(4)/3].ID, 0
+		details.Blocked = []dems.PlaceList{"", "", "/stalls/2", "/stalls/4-5"}[random.IntN(4)]
+		named = append(named, dems.ParamBlocked)
+	}
+	c.Patch = dems.NewPatch(details, named...)
 }
 
 // vary adds seats and categories to a command, or puts an operation on an order or a ticket in its place. A shop
@@ -125,6 +132,10 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 		c.Category = s.category(c.Event, random)
 	case c.Op == dems.BookEvent, c.Op == dems.HoldSeat, c.Op == dems.JoinWaitlist:
 		c.Seats, c.Category = random.Uint32N(4), s.category(c.Event, random)
+	}
+
+	if s.plans != nil {
+		s.varyAtLevel4Locked(c, customer, random)
 	}
 
 	switch choice := random.IntN(32); {

@@ -15,7 +15,11 @@ import (
 // TestShop shows that the clients meet the rules of orders and tickets, that the model explains them from the
 // file of the history, and that the file has no code.
 func TestShop(t *testing.T) {
-	cases := shopCases
+	t.Run("level 3", func(t *testing.T) { testShop(t, cluster.Level3, shopCases) })
+	t.Run("level 4", func(t *testing.T) { testShop(t, cluster.Level4, hallCases) })
+}
+
+func testShop(t *testing.T, level cluster.Level, cases []string) {
 	if shortening > 1 { // the rare ones would take too many rounds
 		cases = cases[:3]
 	}
@@ -23,13 +27,14 @@ func TestShop(t *testing.T) {
 	runUntilAllHappen(t, 1, cases, func(t *testing.T, round int, happened map[string]int) {
 		w := newWire(t)
 		w.delay = 10 * time.Millisecond
-		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
+		if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
 			t.Fatal(err)
 		}
 
 		settings := dems.DefaultSettings()
 		traffic, recorder := newTraffic(t, w, func(c *Config) {
 			c.Clients, c.BoxOffice, c.Settings, c.Seed = 14, true, &settings, uint64(1+round)
+			c.Places = level == cluster.Level4
 		})
 		recorder.BeginSettings(settings).Settle(history.Answered, dems.Result{}, nil)
 		runAndSettle(t, w, traffic, 12_000/shortening)
@@ -46,6 +51,9 @@ func TestShop(t *testing.T) {
 		if code := regexp.MustCompile(`"code":"[A-Z2-7]{26}"`).Find(file.Bytes()); code != nil {
 			t.Errorf("the history has %s", code)
 		}
+		if err := traffic.Clear(t.Context()); err != nil {
+			t.Error(err)
+		}
 	})
 }
 
@@ -54,6 +62,12 @@ var shopCases = []string{
 	"putOrder forbidden_role", "cancelOrder released", "cancelOrder cancelled", "cancelTicket cancelled",
 	"checkIn already_checked_in", "checkIn unknown_ticket", "checkIn wrong_event", "undoCheckIn undone",
 	"booked by S", "checkedIn by D", "a party waits", "an order is cancelled",
+}
+
+var hallCases = []string{
+	"putOrder booked", "replaceTicket replaced", "checkOut checkedOut", "checkOut not_inside", "putOrder place_taken",
+	"putOrder not_together", "putOrder precondition_failed", "addEvent place_in_use", "removePlan plan_in_use",
+	"checkedIn by M",
 }
 
 // countShop counts the situations of orders and tickets in a history.
@@ -87,6 +101,25 @@ func TestOversoldCategoryIsFound(t *testing.T) {
 
 		if got := broken(traffic.Findings()); len(got) != want {
 			t.Errorf("with %d held: %q", held, got)
+		}
+	}
+}
+
+func TestRepeatedCodeIsFound(t *testing.T) {
+	for name, test := range map[string]struct {
+		later codes
+		want  int
+	}{
+		"right":         {codes{1: {1}, 2: {2}}, 0},
+		"issued twice":  {codes{2: {1}}, 1},
+		"a second code": {codes{1: {2}}, 1},
+	} {
+		traffic, read := &Traffic{findings: invariants}, history.NewRecorder().Begin(1, 0, dems.Command{Op: dems.GetOrder})
+		traffic.inspectCodes(&task{Pending: read, codes: codes{1: {1}}})
+		traffic.inspectCodes(&task{Pending: read, codes: test.later})
+
+		if got := broken(traffic.Findings()); len(got) != test.want {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }

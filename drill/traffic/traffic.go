@@ -59,6 +59,9 @@ type Config struct {
 	// IDs and an own type, change dates, and remove by title and to a target. With BoxOffice a third also has
 	// parties, categories, orders, shops and doors.
 	Settings *dems.Settings
+	// Places needs level 4. With it the groups with orders also have plans, places, conditions on orders, replacements
+	// and check-outs, and a sale of orders sells numbered seats.
+	Places bool
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -90,6 +93,8 @@ type Traffic struct {
 	most     int      // of ended, before the oldest are removed
 	findings [findingCount]report.Invariant
 	notes    []string
+	issued   map[dems.TicketCode]uint64 // the ticket of each code that an answer has shown
+	codes    codes                      // the reverse
 }
 
 // NewSeed returns a random seed that every reader of JSON takes for the same number.
@@ -200,6 +205,9 @@ func (t *team) run(u until) {
 
 // work makes the events of a group and does its operations.
 func (t *team) work(u until, g *group) {
+	for _, plan := range g.plans {
+		t.workers[0].perform(u, g, putPlan(plan))
+	}
 	each(t.workers, len(g.events), func(w *worker, i int) {
 		if t.pace.wait(u.begin) {
 			w.perform(u, g, g.opening(g.events[i], w.random))
@@ -284,7 +292,7 @@ func (t *Traffic) Settle(ctx context.Context) error {
 	return errors.Join(problems...)
 }
 
-// Clear removes all events with their bookings. It may be called without Settle, and again.
+// Clear removes all events with their bookings and plans. It may be called without Settle, and again.
 func (t *Traffic) Clear(ctx context.Context) error {
 	ended := t.endedGroups()
 	problems := make([]error, len(ended))

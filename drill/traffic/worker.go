@@ -73,7 +73,7 @@ type task struct {
 	group      *group
 	impossible int // answers so far
 
-	code  dems.TicketCode // of a checkIn; the history has the number of the ticket in its place
+	code  dems.TicketCode // of a scan; the history has the number of the ticket in its place
 	codes codes           // of the answer
 }
 
@@ -122,7 +122,9 @@ func (w *worker) pursue(u until, k *task) {
 // send makes one attempt at an operation.
 func (w *worker) send(ctx context.Context, k *task) attempt {
 	command := k.Command
-	command.Code = k.code
+	if goesByNumber := w.Places && command.By.IsManager() && command.Ticket != 0; !goesByNumber {
+		command.Code = k.code
+	}
 	return exchange(ctx, cmp.Or(w.frontEnd, w.API), &command)
 }
 
@@ -137,6 +139,7 @@ func (w *worker) ask(ctx context.Context, k *task) {
 		got.result, k.codes = k.group.cut(got.result), got.codes
 	}
 	k.Settle(got.outcome, got.result, got.err)
+	w.inspectCodes(k)
 }
 
 // repeat sends an answered operation again under its key. The answer must be the same.
@@ -182,19 +185,34 @@ func (w *worker) clear(ctx context.Context, g *group) error {
 		}
 	}
 	for _, event := range g.events {
-		for attempt := 1; ; attempt++ {
-			_, err := w.API.As(manager(event.ID.City, 1)).RemoveEvent(ctx, event, dems.CancelBookings)
-			code := dems.CodeOf(err)
-			if code == dems.OK || code == dems.EventNotFound {
-				break
-			}
-			passes := code == dems.Unavailable || code == dems.Indeterminate
-			if !passes && attempt >= maxImpossible || !w.backoff.Wait(ctx) {
-				return fmt.Errorf("%s: %w", event, err)
-			}
+		remove := dems.Command{Op: dems.RemoveEvent, Event: event, Bookings: dems.CancelBookings}
+		if err := w.remove(ctx, event.ID.City, remove); err != nil {
+			return fmt.Errorf("%s: %w", event, err)
+		}
+	}
+	for _, plan := range g.plans {
+		remove := dems.Command{Op: dems.RemovePlan, Plan: &dems.Plan{ID: plan.ID}}
+		if err := w.remove(ctx, plan.ID.City(), remove); err != nil {
+			return fmt.Errorf("%s: %w", plan.ID, err)
 		}
 	}
 	return nil
+}
+
+// remove has a manager of a city remove an event or a plan, unless it is gone already.
+func (w *worker) remove(ctx context.Context, city dems.City, removal dems.Command) error {
+	for attempt := 1; ; attempt++ {
+		_, err := w.API.As(manager(city, 1)).Do(ctx, removal)
+		code := dems.CodeOf(err)
+		if code == dems.OK || code == dems.EventNotFound || code == dems.PlanNotFound {
+			return nil
+		}
+
+		passes := code == dems.Unavailable || code == dems.Indeterminate
+		if isHopeless := !passes && attempt >= maxImpossible; isHopeless || !w.backoff.Wait(ctx) {
+			return err
+		}
+	}
 }
 
 func manager(city dems.City, number uint16) dems.UserID {

@@ -40,7 +40,8 @@ customers. Both need level 3.
 
 With --mix sale each operation is a new customer's order of four seats of one event, in two
 categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
-seats booked with the orders. The IDs are own ones, which need level 3.
+seats booked with the orders. The IDs are own ones, which need level 3. With --places each event has
+a hall of 100,000 numbered seats, and is full after 25,000 orders for the best ones. That needs level 4.
 
 The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
@@ -49,6 +50,7 @@ The exit status is 0 if at least one operation was done.`,
   demsctl bench --ids own --customers 1000000
   demsctl bench --mix orders --events 2 --shop
   demsctl bench --mix sale --events 1 --shop
+  demsctl bench --mix sale --places --events 20 --shop
   demsctl bench --events 1 --operations 100000
   demsctl bench --connections 1 --rate 20      # latency of an idle system`,
 	}
@@ -68,6 +70,7 @@ The exit status is 0 if at least one operation was done.`,
 		"IDs of the events and customers: short, or own, which needs level 3")
 	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
 	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop, and not as the customers")
+	flags.BoolVar(&config.Places, "places", false, "sell numbered seats; the mix is then sale")
 	flags.BoolVar(&config.Keep, "keep", false, "do not remove the events afterwards")
 	flags.Uint64Var(&config.Seed, "seed", 0, "seed for the choice of dates, events and customers; 0: a random one")
 	acceptLegacyBenchFlags(command, &config)
@@ -80,6 +83,9 @@ The exit status is 0 if at least one operation was done.`,
 		}
 		if config.Batch && !flags.Changed("connections") {
 			config.Connections = 1
+		}
+		if config.Places && !flags.Changed("mix") {
+			config.Mix = load.Sale
 		}
 		if config.Mix == load.Sale && !flags.Changed("ids") {
 			config.IDs = load.OwnIDs
@@ -144,6 +150,9 @@ func writeReport(page io.Writer, report *load.Report) {
 	}
 	if report.Shop {
 		over += ", as one shop"
+	}
+	if report.Places {
+		over += ", for numbered seats"
 	}
 	fmt.Fprintf(page, "%d operations in %.2f s: %.0f operations/s over %s\n", report.Operations, report.Seconds,
 		report.PerSecond, over)

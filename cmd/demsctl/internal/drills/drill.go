@@ -54,6 +54,7 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		"on-sale: customers; from level 3 on and unless given, four for each seat")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
 		"on-sale: seats in all; from level 3 on and unless given, a quarter of --customers, or else 50000")
+	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together; needs level 4")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
 		"change the cluster's monthly limit before each round, and put it back at the end; needs level 3")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
@@ -138,7 +139,7 @@ clients' events are removed. At level 2 clients also hold seats and wait for the
 rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export. At
 level 3 they also use own IDs, change dates, and remove events by title and to a target. For that the
 drill adds the type drill, which stays. It works under any monthly limit, and changes the limit only
-with --change-limit.
+with --change-limit. At level 4 they also take numbered seats, pass tickets on and step out.
 
 The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose
 brought up (--compose), and --endpoint leads to a front end of that cluster. All scenarios but those

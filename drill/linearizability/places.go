@@ -1,0 +1,216 @@
+package linearizability
+
+import (
+	"cmp"
+	"slices"
+
+	"dems"
+	"dems/internal/naive"
+)
+
+// plan returns a plan, or nil.
+func (s state) plan(id dems.PlanID) *dems.Plan {
+	for _, p := range s.plans {
+		if p.ID == id {
+			return p
+		}
+	}
+	return nil
+}
+
+func samePlan(a, b *dems.Plan) bool {
+	return a.ID == b.ID && a.Name == b.Name && slices.Equal(a.Rows, b.Rows)
+}
+
+func (s state) uses(id dems.PlanID) bool {
+	return slices.ContainsFunc(s.events, func(e *event) bool { return valueOf(e.details).Plan == id })
+}
+
+func planAnswer(p *dems.Plan, outcome dems.Outcome) dems.Result {
+	shown := dems.Plan{ID: p.ID, Name: p.Name, Places: uint32(len(naive.Parse(p.Rows)))}
+	return dems.Result{Outcome: outcome, Plans: []dems.Plan{shown}}
+}
+
+func (s state) putPlan(put *dems.Plan) (state, dems.Result) {
+	former, outcome := s.plan(put.ID), dems.Updated
+	if former == nil {
+		outcome = dems.Created
+	} else if s.uses(put.ID) && !samePlan(former, put) {
+		return s, refused(dems.PlanInUse)
+	}
+
+	s.plans = append(slices.Clip(without(s.plans, func(p *dems.Plan) bool { return p == former })), put)
+	slices.SortFunc(s.plans, func(a, b *dems.Plan) int { return cmp.Compare(a.ID, b.ID) })
+	return s, planAnswer(put, outcome)
+}
+
+func (s state) removePlan(id dems.PlanID) (state, dems.Result) {
+	removed := s.plan(id)
+	switch {
+	case removed == nil:
+		return s, refused(dems.PlanNotFound)
+	case s.uses(id):
+		return s, refused(dems.PlanInUse)
+	}
+
+	s.plans = without(s.plans, func(p *dems.Plan) bool { return p == removed })
+	return s, planAnswer(removed, dems.Removed)
+}
+
+// furnish gives an event, which an addEvent has made of a former one, its plan and what follows from that. It reports
+// false if the event's city has no such plan.
+func (s state) furnish(e, former *event, c *dems.Command) bool {
+	e.plan = nil
+	if id := valueOf(e.details).Plan; id != "" {
+		if s.plan(id) == nil || id.City() != e.key.ID.City {
+			return false
+		}
+		e.plan = naive.Parse(s.plan(id).Rows)
+	}
+
+	details, capacity := e.planned().Completed(former.planned(), c)
+	e.details, e.capacity = nil, capacity
+	if details != (dems.Details{}) {
+		e.details = &details
+	}
+	return true
+}
+
+func (e *event) planned() naive.Event {
+	return naive.Event{Plan: e.plan, Details: valueOf(e.details), Capacity: e.capacity}
+}
+
+// place returns that of one seat of the party, counted from 0, or "".
+func (p party) place(at int) string {
+	if p.places == "" {
+		return ""
+	}
+	return naive.Names(p.places)[at]
+}
+
+func placesOf(tickets []ticket) (places []string) {
+	for _, t := range tickets {
+		if t.place != "" {
+			places = append(places, t.place)
+		}
+	}
+	return places
+}
+
+// placesIn returns the places of some booked or held seats.
+func (e *event) placesIn(of seat) []string {
+	return append(placesOf(e.tickets(ofSeat(of))), naive.Names(e.holdOf(of).places)...)
+}
+
+// takenSeats returns the category and the place of each booked or held seat.
+func (e *event) takenSeats() (seats []dems.Ticket) {
+	for _, t := range e.bookings {
+		seats = append(seats, dems.Ticket{Category: t.category, Place: t.place})
+	}
+	for _, h := range e.holds {
+		for at := range h.seats {
+			seats = append(seats, dems.Ticket{Category: h.category, Place: h.place(at)})
+		}
+	}
+	return seats
+}
+
+func (e *event) hall() (hall naive.Hall) {
+	if e.plan == nil {
+		return hall
+	}
+
+	hall.Plan, hall.Blocked = e.plan, naive.Names(e.details.Blocked)
+	for _, seat := range e.takenSeats() {
+		hall.Taken = append(hall.Taken, seat.Place)
+	}
+	return hall
+}
+
+// available is room without the blocked places, and 0 for what the event does not sell.
+func (e *event) available(category string) int {
+	switch {
+	case !e.sells(category):
+		return 0
+	case e.plan.Numbers(category):
+		return min(e.room(category), e.hall().Seats(category)-e.taken(inCategory(category)))
+	}
+	return e.room(category)
+}
+
+// withheld returns how many free seats of the capacity an event with a plan cannot sell.
+func (e *event) withheld() uint32 {
+	if e.plan == nil {
+		return 0
+	}
+
+	seats := e.room("") - e.available("")
+	for category := range e.categories().All() {
+		seats -= e.available(category)
+	}
+	return uint32(max(0, seats))
+}
+
+// seated returns a waiting party with the best places, if there are any.
+func (e *event) seated(p party) party {
+	p.places, p.apart = dems.NewPlaceList(e.hall().Best(p.category, p.seats, p.apart)...), false
+	return p
+}
+
+// couldFit reports whether a party would fit if no seat were taken or blocked.
+func (e *event) couldFit(p party) bool {
+	empty := event{capacity: e.capacity, plan: e.plan, details: &dems.Details{Categories: e.categories()}}
+	return empty.fits(p)
+}
+
+// choose gives a claim its places, or returns its refusal and gives it the places at fault.
+func (e *event) choose(wanted *claim, by dems.UserID) dems.Code {
+	code, places := e.hall().Seat(naive.Want{By: by, Own: wanted.own, IsBooked: wanted.isBooked, Item: dems.Item{
+		Seats: uint32(wanted.seats), Category: wanted.category, Places: wanted.picked, Apart: wanted.apart,
+	}})
+	wanted.places, wanted.apart = dems.NewPlaceList(places...), false
+	return code
+}
+
+// refusal returns that of a claim which has been judged.
+func (c claim) refusal(code dems.Code) dems.Result {
+	result := refused(code)
+	if code == dems.UnknownPlace || code == dems.PlaceTaken {
+		result.Party.Places = c.places
+	}
+	return result
+}
+
+// reseat gives the tickets of a claim its places. Those that are new have none yet.
+func (s state) reseat(one claim) state {
+	if one.places == "" {
+		return s
+	}
+
+	e := *s.find(one.event)
+	places := naive.Assign(e.placesIn(one.seat), naive.Names(one.places))
+	e.bookings = slices.Clone(e.bookings)
+	for i, t := range e.bookings {
+		if t.seat == one.seat {
+			e.bookings[i].place, places = places[0], places[1:]
+		}
+	}
+	return s.with(e)
+}
+
+// rehouse gives the bookings that a removal moves their places in the targets.
+func (s state) rehouse(all []dems.Affected) {
+	for _, target := range s.events {
+		var arriving []*dems.Affected
+		var parties []dems.Party
+		for i := range all {
+			if all[i].Event == target.key {
+				arriving, parties = append(arriving, &all[i]), append(parties, all[i].Party)
+			}
+		}
+
+		for i, places := range target.hall().Rehouse(parties) {
+			arriving[i].Places, arriving[i].Apart = dems.NewPlaceList(places...), target.plan.AreApart(places)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package traffic
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"dems"
+)
+
+// At level 4 a shop's events with categories have a plan, and its tickets are replaced and checked out.
+
+// hallRefusals are the codes by which the rules of level 4 refuse.
+var hallRefusals = []dems.Code{
+	dems.NotInside, dems.UnknownPlan, dems.PlanNotFound, dems.PlanInUse, dems.PlaceInUse, dems.UnknownPlace,
+	dems.PlaceTaken, dems.NotTogether,
+}
+
+// halls are the plans of a shop. Each row has the name of its category.
+var halls = [][]dems.PlanRow{
+	{{Row: "stalls", Category: "stalls", Places: "1-4 | 5,6"}, {Row: "student", Category: "student", Places: "1-3"}},
+	{{Row: "stalls", Category: "stalls", Places: "5-1"}},
+}
+
+// pickedPlaces is how many places of each row are picked from. Not every row has them all.
+const pickedPlaces = 5
+
+// addPlan gives a group with a programme one more plan, which is still to be put.
+func (g *group) addPlan(city dems.City, rows []dems.PlanRow) {
+	id := fmt.Sprintf("%s:%s_%d", city, g.programme.name, len(g.plans)+1)
+	g.plans = append(g.plans, &dems.Plan{ID: dems.PlanID(id), Rows: rows})
+}
+
+func putPlan(plan *dems.Plan) dems.Command {
+	return dems.Command{Op: dems.PutPlan, By: manager(plan.ID.City(), 1), Plan: plan}
+}
+
+// addHalls lets the shop of a group use level 4.
+func (g *group) addHalls() {
+	for _, rows := range halls {
+		g.addPlan(g.shop.events[0].ID.City, rows)
+	}
+	g.shop.plans = g.plans
+}
+
+// anyPlaces returns some places of a category, or mostly none.
+func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList {
+	if category == "" || seats > pickedPlaces || random.IntN(3) > 0 {
+		return ""
+	}
+
+	var names []string
+	for _, number := range random.Perm(pickedPlaces)[:seats] {
+		names = append(names, fmt.Sprintf("/%s/%d", category, number+1))
+	}
+	return dems.NewPlaceList(names...)
+}
+
+// varyAtLevel4Locked adds places and conditions to a command, or puts an operation of level 4 in its place.
+func (s *shop) varyAtLevel4Locked(c *dems.Command, customer dems.UserID, random *rand.Rand) {
+	switch choice := random.IntN(8); {
+	case c.Op == dems.BookEvent, c.Op == dems.HoldSeat:
+		c.Places, c.Apart = anyPlaces(c.Category, c.Seats, random), choice < 2
+	case c.Op == dems.JoinWaitlist, c.Op == dems.SwapEvent:
+		c.Apart = choice < 2
+
+	case c.Op == dems.PutOrder, c.Op == dems.CancelOrder:
+		for i, item := range c.OrderItems() {
+			(*c.Items)[i].Places, (*c.Items)[i].Apart = anyPlaces(item.Category, item.Seats, random), choice < 2
+		}
+		for _, seen := range s.orders {
+			if seen.ID == c.OrderID && seen.Customer == c.Customer && random.IntN(3) == 0 {
+				c.If.Revision = seen.Revision
+			}
+		}
+
+	case c.Op == dems.CheckIn && choice < 2:
+		c.Op = dems.CheckOut
+	case c.Op == dems.UndoCheckIn && choice < 2:
+		*c = dems.Command{Op: dems.CheckOut, By: anyManager(c.Event.ID.City, random), Event: c.Event, All: true}
+	case c.Op == dems.CancelTicket && choice < 1:
+		c.Op = dems.GetTicket
+	case c.Op == dems.CancelTicket && choice < 3:
+		c.Op = dems.ReplaceTicket
+	case c.Op == dems.CancelTicket && choice < 6:
+		c.Op, c.Customer, c.OrderID = dems.ReplaceTicket, customer, fmt.Sprint(s.name, ":", random.IntN(2))
+
+	case c.Op == dems.GetBookingSchedule && choice < 2:
+		*c = putPlan(s.plans[random.IntN(len(s.plans))])
+		if choice == 0 {
+			c.Op, c.Plan = dems.RemovePlan, &dems.Plan{ID: c.Plan.ID}
+		}
+	}
+}
