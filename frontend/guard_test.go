@@ -36,6 +36,7 @@ func TestWhichOrdersNeedSpace(t *testing.T) {
 		"a cancellation":     {dems.Command{Op: dems.CancelOrder}, fixedReads{Order: order}, false, true},
 		"of no order":        {dems.Command{Op: dems.CancelOrder}, fixedReads{Code: dems.OrderNotFound}, false, false},
 		"of a held one only": {dems.Command{Op: dems.CancelOrder, OnlyHeld: true}, fixedReads{Order: order}, false, false},
+		"a plan":             {dems.Command{Op: dems.PutPlan}, fixedReads{}, true, false},
 		"a check-in":         {dems.Command{Op: dems.CheckIn}, fixedReads{}, false, false},
 	} {
 		g := guard{reads: &test.found}

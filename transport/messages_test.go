@@ -133,6 +133,8 @@ func TestQueriesOfTheCatalogueArriveWhole(t *testing.T) {
 	for _, browse := range []dems.Browse{
 		{Type: dems.OwnType, TypeName: "play"},
 		{ID: hamlet, Query: "prince"},
+		{Subject: dems.BrowsePlaces, Type: dems.Seminar, ID: hamlet},
+		{Subject: dems.BrowsePlans, Plan: "TOR:main"},
 		{ShortOnly: true, After: cursor("seminar/TORM100519")},
 		{After: cursor("play/TORM100519")},
 		{After: cursor("play/TOR:hamlet-0115@2031-01-15")},

@@ -38,7 +38,8 @@ func fieldsOf(r *route) (fields []bodyField) {
 		_, nullable := reflect.New(field.Type).Interface().(clearable)
 		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
 			field.Type == reflect.TypeFor[detail[number]]()
-		fields = append(fields, bodyField{name, isNumber, kind == reflect.Slice || field.Type == reflect.TypeFor[value](), nullable})
+		isList := kind == reflect.Slice || field.Type == reflect.TypeFor[value]() || name == "blocked"
+		fields = append(fields, bodyField{name, isNumber, isList, nullable})
 	}
 	return fields
 }

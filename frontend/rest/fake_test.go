@@ -89,8 +89,12 @@ func (f *restFake) Read(ctx context.Context, command dems.Command) (frontend.Rep
 	return f.operate(ctx, "Read", command)
 }
 
-func (f *restFake) Browse(context.Context, dems.Browse) (frontend.Reply, error) {
+func (f *restFake) Browse(_ context.Context, browse dems.Browse) (frontend.Reply, error) {
 	f.called("Browse")
+	if browse.Subject != dems.BrowseEvents {
+		result := dems.Result{Plans: []dems.Plan{{ID: "TOR:main", Places: 3}}, Map: &dems.PlaceMap{Plan: "TOR:main", State: ".x#"}}
+		return frontend.Reply{Result: result, Sequence: 812, Agreeing: 2, Asked: 3}, nil
+	}
 	events := []dems.EventView{{Key: seminar, Capacity: 3, Booked: 1}, {Key: conference, Capacity: 2}}
 	return frontend.Reply{Result: dems.Result{Sequence: 812, Events: events}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 }
@@ -254,9 +258,14 @@ func agreed(command dems.Command) frontend.Reply {
 	case dems.CancelOrder:
 		result.Outcome = dems.Released
 		result.Order = &dems.Order{ID: command.OrderID, Customer: command.Customer, State: dems.Released}
-	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn:
+	case dems.PutPlan:
+		result.Outcome, result.Plans = dems.Created, []dems.Plan{{ID: command.Plan.ID, Places: 3}}
+	case dems.RemovePlan:
+		result.Outcome, result.Plans = dems.Removed, []dems.Plan{{ID: command.Plan.ID, Places: 3}}
+	case dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn, dems.GetTicket, dems.ReplaceTicket, dems.CheckOut:
 		result.Outcome = map[dems.Op]dems.Outcome{
 			dems.CancelTicket: dems.Cancelled, dems.CheckIn: dems.CheckedIn, dems.UndoCheckIn: dems.Undone,
+			dems.ReplaceTicket: dems.Replaced, dems.CheckOut: dems.CheckedOut,
 		}[command.Op]
 		result.Tickets = []dems.Ticket{{Number: 812, Event: seminar, Customer: montrealer}}
 	case dems.AddType:
@@ -376,6 +385,16 @@ var validCalls = map[string]call{
 	"live":               {method: "GET", target: "/livez"},
 	"ready":              {method: "GET", target: "/readyz?verbose"},
 	"metrics":            {method: "GET", target: "/metrics"},
+
+	"getTicket":     {method: "GET", target: "/v1/tickets/812", user: "MTLC0001"},
+	"replaceTicket": {method: "POST", target: "/v1/tickets/812/replacements", user: "MTLC0001", body: `{"orderID":"a"}`},
+	"checkOut": {method: "POST", target: "/v1/events/seminar/TORM100519/check-outs", user: "TORD:gate-1",
+		body: `{"code":"MFRGGZDFMZTWQ2LKNNWG23TPOA"}`},
+	"putPlan":    {method: "PUT", target: "/v1/plans/TOR:main", user: "TORM2345", body: `{"rows":[{"places":"1-3"}]}`},
+	"removePlan": {method: "DELETE", target: "/v1/plans/TOR:main", user: "TORM2345"},
+	"getPlan":    {method: "GET", target: "/v1/plans/TOR:main"},
+	"listPlans":  {method: "GET", target: "/v1/plans?city=TOR"},
+	"getPlaces":  {method: "GET", target: "/v1/events/seminar/TORM100519/places"},
 
 	"holdSeat": {method: "POST", target: "/v1/customers/MTLC0001/holds", user: "MTLC0001",
 		body: `{"eventType":"seminar","eventID":"TORM100519","seconds":90}`},

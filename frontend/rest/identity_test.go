@@ -71,6 +71,8 @@ var roleTable = map[string]string{
 	"transferLeadership": "----✓--", "replaceNode": "----✓--", "injectFault": "----✓--", "endFaults": "----✓--",
 	"putOrder": "-✓✓--✓✓", "getOrder": "-✓✓--✓✓", "cancelOrder": "-✓✓--✓✓",
 	"cancelTicket": "-✓✓--✓✓", "checkIn": "-✓✓--✓✓", "undoCheckIn": "-✓✓--✓✓",
+	"getTicket": "-✓✓--✓✓", "replaceTicket": "-✓✓--✓✓", "checkOut": "-✓✓--✓✓",
+	"putPlan": "--✓----", "removePlan": "-✓✓--✓✓", "getPlan": "-✓✓✓✓✓✓", "listPlans": "-✓✓✓✓✓✓", "getPlaces": "-✓✓✓✓✓✓",
 }
 
 // TestRoles sends every request without a token and with one of every role. Forbidden requests

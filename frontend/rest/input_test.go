@@ -197,7 +197,7 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 	for _, rest := range []string{"x", ",", "}", valid.body, "\x00", " // end"} {
 		add(fmt.Sprintf("%q at the end", rest), valid.body+rest, dems.MalformedRequest)
 	}
-	for _, field := range []string{`"surprise":1`, `"":1`, `"customerID":"MTLC0001"`, `"__proto__":{}`, `"op":"addEvent"`, `"key":"x"`, "\"\xff\":1"} {
+	for _, field := range []string{`"surprise":1`, `"":1`, `"by":"MTLC0001"`, `"__proto__":{}`, `"op":"addEvent"`, `"key":"x"`, "\"\xff\":1"} {
 		add("the field "+field, strings.TrimSuffix(valid.body, "}")+","+field+"}", dems.MalformedRequest)
 		add("the field "+field+" first", "{"+field+","+strings.TrimPrefix(valid.body, "{"), dems.MalformedRequest)
 	}
@@ -443,7 +443,7 @@ func TestCitiesUnknown(t *testing.T) {
 		for name, c := range validCalls {
 			fake := &restFake{unknown: true}
 			response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
-			others := []string{"getCityLog", "browseEvents", "getChanges", "export"}
+			others := []string{"getCityLog", "browseEvents", "getChanges", "export", "listPlans", "getPlan", "getPlaces"}
 			needs := c.user != "" || slices.Contains(others, name)
 			if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
 				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())

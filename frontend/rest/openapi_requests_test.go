@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dems"
 )
 
 // parametersOf returns the documented parameters of a route.
@@ -95,6 +97,9 @@ func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 
 		content := dig(operation, "requestBody", "content", jsonType)
 		required := dig(content, "schema", "required").([]any)
+		if r.op.Parameters().Has(dems.ParamCode) { // it needs one of several fields, and the example has this one
+			required = []any{"code"}
+		}
 		example := dig(content, "example").(object)
 
 		for field := range example {
@@ -181,11 +186,12 @@ func TestOpenAPILimitsAreTheServers(t *testing.T) {
 			}
 
 			tried++
+			byManager := validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // customers hold for less
 			for _, value := range []any{largest, beyond} {
 				fields := maps.Clone(dig(content, "example").(object))
 				fields[field] = value
 
-				response, body := send(t, h, withFields(t, validCalls[name], fields))
+				response, body := send(t, h, withFields(t, byManager, fields))
 				if (response.StatusCode < 300) != (value == largest) {
 					t.Errorf("%s with %s at or beyond its limit: %d %s", name, field, response.StatusCode, body)
 				}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,14 +14,14 @@ import (
 
 func withPublicEvents(c *Config) { c.PublicEvents = true }
 
-func TestOnlyEventsAndTypesArePublic(t *testing.T) {
+func TestOnlyBrowsingIsPublic(t *testing.T) {
 	h, closed := newRESTTest(new(restFake), withTokens, withPublicEvents), newRESTTest(new(restFake), withTokens)
 	walk(t, func(name string, _ *route, _ object) {
 		stranger := validCalls[name].with(func(c *call) { c.user = "" })
 		before, _ := send(t, closed, stranger)
 
 		want := before.StatusCode
-		if name == "browseEvents" || name == "getTypes" {
+		if slices.Contains([]string{"browseEvents", "getTypes", "listPlans", "getPlan", "getPlaces"}, name) {
 			want = 200
 			expectStatus(t, h, stranger.bearing("expired"), 401)
 		}

@@ -33,9 +33,11 @@ func TestRolesOfOperations(t *testing.T) {
 		dems.AddEvent: ofCity, dems.RemoveEvent: ofCity, dems.ListBookings: ofCity, dems.ListWaitlist: ofCity,
 		dems.PreviewRemoval: ofCity, dems.ListEventAvailability: "--✓✓---", dems.AddType: "--✓✓---",
 		dems.GetEvent: "--✓✓✓--", dems.CancelTicket: "✓✓✓✓✓--", dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor,
+		dems.GetTicket: "✓✓✓✓✓--", dems.ReplaceTicket: "✓✓✓✓✓--", dems.CheckOut: atTheDoor,
+		dems.PutPlan: ofCity, dems.RemovePlan: ofCity,
 	}
 
-	s := newSite(t, 3).withTokens()
+	s := newSite(t, 4).withTokens()
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {

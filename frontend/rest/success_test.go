@@ -64,12 +64,12 @@ Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
 Location: /v1/events/seminar/TORM100519
-{"outcome":"created","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0}}`},
+{"outcome":"created","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0}}`},
 		{"updated", "addEvent", dems.Result{Outcome: dems.Updated, Event: dems.EventView{Key: seminar, Capacity: 1_000_000, Booked: 1}}, `200
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"outcome":"updated","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":1000000,"booked":1,"available":999999,"held":0,"waiting":0,"checkedIn":0}}`},
+{"outcome":"updated","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":1000000,"booked":1,"available":999999,"held":0,"waiting":0,"checkedIn":0,"inside":0}}`},
 		{"removed, with bookings", "removeEvent", dems.Result{Outcome: dems.Removed, Event: event, Affected: []dems.Affected{
 			{Customer: montrealer, Outcome: dems.Rebooked, Event: mustEvent(dems.Seminar, "TORA100519")},
 			{Customer: mustUser("OTWC0002"), Outcome: dems.Cancelled},
@@ -77,36 +77,36 @@ Dems-Votes: 2/3
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"outcome":"removed","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"affected":[{"customerID":"MTLC0001","outcome":"rebooked","eventID":"TORA100519"},{"customerID":"OTWC0002","outcome":"cancelled"}],"released":[]}`},
+{"outcome":"removed","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},"affected":[{"customerID":"MTLC0001","outcome":"rebooked","eventID":"TORA100519"},{"customerID":"OTWC0002","outcome":"cancelled"}],"released":[]}`},
 		{"removed, without bookings", "removeEvent", dems.Result{Outcome: dems.Removed, Event: event}, `200
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"outcome":"removed","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"affected":[],"released":[]}`},
+{"outcome":"removed","event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},"affected":[],"released":[]}`},
 		{"one event", "getEvent", dems.Result{Event: event}, `200
 Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0}}`},
+{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0}}`},
 		{"who has booked", "listBookings", dems.Result{Event: event, Seats: []dems.Seat{{Number: 17, Customer: montrealer}}, Next: 17}, `200
 Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"bookings":[{"customerID":"MTLC0001","ticket":17}],"next":"17"}`},
+{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},"bookings":[{"customerID":"MTLC0001","ticket":17}],"next":"17"}`},
 		{"nobody has booked", "listBookings", dems.Result{Event: event}, `200
 Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"bookings":[]}`},
+{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},"bookings":[]}`},
 		{"what a removal would do", "previewRemoval", dems.Result{Event: event, Affected: []dems.Affected{{Customer: montrealer, Outcome: dems.Cancelled}}}, `200
 Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},"affected":[{"customerID":"MTLC0001","outcome":"cancelled"}],"released":[]}`},
+{"event":{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},"affected":[{"customerID":"MTLC0001","outcome":"cancelled"}],"released":[]}`},
 		{"one booking", "getBooking", dems.Result{Booking: seminar, Customer: montrealer}, `200
 Cache-Control: no-store
 Content-Type: application/json
@@ -118,7 +118,7 @@ Cache-Control: no-store
 Content-Type: application/json
 Dems-Sequence: 812
 Dems-Votes: 2/3
-{"eventType":"seminar","events":[{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0},{"eventID":"OTWE291224","eventType":"seminar","city":"OTW","capacity":5,"booked":5,"available":0,"held":0,"waiting":0,"checkedIn":0}]}`},
+{"eventType":"seminar","events":[{"eventID":"TORM100519","eventType":"seminar","city":"TOR","capacity":3,"booked":0,"available":3,"held":0,"waiting":0,"checkedIn":0,"inside":0},{"eventID":"OTWE291224","eventType":"seminar","city":"OTW","capacity":5,"booked":5,"available":0,"held":0,"waiting":0,"checkedIn":0,"inside":0}]}`},
 		{"empty list", "listEventAvailability", dems.Result{Type: dems.TradeShow}, `200
 Cache-Control: no-store
 Content-Type: application/json

@@ -130,27 +130,36 @@ func TestBatchLineTakesARewrittenTag(t *testing.T) {
 
 // TestFalseConditionStopsEveryOperation has the real rules of each level behind it, and sends single requests and lines.
 func TestFalseConditionStopsEveryOperation(t *testing.T) {
-	for level := 1; level <= 3; level++ {
+	for level := 1; level <= 4; level++ {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			s := newSite(t, level)
 			s.expect(201, "PUT "+show, `{"capacity":9}`)
 
-			// Only events have revisions, from level 2 on.
-			status := map[int]int{1: 409, 2: 412, 3: 412}[level]
+			// Events have revisions from level 2 on, and orders from level 4 on.
+			status, ofOrder := map[int]int{1: 409, 2: 412, 3: 412, 4: 412}[level], 409
+			if level == 4 {
+				ofOrder = 412
+				s.buy(annOrder, `{"eventType":"seminar","eventID":"TORM100531"}`)
+			}
 			for header, value := range map[string]string{"If-Match": `"99"`, "If-None-Match": "*"} {
 				s.with(header, value).expect(status, "PUT "+show, `{"capacity":1}`)
 				s.with(header, value).expect(status, "DELETE "+show, "")
-				s.with(header, value).expect(400, "PUT "+annOrder, `{"items":[`+showItem+`]}`, header)
-				s.with(header, value).expect(400, "DELETE "+annOrder, "", header)
+				s.with(header, value).expect(ofOrder, "PUT "+annOrder, `{"items":[`+showItem+`]}`)
+				s.with(header, value).expect(ofOrder, "DELETE "+annOrder, "")
 			}
 
 			for _, op := range dems.Ops() {
 				for _, condition := range []string{`"ifMatch":99`, `"ifNoneMatch":"*"`, `"ifUnmodifiedSince":"1994"`} {
 					line, want := fmt.Sprintf(`{"op":%q,%s`, op, condition), 400
-					if op.Places().Header != 0 && !strings.Contains(condition, "Since") {
+					isJudged := op.Places().Header != 0 && !strings.Contains(condition, "Since")
+					switch {
+					case isJudged && op.ForCustomer():
+						line, want = line+`,"customerID":"TORC:ann","orderID":"A|1"`, ofOrder
+						line += map[dems.Op]string{dems.PutOrder: `,"items":[` + showItem + `]`}[op]
+					case isJudged:
 						line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, status
 						line += map[dems.Op]string{dems.AddEvent: `,"capacity":1`}[op]
-					} else {
+					default:
 						example := draw.Example(t, op)
 						line += string(example.AppendMembers(nil, op.Parameters()&^dems.PreconditionParameters))
 					}

@@ -12,25 +12,29 @@ import (
 
 func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
+	const places = `"Süd"/\/7,//東`
 	short, _ := dems.ParseEventID("TORM100531")
 	items := []dems.OrderItem{
-		{Item: dems.Item{Event: dems.KeyOf("seminar", short), Seats: 100}},
+		{Item: dems.Item{Event: dems.KeyOf("seminar", short), Seats: 100, Places: places}},
 		{
-			Item:    dems.Item{Event: dems.KeyOf("play", dems.EventID{City: toronto, Name: "a"}), Seats: 2, Category: "box"},
-			Tickets: []dems.Ticket{{Number: 1}, {Number: 1 << 60, Code: dems.TicketCode{0xff, 15: 7}, CheckedIn: at}},
+			Item: dems.Item{Event: dems.KeyOf("play", dems.EventID{City: toronto, Name: "a"}), Seats: 2, Category: "box", Places: places},
+			Tickets: []dems.Ticket{
+				{Number: 1, Place: `"Süd"/\/7`},
+				{Number: 1 << 60, Code: dems.TicketCode{0xff, 15: 7}, CheckedIn: at, Outside: true},
+			},
 		},
 	}
 
 	customer := dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}
 	for _, result := range []dems.Result{
-		{Order: &dems.Order{ID: "A:1", Customer: customer, State: dems.Booked, Items: items}},
+		{Order: &dems.Order{ID: "A:1", Customer: customer, State: dems.Booked, Items: items, Revision: 7}},
 		{Outcome: dems.Held, Order: &dems.Order{ID: "b", Customer: customer, State: dems.Held, Expires: at, Items: items[:1]}},
 		{Outcome: dems.Released, Order: &dems.Order{ID: "c", Customer: customer, State: dems.Released}},
 		{Outcome: dems.Booked, Customer: customer, Booking: items[0].Event},
 		{Outcome: dems.Cancelled, Customer: customer, Booking: dems.EventKey{ID: short}},
 		{
 			Outcome: dems.Booked, Customer: customer, Booking: items[1].Event,
-			Party: dems.Party{Seats: 2, Category: "box", OrderID: "a", Ticket: 812},
+			Party: dems.Party{Seats: 2, Category: "box", OrderID: "a", Ticket: 812, Places: places, Apart: true},
 		},
 	} {
 		op := dems.BookEvent

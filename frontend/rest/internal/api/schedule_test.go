@@ -47,7 +47,9 @@ func drawSchedule(t *rapid.T) dems.Result {
 			ticket := dems.Ticket{Number: number + 1, Event: event, Category: word.Draw(t, "category"), OrderID: word.Draw(t, "order")}
 			if sometimes() {
 				ticket.Code, ticket.CheckedIn = dems.TicketCode{0xff, 15: 7}, at
+				ticket.Outside = sometimes()
 			}
+			ticket.Place = rapid.SampledFrom([]string{"", "//1", `"Süd"/\/東`}).Draw(t, "place")
 			result.Tickets = append(result.Tickets, ticket)
 		}
 	}

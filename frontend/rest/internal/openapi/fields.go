@@ -15,6 +15,9 @@ var quotas = object{
 	{"additionalProperties", object{{"type", "integer"}, {"minimum", 0}, {"maximum", dems.MaxCapacity}}},
 }
 
+// placeItems is the schema of a list of places, but for its type.
+var placeItems = object{{"items", object{{"type", "string"}}}}
+
 // requestField returns the schema of an event's field in a request, but for its type.
 func requestField(f *field.Field) object {
 	var schema object
@@ -39,6 +42,8 @@ func requestField(f *field.Field) object {
 		schema = object{{"minimum", f.Min}, {"maximum", f.Max}}
 	case field.Quotas:
 		schema = quotas
+	case field.Places:
+		schema = placeItems
 	}
 
 	if f.Level() > feature.BoxOffice.Level() { // the body's own description names that level
@@ -63,6 +68,8 @@ func answerField(f *field.Field) object {
 		return object{{"type", "integer"}, {"minimum", 1}, {"maximum", f.Max}}
 	case field.Quotas:
 		return object{{"type", "object"}}.merge(quotas)
+	case field.Places:
+		return object{{"type", "array"}}.merge(placeItems)
 	case field.Switch:
 		return object{{"type", "boolean"}}
 	}

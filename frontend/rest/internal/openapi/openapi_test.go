@@ -29,7 +29,7 @@ const testSource = `{
     }
   },
   "values": {"eventID": {"request": {}}, "eventType": {"request": {}}, "seconds": {"request": {"maximum": 3600}},
-    "seats": {"request": {}}, "category": {"request": {}}},
+    "places": {"request": {}}, "apart": {"request": {}}, "seats": {"request": {}}, "category": {"request": {}}},
   "problems": {"409": "Refused."},
   "components": {
     "schemas": {"Things": {"properties": {"$derive": "changeParameters"}}},

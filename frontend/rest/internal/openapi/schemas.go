@@ -113,7 +113,7 @@ func (g *generator) changeParameters() object {
 	var all dems.ParameterSet
 	for _, op := range dems.Ops() {
 		if op.Mutates() {
-			all |= op.LoggedParameters()
+			all |= op.LoggedParameters().With(dems.ParamRows) // only logs leave them out
 		}
 	}
 
@@ -123,6 +123,9 @@ func (g *generator) changeParameters() object {
 		if field.Of(p) != nil {
 			schema = changedField
 		}
+		if p == dems.ParamBlocked {
+			schema = placeItems.merge(schema)
+		}
 		properties = properties.with(p.String(), typed(p, schema))
 	}
 	return properties
@@ -131,7 +134,9 @@ func (g *generator) changeParameters() object {
 // partyFields returns the properties that say which seats a customer has or wants.
 func (g *generator) partyFields() object {
 	var properties object
-	for _, p := range []dems.Parameter{dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID, dems.ParamTicket} {
+	for _, p := range []dems.Parameter{
+		dems.ParamSeats, dems.ParamCategory, dems.ParamOrderID, dems.ParamTicket, dems.ParamPlaces, dems.ParamApart,
+	} {
 		properties = properties.with(p.String(), typed(p, g.Values[p.String()].Answer))
 	}
 	return properties
@@ -158,7 +163,7 @@ func typeOf(p dems.Parameter) string {
 		return "integer"
 	case f != nil && f.Kind == field.Quotas:
 		return "object"
-	case f != nil && f.Kind == field.Switch:
+	case f != nil && f.Kind == field.Switch, p == dems.ParamApart, p == dems.ParamAll:
 		return "boolean"
 	case p.IsValue():
 		return "array"
@@ -175,5 +180,6 @@ func changeNames() string {
 			all = append(all, op.String())
 		}
 	}
-	return fmt.Sprintf("%s, or a timed change: %s or %s.", strings.Join(all, ", "), dems.ExpireHold, dems.CloseSales)
+	return fmt.Sprintf("%s, or a timed change: %s, %s or %s.", strings.Join(all, ", "),
+		dems.ExpireHold, dems.OpenSales, dems.CloseSales)
 }

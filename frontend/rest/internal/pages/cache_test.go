@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -131,6 +132,35 @@ func TestEverNewQueriesDisplaceNoCrowd(t *testing.T) {
 
 		if shared != page || cache.atHand(hot) != page || len(cache.held) > maxPages {
 			t.Errorf("the page is not shared, or %d are kept", len(cache.held))
+		}
+	})
+}
+
+func TestThoseWhoOutlastAPageShareTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, s := newCache(func(context.Context) error {
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+
+		var crowd sync.WaitGroup
+		for range 1000 { // within 100 ms
+			time.Sleep(100 * time.Microsecond)
+			crowd.Go(func() {
+				before := s.asked.Load()
+				outlasted := cache.Outlast(t.Context(), hot)
+				page, err := cache.Get(t.Context(), hot, browse)
+				if err := errors.Join(outlasted, err); err != nil {
+					t.Error(err)
+				} else if number, _ := strconv.ParseUint(page.Sequence[0], 10, 64); number <= before {
+					t.Errorf("page %d was asked for before the request", number)
+				}
+			})
+		}
+		crowd.Wait()
+
+		if asked := s.asked.Load(); asked > 2+100/costRatio {
+			t.Errorf("the cluster was asked %d times", asked)
 		}
 	})
 }
