@@ -23,17 +23,24 @@ type order struct {
 	items       []dems.Item
 	holdSeconds uint32
 	decline     bool // the card is declined
+	*progress
 }
 
-// put returns the request that holds the order for some seconds, or books it for 0.
-func (o order) put(seconds uint32) dems.Command {
+// progress is what the shop stores with the order after each step.
+type progress struct {
+	heldRevision uint64 // of the cart that the customer pays for
+	wasBooked    bool   // it stays true after a refund
+}
+
+// put returns the request of a step. It holds the order for some seconds, or books it for 0.
+func (o order) put(step string, seconds uint32, condition dems.Precondition) dems.Command {
 	// The same step of the same order always has the same key, so a repetition returns the first answer.
 	// The hash keeps the key short.
-	key := sha256.Sum256(fmt.Append(nil, o.customer, " ", o.number, " ", seconds > 0))
+	key := sha256.Sum256(fmt.Append(nil, o.customer, " ", o.number, " ", step))
 
 	return dems.Command{
 		Op: dems.PutOrder, Customer: o.customer, Party: dems.Party{OrderID: o.number}, Items: &o.items,
-		Seconds: seconds, Key: fmt.Sprintf("%x", key),
+		Seconds: seconds, If: condition, Key: fmt.Sprintf("%x", key),
 	}
 }
 
@@ -51,13 +58,18 @@ func checkout(ctx context.Context, api *client.Client, o order) error {
 
 // hold takes all the seats or none. That includes seats that a waiting list has offered to the customer.
 func hold(ctx context.Context, api *client.Client, o order) error {
-	held, err := api.Do(ctx, o.put(o.holdSeconds))
+	if o.wasBooked {
+		return nil
+	}
+	held, err := api.Do(ctx, o.put("hold", o.holdSeconds, dems.Precondition{}))
 
 	switch dems.CodeOf(err) {
 	case dems.OK:
+		o.heldRevision = held.Order.Revision
 		fmt.Println("held until", held.Order.Expires.Format(time.RFC3339))
 		return nil
 	case dems.AlreadyBooked: // by a run so long ago that its keys are forgotten
+		o.wasBooked = true
 		return nil
 	case dems.Unavailable, dems.RateLimited, dems.Indeterminate, dems.NoMajority, dems.Internal:
 		return fmt.Errorf("run this order again: %w", err)
@@ -77,17 +89,43 @@ func pay(o order) error {
 
 // paymentSucceeded books the order. The provider may report a payment twice, or after the hold has expired.
 func paymentSucceeded(ctx context.Context, api *client.Client, o order) error {
-	_, err := api.Do(ctx, o.put(0))
+	err := confirm(ctx, api, o)
 
 	switch dems.CodeOf(err) {
 	case dems.OK:
+		o.wasBooked = true
 		fmt.Println("booked")
 		return nil
 	case dems.EventFull, dems.EventNotFound, dems.SalesClosed, dems.MonthlyLimit, dems.TooManySeats,
-		dems.UnknownCategory:
+		dems.UnknownCategory, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.PreconditionFailed:
 		return fmt.Errorf("%w: %w", errRefund, err)
 	}
 	return fmt.Errorf("run this order again: %w", err)
+}
+
+// confirm books the cart that was paid for. With its revision, it overwrites nothing that has happened to the order
+// since: neither another cart, nor a transfer, nor a refund.
+func confirm(ctx context.Context, api *client.Client, o order) error {
+	if o.wasBooked {
+		return nil
+	}
+
+	_, err := api.Do(ctx, o.put("confirm", 0, dems.Precondition{Revision: o.heldRevision}))
+	if !errors.Is(err, dems.PreconditionFailed) {
+		return err
+	}
+
+	found, err := api.GetOrder(ctx, o.customer, o.number)
+	if err == nil && found.Order.State == dems.Booked { // by a run that crashed before it stored that
+		return nil
+	}
+	if err != nil && !errors.Is(err, dems.OrderNotFound) {
+		return err
+	}
+
+	// If the hold has only expired, seats may still be free.
+	_, err = api.Do(ctx, o.put("late", 0, dems.Precondition{Absent: true}))
+	return err
 }
 
 // paymentFailed gives the seats to the next customer now, and not only when the hold expires. However late

@@ -89,7 +89,10 @@ func (th *theatre) stage(name string) {
 // order returns an order for all seats.
 func (th *theatre) order(number, customer string) order {
 	item := dems.Item{Event: th.event, Seats: 2, Category: "stalls"}
-	return order{number: number, customer: user(customer), items: []dems.Item{item}, holdSeconds: holdSeconds}
+	return order{
+		number: number, customer: user(customer), items: []dems.Item{item}, holdSeconds: holdSeconds,
+		progress: new(progress),
+	}
 }
 
 // step runs a step of the checkout, and fails unless it ends as wanted.
@@ -175,6 +178,7 @@ func (th *theatre) crashIn(o order, requests int, arrives bool) bool {
 	ctx, cancel := context.WithCancel(th.t.Context())
 	defer cancel()
 
+	o.progress = new(progress) // the crash loses it
 	proxy := &cutproxy.Proxy{FrontEnd: th.frontEnd}
 	api := th.through(&crash{RoundTripper: proxy, requests: requests, arrives: arrives, end: cancel}, webshop)
 	if checkout(ctx, api, o) == nil {
@@ -335,5 +339,38 @@ func TestCustomerComesWithOffer(t *testing.T) {
 
 		th.step(nil, checkout, o)
 		th.wantSold(o)
+	})
+}
+
+func TestPaymentDoesNotConfirmAnotherCart(t *testing.T) {
+	inTheatre(t, func(th *theatre) {
+		o := th.order("1", alice)
+		th.step(nil, hold, o)
+
+		fewer := []dems.Item{{Event: th.event, Seats: 1, Category: "stalls"}}
+		_, err := th.shop.PutOrder(th.t.Context(), o.customer, o.number, fewer, holdSeconds)
+		th.want(nil, err)
+
+		th.step(errRefund, paymentSucceeded, o)
+		th.wantSeats(0, 1)
+	})
+}
+
+func TestLateReportWithoutItsKeyUndoesNoRefund(t *testing.T) {
+	inTheatre(t, func(th *theatre) {
+		o := th.order("1", alice)
+		th.step(nil, hold, o)
+		booked, err := th.shop.PutOrder(th.t.Context(), o.customer, o.number, o.items, 0)
+		th.want(nil, err)
+
+		_, err = th.shop.CancelTicket(th.t.Context(), booked.Order.Items[0].Tickets[0].Number)
+		th.want(nil, err)
+		th.step(nil, paymentSucceeded, o)
+		th.wantSeats(1, 0)
+
+		_, err = th.shop.CancelOrder(th.t.Context(), o.customer, o.number)
+		th.want(nil, err)
+		th.step(nil, paymentSucceeded, o)
+		th.wantSeats(0, 0)
 	})
 }

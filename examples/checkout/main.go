@@ -1,5 +1,5 @@
 // Command checkout sells seats as a web shop would: it holds an order, takes the payment, books the order,
-// and sends the tickets when the change feed has the booking. docs/coding/checkout.md explains it.
+// and sends the tickets when the change feed has the booking. docs/coding/checkout.md has the same steps in REST.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 func main() {
 	log.SetFlags(0)
 
-	var o order
+	o := order{progress: new(progress)}
 	var shop dems.UserID
 	var item dems.Item
 	endpoints := flag.String("endpoint", defaultEndpoints(), "URLs of front ends, with commas between them")

@@ -29,6 +29,7 @@ func TestCheckoutOutlastsCutAnswers(t *testing.T) {
 
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			sent := 0
+			o.progress = new(progress)
 			err = checkout(ctx, api, o)
 			if err == nil {
 				err = sendTickets(ctx, api, o, func(dems.Position, dems.TicketBody) { sent++ })
