@@ -43,6 +43,9 @@ everybody keeps the seat. An event with a short ID has the date of that ID.
 
 --categories replaces all categories, so name those that stay, too. --paid=false ends --paid.
 
+With --plan the event has numbered seats, and its capacity follows from the plan. --blocked replaces all
+blocked places.
+
 event show prints the revision. With --if-revision, a colleague's change since then is not overwritten.`
 
 	flags := command.Flags()
@@ -52,7 +55,7 @@ event show prints the revision. With --if-revision, a colleague's change since t
 	}
 	flags.StringSlice("clear", nil, "`details` to remove, as in venue,closes")
 	flags.Bool("if-absent", false, "only add: refuse if the event exists")
-	addIfRevision(flags)
+	addIfRevision(flags, "event")
 	return command
 }
 
@@ -60,7 +63,7 @@ func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
 	switch detail.Kind {
 	case field.Switch:
 		flags.Bool(detail.Flag(), false, detail.Help)
-	case field.Quotas:
+	case field.Quotas, field.Places:
 		flags.Var(new(joinedFlag), detail.Flag(), detail.Help)
 	case field.Text:
 		flags.String(detail.Flag(), "", detail.Help)
@@ -100,8 +103,8 @@ func takeSwitch(flags *pflag.FlagSet, arguments []string) []string {
 	return arguments
 }
 
-func addIfRevision(flags *pflag.FlagSet) {
-	flags.String("if-revision", "", "refuse unless the event has this `revision`")
+func addIfRevision(flags *pflag.FlagSet, subject string) {
+	flags.String("if-revision", "", "refuse unless the "+subject+" has this `revision`")
 }
 
 // given returns the text of a flag, and whether it was given.
@@ -117,13 +120,9 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		return err
 	}
 
-	c.If.Revision, err = readRevision(flags)
+	c.If, err = readCondition(flags, "event")
 	if err != nil {
 		return err
-	}
-	c.If.Absent, _ = flags.GetBool("if-absent") // the flag exists
-	if c.If.Absent && c.If.Revision != 0 {
-		return errors.New("no event is absent and has a revision: leave --if-absent or --if-revision out")
 	}
 
 	capacity, isGiven := given(flags, "capacity")
@@ -142,8 +141,18 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 	return nil
 }
 
-// readRevision parses --if-revision. It returns 0 if there is none.
-func readRevision(flags *pflag.FlagSet) (uint64, error) {
+// readCondition parses --if-revision and --if-absent of an event or an order.
+func readCondition(flags *pflag.FlagSet, subject string) (condition dems.Precondition, err error) {
+	condition.Revision, err = readRevision(flags, subject)
+	condition.Absent, _ = flags.GetBool("if-absent") // the flag exists
+	if condition.Absent && condition.Revision != 0 {
+		err = fmt.Errorf("no %s is absent and has a revision: leave --if-absent or --if-revision out", subject)
+	}
+	return condition, err
+}
+
+// readRevision parses --if-revision of an event or an order. It returns 0 if there is none.
+func readRevision(flags *pflag.FlagSet, subject string) (uint64, error) {
 	text, isGiven := given(flags, "if-revision")
 	if !isGiven {
 		return 0, nil
@@ -151,7 +160,7 @@ func readRevision(flags *pflag.FlagSet) (uint64, error) {
 
 	revision, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || revision == 0 {
-		return 0, fmt.Errorf("--if-revision %q: write the revision that event show -o json prints, as in 7", text)
+		return 0, fmt.Errorf("--if-revision %q: write the revision that %s show -o json prints, as in 7", text, subject)
 	}
 	return revision, nil
 }
@@ -224,6 +233,13 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 		*value, err = parseNumber(text, detail.Unit, uint64(detail.Min), uint64(detail.Max))
 	case *dems.Categories:
 		*value, err = parseCategories(text)
+	case *dems.PlanID:
+		var valid bool
+		if *value, valid = dems.ParsePlanID(text); !valid {
+			err = errors.New("write a city, a colon and the name of a plan, as in TOR:main")
+		}
+	case *dems.PlaceList:
+		*value, err = parsePlaces(text)
 	case *bool:
 		*value, err = strconv.ParseBool(text)
 	}
@@ -273,10 +289,6 @@ func parseInstant(text string) (time.Time, error) {
 		}
 	}
 	return moment.UTC().Truncate(time.Millisecond), nil
-}
-
-func parseSeconds(text string, least, most uint64) (uint32, error) {
-	return parseNumber(text, "seconds", least, most)
 }
 
 func parseNumber(text, unit string, least, most uint64) (uint32, error) {

@@ -26,19 +26,20 @@ func eventRemoveCommand(p *cli.Program) *cobra.Command {
 		})
 	command.Long = `Remove an event. Its bookings move to later events of its type and city: from a short ID to short
 IDs, and from an own ID to events with the same title. With --to they move to that one event instead.
-A booking that fits nowhere is cancelled. --dry-run shows where each would go, with that event's title.`
+A booking that fits nowhere is cancelled. --dry-run shows where each would go, with that event's title.
+Tickets that move keep their numbers and codes.`
 
 	flags := command.Flags()
 	flags.String("bookings", "rebook", "rebook (to later events, or to --to), cancel, or refuse (to remove it)")
 	flags.String("to", "", "the one `event` of the same city to rebook to; without a type it has the same")
 	flags.Bool("dry-run", false, "show what would happen to each booking, and change nothing")
-	addIfRevision(flags)
+	addIfRevision(flags, "event")
 	return command
 }
 
 // readRemoval parses the flags of event remove.
 func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
-	c.If.Revision, err = readRevision(flags)
+	c.If.Revision, err = readRevision(flags, "event")
 	if err != nil {
 		return err
 	}

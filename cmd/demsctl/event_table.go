@@ -17,6 +17,7 @@ type eventTable struct {
 	keyWidth int // 0 before the first page
 	wide     bool
 	atDoor   bool // it has the column of check-ins
+	inside   bool // it has the column of those who are inside, because some have stepped out
 }
 
 // shortKeyWidth is the length of the longest short key.
@@ -32,6 +33,7 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 		t.keyWidth = max(t.keyWidth, len(keys[i]))
 		t.wide = t.wide || event.Held+event.Waiting > 0 || caption(event.Caption()) != ""
 		t.atDoor = t.atDoor || event.CheckedIn > 0
+		t.inside = t.inside || event.Inside != event.CheckedIn
 
 		for _, category := range categoriesOf(&event) {
 			t.keyWidth = max(t.keyWidth, len("  "+category.Name))
@@ -41,6 +43,9 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 	head := fmt.Sprintf("%-*s  DATE                   CAPACITY   BOOKED  AVAILABLE", t.keyWidth, "EVENT")
 	if t.atDoor {
 		head += "  CHECKED IN"
+	}
+	if t.inside {
+		head += "   INSIDE"
 	}
 	switch {
 	case *t == before:
@@ -58,6 +63,9 @@ func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown clie
 		if t.atDoor {
 			fmt.Fprintf(page, "  %10d", event.CheckedIn)
 		}
+		if t.inside {
+			fmt.Fprintf(page, " %8d", event.Inside)
+		}
 		if t.wide {
 			fmt.Fprintf(page, " %8d %8d  %s", event.Held, event.Waiting, caption(event.Caption()))
 		}
@@ -74,6 +82,9 @@ func (t *eventTable) writeCategories(page io.Writer, event *dems.EventBody) {
 			category.Booked, category.Available)
 		if t.atDoor {
 			fmt.Fprintf(page, "  %10s", "")
+		}
+		if t.inside {
+			fmt.Fprintf(page, " %8s", "")
 		}
 		if t.wide {
 			fmt.Fprintf(page, " %8d", category.Held)

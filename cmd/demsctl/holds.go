@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -8,6 +9,18 @@ import (
 	"dems"
 	"dems/cmd/demsctl/internal/cli"
 )
+
+// holdRange says for how many seconds seats can be held.
+const holdRange = "from 1 to 3600; for shops and managers up to 1209600, which is 14 days"
+
+// parseHoldSeconds leaves the lower limit of customers to the front end.
+func parseHoldSeconds(text string) (uint32, error) {
+	seconds, err := parseNumber(text, "seconds", 1, dems.MaxShopHoldSeconds)
+	if err != nil {
+		return 0, errors.New("write a whole number of seconds " + holdRange)
+	}
+	return seconds, nil
+}
 
 // holdCommands returns the commands of holds and waiting lists.
 func holdCommands(p *cli.Program) []*cobra.Command {
@@ -17,14 +30,14 @@ func holdCommands(p *cli.Program) []*cobra.Command {
   demsctl --user TORM2345 hold conference/MTLA110519 --customer MTLC0001 --seconds 120
   demsctl --user TORC:48214 hold play/TOR:gala --seats 2 --category stalls`,
 		func(c *dems.Command, arguments []string) (err error) {
-			c.Seconds, err = parseSeconds(seconds, 1, dems.MaxHoldSeconds)
+			c.Seconds, err = parseHoldSeconds(seconds)
 			if err != nil {
 				return fmt.Errorf("--seconds %q: %w", seconds, err)
 			}
 			return cli.ReadEvent(c, arguments)
 		})
 	hold.Flags().StringVar(&seconds, "seconds", fmt.Sprint(dems.DefaultHoldSeconds),
-		"how many `seconds` the hold lasts, from 1 to 3600")
+		"how many `seconds` the hold lasts, "+holdRange)
 
 	release := operation(p, dems.ReleaseHold, "release EVENT", "Give up a hold, or decline an offer", `
   demsctl --user MTLC0001 release seminar/TORA100519`, cli.ReadEvent)

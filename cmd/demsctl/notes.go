@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
+
+	"dems"
 
 	"dems/client"
 	"dems/cluster"
@@ -68,5 +71,15 @@ func noteConversion(p *cli.Program, path string) {
 	if old, err := legacy.OpenBackup(file); err == nil {
 		p.Note(fmt.Sprintf("this is a backup of DEMS %s. The digest shown is that of the converted state; "+
 			"its former digest %s was verified.", legacy.Version, old.ID.Digest))
+	}
+}
+
+// noteVoidTickets warns if a removal gives new tickets to the seats that it moves. Only level 3 does: below it
+// bookings count no seats, and above it they list the tickets that they keep.
+func noteVoidTickets(p *cli.Program, affected []dems.AffectedBody) {
+	isRenewed := func(a dems.AffectedBody) bool { return a.Outcome == dems.Rebooked && a.Seats != 0 && a.Tickets == nil }
+	if slices.ContainsFunc(affected, isRenewed) {
+		p.Note("at level 3, seats that move get new tickets, and the printed ones are void: send the new codes. " +
+			"After demsctl cluster upgrade, a removal keeps them.")
 	}
 }

@@ -226,6 +226,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 		}
 
 		p.NoteUnknown(result.Unknown)
+		noteVoidTickets(p, result.Affected)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)
 			return nil

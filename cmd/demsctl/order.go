@@ -22,15 +22,21 @@ func orderCommand(p *cli.Program) *cobra.Command {
   demsctl --user TORC:48213 order show cart-7`, readOrderID)
 
 	var ifHeld bool
-	cancel := operation(p, dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
+	var cancel *cobra.Command
+	cancel = operation(p, dems.CancelOrder, "cancel ORDER", "Release a held order, or cancel a booked one", `
   demsctl --user TORC:48213 order cancel cart-8
   demsctl --user TORS:webshop order cancel cart-8 --customer TORC:48213 --if-held`,
-		func(c *dems.Command, arguments []string) error {
+		func(c *dems.Command, arguments []string) (err error) {
 			c.OnlyHeld = ifHeld
+			c.If.Revision, err = readRevision(cancel.Flags(), "order")
+			if err != nil {
+				return err
+			}
 			return readOrderID(c, arguments)
 		})
 	cancel.Flags().BoolVar(&ifHeld, "if-held", false,
 		"refuse if the order is booked, as after a payment that failed late")
+	addIfRevision(cancel.Flags(), "order")
 
 	command := &cobra.Command{Use: "order", Short: "Hold and book several seats, all or nothing", Example: show.Example}
 	command.AddCommand(orderPutCommand(p), show, cancel)
@@ -55,13 +61,22 @@ An ITEM is an event, then /CATEGORY if the event has categories, then =SEATS if 
 seminar/TORM100519, seminar/TORM100519=2 or play/TOR:gala/stalls=2. Name every item each time, because
 the order loses those that you leave out.
 
+Of numbered seats an item keeps those that it has, or gets the best together. To pick them, write @PLACES
+for =SEATS, as one argument: play/TOR:gala/stalls@Stalls/A/7,Stalls/A/5. --places picks the same in each
+item, as for a subscription.
+
 With --hold-seconds the seats are held, or the hold is extended. Without it they are booked: that
-confirms a held order, and exchanges the seats of a booked one.`
+confirms a held order, and exchanges the seats of a booked one. With --if-revision, a late confirmation
+cannot undo a refund.`
 
 	flags := command.Flags()
-	flags.String("hold-seconds", "", "hold the seats for so many `seconds`, from 1 to 3600, instead of booking them")
+	flags.String("hold-seconds", "", "hold the seats for so many `seconds` instead of booking them, "+holdRange)
 	flags.String("seats", "", "the `seats` of each item that has no =SEATS (default 1)")
 	flags.String("category", "", "the `category` of each item that has no /CATEGORY")
+	flags.Var(new(joinedFlag), "places", "the `places` of each item that has no @PLACES, as in Stalls/A/7,Stalls/A/5")
+	addApart(flags)
+	flags.Bool("if-absent", false, "only begin an order: refuse if it exists")
+	addIfRevision(flags, "order")
 	return command
 }
 
@@ -83,10 +98,15 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 	}
 
 	if seconds, isGiven := given(flags, "hold-seconds"); isGiven { // an empty one must not book
-		c.Seconds, err = parseSeconds(seconds, 1, dems.MaxHoldSeconds)
+		c.Seconds, err = parseHoldSeconds(seconds)
 		if err != nil {
 			return fmt.Errorf("--hold-seconds %q: %w", seconds, err)
 		}
+	}
+
+	c.If, err = readCondition(flags, "order")
+	if err != nil {
+		return err
 	}
 
 	items, err := parseItems(words, defaults)
@@ -94,19 +114,31 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 	return err
 }
 
-// parseItems parses items that spaces or commas separate. Words without any slash are one event, as other
-// commands take it.
+// splitItems returns the items that spaces or commas separate. Words without any slash are one event, as other
+// commands take it. Places have both spaces and commas, so they go on to the end of their word.
+func splitItems(words []string) (texts []string) {
+	joined := strings.Join(words, " ")
+	if events, _, _ := strings.Cut(joined, "@"); !strings.Contains(events, "/") {
+		return []string{joined}
+	}
+
+	for _, word := range words {
+		items, places, hasPlaces := strings.Cut(word, "@")
+		texts = append(texts, strings.FieldsFunc(items, func(r rune) bool { return r == ',' || input.IsSpace(r) })...)
+		if hasPlaces { // the first slash comes before the first @, so there is an item
+			texts[len(texts)-1] += "@" + places
+		}
+	}
+	return texts
+}
+
+// parseItems parses the items of order put.
 func parseItems(words []string, defaults dems.Party) (items []dems.Item, err error) {
 	if slices.Contains(words, "") { // as from a variable that is not set; the order would lose that item
 		return nil, errors.New("an item is empty: write one, as in play/TOR:gala/stalls=2, or leave it out")
 	}
 
-	texts := []string{strings.Join(words, " ")}
-	if strings.Contains(texts[0], "/") {
-		texts = strings.FieldsFunc(texts[0], func(r rune) bool { return r == ',' || input.IsSpace(r) })
-	}
-
-	for _, text := range texts {
+	for _, text := range splitItems(words) {
 		item, err := parseItem(text, defaults)
 		if err != nil {
 			return nil, fmt.Errorf("the item %.200q: %w", text, err)
@@ -116,9 +148,18 @@ func parseItems(words []string, defaults dems.Party) (items []dems.Item, err err
 	return items, nil
 }
 
-// parseItem parses TYPE/ID/CATEGORY=SEATS, of which category and seats may be absent.
+// parseItem parses TYPE/ID/CATEGORY=SEATS@PLACES, of which all after the ID may be absent.
 func parseItem(text string, defaults dems.Party) (item dems.Item, err error) {
-	item = dems.Item{Seats: defaults.Count(), Category: defaults.Category}
+	item = dems.Item{Seats: defaults.Seats, Category: defaults.Category, Places: defaults.Places, Apart: defaults.Apart}
+
+	text, places, hasPlaces := strings.Cut(text, "@")
+	if hasPlaces {
+		item.Seats = 0
+		item.Places, err = parsePlaces(places)
+		if err != nil {
+			return item, err
+		}
+	}
 
 	text, seats, hasSeats := strings.Cut(text, "=")
 	if hasSeats {
@@ -127,6 +168,11 @@ func parseItem(text string, defaults dems.Party) (item dems.Item, err error) {
 			return item, err
 		}
 	}
+
+	if err := countPlaces(&item.Seats, item.Places); err != nil {
+		return item, err
+	}
+	item.Seats = max(item.Seats, 1)
 
 	parts := strings.SplitN(text, "/", 3)
 	if len(parts) == 3 {
@@ -171,12 +217,16 @@ func writeOrder(page io.Writer, asked *dems.Command, result *client.Result) {
 	for i, item := range order.Items {
 		event := cli.EventText(result.Unknown, "/order"+cli.Element("items", i), item.Item().Event)
 		if len(item.Tickets) == 0 {
-			fmt.Fprintf(page, "  %s\t%s\n", event, cli.DescribeSeats(item.Seats, item.Category))
+			fmt.Fprintf(page, "  %s\t%s\n", event,
+				cli.JoinParts(cli.DescribeSeats(item.Seats, item.Category), cli.DescribePlaces(item.Places)))
 		}
 
 		for _, ticket := range item.Tickets {
 			ticket.Category = item.Category
 			fmt.Fprintf(page, "  %s\t%s\n", event, ticketCells(&ticket))
 		}
+	}
+	if asked.Op == dems.GetOrder && order.Revision != 0 {
+		fmt.Fprintf(page, "  revision: %d\n", order.Revision)
 	}
 }

@@ -63,6 +63,12 @@ func TestItemsAsPeopleTypeThem(t *testing.T) {
 		"Trade Show TORM100519":                      "tradeshow/TORM100519=1",
 		"TORM100519 seminar=3":                       "seminar/TORM100519=3",
 
+		"play/TOR:a,play/TOR:b/c@S/A/1,S/A/2 play/TOR:d=2": "play/TOR:a=1 play/TOR:b/c@S/A/1,S/A/2 play/TOR:d=2",
+		"'play/TOR:a@Upper Circle / A / 1, A/2'":           "play/TOR:a@Upper Circle/A/1,/A/2",
+		"TORM100519 seminar@S/A/1":                         "seminar/TORM100519@S/A/1",
+		"play/TOR:a=2@S/A/1":                               "name each place",
+		"play/TOR:a@":                                      "section, row and label",
+
 		"play/TOR:a=0":     "from 1 to 100",
 		"play/TOR:a=":      "from 1 to 100",
 		"play/TOR:a/":      "write a category",
@@ -153,7 +159,7 @@ seminar/TOR:gala       2031-02-01 morning            5        2          2      
 
 	h.do(cli.ExitDone, "--user TORC:2 release seminar/TOR:gala")
 	wantText(t, h.do(cli.ExitDone, "changes"), "  TORC:3 booked seminar/TOR:gala, 3 seats in stalls (waitlist)\n")
-	wantText(t, h.do(cli.ExitDone, "event remove seminar/TOR:gala --dry-run"), "3 seats in stalls\n")
+	wantText(t, h.do(cli.ExitDone, "event remove seminar/TOR:gala --dry-run"), "3 seats in stalls, tickets 3 4 5,")
 }
 
 func TestPlainBookingsShowTicketsOnRequest(t *testing.T) {

@@ -33,10 +33,10 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 		writeCategories(page, &result.Event)
 	case dems.RemoveEvent:
 		fmt.Fprintf(page, "Removed: %s\n", describe(result.Event))
-		writeRemoval(page, result, false)
+		writeRemoval(page, asked, result)
 	case dems.PreviewRemoval:
 		fmt.Fprintf(page, "Would remove: %s\n", describe(result.Event))
-		writeRemoval(page, result, true)
+		writeRemoval(page, asked, result)
 	case dems.ListBookings:
 		if asked.After == 0 {
 			fmt.Fprintln(page, describe(result.Event))
@@ -82,19 +82,15 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 		}
 	case dems.PutOrder, dems.GetOrder, dems.CancelOrder:
 		writeOrder(page, asked, result)
-	case dems.CancelTicket:
-		fmt.Fprintln(page, "Cancelled:", describeTicket(result))
-	case dems.CheckIn:
-		fmt.Fprintln(page, "Checked in:", describeTicket(result))
-	case dems.UndoCheckIn:
-		fmt.Fprintln(page, "No longer checked in:", describeTicket(result))
+	case dems.GetTicket, dems.ReplaceTicket, dems.CancelTicket, dems.CheckIn, dems.CheckOut, dems.UndoCheckIn:
+		writeTicket(page, asked, result)
 	}
 }
 
 // writeRemoval prints what a removal does to bookings, holds and waits.
-func writeRemoval(page io.Writer, result *client.Result, preview bool) {
+func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 	be, hold, wait := "", "hold released", "wait ended"
-	if preview {
+	if asked.Op == dems.PreviewRemoval {
 		be, hold, wait = "would be ", "hold would be released", "wait would end"
 	}
 
@@ -103,7 +99,8 @@ func writeRemoval(page io.Writer, result *client.Result, preview bool) {
 		at := cli.Element("affected", i)
 		fmt.Fprintf(page, "%s\t%s%s\t%s\t%s\n", text(at+"/customerID", affected.Customer), be,
 			text(at+"/outcome", affected.Outcome), describeTarget(result.Unknown, at, &affected),
-			cli.DescribeParty(affected.Party))
+			cli.JoinParts(cli.DescribeParty(affected.Party), cli.DescribeTickets(affected.Tickets),
+				cli.DescribeCause(affected.Cause, asked.Bookings)))
 	}
 	for i, ended := range result.Released {
 		what := hold
@@ -160,6 +157,9 @@ func describe(event dems.EventBody) string {
 	}
 	if event.CheckedIn > 0 {
 		line += fmt.Sprintf(", checked in %d", event.CheckedIn)
+	}
+	if event.Inside != event.CheckedIn {
+		line += fmt.Sprintf(", inside %d", event.Inside)
 	}
 	return line
 }

@@ -160,6 +160,12 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 	if ok && !failed.CheckedIn.IsZero() {
 		fmt.Fprintln(p.Stderr, "demsctl:", describeEarlierScan(failed))
 	}
+	if ok && failed.Places != "" {
+		fmt.Fprintln(p.Stderr, "demsctl: this concerns the", cli.Legible(cli.DescribePlaces(failed.Places)))
+	}
+	if ok && failed.Code == dems.NotTogether {
+		fmt.Fprintln(p.Stderr, "demsctl: --apart accepts places that are not side by side")
+	}
 	if ok && failed.Code == dems.UnknownCategory {
 		fmt.Fprintln(p.Stderr, "demsctl: event list shows the categories under each event")
 	}

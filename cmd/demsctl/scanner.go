@@ -18,15 +18,28 @@ import (
 // rescanPause is the time between the calls that ask for the outcome of one scan.
 const rescanPause = 200 * time.Millisecond
 
-// scanner checks in the codes that a hand scanner types.
+// scanner checks in or out the codes that a hand scanner types.
 type scanner struct {
 	*cli.Program
 	api   *client.Client
 	event dems.EventKey
+	direction
 }
 
-// scanAll checks in each line of standard input, until that or ctx ends.
-func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey) error {
+// direction is the way in which guests pass a door.
+type direction struct {
+	op      dems.Op
+	verdict string // of a scan that succeeds
+	done    string
+}
+
+var (
+	inwards  = direction{op: dems.CheckIn, verdict: "ADMIT", done: "checked in"}
+	outwards = direction{op: dems.CheckOut, verdict: "OUT", done: "checked out"}
+)
+
+// scanAll checks in or out each line of standard input, until that or ctx ends.
+func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey, out bool) error {
 	api, err := p.ConnectUser(ctx)
 	if err != nil {
 		return err
@@ -37,7 +50,10 @@ func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey) error {
 		fmt.Fprintf(p.Stderr, "demsctl: scan the tickets of %s; Ctrl-D ends\n", event)
 	}
 
-	s := &scanner{Program: p, api: api, event: event}
+	s := &scanner{Program: p, api: api, event: event, direction: inwards}
+	if out {
+		s.direction = outwards
+	}
 	err = s.run(ctx, input.NewLines(p.Stdin, maxLineBytes))
 	if _, printed := errors.AsType[*cli.LineError](err); printed && cli.IsTerminal(p.Stdin) {
 		return nil
@@ -72,10 +88,10 @@ func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
 	}
 }
 
-// settle checks a code in. Once an attempt may have been applied, it asks under the same key until the nodes
+// settle sends a scan. Once an attempt may have been applied, it asks under the same key until the nodes
 // answer or ctx ends: under a new key, the guest's own scan would count against the guest.
 func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Result, error) {
-	command := dems.Command{Op: dems.CheckIn, Event: s.event, Code: code, Key: client.NewKey()}
+	command := dems.Command{Op: s.op, Event: s.event, Code: code, Key: client.NewKey()}
 
 	result, err := s.api.Do(ctx, command)
 	if !mayBeApplied(err) {
@@ -92,7 +108,7 @@ func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Res
 
 	return nil, &client.Error{
 		Code: dems.Indeterminate, Key: command.Key, Err: err,
-		Detail: "The ticket may have been checked in; ask again with its code as an argument.",
+		Detail: "The ticket may have been " + s.done + "; ask again with its code as an argument.",
 	}
 }
 
@@ -113,7 +129,7 @@ func settles(err error) bool {
 // report prints the outcome of a scan. It returns an error if no further scan should be read.
 func (s *scanner) report(number int, result *client.Result, err error) (stop error) {
 	if err == nil {
-		return s.printScan(number, result.Body, "ADMIT", describeTicket(result))
+		return s.printScan(number, result.Body, s.verdict, describeTicket(result))
 	}
 
 	failed, answered := errors.AsType[*client.Error](err)
@@ -124,13 +140,13 @@ func (s *scanner) report(number int, result *client.Result, err error) (stop err
 	problem := problemDocument(failed)
 	switch {
 	case failed.Code == dems.UnknownTicket, failed.Code == dems.WrongEvent, failed.Code == dems.AlreadyCheckedIn,
-		failed.Code == client.Refused && failed.Sequence != 0:
+		failed.Code == dems.NotInside, failed.Code == client.Refused && failed.Sequence != 0:
 		reason := cmp.Or(describeEarlierScan(failed), failed.Detail)
 		return s.printScan(number, problem, "REFUSE", failed.CodeName()+": "+reason)
 	case mayBeApplied(err):
-		return errors.Join(err, s.printScan(number, problem, "UNKNOWN", "the ticket may have been checked in"))
+		return errors.Join(err, s.printScan(number, problem, "UNKNOWN", "the ticket may have been "+s.done))
 	case cli.ExitStatus(err) == cli.ExitUnavailable:
-		return s.printScan(number, problem, "RESCAN", "not checked in: "+failed.Error())
+		return s.printScan(number, problem, "RESCAN", "not "+s.done+": "+failed.Error())
 	}
 	return err
 }

@@ -12,13 +12,16 @@ import (
 	"dems/cmd/demsctl/internal/cli"
 )
 
-// seatsOperation is operation for one that takes --category and, if it has that parameter, --seats.
+// seatsOperation is operation for one that takes --category, --apart and, if it has them, --seats and --places.
 func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 	read func(c *dems.Command, arguments []string) error) *cobra.Command {
 	var command *cobra.Command
 	command = operation(p, op, use, short, example, func(c *dems.Command, arguments []string) (err error) {
 		c.Party, err = readParty(command.Flags())
 		if err != nil {
+			return err
+		}
+		if err := countPlaces(&c.Seats, c.Places); err != nil {
 			return err
 		}
 		return read(c, arguments)
@@ -28,10 +31,18 @@ func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 	if op.Parameters().Has(dems.ParamSeats) {
 		command.Flags().String("seats", "", "how many `seats`, from 1 to 100 (default 1)")
 	}
+	if op.Parameters().Has(dems.ParamPlaces) {
+		command.Flags().Var(new(joinedFlag), "places", "the `places` to take, as in Stalls/A/7,Stalls/A/5 (default: the best)")
+	}
+	addApart(command.Flags())
 	return command
 }
 
-// readParty parses --seats and --category. A flag that is absent leaves its field zero.
+func addApart(flags *pflag.FlagSet) {
+	flags.Bool("apart", false, "accept places that are not side by side, if no others are free")
+}
+
+// readParty parses --seats, --category, --places and --apart. A flag that is absent leaves its field zero.
 func readParty(flags *pflag.FlagSet) (party dems.Party, err error) {
 	if flags.Changed("seats") {
 		text, _ := given(flags, "seats")
@@ -47,7 +58,36 @@ func readParty(flags *pflag.FlagSet) (party dems.Party, err error) {
 			return party, fmt.Errorf("--category %q: %w", text, err)
 		}
 	}
+
+	if flags.Changed("places") { // empty ones must not become the best
+		text, _ := given(flags, "places")
+		party.Places, err = parsePlaces(text)
+		if err != nil {
+			return party, fmt.Errorf("--places %.200q: %w", text, err)
+		}
+	}
+	party.Apart, _ = flags.GetBool("apart") // the flag exists
 	return party, nil
+}
+
+func parsePlaces(text string) (dems.PlaceList, error) {
+	places, valid := dems.ParsePlaceList(text)
+	if !valid || places == "" {
+		return "", errors.New("write section, row and label of each place, as in Stalls/A/7,Stalls/A/5")
+	}
+	return places, nil
+}
+
+// countPlaces makes the number of seats that of some places, if there are any. It refuses another number than 0.
+func countPlaces(seats *uint32, places dems.PlaceList) error {
+	count := uint32(places.Len())
+	if count != 0 && *seats != 0 && *seats != count {
+		return fmt.Errorf("the number of seats is %d, and that of the places %d: name each place, "+
+			"or leave the seats out", *seats, count)
+	}
+
+	*seats = max(*seats, count)
+	return nil
 }
 
 func parseSeats(text string) (uint32, error) { return parseNumber(text, "seats", 1, dems.MaxSeats) }

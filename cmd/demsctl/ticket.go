@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,16 +18,84 @@ import (
 
 func ticketCommand(p *cli.Program) *cobra.Command {
 	cancel := operation(p, dems.CancelTicket, "cancel TICKET", "Cancel one booked seat", `
-  demsctl --user TORM2345 ticket cancel 2`, func(c *dems.Command, arguments []string) (err error) {
-		c.Ticket, err = parseTicket(arguments[0])
-		return err
-	})
+  demsctl --user TORM2345 ticket cancel 2`, readTicket)
 	cancel.Long = `Cancel the ticket with a number, as order show, booking and event bookings --tickets print it.
-The customer's other seats stay. Only a manager cancels a ticket that is checked in.`
+The customer's other seats stay. Only a manager of the event's city cancels a ticket that has been used.`
 
-	command := &cobra.Command{Use: "ticket", Short: "Cancel single tickets, and save their QR codes", Example: cancel.Example}
-	command.AddCommand(cancel, ticketQRCommand(p))
+	show := operation(p, dems.GetTicket, "show TICKET", "Show the ticket with a number, and its code", `
+  demsctl --user TORC:48213 ticket show 2`, readTicket)
+
+	replace := operation(p, dems.ReplaceTicket, "replace TICKET", "Give a seat a new number and code", `
+  demsctl --user TORC:48213 ticket replace 2`, readTicket)
+	replace.Long = `Give a seat a new number and code, as when its code has leaked. The old code is void from then on.
+The seat stays with its customer and order. A ticket that has been used cannot be replaced.`
+
+	command := &cobra.Command{
+		Use: "ticket", Short: "Show, replace, transfer and cancel single tickets", Example: show.Example,
+	}
+	command.AddCommand(show, replace, ticketTransferCommand(p), cancel, ticketQRCommand(p))
 	return command
+}
+
+func ticketTransferCommand(p *cli.Program) *cobra.Command {
+	var command *cobra.Command
+	command = operation(p, dems.ReplaceTicket, "transfer TICKET [CUSTOMER]", "Pass a ticket to another customer", `
+  demsctl --user TORM2345 ticket transfer 2 TORC:50007
+  demsctl --user TORS:webshop ticket transfer 2 --customer TORC:50007 --order gift-12`,
+		func(c *dems.Command, arguments []string) error {
+			if err := readTicket(c, arguments); err != nil {
+				return err
+			}
+			return readReceiver(c, arguments[1:], command)
+		})
+	command.Long = `Pass a ticket to another customer, as a shop or a manager. The seat gets a new number and code, and
+the old code is void. The seat is never free in between, so no waiting list gets it. The receiver's limits
+apply, and the sales window does not.`
+
+	command.Flags().String("customer", "", "the receiver, in place of CUSTOMER")
+	command.Flags().String("order", "", "the receiver's booked `order` to join or to begin (default: ticket-NUMBER)")
+	return command
+}
+
+// readReceiver parses the customer and the order that get a ticket.
+func readReceiver(c *dems.Command, named []string, command *cobra.Command) (err error) {
+	if text, isGiven := given(command.Flags(), "customer"); isGiven {
+		named = append(slices.Clip(named), text)
+	}
+	if len(named) != 1 || named[0] == "" { // without a receiver, the ticket would only get a new code
+		return errors.New("name the receiver once, as in ticket transfer 812 TORC:50007")
+	}
+
+	c.Customer, err = cli.ParseCustomer(named[0], dems.UserID{})
+	if order, isGiven := given(command.Flags(), "order"); isGiven && err == nil {
+		err = readOrderID(c, []string{order})
+	}
+	return err
+}
+
+// readTicket parses the first argument.
+func readTicket(c *dems.Command, arguments []string) (err error) {
+	c.Ticket, err = parseTicket(arguments[0])
+	return err
+}
+
+// writeTicket prints the result of an operation on a ticket.
+func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
+	if result.Count != nil {
+		fmt.Fprintf(page, "Checked out: all %d who were inside %s\n", *result.Count, asked.Event)
+		return
+	}
+
+	heads := map[dems.Op]string{
+		dems.GetTicket: "Booked:", dems.CancelTicket: "Cancelled:",
+		dems.ReplaceTicket: fmt.Sprintf("Replaced: ticket %d by", asked.Ticket),
+		dems.CheckIn:       "Checked in:", dems.CheckOut: "Checked out:", dems.UndoCheckIn: "No longer checked in:",
+	}
+	fmt.Fprintln(page, heads[asked.Op], describeTicket(result))
+
+	if ticket := result.Ticket; ticket != nil && ticket.Code != (dems.TicketCode{}) {
+		fmt.Fprintf(page, "  code %s\n", cli.JoinParts(ticket.Code.String(), describeUse(ticket)))
+	}
 }
 
 // parseTicket parses the number of a ticket. The error does not repeat the text, which may be a code.
@@ -49,15 +116,25 @@ func addTicketsFlag(p *cli.Program, command *cobra.Command) {
 // ticketCells returns a ticket as cells of a table. It has a cell for the code only if there is one.
 func ticketCells(ticket *dems.TicketBody) string {
 	return fmt.Sprintf("ticket %d%s\t%s", ticket.Number, cli.Prefixed("\t", ticket.Code.String()),
-		cli.JoinParts(ticket.Category, cli.Prefixed("order ", ticket.OrderID), checkedInAt(ticket.CheckedIn)))
+		cli.JoinParts(describeSeat(ticket), describeUse(ticket)))
 }
 
-// checkedInAt says when a ticket was checked in. It returns "" for the zero time.
-func checkedInAt(when time.Time) string {
-	if when.IsZero() {
+// describeSeat returns the category, the place and the order of a ticket.
+func describeSeat(ticket *dems.TicketBody) string {
+	return cli.JoinParts(ticket.Category, cli.Prefixed("place ", ticket.Place), cli.Prefixed("order ", ticket.OrderID))
+}
+
+// describeUse says when a ticket was checked in, and whether it has stepped out. It returns "" for an unused one.
+func describeUse(ticket *dems.TicketBody) string {
+	if ticket.CheckedIn.IsZero() {
 		return ""
 	}
-	return "checked in " + cli.Instant(when)
+
+	text := "checked in " + cli.Instant(ticket.CheckedIn)
+	if ticket.Outside {
+		text += ", now outside"
+	}
+	return text
 }
 
 // describeTicket returns the ticket of an answer in one line.
@@ -67,7 +144,10 @@ func describeTicket(result *client.Result) string {
 
 	subject := fmt.Sprintf("ticket %d of %s for %s", ticket.Number, cli.EventText(result.Unknown, "/ticket", event),
 		result.Unknown.Text("/ticket/customerID", ticket.Customer))
-	return cli.JoinParts(subject, ticket.Category, cli.Prefixed("order ", ticket.OrderID))
+	if result.Again {
+		subject += ", back again"
+	}
+	return cli.JoinParts(subject, describeSeat(ticket))
 }
 
 // ticketsOf returns the tickets of a booking. Below level 3 there are none.
@@ -87,20 +167,21 @@ func needsTickets(booking dems.BookingBody) bool {
 // writeGuests prints a page of a guest list or of the holds, a line for each seat.
 func writeGuests(p *cli.Program, page io.Writer, result *client.Result) {
 	event := &result.Event
-	isTicketed := event.SeatsPerCustomer > 1 || event.CheckedIn > 0 ||
+	isTicketed := event.SeatsPerCustomer > 1 || event.CheckedIn > 0 || event.Plan != "" ||
 		slices.ContainsFunc(result.Bookings, needsTickets)
 
 	for i, seat := range result.Bookings {
+		ticket := &dems.TicketBody{
+			Number: seat.Ticket, Category: seat.Category, Place: seat.Place, OrderID: seat.OrderID,
+			CheckedIn: seat.CheckedIn, Outside: seat.Outside,
+		}
 		fmt.Fprint(page, result.Unknown.Text(cli.Element("bookings", i)+"/customerID", seat.Customer))
 
 		switch {
 		case !seat.Expires.IsZero():
-			fmt.Fprintf(page, "\theld%s\t%s", cli.Until(seat.Expires),
-				cli.JoinParts(seat.Category, cli.Prefixed("order ", seat.OrderID)))
+			fmt.Fprintf(page, "\theld%s\t%s", cli.Until(seat.Expires), describeSeat(ticket))
 		case seat.Ticket != 0 && (isTicketed || p.AllTickets):
-			fmt.Fprint(page, "\t", ticketCells(&dems.TicketBody{
-				Number: seat.Ticket, Category: seat.Category, OrderID: seat.OrderID, CheckedIn: seat.CheckedIn,
-			}))
+			fmt.Fprint(page, "\t", ticketCells(ticket))
 		}
 		fmt.Fprintln(page)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -21,6 +22,9 @@ func Until(expires time.Time) string {
 
 // ItemText returns an item as order put takes it.
 func ItemText(item dems.Item) string {
+	if item.Places != "" {
+		return fmt.Sprintf("%s%s@%s", item.Event, Prefixed("/", item.Category), item.Places)
+	}
 	return fmt.Sprintf("%s%s=%d", item.Event, Prefixed("/", item.Category), item.Seats)
 }
 
@@ -32,18 +36,71 @@ func Labelled(label string) string {
 	return ", label " + label
 }
 
-// IsPlain reports whether a party is one seat without a category and an order. That goes without saying.
+// IsPlain reports whether a party is one seat without a category, an order and a place. That goes without saying.
 func IsPlain(party dems.Party) bool {
-	return party.Count() == 1 && party.Category == "" && party.OrderID == ""
+	return party.Count() == 1 && party.Category == "" && party.OrderID == "" && party.Places == ""
 }
 
-// DescribeParty returns seats, category and order, as in 2 seats in stalls, order cart-7. It returns "" for a
-// plain party.
+// DescribeParty returns seats, category, places and order, as in 2 seats in stalls, order cart-7. It returns "" for
+// a plain party.
 func DescribeParty(party dems.Party) string {
 	if IsPlain(party) {
 		return ""
 	}
-	return JoinParts(DescribeSeats(party.Count(), party.Category), Prefixed("order ", party.OrderID))
+
+	apart := ""
+	switch {
+	case party.Apart && party.Places == "":
+		apart = "apart if need be"
+	case party.Apart:
+		apart = "not side by side"
+	}
+	return JoinParts(DescribeSeats(party.Count(), party.Category), DescribePlaces(party.Places), apart,
+		Prefixed("order ", party.OrderID))
+}
+
+// DescribePlaces returns places as flags take them, as in places Stalls/A/7,Stalls/A/5. It returns "" for none.
+func DescribePlaces(places dems.PlaceList) string {
+	if places.Len() > 1 {
+		return "places " + string(places)
+	}
+	return Prefixed("place ", string(places))
+}
+
+// DescribeTickets returns the numbers of some tickets, as in tickets 3 4. It returns "" for nil.
+func DescribeTickets(numbers *[]uint64) string {
+	if numbers == nil {
+		return ""
+	}
+
+	text := strings.Trim(fmt.Sprint(*numbers), "[]")
+	if len(*numbers) > 1 {
+		return "tickets " + text
+	}
+	return Prefixed("ticket ", text)
+}
+
+// causes say why the last event to which a booking could move has refused it.
+var causes = map[dems.Code]string{
+	dems.UnknownCategory: "the last event tried lacks the category",
+	dems.AlreadyBooked:   "the customer has booked the last event tried",
+	dems.AlreadyHeld:     "the customer holds seats of the last event tried",
+	dems.EventFull:       "the last event tried has too few free seats",
+	dems.MonthlyLimit:    "a move would exceed the monthly limit",
+}
+
+// DescribeCause says why a removal with a policy cancels a booking. It returns "" if there is no cause, or if the
+// policy is to cancel all.
+func DescribeCause(cause dems.Cause, policy dems.BookingPolicy) string {
+	switch {
+	case cause == "" || policy != dems.Rebook:
+		return ""
+	case cause == dems.NoTarget:
+		return "because there is no event to move to"
+	}
+
+	code, _ := dems.ParseCode(string(cause))
+	return "because " + cmp.Or(causes[code], "of "+string(cause))
 }
 
 func DescribeSeats(seats uint32, category string) string {

@@ -88,6 +88,9 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 		fmt.Fprintf(text, "  %s keeps a seat\n", holder)
 	}
 
+	if c.Replaced != nil {
+		fmt.Fprintf(text, "  ticket %d of %s is void\n", c.Replaced.Number, c.Replaced.Customer)
+	}
 	for _, order := range c.Orders {
 		fmt.Fprintf(text, "  %s\n", describeOrder(&order))
 	}
@@ -100,7 +103,8 @@ func writeChange(text *strings.Builder, c *dems.Change) {
 		if affected.Outcome == dems.Rebooked {
 			fmt.Fprintf(text, " to %s", affected.Event)
 		}
-		fmt.Fprintln(text, cli.WithParty(affected.Party))
+		fmt.Fprintln(text, cli.Prefixed(", ", cli.JoinParts(cli.DescribeParty(affected.Party),
+			cli.DescribeTickets(affected.Tickets), cli.DescribeCause(affected.Cause, c.Bookings))))
 	}
 
 	for _, effect := range c.Effects {
@@ -121,16 +125,21 @@ func describeOrder(order *dems.Order) string {
 
 // changeSubject says what a change did to which event. A customer does not learn that of another's operation.
 func changeSubject(c *dems.Change) string {
-	if c.Event == (dems.EventKey{}) && c.OrderID == "" {
+	switch {
+	case c.Plan != nil:
+		return fmt.Sprintf("plan %s: %s%s", c.Plan.ID, c.Outcome, cli.Prefixed(", name ", c.Plan.Name))
+	case c.All:
+		return fmt.Sprintf("%s: %s, all %d who were inside", c.Event, c.Outcome, c.Inside)
+	case c.Event == (dems.EventKey{}) && c.OrderID == "":
 		return ""
 	}
 
 	subject, party := c.Event.String(), c.Party
 	switch {
+	case c.Op.Parameters().Has(dems.ParamTicket) && c.Ticket != 0: // the giver does not learn the new number
+		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)
 	case c.OrderID != "" && (c.Timed != "" || c.Op.Parameters().Has(dems.ParamOrderID)):
 		subject, party = "order "+c.OrderID, dems.Party{}
-	case c.Op == dems.CancelTicket, c.Op == dems.CheckIn, c.Op == dems.UndoCheckIn:
-		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)
 	case c.Op == dems.AddType:
 		subject = c.Event.TypeString()
 	case c.Op == dems.SwapEvent:
@@ -145,6 +154,9 @@ func changeSubject(c *dems.Change) string {
 		subject += ": " + c.Outcome.String() + cli.Until(c.Expires)
 	}
 
+	if c.Again {
+		subject += " again"
+	}
 	subject += cli.WithParty(party)
 	if c.Position != 0 {
 		subject += fmt.Sprintf(", position %d", c.Position)
