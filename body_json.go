@@ -51,7 +51,13 @@ func (e *EventBody) MarshalJSONTo(encoder *jsontext.Encoder) error {
 // UnmarshalJSONFrom is the inverse of MarshalJSONTo.
 func (e *EventBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	type plain EventBody
+	const absent = MaxCapacity + 1
+
+	e.Inside = absent
 	err := unmarshalTyped(decoder, (*plain)(e), &e.Type, &e.TypeName)
+	if e.Inside == absent { // a front end before 0.4.0 has answered, so nobody can have stepped out
+		e.Inside = e.CheckedIn
+	}
 	if e.ID.IsOwn() {
 		e.Details.Date = e.Date
 	}

@@ -62,6 +62,9 @@ var exampleChanges = map[string]string{
 	"hold": `{"id":"9.2","time":"2031-01-02T03:04:05Z","op":"holdSeat","by":"MTLC0001","key":"own",` +
 		`"customerID":"MTLC0001","eventID":"TORM100531","eventType":"seminar","seconds":60,"outcome":"held",` +
 		`"expires":"2031-01-02T03:05:05Z"}`,
+	"transfer": `{"id":"9.4","time":"2031-01-02T03:04:05Z","op":"replaceTicket","by":"TORS:web","key":"secret",` +
+		`"customerID":"OTWC0002","eventID":"TORM100531","eventType":"seminar","orderID":"secret","seats":1,"ticket":9,` +
+		`"outcome":"replaced","place":"S/A/1","replaced":{"ticket":3,"customerID":"MTLC0001"}}`,
 	"expiry": `{"id":"9.3","time":"2031-01-02T03:04:05Z","op":"expireHold","customerID":"OTWC0002",` +
 		`"eventID":"TORM100531","eventType":"seminar","outcome":"released"}`,
 }
@@ -150,9 +153,16 @@ func TestExportLinesAreReadBack(t *testing.T) {
 		hold.Kind, hold.Expires, hold.Offer = dems.ExportHold, time.UnixMilli(1e12+1).UTC(), true
 		wait.Kind, wait.Position = dems.ExportWait, 7
 
+		placed := booking
+		placed.Party, placed.Revision = dems.Party{Seats: 1, OrderID: "a", Places: `"S"/A/1`}, 5
+		placed.Tickets = &[]dems.Ticket{{Number: 3, CheckedIn: hold.Expires, Outside: true, Place: `"S"/A/1`}}
+		plan := dems.ExportLine{Kind: dems.ExportPlan, Plan: &dems.Plan{
+			ID: "TOR:main", Name: "<Ü>", Rows: []dems.PlanRow{{Section: `"S"`, Row: "A", Category: "a", Places: "1-3", Rank: 2}},
+		}}
+
 		event := dems.ExportLine{Kind: dems.ExportEvent, Event: draw.EventView(t)}
-		event.Event.ByCategory = nil // the lines of bookings and holds have that
-		for _, line := range []dems.ExportLine{event, booking, hold, wait} {
+		event.Event.ByCategory, event.Event.Withheld = nil, 0 // they follow from the other lines
+		for _, line := range []dems.ExportLine{event, booking, hold, wait, placed, plan} {
 			text := line.AppendJSON(nil)
 			again, err := client.ParseExportLine(text)
 			if err != nil || !reflect.DeepEqual(again, line) {

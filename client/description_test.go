@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -46,9 +47,13 @@ func TestEveryOperationIsSentAndLoggedAsDescribed(t *testing.T) {
 
 		logged := readLog(t, folder, "TORM0001")[2*i]
 		for p := range op.Parameters().All() {
-			want := *asked.Field(p)
+			want := cmp.Or(*asked.Field(p), "<nil>")
 			switch p {
-			case dems.ParamCode:
+			case dems.ParamBlocked:
+				want = "[Stalls/A/1-2 Stalls/A/3]"
+			case dems.ParamPlaces:
+				want = "[Stalls/A/1 Stalls/A/2]"
+			case dems.ParamCode, dems.ParamRows:
 				want = "<nil>"
 			case dems.ParamItems:
 				want = "[map[category:stalls eventID:TORM100519 eventType:seminar seats:2]]"

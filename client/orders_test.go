@@ -68,7 +68,7 @@ func TestMalformedOrdersAreExplained(t *testing.T) {
 		want string
 	}{
 		{put("..", 0, good), "not only dots."},
-		{put("o", 3601, good), "3600 seconds."},
+		{put("o", dems.MaxShopHoldSeconds+1, good), "1209600 by shops and managers."},
 		{put("o", 0), "category once."},
 		{put("o", 0, good, dems.Item{Event: gala, Seats: 41, Category: "a"}), "category once."},
 		{put("o", 0, good, good), "category once. (items[1])"},
@@ -149,14 +149,18 @@ func shownOrder(t *rapid.T) dems.Order {
 func TestChangesOfOrdersAreReadBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		customer, event, party := draw.User(t, dems.Customer), draw.Event(t), draw.Party(t)
+		ticket := party
+		ticket.Places, ticket.Apart = `"Süd"/A/7`, false
 		ofOrder := dems.Party{OrderID: draw.OrderID(t)}
 		orders := rapid.SliceOfN(rapid.Custom(shownOrder), 1, 3).Draw(t, "orders")
 
 		for _, change := range []dems.Change{
 			{Command: dems.Command{Op: dems.PutOrder, Party: ofOrder, Items: new(draw.Items(t)), Seconds: 60}, Orders: orders},
 			{Command: dems.Command{Op: dems.CancelOrder, Party: ofOrder, OnlyHeld: true}, Dropped: draw.Items(t)},
-			{Command: dems.Command{Op: dems.CheckIn, Event: event, Party: party}, CheckedIn: draw.Time(t)},
-			{Command: dems.Command{Op: dems.CancelTicket, Event: event, Party: party}, Orders: orders},
+			{Command: dems.Command{Op: dems.CheckIn, Event: event, Party: ticket}, CheckedIn: draw.Time(t), Again: true},
+			{Command: dems.Command{Op: dems.CheckOut, Event: event, All: true}, Inside: 3},
+			{Command: dems.Command{Event: event}, Timed: dems.OpenSales},
+			{Command: dems.Command{Op: dems.CancelTicket, Event: event, Party: ticket}, Orders: orders},
 			{Command: dems.Command{Op: dems.HoldSeat, Event: event, Party: party, Seconds: 60}},
 			{
 				Command: dems.Command{Event: event, Party: party}, Timed: dems.ExpireHold, Orders: orders,
