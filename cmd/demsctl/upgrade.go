@@ -27,6 +27,11 @@ REST clients keep working, with these exceptions:
 		caveats += `
   - old Go clients and demsctl miss own IDs and types in lists and exports, and old relays stop at them`
 	}
+	if feature.Has(level, feature.Seating) {
+		caveats += `
+  - Go clients and demsctl of version 0.3.0 show no places, and get no export with a plan above 64 KiB
+  - tickets that a removal moves keep their numbers, so these need not follow the first one in a change`
+	}
 	return caveats
 }
 

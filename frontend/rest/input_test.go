@@ -249,6 +249,12 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			add("code empty", put(`"code":""`), dems.MalformedRequest)
 			continue
 		}
+		if field.name == "orderID" {
+			for _, value := range []string{"", " ", "..", "é", `\u0000`, strings.Repeat("a", 65)} {
+				add("orderID "+value, put(`"orderID":"`+value+`"`), dems.MalformedRequest)
+			}
+			continue
+		}
 		if field.name == "label" {
 			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
 				add("label "+value, put(`"label":"`+value+`"`), dems.MalformedRequest)

@@ -168,7 +168,11 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 		o.polled.Store(polled)
 	}
 
-	x.showShared(polled.body)
+	body := polled.body
+	if api.IsLevel3Client(x.request) {
+		body = api.WithoutInside(body)
+	}
+	x.showShared(body)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City)
 	case api.IsReleasedClient(x.request):
 		lines.check = checkShortLines
 		mayFail, err = f.catalogue.mayHaveOwnNames(timely)
-	case api.ReadsOnlyBriefLines(x.request):
+	case api.IsLevel3Client(x.request):
 		lines.check = api.CheckBriefLines
 		mayFail = feature.Has(f.catalogue.cluster.Standing().Level, feature.Seating)
 	default:

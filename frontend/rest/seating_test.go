@@ -99,8 +99,10 @@ func TestOnlyPlansAndBlockedPlacesMayBeLarge(t *testing.T) {
 
 func TestOlderClientsGetWholeExportsOfPlansOrNone(t *testing.T) {
 	s := newHall(t)
-	third := s.with("User-Agent", "dems-client/0.3.0")
+	third := s.through(&watchedCluster{Cluster: s.cluster, level: 4}).with("User-Agent", "dems-client/0.3.0")
 	third.expect(200, "GET /v1/export", "", mainRows)
+	s.expect(200, "PUT "+show, `{"categories":{"a":1,"inside":7}}`)
+	third.expect(200, "GET "+show, "", `"inside":7`, `!"inside":0`)
 	s.released().expect(409, "GET /v1/export", "", tooOld)
 	s.released().expect(409, "GET /v1/changes", "", tooOld)
 

@@ -116,12 +116,24 @@ func IsShortExport(lines []byte) bool {
 	return true
 }
 
-// ReadsOnlyBriefLines reports whether a request is from the Go client of version 0.3.0. It passes on what it does not
-// know, but takes an export for damaged if a line has more than maxBriefLineBytes. Only places make one so long.
-func ReadsOnlyBriefLines(request *http.Request) bool {
+// IsLevel3Client reports whether a request is from the Go client of version 0.3.0. It passes on what it does not
+// know, so it needs only the two functions below.
+func IsLevel3Client(request *http.Request) bool {
 	return request.UserAgent() == "dems-client/0.3.0"
 }
 
+// WithoutInside returns the answer to getEvent without the member inside. The demsctl of that version would copy it
+// into the export of an event, and then refuse to import that. A category of that name comes earlier in the answer.
+func WithoutInside(answer []byte) []byte {
+	member := []byte(`,"inside":`)
+	at := bytes.LastIndex(answer, member)
+	if at < 0 {
+		return answer
+	}
+	return slices.Concat(answer[:at], bytes.TrimLeft(answer[at+len(member):], "0123456789"))
+}
+
+// maxBriefLineBytes is the longest line of an export that it does not take for damage. Only places make longer ones.
 const maxBriefLineBytes = 64 << 10
 
 // CheckBriefLines refuses some whole lines of an export if one is too long for that client.
