@@ -98,10 +98,17 @@ func TestLargestPlanPassesEveryLayer(t *testing.T) {
 			{Op: dems.PutPlan, Plan: &plan},
 			{Op: dems.AddEvent, Event: event, Patch: patch},
 		})) {
-			sure(sure(answer, err)(t).Result())(t)
+			sure(answer, err)(t)
+			sure(answer.Result())(t)
 		}
-		order := sure(first.PutOrder(ctx, customer, "a", []dems.Item{{Event: event, Places: picked}}, 0))(t).Order
-		check(t, nil, true, order.Items[0].Places == picked)
+		put := dems.Command{
+			Op: dems.PutOrder, Key: "k", Customer: customer, Party: dems.Party{OrderID: "a"},
+			Items: &[]dems.Item{{Event: event, Seats: dems.MaxSeats, Places: picked}},
+		}
+		for _, api := range []*client.Client{first, second} { // the second answer is replayed
+			check(t, nil, true, sure(api.Do(ctx, put))(t).Order.Items[0].Places == picked)
+		}
+		check(t, nil, true, bytes.Contains(sure(first.CityLog(ctx, customer.City, 0))(t).Body, []byte(`"//7150"]`)))
 
 		// Each change of a plan shows at once, however soon it follows the last.
 		for range 2 {

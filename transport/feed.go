@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"dems"
+
 	"dems/cluster"
 	"dems/internal/replica"
 )
@@ -32,7 +34,10 @@ type exportPartID struct{ ticket, number uint64 }
 
 func exportPartIDFields(c *cluster.Codec, id *exportPartID) { c.Uints(&id.ticket, &id.number) }
 
-func exportLinesFields(c *cluster.Codec, lines *[]byte) { c.Bytes(lines, 2*cluster.ExportPartBytes) }
+// maxExportPartBytes bounds a part of an export. It ends with a whole line, which may have the JSON of a plan.
+const maxExportPartBytes = cluster.ExportPartBytes + 2*dems.MaxPlanBytes
+
+func exportLinesFields(c *cluster.Codec, lines *[]byte) { c.Bytes(lines, maxExportPartBytes) }
 
 var exportPartRPC = unary("export part", exportPartIDFields, exportLinesFields,
 	func(handler replica.Server, ctx context.Context, id exportPartID) ([]byte, error) {

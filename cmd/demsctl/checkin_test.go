@@ -78,7 +78,7 @@ func TestScannerAnswersEachLine(t *testing.T) {
 	scans := codes[0] + "\r" + codes[0] + "\r\n\n" + codes[2] + "\n\x1b[2J" + strings.Repeat("x", maxLineBytes) + "\n" + codes[1]
 	want := `   1  ADMIT    ticket 1 of seminar/TOR:gala for TORC:1, box, order cart
    2  REFUSE   already_checked_in: ticket 1 was checked in at TIME by TORD:gate
-   4  REFUSE   wrong_event: ` + dems.WrongEvent.Advice() + `
+   4  REFUSE   wrong_event: The ticket is valid, but for another event: seminar/TORM100531.
    5  REFUSE   unknown_ticket: ` + dems.UnknownTicket.Advice() + `
    6  ADMIT    ticket 2 of seminar/TOR:gala for TORC:1, box, order cart
 `

@@ -44,6 +44,9 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-15 --title Hamlet --capacity 3",
 			"--user TORM2345 event add play/TOR:hamlet-0116 --date 2031-01-16 --title Hamlet --capacity 3")
 	}
+	if slices.Contains(arguments, "plan") {
+		setup = append(setup, "--user TORM2345 plan put TOR:main hall.json")
+	}
 	if slices.Contains(arguments, "upgrade") {
 		setup = nil // a raise needs a cluster at a lower level
 	}
@@ -118,6 +121,15 @@ func TestEveryOperationHasACommand(t *testing.T) {
 		}
 	}
 	visit(operations(new(cli.Program)))
+
+	// Plans come from files, so only the command line has them.
+	if err := os.WriteFile("hall.json", []byte(`{"rows":[{"places":"1-3"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	visit([]*cobra.Command{
+		{Example: "demsctl --user TORM2345 plan put TOR:studio hall.json"},
+		{Example: "demsctl --user TORM2345 plan remove TOR:main"},
+	})
 
 	for _, op := range dems.Ops() {
 		output, done := outputs[op]

@@ -25,6 +25,10 @@ func (quickCluster) Do(_ context.Context, command dems.Command) (frontend.Reply,
 	return agreed(command), nil
 }
 
+func (quickCluster) Browse(context.Context, dems.Browse) (frontend.Reply, error) {
+	return frontend.Reply{Result: dems.Result{Map: &dems.PlaceMap{Plan: "TOR:main", State: strings.Repeat(".", 40_000)}}}, nil
+}
+
 var benchmarkCities = dems.DefaultCities()
 
 // quickWriter is an http.ResponseWriter that discards the body.
@@ -55,6 +59,9 @@ func BenchmarkOrderRequest(b *testing.B) {
 func BenchmarkRefusal(b *testing.B) {
 	benchmarkRequest(b, "bookEvent", `{"eventType":"party","eventID":"TORM100519"}`, http.StatusBadRequest)
 }
+
+// BenchmarkMapRequest is a poll of a map of 40,000 places.
+func BenchmarkMapRequest(b *testing.B) { benchmarkRequest(b, "getPlaces", "", http.StatusOK) }
 
 func benchmarkRequest(b *testing.B, name, text string, status int) {
 	h := NewHandler(quickCluster{}, Config{})

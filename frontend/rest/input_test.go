@@ -129,7 +129,7 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 	return bad
 }
 
-var badUserIDs = []string{"x", "TORX0001", "TORM001", "TORM00001", "NYCC0001", "TORM000A", "T0RM0001", "TORM0001,TORM0002",
+var badUserIDs = []string{"x", "TORX0001", "TORM001", "TORM00001", "NYCM0001", "TORM000A", "T0RM0001", "TORM0001,TORM0002",
 	"TÖRM0001", "TORM\xff001", "\"TORM0001\"", strings.Repeat("T", 5000), "TORM 0001", "%54ORM0001"}
 
 func badUsers(name string, valid call) (bad []badCall) {
@@ -184,8 +184,8 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 			add(fmt.Sprintf("the first %d bytes", i), valid.body[:i], dems.MalformedRequest)
 		}
 	}
-	add("a body of 64 KiB and a byte", valid.body+strings.Repeat(" ", api.MaxBodyBytes+1-len(valid.body)), dems.PayloadTooLarge)
-	add("a body of 1 MiB", strings.Repeat("x", 1<<20), dems.PayloadTooLarge)
+	add("a byte too many", valid.body+strings.Repeat(" ", api.BodyLimit(r.op, nil)+1-len(valid.body)), dems.PayloadTooLarge)
+	add("a body of 1 MiB and a byte", strings.Repeat("x", 1<<20+1), dems.PayloadTooLarge)
 	add("64 KiB of spaces", strings.Repeat(" ", api.MaxBodyBytes), dems.MalformedRequest)
 	add("deep nesting", strings.Repeat("[", api.MaxBodyBytes), dems.MalformedRequest)
 	add("deep objects", strings.Repeat(`{"`+fieldsOf(r)[0].name+`":`, 3000), dems.MalformedRequest)
@@ -211,8 +211,8 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 	}
 	for _, field := range fieldsOf(r) {
 		start := strings.Index(valid.body, `"`+field.name+`":`)
-		if start < 0 || field.name == "items" {
-			continue // no valid body has all fields, and TestBadItems has the items
+		if start < 0 || field.name == "items" || field.name == "rows" {
+			continue // no valid body has all fields; TestBadItems and TestBadRows have the lists
 		}
 		end := start + strings.IndexAny(valid.body[start:], ",}")
 		put := func(text string) string { return valid.body[:start] + text + valid.body[end:] }
@@ -268,7 +268,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue
 		}
 		want := map[string]dems.Code{"to": dems.NotFound, "node": dems.NotFound, "kind": dems.MalformedRequest,
-			"address": dems.MalformedRequest, "before": dems.MalformedRequest, "codes": dems.MalformedRequest,
+			"address": dems.MalformedRequest, "before": dems.MalformedRequest, "codes": dems.MalformedRequest, "frame": dems.MalformedRequest,
 			"subject": dems.MalformedRequest, "peers": dems.MalformedRequest, "direction": dems.MalformedRequest}[field.name]
 		if want == dems.OK {
 			want = dems.InvalidEventType

@@ -122,3 +122,17 @@ func TestPlansBelowTheirLevel(t *testing.T) {
 	}
 	s.expect(409, "PUT "+mainPlan, "{"+mainRows+"}", "upgrade_required")
 }
+
+func TestBadRows(t *testing.T) {
+	s := newSite(t, 4)
+	for rows, want := range map[string]string{
+		`null`: "null", `[]`: "rows is a list", `{}`: "rows is a list", `"1-3"`: "rows is a list",
+		`[{"places":3}]`:                 "places must be a JSON string",
+		`[{"seats":"1-3"}]`:              `unknown field \"seats\"`,
+		`[{"places":"1-100001"}]`:        "100",
+		`[{"row":"A","places":"1-3,2"}]`: "/A/2",
+	} {
+		s.expect(400, "PUT "+mainPlan, `{"rows":`+rows+"}", want)
+		s.expectBatch("400", `{"op":"putPlan","planID":"TOR:main","rows":`+rows+"}")
+	}
+}
