@@ -117,9 +117,9 @@ export class Tickets {
 
   /** @returns {Booking[]} also those to which a removal has moved the shown tickets */
   #bookings() {
-    const {events, numbers = []} = history.state ?? {};
+    const {events, numbers} = history.state ?? {};
     const isWanted = (/** @type {Booking} */ booking) => {
-      return events.includes(keyOf(booking)) || booking.tickets?.some(({ticket}) => numbers.includes(ticket));
+      return events.includes(keyOf(booking)) || booking.tickets?.some(({ticket}) => numbers?.includes(ticket));
     };
 
     const bookings = this.areShown ? this.view.schedule.value?.bookings ?? [] : [];
