@@ -70,6 +70,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return runCurves(ctx, s, dir, stdout, stderr)
 	case s.orders:
 		return runOrders(ctx, s, dir, stdout, stderr)
+	case s.places:
+		return runPlaces(ctx, s, dir, stdout, stderr)
 	case s.stored:
 		return runStored(ctx, s, dir, stdout, stderr)
 	case s.against != "":

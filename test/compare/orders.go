@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"dems/test/compare/internal/hall"
 	"dems/test/compare/internal/postgres"
 )
 
@@ -28,7 +29,12 @@ type scenario struct {
 	events int
 }
 
-func (s *settings) scenarios() []scenario { return []scenario{{"spread", s.events}, {"one event", 1}} }
+func (s *settings) scenarios() []scenario {
+	if s.places {
+		return []scenario{inHall(hall.Picked)}
+	}
+	return []scenario{{"spread", s.events}, {"one event", 1}}
+}
 
 // rate names the orders a second over a number of connections.
 func (s scenario) rate(connections int) figure { return figure(s.name + ", " + over(connections)) }
@@ -127,6 +133,7 @@ func sellInPostgres(ctx context.Context, s settings, stderr io.Writer, f figures
 			name := scenario.rate(connections)
 			got, err := cluster.Sell(ctx, postgres.Sale{
 				Events: scenario.events, Connections: connections, WarmUp: s.warmUp(), Duration: s.duration,
+				Picked: s.places,
 			})
 			if err != nil {
 				return fmt.Errorf("PostgreSQL, %s: %w", name, err)

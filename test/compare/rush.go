@@ -24,6 +24,8 @@ const (
 	generatorGC = 400
 	// shopPrefix begins the name of a shape whose clients come through a shop.
 	shopPrefix = "shop"
+	// mapPrefix begins that of a shape whose clients poll the map of a hall.
+	mapPrefix = "map"
 )
 
 // The figures of a rush.
@@ -239,6 +241,9 @@ func writeRush(w io.Writer, all shapes, systems []system, turns []turn) error {
 type shapes []rush.Shape
 
 func shapeName(shape rush.Shape) string {
+	if shape.Map {
+		return mapPrefix + strconv.Itoa(shape.Clients)
+	}
 	if shape.Shop {
 		return shopPrefix + strconv.Itoa(shape.Clients)
 	}
@@ -257,11 +262,13 @@ func (s *shapes) Set(list string) error {
 	*s = nil
 	for name := range strings.SplitSeq(list, ",") {
 		number, shop := strings.CutPrefix(strings.TrimSpace(name), shopPrefix)
+		number, polled := strings.CutPrefix(number, mapPrefix)
 		clients, err := strconv.Atoi(number)
-		if err != nil || clients < 1 {
+		isBoth := shop && polled
+		if err != nil || isBoth || clients < 1 {
 			return fmt.Errorf("%q is not a number of clients, such as 3000 or %s3000", name, shopPrefix)
 		}
-		if shape := (rush.Shape{Clients: clients, Shop: shop}); !slices.Contains(*s, shape) {
+		if shape := (rush.Shape{Clients: clients, Shop: shop, Map: polled}); !slices.Contains(*s, shape) {
 			*s = append(*s, shape)
 		}
 	}

@@ -34,7 +34,7 @@ type settings struct {
 	against, againstBin string
 	only                []string // of parts; nil: all
 
-	orders bool
+	orders, places bool
 
 	rush    bool
 	shapes  shapes
@@ -69,7 +69,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 
 	given := make(map[string]bool)
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	if !given["duration"] && (s.curves || s.stored || s.orders || s.against != "") {
+	if !given["duration"] && (s.curves || s.stored || s.orders || s.places || s.against != "") {
 		s.duration = shortDuration
 	}
 	if !given["duration"] && s.rush {
@@ -87,7 +87,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	if !given["kills"] && s.against != "" {
 		s.kills = 3
 	}
-	if !given["points"] && s.orders {
+	if !given["points"] && (s.orders || s.places) {
 		s.points = counts{2, 4, 16, 64, 400}
 	}
 
@@ -95,7 +95,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	case s.rounds != 0:
 	case s.costly, s.stored && s.against != "":
 		s.rounds = 1
-	case s.orders || s.rush || s.against != "":
+	case s.orders || s.places || s.rush || s.against != "":
 		s.rounds = 3
 	case s.curves:
 		s.rounds = 2
@@ -106,7 +106,7 @@ func parseSettings(args []string, stderr io.Writer) (settings, error) {
 func (s *settings) flags() *flag.FlagSet {
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.DurationVar(&s.duration, "duration", 10*time.Second,
-		"how long each scenario is measured; with -against, -curves, -orders and -stored the default is "+
+		"how long each scenario is measured; with -against, -curves, -orders, -places and -stored the default is "+
 			shortDuration.String()+", with -rush "+rushDuration.String()+", with -costly "+costlyDuration.String())
 	flags.IntVar(&s.connections, "connections", 64,
 		"clients, each with a connection of its own and one booking at a time")
@@ -118,7 +118,7 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.BoolVar(&s.json, "json", false, "print JSON instead of a table")
 	flags.IntVar(&s.rounds, "rounds", 0,
 		"measure DEMS and etcd in turn, so often, and report medians and ratios; "+
-			"with -against, -orders or -rush 3, with -curves 2, with -costly or -stored -against 1")
+			"with -against, -orders, -places or -rush 3, with -curves 2, with -costly or -stored -against 1")
 	flags.IntVar(&s.kills, "kills", 0,
 		"kill the leader of DEMS and of etcd so often, under the same load, and report the pauses; with -against 3")
 
@@ -129,11 +129,14 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.Func("only", "the `parts` that -against measures, of "+strings.Join(parts, ",")+" (default all)", s.setOnly)
 
 	flags.BoolVar(&s.orders, "orders", false, "measure orders in DEMS and in PostgreSQL, in turns")
+	flags.BoolVar(&s.places, "places", false, "measure the sale of a hall: beside counted seats, and beside PostgreSQL")
 
 	flags.BoolVar(&s.rush, "rush", false, "measure the rush of a sale, and audit its seats")
-	flags.Var(&s.shapes, "shapes", "the `numbers` of clients of -rush; those of shop3000 come through a shop")
+	flags.Var(&s.shapes, "shapes", "the `numbers` of clients of -rush; those of shop3000 come through a shop, "+
+		"and those of map3000 poll the map of a hall")
 	flags.Func("peers", "the `stores` beside which -rush measures, of postgres,redis (default none)", s.setPeers)
-	flags.StringVar(&s.profile, "profile", "", "a `folder` for profiles of the servers during -rush or -costly; needs perf")
+	flags.StringVar(&s.profile, "profile", "",
+		"a `folder` for profiles of the servers during -rush, -costly or -places; needs perf")
 
 	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
 	flags.Func("cases", "the `cases` of -costly, as in customer/schedule,door,search (default all)", func(list string) (err error) {
@@ -172,23 +175,23 @@ func (s *settings) measures(part string) bool { return s.only == nil || slices.C
 
 func (s *settings) validate() error {
 	modes := 0
-	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.rush, s.costly, s.stored} {
+	for _, chosen := range []bool{s.curves, s.plot, s.orders, s.places, s.rush, s.costly, s.stored} {
 		if chosen {
 			modes++
 		}
 	}
 
-	takesNoCommit := s.curves || s.plot || s.orders
+	takesNoCommit := s.curves || s.plot || s.orders || s.places
 	switch {
 	case modes > 1, s.against != "" && takesNoCommit:
-		return errors.New("choose one of -against, -costly, -curves, -orders, -plot, -rush and -stored; " +
+		return errors.New("choose one of -against, -costly, -curves, -orders, -places, -plot, -rush and -stored; " +
 			"-against also goes with -costly, -rush and -stored")
 	case s.only != nil && (s.against == "" || modes > 0):
 		return errors.New("-only needs -against, without -costly, -rush and -stored")
 	case s.peers != nil && !s.rush:
 		return errors.New("-peers needs -rush")
-	case s.profile != "" && !s.rush && !s.costly:
-		return errors.New("-profile needs -rush or -costly")
+	case s.profile != "" && !s.rush && !s.costly && !s.places:
+		return errors.New("-profile needs -rush, -costly or -places")
 	case (s.roles != nil || s.busy != 0) && !s.costly:
 		return errors.New("-cases and -busy need -costly")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:

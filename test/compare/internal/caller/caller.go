@@ -45,6 +45,11 @@ func NewRequest(method, path, token, body string, headers ...string) Request {
 	return append(append(r, "\r\n"...), body...)
 }
 
+// Batch returns the request of a batch stream with some lines.
+func Batch(token, lines string) Request {
+	return NewRequest(http.MethodPost, "/v1/batch", token, lines, "Content-Type: application/x-ndjson")
+}
+
 // String returns method and path.
 func (r Request) String() string {
 	line, _, _ := bytes.Cut(r, []byte(" HTTP/"))
@@ -72,6 +77,9 @@ type Conn struct {
 	unbind func() bool
 	reader *bufio.Reader
 	body   bytes.Buffer
+
+	header http.Header // of the last answer
+	tag    string      // of the last answer to Revalidate
 }
 
 // NewConn returns a connection to the server at an http URL. The end of ctx interrupts its requests.
@@ -85,6 +93,19 @@ func (c *Conn) Do(request Request) (status int, body []byte, err error) {
 	c.body.Reset()
 	status, err = c.exchange(request, &c.body)
 	return status, c.body.Bytes(), err
+}
+
+// Revalidate is Do for a GET that is repeated. As a browser does, it names the ETag that it got last.
+func (c *Conn) Revalidate(request Request) (status int, body []byte, err error) {
+	if c.tag != "" {
+		request = fmt.Appendf(nil, "%sIf-None-Match: %s\r\n\r\n", bytes.TrimSuffix(request, []byte("\r\n")), c.tag)
+	}
+
+	status, body, err = c.Do(request)
+	if status == http.StatusOK {
+		c.tag = c.header.Get("ETag")
+	}
+	return status, body, err
 }
 
 // Skim is Do for an answer whose body is read, but not kept.
@@ -114,6 +135,7 @@ func (c *Conn) exchange(request Request, body io.Writer) (status int, err error)
 		c.Close()
 		return Broken, c.ctx.Err()
 	}
+	c.header = response.Header
 	if response.Close {
 		c.Close()
 	}

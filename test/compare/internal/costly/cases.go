@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"dems/test/compare/internal/caller"
+	"dems/test/compare/internal/hall"
 )
 
 // Role is a caller, and the costliest requests that it may send.
@@ -31,7 +32,10 @@ var Cheap = Case{"cheap", get("/v1/events?limit=1")}
 // Roles has the roles. A request that several may send stands with those who get the most from it, and the search with
 // all who have little else. The cases that write come last in each role.
 var Roles = []Role{
-	{"stranger", "", []Case{{"search", search}, {"pages", pages}, {"openapi", get("/openapi.json")}}},
+	{"stranger", "", []Case{
+		{"search", search}, {"pages", pages}, {"openapi", get("/openapi.json")},
+		{"map", get(stadiumPath + "/places")}, {"plan", get("/v1/plans/" + stadium)},
+	}},
 	{"customer", fan, []Case{
 		{"schedule", schedule}, {"search", search}, {"pages", pages},
 		{"feed", feed}, {"feed-last", get("/v1/changes?last=1000")}, {"qr-codes", qrCodes},
@@ -40,7 +44,7 @@ var Roles = []Role{
 	{"manager", manager, []Case{
 		{"list", get("/v1/events/seminar")}, {"guests", get(galaPath + "/bookings?limit=1000")},
 		{"held", get(galaPath + "/bookings?limit=1000&state=held")}, {"removal", get(galaPath + "/removal")},
-		{"log", cityLog}, {"export", export}, {"import", importPreview},
+		{"log", cityLog}, {"export", export}, {"import", importPreview}, {"put-plan", largestPlan},
 	}},
 	{"auditor", "auditor/costly", []Case{{"backup", backup}, {"feed-search", feedSearch}}},
 	{"operator", "operator/costly", []Case{{"backup", backup}, {"status", get("/v1/cluster")}}},
@@ -97,7 +101,7 @@ func isScan(r caller.Request) bool { return strings.HasSuffix(r.String(), "/chec
 
 // scheduleStream asks for schedules as lines of a batch, which take another way than single reads.
 func scheduleStream(token string, _ int) caller.Request {
-	return batch(token, strings.Repeat(`{"op":"getBookingSchedule","customerID":"`+fan+`"}`+"\n", 10))
+	return caller.Batch(token, strings.Repeat(`{"op":"getBookingSchedule","customerID":"`+fan+`"}`+"\n", 10))
 }
 
 // largestOrder exchanges all 100 seats of an order with 20 items.
@@ -112,10 +116,15 @@ func largestOrder(token string, n int) caller.Request {
 
 // orderStream exchanges the seats of a thousand orders.
 func orderStream(token string, n int) caller.Request {
-	return batch(token, lines(0, 1000, func(i int) string {
+	return caller.Batch(token, lines(0, 1000, func(i int) string {
 		return fmt.Sprintf(`{"op":"putOrder","customerID":"TORC:stream-%d","orderID":"a","items":[{%s,"seats":4}]}`,
 			i, talk(events/2+n%2*1000+i))
 	}))
+}
+
+// largestPlan has the most places in the fewest bytes.
+func largestPlan(token string, _ int) caller.Request {
+	return hall.PutPlan(stadium, token, `{"places":"1-100000"}`)
 }
 
 // programme is a spreadsheet with as many rows as an upload may have.

@@ -28,6 +28,8 @@ const (
 const (
 	manager, shop, fan = "TORM:costly", "TORS:costly", "TORC:fan"
 	galaPath           = "/v1/events/conference/TOR:gala"
+	stadium            = "TOR:stadium" // a plan, and its event
+	stadiumPath        = "/v1/events/conference/" + stadium
 )
 
 // day returns the date of a day of the programme, which begins next year.
@@ -68,12 +70,21 @@ func (t *Target) Fill(ctx context.Context) error {
 		token := t.Signer.Token(part.user)
 		for first := 0; first < part.lines; first += linesAtOnce {
 			count := min(linesAtOnce, part.lines-first)
-			if err := store(conn, batch(token, lines(first, count, part.line)), count); err != nil {
+			if err := store(conn, caller.Batch(token, lines(first, count, part.line)), count); err != nil {
 				return fmt.Errorf("fill the cluster: %w", err)
 			}
 		}
 	}
-	return nil
+	return addStadium(conn, t.Signer.Token(manager))
+}
+
+// addStadium adds the largest plan and an event in it, unless the version has no plans.
+func addStadium(conn *caller.Conn, token string) error {
+	if status, err := conn.Skim(largestPlan(token, 0)); err != nil || status == http.StatusNotFound {
+		return err
+	}
+	event := fmt.Sprintf(`{"date":%q,"plan":%q}`, day(0), stadium)
+	return conn.Ask(caller.NewRequest(http.MethodPut, stadiumPath, token, event), nil)
 }
 
 // lines returns so many lines, numbered from first.
@@ -83,10 +94,6 @@ func lines(first, count int, line func(n int) string) string {
 		text.WriteString(line(first+n) + "\n")
 	}
 	return text.String()
-}
-
-func batch(token, lines string) caller.Request {
-	return caller.NewRequest(http.MethodPost, "/v1/batch", token, lines, "Content-Type: application/x-ndjson")
 }
 
 // store sends a batch, of which each line must create something.

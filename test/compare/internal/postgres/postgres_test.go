@@ -33,6 +33,7 @@ func TestPostgres(t *testing.T) {
 
 	t.Run("rules", func(t *testing.T) { testRules(t, open(t, c)) })
 	t.Run("keys and codes", func(t *testing.T) { testKeysAndCodes(t, open(t, c)) })
+	t.Run("places", func(t *testing.T) { testPlaces(t, open(t, c)) })
 	t.Run("races", func(t *testing.T) { testRaces(t, c) })
 	t.Run("one key for two customers", func(t *testing.T) { testSharedKey(t, c) })
 	t.Run("sale", func(t *testing.T) {
@@ -41,6 +42,21 @@ func TestPostgres(t *testing.T) {
 		}
 	})
 	t.Run("standbys", func(t *testing.T) { testStandbys(t, c) })
+}
+
+func testPlaces(t *testing.T, conn *pgx.Conn) {
+	addSmall(t, conn, "2050-01-01", "seated")
+	if err := addPlaces(t.Context(), conn, "seated", "stalls", strings.Fields("1 2 3 4")); err != nil {
+		t.Fatal(err)
+	}
+
+	for i, test := range [][2]string{{"1 2", "booked"}, {"2 3", "place_taken"}, {"4 5", "place_taken"}, {"3 4", "booked"}} {
+		o := newOrder(fmt.Sprint("seated-", i), fmt.Sprint("TORC:seated-", i), "seated stalls 2")
+		o.picks = strings.Fields(test[0])
+		if answer, err := o.put(t.Context(), conn); err != nil || !strings.Contains(answer, test[1]) {
+			t.Errorf("places %s: %s, %v; want %s", test[0], answer, err, test[1])
+		}
+	}
 }
 
 func open(t *testing.T, c *Cluster) *pgx.Conn {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
+
+	"dems/test/compare/internal/hall"
 )
 
 // These are as in demsctl bench --mix sale.
@@ -31,6 +33,8 @@ type Sale struct {
 	Events           int
 	Connections      int // each with one order at a time
 	WarmUp, Duration time.Duration
+	// Picked makes each order pick four places of package hall, for one event. The sale ends early if few are left.
+	Picked bool
 }
 
 // Measured is the orders that were answered after the warm-up.
@@ -45,6 +49,7 @@ type selling struct {
 	events       []event
 	counted, end time.Time
 	orders       atomic.Int64
+	picked       bool
 }
 
 // Sell makes events and measures a sale. It fails if an order is refused, if the seats booked are not those of the
@@ -61,6 +66,7 @@ func (c *Cluster) Sell(ctx context.Context, sale Sale) (Measured, error) {
 	}
 
 	s := newSelling(sale.Events)
+	s.picked = sale.Picked
 	if err := s.prepare(ctx, conns); err != nil {
 		return Measured{}, err
 	}
@@ -92,6 +98,17 @@ func (s *selling) prepare(ctx context.Context, conns []*pgx.Conn) error {
 		return err
 	}
 
+	if s.picked {
+		var places []string
+		for order := range hall.Orders {
+			places = append(places, hall.PicksOf(order)...)
+		}
+		slices.Sort(places)
+		if err := addPlaces(ctx, conns[0], s.events[0].name, hall.Category, places); err != nil {
+			return err
+		}
+	}
+
 	for _, conn := range conns {
 		if err := s.book(ctx, conn, &s.events[0], cities[1]); err != nil {
 			return err
@@ -106,6 +123,9 @@ func (s *selling) run(ctx context.Context, conns []*pgx.Conn) (Measured, error) 
 	for i, conn := range conns {
 		group.Go(func() error {
 			for turn, start := i, time.Now(); start.Before(s.end); turn, start = turn+1, time.Now() {
+				if s.picked && int(s.orders.Load())+len(conns) > hall.Orders {
+					break
+				}
 				if err := s.book(ctx, conn, &s.events[rand.IntN(len(s.events))], cities[turn%len(cities)]); err != nil {
 					return err
 				}
@@ -125,10 +145,15 @@ func (s *selling) run(ctx context.Context, conns []*pgx.Conn) (Measured, error) 
 
 // book sends the order of a new customer from a city.
 func (s *selling) book(ctx context.Context, conn *pgx.Conn, e *event, city string) error {
-	number := strconv.FormatInt(s.orders.Add(1), 10)
+	count := int(s.orders.Add(1))
+	number := strconv.Itoa(count)
 	o := order{
 		key: s.prefix + number, customer: city + "C:" + s.prefix + number, id: "order-" + number,
 		events: []string{e.name, e.name}, categories: categories, seats: []int32{seatsOfItem, seatsOfItem},
+	}
+	if s.picked {
+		o.events, o.categories, o.seats = o.events[:1], []string{hall.Category}, []int32{hall.Party}
+		o.picks = hall.PicksOf(count)
 	}
 
 	answer, err := o.put(ctx, conn)

@@ -28,6 +28,15 @@ CREATE TABLE category_seats (
     PRIMARY KEY (event, category)
 ) WITH (fillfactor = 50);
 
+-- An event with numbered seats has a row for each, and needs no counters. So its orders do not wait for each other.
+CREATE TABLE places (
+    event    integer,
+    name     text,
+    category text NOT NULL,
+    ticket   bigint, -- NULL: free
+    PRIMARY KEY (event, name)
+) WITH (fillfactor = 50);
+
 CREATE TABLE orders (
     customer   text, -- begins with the home city
     id         text,
@@ -56,15 +65,15 @@ CREATE TABLE answers (
 );
 
 -- put_order books or holds a new order, all or nothing, or books a held one as it is. It returns the answer as JSON.
--- The three arrays are the items.
+-- The three arrays are the items. An order of one item may pick its places.
 -- It locks the customer first and the counters last, by event and category, so orders cannot deadlock.
 CREATE FUNCTION put_order(
     sent_by text, sent_key text, buyer text, new_id text, event_names text[], categories text[], seat_counts integer[],
-    hold_seconds integer DEFAULT 0
+    hold_seconds integer DEFAULT 0, picks text[] DEFAULT NULL
 ) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     reused    CONSTANT text := '{"code":"idempotency_key_reused"}';
-    request   bigint := hashtextextended(ROW(buyer, new_id, event_names, categories, seat_counts, hold_seconds)::text, 0);
+    request   bigint := hashtextextended(ROW(buyer, new_id, event_names, categories, seat_counts, hold_seconds, picks)::text, 0);
     home      text := left(buyer, 3);
     event_ids integer[];
     items     json[];
@@ -126,12 +135,30 @@ BEGIN
                 END IF;
             END IF;
 
-            WITH new AS (
-                INSERT INTO tickets (event, customer, order_id, category)
-                SELECT item.id, buyer, new_id, categories[i] FROM generate_series(1, seat_counts[i])
-                RETURNING number AS ticket, number || '-' || secret AS code
-            )
-            SELECT json_agg(new) INTO issued FROM new WHERE hold_seconds = 0;
+            IF picks IS NULL THEN
+                WITH new AS (
+                    INSERT INTO tickets (event, customer, order_id, category)
+                    SELECT item.id, buyer, new_id, categories[i] FROM generate_series(1, seat_counts[i])
+                    RETURNING number AS ticket, number || '-' || secret AS code
+                )
+                SELECT json_agg(new) INTO issued FROM new WHERE hold_seconds = 0;
+            ELSE
+                -- The index gives every order its rows in the same order, so they cannot deadlock.
+                WITH taken AS (
+                    UPDATE places SET ticket = nextval('tickets_number_seq')
+                    WHERE event = item.id AND name = ANY (picks) AND category = categories[i] AND ticket IS NULL
+                    RETURNING ticket, name AS place
+                ), new AS (
+                    INSERT INTO tickets (number, event, customer, order_id, category) OVERRIDING SYSTEM VALUE
+                    SELECT ticket, item.id, buyer, new_id, categories[i] FROM taken
+                    RETURNING number AS ticket, number || '-' || secret AS code
+                )
+                SELECT json_agg(seat) FILTER (WHERE hold_seconds = 0), count(*) INTO issued, had
+                FROM (new JOIN taken USING (ticket)) seat;
+                IF had <> seat_counts[i] THEN
+                    RAISE 'place_taken';
+                END IF;
+            END IF;
 
             event_ids[i] := item.id;
             items[i] := json_build_object(
@@ -141,6 +168,10 @@ BEGIN
         reply := json_build_object('outcome', CASE hold_seconds WHEN 0 THEN 'booked' ELSE 'held' END,
             'orderID', new_id, 'customerID', buyer, 'items', items);
         INSERT INTO answers VALUES (sent_by, sent_key, request, reply);
+
+        IF picks IS NOT NULL THEN
+            RETURN reply;
+        END IF;
 
         -- Other orders of the event wait from here to the commit, so nothing else is left to do.
         FOR need IN

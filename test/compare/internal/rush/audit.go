@@ -28,12 +28,13 @@ type seat struct {
 
 // books are what the servers have after a rush.
 type books struct {
-	event event
-	seats []seat // booked and held
+	event  event
+	seats  []seat          // booked and held
+	places map[string]bool // of those seats
 }
 
 func readBooks(office *caller.Conn, token string) (books, error) {
-	var stored books
+	stored := books{places: map[string]bool{}}
 	for _, state := range []string{"booked", "held"} {
 		for after := ""; ; {
 			var page struct {
@@ -41,6 +42,7 @@ func readBooks(office *caller.Conn, token string) (books, error) {
 				Bookings []struct {
 					seat
 					Seats int
+					Place string
 				}
 				Next string
 			}
@@ -50,6 +52,9 @@ func readBooks(office *caller.Conn, token string) (books, error) {
 
 			stored.event = page.Event
 			for _, line := range page.Bookings {
+				if line.Place != "" {
+					stored.places[line.Place] = true
+				}
 				for range cmp.Or(line.Seats, 1) {
 					stored.seats = append(stored.seats, line.seat)
 				}

@@ -46,6 +46,7 @@ type client struct {
 	random    *rand.Rand
 	customers []customer
 	conn      *caller.Conn
+	seesMap   bool
 
 	orders          []order // only the last can be unfinished
 	polls, attempts Count
@@ -82,11 +83,16 @@ func (c *client) run() (err error) {
 func (c *client) buyer() customer { return c.customers[len(c.orders)%len(c.customers)] }
 
 func (c *client) poll(buyer customer) error {
-	status, body, err := c.conn.Do(buyer.poll)
+	do := c.conn.Do
+	if c.seesMap {
+		do = c.conn.Revalidate
+	}
+
+	status, body, err := do(buyer.poll)
 	if err != nil {
 		return err
 	}
-	if status != http.StatusOK && !caller.TurnedAway(status) {
+	if status != http.StatusOK && status != http.StatusNotModified && !caller.TurnedAway(status) {
 		return fmt.Errorf("%s: status %d: %s", buyer.poll, status, body)
 	}
 
@@ -122,8 +128,12 @@ func (c *client) buy() error {
 
 // put asks for an outcome of the order, and notes the answer.
 func (c *client) put(o *order, outcome, moreFields string) error {
-	content := fmt.Sprintf(`{"items":[{"eventType":%q,"eventID":%q,"category":%q,"seats":%d}]%s}`,
-		eventType, eventID, o.category, o.seats, moreFields)
+	apart := ""
+	if c.seesMap {
+		apart = `,"apart":true`
+	}
+	content := fmt.Sprintf(`{"items":[{"eventType":%q,"eventID":%q,"category":%q,"seats":%d%s}]%s}`,
+		eventType, eventID, o.category, o.seats, apart, moreFields)
 	request := caller.NewRequest(http.MethodPut, "/v1/customers/"+o.customer+"/orders/"+o.id, c.buyer().token, content,
 		"Idempotency-Key: "+o.customer+"/"+o.id+"/"+outcome)
 	status, body, err := c.insist(request)

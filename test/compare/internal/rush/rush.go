@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dems/test/compare/internal/caller"
+	"dems/test/compare/internal/hall"
 )
 
 const (
@@ -50,6 +51,8 @@ type Shape struct {
 	// Shop gives all clients one shop's token, and has them poll the event itself. Otherwise each customer has a
 	// token, and polls a page of events.
 	Shop bool
+	// Map gives the event a plan. Customers poll its map as a browser does, and take the best places, together or not.
+	Map bool
 }
 
 // Rush is one sale at a server that does not have its event yet.
@@ -95,7 +98,7 @@ type Result struct {
 func (r *Rush) Run(ctx context.Context) (Result, error) {
 	office, token := caller.NewConn(ctx, r.URL), r.Signer.Token(manager)
 	defer office.Close()
-	if err := addEvent(office, token); err != nil {
+	if err := r.addEvent(office, token); err != nil {
 		return Result{}, err
 	}
 	office.Close() // it would be idle for long
@@ -113,18 +116,33 @@ func (r *Rush) Run(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	result.Booked, result.Held = stored.event.Booked, stored.event.Held
+	if taken := result.Booked + result.Held; r.Map && len(stored.places) != taken {
+		return Result{}, fmt.Errorf("%d seats have %d different places", taken, len(stored.places))
+	}
 	return result, audit(told, stored)
 }
 
-func addEvent(office *caller.Conn, token string) error {
+func (r *Rush) addEvent(office *caller.Conn, token string) error {
 	if err := office.Ask(caller.NewRequest(http.MethodPut, "/v1/types/"+eventType, token, ""), nil); err != nil {
 		return err
 	}
 
-	event, err := json.Marshal(map[string]any{
+	fields := map[string]any{
 		"title": "The Rush", "date": time.Now().AddDate(1, 0, 0).Format(time.DateOnly),
 		"capacity": Seats, "categories": capacities, "seatsPerCustomer": seatsPerCustomer,
-	})
+	}
+	if r.Map {
+		var rows []string
+		for _, category := range categories {
+			rows = append(rows, hall.Rows(category, capacities[category]))
+		}
+		if err := office.Ask(hall.PutPlan(eventID, token, rows...), nil); err != nil {
+			return err
+		}
+		fields["plan"] = eventID
+	}
+
+	event, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
@@ -134,7 +152,7 @@ func addEvent(office *caller.Conn, token string) error {
 func (r *Rush) newClients() []*client {
 	clients := make([]*client, r.Clients)
 	for i := range clients {
-		clients[i] = &client{phase: &r.phase, random: rand.New(rand.NewPCG(uint64(i), 0))}
+		clients[i] = &client{seesMap: r.Map, phase: &r.phase, random: rand.New(rand.NewPCG(uint64(i), 0))}
 	}
 
 	shopToken := r.Signer.Token(shop)
@@ -144,6 +162,9 @@ func (r *Rush) newClients() []*client {
 		if !r.Shop {
 			buyer.token = r.Signer.Token(buyer.id)
 			buyer.poll = caller.Get(pagePath, buyer.token)
+		}
+		if r.Map {
+			buyer.poll = caller.Get(eventPath+"/places", buyer.token)
 		}
 
 		c := clients[i%len(clients)]
