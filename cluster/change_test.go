@@ -118,6 +118,9 @@ func TestLevelOfEntry(t *testing.T) {
 		if entry.Change.Kind >= cluster.PutZone {
 			want = cluster.Level3
 		}
+		if entry.Salt != 0 {
+			want = cluster.Level4
+		}
 		if got := cluster.LevelOfEntry(cluster.AppendEntry(nil, &entry)); got != want {
 			t.Fatalf("kind %d has level %d", entry.Kind, got)
 		}

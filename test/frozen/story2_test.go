@@ -121,9 +121,26 @@ var laterRefusals = map[string]string{
 
 // isOfLevel2 reports whether the state machine of level 2 can answer an operation with one of its refusals.
 func isOfLevel2(op dems.Op, code dems.Code) bool {
+	if isOfLevel4(op, code) {
+		return false
+	}
+
 	// No entry can hold a malformed policy, so only front ends refuse it.
 	isOfFrontEnds := code == dems.MalformedRequest && op.Parameters().Has(dems.ParamBookings)
 	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
+}
+
+// isOfLevel4 reports whether level 4 has added a refusal to an older operation.
+func isOfLevel4(op dems.Op, code dems.Code) bool {
+	switch code.String() {
+	case "unknown_category":
+		return op == dems.AddEvent
+	case "precondition_failed":
+		return strings.HasSuffix(op.String(), "Order")
+	case "unknown_plan", "place_in_use", "unknown_place", "place_taken", "not_together":
+		return true
+	}
+	return false
 }
 
 // uncertainty is how far the bounds of a stamp lie apart.

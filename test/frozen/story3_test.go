@@ -29,6 +29,9 @@ func level3Chapters(r *recorder) []func() {
 	s := &level3{level2: &level2{recorder: r}, codes: map[uint64]dems.TicketCode{}, orders: map[string][]dems.Ticket{}}
 	r.later = s
 	r.parse = func(request dems.Request) (dems.Command, error) {
+		if request.Op == dems.CheckIn.String() { // the story gives every operation a ticket, and this one takes none at level 3
+			request.Ticket = ""
+		}
 		catalogue := dems.Catalogue{Cities: r.machine.Cities(), AnyType: true}
 		return catalogue.Parse(request)
 	}
@@ -57,7 +60,7 @@ func level3Contents(expect func(format string, arguments ...any)) {
 
 		expect("result %s ok\n", op)
 		for _, code := range op.Refusals() {
-			if code != impossibleRefusals[op] {
+			if code != impossibleRefusals[op] && !isOfLevel4(op, code) {
 				expect("result %s %s\n", op, code)
 			}
 		}

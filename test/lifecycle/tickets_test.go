@@ -78,6 +78,34 @@ func TestCodesSurviveARestoreAndAreNotIssuedAgain(t *testing.T) {
 	})
 }
 
+func TestCodesAreNotIssuedAgainAfterFoldersGoBack(t *testing.T) {
+	run(t, 1, nil, func(s *site) {
+		whileStopped := func(from, to string) {
+			s.StopNode("n1")
+			s.must(os.RemoveAll(to))
+			s.must(os.CopyFS(to, os.DirFS(from)))
+			s.StartNode("n1")
+			s.WaitLeader()
+			s.core = s.RestartCore("fe1")
+		}
+
+		kept, disk := s.sell("kept"), filepath.Join(s.t.TempDir(), "disk")
+		whileStopped(s.Dir("n1"), disk)
+		lost := s.sell("later")
+
+		whileStopped(disk, s.Dir("n1"))
+		s.booked--
+		again := s.sell("later")
+		if again.Number != lost.Number || again.Code == lost.Code {
+			s.t.Errorf("ticket %d has the code of the lost %d, or another number", again.Number, lost.Number)
+		}
+
+		s.scan(lost, dems.UnknownTicket)
+		s.scan(kept, dems.OK)
+		s.scan(again, dems.OK)
+	})
+}
+
 func TestEachClusterHasItsOwnCodes(t *testing.T) {
 	t.Parallel()
 	for _, level := range []cluster.Level{cluster.Level2, cluster.Level3} { // raised, or founded

@@ -10,9 +10,26 @@ import (
 	"dems/test/internal/release"
 )
 
-// expectReleasedTickets scans every code that the release gave to customers of its gala. Those that it has checked in
-// stay used, and the others get in. Then the event sells another seat.
+// expectReleasedTickets checks the codes of the gala, and then sells another seat of it.
 func expectReleasedTickets(c *harness.Cluster, r release.Release) {
+	scanReleasedTickets(c, r, "play/VAN:gala", 2)
+	c.Demsctl("--user", "VANS:web", "order", "put", "cart-3", "play/VAN:gala/student=1", "--customer", "VANC:cy")
+}
+
+// expectReleasedTicketsMove raises the level, checks the codes of the gala, and checks them again after it has moved.
+func expectReleasedTicketsMove(c *harness.Cluster, r release.Release) {
+	c.Demsctl("cluster", "upgrade", "--yes")
+	expectReleasedTickets(c, r)
+
+	c.Demsctl("--user", "VANM:eve", "event", "add", "play/VAN:encore", "--date", "2031-03-01", "--capacity", "60",
+		"--categories", "stalls=30,student=30")
+	c.Demsctl("--user", "VANM:eve", "event", "remove", "play/VAN:gala", "--to", "play/VAN:encore", "--yes")
+	scanReleasedTickets(c, r, "play/VAN:encore", 0)
+}
+
+// scanReleasedTickets scans the five codes that the release gave to customers of its gala. So many of those that it has
+// checked in are still used, and the others get in.
+func scanReleasedTickets(c *harness.Cluster, r release.Release, event string, wantUsed int) {
 	admitted, used := 0, 0
 	for line := range bytes.Lines(readReleased(c, r, "pages.ndjson")) {
 		var page struct{ Body harness.SoldOrder }
@@ -20,9 +37,9 @@ func expectReleasedTickets(c *harness.Cluster, r release.Release) {
 
 		for _, item := range page.Body.Order.Items {
 			for _, ticket := range item.Tickets {
-				got := c.Try("--user", "VAND:gate", "check-in", "play/VAN:gala", ticket.Code)
+				got := c.Try("--user", "VAND:gate", "check-in", event, ticket.Code)
 				switch {
-				case ticket.CheckedIn == "" && got.Status == 0:
+				case got.Status == 0:
 					admitted++
 				case ticket.CheckedIn != "" && harness.FindsUsed(got):
 					used++
@@ -32,9 +49,7 @@ func expectReleasedTickets(c *harness.Cluster, r release.Release) {
 			}
 		}
 	}
-	if admitted != 3 || used != 2 {
-		c.T.Errorf("%d guests and %d used tickets, want 3 and 2", admitted, used)
+	if admitted+used != 5 || used != wantUsed {
+		c.T.Errorf("%d guests and %d used tickets, want %d used ones of 5", admitted, used, wantUsed)
 	}
-
-	c.Demsctl("--user", "VANS:web", "order", "put", "cart-3", "play/VAN:gala/student=1", "--customer", "VANC:cy")
 }

@@ -68,7 +68,7 @@ func openFrozenFolders(t *testing.T, r release.Release) {
 	c := expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n2": 1, "n3": 2, "n4": 1})
 	expectCursorResumes(&c.Cluster, r)
 	if r.Level >= 3 {
-		expectReleasedTickets(&c.Cluster, r)
+		expectReleasedTicketsMove(&c.Cluster, r)
 	}
 }
 
