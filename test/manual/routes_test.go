@@ -187,10 +187,10 @@ func (r route) roles() string {
 	// OpenAPI cannot express this restriction.
 	op, isOperation := dems.ParseOp(r.OperationID)
 	if op.Describe().Permission == dems.DoorOfCity {
-		return "door or manager of the event's city"
+		return "door or manager of its city"
 	}
 	if isOperation && op.ForOwnCity() {
-		return "manager of the event's city"
+		return "manager of its city"
 	}
 
 	var roles []string

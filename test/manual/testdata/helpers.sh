@@ -64,6 +64,7 @@ start_cluster() {
 
 	DEMS_TOKEN=$(demsd pki token --dir dems-pki --operator alice)
 	export DEMS_TOKEN
+	echo "Authorization: Bearer $DEMS_TOKEN" >header
 	await_healthy
 }
 
