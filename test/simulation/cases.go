@@ -23,6 +23,17 @@ const (
 	checkInUndone = "a check-in is undone"
 )
 
+// The cases of level 4.
+const (
+	takenPlace       = "a taken place is picked"
+	seatedParty      = "a waiting party gets places"
+	passedOn         = "a ticket is passed on"
+	guestReturns     = "a guest returns"
+	movedPlaces      = "a removal moves tickets to places"
+	openedList       = "a list is served as sales open"
+	codesAfterReturn = "codes are issued after history went back"
+)
+
 var orderCases = []string{
 	fullCategory, laterItem, wholeExpiry, exchange, takeover, removedOrder, unfitParty, passedParty, secondScan,
 	checkInUndone,
@@ -42,6 +53,7 @@ func (r *replay) traceRefusal(fact *cluster.Fact) {
 	r.traceIf(code == dems.EventFull && item.Category != "" && hasRoom, fullCategory)
 	r.traceIf(fact.Result.Item != nil && *fact.Result.Item > 0, laterItem)
 	r.traceIf(code == dems.AlreadyCheckedIn && fact.Command.Op == dems.CheckIn, secondScan)
+	r.traceIf(code == dems.PlaceTaken, takenPlace)
 }
 
 // refusedItem returns the seats that a refusal is about.
@@ -60,6 +72,12 @@ func (r *replay) traceChange(c *dems.Change) {
 	r.traceIf(c.Op == dems.PutOrder && c.Outcome == dems.Booked && len(c.Dropped) > 0, exchange)
 	r.traceIf(slices.ContainsFunc(c.Affected, isOfOrder), removedOrder)
 	r.traceIf(c.Op == dems.UndoCheckIn, checkInUndone)
+	r.traceIf(c.Replaced != nil && c.Replaced.Customer != c.Customer, passedOn)
+	r.traceIf(c.Again, guestReturns)
+	r.traceIf(c.Timed == dems.OpenSales, openedList)
+	for _, affected := range c.Affected {
+		r.traceIf(affected.Outcome == dems.Rebooked && affected.Places != "", movedPlaces)
+	}
 
 	switch c.Op {
 	case dems.JoinWaitlist:
@@ -71,6 +89,7 @@ func (r *replay) traceChange(c *dems.Change) {
 
 	for _, effect := range c.Effects {
 		r.traceIf(effect.Outcome == dems.Released && effect.Reason == dems.ReasonOrder, takeover)
+		r.traceIf(effect.Reason == dems.ReasonWaitlist && effect.Places.Len() > 1, seatedParty)
 		r.traceIf(effect.OrderID != "" && effect.Reason == dems.ReasonEventRemoved, removedOrder)
 		if effect.Outcome != dems.Released {
 			wasBehind := r.leaveLine(effect.Event, effect.Customer) > 0

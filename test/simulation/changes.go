@@ -33,18 +33,17 @@ func (s *simulation) course() course {
 	return []course{foundedHigh, foundedHigh, raised, keptLow}[s.stream(courseStream).IntN(4)]
 }
 
-// stopsAtLevel2 reports whether the founding or the first raise leads to level 2. A later raise goes on from there.
-func (s *simulation) stopsAtLevel2() bool { return s.stream(stopStream).IntN(3) == 0 }
+// firstStop returns the level to which the founding or the first raise leads. A later raise goes on from there.
+func (s *simulation) firstStop() cluster.Level {
+	return []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[s.stream(stopStream).IntN(3)]
+}
 
 // foundingLevel returns the level that the founders ask for.
 func (s *simulation) foundingLevel() cluster.Level {
-	switch {
-	case s.course() != foundedHigh:
+	if s.course() != foundedHigh {
 		return cluster.Level1
-	case s.stopsAtLevel2():
-		return cluster.Level2
 	}
-	return cluster.MaxLevel
+	return s.firstStop()
 }
 
 // changeSomething has the operator ask for a change, or for none. It does not wait for the node to
@@ -59,7 +58,8 @@ func (s *simulation) changeSomething(ctx context.Context, random *rand.Rand) {
 		s.raise(ctx)
 		return
 	}
-	if topology.Level < cluster.MaxLevel {
+	awaitsOrders := topology.Level == cluster.Level3 && !s.history.hasOrders.Load() // they are to live through the raise
+	if topology.Level < cluster.MaxLevel && !awaitsOrders {
 		s.raise(ctx) // the change follows it at once
 	}
 
@@ -99,8 +99,8 @@ func (s *simulation) change(ctx context.Context, what string, change cluster.Cha
 
 func (s *simulation) raise(ctx context.Context) {
 	to := cluster.MaxLevel
-	if s.stopsAtLevel2() && !s.history.roster().Topology.HasID() {
-		to = cluster.Level2
+	if !s.history.roster().Topology.HasID() {
+		to = s.firstStop()
 	}
 
 	what := fmt.Sprintf("raise the level from %d to %d", max(s.history.roster().Topology.Level, cluster.Level1), to)

@@ -10,8 +10,9 @@ import (
 // codeLength is how many letters and digits the code of a ticket has.
 const codeLength = 26
 
-// checkCodes checks that every ticket in an answer has one code of its own, and that no such code is in the trace,
-// a city log, an incident, a change or an export.
+// checkCodes checks that every ticket in an answer has one code of its own, that doors take no other for it, and that
+// no such code is in the trace, a city log, an incident, a change or an export. The ledger checks that a seat has one
+// ticket at a time.
 func (h *history) checkCodes(trace string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -48,11 +49,16 @@ func (h *history) codesLocked() (map[string]uint64, error) {
 	return owners, nil
 }
 
-// ownTickets returns the tickets of an answer that have to have codes.
+// ownTickets returns the tickets of an answer that have to have codes, or the ticket that a door has taken a code for.
 func ownTickets(a *answer) (tickets []dems.Ticket) {
 	result := &a.reply.Result
-	if a.command.Op == dems.GetBookingSchedule {
+	switch {
+	case a.command.Op == dems.GetBookingSchedule, a.command.Op == dems.GetTicket:
 		return result.Tickets
+	case result.Outcome == dems.Replaced:
+		return result.Tickets[:1]
+	case a.command.Code != dems.TicketCode{} && len(result.Tickets) > 0:
+		return []dems.Ticket{{Number: result.Tickets[0].Number, Code: a.command.Code}}
 	}
 
 	if result.Order != nil {

@@ -94,6 +94,7 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 		return fmt.Errorf("the sales of %s close early", event)
 	case code == dems.OK && (op == dems.HoldSeat || op == dems.JoinWaitlist) && now.Before(window.Opens):
 		return fmt.Errorf("the sales of %s open early", event)
+	case op == dems.ReplaceTicket: // a refusal does not name its event
 	case code == dems.MonthlyLimit && isAlone && !r.ledger.MayBeAtLimit(event, fact.Command.Customer):
 		return fmt.Errorf("%s is refused %s, and is below the monthly limit", fact.Command.Customer, event)
 	}
@@ -119,7 +120,9 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 // checkLengths checks that the holds of a change last as long as promised, from what has caused them.
 func (r *replay) checkLengths(c *dems.Change) error {
 	from := r.sent[c.Key]
-	if c.Timed != "" {
+	if c.Timed == dems.OpenSales {
+		from = r.ledger.Event(c.Event).Body().Opens
+	} else if c.Timed != "" {
 		from = r.ends[seatOf(&c.Effects[0])]
 	}
 

@@ -28,6 +28,12 @@ func (h *history) renderLocked(applied *fsm.Applied) {
 		if fact.Command.Op == dems.AddType {
 			h.hasOwnType.Store(true)
 		}
+		if len(fact.Orders) > 0 {
+			h.hasOrders.Store(true)
+		}
+		if len(fact.Result.Plans) > 0 {
+			h.hasPlan.Store(fact.Command.Op == dems.PutPlan)
+		}
 
 		line := cluster.AppendCityRecord(nil, fact)
 		for _, city := range fact.AppendCities(nil) {

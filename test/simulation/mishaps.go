@@ -46,6 +46,7 @@ const (
 	shopStream
 	burdenStream
 	slowDiskStream
+	lastTradeStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

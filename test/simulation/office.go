@@ -12,6 +12,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/feature"
 	"dems/internal/wait"
 	"dems/transport"
 )
@@ -39,6 +40,8 @@ type office struct {
 
 	damaged cluster.NodeID // the only node whose segments are damaged
 	rotated bool           // some node's city logs were
+
+	shopRounds int // so far
 }
 
 // openOffice starts the users. Close has to be called.
@@ -221,6 +224,10 @@ func (o *office) conclude(ctx context.Context) error {
 	o.restartFrontEnd() // it knows the present nodes, and has no segment in its cache
 	if err := o.streamer.finish(ctx); err != nil || !o.history.isRaised() {
 		return err
+	}
+
+	if o.history.has(feature.Tickets) { // the faults may have left the shop no time since the raise
+		o.trade(ctx, o.stream(lastTradeStream))
 	}
 
 	o.damageSegment(o.stream(damageStream))

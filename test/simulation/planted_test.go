@@ -14,8 +14,11 @@ import (
 // are scheduled.
 const mostAttempts = 30
 
-// atLevel3 are seeds whose clusters are founded at level 3, so that box office and shop work from the start.
+// atLevel3 are seeds whose clusters are founded at level 3 or 4, so that box office and shop work from the start.
 var atLevel3 = []uint64{10, 9, 4, 0}
+
+// atLevel4 are those for level 4.
+var atLevel4 = []uint64{18, 23, 15, 0}
 
 // findings are, for each bug, the seeds and the kind of run that find it, and the report of the
 // checks.
@@ -63,15 +66,24 @@ var findings = map[planted.Bug]struct {
 		atLevel3, Options{}, `holds for \d+ seats|seats taken of|and may have|another state than the log`,
 	},
 	planted.ForgetfulExport: {atLevel3, Options{}, `is not the state there|another state than the log`},
+
+	planted.DoublePlace:  {atLevel4, Options{}, `the change .* is taken twice`},
+	planted.MissedGap:    {atLevel4, Options{}, `free seats while \d+ wait`},
+	planted.VoidCode:     {atLevel4, Options{}, `does not show the one code`},
+	planted.KeptCode:     {atLevel4, Options{}, `has the former number`},
+	planted.SecondReturn: {atLevel4, Options{}, `is checked in twice`},
+	planted.Unsalted:     {[]uint64{9, 73, 21}, Options{}, `is issued again`},
 }
 
 // TestPlantedSeedsAreAtLevel3 fails if other random choices have given these seeds a lower level. Their runs would
 // find nothing, and TestPlantedBugs would fail only now and then.
 func TestPlantedSeedsAreAtLevel3(t *testing.T) {
-	for _, seed := range atLevel3 {
-		s := simulation{options: Options{Seed: seed}}
-		if level := s.foundingLevel(); level < cluster.Level3 {
-			t.Errorf("seed %d founds its cluster at level %d", seed, level)
+	for least, seeds := range map[cluster.Level][]uint64{cluster.Level3: atLevel3, cluster.Level4: atLevel4} {
+		for _, seed := range seeds {
+			s := simulation{options: Options{Seed: seed}}
+			if level := s.foundingLevel(); level < least {
+				t.Errorf("seed %d founds its cluster at level %d", seed, level)
+			}
 		}
 	}
 }

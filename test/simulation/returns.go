@@ -14,6 +14,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/node"
 	"dems/node/storage"
 	"dems/quorum"
@@ -36,7 +37,7 @@ func (s *simulation) returnFolders(ctx context.Context, random *rand.Rand) error
 	if err := s.snapshotDisks(ctx, random, returning); err != nil {
 		return err
 	}
-	later, err := s.workOn(ctx, random)
+	later, codes, err := s.workOn(ctx, random)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,59 @@ func (s *simulation) returnFolders(ctx context.Context, random *rand.Rand) error
 	if err := s.awaitHealth(ctx, RecoveryTime); err != nil {
 		return fmt.Errorf("%v after folders have returned: %w", RecoveryTime, err)
 	}
-	return s.checkReturn(ctx, staying, later)
+	if err := s.checkReturn(ctx, staying, later); err != nil {
+		return err
+	}
+	return s.checkNewCodes(ctx, codes)
+}
+
+// issueCodes books the largest order of an event that no client knows, and returns its codes by their tickets.
+func (s *simulation) issueCodes(ctx context.Context, event dems.EventKey) (map[uint64]dems.TicketCode, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	patch := dems.NewPatch(dems.Details{SeatsPerCustomer: dems.MaxSeats})
+	order := dems.Command{Op: dems.PutOrder, Customer: dems.UserID{City: event.ID.City, Role: dems.Customer}}
+	order.OrderID, order.Items = event.ID.String(), &[]dems.Item{{Event: event, Seats: dems.MaxSeats}}
+
+	var booked *dems.Order
+	for _, c := range []dems.Command{{Op: dems.AddEvent, Event: event, Capacity: dems.MaxSeats, Patch: patch}, order} {
+		s.probes++
+		c.By, c.Time, c.Key = managerOf(event), time.Now(), fmt.Sprint("probe-", s.probes)
+		reply, err := s.frontEnds[0].Do(ctx, c)
+		if err != nil || reply.Result.Code != dems.OK {
+			return nil, fmt.Errorf("no tickets are issued: %v, %w", reply.Result.Code, err)
+		}
+		booked = reply.Result.Order
+	}
+
+	codes := make(map[uint64]dems.TicketCode)
+	for _, ticket := range booked.Items[0].Tickets {
+		codes[ticket.Number] = ticket.Code
+	}
+	return codes, nil
+}
+
+// checkNewCodes checks that new tickets do not get the codes of some that may be lost, although they get their numbers.
+func (s *simulation) checkNewCodes(ctx context.Context, lost map[uint64]dems.TicketCode) error {
+	if lost == nil {
+		return nil
+	}
+
+	codes, err := s.issueCodes(ctx, laterEvent(5))
+	hasLostNumber := false
+	for number, code := range codes {
+		former, isLost := lost[number]
+		if code == former {
+			return fmt.Errorf("the code of the lost ticket %d is issued again", number)
+		}
+		hasLostNumber = hasLostNumber || isLost
+	}
+
+	if hasLostNumber {
+		s.logger.Info(codesAfterReturn)
+	}
+	return err
 }
 
 // diskSnapshot returns where the copy of a node's folder is.
@@ -86,7 +139,10 @@ func (s *simulation) snapshotDisks(ctx context.Context, random *rand.Rand, ids [
 }
 
 // workOn has leaders change and clients write. It returns an event that is added last, once all nodes have it.
-func (s *simulation) workOn(ctx context.Context, random *rand.Rand) (dems.EventKey, error) {
+// At level 4 it also returns the codes of some tickets from just before.
+func (s *simulation) workOn(
+	ctx context.Context, random *rand.Rand,
+) (later dems.EventKey, codes map[uint64]dems.TicketCode, err error) {
 	stopClients := s.startClients(ctx)
 	for range random.IntN(3) {
 		time.Sleep(upTo(random, 2*faultInterval))
@@ -94,15 +150,21 @@ func (s *simulation) workOn(ctx context.Context, random *rand.Rand) (dems.EventK
 	}
 	stopClients()
 	if err := s.awaitHealth(ctx, RecoveryTime); err != nil {
-		return dems.EventKey{}, fmt.Errorf("after the disks' snapshots: %w", err)
+		return later, nil, fmt.Errorf("after the disks' snapshots: %w", err)
 	}
 
-	later := laterEvent(1)
+	if s.history.has(feature.Tickets) {
+		if codes, err = s.issueCodes(ctx, laterEvent(4)); err != nil {
+			return later, nil, err
+		}
+	}
+
+	later = laterEvent(1)
 	if err := s.addEvent(ctx, 0, later); err != nil {
-		return later, err
+		return later, nil, err
 	}
 	time.Sleep(faultInterval)
-	return later, s.awaitHealth(ctx, RecoveryTime)
+	return later, codes, s.awaitHealth(ctx, RecoveryTime)
 }
 
 // laterEvent returns an event that no client knows.

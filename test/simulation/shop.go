@@ -35,6 +35,8 @@ var webshop = dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Shop, Name:
 type stall struct {
 	tickets []dems.Ticket // with their customers
 	holds   []dems.Hold
+
+	hasPlaces bool // the cluster had level 4
 }
 
 // shopEvent returns an event that can replace those with lower numbers. The first two mostly have categories.
@@ -62,7 +64,7 @@ func (o *office) readStall() *stall {
 		customers = append(customers, testCustomer(100+number))
 	}
 
-	s := new(stall)
+	s := &stall{hasPlaces: o.history.has(feature.Seating)}
 	for _, customer := range customers {
 		schedule := o.history.schedule(customer)
 		s.holds = append(s.holds, schedule.Holds...)
@@ -78,32 +80,43 @@ func (o *office) readStall() *stall {
 // the seller and the streamer, which also draw from the stall, do.
 func (o *office) runShop(ctx context.Context) {
 	random := o.stream(shopStream)
-	for round := 0; wait.For(ctx, upTo(random, shopInterval)); round++ {
-		if !o.history.has(feature.Orders) {
-			continue
+	for wait.For(ctx, upTo(random, shopInterval)) {
+		if o.history.has(feature.Orders) {
+			o.trade(ctx, random)
 		}
-
-		s := o.readStall()
-		o.stall.Store(s)
-		o.logger.Info(shopIsOpen)
-
-		var lines []dems.Command
-		for number := range shopEvents {
-			put := shopPut(shopEvent(number), random)
-			put.If.Absent = true
-			lines = append(lines, put)
-		}
-		for len(lines) < shopLines {
-			lines = append(lines, s.command(random))
-		}
-		lines = slices.Concat(lines, s.admission(random), crowd(random), secondThoughts(round))
-		if round%4 == 0 {
-			lines = append(lines, newRules()...)
-		}
-
-		core, skew := o.frontEnd(random)
-		o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)
 	}
+}
+
+// trade sends one round of the shop's commands.
+func (o *office) trade(ctx context.Context, random *rand.Rand) {
+	s, round := o.readStall(), o.shopRounds
+	o.shopRounds++
+	o.stall.Store(s)
+	o.logger.Info(shopIsOpen)
+
+	var lines []dems.Command
+	if s.hasPlaces {
+		lines = slices.Concat(movingOver(), s.interval(random), lateOpening())
+	}
+	for number := range shopEvents {
+		put := s.atLevel4(shopPut(shopEvent(number), random), random)
+		put.If.Absent = true
+		lines = append(lines, put)
+	}
+	for range shopLines - shopEvents {
+		lines = append(lines, s.command(random))
+	}
+	lines = slices.Concat(lines, s.admission(random), crowd(random), secondThoughts(round))
+	if round%4 == 0 {
+		lines = append(lines, newRules()...)
+	}
+
+	core, skew := o.frontEnd(random)
+	if s.hasPlaces && !o.history.hasPlan.Load() { // a plan is a batch of its own
+		put := dems.Command{Op: dems.PutPlan, By: managerOf(shopEvent(0)), Plan: shopPlan}
+		o.sendAtOnce(ctx, core, skew, fmt.Sprint("plan-", round), []dems.Command{put})
+	}
+	o.sendAtOnce(ctx, core, skew, fmt.Sprint("shop-", round), lines)
 }
 
 func shopPut(event dems.EventKey, random *rand.Rand) dems.Command {
@@ -138,6 +151,10 @@ func agent(customer dems.UserID, random *rand.Rand) dems.UserID {
 
 // command draws a command of the shop or of a door.
 func (s *stall) command(random *rand.Rand) dems.Command {
+	return s.atLevel4(s.commandOfLevel3(random), random)
+}
+
+func (s *stall) commandOfLevel3(random *rand.Rand) dems.Command {
 	event, customer := shopEvent(random.IntN(shopEvents)), shopCustomer(random.IntN(shopCustomers))
 	c := dems.Command{By: agent(customer, random), Customer: customer, Event: event}
 	party := dems.Party{Seats: 1 + random.Uint32N(3), Category: shopCategory(event, random)}
@@ -286,7 +303,7 @@ func newRules() []dems.Command {
 	event := shopEvent(shopEvents + 1)
 	put := func(details dems.Details) dems.Command {
 		return dems.Command{
-			Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 1,
+			Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 2,
 			Patch: dems.NewPatch(details, dems.ParamCategories),
 		}
 	}
@@ -297,7 +314,7 @@ func newRules() []dems.Command {
 
 	return []dems.Command{
 		put(dems.Details{SeatsPerCustomer: 2}),
-		ask(dems.BookEvent, 0, 1), ask(dems.JoinWaitlist, 1, 2), ask(dems.JoinWaitlist, 2, 1),
+		ask(dems.BookEvent, 0, 2), ask(dems.JoinWaitlist, 1, 2), ask(dems.JoinWaitlist, 2, 1),
 		put(dems.Details{SeatsPerCustomer: 1}), put(dems.Details{Categories: "stalls=1"}),
 		{Op: dems.RemoveEvent, By: managerOf(event), Event: event, Bookings: dems.CancelBookings},
 	}

@@ -9,7 +9,8 @@
 // Beside plain clients, the users of a box office hold seats, wait for them, send streams and follow the
 // changes. Some clocks are wrong, the history is trimmed, a node's segments are damaged, and city logs are
 // rotated. At level 3 customers and events also have own IDs and types, and dates and the monthly limit change.
-// A shop then sells orders, and doors scan the tickets.
+// A shop then sells orders, and doors scan the tickets. At level 4 seats are numbered, tickets are passed on, and
+// guests step out.
 //
 // Every node reports the entries that it applies. After a run they are applied to a reference
 // machine. It checks every answer to a client, every node's state at every index, every conviction

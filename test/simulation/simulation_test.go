@@ -49,7 +49,8 @@ var events = []string{
 	"failed to persist snapshot", "a node is released", "a node lies", "a front end accuses",
 	"the founding is interrupted", "some folders are lost", "most folders are lost", "an answer is lost",
 	"the MTU falls", "stays at level 1", "The level is raised", "It has joined", "It moves to", "It is removed",
-	"foundingLevel=2", "foundingLevel=3", "level from 1 to 3", "level from 2 to 3",
+	"foundingLevel=2", "foundingLevel=3", "foundingLevel=4",
+	"level from 1 to 3", "level from 1 to 4", "level from 2 to 4", "level from 3 to 4",
 	"Its addition is withdrawn", "this node is being removed", "a removed node has ended", "is added as",
 	"is renamed to", "one node is left", "a front end wakes", "nodes are exchanged",
 	"a node's clock is wrong", "a front end's clock is wrong", "a stream is interrupted",
@@ -64,6 +65,7 @@ var events = []string{
 	"an event with seats is rescheduled", "moves to a named target", "moves to the same title",
 	"an own customer is at the monthly limit", `monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`,
 	shopIsOpen, "reason=order outcome=left", "reason=too_many_seats", "reason=unknown_category",
+	takenPlace, seatedParty, passedOn, guestReturns, movedPlaces, openedList, codesAfterReturn,
 }
 
 // TestSeeds plays many seeds, or the one that is given.
