@@ -27,7 +27,7 @@ func exampleStates(t *testing.T) []*harness {
 
 	var states []*harness
 	for last := range steps {
-		h := catalogueHarness(t)
+		h := newHallTill(t).harness
 		for _, step := range steps[:last+1] {
 			h.want(dems.OK, step)
 		}
@@ -37,15 +37,16 @@ func exampleStates(t *testing.T) []*harness {
 }
 
 // exampleOrderStates returns machines in which the order of draw.Example is missing, is booked, and has its
-// ticket checked in.
+// ticket checked in. They have its plan.
 func exampleOrderStates(t *testing.T) (states []*harness) {
 	order := draw.Example(t, dems.PutOrder)
 	order.Seconds = 0
 
 	for steps := range 3 {
-		h := catalogueHarness(t)
+		h := newHallTill(t).harness
 		h.machine.lastBooking = draw.Example(t, dems.CancelTicket).Ticket - 1
 		h.want(dems.OK, put(show, 2, dems.Details{SeatsPerCustomer: 2, Categories: "stalls=2"}))
+		h.want(dems.OK, draw.Example(t, dems.PutPlan))
 		if steps > 0 {
 			h.want(dems.OK, order)
 		}
@@ -60,7 +61,7 @@ func exampleOrderStates(t *testing.T) (states []*harness) {
 // example is draw.Example with the code that its ticket has in this machine.
 func (h *harness) example(op dems.Op) dems.Command {
 	command := draw.Example(h.t, op)
-	if op == dems.CheckIn {
+	if op.Parameters().Has(dems.ParamCode) {
 		tickets := []dems.Ticket{{Number: draw.Example(h.t, dems.CancelTicket).Ticket}}
 		h.machine.codes.fillIn(tickets)
 		command.Code = tickets[0].Code
@@ -106,10 +107,11 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 	}
 
 	losesTicket := command.Op == dems.CancelTicket && growth == -1 // it has no lookup, as Removes would need
+	addsIfMissing := (growth > 0) != foundBefore && foundAfter
 	holds := map[dems.Effect]bool{
 		dems.Reads:         growth == 0 && result.Outcome == dems.NoOutcome,
 		dems.Adds:          (growth > 0 || held) && foundAfter,
-		dems.AddsOrChanges: (growth > 0) != foundBefore && foundAfter,
+		dems.AddsOrChanges: addsIfMissing || command.Op == dems.PutPlan, // without a lookup it always counts as adding
 		dems.Changes:       (growth == 0 || losesTicket) && result.Outcome != dems.NoOutcome,
 		dems.Removes:       growth < 0 && foundBefore,
 	}

@@ -116,3 +116,34 @@ func TestOnlySyntaxIsNotStored(t *testing.T) {
 
 	h.want(dems.IdempotencyKeyReused, withKey(put(show, 0, dems.Details{Title: "Rock"}), "k"))
 }
+
+// TestKeysOfRefusalsGoFirst has a shop confirm and refund an order. After many refusals the confirmation comes again.
+func TestKeysOfRefusalsGoFirst(t *testing.T) {
+	for isKept, s := range map[bool]till{false: newTill(t), true: newHallTill(t)} {
+		confirmation := withKey(s.order("ann/a", 0, "hamlet*1"), "paid")
+		s.ok(s.event("hamlet", 1, dems.Details{}), confirmation, s.about(dems.CancelOrder, "ann/a"))
+
+		s.machine.limits.keys = 5
+		for i := range 10 {
+			s.want(dems.EventFull, withKey(s.order("bob/b", 0, "hamlet*2"), fmt.Sprint(i)))
+		}
+		if again := s.ok(confirmation); again.Replayed != isKept {
+			t.Errorf("at level %d the confirmation gives %+v", s.machine.Level(), again)
+		}
+	}
+}
+
+// TestRestoredRefusalIsTheOldestKey has a refusal that a snapshot lists after younger keys.
+func TestRestoredRefusalIsTheOldestKey(t *testing.T) {
+	s := newHallTill(t)
+	early := withKey(s.order("ann/a", 0, "hamlet*1"), "early")
+	s.want(dems.EventNotFound, early)
+	for _, command := range []dems.Command{s.event("hamlet", 2, dems.Details{}), s.order("bob/b", 0, "hamlet*1")} {
+		s.now = s.now.Add(time.Hour)
+		s.want(dems.OK, withKey(command, "later"))
+	}
+
+	s.restart()
+	s.now = testTime.Add(dems.KeyLifetime + time.Minute)
+	s.ok(s.about(dems.CancelOrder, "bob/b"), early)
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"dems"
@@ -133,15 +134,22 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 	}
 	expect(0)
 
+	var commands []dems.Command
 	for i := range 1100 {
-		s.want(dems.OK, s.event(fmt.Sprint("e", i), 1, dems.Details{Date: dems.Date{Year: 31, Month: uint8(1 + i%12), Day: 1}}))
+		details := dems.Details{Date: dems.Date{Year: 31, Month: uint8(1 + i%12), Day: 1}}
+		commands = append(commands, s.event(fmt.Sprint("e", i), 1, details))
 	}
 	for i := range 300 {
-		s.want(dems.OK, s.seats(dems.BookEvent, "ann", fmt.Sprint("e", i)))
-		s.want(dems.OK, s.seats(dems.BookEvent, fmt.Sprint("guest", i), "hall"))
+		commands = append(commands, s.seats(dems.BookEvent, "ann", fmt.Sprint("e", i)))
+		commands = append(commands, s.seats(dems.BookEvent, fmt.Sprint("guest", i), "hall"))
 	}
 	for i := range 300 {
-		s.want(dems.OK, s.seats(dems.JoinWaitlist, fmt.Sprint("late", i), "hall"))
+		commands = append(commands, s.seats(dems.JoinWaitlist, fmt.Sprint("late", i), "hall"))
+	}
+	for batch := range slices.Chunk(commands, 500) {
+		if slices.ContainsFunc(s.do(batch...), func(r dems.Result) bool { return r.Code != dems.OK }) {
+			t.Fatal("a command is refused")
+		}
 	}
 	expect(cluster.DeclinedLong)
 

@@ -44,6 +44,11 @@ func TestPlacesAgainstModel(t *testing.T) {
 
 			c.follower.compare(c.first.Picture())
 			reached.add(c)
+			for _, op := range dems.Ops() {
+				if !c.succeeded[op] && op.Describe().Level > 3 {
+					t.Errorf("%s is never compared with the model: draw it in atLevel4 or watchTickets", op)
+				}
+			}
 		})
 	}
 }
@@ -128,9 +133,6 @@ func (o *orderCoverage) checkLevel4(t *testing.T) {
 		"a guest returns", "all are checked out", "a transfer ends a wait", "a transfer changes two orders",
 		"an event with seats is given a plan", "a party gets places", "unblocked places are served", "openSales",
 		"an order lasts as long as its offer", "a moved party gets places", "a moved party sits apart",
-	}
-	for _, op := range dems.Ops() {
-		wanted = append(wanted, op.String()+" succeeds")
 	}
 
 	places := []string{"unknown_place", "place_taken", "not_together"}

@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/testscale"
 )
 
 // TestTopologyAgainstModel is TestMembershipAgainstModel with changes, and with bookings in the cities
@@ -16,7 +17,7 @@ import (
 func TestTopologyAgainstModel(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range uint64(24) {
+	for seed := range testscale.Of[uint64](6, 24) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			c := &topologyComparison{clusterComparison: newClusterComparison(t, seed), seen: seen, booked: map[string]int{}}
 			c.want = newTopologyModel(c.model)
@@ -31,7 +32,7 @@ func TestTopologyAgainstModel(t *testing.T) {
 		"leaving>removed", "leaving>joined", "leaving>joining", ">leaving", "removed>leaving",
 		"booked in CAL", "booked in NYC", "booked in VAN", "level 0>2", "level 0>3", "level 2>3",
 	} {
-		if seen[what] == 0 {
+		if seen[what] == 0 && testscale.Full {
 			t.Errorf("%q never happened", what)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/drill/history"
-	"dems/test/race"
 )
 
 var began = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -105,7 +104,7 @@ func (o *office) command() dems.Command {
 // holds end.
 func TestBoxOfficeAgainstStateMachine(t *testing.T) {
 	codes, expired, offers := map[dems.Code]int{}, 0, 0
-	for seed := range uint64(30 / race.Slowdown) {
+	for seed := range uint64(30 / shortening) {
 		o := newOffice(t, seed)
 		for range 1000 {
 			o.pass(time.Duration(o.random.IntN(50))*time.Millisecond, o.random.IntN(10) == 0)
@@ -130,7 +129,7 @@ func TestBoxOfficeAgainstStateMachine(t *testing.T) {
 		dems.PreconditionFailed, dems.SalesClosed, dems.AlreadyHeld, dems.NotHeld, dems.AlreadyWaiting, dems.NotWaiting,
 		dems.SeatsAvailable, dems.MonthlyLimit, dems.InvalidCapacity, dems.MalformedRequest,
 	} {
-		if codes[code] == 0 && race.Slowdown == 1 {
+		if codes[code] == 0 && shortening == 1 {
 			t.Errorf("%s was never answered", code)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/drill/history"
-	"dems/test/race"
 )
 
 // theatreSeeds is how many histories of level 3 are played.
@@ -97,7 +96,7 @@ func playTheatre(t *testing.T, seed uint64) []history.Operation {
 // TestCatalogueAgainstStateMachine shows that the model explains the real state machine at level 3.
 func TestCatalogueAgainstStateMachine(t *testing.T) {
 	happened := map[string]int{}
-	for seed := range uint64(max(2, theatreSeeds/race.Slowdown)) {
+	for seed := range uint64(max(2, theatreSeeds/shortening)) {
 		operations := playTheatre(t, seed)
 		if got := Check(t.Context(), operations, Options{}); got.Violations != nil || got.Undecided != nil {
 			t.Fatalf("seed %d: %v %v", seed, got.Violations, got.Undecided)
@@ -116,7 +115,7 @@ func TestCatalogueAgainstStateMachine(t *testing.T) {
 		"monthly_limit", "malformed_request", "rebooked, own true, target false", "rebooked, own true, target true",
 		"cancelled, own true, target true", "rebooked, own false, target true",
 	} {
-		if happened[what] == 0 && race.Slowdown == 1 {
+		if happened[what] == 0 && shortening == 1 {
 			t.Errorf("%q never happened, but %v", what, happened)
 		}
 	}

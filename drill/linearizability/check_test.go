@@ -17,6 +17,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/testscale"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -119,7 +120,7 @@ func spoil(random *rand.Rand, operations []history.Operation) {
 // TestAgainstBruteForce compares verdicts on short histories, right and wrong ones, with those of
 // bruteForce.
 func TestAgainstBruteForce(t *testing.T) {
-	const histories = 3000
+	histories := testscale.Of(300, 3000)
 	verdicts := map[verdict]int{}
 	for seed := range uint64(histories) {
 		s := newSimulation(t, 0, 2+int(seed%3), seed)

@@ -11,7 +11,6 @@ import (
 	"dems"
 	"dems/drill/history"
 	"dems/test/conformance"
-	"dems/test/race"
 )
 
 // withoutSequence returns a result as the model gives it, which has no log.
@@ -23,7 +22,7 @@ func withoutSequence(r dems.Result) dems.Result {
 // TestModelAgainstStateMachine gives random commands to the model and to the real state machine,
 // group by group.
 func TestModelAgainstStateMachine(t *testing.T) {
-	const groups, each = 170 / race.Slowdown, 600
+	groups, each := 170/shortening, 600
 	codes, outcomes := map[dems.Code]int{}, map[dems.Outcome]int{}
 	for group := range groups {
 		w, machine, s := newWorld(group, rand.New(rand.NewPCG(1, uint64(group)))), newServer(t), state{}
@@ -54,12 +53,12 @@ func TestModelAgainstStateMachine(t *testing.T) {
 		dems.OK, dems.ForbiddenRole, dems.ForbiddenCity, dems.ForbiddenCustomer, dems.EventNotFound, dems.NotBooked, dems.AlreadyBooked,
 		dems.EventFull, dems.MonthlyLimit, dems.CapacityBelowBooked, dems.HasBookings, dems.AmbiguousEventType, dems.SameEvent,
 	} {
-		if race.Slowdown == 1 && codes[code] < 5 {
+		if shortening == 1 && codes[code] < 5 {
 			t.Errorf("%s happened %d times", code, codes[code])
 		}
 	}
 	for outcome := dems.Created; outcome <= dems.Rebooked; outcome++ {
-		if outcomes[outcome]*race.Slowdown < 100 {
+		if outcomes[outcome]*shortening < 100 {
 			t.Errorf("%s happened %d times", outcome, outcomes[outcome])
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/drill/history"
-	"dems/test/race"
 )
 
 // shopSeeds is how many histories with orders are played.
@@ -230,7 +229,7 @@ func playShop(t *testing.T, seed uint64) []history.Operation {
 // TestOrdersAgainstStateMachine shows that the model explains the real state machine with orders and tickets.
 func TestOrdersAgainstStateMachine(t *testing.T) {
 	happened := map[string]int{}
-	for seed := range uint64(max(2, shopSeeds/race.Slowdown)) {
+	for seed := range uint64(max(2, shopSeeds/shortening)) {
 		operations := playShop(t, seed)
 		if got := Check(t.Context(), operations, Options{}); got.Violations != nil || got.Undecided != nil {
 			t.Fatalf("seed %d: %v %v", seed, got.Violations, got.Undecided)
@@ -255,7 +254,7 @@ func TestOrdersAgainstStateMachine(t *testing.T) {
 		"swapEvent in_order", "swapEvent swapped", "joinWaitlist waiting", "rebooked, order true",
 		"cancelled, order true",
 	} {
-		if happened[what] == 0 && race.Slowdown == 1 {
+		if happened[what] == 0 && shortening == 1 {
 			t.Errorf("%q never happened, but %v", what, happened)
 		}
 	}

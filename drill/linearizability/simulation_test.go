@@ -10,7 +10,12 @@ import (
 	"dems/cluster"
 	"dems/drill/history"
 	"dems/fsm"
+	"dems/internal/testscale"
+	"dems/test/race"
 )
+
+// shortening is how many times fewer histories are played at the short scale and under the race detector.
+var shortening = testscale.Of(10, race.Slowdown)
 
 // server is a correct system: the real state machine, one command after the other.
 type server struct {

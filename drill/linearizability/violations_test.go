@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/testscale"
 )
 
 // misbehaviour executes operations on events and customers of its own, among those of a simulation.
@@ -240,7 +241,7 @@ func misbehave(t *testing.T, name string, seed uint64, wrong bool) ([]history.Op
 func TestViolations(t *testing.T) {
 	for name := range misbehaviours {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(3) {
+			for seed := range testscale.Of[uint64](1, 3) {
 				right, _ := misbehave(t, name, seed, false)
 				if result := Check(t.Context(), right, Options{}); len(result.Violations)+len(result.Undecided) > 0 {
 					t.Fatalf("seed %d: nothing is wrong, but %v %v", seed, result.Violations, result.Undecided)

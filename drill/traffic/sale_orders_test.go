@@ -22,8 +22,8 @@ import (
 
 type forwarder = func(*http.Request) *http.Response
 
-// newOrderSale returns a sale on a cluster of level 3, with two front ends.
-func newOrderSale(t *testing.T, w *wire, customers, seats, clients int) *OrderSale {
+// newOrderSale returns a sale on a cluster of the highest level, with two front ends.
+func newOrderSale(t *testing.T, w *wire, customers, seats, clients int, changes ...func(*Config)) *OrderSale {
 	t.Helper()
 	if _, err := w.cluster.Change(t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
 		t.Fatal(err)
@@ -40,6 +40,9 @@ func newOrderSale(t *testing.T, w *wire, customers, seats, clients int) *OrderSa
 
 	config := Config{
 		API: w.client(t, 5*time.Second), Recorder: history.NewRecorder(), Clients: clients, Rate: 10, Seed: 1,
+	}
+	for _, change := range changes {
+		change(&config)
 	}
 	s, err := PrepareOrderSale(t.Context(), config, customers, seats, frontEnds)
 	if err != nil {
@@ -297,6 +300,35 @@ func TestNoCodeIsKept(t *testing.T) {
 		}
 		if len(tickets) != 10 || !strings.Contains(kept.String(), `"op":"checkIn"`) {
 			t.Errorf("%d tickets, or no scan in the history", len(tickets))
+		}
+	})
+}
+
+func TestSaleOfPlaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const seats = 121
+		w := newWire(t)
+		w.delay = time.Millisecond
+		s := newOrderSale(t, w, 240, seats, 8, func(c *Config) { c.Places = true })
+		runOrderSale(t, w, s, time.Minute)
+		if found := broken(s.Findings()); len(found) > 0 || !s.IsOver() || s.Figures().Sold != seats {
+			t.Errorf("found %q, %+v", found, s.Figures())
+		}
+
+		for _, order := range s.audit.changes.orders {
+			ticket := &order.Items[0].Tickets[0]
+			if ticket.Place == "" {
+				t.Errorf("ticket %d has no place", ticket.Number)
+			}
+			ticket.Place = "stalls/2/1"
+		}
+		expectBroken(t, s.Findings(), `by the changes, tickets \d+ and \d+ have the place`)
+
+		if err := s.Clear(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := s.traffic.API.As(s.shop).Plans(t.Context()); err != nil || len(left.Plans) > 0 {
+			t.Errorf("the plans are %+v, %v", left, err)
 		}
 	})
 }

@@ -1,0 +1,212 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+)
+
+// TestPlacesAgainstModel proves the rules of level 4. These tests have what it seldom or never reaches.
+
+// newHallTill returns a till at level 4.
+func newHallTill(t testing.TB) till {
+	s := newTill(t)
+	s.raiseToLevel4(1)
+	return s
+}
+
+func (s till) raiseToLevel4(secret byte) {
+	s.t.Helper()
+	raise := raiseOf("")
+	raise.Level, raise.Secret[0] = cluster.Level4, secret
+	if refused := s.change(raise); refused != "" {
+		s.t.Fatal(refused)
+	}
+}
+
+// beginTerm applies an entry of a leader with a salt.
+func (s till) beginTerm(salt uint64) {
+	s.t.Helper()
+	s.apply(cluster.Entry{Kind: cluster.TimeEntry, Time: s.stamp(), Salt: salt})
+}
+
+func (till) plan(id dems.PlanID, rows ...dems.PlanRow) dems.Command {
+	return dems.Command{Op: dems.PutPlan, By: user(tillManager), Plan: &dems.Plan{ID: id, Rows: rows}}
+}
+
+// picking returns a putOrder whose first item picks places.
+func picking(order dems.Command, places dems.PlaceList) dems.Command {
+	(*order.Items)[0].Places = places
+	return order
+}
+
+func TestCodeOfLevel3SurvivesRaiseAndMove(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("first", 2, titledOn("Hamlet", "2031-01-15")), s.event("second", 2, titledOn("Hamlet", "2031-01-16")))
+	s.ok(s.order("ann/a", 0, "first*1"))
+	code := s.code("ann", 1)
+
+	s.raiseToLevel4(1)
+	s.beginTerm(7)
+	s.ok(s.order("bob/b", 0, "second*1"), s.scan("first", code), s.removal("first", dems.Rebook))
+	if result := s.ok(s.scan("second", code)); result.Again || s.code("ann", 1) != code {
+		t.Errorf("the moved ticket has another code, or was still used: %+v", result)
+	}
+}
+
+// TestHistoryThatGoesBackHasOtherCodes sells the same ticket twice from one state.
+func TestHistoryThatGoesBackHasOtherCodes(t *testing.T) {
+	for name, goOn := range map[string]func(s till, drawn byte){
+		"to before the raise": till.raiseToLevel4,
+		"to before a term": func(s till, drawn byte) {
+			s.raiseToLevel4(1)
+			s.beginTerm(uint64(drawn))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lost, s := newTill(t), newTill(t)
+			for i, history := range []till{lost, s} {
+				history.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+				goOn(history, byte(1+i))
+				history.ok(s.order("bob/b", 0, "hamlet*1"))
+			}
+
+			s.step(dems.UnknownTicket, s.scan("hamlet", lost.code("bob", 2)))
+			s.ok(s.scan("hamlet", lost.code("ann", 1)), s.scan("hamlet", s.code("bob", 2)))
+		})
+	}
+}
+
+func TestTermsWithoutTicketsKeepNoSalt(t *testing.T) {
+	s := newHallTill(t)
+	s.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+	for salt := range uint64(5) {
+		s.beginTerm(1 + salt)
+	}
+
+	if salts := s.machine.codes.salts; len(salts) != 2 {
+		t.Errorf("the salts are %v", salts)
+	}
+}
+
+// TestRaiseToLevel4GivesNewVersions asks for all that the raise alone changes.
+func TestRaiseToLevel4GivesNewVersions(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+	preview := s.removal("hamlet", dems.Rebook)
+	preview.Op = dems.PreviewRemoval
+	s.query(dems.UpgradeRequired, s.ticket(dems.GetTicket, "ann", 1))
+
+	s.raiseToLevel4(1)
+	for read, code := range map[dems.Command]dems.Code{
+		preview: dems.OK, s.about(dems.GetOrder, "ann/a"): dems.OK, s.ticket(dems.GetTicket, "ann", 1): dems.OK,
+		s.ticket(dems.GetTicket, "bob", 1): dems.UnknownTicket, s.ticket(dems.GetTicket, tillDoor, 1): dems.ForbiddenRole,
+	} {
+		if _, version := s.query(code, read); version != s.index {
+			t.Errorf("%s by %s has version %d after the raise at %d", read.Op, read.By, version, s.index)
+		}
+	}
+}
+
+func TestLevel3RefusesLevel4(t *testing.T) {
+	s := newTill(t)
+	s.ok(s.event("hamlet", 2, dems.Details{}), s.order("ann/a", 0, "hamlet*1"))
+	conditional, byNumber := s.about(dems.CancelOrder, "ann/a"), s.ticket(dems.CheckIn, tillManager, 1)
+	conditional.If.Exists, byNumber.Event = true, s.item("hamlet").Event
+
+	for _, command := range []dems.Command{
+		conditional, byNumber, s.ticket(dems.ReplaceTicket, "ann", 1), s.order("bob/b", dems.MaxHoldSeconds+1, "hamlet*1"),
+		s.plan("TOR:main", dems.PlanRow{Places: "1"}), s.event("hamlet", 0, dems.Details{Plan: "TOR:main"}),
+		picking(s.order("bob/b", 0, "hamlet*1"), "//1"),
+	} {
+		s.step(dems.UpgradeRequired, command)
+	}
+}
+
+func TestEventWithoutTitleHasNoTarget(t *testing.T) {
+	s := newHallTill(t)
+	s.ok(s.event("first", 1, on("2031-01-15")), s.event("second", 1, on("2031-01-16")), s.order("ann/a", 0, "first*1"))
+	s.wantText(string(s.ok(s.removal("first", dems.Rebook)).Affected[0].Cause), "no_target")
+}
+
+func TestTransferIntoFullOrder(t *testing.T) {
+	s := newHallTill(t)
+	var items []string
+	for i := range dems.MaxOrderItems + 1 {
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 200, dems.Details{SeatsPerCustomer: dems.MaxSeats}))
+		items = append(items, fmt.Sprintf("e%d*1", i))
+	}
+	s.ok(s.order("ann/a", 0, items[0]), s.order("bob/a", 0, strings.Join(items[1:], " ")), s.order("eve/a", 0, "e1*100"))
+
+	for _, receiver := range []string{"bob/a", "eve/a"} {
+		transfer := s.about(dems.ReplaceTicket, receiver)
+		transfer.Ticket = 1
+		s.step(dems.TooManySeats, transfer)
+	}
+}
+
+func TestPlanBeyondTheLimitsOfAnEvent(t *testing.T) {
+	s := newHallTill(t)
+	var rows []dems.PlanRow
+	for i := range dems.MaxCategories {
+		rows = append(rows, dems.PlanRow{Category: fmt.Sprint("c", i), Places: fmt.Sprint(i)})
+	}
+	s.ok(s.plan("TOR:all", rows...), s.plan("TOR:one", rows[0]), s.event("hamlet", 1, dems.Details{Plan: "TOR:all"}))
+
+	s.step(dems.UnknownCategory, s.event("hamlet", 0, dems.Details{Categories: "standing=1"}))
+	s.step(dems.InvalidCapacity, s.event("hamlet", 0, dems.Details{Plan: "TOR:one", Categories: "standing=1000000"}))
+}
+
+// hallTill returns a till with every kind of record of level 4. Of a row of seven, an order has the places 2 and 3, a hold
+// has 5, and 7 is blocked. A pair waits for a gap, and four wait for any places.
+func hallTill(t testing.TB) till {
+	s := newHallTill(t)
+	s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-7"}), s.event("hamlet", 7, dems.Details{Plan: "TOR:main", Blocked: "//7"}))
+	s.ok(picking(s.order("ann/a", 0, "hamlet*2"), "//2,//3"), picking(s.order("bob/b", 60, "hamlet*1"), "//5"))
+	s.step(dems.NotTogether, withKey(s.seats(dems.BookEvent, "eve", "hamlet*2"), "k"))
+	s.beginTerm(7)
+
+	four, out := s.seats(dems.JoinWaitlist, "joe", "hamlet*4"), s.scan("hamlet", s.code("ann", 1))
+	four.Apart, out.Op = true, dems.CheckOut
+	s.ok(s.seats(dems.JoinWaitlist, "eve", "hamlet*2"), four, s.scan("hamlet", out.Code), out)
+	return s
+}
+
+func TestMovingOverServesTheList(t *testing.T) {
+	s := hallTill(t)
+	s.ok(picking(s.order("bob/b", 60, "hamlet*1"), "//1"))
+	s.wantFact("b held hamlet*1, eve booked hamlet*2#3 waitlist")
+}
+
+func TestRestoreRefusesAnyChangedByteAtLevel4(t *testing.T) {
+	refusesAnyChangedByte(t, hallTill(t).machine)
+}
+
+func TestDamageAtLevel4IsFound(t *testing.T) {
+	for want, damage := range map[string]func(*Machine, *event){
+		"is taken twice":             func(_ *Machine, e *event) { e.house.tickets.Set(1, packed.NewUint32(4)) },
+		"no place of its category":   func(_ *Machine, e *event) { e.house.tickets.Delete(1) },
+		"are not those of its seats": func(_ *Machine, e *event) { e.house.openHall().Take(0) },
+		"lacks its plan":             func(m *Machine, _ *event) { m.plans = nil },
+		"are outside":                func(_ *Machine, e *event) { e.outside = 0 },
+		"salt 1 of codes":            func(m *Machine, _ *event) { m.codes.salts[1].first++ },
+		"an impossible revision":     func(m *Machine, _ *event) { m.lastOrderRevision-- },
+		"somebody is waiting for 2": func(_ *Machine, e *event) {
+			e.house.openHall().Release(2)
+			e.house.seatTicket(2, 0)
+		},
+	} {
+		s := hallTill(t)
+		_, e := s.machine.find(s.item("hamlet").Event)
+		damage(s.machine, e)
+
+		if err := s.machine.CheckInvariants(); !errors.Is(err, errInvariant) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", want, err)
+		}
+	}
+}
