@@ -32,6 +32,9 @@ export GOFLAGS += -trimpath
 # DWARF takes an eighth of the compiler's time, and only debuggers read it.
 lint lint-rest test test-full race: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 test test-full race: export TMPDIR := $(or $(TMPDIR),$(shell sh .ci/tmpdir))
+# These targets give the property tests few cases, and the same ones every time. make reliability draws new ones.
+test test-full race: export RAPID_CHECKS ?= 30
+test test-full race: export RAPID_SEED ?= 1
 # Compiler, linters and tests trade memory for time. The tests of real processes do not: servers run as they ship.
 GO := GOGC=300 go
 # By default, the race detector sleeps for a second when a program ends. Under it, a larger heap costs more time than it saves.

@@ -13,7 +13,7 @@ import (
 
 	"dems"
 	"dems/backup"
-	"dems/test/race"
+	"dems/internal/testscale"
 )
 
 func wantDamaged(t *testing.T, data []byte, what string, at int) {
@@ -23,8 +23,8 @@ func wantDamaged(t *testing.T, data []byte, what string, at int) {
 	}
 }
 
-// step is odd, so that under the race detector, too, every bit of a byte is flipped somewhere.
-const step = race.Slowdown | 1
+// step is odd, so that at the short scale, too, every bit of a byte is flipped somewhere.
+var step = testscale.Of(5, 1)
 
 func TestEveryFlippedBitIsFound(t *testing.T) {
 	data := executedContent(t).bytes(t)

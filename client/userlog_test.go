@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -174,8 +175,10 @@ func TestRequestIsRecordedBeforeItIsSent(t *testing.T) {
 	done := make(chan error, 1)
 	applied := s.cluster.NextApplied()
 	s.frontEnds[0].Fault(fakecluster.HangAfter)
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
 	go func() {
-		_, err := s.AddEvent(t.Context(), eventKey(t, dems.Seminar, "TORM100519"), 3)
+		_, err := s.AddEvent(ctx, eventKey(t, dems.Seminar, "TORM100519"), 3)
 		done <- err
 	}()
 	select {
@@ -187,6 +190,7 @@ func TestRequestIsRecordedBeforeItIsSent(t *testing.T) {
 	if len(records) != 1 || records[0]["status"] != "sent" || records[0]["response"] != "none yet" {
 		t.Errorf("the log says %v", records)
 	}
+	giveUp()
 	wantError(t, <-done, dems.Indeterminate)
 }
 

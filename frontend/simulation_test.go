@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/test/race"
+	"dems/internal/testscale"
 )
 
 // simulation is one run. Clients send requests to one or two front ends, while leaders change,
@@ -44,7 +44,7 @@ type simulated struct {
 	point            int // log index at which it took effect
 }
 
-const simulationSeeds = 320 / race.Slowdown
+var simulationSeeds = testscale.Of(48, 320)
 
 func TestSimulation(t *testing.T) {
 	const groups = 4

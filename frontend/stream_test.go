@@ -13,7 +13,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/test/race"
+	"dems/internal/testscale"
 )
 
 // doAll executes commands as a stream until one fails.
@@ -116,7 +116,7 @@ func (s *simulation) stream(random *rand.Rand, lines []scripted) {
 // Streams compete for batches while nodes fail and lie, sessions are lost, and clients give up at
 // any moment. Every line has its effect once, in order, and none that was unavailable has any.
 func TestStreamsKeepTheirOrder(t *testing.T) {
-	for seed := range uint64(30 / race.Slowdown) {
+	for seed := range testscale.Of[uint64](6, 30) {
 		synctest.Test(t, func(t *testing.T) {
 			h := &harness{t: t, w: newFakeCluster(t, 3+2*int(seed%2))}
 			defer h.stop()

@@ -14,14 +14,14 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/writes"
 	"dems/fsm"
+	"dems/internal/testscale"
 	"dems/internal/wait"
-	"dems/test/race"
 )
 
 // Distant nodes get batches in any order, while they fail and lie, sessions are lost, and streams give up at any
 // moment. Each line is executed once and in its order, and single requests are linearizable.
 func TestOrderWithBatchesInFlight(t *testing.T) {
-	for seed := range uint64(30 / race.Slowdown) {
+	for seed := range testscale.Of[uint64](6, 30) {
 		if err := playDistant(t, seed); err != nil || t.Failed() {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -14,7 +14,7 @@ import (
 	"dems"
 	"dems/frontend"
 	"dems/frontend/rest/internal/places"
-	"dems/test/race"
+	"dems/internal/testscale"
 )
 
 // bookingBy returns the text of a booking by a customer.
@@ -189,7 +189,8 @@ func TestUnreadSnapshotsLoseTheirSlots(t *testing.T) {
 // events and read nothing.
 func TestMemoryOfUnreadLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		connect := serve(t, fakeList(320_000/race.Slowdown), Config{})
+		smaller := testscale.Of(5, 1)
+		connect := serve(t, fakeList(320_000/smaller), Config{})
 		before := liveMiB()
 		for i := range 64 {
 			connect().write(listHead(fmt.Sprintf("TORM%04d", i)))
@@ -197,12 +198,12 @@ func TestMemoryOfUnreadLists(t *testing.T) {
 		synctest.Wait()
 		held := liveMiB() - before
 		t.Logf("%d MiB", held)
-		if held > 256/race.Slowdown {
+		if held > 256/smaller {
 			t.Errorf("the front end holds %d MiB", held)
 		}
 		w := connect()
 		w.write(listHead("TORM9999"))
-		if status, _, body := w.read("GET"); status != 200 || len(body) < 30<<20/race.Slowdown {
+		if status, _, body := w.read("GET"); status != 200 || len(body) < 30<<20/smaller {
 			t.Errorf("%d, %d bytes", status, len(body))
 		}
 	})

@@ -8,7 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/test/race"
+	"dems/internal/testscale"
 )
 
 // TestBrowseWhileEventsChange reads many events in pages while another is added and removed.
@@ -18,7 +18,8 @@ func TestBrowseWhileEventsChange(t *testing.T) { synctest.Test(t, testBrowseWhil
 func testBrowseWhileEventsChange(t *testing.T) {
 	c := Start(t, Config{})
 	c.WaitLeader()
-	const events, session = 100_000 / race.Slowdown, 7
+	const session = 7
+	events := testscale.Of(5_000, 100_000)
 	c.OpenSession(session)
 	managers := map[dems.City]dems.UserID{}
 	add := func(day int, slot dems.Slot, city dems.City, eventType dems.EventType) dems.Command {
