@@ -22,6 +22,8 @@ UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $
 # Those of them that need the race detector, because their code or their tests start goroutines or share data with some.
 CONCURRENT = $(filter $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' \
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"' .))),$(UNITS))
+# The largest of those. Like the stories, their tests must have no deadline on the real clock.
+PATIENT := dems/fsm dems/frontend dems/node
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
@@ -41,8 +43,8 @@ GO := GOGC=300 go
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
 # Runs a command on the processor time that nothing else wants.
 WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
-# Many tests wait more than they compute, so more of them run at once than a small machine has processors.
-AT_ONCE := -parallel 4
+# Many tests wait more than they compute, so two run at once for each processor.
+AT_ONCE = $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2))))
 FUZZTIME := 10s
 SOAK := 30m
 # More flags for go test, for example TESTFLAGS=-v.
@@ -128,8 +130,8 @@ lint-rest: ## lint what make lint does not compile: other build tags, macOS, the
 # lint does what -vet=off leaves out.
 .PHONY: test
 test: ## unit and property tests, and the main tests of real processes; needs only Go, make and a shell
-	$(GO) test -vet=off $(AT_ONCE) $(TESTFLAGS) $(UNITS)
-	go test -vet=off -count=1 $(AT_ONCE) $(TESTFLAGS) ./test/smoke
+	$(GO) test -vet=off -p $(AT_ONCE) -parallel $(AT_ONCE) $(TESTFLAGS) $(UNITS)
+	go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS) ./test/smoke
 	@printf '%s\n' '' 'make test has passed. It leaves out:' \
 		'  the linters, the race detector, the simulation, and the stories of clusters in virtual time;' \
 		'  the tests that need root or other programs: browser, containers, disks, nginx, alert rules, generated clients;' \
@@ -146,22 +148,24 @@ test-full: tools ## the linters, and every behaviour that make test leaves out; 
 # jobs of this one.
 .PHONY: in-real-time
 in-real-time:
-	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 $(AT_ONCE) $(TESTFLAGS) \
+	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
 		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
-	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(CONCURRENT)
+	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(PATIENT),$(CONCURRENT))
 
 .PHONY: meanwhile
 meanwhile:
 	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1
 
 # Nothing here depends on the real clock, except for the timeouts, which allow for waiting until in-real-time has ended.
-# The first step compiles for the race detector, before in-real-time needs that.
+# The first step compiles for the race detector, before in-real-time needs that. The detector makes a cluster nine times
+# slower, so it sees two seeds here, and the stories in make race. The comparisons with a model start no goroutines.
 .PHONY: at-any-speed
 at-any-speed:
 	CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
 	$(MAKE) --no-print-directory lint lint-rest
-	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) $(SIMULATION)
-	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) $(STORIES)
+	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) $(SIMULATION) $(STORIES)
+	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -skip AgainstModel $(PATIENT)
+	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
 
 .PHONY: reference
 reference: ## write openapi.json and docs/reference again, from the tables and the programs
@@ -175,7 +179,7 @@ screenshot: ## the README's pictures: a festival's day, and a cluster in which a
 
 .PHONY: race
 race: ## the tests with the race detector, without lint and without real processes
-	$(RACE) -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES) $(SIMULATION)
+	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(STORIES) $(SIMULATION)
 
 .PHONY: reliability
 reliability: export DEMS_RELIABILITY := full
@@ -186,6 +190,7 @@ reliability: ## repetition and statistics: all seeds, the planted bugs, the limi
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)
+	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
 
 .PHONY: replay

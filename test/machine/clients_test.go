@@ -28,7 +28,7 @@ func TestGeneratedClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := func(command ...string) (string, error) {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), harness.BuildDeadline)
 		defer cancel()
 		program := exec.CommandContext(ctx, "go", command...)
 		program.Dir, program.Env = dir, append(os.Environ(), "GOFLAGS=-trimpath "+os.Getenv("GOFLAGS"))

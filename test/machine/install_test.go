@@ -33,7 +33,7 @@ func TestInstall(t *testing.T) {
 	environment := []string{
 		"HOME=" + home, "DEMS_URL=file://" + repository,
 		"GIT_CONFIG_GLOBAL=" + filepath.Join(home, ".gitconfig"),
-		"GOENV=off", "GOBIN=", "GOPATH=", "GOMODCACHE=", "GOFLAGS=-modcacherw " + setting("GOFLAGS"),
+		"GOENV=off", "GOBIN=", "GOPATH=", "GOMODCACHE=", "GOFLAGS=" + setting("GOFLAGS") + " -modcacherw -buildvcs=auto",
 		// Toolchain, libraries and compiled packages come from this machine.
 		"PATH=" + filepath.Join(setting("GOROOT"), "bin") + ":" + os.Getenv("PATH"),
 		"GOPROXY=file://" + setting("GOMODCACHE") + "/cache/download," + setting("GOPROXY"), "GOSUMDB=off",

@@ -47,7 +47,7 @@ func switchTo(c *harness.ProcessCluster, program, name string) {
 	})
 }
 
-// newOlderTraffic is newTrafficFrom for front ends of which one is of a release.
+// newOlderTraffic is NewTrafficFrom for front ends of which one is of a release.
 func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *harness.Traffic {
 	tr := &harness.Traffic{Every: harness.Pace, T: t, Targets: targets, Run: rand.Text(), Unsent: unsentMembers[r.Level]}
 	return tr.Prepare(first, writers)

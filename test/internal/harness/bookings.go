@@ -145,6 +145,7 @@ func (c *Cluster) WaitBrowsed(id string) {
 	})
 }
 
+// Try runs demsctl against the cluster. It may fail.
 func (c *Cluster) Try(args ...string) Outcome {
 	c.T.Helper()
 	return RunDemsctl(c.T, c.TokenKey(), append([]string{"--endpoint", c.URL, "--log-dir", c.DataDir}, args...)...)

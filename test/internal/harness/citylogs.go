@@ -79,6 +79,7 @@ func (c *Cluster) ExpectEqualCityLogs() {
 	}
 }
 
+// CommonPrefix returns the number of bytes with which both begin.
 func CommonPrefix(a, b []byte) int {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {

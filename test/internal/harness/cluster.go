@@ -22,7 +22,7 @@ import (
 	"dems/test/conformance"
 )
 
-// Cluster are the processes that serve one data folder, and a front end that clients reach. The
+// Cluster is the processes that serve one data folder, and a front end that clients reach. The
 // code that starts them also ends them.
 type Cluster struct {
 	T       *testing.T
@@ -67,6 +67,7 @@ func NewClient(t *testing.T) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
+// REST returns a client of the front end.
 func (c *Cluster) REST() conformance.REST {
 	return conformance.REST{BaseURL: c.URL, Client: c.Client}
 }
@@ -118,6 +119,7 @@ func (c *Cluster) Get(path string) (int, []byte, error) {
 	return response.StatusCode, body, err
 }
 
+// ClusterStatus asks the front end for the state of the nodes.
 func (c *Cluster) ClusterStatus() (ClusterStatus, error) {
 	var status ClusterStatus
 	return status, c.Decode("/v1/cluster", &status)
@@ -240,6 +242,7 @@ func (c *Cluster) WaitRestarted(name string, before int, within time.Duration) {
 	})
 }
 
+// ExpectNothingRuns waits until no process of the cluster is left.
 func (c *Cluster) ExpectNothingRuns() {
 	c.T.Helper()
 	Eventually(c.T, 10*time.Second, "no process left", func() error {

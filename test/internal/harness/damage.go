@@ -50,6 +50,7 @@ func SnapshotIndex(folder string) uint64 {
 	return index
 }
 
+// FlipMiddle damages a byte in the middle of data.
 func FlipMiddle(data []byte) []byte {
 	data[len(data)/2] ^= 1
 	return data

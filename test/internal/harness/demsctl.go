@@ -49,6 +49,7 @@ func (c *DevCluster) Follow(commands string) {
 	}
 }
 
+// DrillWithin runs demsctl drill, and returns its report, or nil if there is none.
 func (c *DevCluster) DrillWithin(deadline time.Duration, scenario string, more ...string) (Outcome, *report.Report) {
 	c.T.Helper()
 	keep := filepath.Join(c.T.TempDir(), "kept")

@@ -66,6 +66,7 @@ type outages struct {
 	All     []Figures
 }
 
+// Outages starts the traffic whose pauses are measured.
 func (c *Cluster) Outages() *outages {
 	c.T.Helper()
 	o := &outages{members: c, Traffic: NewTraffic(c.T, TrafficWriters, c.REST())}

@@ -40,15 +40,13 @@ type request struct {
 // Load runs clients that book and cancel, each for its own customers. Every request has its own
 // key, and the clients remember every answer.
 type Load struct {
-	target   conformance.REST
-	run      string // distinguishes the keys of different loads
-	Workers  []*worker
-	Every    time.Duration // least time between the bookings of a worker; 0: no pause
-	Done     atomic.Int64  // acknowledged requests
-	slowest  atomic.Int64  // nanoseconds of the slowest acknowledged request since the last reset
-	Failures atomic.Int64  // requests that were not acknowledged at the first attempt
-	running  sync.WaitGroup
-	stop     context.CancelFunc
+	target  conformance.REST
+	run     string // distinguishes the keys of different loads
+	Workers []*worker
+	Every   time.Duration // least time between the bookings of a worker; 0: no pause
+	Done    atomic.Int64  // acknowledged requests
+	running sync.WaitGroup
+	stop    context.CancelFunc
 }
 
 // worker is one client of the load. It goes through all pairs of its customers and the events: it
@@ -122,9 +120,6 @@ func (l *Load) WaitFor(t *testing.T, more int64) {
 	})
 }
 
-// SlowestRequest returns the duration of the slowest request since the last call.
-func (l *Load) SlowestRequest() time.Duration { return time.Duration(l.slowest.Swap(0)) }
-
 // run sends requests, one at a time, until the context ends or a request is not acknowledged.
 func (w *worker) run(ctx context.Context) error {
 	due := time.Tick(w.load.Every)
@@ -145,7 +140,6 @@ func (w *worker) run(ctx context.Context) error {
 		}
 		if w.next%5 == 0 {
 			if err := w.checkSchedule(customer, event, !cancelled); err != nil {
-				w.load.Failures.Add(1)
 				return err
 			}
 		}
@@ -155,7 +149,6 @@ func (w *worker) run(ctx context.Context) error {
 
 // checkSchedule checks that a schedule shows a change that was just acknowledged.
 func (w *worker) checkSchedule(customer, event string, want bool) error {
-	begin := time.Now()
 	body, err := readBody(context.Background(), w.load.target, customer, ScheduleOf(customer))
 	if err != nil {
 		return err
@@ -166,10 +159,10 @@ func (w *worker) checkSchedule(customer, event string, want bool) error {
 	if booked != want {
 		return fmt.Errorf("schedule of %s: %s is there: %t, want %t", customer, event, booked, want)
 	}
-	w.load.took(begin)
 	return nil
 }
 
+// ScheduleOf returns the operation that reads a customer's bookings.
 func ScheduleOf(customer string) conformance.Operation {
 	return conformance.Operation{"op": "getBookingSchedule", "customerID": customer}
 }
@@ -188,14 +181,6 @@ func readBody(ctx context.Context, target conformance.REST, as string, operation
 	return answer.Body.(map[string]any), nil
 }
 
-// took records the duration of a request.
-func (l *Load) took(begin time.Time) {
-	took := int64(time.Since(begin))
-	for slowest := l.slowest.Load(); took > slowest && !l.slowest.CompareAndSwap(slowest, took); {
-		slowest = l.slowest.Load()
-	}
-}
-
 // send sends one request once. The end of the load does not cancel it.
 func (w *worker) send(op, customer, event string) error {
 	r := &request{As: customer, Operation: conformance.Operation{
@@ -205,11 +190,9 @@ func (w *worker) send(op, customer, event string) error {
 	w.Requests = append(w.Requests, r)
 	begin := time.Now()
 	if err := r.attempt(w.load.target); err != nil {
-		w.load.Failures.Add(1)
 		return fmt.Errorf("%s: %w", begin.Format("15:04:05.000"), err)
 	}
 	w.load.Done.Add(1)
-	w.load.took(begin)
 	return nil
 }
 

@@ -31,7 +31,7 @@ type Child struct {
 }
 
 // StartChild starts demsd, or a command that turns into it. The thread that starts the process
-// lives as long as the process; see devCluster.keep.
+// lives as long as the process; see DevCluster.keep.
 func StartChild(t *testing.T, folder string, environment []string, arguments ...string) *Child {
 	t.Helper()
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -63,6 +63,7 @@ func StartChild(t *testing.T, folder string, environment []string, arguments ...
 	return p
 }
 
+// HasEnded reports whether the process has ended.
 func (p *Child) HasEnded() bool {
 	select {
 	case <-p.Ended:
@@ -120,6 +121,7 @@ func StartOnDisks(t *testing.T, size int, environment ...string) *ProcessCluster
 // Image is the file that holds a node's disk.
 func (c *ProcessCluster) Image(name string) string { return filepath.Join(c.DataDir, name+".image") }
 
+// StartAll prepares and starts all processes, and waits until the nodes are healthy.
 func (c *ProcessCluster) StartAll() {
 	c.T.Helper()
 	c.Prepare()
@@ -151,7 +153,7 @@ func (c *ProcessCluster) Prepare() {
 	c.URL = "http://" + FreeAddress(t)
 }
 
-// triedPorts counts the ports that freeAddress has tried.
+// triedPorts counts the ports that FreeAddress has tried.
 var triedPorts atomic.Int64
 
 // FreeAddress returns an address whose UDP and TCP ports are not in use. They stay free while a
@@ -184,6 +186,7 @@ func isFree(address string) bool {
 // PKI is the folder with the certificates.
 func (c *Cluster) PKI() string { return filepath.Join(c.DataDir, "pki") }
 
+// Issue makes a server's certificate.
 func (c *Cluster) Issue(role transport.Role, name string) {
 	c.T.Helper()
 	if err := transport.Issue(c.PKI(), c.PKI(), role, name); err != nil {

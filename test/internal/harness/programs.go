@@ -46,6 +46,7 @@ func buildAndRun(m *testing.M) (status int, err error) {
 	return m.Run(), nil
 }
 
+// Demsd and Demsctl return the paths of the programs under test.
 func Demsd() string   { return filepath.Join(Programs, "demsd") }
 func Demsctl() string { return filepath.Join(Programs, "demsctl") }
 
@@ -82,6 +83,7 @@ func demsctlWithKey(key string, args ...string) func(context.Context) *exec.Cmd 
 	}
 }
 
+// RunCommand runs a command to its end.
 func RunCommand(t *testing.T, make func(context.Context) *exec.Cmd) Outcome {
 	t.Helper()
 	return runCommandWithin(t, ProgramDeadline, make)
@@ -125,6 +127,7 @@ func Eventually(t *testing.T, within time.Duration, what string, condition func(
 	}
 }
 
+// MustSucceed ends the test on an error.
 func MustSucceed(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

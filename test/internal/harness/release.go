@@ -21,6 +21,7 @@ func EachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 	EachOf(t, release.All, test)
 }
 
+// EachOf is EachRelease for some releases.
 func EachOf(t *testing.T, releases []release.Release, test func(t *testing.T, r release.Release)) {
 	t.Parallel()
 	for _, r := range releases {
@@ -100,6 +101,6 @@ func FindsUsed(scan Outcome) bool {
 
 const (
 	OldVersion = "before"
-	// BuildDeadline bounds compiling one program.
-	BuildDeadline = 5 * time.Minute
+	// BuildDeadline bounds compiling one program with empty caches, while other tests compile, too.
+	BuildDeadline = 15 * time.Minute
 )
