@@ -173,7 +173,7 @@ reference: ## write openapi.json and docs/reference again, from the tables and t
 	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
 
 .PHONY: screenshot
-screenshot: ## the README's pictures: a festival's day, and a cluster in which a node lies (needs chromium)
+screenshot: ## the README's pictures: the map of a hall, and a cluster in which a node lies (needs chromium)
 	DEMS_SCREENSHOT=$(CURDIR)/docs/box-office.png go test -count=1 -run '^TestConsoleBehindProxy$$/^guide$$' ./test/browser
 	DEMS_SCREENSHOT=$(CURDIR)/docs/console.png go test -count=1 -run '^TestConsole$$/^operator$$' ./test/browser
 

@@ -119,6 +119,10 @@ func (w *window) watch(event any) {
 		if !own && !strings.HasPrefix(e.Request.URL, "data:") && !strings.HasPrefix(e.Request.URL, "blob:") {
 			w.faults = append(w.faults, "it asks "+e.Request.URL)
 		}
+	case *network.EventLoadingFailed:
+		if e.Type == network.ResourceTypeScript && !e.Canceled {
+			w.faults = append(w.faults, "a module is not loaded: "+e.ErrorText)
+		}
 	case *runtime.EventExceptionThrown:
 		w.faults = append(w.faults, e.ExceptionDetails.Text+" "+e.ExceptionDetails.Exception.Description)
 	case *log.EventEntryAdded:
@@ -135,7 +139,7 @@ func (w *window) close() {
 	_ = chromedp.Cancel(w.page)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, fault := range w.faults {
+	for _, fault := range slices.Compact(w.faults) {
 		w.t.Errorf("the page is faulty: %s", fault)
 	}
 }

@@ -130,7 +130,7 @@ func testPageStadium(t *testing.T, p *consoleProxy) {
 	w.until(answers + `.every(({responseStatus}) => responseStatus === 304)`)
 
 	w.typeKeys(kb.ArrowDown, kb.End, kb.Enter)
-	w.shows("Block 40, row 2, place 40.")
+	w.shows("Block 40, row 2, place 40 (stalls).")
 	p.takePlace("Block 40/2/40")
 	w.shows("No longer free: Block 40, row 2, place 40.")
 	w.has(0, ".chooser .main")
@@ -273,7 +273,7 @@ func testPageUploadsPlan(t *testing.T, p *consoleProxy) {
 
 	w.click("Halls")
 	upload("Row,Seat", "A,1-4", "A,4")
-	w.shows("This is no plan yet.")
+	w.shows("The plan cannot be saved yet.")
 	w.shows("A/4")
 	w.lacks("--")
 	w.inspectLooks("hall-faulty", "body")

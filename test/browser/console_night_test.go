@@ -5,6 +5,7 @@ package browser
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"image"
 	"image/draw"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
@@ -128,7 +130,7 @@ func (n *night) race(ann, bob *window) {
 		w.click("Stalls, row A, place 6, free")
 	}
 	ann.typeKeys(kb.ArrowLeft, " ")
-	bob.click("Stalls, row A, place 7, free")
+	bob.tap(`[aria-label="Stalls, row A, place 7, free"]`)
 
 	evaluate[bool](bob, holdWrites)
 	bob.click("Book 2 seats")
@@ -142,6 +144,31 @@ func (n *night) race(ann, bob *window) {
 	bob.inspectLooks("night-race", ".chooser", n.width)
 	bob.click("Book a seat")
 	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, place 7')`)
+}
+
+// tap touches the first element that matches a selector. A slow browser may take that for a long press, so it tries again.
+func (w *window) tap(selector string) {
+	w.t.Helper()
+	finger := evaluate[input.TouchPoint](w, fmt.Sprintf(`%s(document.querySelector(%q))`, aim, selector))
+	touches := []input.DispatchTouchEventParams{
+		{Type: "touchStart", TouchPoints: []*input.TouchPoint{&finger}},
+		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}},
+	}
+
+	harness.Eventually(w.t, windowDeadline, "a tap", func() error {
+		for _, touch := range touches {
+			if _, err := chromedp.Call(w.page, input.DispatchTouchEvent, touch); err != nil {
+				return err
+			}
+		}
+
+		// The browser handles input in order, so the tap is over once this key has arrived.
+		w.typeKeys(kb.Shift)
+		if evaluate[bool](w, `missed`) {
+			return errors.New("it has no effect")
+		}
+		return nil
+	})
 }
 
 // printTicket films the printed ticket for place 6, and returns its code.

@@ -6,6 +6,9 @@ import {groupBy} from './seats.js';
 /** mostDrawn is how many places are drawn at once. A larger hall has parts. */
 const mostDrawn = 1200;
 
+/** mostStacked is how many rows of several sections are drawn below each other. More need too much scrolling. */
+const mostStacked = 40;
+
 /** longestRow is the length at which the drawing of a row goes on in the next line. */
 const longestRow = 120;
 
@@ -76,7 +79,8 @@ function layOut(plan) {
   }
 
   const sections = groupBy([...rows.values()].flatMap(wrapped), ({section}) => section);
-  const goesBySection = places.length > mostDrawn && sections.length <= mostSections;
+  const isLarge = places.length > mostDrawn || rows.size > mostStacked;
+  const goesBySection = isLarge && sections.length <= mostSections;
   return {places, parts: (goesBySection ? sections : [sections.flat()]).flatMap(partsOf)};
 }
 

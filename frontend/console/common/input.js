@@ -60,7 +60,8 @@ function ignoreStrayClicks() {
   document.addEventListener('click', (event) => {
     const control = /** @type {Element} */ (event.target).closest('a, button, label');
     const meaning = ['class', 'data-do', 'value'].map((name) => control?.getAttribute(name)).join();
-    const clicked = `${control?.localName} ${meaning}`;
+    const isPlace = control?.matches('[data-do=place]'); // quick taps on two neighbours count as a double click
+    const clicked = isPlace ? 'place' : `${control?.localName} ${meaning}`;
     if (event.detail <= 1) {
       first = clicked;
     } else if (clicked !== first) {

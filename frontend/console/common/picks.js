@@ -154,7 +154,10 @@ export class Picks {
       return owned.has(place.name) ? 'yours' : inHall(place);
     };
 
-    const words = placeWords(this.#chosen.map(({name}) => name));
+    const words = this.parties.map(({category, places}) => {
+      const isEvident = !category || places.every((name) => name.toLowerCase().startsWith(`${category}/`));
+      return placeWords(places) + (isEvident ? '' : ` (${category})`);
+    }).join('; ');
     const advice = this.areMade ? 'Pick other places.' : 'Pick places on the map, or take the best that are free.';
     return html`
       ${this.occupancy.render(() => this.map.render({stateOf, mayPress: (state) => this.#isOpen(state)}))}

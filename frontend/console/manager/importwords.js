@@ -72,7 +72,7 @@ export function placeOf({sheet, row, line}) {
 }
 
 const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
-  'set|only|two-years|earliest|zones|skip-invalid)\\b';
+  'category|set|only|two-years|earliest|zones|skip-invalid)\\b';
 
 /** @type {[RegExp, string][]} They take out what is written for the command line. The form has those choices. */
 const rewordings = [

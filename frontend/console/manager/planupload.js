@@ -126,7 +126,7 @@ export class PlanUpload {
     const hall = this.panel.map.hall();
     if (!preview || !hall) {
       const text = (preview?.headerProblems.map(({cause}) => cause) ?? [refusal]).map(plain).join(' ');
-      return [note({key: 'obstacle', title: 'This is no plan yet.', text}), preview && problems(preview)];
+      return [note({key: 'obstacle', title: 'The plan cannot be saved yet.', text}), preview && problems(preview)];
     }
 
     const {plans, view} = this.panel;

@@ -75,7 +75,9 @@ export class Chooser {
   open(event) {
     const isOpen = this.#opened && keyOf(this.#opened) === keyOf(event); // then the fields keep what they hold
     if (!isOpen) {
-      const roomy = categoriesOf(event).find(([, available]) => available >= this.view.seatsWanted);
+      // A hall's small categories are for special needs, so it proposes the one with the most free places.
+      const proposed = categoriesOf(event).sort(([, one], [, other]) => event.plan ? other - one : 0);
+      const roomy = proposed.find(([, available]) => available >= this.view.seatsWanted);
       this.#category = roomy?.[0] ?? '';
       this.#seats = 1;
       this.#isApart = false;
@@ -83,7 +85,7 @@ export class Chooser {
     }
 
     this.#opened = event;
-    focusOn('.chooser :is(select, input, .do button)');
+    focusOn(event.plan ? '.chooser' : '.chooser :is(select, input, .do button)');
     if (event.plan) {
       document.querySelector('.chooser')?.scrollIntoView(); // the map needs the room below
     }
@@ -198,12 +200,12 @@ export class Chooser {
 
     return html`
       <form class="note chooser" data-key="chooser ${keyOf(event)}" data-input="party" data-submit="chosen"
-        aria-label="Which seats">
+        aria-label="Which seats" tabindex="-1">
         <p><b>Which seats?</b>${view.label(event)}.</p>
+        ${this.picks.render()}
         <fieldset class="row" data-key="best" ${areMade && html`disabled`}>
           ${this.#categoryField(event)}${this.#numberField(event)}${event.plan && party.seats > 1 && apartField}
         </fieldset>
-        ${this.picks.render()}
         <p role="status" data-key="advice">${advice}</p>
         <p class="do" data-key="do">
           ${words && html`<button class="main" data-key="${next}" ${blockedIf(view.action.busy)}>${words}</button>`}
