@@ -161,7 +161,7 @@ func evaluate[T any](w *window, expression string) T {
 	defer cancel()
 	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))
 	if err != nil {
-		w.t.Fatalf("%s: %v", expression, err)
+		w.t.Fatalf("%.200s: %v", expression, err)
 	}
 	return value
 }

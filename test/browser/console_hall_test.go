@@ -242,7 +242,7 @@ func testPageManagersPlaces(t *testing.T, p *consoleProxy) {
 	w.dropText("door.csv", file)
 	w.click("Import 1 row")
 	w.shows("door.csv is imported")
-	p.expectExported("Stalls/A/7", 1)
+	p.expectExported(`"place":"Stalls/A/7"`, 1)
 }
 
 func managerAdmitsByNumber(w *window) {

@@ -29,7 +29,8 @@
   // high as it.
   for (const control of [...document.querySelectorAll('a, button, input, select, textarea, summary')].filter(shown)) {
     const {width, height} = (control.closest('label') ?? control).getBoundingClientRect();
-    if (!control.ariaLabel?.trim() && !control.computedName) { // computing a name reads the whole page
+    const hasText = control.matches('a, button, summary') && control.innerText.trim();
+    if (!control.ariaLabel?.trim() && !hasText && !control.computedName) { // computing a name reads the whole page
       faults.push(`has no name: ${describe(control)}`);
     }
     if (!control.matches('.skip, p a') && Math.min(width, height) < 24) {
