@@ -215,7 +215,7 @@ func TestRestoredFolderHasTheLevelOfItsState(t *testing.T) {
 }
 
 func TestNewerFolderIsCalledNewer(t *testing.T) {
-	const newer = `{"format":4,"cities":[{"code":"TOR"}]}`
+	const newer = `{"format":99,"cities":[{"code":"TOR"}]}`
 	for _, files := range [][]string{{markerFile}, {restoredFile}, {markerFile, removalFile, topologyFile, logFile}} {
 		dir := t.TempDir()
 		for _, name := range files {

@@ -332,7 +332,7 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 			write(t, found[0], "another state at index")
 		}, "is damaged"},
 		"no JSON":          {func(t *testing.T, dir string) { write(t, filepath.Join(dir, restoredFile), "{") }, "is damaged"},
-		"another format":   {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 4`) }, "newer than this program"},
+		"another format":   {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 99`) }, "newer than this program"},
 		"another form":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "  ", "\t") }, "is damaged"},
 		"another index":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "813") }, "holds something else than"},
 		"an index of 0":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "0") }, "is damaged"},

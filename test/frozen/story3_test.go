@@ -30,7 +30,7 @@ func level3Chapters(r *recorder) []func() {
 	r.later = s
 	r.parse = func(request dems.Request) (dems.Command, error) {
 		if request.Op == dems.CheckIn.String() { // the story gives every operation a ticket, and this one takes none at level 3
-			request.Ticket = ""
+			request.Ticket, request.Given = "", request.Given&^(1<<dems.ParamTicket)
 		}
 		catalogue := dems.Catalogue{Cities: r.machine.Cities(), AnyType: true}
 		return catalogue.Parse(request)
