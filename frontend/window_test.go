@@ -247,6 +247,13 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 				stateLie(vote)
 			}
 		}})
+
+		// A vote that comes after the decision is counted when it comes. So the second batch has to need that of n3.
+		h.w.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) {
+			if vote.Batch == second {
+				stateLie(vote)
+			}
+		}})
 		r.hold(func(_ context.Context, batch uint64) {
 			if batch == second {
 				time.Sleep(writes.FarDepth * farTrip)
@@ -260,7 +267,9 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 
 		var strikes []string
 		for _, report := range h.reports() {
-			strikes = append(strikes, fmt.Sprint(report.Node, " ", report.Strikes))
+			if report.Node == "n3" {
+				strikes = append(strikes, fmt.Sprint(report.Node, " ", report.Strikes))
+			}
 		}
 		equal(t, []string{"n3 1", "n3 1", "n3 2"}, strikes)
 	})
