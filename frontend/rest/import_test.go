@@ -238,3 +238,15 @@ func TestPreviewOfAHall(t *testing.T) {
 	s.expect(400, preview, "row,seats\nA,1-60000\nB,1-60000\n", "at most 100000")
 	s.as("TORC0001").expect(403, preview, hall, "forbidden_role")
 }
+
+func TestUploadKnowsWhichPlacesAreTaken(t *testing.T) {
+	const guests = "customer,event,place\nann,seminar/TORE040331,/A/1\nbob,seminar/TORE040331,/A/2-3\ncy,seminar/TORE040331,/B/1\n"
+	s := newSite(t, 4)
+	s.expect(201, "PUT /v1/plans/TOR:club", `{"rows":[{"row":"A","places":"1-4"}]}`)
+	s.expect(201, "PUT /v1/events/seminar/TORE040331", `{"plan":"TOR:club","seatsPerCustomer":2}`)
+	s.expect(201, "POST /v1/customers/TORC0001/holds", `{"eventType":"seminar","eventID":"TORE040331"}`)
+
+	for _, user := range []string{"TORM2345", "MTLM2345"} { // one reads the export, the other the map
+		s.as(user).expect(200, previewImport, guests, `"booked":1`, `"places":["/A/2","/A/3"]`, "place_taken", "unknown_place")
+	}
+}

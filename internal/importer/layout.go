@@ -105,14 +105,16 @@ func (l *layout) expandLoosely(name string) (places []seating.Place) {
 	return places
 }
 
-// complete spells out the places of a row, and gives it their number and their category unless it has its own. A name
-// that the layout lacks stays, for the cluster to refuse.
-func (l *layout) complete(item *dems.Item) {
+// complete spells out the places of a row, and gives it their number and their category unless it has its own. It returns
+// the first name that the layout lacks, or "". Without a layout, the cluster says what is wrong.
+func (l *layout) complete(item *dems.Item) (unknown string) {
 	var names []string
 	for name := range item.Places.All() {
 		places, _ := l.expandAll(dems.NewPlaceList(name))
 		if places == nil && l != nil {
-			places = l.expandLoosely(name)
+			if places = l.expandLoosely(name); places == nil {
+				return name
+			}
 		}
 
 		if places == nil {
@@ -126,11 +128,8 @@ func (l *layout) complete(item *dems.Item) {
 		}
 	}
 
-	// Without any category, the refusal would not be about the places.
-	if item.Category == "" && l != nil {
-		item.Category = l.Categories()[0].Name
-	}
 	item.Places, item.Seats = dems.NewPlaceList(names...), cmp.Or(item.Seats, uint32(len(names)))
+	return ""
 }
 
 // addCategories returns some categories with those of the layout, and without those of the one that it replaces. It

@@ -191,7 +191,10 @@ func (p *Plan) partyStep(o *party) Step {
 			part.Event = w.key
 		}
 		if part.Places != "" {
-			p.layoutAfter(part.Event).complete(&part.Item)
+			if unknown := p.layoutAfter(part.Event).complete(&part.Item); unknown != "" && lost == nil {
+				lost = &dems.Error{Code: dems.UnknownPlace, Detail: fmt.Sprintf(
+					"The plan has no place %q, which %s names, or has it in several sections.", unknown, part.Place)}
+			}
 			p.keptBytes += len(part.Places)
 		}
 		if p.checkKept() != nil || p.file.Proceed() != nil { // makeSteps reports it

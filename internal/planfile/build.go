@@ -7,10 +7,16 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"dems"
 	"dems/internal/seating"
 	"dems/internal/sheet"
 )
+
+// maxWork bounds the labels and aisles that lines spell out, with those that are left out. maxBrokenRanges lines with a
+// fault use it up, too.
+const maxWork, maxBrokenRanges = 4 * dems.MaxPlaces, 100
 
 var errTooManyPlaces = fmt.Errorf("the file has too many places: a plan has at most %d", dems.MaxPlaces)
 
@@ -21,11 +27,11 @@ type builder struct {
 	byName map[rowName]*hallRow
 	last   *hallRow
 	places map[placeName]*sheet.TextRow
-	listed int // places, with those that are left out
 
-	interleaved map[string]bool   // sections in which lines return to an earlier row
-	categories  map[string]string // their names in the plan, by those in the file in lower case
-	taken       map[string]bool   // the values of categories
+	interleaved map[string]bool     // sections in which lines return to an earlier row
+	categories  map[string]string   // their names in the plan, by those in the file in lower case
+	taken       map[string]bool     // the values of categories
+	spellings   map[spelling]string // see firstSpelling
 }
 
 type rowName struct{ section, row string }
@@ -53,6 +59,7 @@ func newBuilder(t *table) *builder {
 	return &builder{
 		table: t, byName: make(map[rowName]*hallRow), places: make(map[placeName]*sheet.TextRow),
 		interleaved: make(map[string]bool), categories: make(map[string]string), taken: make(map[string]bool),
+		spellings: make(map[spelling]string),
 	}
 }
 
@@ -88,17 +95,19 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 	}
 
 	e, problem := b.readLine(line)
-	// Places that are left out take time, too.
-	if b.listed += max(len(e.rows), 1) * len(e.labels); b.listed > 4*dems.MaxPlaces {
+	b.work += max(len(e.rows)-1, 0) * len(e.labels)
+	switch {
+	case b.work > maxWork && problem != nil:
+		return fmt.Errorf("too much of the table cannot be read, such as %w", problem)
+	case b.work > maxWork:
 		return errTooManyPlaces
-	}
-	if problem != nil {
+	case problem != nil:
 		b.Problems.Add(problem)
 		b.leaveSpace(line)
 		return nil
 	}
 
-	e.category = b.categoryName(e.category)
+	e.section, e.category = b.firstSpelling(section, e.section), b.categoryName(b.firstSpelling(category, e.category))
 	for _, name := range e.rows {
 		problem = cmp.Or(problem, b.addPlaces(b.rowNamed(rowName{e.section, name}), &e, line))
 	}
@@ -156,6 +165,26 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 	return problem
 }
 
+type spelling struct {
+	of     meaning
+	folded string
+}
+
+// firstSpelling returns a name as the file first spelled it, so that Stalls and STALLS are one section.
+func (b *builder) firstSpelling(of meaning, name string) string {
+	key := spelling{of, strings.TrimSuffix(strings.ToLower(norm.NFKC.String(name)), ".")}
+	first, seen := b.spellings[key]
+	if !seen || name == "" {
+		b.spellings[key] = name
+		return name
+	}
+
+	if first != name {
+		b.note("the %s %s is read as %s", of, sheet.Excerpt(name), sheet.Excerpt(first))
+	}
+	return first
+}
+
 // categoryName returns a valid name for a category of the file. Different categories never get the same.
 func (b *builder) categoryName(text string) string {
 	lower := strings.ToLower(text)
@@ -164,8 +193,8 @@ func (b *builder) categoryName(text string) string {
 	}
 
 	name := lower
-	if !dems.ValidCategory(name) {
-		name = sheet.CategoryName(strings.ReplaceAll(text, "+", " plus "))
+	if !dems.ValidCategory(name) || strings.HasSuffix(name, ".") {
+		name = sheet.CategoryName(strings.ReplaceAll(norm.NFKC.String(text), "+", " plus "))
 	}
 	for number := len(b.categories) + 1; !dems.ValidCategory(name) || b.taken[name]; number++ {
 		name = "category-" + strconv.Itoa(number)

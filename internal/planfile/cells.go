@@ -68,6 +68,9 @@ func plainPlaces(text string) (string, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		return text, nil
 	}
+	if number, valid := parseNumber(text); valid && strings.Contains(strings.ToLower(text), "e+") { // as programs write 12
+		return strconv.FormatFloat(number, 'f', -1, 64), nil
+	}
 	if narrow := width.Fold.String(text); !strings.ContainsFunc(narrow, unicode.IsLetter) {
 		text = narrow
 	}

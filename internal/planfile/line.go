@@ -124,12 +124,21 @@ func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
 		text = "1-" + text
 	}
 	if err == nil {
-		e.rows, err = seating.Labels(seating.Line{Places: text})
+		e.rows, err = t.labelsOf(text)
 	}
 	if err != nil || slices.ContainsFunc(e.rows, func(name string) bool { return strings.ContainsAny(name, "|-–") }) {
 		return t.blame(line, rows, "write the number of rows, or a range such as A-F")
 	}
 	return nil
+}
+
+// labelsOf spells out a list, and counts the work. A list that is refused may have had long ranges before its fault.
+func (t *table) labelsOf(list string) ([]string, error) {
+	labels, err := seating.Labels(seating.Line{Places: list})
+	if t.work += len(labels); err != nil && strings.ContainsAny(list, "-–") {
+		t.work += maxWork / maxBrokenRanges
+	}
+	return labels, err
 }
 
 // readLabels returns the labels of a line, given its cell of places.
@@ -158,7 +167,7 @@ func (t *table) readLabels(line *sheet.TextRow, text string) ([]string, *sheet.P
 	text, err := plainPlaces(text)
 	var labels []string
 	if err == nil {
-		labels, err = seating.Labels(seating.Line{Places: text})
+		labels, err = t.labelsOf(text)
 	}
 
 	switch {

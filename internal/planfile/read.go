@@ -63,7 +63,9 @@ func Read(texts *sheet.Texts, options Options) (*Reading, error) {
 func (r *Reading) Blocked() bool { return r.Layout == nil }
 
 func (r *Reading) note(format string, arguments ...any) {
-	if text := fmt.Sprintf(format, arguments...); !slices.Contains(r.Notes, text) {
+	const most = 100
+
+	if text := fmt.Sprintf(format, arguments...); len(r.Notes) < most && !slices.Contains(r.Notes, text) {
 		r.Notes = append(r.Notes, text)
 	}
 }
@@ -113,7 +115,8 @@ func (r *Reading) nextFlag(tried []sheet.Flag) *sheet.Flag {
 	for _, group := range r.Problems.Groups {
 		candidates = append(candidates, group.Fix())
 	}
-	if len(r.Problems.Headers) == 0 && !r.options.shared.SkipInvalid {
+	isMostlyRight := len(r.Problems.Headers) == 0 && 2*r.Problems.Rows <= len(r.texts.Rows)
+	if isMostlyRight && !r.options.shared.SkipInvalid {
 		candidates = append(candidates, &sheet.Flag{Name: importer.FlagSkipInvalid,
 			Why: "leaves out the lines that cannot be read, and the second of two places with one name"})
 	}

@@ -19,6 +19,7 @@ type table struct {
 	lines   []*sheet.TextRow    // that are chosen
 	unmet   func(*sheet.TextRow) int
 	end     int // of the table in the file's rows; text may follow
+	work    int // see maxWork
 }
 
 func (r *Reading) readTable() (err error) {

@@ -33,6 +33,7 @@ var (
 	likeOthers    = regexp.MustCompile(`guests|guestcount|child|kids|kinder|enfants|compan[iy]on|accompa|begleit`)
 	likeQuestion  = regexp.MustCompile(`^howmany|you|rsvp$`)
 	likeAttending = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
+	likeCondition = regexp.MustCompile(`^(?:is|has)?(?:paid|approved|accepted|confirmed|valid)$|status`)
 	likeCategory  = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
 
 	likePeople = regexp.MustCompile(likeGuestID.String() + "|" + likeMail.String() + "|" + likeName.String() + "|" + likeAnswer.String())
@@ -223,7 +224,8 @@ func (l *layout) checkUnread() {
 			isPartOfPlace(name) && l.meanings[i].column != colSeats,
 			likeAside.MatchString(name) && !likeQuestion.MatchString(name) && !(counts && likeCount.MatchString(name)):
 			continue
-		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, mayCancel):
+		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, namesCancelling),
+			objects && likeCondition.MatchString(name):
 			fix = l.suggest(i, colStatus)
 		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
 			fix, hasAnswer = l.suggest(i, colStatus), true
@@ -243,6 +245,9 @@ func (l *layout) checkUnread() {
 			Excerpt(l.heading(i)), l.countValues(i), l.key(i))
 	}
 }
+
+// namesCancelling is mayCancel without the words for no, which may answer any question.
+func namesCancelling(text string) bool { return mayCancel(text) && !isBoolean(text) }
 
 func isFewPeople(text string) bool {
 	_, err := parseCount(text, 0, dems.MaxSeats, false)

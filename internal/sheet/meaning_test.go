@@ -166,6 +166,8 @@ func TestOnlyThoseWhoComeGetSeats(t *testing.T) {
 		{"customer,event,Party of\n1,a,3", "", "header?--column 'Party of=quantity'"},
 		{"customer,event,Notes\n1,a,refunded by phone\n2,a,aisle\n3,a,late", "", "header?--column 'Notes=ignore'"},
 		{"customer,Attending,Attending dinner\n1,yes,no", event, "header?--column 'Attending dinner=ignore'"},
+		{"customer,Newsletter,Approved\n1,false,true\n2,true,false", event,
+			"header?--column 'Newsletter=ignore'; header?--column 'Approved=status'"},
 		{"customer,Attending,Plus one attending\n1,true,true\n2,true,false", event, "TORC:1 2; TORC:2 1"},
 		{"First,Email\nAnn,a@example.org\nBob,a@example.org", event, "header?--column 'Email=person'; header?--column 'First=person'"},
 		{"customer,Diet\n1,vegan", event, "header?--column 'Diet=ignore'"},
