@@ -2,96 +2,134 @@ package main
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/go-json-experiment/json"
-	"pgregory.net/rapid"
 
 	"dems/cmd/demsctl/internal/cli"
 	"dems/internal/importer"
+	"dems/internal/testscale"
 )
 
 func TestDryRunSaysWhatTheRunDoes(t *testing.T) {
 	t.Parallel()
 
-	b, round := newRealBoxOffice(t), 0
-	b.run(cli.ExitDone, "plan put TOR:plain -", "row,places\nA,1-3|4\nB,1-2")
-	b.run(cli.ExitDone, "plan put TOR:priced -", "row,places,category\nA,1-3|4,a\nB,1-2,b")
-	b.run(cli.ExitDone, "plan put TOR:small -", "row,places,category\nA,2-3,a")
+	for seed := range uint64(testscale.Of(1, 20)) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			b, random := newRealBoxOffice(t), rand.New(rand.NewPCG(seed, 0))
+			b.run(cli.ExitDone, "plan put TOR:plain -", "row,places\nA,1-3|4\nB,1-2")
+			b.run(cli.ExitDone, "plan put TOR:priced -", "row,places,category\nA,1-3|4,a\nB,1-2,b")
+			b.run(cli.ExitDone, "plan put TOR:small -", "row,places,category\nA,2-3,a")
 
-	rapid.Check(t, func(t *rapid.T) {
-		round++
-		draw := func(values ...string) string { return rapid.SampledFrom(values).Draw(t, "value") }
-		isSeated := rapid.Bool().Draw(t, "seated")
-		seated := func(values ...string) string {
-			if !isSeated {
-				return ""
-			}
-			return draw(values...)
-		}
-		cities := []string{"TOR", "TOR", "TOR", "TOR", "MTL"}
-		event := func(i int) string { return fmt.Sprintf("seminar/%s:r%d-%d", cities[i], round, i) }
-		anyEvent := func() string { return event(rapid.IntRange(0, len(cities)-1).Draw(t, "event")) }
-		anyCustomer := func() string { return fmt.Sprintf("%sC:r%d-%s", draw("TOR", "OTW", "OTW"), round, draw("a", "b")) }
-
-		outcomeOf := func(b *boxOffice, line, table string) (outcome string) {
-			var stdout, stderr strings.Builder
-			status := run(t.Context(), strings.Fields(line), strings.NewReader(table), &stdout, &stderr, b.getenv)
-			if !strings.HasPrefix(line, "import") {
-				return ""
-			}
-
-			var report struct {
-				importer.Counts
-				Rows []struct {
-					Row  int    `json:"row"`
-					Code string `json:"code"`
-				} `json:"rows"`
-			}
-			if err := json.Unmarshal([]byte(stdout.String()), &report); err != nil {
-				t.Fatalf("%v in %s%s", err, &stdout, &stderr)
-			}
-
-			outcome = fmt.Sprintf("status %d, %+v", status, report.Counts)
-			for _, row := range report.Rows {
-				if row.Code != "" {
-					outcome += fmt.Sprint(row)
+			for round := range 10 {
+				tables := randomTables{random: random, round: round, isSeated: round%3 != 0}
+				for range 2 {
+					b.compareDryRun(tables.events("TOR"))
+					b.as("MTLM0001").compareDryRun(tables.events("MTL"))
+					for range 2 {
+						b.attempt("hold "+tables.anyEvent()+" --customer "+tables.anyCustomer()+
+							tables.draw("", " --seats 2", " --seats 2 --category a"), "")
+					}
+					b.compareDryRun(tables.bookings())
 				}
 			}
-			return outcome
+		})
+	}
+}
+
+// attempt runs a command line that may end with any status.
+func (b *boxOffice) attempt(line, stdin string) (status int, stdout, stderr string) {
+	var out, complaints strings.Builder
+	status = run(b.t.Context(), strings.Fields(line), strings.NewReader(stdin), &out, &complaints, b.getenv)
+	return status, out.String(), complaints.String()
+}
+
+// compareDryRun imports a table, and compares status, counts and refusals with those of a dry run before it.
+func (b *boxOffice) compareDryRun(table string) {
+	outcomeOf := func(line string) string {
+		var report struct {
+			importer.Counts
+			Rows []struct {
+				Row  int    `json:"row"`
+				Code string `json:"code"`
+			} `json:"rows"`
 		}
-		compare := func(b *boxOffice, table string) {
-			if dry, done := outcomeOf(b, "import - -o json --dry-run", table), outcomeOf(b, "import - -o json", table); dry != done {
-				t.Fatalf("%s\nthe dry run has %s\nand the run has %s", table, dry, done)
-			}
+		status, stdout, stderr := b.attempt(line, table)
+		if err := json.Unmarshal([]byte(stdout), &report); err != nil {
+			b.t.Fatalf("%v in %s%s", err, stdout, stderr)
 		}
 
-		for range 2 {
-			events := map[string]string{}
-			for i, city := range cities {
-				plan, capacity := seated("TOR:plain", "TOR:priced", "", "TOR:small", "TOR:missing"), draw("9", "4", "2")
-				if plan != "" {
-					capacity = draw("", capacity)
-				}
-				events[city] += fmt.Sprintf("%s,2031-03-04,%s,%s,%s,%s,%s\n", event(i), capacity, draw("4", "2", "1"),
-					draw("", "", "", `"a=3,b=2"`, "a=1"), plan, seated("", "", "/A/2", "/B/1-2"))
+		outcome := fmt.Sprintf("status %d, %+v", status, report.Counts)
+		for _, row := range report.Rows {
+			if row.Code != "" {
+				outcome += fmt.Sprint(row)
 			}
-			for _, city := range []string{"TOR", "MTL"} {
-				compare(b.as(city+"M0001"), "event,date,capacity,seatsPerCustomer,categories,plan,blocked\n"+events[city])
-			}
-			outcomeOf(b, "hold "+anyEvent()+" --customer "+anyCustomer()+draw("", " --seats 2", " --seats 2 --category a"), "")
-
-			bookings := "customer,event,seats,category,orderID,place\n"
-			for range rapid.IntRange(1, 12).Draw(t, "rows") {
-				bookings += strings.Join([]string{
-					anyCustomer(), anyEvent(), draw("", "1", "2", "3"), draw("", "", "", "a", "b"), draw("", "", "x", "y"),
-					seated("", "", "/A/1", "/A/2", "/A/2-3", "/B/1", "/C/1"),
-				}, ",") + "\n"
-			}
-			compare(b, bookings)
 		}
-	})
+		return outcome
+	}
+
+	dry, done := outcomeOf("import - -o json --dry-run"), outcomeOf("import - -o json")
+	b.t.Log(table, done)
+	if dry != done {
+		b.t.Fatalf("the dry run has %s", dry)
+	}
+}
+
+// randomTables writes tables about the events and customers of one round.
+type randomTables struct {
+	random   *rand.Rand
+	round    int
+	isSeated bool
+}
+
+var trialEvents = []string{"TOR:a", "TOR:b", "TOR:c", "TOR:d", "MTL:e"}
+
+func (r randomTables) draw(values ...string) string { return values[r.random.IntN(len(values))] }
+
+func (r randomTables) seated(values ...string) string {
+	if !r.isSeated {
+		return ""
+	}
+	return r.draw(values...)
+}
+
+func (r randomTables) anyEvent() string {
+	return fmt.Sprint("seminar/", r.draw(trialEvents...), r.round)
+}
+
+func (r randomTables) anyCustomer() string {
+	return fmt.Sprint(r.draw("TOR", "OTW", "OTW"), "C:", r.draw("a", "b", r.seated("c", "d", "e")), r.round)
+}
+
+func (r randomTables) events(city string) string {
+	table := "event,date,capacity,seatsPerCustomer,categories,plan,blocked\n"
+	for _, id := range trialEvents {
+		plan, capacity := r.seated("TOR:plain", "TOR:plain", "TOR:priced", "TOR:priced", "", "TOR:small"), r.draw("9", "4", "2")
+		if plan != "" {
+			capacity = r.draw("", capacity)
+		}
+		if strings.HasPrefix(id, city) {
+			table += fmt.Sprintf("seminar/%s%d,2031-03-04,%s,%s,%s,%s,%s\n", id, r.round, capacity, r.draw("4", "4", "2", "1"),
+				r.draw("", "", "", `"a=3,b=2"`, "a=1"), plan, r.seated("", "", "/A/2", "/B/1-2"))
+		}
+	}
+	return table
+}
+
+func (r randomTables) bookings() string {
+	table := "customer,event,seats,category,orderID,place\n"
+	for range 1 + r.random.IntN(24) {
+		seats, places := r.draw("", "1", "2", "3"), r.seated("", "", "", "/A/1", "/A/2", "/A/2-3", "/B/1")
+		if places != "" {
+			seats = r.draw("", "", "", seats)
+		}
+		table += strings.Join([]string{
+			r.anyCustomer(), r.anyEvent(), seats, r.draw("", "", "", "a", "b"), r.draw("", "", "x", "y"), places,
+		}, ",") + "\n"
+	}
+	return table
 }
 
 func TestDryRunSellsSeatsInTheOrderOfSending(t *testing.T) {
