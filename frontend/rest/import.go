@@ -122,10 +122,25 @@ func describeCluster(c *fullCluster, names *knownCatalogue) func(context.Context
 
 		level := uint8(c.Standing().Level)
 		if !state.isFixed { // the last poll may be older than the raise
-			level = max(level, feature.Catalogue.Level())
+			if level, err = levelWithCatalogue(ctx, c, level); err != nil {
+				return dems.Catalogue{}, 0, err
+			}
 		}
 
 		state.Cities, err = c.FreshCities(ctx)
 		return state.Catalogue, level, err
 	}
+}
+
+// levelWithCatalogue returns the level of a cluster that is known to have own types, given that of the last poll.
+func levelWithCatalogue(ctx context.Context, c *fullCluster, polled uint8) (uint8, error) {
+	if feature.Has(polled, feature.Seating) {
+		return polled, nil
+	}
+
+	_, err := c.Browse(ctx, dems.Browse{Subject: dems.BrowsePlans})
+	if dems.CodeOf(err) == dems.UpgradeRequired {
+		return feature.Catalogue.Level(), nil
+	}
+	return feature.Seating.Level(), err
 }

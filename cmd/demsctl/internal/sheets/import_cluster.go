@@ -40,7 +40,7 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 		options.Catalogue.Settings, err = readSettings(ctx, c.api)
 	}
 	if err == nil {
-		options.Level, err = c.levelWithCatalogue(ctx)
+		options.Level, err = c.levelWithCatalogue(ctx, registry)
 	}
 	if dems.CodeOf(err) != dems.UpgradeRequired {
 		return err
@@ -59,8 +59,15 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 	return nil
 }
 
-// levelWithCatalogue tells apart the levels that have own IDs.
-func (c importCluster) levelWithCatalogue(ctx context.Context) (uint8, error) {
+// levelWithCatalogue tells apart the levels that have own IDs. The registry's level can miss a raise, and a plan cannot.
+func (c importCluster) levelWithCatalogue(ctx context.Context, registry *client.RegistryView) (uint8, error) {
+	var shown struct {
+		Level uint8 `json:"level"`
+	}
+	if json.Unmarshal(registry.Body, &shown) == nil && feature.Has(shown.Level, feature.Seating) {
+		return shown.Level, nil
+	}
+
 	_, err := c.Plan(ctx, dems.PlanID(c.api.User().City.String()+":any"))
 	if dems.CodeOf(err) == dems.UpgradeRequired {
 		return feature.Catalogue.Level(), nil
