@@ -196,7 +196,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 	PlanInUse: {"plan_in_use", "Plan in use",
 		"An event uses the plan, so it cannot change or go; put a plan under another ID, and give the events that one."},
 	TooManyPlans: {"too_many_plans", "Too many plans",
-		"A cluster has at most 4096 plans; remove one that no event uses."},
+		"A cluster has at most 4096 plans, with 10000000 places together; remove one that no event uses."},
 	PlaceInUse: {"place_in_use", "Place in use",
 		"Seats are taken that the new plan lacks, has in another category, or that have no place; move or cancel them."},
 	UnknownPlace: {"unknown_place", "Unknown place",

@@ -162,6 +162,23 @@ func TestPlanBeyondTheLimitsOfAnEvent(t *testing.T) {
 	s.step(dems.InvalidCapacity, s.event("hamlet", 0, dems.Details{Plan: "TOR:one", Categories: "standing=1000000"}))
 }
 
+func TestTooManyPlans(t *testing.T) {
+	s := newHallTill(t)
+	s.machine.limits.places = 10
+	s.want(dems.OK, s.plan("TOR:a", dems.PlanRow{Places: "1-6"}))
+	s.want(dems.TooManyPlans, s.plan("TOR:b", dems.PlanRow{Places: "1-5"}))
+	s.want(dems.OK, s.plan("TOR:a", dems.PlanRow{Places: "1-10"}))
+	s.want(dems.TooManyPlans, s.plan("TOR:a", dems.PlanRow{Places: "1-11"}))
+
+	s.machine.limits = defaultLimits()
+	for i := range dems.MaxPlans - 2 {
+		s.machine.addPlan(newPlan(dems.Plan{ID: dems.PlanID(fmt.Sprint("TOR:", i)), Rows: []dems.PlanRow{{Places: "1"}}}))
+	}
+	s.want(dems.OK, s.plan("TOR:b", dems.PlanRow{Places: "1"}))
+	s.want(dems.TooManyPlans, s.plan("TOR:c", dems.PlanRow{Places: "1"}))
+	s.want(dems.OK, s.plan("TOR:b", dems.PlanRow{Places: "2"}))
+}
+
 // hallTill returns a till with every kind of record of level 4. Of a row of seven, an order has the places 2 and 3, a hold
 // has 5, and 7 is blocked. A pair waits for a gap, and four wait for any places.
 func hallTill(t testing.TB) till {

@@ -34,6 +34,8 @@ type limits struct {
 	// can be stored. Only the other items of held orders can make it more than an event has.
 	removedLots  int
 	segmentBytes int // at which the open segment is sealed
+	// places is how many all plans have together. Each takes about 40 bytes, however short the range that names it.
+	places int
 }
 
 func defaultLimits() limits {
@@ -51,5 +53,6 @@ func defaultLimits() limits {
 		waiting:           dems.MaxWaiting,
 		removedLots:       dems.MaxCapacity + dems.MaxWaiting,
 		segmentBytes:      cluster.SegmentBytes,
+		places:            10_000_000,
 	}
 }

@@ -36,10 +36,10 @@ func (m *model) putPlan(plan dems.Plan) dems.Result {
 	former, found := m.planOf(plan.ID)
 	isSame := former.Name == plan.Name && slices.Equal(former.Rows, plan.Rows)
 	switch {
-	case plan.Places == 0:
-		return refused(dems.MalformedRequest)
 	case m.uses(plan.ID) && !isSame:
 		return refused(dems.PlanInUse)
+	case plan.Places == 0:
+		return refused(dems.MalformedRequest)
 	}
 
 	m.plans = append(without(m.plans, func(p *dems.Plan) bool { return p.ID == plan.ID }), plan)

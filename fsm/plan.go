@@ -88,29 +88,46 @@ func (s *state) isUsed(p *plan) bool {
 	return false
 }
 
-// operatePutPlan accepts the same plan again even while it is in use, so a setup can be repeated.
+// operatePutPlan accepts the same plan again even while it is in use, so a setup can be repeated. Reading the rows
+// takes long, so that comes after the checks that do without.
 func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dems.Code {
-	former, next := m.findPlan(command.Plan.ID), newPlan(*command.Plan)
+	put, former := command.Plan, m.findPlan(command.Plan.ID)
 	switch {
-	case next == nil:
-		return dems.MalformedRequest
 	case former == nil && len(m.plans) >= dems.MaxPlans:
 		return dems.TooManyPlans
 	case former == nil:
-		m.addPlan(next)
-		result.Outcome = dems.Created
-	case former.Name == next.Name && slices.Equal(former.Rows, next.Rows):
-		result.Outcome = dems.Updated
+	case former.Name == put.Name && slices.Equal(former.Rows, put.Rows):
+		result.Outcome, result.Plans = dems.Updated, []dems.Plan{former.summary()}
+		return dems.OK
 	case m.isUsed(former):
 		return dems.PlanInUse
-	default:
-		m.dropPlan(former)
-		m.addPlan(next)
-		result.Outcome = dems.Updated
 	}
 
-	result.Plans = []dems.Plan{next.summary()}
+	next := newPlan(*put)
+	switch {
+	case next == nil:
+		return dems.MalformedRequest
+	case m.placesBeside(former)+int(next.Places) > m.limits.places:
+		return dems.TooManyPlans
+	}
+
+	result.Outcome, result.Plans = dems.Created, []dems.Plan{next.summary()}
+	if former != nil {
+		m.dropPlan(former)
+		result.Outcome = dems.Updated
+	}
+	m.addPlan(next)
 	return dems.OK
+}
+
+// placesBeside returns how many places all plans but one have together. That one may be nil.
+func (s *state) placesBeside(one *plan) (places int) {
+	for _, p := range s.plans {
+		if p != one {
+			places += int(p.Places)
+		}
+	}
+	return places
 }
 
 func (m *Machine) operateRemovePlan(command *dems.Command, result *dems.Result) dems.Code {
