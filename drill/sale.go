@@ -19,9 +19,9 @@ import (
 const OnSale = "on-sale"
 
 const aboutSale = "has many customers want few seats, while the leader is killed and then a node answers wrongly. " +
-	"From level 3 on, one shop sells two events with three categories in orders of 1 to 6 seats, of which a third " +
+	"One shop sells two events with three categories in orders of 1 to 6 seats, of which a third " +
 	"are abandoned. Nothing is oversold, and no order is partly there. Then two doors scan every ticket, at the " +
-	"first two endpoints, and it passes once. At level 2, customers hold single seats of one event and wait for them."
+	"first two endpoints, and it passes once."
 
 // The size of a sale at level 2, unless the configuration has another.
 const (

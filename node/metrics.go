@@ -97,7 +97,7 @@ func (m *metrics) watchHistory(a *archive.Archive, gauge func(string, string, pr
 		func() float64 { return float64(a.MissingSegments()) })
 	gauge("history_bytes", "Size of the files of sealed segments.", nil,
 		func() float64 { return float64(a.SegmentBytes()) })
-	gauge("city_log_rendered_index", "Log index up to which all city logs are written, from level 2 on.", nil,
+	gauge("city_log_rendered_index", "Log index up to which all city logs are written.", nil,
 		func() float64 { return float64(a.Rendered()) })
 
 	m.factory.NewCounterFunc(prometheus.CounterOpts{

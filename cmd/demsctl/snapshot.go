@@ -49,7 +49,7 @@ newer than this demsctl is kept if its checksum is right, with a warning, too.`,
 	}
 	force := command.Flags().Bool("force", false, "replace FILE if it is there, once the new backup is whole")
 	noHistory := command.Flags().Bool("no-history", false,
-		"leave out the history but for its newest records (from level 2 on)")
+		"leave out the history but for its newest records")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if !command.Flags().Changed("timeout") {
 			p.Timeout = backupTimeout

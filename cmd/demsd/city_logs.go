@@ -19,9 +19,9 @@ type cityLogFlags struct {
 func (f *cityLogFlags) add(command *cobra.Command) {
 	f.maxSize = byteSize(node.DefaultConfig().CityLogBytes)
 	command.Flags().Var(&f.maxSize, "city-log-max-size",
-		"from level 2 on, how large a city's log files get together; the history keeps every record")
+		"how large a city's log files get together; the history keeps every record")
 	command.Flags().BoolVar(&f.off, "no-city-logs", false,
-		"from level 2 on, write no files of city logs or reads; demsctl log still shows every write")
+		"write no files of city logs or reads; demsctl log still shows every write")
 }
 
 // check refuses flags that contradict the level at which a cluster would be founded.

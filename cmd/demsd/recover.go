@@ -40,7 +40,7 @@ the backup without it.
 
 A node that was replaced keeps its former data for a day in replaced/ within its data folder. recover
 reads that folder too, even while the node runs. With the problem rolled_back, the folder stays until
-you move it away. recover also converts a folder of DEMS 0efb4f2.
+you move it away.
 
 The file appears when the backup is whole, verified and on the disk. It never replaces another file.`,
 		Example: `  demsd recover --data-dir data/n1 --to survivor.backup

@@ -32,8 +32,7 @@ exist; if this is interrupted, run it again.
 
 Events, bookings, holds, waiting lists, idempotency keys, incidents and the history are as they
 were. If the backup is without some history, the cluster's begins after that. The new cluster has
-the level of the backup, and its own ID, nodes, front ends and sessions. A backup of DEMS 0efb4f2 is
-converted to level 1.`,
+the level of the backup, and its own ID, nodes, front ends and sessions.`,
 		Example: `  demsd restore --from tonight.backup --data-dir data/n1
   for n in n1 n2 n3; do demsd restore --from tonight.backup --data-dir dems-data/$n; done && demsd dev`,
 		PreRunE: required("from", "data-dir"),

@@ -36,12 +36,12 @@ their way, and there is one connection unless --connections says otherwise.
 
 With --mix orders each operation books an order of four seats, two of each event of a pair, or
 cancels one. --events 2 puts them all on one pair. With --shop one shop sends all operations for its
-customers. Both need level 3.
+customers.
 
 With --mix sale each operation is a new customer's order of four seats of one event, in two
 categories. Nothing is cancelled, so an event is full after 250,000 orders. The report compares the
-seats booked with the orders. The IDs are own ones, which need level 3. With --places each event has
-a hall of 100,000 numbered seats, and is full after 25,000 orders for the best ones. That needs level 4.
+seats booked with the orders. The IDs are own ones. With --places each event has
+a hall of 100,000 numbered seats, and is full after 25,000 orders for the best ones.
 
 The exit status is 0 if at least one operation was done.`,
 		Example: `  demsctl bench --connections 64 --duration 10s
@@ -67,7 +67,7 @@ The exit status is 0 if at least one operation was done.`,
 	flags.IntVar(&config.Events, "events", config.Events, "events that the load is spread over")
 	flags.IntVar(&config.Customers, "customers", config.Customers, "customers of each city; with short IDs at most 10000")
 	flags.StringVar((*string)(&config.IDs), "ids", string(config.IDs),
-		"IDs of the events and customers: short, or own, which needs level 3")
+		"IDs of the events and customers: short or own")
 	flags.BoolVar(&config.Batch, "batch", false, "send the operations of each connection as one batch stream")
 	flags.BoolVar(&config.Shop, "shop", false, "send all operations as one shop, and not as the customers")
 	flags.BoolVar(&config.Places, "places", false, "sell numbered seats; the mix is then sale")

@@ -51,12 +51,12 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 	flags.Float64Var(&config.Rate, "rate", 0,
 		"operations that begin in a second; 0: 400, or less for a long --duration, since a history has an end")
 	flags.IntVar(&config.Customers, "customers", drill.DefaultCustomers,
-		"on-sale: customers; from level 3 on and unless given, four for each seat")
+		"on-sale: customers; unless given, four for each seat")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
-		"on-sale: seats in all; from level 3 on and unless given, a quarter of --customers, or else 50000")
-	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together; needs level 4")
+		"on-sale: seats in all; unless given, a quarter of --customers, or else 50000")
+	flags.BoolVar(&config.Places, "places", false, "on-sale: sell numbered seats, the best together")
 	flags.BoolVar(&config.ChangeLimit, "change-limit", false,
-		"change the cluster's monthly limit before each round, and put it back at the end; needs level 3")
+		"change the cluster's monthly limit before each round, and put it back at the end")
 	flags.StringVar(&more.dataDir, "data-dir", "dems-data",
 		"data folder of the demsd dev on this machine whose nodes are broken")
 	flags.StringVar(&more.project, "compose", "",
@@ -135,11 +135,11 @@ A round begins when every node is a healthy voter. It breaks something, waits
 for the effect and until clients are answered, mends it, and ends when every node is a healthy voter
 again. At the end clients learn the outcome of every request and read everything, the states of all
 nodes are compared, the history of every group of events is checked for linearizability, and the
-clients' events are removed. At level 2 clients also hold seats and wait for them, and a consumer
-rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export. At
-level 3 they also use own IDs, change dates, and remove events by title and to a target. For that the
+clients' events are removed. Clients also hold seats and wait for them, and a consumer
+rebuilds everything from the changes, at each endpoint in turn; the result has to equal an export.
+Clients use own IDs, change dates, and remove events by title and to a target. For that the
 drill adds the type drill, which stays. It works under any monthly limit, and changes the limit only
-with --change-limit. At level 4 they also take numbered seats, pass tickets on and step out.
+with --change-limit. Clients also take numbered seats, pass tickets on and step out.
 
 The processes are those of a demsd dev on this machine (--data-dir), or of containers that compose
 brought up (--compose), and --endpoint leads to a front end of that cluster. All scenarios but those

@@ -1,11 +1,9 @@
 package openapi
 
 import (
-	"fmt"
 	"strings"
 
 	"dems"
-	"dems/internal/feature"
 	"dems/internal/field"
 )
 
@@ -46,9 +44,6 @@ func requestField(f *field.Field) object {
 		schema = placeItems
 	}
 
-	if f.Level() > feature.BoxOffice.Level() { // the body's own description names that level
-		description += fmt.Sprintf(" Needs level %d.", f.Level())
-	}
 	return schema.with("description", description)
 }
 

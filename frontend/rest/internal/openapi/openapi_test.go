@@ -104,7 +104,7 @@ func TestGenerate(t *testing.T) {
 func TestALaterFieldIsDescribedByItsRow(t *testing.T) {
 	f := &field.Field{Name: "host", Kind: field.Text, Max: 80, Feature: feature.MoreDetails, Help: "its host's `name`"}
 
-	const want = `{"maxLength": 80, "description": "Its host's name. No control characters. Needs level 3."}`
+	const want = `{"maxLength": 80, "description": "Its host's name. No control characters."}`
 	if got := oneLine(requestField(f)); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
