@@ -1,0 +1,114 @@
+//go:build linux
+
+package release
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// TestReleasedDemsctlBesideNumberedSeats runs the demsctl of version 0.3.0, and so its Go client and its relay, against
+// a cluster that has done every operation of level 4.
+func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
+	harness.EachOf(t, []release.Release{release.Introducing(3)}, func(t *testing.T, r release.Release) {
+		old, c := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), harness.StartDev(t, t.TempDir())
+		useLevel4(&c.Cluster)
+		file := filepath.Join(t.TempDir(), "plain.ndjson")
+		run := func(arguments ...string) harness.Outcome {
+			return harness.RunProgram(t, old, append(arguments, "--endpoint", c.URL, "--user", "TORM0001", "--log-dir", "none")...)
+		}
+
+		c.Script(old, "event add conference/TORM100531 --capacity 3")
+		exported := run("export", "events", "conference/TORM100531", "--format", "ndjson")
+		harness.MustSucceed(t, os.WriteFile(file, []byte(exported.Stdout), 0o600))
+		if imported := run("import", file); exported.Status != 0 || imported.Status != 0 {
+			t.Errorf("an event that uses nothing new is exported with %v\nand imported with %v", exported, imported)
+		}
+
+		for _, step := range []struct {
+			line   string
+			status int
+			want   string
+		}{
+			{"order put b seminar/TORA100531=3 --customer TORC:dan", 1, "not_together"},
+			{"order put b seminar/TORA100531=2 --customer TORC:dan", 0, "Booked: order b"},
+			{"schedule --customer TORC:ann", 0, "checked in"},
+			{"event bookings seminar/TORM100531", 0, "order ticket-3"},
+			{"event list seminar", 0, "TORA100531 2"},
+			{"export bookings --format ndjson", 0, "TORC:bob"},
+			{"export events --format csv", 0, "TORM100531"},
+			{"event remove seminar/TORM100531", 0, "rebooked"},
+			{"changes", 0, "openSales"},
+		} {
+			got := run(strings.Fields(step.line)...)
+			if got.Status != step.status || !strings.Contains(got.Stdout+got.Stderr, step.want) {
+				t.Errorf("%s: %v\nwant %s", step.line, got, step.want)
+			}
+		}
+		expectAllRelayed(&c.Cluster, old)
+	})
+}
+
+func useLevel4(c *harness.Cluster) {
+	expectLines(c,
+		`{"op":"putPlan","planID":"TOR:main","rows":[{"places":"1,2 | 3,4"}]}`,
+		`{"op":"putPlan","planID":"TOR:spare","rows":[{"places":"1"}]}`)
+	c.Demsctl("--user", "TORM0001", "--log-dir", "none", "plan", "remove", "TOR:spare")
+	c.Script(harness.Demsctl(),
+		"event add seminar/TORA100531 --plan TOR:main --seats-per-customer 4",
+		"event add seminar/TORM100531 --plan TOR:main --seats-per-customer 4 --blocked 3-4",
+		"order put a seminar/TORM100531@1,2 --customer TORC:ann --if-absent",
+		"ticket transfer 1 TORC:bob",
+		"check-in seminar/TORM100531 --ticket 2",
+		"check-in seminar/TORM100531 --ticket 2 --out",
+		"check-in seminar/TORM100531 --ticket 2",
+		"check-in seminar/TORM100531 --out --all",
+		"waitlist join seminar/TORM100531 --customer TORC:cleo --apart")
+
+	// If a slow machine misses the moment, the list is served at once, and the customer waits again.
+	harness.Eventually(c.T, time.Minute, "a list that awaits the opening", func() error {
+		opens := time.Now().Add(time.Second).Format(time.RFC3339Nano)
+		if strings.Contains(c.Script(harness.Demsctl(), "event add seminar/TORM100531 --blocked 4 --opens "+opens), "waiting 1") {
+			return nil
+		}
+		c.Script(harness.Demsctl(),
+			"cancel seminar/TORM100531 --customer TORC:cleo",
+			"event add seminar/TORM100531 --blocked 3-4",
+			"waitlist join seminar/TORM100531 --customer TORC:cleo")
+		return errors.New("sales had opened already")
+	})
+	harness.Eventually(c.T, time.Minute, "the opening", func() error {
+		if !strings.Contains(c.Demsctl("changes"), "openSales") {
+			return errors.New("no change is openSales")
+		}
+		return nil
+	})
+}
+
+// expectAllRelayed checks that the relay of a demsctl posts every change as it is.
+func expectAllRelayed(c *harness.Cluster, demsctl string) {
+	t, folder := c.T, c.T.TempDir()
+	url, next := harness.ReceiveWebhooks(t)
+	secret := filepath.Join(folder, "secret")
+	harness.MustSucceed(t, os.WriteFile(secret, []byte(harness.RelaySecret), 0o600))
+
+	relay := harness.StartChild(t, folder, nil, demsctl, "changes", "--follow", "--endpoint", c.URL,
+		"--post", url, "--cursor", filepath.Join(folder, "cursor"), "--secret-file", secret)
+	t.Cleanup(func() { _ = relay.End(syscall.SIGKILL) })
+
+	for want := range strings.Lines(c.Demsctl("changes", "-o", "json")) {
+		hook := next()
+		close(hook.Accept)
+		if hook.Body != strings.TrimSpace(want) {
+			t.Errorf("the receiver gets\n%s\nfor\n%s", hook.Body, want)
+		}
+	}
+}
