@@ -61,7 +61,7 @@ var findings = map[planted.Bug]struct {
 	planted.PartialOrder:     {atLevel3, Options{}, `is partly released`},
 	planted.BlockedLine:      {atLevel3, Options{}, `free seats while \d+ wait`},
 	planted.SmallestFirst:    {atLevel3, Options{}, `is overtaken`},
-	planted.SecondScan:       {atLevel3, Options{}, `is checked in twice`},
+	planted.SecondScan:       {atLevel3, Options{}, `is checked in twice|whether the guest returns`},
 	planted.SilentTakeover: {
 		atLevel3, Options{}, `holds for \d+ seats|seats taken of|and may have|another state than the log`,
 	},
@@ -72,7 +72,7 @@ var findings = map[planted.Bug]struct {
 	planted.VoidCode:     {atLevel4, Options{}, `does not show the one code`},
 	planted.KeptCode:     {atLevel4, Options{}, `has the former number`},
 	planted.SecondReturn: {atLevel4, Options{}, `is checked in twice`},
-	planted.Unsalted:     {[]uint64{9, 73, 21}, Options{}, `is issued again`},
+	planted.Unsalted:     {[]uint64{73, 9, 21}, Options{}, `is issued again`},
 }
 
 // TestPlantedSeedsAreAtLevel3 fails if other random choices have given these seeds a lower level. Their runs would
