@@ -57,7 +57,7 @@ func TestSecondRaiseShutsOldServersOut(t *testing.T) {
 		n1, fe1 := lab.startIn("n1", ourCluster), lab.start("fe1", Config{})
 		n1.RequireLevel(cluster.Level2)
 		request := rawRequest("status", nothing{}, nothingFields)
-		current := dialKnowing(t, cluster.Level3, fe1, n1)
+		current := dialKnowing(t, cluster.MaxLevel, fe1, n1)
 		old := []*quic.Conn{
 			dialKnowing(t, cluster.Level2, fe1, n1), dialKnowing(t, cluster.Level2, fe1, n1),
 			dialKnowing(t, cluster.Level2, lab.start("n2", Config{}), n1),

@@ -45,7 +45,7 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user TORM2345 event add play/TOR:hamlet-0116 --date 2031-01-16 --title Hamlet --capacity 3")
 	}
 	if slices.Contains(arguments, "plan") {
-		setup = append(setup, "--user TORM2345 plan put TOR:main hall.json")
+		setup = append(setup, setUpHalls(t)...)
 	}
 	if slices.Contains(arguments, "upgrade") {
 		setup = nil // a raise needs a cluster at a lower level
@@ -74,6 +74,24 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 		logged += string(data)
 	}
 	return output, logged
+}
+
+// setUpHalls writes the files that the examples of plans name. It returns the lines that add their plan and event.
+func setUpHalls(t *testing.T) []string {
+	t.Helper()
+	// The content decides how a file is read, and not its name.
+	for name, text := range map[string]string{"hall.csv": "row,place\nA,1-3\n", "studio.xlsx": "Row,Seats\nA,3\n"} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	return []string{
+		"--user TORM2345 plan put TOR:main hall.csv",
+		"--user TORM2345 plan put TOR:globe hall.csv",
+		"--user TORM2345 type add play",
+		"--user TORM2345 event add play/TOR:hamlet --date 2031-01-14 --plan TOR:globe",
+	}
 }
 
 // exampleCode is the code in the examples, which no cluster has issued.
@@ -123,11 +141,8 @@ func TestEveryOperationHasACommand(t *testing.T) {
 	visit(operations(new(cli.Program)))
 
 	// Plans come from files, so only the command line has them.
-	if err := os.WriteFile("hall.json", []byte(`{"rows":[{"places":"1-3"}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	visit([]*cobra.Command{
-		{Example: "demsctl --user TORM2345 plan put TOR:studio hall.json"},
+		{Example: "demsctl --user TORM2345 plan put TOR:studio hall.csv"},
 		{Example: "demsctl --user TORM2345 plan remove TOR:main"},
 	})
 

@@ -103,8 +103,8 @@ func paymentSucceeded(ctx context.Context, api *client.Client, o order) error {
 	return fmt.Errorf("run this order again: %w", err)
 }
 
-// confirm books the cart that was paid for. With its revision, it overwrites nothing that has happened to the order
-// since: neither another cart, nor a transfer, nor a refund.
+// confirm books the cart that was paid for. With its revision, it overwrites neither another cart, nor a transfer, nor
+// the refund of a ticket. An order that is gone has expired or was refunded, and only wasBooked says which.
 func confirm(ctx context.Context, api *client.Client, o order) error {
 	if o.wasBooked {
 		return nil

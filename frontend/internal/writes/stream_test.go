@@ -72,3 +72,21 @@ func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
 		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
 	})
 }
+
+func TestPlanHasABatchToItself(t *testing.T) {
+	other, plan := addEvent(1, 1), addEvent(1, 1)
+	plan.Op, plan.Plan = dems.PutPlan, &dems.Plan{ID: "TOR:main"}
+
+	q := &queue{filled: wait.NewSignal()}
+	for _, commands := range [][]dems.Command{{other}, {other, other, plan}, {plan, other}, {plan}, {other}} {
+		q.add(requestOf(commands...))
+	}
+
+	for i, want := range [][]dems.Command{{other, other, other}, {plan}, {plan}, {other}} {
+		taken := q.take(cluster.MaxBatchCommands)
+		share(taken, cluster.MaxBatchCommands)
+		if got := commandsOf(taken); !slices.Equal(got, want) {
+			t.Errorf("batch %d is %v", i, got)
+		}
+	}
+}
