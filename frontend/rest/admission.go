@@ -136,10 +136,10 @@ func (x *exchange) beginLongWork(ctx context.Context) error {
 	return x.slot.BeginLong(ctx, &x.work)
 }
 
-// bulkOf returns the work of a write. It is bulk if the write is a large order. Any other write is one that bulk gives
+// bulkOf returns the work of a write. It is bulk if the write takes many seats. Any other write is one that bulk gives
 // way to.
 func (a *admission) bulkOf(x *exchange, command *dems.Command) places.Work {
-	seats := uint32(0)
+	seats := command.Seats
 	for _, item := range command.OrderItems() {
 		seats += item.Seats
 	}

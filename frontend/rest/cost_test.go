@@ -150,6 +150,12 @@ func TestFullStreamGivesWayToSingleWrites(t *testing.T) {
 }
 
 func TestLargeOrdersGiveWayToSmallOnes(t *testing.T) {
+	const item = `{"eventType":"seminar","eventID":"TORM100519","seats":%d}`
+	testLargeGivesWay(t, "putOrder", `{"items":[`+item+`]}`)
+	testLargeGivesWay(t, "bookEvent", item)
+}
+
+func testLargeGivesWay(t *testing.T, op, body string) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
 			time.Sleep(10 * time.Millisecond)
@@ -158,16 +164,14 @@ func TestLargeOrdersGiveWayToSmallOnes(t *testing.T) {
 		timeOfTen := func(seats int) time.Duration {
 			began := time.Now()
 			for range 10 {
-				expectStatus(t, h, validCalls["putOrder"].with(func(c *call) {
-					c.body = fmt.Sprintf(`{"items":[{"eventType":"seminar","eventID":"TORM100519","seats":%d}]}`, seats)
-				}), 201)
+				expectStatus(t, h, validCalls[op].with(func(c *call) { c.body = fmt.Sprintf(body, seats) }), 201)
 			}
 			return time.Since(began)
 		}
 
 		alone, small, beside := timeOfTen(bulkSeats), timeOfTen(bulkSeats-1), timeOfTen(bulkSeats)
 		if alone != 100*time.Millisecond || small != alone || beside < 2*alone {
-			t.Errorf("large orders take %v alone, small ones %v, and large ones after those %v", alone, small, beside)
+			t.Errorf("%s: large ones take %v alone, small ones %v, and large ones after those %v", op, alone, small, beside)
 		}
 	})
 }

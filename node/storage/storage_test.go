@@ -170,7 +170,7 @@ func TestFolderOfAnotherNode(t *testing.T) {
 	cities.Cities = cities.Cities[:2]
 	expect(t, cities, "the cities of a cluster do not change")
 	for text, want := range map[string]string{
-		`{"format":99,"id":"n1","incarnation":1}`:                                "format 99",
+		`{"format":99,"id":"n1","incarnation":1}`:                               "format 99",
 		`{"format":1,"id":"n1","cities":"MTL=Montreal,OTW=Ottawa,TOR=Toronto"}`: "no incarnation",
 		`{"format":1,`: "is damaged",
 		``:             "is damaged",
