@@ -84,15 +84,19 @@ func (e *event) placeName(number uint64) string {
 }
 
 // places returns those of the lot in the order of its tickets, or nil. The caller must not change them.
-func (l *lot) places() (places []seating.Place) {
+func (l *lot) places() []seating.Place { return l.placesIn(nil) }
+
+// placesIn is places that puts those of tickets into some memory, if they fit.
+func (l *lot) placesIn(memory []seating.Place) []seating.Place {
 	if l.event.house == nil {
 		return nil
 	}
 	if l.isHeld() {
-		places, _ = l.event.house.holds.Get(l.hold.number)
+		places, _ := l.event.house.holds.Get(l.hold.number)
 		return places
 	}
 
+	places := memory[:0]
 	for _, number := range l.tickets {
 		if place, found := l.event.placeOfTicket(number); found {
 			places = append(places, place)
@@ -101,7 +105,10 @@ func (l *lot) places() (places []seating.Place) {
 	return places
 }
 
-func (l *lot) placeNames() dems.PlaceList { return l.event.plan().names(l.places()) }
+func (l *lot) placeNames() dems.PlaceList {
+	var memory [usualTickets]seating.Place
+	return l.event.plan().names(l.placesIn(memory[:]))
+}
 
 func ticketPlaceHash(e *event, number uint64, place seating.Place) hash {
 	return hashOf(ticketPlaceSeed, e.tag, number, uint64(place))
