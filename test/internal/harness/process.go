@@ -135,7 +135,7 @@ func (c *ProcessCluster) StartAll() {
 func (c *ProcessCluster) Prepare() {
 	t := c.T
 	t.Helper()
-	c.children, c.Addresses, c.urls = map[string]*Child{}, map[string]string{}, map[string]string{}
+	c.Addresses, c.urls = map[string]string{}, map[string]string{}
 	if err := errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")); err != nil {
 		t.Fatal(err)
 	}
@@ -229,6 +229,9 @@ func (c *ProcessCluster) Start(name string, flags ...string) {
 	started := StartChild(c.T, filepath.Join(c.DataDir, name), c.Environment, append(c.CommandOf(name), flags...)...)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.children == nil {
+		c.children = map[string]*Child{}
+	}
 	c.children[name] = started
 }
 
@@ -369,8 +372,8 @@ var ShortLogs = []string{
 func (c *ProcessCluster) Copy() *ProcessCluster {
 	c.T.Helper()
 	copied := &ProcessCluster{
-		Cluster:  NewCluster(c.T, filepath.Join(c.T.TempDir(), "copy"), len(c.Nodes)),
-		children: map[string]*Child{}, Addresses: map[string]string{},
+		Cluster:   NewCluster(c.T, filepath.Join(c.T.TempDir(), "copy"), len(c.Nodes)),
+		Addresses: map[string]string{},
 	}
 
 	var resumes []func()
