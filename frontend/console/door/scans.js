@@ -215,10 +215,11 @@ export class Scans {
     scan.sent = Promise.all(earlier).then(() => scan.send());
   }
 
-  /** retire ends a round whose answers have been shown long enough. */
+  /** retire moves the answers that have been shown long enough to the earlier ones. */
   retire() {
-    if (this.round.length > 0 && this.round.every((scan) => !scan.isOpen && Date.now() - scan.answeredAt > shownFor)) {
-      this.round = [];
+    const fresh = this.round.filter((scan) => scan.isOpen || Date.now() - scan.answeredAt <= shownFor);
+    if (fresh.length < this.round.length) {
+      this.round = fresh;
       changed();
     }
   }
