@@ -23,7 +23,7 @@ func expectReleasedTicketsMove(c *harness.Cluster, r release.Release) {
 
 	c.Demsctl("--user", "VANM:eve", "event", "add", "play/VAN:encore", "--date", "2031-03-01", "--capacity", "60",
 		"--categories", "stalls=30,student=30")
-	c.Demsctl("--user", "VANM:eve", "event", "remove", "play/VAN:gala", "--to", "play/VAN:encore", "--yes")
+	c.Demsctl("--user", "VANM:eve", "event", "remove", "play/VAN:gala", "--to", "play/VAN:encore")
 	scanReleasedTickets(c, r, "play/VAN:encore", 0)
 }
 
