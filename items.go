@@ -33,7 +33,7 @@ type itemRequest struct {
 	EventID   string         `json:"eventID"`
 	Seats     jsontext.Value `json:"seats"`
 	Category  string         `json:"category"`
-	Places    PlaceList      `json:"places"`
+	Places    *PlaceList     `json:"places"`
 	Apart     bool           `json:"apart"`
 }
 
@@ -104,8 +104,13 @@ func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
 		return Item{}, c.Cities.explain(ParamEventType, r.EventType)
 	}
 
-	item := Item{Event: ofType.WithID(id), Category: foldCategory(r.Category), Places: r.Places, Apart: r.Apart}
-	item.Seats = uint32(max(r.Places.Len(), 1))
+	item := Item{Event: ofType.WithID(id), Category: foldCategory(r.Category), Seats: 1, Apart: r.Apart}
+	if r.Places != nil {
+		item.Places, item.Seats = *r.Places, uint32(r.Places.Len())
+	}
+	if item.Seats == 0 && len(r.Seats) == 0 { // an empty choice is not one seat
+		return Item{}, newError(MalformedRequest, wrongPlaces)
+	}
 	if len(r.Seats) > 0 {
 		item.Seats, _ = parseCount(string(r.Seats)) // checkItems refuses 0
 	}

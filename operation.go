@@ -225,7 +225,8 @@ func (c *Command) Advice(code Code) string {
 	case code == PreconditionFailed && c.OrderID != "":
 		return "The order is not as the request expects, and nothing was changed; read it again."
 	case code == TooManySeats && c.Op == JoinWaitlist:
-		return "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer."
+		return "The party is larger than seatsPerCustomer allows, or than the event could ever seat; ask for fewer, " +
+			"or accept places apart."
 	case code == ForbiddenCity && c.Plan != nil:
 		return "Managers put and remove the plans of their own city only."
 	case code == ForbiddenRole && c.isScanWithoutCode():

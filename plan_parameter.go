@@ -31,6 +31,8 @@ func (c *Command) parsePlanValue(p Parameter, text string) (ok bool) {
 	case ParamPlaces:
 		c.Places, ok = ParsePlaceList(text)
 		c.Seats = cmp.Or(c.Seats, uint32(c.Places.Len()))
+		isEmptyChoice := c.Seats == 0 && text != ""
+		ok = ok && !isEmptyChoice
 	case ParamApart:
 		c.Apart, ok = parseFlag(cmp.Or(text, "false"))
 	}

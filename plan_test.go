@@ -28,6 +28,8 @@ func TestRefusalsOfPlansPlacesAndScansNameTheirCause(t *testing.T) {
 		{dems.PutOrder, dems.ParamItems, item + `"places":["S/A/1"],"seats":2}]`, "for each seat"},
 		{dems.PutOrder, dems.ParamItems, item + `"places":["S/A/1,S/A/2"]}]`, "places is a list"},
 		{dems.PutOrder, dems.ParamItems, item + `"apart":"yes"}]`, "apart is"},
+		{dems.PutOrder, dems.ParamItems, item + `"places":[]}]`, "places is a list"},
+		{dems.BookEvent, dems.ParamPlaces, `[]`, "places is a list"},
 		{dems.PutOrder, dems.ParamHoldSeconds, "1209601", "holdSeconds is"},
 		{dems.AddEvent, dems.ParamBlocked, `[7]`, "blocked is"},
 		{dems.CheckIn, dems.ParamTicket, "812", "exactly one"},

@@ -291,6 +291,7 @@ func (m *model) judgeItems(c dems.Command, former modelOrder, brought []dems.Ite
 		}
 
 		w := naive.Want{Item: item, By: c.By, Own: placesLike(brought, item), IsBooked: m.ticketsIn(former, item) != nil}
+		w.Holds = c.Seconds > 0
 		codes[i], places[i] = m.judgePlaces(codes[i], w)
 	}
 

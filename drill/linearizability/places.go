@@ -164,10 +164,11 @@ func (e *event) couldFit(p party) bool {
 }
 
 // choose gives a claim its places, or returns its refusal and gives it the places at fault.
-func (e *event) choose(wanted *claim, by dems.UserID) dems.Code {
-	code, places := e.hall().Seat(naive.Want{By: by, Own: wanted.own, IsBooked: wanted.isBooked, Item: dems.Item{
-		Seats: uint32(wanted.seats), Category: wanted.category, Places: wanted.picked, Apart: wanted.apart,
-	}})
+func (e *event) choose(wanted *claim, c *dems.Command) dems.Code {
+	code, places := e.hall().Seat(naive.Want{
+		By: c.By, Own: wanted.own, IsBooked: wanted.isBooked, Holds: c.Seconds > 0,
+		Item: dems.Item{Seats: uint32(wanted.seats), Category: wanted.category, Places: wanted.picked, Apart: wanted.apart},
+	})
 	wanted.places, wanted.apart = dems.NewPlaceList(places...), false
 	return code
 }

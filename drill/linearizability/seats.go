@@ -221,7 +221,7 @@ func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 		s = s.book(one.event, party{seat: one.seat, seats: one.seats - one.kept})
 
 		e := s.find(one.event)
-		refusals[i] = e.choose(&claims[i], c.By)
+		refusals[i] = e.choose(&claims[i], c)
 		switch {
 		case !one.isNew():
 		case c.By.Role != dems.Manager && !e.isOnSale(c.Time):

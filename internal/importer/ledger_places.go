@@ -174,7 +174,8 @@ func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager 
 	return blocked
 }
 
-// choose returns the best places for an item, or nil. Those of a hold of another size count as free.
+// choose returns the best places for an item, or nil. Those of a hold of another size count as free, and a part of
+// a hold stays among them.
 func (s *stock) choose(item dems.Item, own []seating.Place) []seating.Place {
 	hall, size := s.hall, int(item.Seats)
 	if len(own) == size {
@@ -186,7 +187,9 @@ func (s *stock) choose(item dems.Item, own []seating.Place) []seating.Place {
 	}
 
 	best := hall.Best(item.Category, size, false)
-	if best == nil && size < len(own) {
+	isOther := func(p seating.Place) bool { return !slices.Contains(own, p) }
+	isUnfit := best == nil || slices.ContainsFunc(best, isOther)
+	if isUnfit && size < len(own) {
 		return own[:size]
 	}
 	return best

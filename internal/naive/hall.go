@@ -120,6 +120,7 @@ type Want struct {
 	By       dems.UserID
 	Own      []string // the places that the item has so far
 	IsBooked bool     // those have tickets
+	Holds    bool     // the request only holds
 }
 
 // except returns the names that are not among some others.
@@ -147,6 +148,8 @@ func (h Hall) Seat(w Want) (dems.Code, []string) {
 	}
 
 	switch chosen := h.choose(w); {
+	case !w.Holds && len(chosen) < len(w.Own) && len(except(chosen, w.Own)) > 0: // it confirms a part
+		return dems.OK, w.Own[:w.Seats]
 	case chosen != nil:
 		return dems.OK, chosen
 	case w.Apart:
