@@ -2,6 +2,7 @@ package seating
 
 import (
 	"fmt"
+	"iter"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -112,6 +113,23 @@ func parseSeries(item string) (series, bool) {
 		width = len(to)
 	}
 	return series{kind: numbers, prefix: prefix, first: first, last: last, width: width}, errFirst == nil && errLast == nil
+}
+
+// FirstLabels returns up to limit labels of a single label or a range, however long that is. A malformed one has none.
+func FirstLabels(item string, limit int) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		trimmed := trim(item)
+		labels, ok := parseSeries(trimmed)
+		if !ok || trimmed == "" || partFault(trimmed) != "" {
+			return
+		}
+
+		for i := range min(labels.count(), limit) {
+			if !yield(string(labels.appendLabel(nil, i))) {
+				return
+			}
+		}
+	}
 }
 
 func lettersOfOneCase(from, to string) bool {
