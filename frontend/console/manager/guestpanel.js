@@ -155,8 +155,18 @@ export class GuestPanel {
 
     const sections = Object.entries(lists).filter(([, rows]) => rows.length > 0).map(([name, rows]) => html`
       <section data-key="${name}"><h3>${name}</h3><ul class="owned">${rows}</ul></section>`);
-    const nothing = html`<p class="soft loading" data-key="nothing" role="status">${this.customer} has no seats.</p>`;
-    return sections.length > 0 ? sections : nothing;
+    return sections.length > 0 ? sections : html`
+      <p class="soft loading" data-key="nothing" role="status">${this.customer} has no seats. ${this.#spelling}</p>`;
+  }
+
+  /** The advice for a search that finds nothing. A number is read as a short ID here, and as an own one by import. */
+  get #spelling() {
+    if (this.former || !this.view.session.hasCatalogue) {
+      return '';
+    }
+    const number = /^(\w{4})(\d{4})$/.exec(this.customer);
+    return number ? `For an imported guest, try ${number[1]}:${Number(number[2])}.` :
+      'The spelling has to be exact, capitals included.';
   }
 
   /** @param {import('../common/types.js').Booking} booking */

@@ -27,7 +27,8 @@ function totalsOf(events) {
  * @param {Totals} totals
  */
 function shareOf({booked, seats}) {
-  return `${Math.floor(100 * booked / (seats || 1))} %`;
+  const percent = Math.floor(100 * booked / (seats || 1));
+  return percent === 0 && booked > 0 ? '<1 %' : `${percent} %`;
 }
 
 /**
