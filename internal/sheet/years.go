@@ -153,6 +153,50 @@ func (p *rowParser) findYear() int {
 	return year
 }
 
+// windowYear returns the year for an opens or a closes that has none: that of the option or the next, whichever is
+// nearer to the event. It reports false if sales would open after the event in both, or close long after it.
+func (p *rowParser) windowYear(c column) (year int, fits bool) {
+	const latestClose = 31 * when.Day // after the last day
+
+	year = p.options.Year
+	text, details := p.text(c), &p.row.Details
+	if year == 0 {
+		return year, true
+	}
+	if _, err := when.Parse(text, 0); !errors.Is(err, when.ErrNoYear) {
+		return year, true
+	}
+	if !details.Date.Valid() {
+		return year, !p.options.TwoYears
+	}
+
+	first, last := when.Midnight(details.Date), when.Midnight(cmp.Or(details.EndDate, p.row.LastDay, details.Date))
+	near, latest := first, last
+	if closes := c.field().After != 0; closes {
+		near, latest = last, last.Add(latestClose)
+	}
+
+	candidates := []int{year}
+	if p.options.TwoYears || first.Year() == p.year {
+		candidates = append(candidates, year+1)
+	}
+
+	var least time.Duration
+	for _, candidate := range candidates {
+		m, err := when.Parse(text, candidate)
+		date, _ := m.Date(cmp.Or(p.options.DateOrder, p.reading.dates.order, m.Shows(), when.DayFirst))
+		if err != nil || !date.Valid() {
+			continue
+		}
+
+		day := when.Midnight(date)
+		if distance := day.Sub(near).Abs(); !day.After(latest) && (!fits || distance < least) {
+			year, fits, least = candidate, true, distance
+		}
+	}
+	return year, fits
+}
+
 func (r *Reading) lacksYear(text string, c column) bool {
 	if text == "" {
 		return false

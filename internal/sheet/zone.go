@@ -62,23 +62,17 @@ func (r *Reading) zoneNamed(name string) *time.Location {
 // their times stay, with a note. A person who names a zone may mean viewers elsewhere, so import asks.
 func (p *rowParser) readZones(start, end *point) {
 	written, name := start.written, cmp.Or(start.written.Zone, end.written.Zone, p.text(colZone))
-	if name == "" && !written.HasOffset || start.inUTC || !start.clock.Valid() || !start.date.Valid() ||
+	isLeftToVenue := start.inUTC && p.options.Zones != convertZones
+	if name == "" && !written.HasOffset && !start.inUTC || isLeftToVenue || !start.clock.Valid() || !start.date.Valid() ||
 		p.options.Zones == keepZones {
 		return
 	}
 
-	wall := when.Midnight(start.date).Add(start.clock.Time)
-	offsetIn := func(zone *time.Location) time.Duration {
-		_, seconds := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone).Zone()
-		return time.Duration(seconds) * time.Second
-	}
-
-	offset, known := written.Offset, written.HasOffset
-	if zone := p.reading.zoneNamed(name); !known && zone != nil {
-		offset, known = offsetIn(zone), true
-	}
+	from, known := p.withOffset(*start, name)
+	until, hasOwn := p.endWithOffset(from, *end, name)
 	city, err := p.zone()
-	if known && err == nil && offset == offsetIn(city) {
+	fitsCity := func(at point) bool { return err == nil && at.offset == at.offsetIn(city) }
+	if start.inUTC && !hasOwn || known && fitsCity(from) && (!hasOwn || fitsCity(until)) {
 		return
 	}
 
@@ -86,9 +80,7 @@ func (p *rowParser) readZones(start, end *point) {
 	isMixed := len(offsets) > 0 && offsets[1]-offsets[0] > time.Hour && !p.has(colCity)
 	switch isTyped := written.Zone != "" || end.written.Zone != "" || written.MayBeRange; {
 	case p.options.Zones == convertZones && known:
-		for _, at := range []*point{start, end} {
-			at.inUTC, at.offset = at.clock.Valid(), offset
-		}
+		*start, *end = from, until
 	case p.options.Zones == convertZones:
 		p.fail(colZone, "write the name of a zone, as in America/Toronto").Without = nil
 	case written.MayBeRange && err == nil:
@@ -103,11 +95,58 @@ func (p *rowParser) readZones(start, end *point) {
 	}
 }
 
+// offsetIn returns the offset from UTC that a zone has when its clocks show the point.
+func (at point) offsetIn(zone *time.Location) time.Duration {
+	wall := when.Midnight(at.date).Add(at.clock.Time)
+	_, seconds := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// withOffset returns a point to be converted from its written offset, or else from a zone. It reports whether either is known.
+func (p *rowParser) withOffset(at point, zoneName string) (point, bool) {
+	switch zone := p.reading.zoneNamed(zoneName); {
+	case at.inUTC:
+	case at.written.HasOffset:
+		at.offset = at.written.Offset
+	case zoneName != "" && zone != nil:
+		at.offset = at.offsetIn(zone)
+	default:
+		return at, false
+	}
+
+	at.inUTC = true
+	return at, true
+}
+
+// endWithOffset is withOffset for an end, since clocks may change during an event. It reports whether the end has an
+// offset of its own that is yet to be dealt with. One that names none, or comes from a duration, has that of the start.
+func (p *rowParser) endWithOffset(start, end point, zoneName string) (point, bool) {
+	if !end.clock.Valid() || end.inUTC {
+		return end, false
+	}
+	if zone := p.reading.zoneNamed(zoneName); end.clockColumn == colDuration || zone == nil || start.offsetIn(zone) != start.offset {
+		zoneName = ""
+	}
+	zoneName = cmp.Or(end.written.Zone, zoneName)
+
+	end.offset = start.offset
+	if !end.date.Valid() {
+		end.date, end.dateColumn = start.date, end.clockColumn
+		if sameDay, _ := p.withOffset(end, zoneName); sameDay.clock.Time-sameDay.offset < start.clock.Time-start.offset {
+			end.date = addDays(start.date, 1)
+		}
+	}
+
+	end, hasOwn := p.withOffset(end, zoneName)
+	end.inUTC = true
+	return end, hasOwn
+}
+
 // toVenue converts times in UTC to those in the row's city. Programs write UTC wherever the venue is.
 func (p *rowParser) toVenue(start, end *point) {
 	if end.inUTC && !end.date.Valid() && start.date.Valid() {
 		end.date, end.dateColumn = start.date, end.clockColumn
-		if end.clock.Time < start.clock.Time {
+		if end.clock.Time < start.clock.Time-start.offset {
 			end.date = addDays(start.date, 1)
 		}
 	}
@@ -144,7 +183,8 @@ func (p *rowParser) instant(c column) time.Time {
 		return exact.Truncate(time.Millisecond)
 	}
 
-	m, err := when.Parse(text, p.options.Year)
+	year, fits := p.windowYear(c)
+	m, err := when.Parse(text, year)
 	if errors.Is(err, when.ErrNoYear) {
 		p.check(c, err).advise(p.reading.yearFlag())
 		return time.Time{}
@@ -159,6 +199,12 @@ func (p *rowParser) instant(c column) time.Time {
 
 	source := sourced{c, m}
 	wall := when.Midnight(p.date(source, false)).Add(m.Clock.Time).Truncate(time.Millisecond)
+	if !fits && !p.failed[c] {
+		p.fail(c, "the date of the event does not settle the year of this one: write it, as in 2031-05-10 09:00").Without = nil
+	}
+	if p.failed[c] {
+		return time.Time{}
+	}
 	if m.HasOffset || p.isUTC(source) {
 		return wall.Add(-m.Offset)
 	}
