@@ -126,6 +126,18 @@ func TestSmallFileMayNotUnpackToMuch(t *testing.T) {
 
 	expect(t, "small", reading(packed(t, blanks, nil, 0), "", testOptions()), "error: more than 200 times its size")
 	expect(t, "larger", reading(packed(t, blanks, nil, 64<<10), "", testOptions()), "")
+
+	const relations = "xl/_rels/workbook.xml.rels"
+	for name, parts := range map[string]map[string]string{
+		"relations": {relations: inPart("Relationships", blanks)},
+		"another suffix": {
+			relations:      inPart("Relationships", `<Relationship Id="a" Target="sheet.png"/>`),
+			"xl/sheet.png": inPart("worksheet", blanks),
+		},
+	} {
+		expect(t, name, reading(packed(t, "", parts, 0), "", testOptions()), "error: more than 200 times its size")
+	}
+	expect(t, "a picture", reading(packed(t, "", map[string]string{"xl/media/blank.bmp": blanks}, 0), "", testOptions()), "")
 }
 
 func TestTextsOfAWorkbook(t *testing.T) {

@@ -30,6 +30,10 @@ func (w *workbook) openPart(part *zip.File) (*partReader, error) {
 	if part == nil {
 		return nil, errors.New("a part is missing")
 	}
+	if err := w.countMarkup(part); err != nil {
+		return nil, err
+	}
+
 	source, err := part.Open()
 	if err != nil {
 		return nil, err

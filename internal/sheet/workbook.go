@@ -31,6 +31,9 @@ type workbook struct {
 	limits  *Limits
 	proceed func() error
 	used    usage // by the sheets that were opened
+
+	opened     map[*zip.File]bool // the parts that were read as XML
+	markupLeft int64              // bytes that further ones may have
 }
 
 type sheetPart struct {
@@ -47,10 +50,11 @@ func openWorkbook(source *io.SectionReader, limits *Limits, proceed func() error
 	}
 
 	w := &workbook{limits: limits, proceed: proceed, parts: make(map[string]*zip.File)}
+	w.opened, w.markupLeft = make(map[*zip.File]bool), max(smallUnpackedBytes, maxPacking*source.Size())
 	if err := w.listParts(archive); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(w.checkKind(), w.checkUnpackedSize(archive, source.Size())); err != nil {
+	if err := cmp.Or(w.checkKind(), w.checkUnpackedSize(archive)); err != nil {
 		return nil, err
 	}
 
@@ -110,22 +114,28 @@ func (w *workbook) checkKind() error {
 	return errors.New("the file is a zip archive and no workbook; unpack it")
 }
 
-// checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those. It also refuses XML
-// that is packed far better than that of any table.
-func (w *workbook) checkUnpackedSize(archive *zip.Reader, fileBytes int64) error {
-	var all, markup uint64
+// checkUnpackedSize trusts the sizes that an archive states. archive/zip reads no more than those.
+func (w *workbook) checkUnpackedSize(archive *zip.Reader) error {
+	var all uint64
 	for _, part := range archive.File {
-		size := min(part.UncompressedSize64, MaxUnpackedBytes+1)
-		all += size
-		if strings.HasSuffix(partName(part.Name), ".xml") {
-			markup += size
-		}
+		all += min(part.UncompressedSize64, MaxUnpackedBytes+1)
 	}
 
-	switch {
-	case all > uint64(w.limits.UnpackedBytes):
+	if all > uint64(w.limits.UnpackedBytes) {
 		return w.limits.tooLargeUnpacked()
-	case markup > max(smallUnpackedBytes, maxPacking*uint64(fileBytes)):
+	}
+	return nil
+}
+
+// countMarkup counts a part that is about to be read, whatever its name. It refuses XML that is packed far better
+// than that of any table.
+func (w *workbook) countMarkup(part *zip.File) error {
+	if !w.opened[part] {
+		w.opened[part] = true
+		w.markupLeft -= part.FileInfo().Size()
+	}
+
+	if w.markupLeft < 0 {
 		return beyond("the workbook is too large when unpacked: the limit is %d MiB for one that unpacks to more "+
 			"than %d times its size", smallUnpackedBytes>>20, maxPacking)
 	}
