@@ -91,12 +91,12 @@ func (l *layout) findLoosely(name string) (seating.Place, bool) {
 	return place, found && place != several
 }
 
-// expandLoosely is findLoosely for a name that may end with a range. It returns nil unless it finds all places.
-func (l *layout) expandLoosely(name string) (places []seating.Place) {
+// expandForSeats returns the places of a name that may end with a range, or nil if find misses one. It stops at more
+// than a booking can have.
+func expandForSeats(name string, find func(string) (seating.Place, bool)) (places []seating.Place) {
 	at := strings.LastIndexByte(name, '/') + 1
-	labels, _ := seating.Labels(seating.Line{Places: name[at:]}) // a malformed range has none
-	for _, label := range labels[:min(len(labels), dems.MaxSeats+1)] {
-		place, found := l.findLoosely(name[:at] + label)
+	for label := range seating.FirstLabels(name[at:], dems.MaxSeats+1) {
+		place, found := find(name[:at] + label)
 		if !found {
 			return nil
 		}
@@ -110,9 +110,12 @@ func (l *layout) expandLoosely(name string) (places []seating.Place) {
 func (l *layout) complete(item *dems.Item) (unknown string) {
 	var names []string
 	for name := range item.Places.All() {
-		places, _ := l.expandAll(dems.NewPlaceList(name))
+		var places []seating.Place
+		if l != nil {
+			places = expandForSeats(name, l.Find)
+		}
 		if places == nil && l != nil {
-			if places = l.expandLoosely(name); places == nil {
+			if places = expandForSeats(name, l.findLoosely); places == nil {
 				return name
 			}
 		}
@@ -120,7 +123,7 @@ func (l *layout) complete(item *dems.Item) (unknown string) {
 		if places == nil {
 			names = append(names, name)
 		}
-		for _, place := range places[:min(len(places), dems.MaxSeats+1)] {
+		for _, place := range places {
 			names, item.Category = append(names, l.Name(place)), cmp.Or(item.Category, l.CategoryOf(place))
 		}
 		if len(names) > dems.MaxSeats { // checkSize refuses it
