@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/sheet"
 )
 
@@ -27,8 +28,9 @@ type party struct {
 	seconds  uint32 // that a held order has left
 	turn     *turn
 
-	present []dems.Item // the order as the cluster has it
-	isHeld  bool        // there
+	present  []dems.Item // the order as the cluster has it
+	isHeld   bool        // there
+	revision uint64      // there; 0 without the order, and below level 4
 }
 
 // partyKey names a party. Only one without an order has an event and a category.
@@ -134,7 +136,7 @@ func (p *Plan) orderQuestions() (questions []dems.Command) {
 }
 
 func (o *party) noteOrder(answer *Answer) {
-	o.isHeld = answer.Order.State == dems.Held.String()
+	o.isHeld, o.revision = answer.Order.State == dems.Held.String(), answer.Order.Revision
 	for _, item := range answer.Order.Items {
 		o.present = append(o.present,
 			dems.Item{Event: dems.KeyOf(item.Type, item.ID), Seats: item.Seats, Category: item.Category, Places: item.Places})
@@ -216,6 +218,9 @@ func (p *Plan) partyStep(o *party) Step {
 		p.compareBooking(&step)
 	default:
 		o.compareOrder(&step, items)
+		if feature.Has(p.options.Level, feature.Tickets) { // a put replaces all items, so it could undo a refund or a sale
+			step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
+		}
 	}
 
 	if !step.Unchanged && step.Refusal == nil {
@@ -318,6 +323,10 @@ func (s *Step) Split() iter.Seq[Step] {
 
 // Explain adds to the detail of the cluster's refusal what the rows can say about it. The item may be nil.
 func (s *Step) Explain(code dems.Code, detail string, item *int) string {
+	if code == dems.PreconditionFailed && len(s.Parts) > 0 {
+		return "Order " + s.Command.OrderID + " was made, changed or ended after import had read it, so none of its rows " +
+			"is imported. Check that they still hold, and import them again."
+	}
 	if code == dems.TooManySeats {
 		detail += " The event's seatsPerCustomer sets that limit."
 	}

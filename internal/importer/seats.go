@@ -27,8 +27,9 @@ type Answer struct {
 	} `json:"booking"`
 
 	Order struct {
-		State string `json:"state"`
-		Items []struct {
+		State    string `json:"state"`
+		Revision uint64 `json:"revision"`
+		Items    []struct {
 			Type     string         `json:"eventType"`
 			ID       dems.EventID   `json:"eventID"`
 			Seats    uint32         `json:"seats"`

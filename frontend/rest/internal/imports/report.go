@@ -150,6 +150,9 @@ func (r *recorder) Planned(step importer.Step) error {
 		fmt.Fprintf(r.digest, "%s %d %q%s\n", item.Event, item.Seats, item.Category, item.Places)
 	}
 	fmt.Fprint(r.digest, step.Command.Places)
+	if revision := step.Command.If.Revision; revision != 0 { // a second attempt must send the same under the same key
+		fmt.Fprintf(r.digest, " if %d\n", revision)
+	}
 
 	updates := step.Expected == dems.Updated
 	if r.listed[updates] == maxListed {
