@@ -35,6 +35,7 @@ var (
 	likeAttending = regexp.MustCompile(`attend|rsvp|coming|going|status|confirm|answer|reply|komm|teiln|zusage|presen|particip|asist`)
 	likeCondition = regexp.MustCompile(`^(?:is|has)?(?:paid|approved|accepted|confirmed|valid)$|status`)
 	likeCategory  = regexp.MustCompile(`^(?:ticket(?:type|class|title|name|tier)|product|produkt)$`)
+	likeBarcode   = regexp.MustCompile(`barcode|qrcode|^ticket(?:code|secret)$|^secret$`)
 
 	likePeople = regexp.MustCompile(likeGuestID.String() + "|" + likeMail.String() + "|" + likeName.String() + "|" + likeAnswer.String())
 

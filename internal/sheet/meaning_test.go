@@ -327,3 +327,17 @@ func TestGuestsArriveAsTheyWereMeant(t *testing.T) {
 		checkMeant(t, rows, "set=event=seminar/TOR:a", meant)
 	})
 }
+
+func TestPlanOfAHallIsNotTakenForEvents(t *testing.T) {
+	const hall = "Section,Row,Seat_Numbers,Price\nA,1,1-8,$50.00\nA,2,1-8,$35.00"
+
+	expect(t, "a hall", reading([]byte(hall), "", ownOptions()), "error: demsctl plan put")
+	expectMeanings(t, []example{{hall, "", "header?"}})
+}
+
+func TestCodesOfAnotherProgramGetANote(t *testing.T) {
+	got := reading([]byte("eventID,customerID,Barcode #\nTORM040331,TORC0001,9001111001"), "", ownOptions())
+	if !strings.Contains(got, "will not open the door") {
+		t.Error(got)
+	}
+}

@@ -20,6 +20,15 @@ func isPartOfPlace(heading string) bool {
 	return slices.ContainsFunc(likePlaceParts[:], func(like *regexp.Regexp) bool { return like.MatchString(heading) })
 }
 
+// isLikePlan reports whether a table has rows and seats, and nothing of events or guests. Seats such as 1-8 pass for dates.
+func (l *layout) isLikePlan() bool {
+	hasDates := func(i int) bool { return !isPartOfPlace(l.folded[i]) && l.profiles[i].mostly(isDate) }
+	if l.hasBookings() || l.has(colStartTime) || slices.ContainsFunc(l.columnsLike(anyHeading), hasDates) {
+		return false
+	}
+	return len(l.columnsLike(likePlaceParts[1])) > 0 && len(l.columnsLike(likePlaceParts[2])) > 0 && l.find(nil, isWrittenEventID) < 0
+}
+
 // writtenPlace matches the beginning of Stalls/A/7 and of A/7.
 var writtenPlace = regexp.MustCompile(`^[^/,]*/(?:[^/,]*/|\d)`)
 

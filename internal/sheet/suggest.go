@@ -83,6 +83,12 @@ func (l *layout) checkDated(options *Options) {
 		return
 	}
 
+	if l.isLikePlan() {
+		l.refuse(nil, "the header has %s, so this seems to be the plan of a hall: read it with demsctl plan put ID FILE, "+
+			"or upload it as a plan; events need a column eventID or a column date", listCells(l.cells))
+		return
+	}
+
 	// In a guest list, a date under an unknown heading is rather that of the order.
 	var fix *Flag
 	if at := l.find(nil, isDate); at >= 0 && !l.hasBookings() {
@@ -217,6 +223,10 @@ func (r *Reading) noteIgnored(l *layout) {
 	}
 	if len(quoted) > 0 {
 		r.note("ignoring columns: %s", strings.Join(quoted, ", "))
+	}
+
+	if codes := l.columnsLike(likeBarcode); l.hasBookings() && len(codes) > 0 {
+		r.note("the codes in the column %s will not open the door: guests need their tickets from DEMS", Excerpt(l.heading(codes[0])))
 	}
 
 	suggestions := l.suggestions()
