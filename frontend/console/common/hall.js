@@ -104,9 +104,9 @@ function labelsOf(item) {
   if (!from || !to || from[1] !== to[1]) {
     return [item];
   }
-  const [first, last] = [Number(from[2]), Number(to[2])];
+  const [first, last] = [BigInt(from[2]), BigInt(to[2])];
   const width = (last < first ? to : from)[2].length;
-  return numbersFrom(first, last).map((number) => from[1] + String(number).padStart(width, '0'));
+  return numbersFrom(0, Number(last - first)).map((i) => from[1] + String(first + BigInt(i)).padStart(width, '0'));
 }
 
 /**
