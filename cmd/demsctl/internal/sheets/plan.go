@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +17,7 @@ import (
 	"dems/internal/importer"
 	"dems/internal/planfile"
 	"dems/internal/seating"
+	"dems/internal/wait"
 )
 
 // PlanCommand returns the commands for the plans of halls.
@@ -101,6 +103,10 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 	state := ""
 	if event.Valid() {
 		places, err := api.Places(ctx, event)
+		isMissing := errors.Is(err, dems.EventNotFound) || errors.Is(err, dems.PlanNotFound)
+		if isMissing && wait.For(ctx, time.Second) { // a map may be that old, and the event or its plan newer
+			places, err = api.Places(ctx, event)
+		}
 		if err != nil {
 			return err
 		}
