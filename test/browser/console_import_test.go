@@ -137,6 +137,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.click("Take only the rows with RSVP: Yes")
 	w.inspectLooks("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
+	w.shows("guests.csv is imported")
 	w.shows("2 rows are not chosen.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)
 	p.expectExported(`"seats":3`, 1)

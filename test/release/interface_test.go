@@ -18,6 +18,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -103,7 +104,8 @@ func withoutNewLevel(report string) string {
 // brokenBy returns a line for each promise that another version lacks, and for each new demand.
 func (p promises) brokenBy(offered promises) (report string) {
 	for _, promise := range slices.Sorted(maps.Keys(p)) {
-		if _, isDemand := demandOf(promise); !offered[promise] && !isDemand && !offered.widens(promise) {
+		_, isDemand := demandOf(promise)
+		if !offered[promise] && !isDemand && !offered.widens(promise) && !offered.raises(promise) {
 			report += "\n- " + promise
 		}
 	}
@@ -118,9 +120,33 @@ func (p promises) brokenBy(offered promises) (report string) {
 // typeValue matches the promise that a member of an answer can be one of the three types.
 var typeValue = regexp.MustCompile(`^(.* properties (?:e|newE|oldE)ventType) enum \w+$`)
 
-// widens reports whether a promise is gone only because a cluster can have own types: their names are any
-// text, and their lines in an export have no event. A cluster without own types answers as promised.
+// requestMaximum matches the largest value of a member of a request.
+var requestMaximum = regexp.MustCompile(`^(.* requestBody content .* maximum )(\d+)$`)
+
+// raises reports whether a promise is gone only because a request may now give a larger value.
+func (p promises) raises(promise string) bool {
+	promised := requestMaximum.FindStringSubmatch(promise)
+	if promised == nil {
+		return false
+	}
+
+	before, _ := strconv.Atoi(promised[2])
+	for line := range p {
+		if text, found := strings.CutPrefix(line, promised[1]); found {
+			after, _ := strconv.Atoi(text)
+			return after > before
+		}
+	}
+	return false
+}
+
+// widens reports whether a promise is gone only because a cluster can have own types and plans. The names of types are
+// any text, the lines of both in an export have no event, and an item with places has as many seats by default. A
+// cluster without own types and plans answers as promised.
 func (p promises) widens(promise string) bool {
+	if item, isDefault := strings.CutSuffix(promise, " properties seats default 1"); isDefault {
+		return p[item+" properties seats"] && p[item+" properties places"]
+	}
 	if match := typeValue.FindStringSubmatch(promise); match != nil {
 		member := match[1]
 		isListed := func(line string) bool { return strings.HasPrefix(line, member+" enum ") }
@@ -128,7 +154,8 @@ func (p promises) widens(promise string) bool {
 	}
 
 	const exportLine = "route get /v1/export responses 200 content application/x-ndjson x-itemSchema"
-	return promise == exportLine+" required eventID" && p[exportLine+" properties eventID"]
+	member := strings.TrimPrefix(promise, exportLine+" required ")
+	return (member == "eventID" || member == "eventType") && p[exportLine+" properties "+member]
 }
 
 // demandOf reports whether a line says that a field of a request is required, and of which object.
@@ -228,7 +255,9 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		}
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
-				p.addTags(defined, path.Dir(name)+"."+defined.Name.Name)
+				for _, part := range withEmbedded(file, defined) {
+					p.addTags(part, path.Dir(name)+"."+defined.Name.Name)
+				}
 			}
 		}
 		// The JSON of these two is that of addRoutes and addUserLog, with or without structs.
@@ -241,6 +270,28 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		}
 		return nil
 	}))
+}
+
+// withEmbedded returns a type, and those of its file whose members it has in JSON because it embeds them.
+func withEmbedded(file *ast.File, outer *ast.TypeSpec) []*ast.TypeSpec {
+	parts := []*ast.TypeSpec{outer}
+	defined, isStruct := outer.Type.(*ast.StructType)
+	if !isStruct {
+		return parts
+	}
+
+	for _, field := range defined.Fields.List {
+		name, isLocal := field.Type.(*ast.Ident)
+		if !isLocal || field.Names != nil || field.Tag != nil {
+			continue
+		}
+		for node := range ast.Preorder(file) {
+			if inner, ok := node.(*ast.TypeSpec); ok && inner.Name.Name == name.Name {
+				parts = append(parts, inner)
+			}
+		}
+	}
+	return parts
 }
 
 func (p promises) addTags(within ast.Node, place string) {

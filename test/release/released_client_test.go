@@ -75,7 +75,7 @@ removed MTLC0001 rebooked TORA100531
 }
 
 // expectReleasedConsumer runs a program that uses what level 2 has brought to the client. Its last step
-// saves a backup, which it calls newer if it does not know the cluster's level.
+// saves a backup, which 0.2.0 calls newer if it does not know the cluster's level. Later releases save any.
 func expectReleasedConsumer(c *harness.Cluster, consumer string, level, knownLevel int) {
 	want := `exported 3 of 3 lines
 created Hamlet
@@ -94,7 +94,7 @@ logged 7
 `
 	got := harness.RunProgram(c.T, consumer, c.URL, filepath.Join(c.T.TempDir(), "backup"))
 	endsRight := got.Status != 0 && strings.Contains(got.Stderr, "newer")
-	if level <= knownLevel {
+	if level <= knownLevel || knownLevel > 2 {
 		want, endsRight = want+fmt.Sprintln("saved level", level), got.Status == 0
 	}
 	if !endsRight || got.Stdout != want {

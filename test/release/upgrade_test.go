@@ -55,8 +55,9 @@ func newOlderTraffic(t *testing.T, r release.Release, first, writers int, target
 
 // unsentMembers are the members of answers that a release does not send, by its level.
 var unsentMembers = map[int][]string{
-	1: {"held", "waiting", "holds", "waits", "released", "checkedIn", "ticket"},
-	2: {"checkedIn", "ticket"},
+	1: {"held", "waiting", "holds", "waits", "released", "checkedIn", "ticket", "inside"},
+	2: {"checkedIn", "ticket", "inside"},
+	3: {"inside"},
 }
 
 // rollingUpgrade is a cluster of a release, with a second front end of this version.
