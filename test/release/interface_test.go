@@ -130,10 +130,10 @@ func (p promises) raises(promise string) bool {
 		return false
 	}
 
-	before, _ := strconv.Atoi(promised[2])
+	before, _ := strconv.ParseFloat(promised[2], 64)
 	for line := range p {
 		if text, found := strings.CutPrefix(line, promised[1]); found {
-			after, _ := strconv.Atoi(text)
+			after, _ := strconv.ParseFloat(text, 64)
 			return after > before
 		}
 	}
@@ -241,6 +241,7 @@ func (p promises) addCommand(t *testing.T, programs, command string) {
 // addJSONFields adds the names in the struct tags of each package. They cover the JSON that OpenAPI
 // does not describe: files, and the output of demsctl.
 func (p promises) addJSONFields(t *testing.T, source string) {
+	types := map[string]*ast.TypeSpec{} // the exported ones, by folder and name
 	harness.MustSucceed(t, fs.WalkDir(os.DirFS(source), ".", func(name string, _ fs.DirEntry, err error) error {
 		if name == "test" {
 			return fs.SkipDir
@@ -255,9 +256,7 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		}
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
-				for _, part := range withEmbedded(file, defined) {
-					p.addTags(part, path.Dir(name)+"."+defined.Name.Name)
-				}
+				types[path.Dir(name)+"."+defined.Name.Name] = defined
 			}
 		}
 		// The JSON of these two is that of addRoutes and addUserLog, with or without structs.
@@ -270,28 +269,30 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		}
 		return nil
 	}))
-}
 
-// withEmbedded returns a type, and those of its file whose members it has in JSON because it embeds them.
-func withEmbedded(file *ast.File, outer *ast.TypeSpec) []*ast.TypeSpec {
-	parts := []*ast.TypeSpec{outer}
-	defined, isStruct := outer.Type.(*ast.StructType)
-	if !isStruct {
-		return parts
-	}
-
-	for _, field := range defined.Fields.List {
-		name, isLocal := field.Type.(*ast.Ident)
-		if !isLocal || field.Names != nil || field.Tag != nil {
-			continue
-		}
-		for node := range ast.Preorder(file) {
-			if inner, ok := node.(*ast.TypeSpec); ok && inner.Name.Name == name.Name {
-				parts = append(parts, inner)
+	for place, defined := range types {
+		p.addTags(defined, place)
+		for _, name := range embeddedIn(defined) {
+			if inner := types[strings.TrimSuffix(place, defined.Name.Name)+name]; inner != nil {
+				p.addTags(inner, place)
 			}
 		}
 	}
-	return parts
+}
+
+// embeddedIn returns the types of its package whose members a type has in JSON because it embeds them.
+func embeddedIn(outer *ast.TypeSpec) (names []string) {
+	defined, isStruct := outer.Type.(*ast.StructType)
+	if !isStruct {
+		return nil
+	}
+
+	for _, field := range defined.Fields.List {
+		if name, isLocal := field.Type.(*ast.Ident); isLocal && field.Names == nil && field.Tag == nil {
+			names = append(names, name.Name)
+		}
+	}
+	return names
 }
 
 func (p promises) addTags(within ast.Node, place string) {

@@ -59,7 +59,7 @@ func expectOldServersRefused(c *harness.ProcessCluster, old string) {
 }
 
 // expectCalledNewer gives a folder and a backup to programs that do not know their level.
-func expectCalledNewer(c *harness.ProcessCluster, old string) {
+func expectCalledNewer(c *harness.ProcessCluster, old string, knownLevel int) {
 	saved := c.SaveBackup(filepath.Join(c.T.TempDir(), "backup")).File
 	oldDemsd, oldDemsctl := filepath.Join(old, "demsd"), filepath.Join(old, "demsctl")
 	c.Kill("n1")
@@ -76,9 +76,13 @@ func expectCalledNewer(c *harness.ProcessCluster, old string) {
 		}
 	}
 
-	// Version 0.2.0 begins every failure to save with "damaged or incomplete", and then names the cause.
 	got := harness.RunProgram(c.T, "env", "DEMS_KEY="+c.TokenKey(), oldDemsctl, "--endpoint", c.URL, "snapshot", "save", saved+".again")
-	harness.ExpectRefusal(c.T, got, 3, "nothing was saved", "a newer version")
+	switch {
+	case knownLevel == 2: // version 0.2.0 begins every failure to save with "damaged or incomplete", and then names the cause
+		harness.ExpectRefusal(c.T, got, 3, "nothing was saved", "a newer version")
+	case got.Status != 0 || !strings.Contains(got.Stderr, "is newer than this demsctl"): // later ones save it, and warn
+		c.T.Error(got)
+	}
 }
 
 var callsDamaged = regexp.MustCompile(`(?i)damage|corrupt`)

@@ -207,7 +207,7 @@ func upgradeFrom(t *testing.T, r release.Release) {
 		c.upgradeAndRaise()
 		expectOldServersRefused(c.ProcessCluster, old)
 		if r.Level >= 2 {
-			expectCalledNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r))
+			expectCalledNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r), r.Level)
 		}
 	} else {
 		c.upgrade()
