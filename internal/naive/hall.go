@@ -217,7 +217,7 @@ func (h Hall) Rehouse(bookings []dems.Party) [][]string {
 	for i, b := range bookings {
 		if places[i] == nil {
 			places[i] = h.Best(b.Category, int(b.Seats), true)
-			h.Taken = slices.Concat(h.Taken, places[i])
+			h = Hall{Plan: h.Plan, Taken: slices.Concat(h.Taken, places[i]), Blocked: h.Blocked}
 		}
 	}
 	return places

@@ -79,7 +79,8 @@ func sortByPosition(seats []seat, areMeasures bool) {
 func (b *builder) suggestPositions() {
 	const stand = "places stand in the order of the file"
 
-	for _, index := range b.likeliest(position) {
+	if likely := b.likeliest(position); len(likely) > 0 {
+		index := likely[0]
 		isMoved := func(r *hallRow) bool {
 			moved := slices.Clone(r.seats)
 			for i := range moved {
