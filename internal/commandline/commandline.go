@@ -20,9 +20,11 @@ import (
 // names: [NODE] may be absent, EVENT may be two words, and ITEM... any number but none. A command that does
 // nothing itself needs one of its own commands. Flags take their values as people write them.
 func Finish(root *cobra.Command, version string) {
-	root.SilenceErrors, root.SilenceUsage, root.Version = true, true, version
+	root.SilenceErrors, root.SilenceUsage = true, true
 	root.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
-	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
+	if version != "" {
+		setVersion(root, version)
+	}
 	root.SetFlagErrorFunc(explainFlag)
 	root.AddCommand(&cobra.Command{
 		Use: "version", Short: "Print the version", Example: "  " + root.Name() + " version",

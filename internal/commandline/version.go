@@ -13,7 +13,7 @@ import (
 func printVersion(command *cobra.Command, _ []string) error {
 	root, output := command.Root(), command.Flag("output")
 	if output == nil || output.Value.String() != "json" {
-		_, err := fmt.Fprintln(command.OutOrStdout(), root.Name(), root.Version)
+		_, err := fmt.Fprintln(command.OutOrStdout(), root.Name(), VersionOf(root))
 		return err
 	}
 
@@ -21,7 +21,7 @@ func printVersion(command *cobra.Command, _ []string) error {
 		Version  string `json:"version"`
 		Revision string `json:"revision"`
 		Go       string `json:"go"`
-	}{root.Version, revision(), runtime.Version()})
+	}{VersionOf(root), revision(), runtime.Version()})
 }
 
 // revision returns the commit that the program was built from.
@@ -38,4 +38,17 @@ func revision() string {
 		}
 	}
 	return commit + changes
+}
+
+// VersionOf returns the version that Finish gave the tree of a command.
+func VersionOf(command *cobra.Command) string { return command.Root().Annotations["version"] }
+
+// setVersion adds the flag --version, which ends the program as early as --help does. Cobra's own flag needs a template
+// for this line. With text/template the linker keeps every exported method, which makes demsd much larger.
+func setVersion(root *cobra.Command, version string) {
+	root.Annotations = map[string]string{"version": version}
+	root.Flags().BoolFuncP("version", "v", "version for "+root.Name(), func(string) error {
+		root.SetHelpFunc(func(*cobra.Command, []string) { fmt.Fprintln(root.OutOrStdout(), root.Name(), version) })
+		return root.Flags().Set("help", "true")
+	})
 }

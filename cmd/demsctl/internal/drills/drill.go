@@ -103,7 +103,7 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		// A closed terminal must not leave nodes paused or cut off.
 		ctx, stop := commandline.UntilHangup(command.Context())
 		defer stop()
-		config.Version = command.Root().Version
+		config.Version = commandline.VersionOf(command)
 		return runDrill(p, ctx, config, more)
 	}
 	command.AddCommand(drillCheckCommand(p))
