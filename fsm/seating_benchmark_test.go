@@ -140,12 +140,13 @@ func BenchmarkSeason(b *testing.B) {
 			for b.Loop() {
 				before := liveBytes()
 				m, w := arena(b, cluster.Level4, season.places)
+				others := m.events.Len()
 				for i := range 1000 {
 					w.apply(b, m, till{}.event(strconv.Itoa(i), 2000, season.details))
 				}
 
 				b.ReportMetric((liveBytes()-before)/1024, "kept-KiB")
-				if m.events.Len() != 1000 {
+				if m.events.Len() != others+1000 {
 					b.Fatalf("%d events", m.events.Len())
 				}
 			}
