@@ -272,6 +272,9 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 
 	for place, defined := range types {
 		p.addTags(defined, place)
+		if strings.HasPrefix(place, "internal/") { // only demsctl prints these, and its own entry has their members
+			continue
+		}
 		for _, name := range embeddedIn(defined) {
 			if inner := types[strings.TrimSuffix(place, defined.Name.Name)+name]; inner != nil {
 				p.addTags(inner, place)
