@@ -80,7 +80,13 @@ func (l PlaceList) canPick(seats uint32) bool {
 	if seats > MaxSeats || l.Len() != int(seats) || !l.Valid() {
 		return false
 	}
-	return len(slices.Compact(slices.Sorted(l.All()))) == int(seats)
+
+	places := make([]string, 0, 8) // a usual party stays on the stack
+	for place := range l.All() {
+		places = append(places, place)
+	}
+	slices.Sort(places)
+	return len(slices.Compact(places)) == int(seats)
 }
 
 func (l PlaceList) appendJSON(dst []byte) []byte {

@@ -49,16 +49,31 @@ func ValidName(name string) bool {
 
 	section, row, label, _ := splitName(name)
 	for _, part := range [...]string{section, row, label} {
-		if part != trim(part) || partFault(part) != "" {
+		if !validPart(part) {
 			return false
 		}
 	}
 	return label != ""
 }
 
+// validPart reports whether a part has no fault and no blanks around it. Every order asks this of every place on
+// every node, so plain letters and digits take one pass.
+func validPart(part string) bool {
+	for i := range len(part) {
+		if part[i] < '0' || part[i] > 'z' {
+			return part == trim(part) && partFault(part) == ""
+		}
+	}
+	return len(part) <= MaxPartCharacters
+}
+
 // CanonicalName removes the blanks around the parts of a name and adds the empty parts that it leaves
 // out: "A/7" becomes "/A/7". The result is not always valid.
 func CanonicalName(typed string) string {
+	if ValidName(typed) {
+		return typed
+	}
+
 	parts := strings.SplitN(typed, "/", 3)
 	for i, part := range parts {
 		parts[i] = trim(part)
