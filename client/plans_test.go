@@ -126,6 +126,19 @@ func TestLargestPlanPassesEveryLayer(t *testing.T) {
 	})
 }
 
+func TestNewEventHasItsMapAtOnce(t *testing.T) {
+	withNodes(t, func(t *testing.T, first, second *client.Client, _ string) {
+		ctx, patch := t.Context(), dems.NewPatch(dems.Details{Plan: "TOR:main"})
+		sure(first.PutPlan(ctx, dems.Plan{ID: "TOR:main", Rows: []dems.PlanRow{{Places: "1-4"}}}))(t)
+
+		for _, id := range []string{"TORM100531", "TORA100531", "TORE100531"} {
+			event := eventKey(t, dems.Seminar, id)
+			sure(first.PutEvent(ctx, event, 0, patch, dems.Precondition{}))(t)
+			check(t, nil, "....", sure(second.Places(ctx, event))(t).State)
+		}
+	})
+}
+
 func TestLifeOfATicket(t *testing.T) {
 	withNodes(t, func(t *testing.T, api, _ *client.Client, logs string) {
 		ctx, event, later := t.Context(), eventKey(t, dems.Seminar, "TORM100531"), eventKey(t, dems.Seminar, "TORA100531")

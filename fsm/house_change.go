@@ -178,12 +178,15 @@ func (h *house) block(blocked dems.PlaceList) (unknown []string) {
 }
 
 // setHouse replaces the house of an open event with one from houseFor.
-func (e *event) setHouse(state *cityState, next *house) {
+func (m *Machine) setHouse(state *cityState, e *event, next *house) {
 	if next != nil && next.plan == e.plan() { // it has the same records
 		e.house = next
 		return
 	}
 
+	if next != e.house {
+		m.planChanges++
+	}
 	state.sum.removeSum(e.placesSum(nil))
 	e.house = next
 	state.sum.addSum(e.placesSum(nil))

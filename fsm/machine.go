@@ -25,6 +25,8 @@ type Machine struct {
 	timers     timers
 	tickets    ticketIndex
 
+	planChanges uint64 // how often a plan, or which plan an event has, has changed; only pictures compare it
+
 	// The rest belongs to the entry that is being applied.
 
 	effects       []dems.SeatEffect // since the last fact

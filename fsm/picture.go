@@ -23,6 +23,7 @@ func (m *Machine) Picture() *Picture {
 		catalogue: m.catalogue.copy(), topology: m.topology, history: cluster.History{Raised: m.history.Raised},
 		plans: m.plans,
 	}}}
+	p.machine.planChanges = m.planChanges
 	m.share()
 	return p
 }
@@ -76,12 +77,9 @@ func (p *Picture) Index() uint64 { return p.machine.index }
 // LastChange returns the position of the last change that the picture shows.
 func (p *Picture) LastChange() dems.Position { return p.last }
 
-// HasPlansOf reports whether no plan of a machine has changed since the picture was taken. A change replaces their
-// list, so this takes one step. The machine must not change meanwhile.
-func (p *Picture) HasPlansOf(m *Machine) bool {
-	shown := p.machine.plans
-	return len(shown) == len(m.plans) && (len(shown) == 0 || &shown[0] == &m.plans[0])
-}
+// HasPlansOf reports whether a machine has the plans of the picture, and has given no event another one since. The
+// machine must not change meanwhile.
+func (p *Picture) HasPlansOf(m *Machine) bool { return p.machine.planChanges == m.planChanges }
 
 // List answers a query for all events of a type, as the machine did when the picture was taken.
 // It refuses any other query.

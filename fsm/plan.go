@@ -147,12 +147,14 @@ func (m *Machine) operateRemovePlan(command *dems.Command, result *dems.Result) 
 func (m *Machine) addPlan(p *plan) {
 	at, _ := m.searchPlan(p.ID)
 	m.plans = slices.Concat(m.plans[:at], []*plan{p}, m.plans[at:])
+	m.planChanges++
 	m.common.add(p.hash())
 }
 
 func (m *Machine) dropPlan(p *plan) {
 	at, _ := m.searchPlan(p.ID)
 	m.plans = slices.Concat(m.plans[:at], m.plans[at+1:])
+	m.planChanges++
 	m.common.remove(p.hash())
 }
 

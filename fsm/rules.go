@@ -110,7 +110,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 		next.revision = m.lastRevision
 	}
 	e.quotas = quotas
-	e.setHouse(state, house)
+	m.setHouse(state, e, house)
 	m.setAttributes(state, e, next)
 	m.closeEvent(state, e)
 

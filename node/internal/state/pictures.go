@@ -37,8 +37,8 @@ func (s stamp) samePeriod(other stamp, period time.Duration) bool {
 	return s.leader/length == other.leader/length && s.commands/uint64(length) == other.commands/uint64(length)
 }
 
-// follow takes a picture if an entry that was just applied begins a period, or changes a plan. So plans are never
-// out of date, and a manager reads back what was just put.
+// follow takes a picture if an entry that was just applied begins a period, changes a plan, or gives an event one. So
+// a manager reads back the plan that was just put, and a new event has its map at once.
 func (p *pictures) follow(entry *raft.Log, machine *fsm.Machine) {
 	before := p.stamp
 	p.stamp, p.applied = stamp{entry.AppendedAt.UnixMilli(), machine.Clock()}, time.Now()
