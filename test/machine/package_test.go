@@ -209,3 +209,17 @@ func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	harness.RunTool(t, "../../packaging", "promtool", "test", "rules", "alerts_test.yml")
 }
+
+// TestRelayIsAdvisedAShopsToken matters because an auditor's token can fetch the secret of all ticket codes.
+func TestRelayIsAdvisedAShopsToken(t *testing.T) {
+	root := t.TempDir()
+	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
+	settings, err := os.ReadFile(filepath.Join(root, "etc/dems/relay.conf"))
+	harness.MustSucceed(t, err)
+
+	for _, advice := range []string{"# A shop's token", "Do not use an auditor's"} {
+		if !strings.Contains(string(settings), advice) {
+			t.Errorf("relay.conf lacks %q:\n%s", advice, settings)
+		}
+	}
+}
