@@ -2,15 +2,28 @@ package importer
 
 import (
 	"iter"
+	"slices"
 
 	"dems"
 )
 
-// guests are the customers whom rows book for an event. Those with short IDs are kept apart, in a quarter of the
+// guests are the customers whom rows book for an event. Those with short IDs are kept apart, in a third of the
 // memory. A nil *guests has none.
 type guests struct {
 	short map[shortCustomer]guestState
-	own   map[dems.UserID]guestState
+	own   []namedGuests
+}
+
+// namedGuests are those with own IDs that differ only in their names. Names alone are smaller and faster keys.
+type namedGuests struct {
+	city   dems.City
+	role   dems.Role
+	states map[string]guestState
+}
+
+// groupOf returns where own has a customer, or -1.
+func (g *guests) groupOf(customer dems.UserID) int {
+	return slices.IndexFunc(g.own, func(n namedGuests) bool { return n.city == customer.City && n.role == customer.Role })
 }
 
 type shortCustomer struct {
@@ -27,7 +40,9 @@ func (g *guests) get(customer dems.UserID) (state guestState, found bool) {
 	switch {
 	case g == nil:
 	case customer.IsOwn():
-		state, found = g.own[customer]
+		if at := g.groupOf(customer); at >= 0 {
+			state, found = g.own[at].states[customer.Name]
+		}
 	default:
 		state, found = g.short[shortCustomer{customer.City, customer.Number}]
 	}
@@ -35,11 +50,16 @@ func (g *guests) get(customer dems.UserID) (state guestState, found bool) {
 }
 
 func (g *guests) set(customer dems.UserID, state guestState) {
-	if customer.IsOwn() {
-		g.own = withEntry(g.own, customer, state)
-	} else {
+	if !customer.IsOwn() {
 		g.short = withEntry(g.short, shortCustomer{customer.City, customer.Number}, state)
+		return
 	}
+
+	at := g.groupOf(customer)
+	if at < 0 {
+		at, g.own = len(g.own), append(g.own, namedGuests{city: customer.City, role: customer.Role})
+	}
+	g.own[at].states = withEntry(g.own[at].states, customer.Name, state)
 }
 
 func withEntry[K comparable](states map[K]guestState, key K, state guestState) map[K]guestState {
@@ -57,9 +77,11 @@ func (g *guests) all() iter.Seq2[dems.UserID, guestState] {
 				return
 			}
 		}
-		for customer, state := range g.own {
-			if !yield(customer, state) {
-				return
+		for _, group := range g.own {
+			for name, state := range group.states {
+				if !yield(dems.UserID{City: group.city, Role: group.role, Name: name}, state) {
+					return
+				}
 			}
 		}
 	}

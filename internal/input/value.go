@@ -8,6 +8,10 @@ import (
 // IsSpace reports whether a character is white space, such as a no-break space, or one of the
 // invisible characters that come along with copied text.
 func IsSpace(r rune) bool {
+	if r <= unicode.MaxASCII {
+		return unicode.IsSpace(r)
+	}
+
 	switch r {
 	case '\ufeff', '\u200b', '\u2060': // byte order mark, zero-width space, word joiner
 		return true

@@ -103,12 +103,27 @@ func (p *Program) coloured(text string) string {
 // Printable replaces what would move the cursor or change the colours of a terminal, but for the
 // ends of lines.
 func Printable(text string) string {
+	if isPlain(text) {
+		return text
+	}
+
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) || r == '\n' {
 			return r
 		}
 		return unicode.ReplacementChar
 	}, text)
+}
+
+// isPlain reports whether a text is lines of printable ASCII.
+func isPlain(text string) bool {
+	for _, b := range []byte(text) {
+		isVisible := b >= ' ' && b <= '~'
+		if !isVisible && b != '\n' {
+			return false
+		}
+	}
+	return true
 }
 
 // Legible is Printable for text of users. It keeps the spaces, joiners and marks that scripts and emoji

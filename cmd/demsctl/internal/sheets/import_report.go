@@ -31,6 +31,8 @@ type importReport struct {
 	output *bufio.Writer
 	meter  *meter
 	rows   int // printed so far
+
+	day lastDay
 }
 
 // reportedRow is a row in JSON.
@@ -87,11 +89,7 @@ func (r *importReport) Planned(step importer.Step) error {
 	row.Outcome, row.Date = step.Expected, place.Date
 	row.Capacity, row.Details = c.Capacity, c.Patch.Apply(dems.Details{})
 
-	verbs := map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
-	text := fmt.Sprintf("would %s %s", cmp.Or(verbs[step.Expected], "send "+c.Op.String()), subject(c))
-	if place.Date.Valid() {
-		text += fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
-	}
+	text := "would " + cmp.Or(plannedVerbs[step.Expected], "send "+c.Op.String()) + " " + subject(c) + r.day.describe(place)
 	if changes := describeChanges(&step); changes != "" {
 		text += ": " + changes
 	}
@@ -121,7 +119,7 @@ func describeChanges(step *importer.Step) string {
 	for _, change := range step.Changes() {
 		before, after := showValue(change.Field, change.Before), showValue(change.Field, change.After)
 		if before == "" {
-			changes = append(changes, fmt.Sprintf("%s %s", change.Field, after))
+			changes = append(changes, change.Field.String()+" "+after)
 		} else {
 			changes = append(changes, fmt.Sprintf("%s %s -> %s", change.Field, before, cmp.Or(after, "none")))
 		}
@@ -148,7 +146,7 @@ func (r *importReport) print(row reportedRow, text string) error {
 			text = `{"rows":[` + string(encoded)
 		}
 	} else {
-		text = cli.Printable(fmt.Sprintf("%s: %s\n", row.Place, text))
+		text = cli.Printable(row.Place.String() + ": " + text + "\n")
 	}
 	r.rows++
 
@@ -249,4 +247,25 @@ func outputError(err error) error {
 		return fmt.Errorf("standard output cannot be written: %w", err)
 	}
 	return nil
+}
+
+// plannedVerbs say what a dry run would do.
+var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
+
+// lastDay keeps the words for a day, because the rows of a guest list all have the same.
+type lastDay struct {
+	place dems.Place
+	text  string
+}
+
+// describe returns a day and its slot in brackets, or "" without a date.
+func (d *lastDay) describe(place dems.Place) string {
+	if !place.Date.Valid() {
+		return ""
+	}
+	if place != d.place {
+		d.place = place
+		d.text = fmt.Sprintf(" (%s, %s)", when.Midnight(place.Date).Format("Monday, 2 January 2006"), place.Slot)
+	}
+	return d.text
 }
