@@ -37,6 +37,7 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.fill("#startTime", "16:00")
 	w.click("Close")
 	w.shows("Your edit of “Recital” is not saved.")
+	w.inspectLooks("unsaved-edit", "body")
 	w.click("Open it again")
 	w.click("Postpone it")
 	w.shows("It is now on Sun 22 May 2033, 16:00–17:00.")
@@ -49,6 +50,7 @@ func testPageManagersSlips(_ *testing.T, p *consoleProxy) {
 	w.do(chromedp.Reload())
 	w.shows("Sales of 1 event\nSun 22 May 2033")
 	w.has(1, `[aria-label="34 booked, 0 held, 65 free"]`)
+	w.inspectLooks("sales-day", "body")
 }
 
 // testPageVisitorsSlips types a ticket's code into the search, and changes an order that another tab has changed.
