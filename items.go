@@ -131,7 +131,7 @@ func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 			return i, newError(MalformedRequest, wrongSeats)
 		case item.Category != "" && !ValidCategory(item.Category):
 			return i, newError(MalformedRequest, wrongCategory)
-		case !item.Places.canPick(item.Seats):
+		case !item.Places.CanPick(item.Seats):
 			return i, newError(MalformedRequest, wrongPlaces)
 		case slices.ContainsFunc(items[:i], same):
 			return i, newError(MalformedRequest, doubledItem)

@@ -33,6 +33,10 @@ func ParsePlaceList(text string) (PlaceList, bool) {
 
 func canonicalPlaces(places []string) (PlaceList, bool) {
 	for i, typed := range places {
+		if seating.ValidName(typed) {
+			continue
+		}
+
 		places[i] = seating.CanonicalName(typed)
 		if !seating.ValidName(places[i]) {
 			return "", false
@@ -72,8 +76,8 @@ func (l PlaceList) Valid() bool {
 	return !strings.HasSuffix(string(l), ",")
 }
 
-// canPick reports whether a request for some seats can have the list: it is empty, or has a different place for each.
-func (l PlaceList) canPick(seats uint32) bool {
+// CanPick reports whether a request for some seats can have the list: it is empty, or has a different place for each.
+func (l PlaceList) CanPick(seats uint32) bool {
 	if l == "" {
 		return true
 	}

@@ -50,7 +50,7 @@ func (c Cities) acceptsPlanValue(command *Command, p Parameter) bool {
 	case ParamRows:
 		return checkRows(command.plan().Rows) == nil
 	case ParamPlaces:
-		return command.Places.canPick(command.Seats)
+		return command.Places.CanPick(command.Seats)
 	}
 	return p == ParamApart
 }

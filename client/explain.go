@@ -59,7 +59,7 @@ func explainRefusal(command *dems.Command, code dems.Code) *Error {
 		return &Error{Code: code, Detail: wrongSeats}
 	case command.Category != "" && !dems.ValidCategory(command.Category):
 		return &Error{Code: code, Detail: wrongCategory}
-	case !canPick(command.Places, command.Seats):
+	case !command.Places.CanPick(command.Seats):
 		return &Error{Code: code, Detail: wrongPlaces}
 	}
 	return refusal(code)
@@ -81,7 +81,7 @@ func explainItems(items []dems.Item) *Error {
 			wrong.Detail = wrongSeats
 		case item.Category != "" && !dems.ValidCategory(item.Category):
 			wrong.Detail = wrongCategory
-		case !canPick(item.Places, item.Seats):
+		case !item.Places.CanPick(item.Seats):
 			wrong.Detail = wrongPlaces
 		case slices.ContainsFunc(items[:i], same):
 			wrong.Detail = wrongItems
@@ -105,16 +105,6 @@ func explainDetails(details *dems.Details, id dems.EventID) string {
 		return field.Of(dems.ParamDate).Advice()
 	}
 	return field.Of(dems.ParamEndDate).Advice()
-}
-
-// canPick reports whether some places are none, or a different one for each seat.
-func canPick(places dems.PlaceList, seats uint32) bool {
-	if places == "" {
-		return true
-	}
-
-	different := len(slices.Compact(slices.Sorted(places.All())))
-	return places.Valid() && places.Len() == different && different == int(seats)
 }
 
 // explainPlan says what is wrong with a plan, which may be nil.

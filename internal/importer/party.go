@@ -236,9 +236,7 @@ func (o *party) checkPlaces(items []dems.Item) *dems.Error {
 	}
 
 	for _, item := range items {
-		different := len(slices.Compact(slices.Sorted(item.Places.All())))
-		isOneForEach := different == int(item.Seats) && different == item.Places.Len()
-		if item.Places != "" && !isOneForEach {
+		if !item.Places.CanPick(item.Seats) {
 			return &dems.Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
 				"The rows say %s. Name one place for each seat, or none.", DescribeSeats(dems.Party{Seats: item.Seats, Places: item.Places}))}
 		}

@@ -70,10 +70,6 @@ func validPart(part string) bool {
 // CanonicalName removes the blanks around the parts of a name and adds the empty parts that it leaves
 // out: "A/7" becomes "/A/7". The result is not always valid.
 func CanonicalName(typed string) string {
-	if ValidName(typed) {
-		return typed
-	}
-
 	parts := strings.SplitN(typed, "/", 3)
 	for i, part := range parts {
 		parts[i] = trim(part)
