@@ -86,7 +86,6 @@ func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []
 	c, home := m.openCustomer(m.customerOf(booking))
 
 	for _, number := range numbers {
-
 		e.bookings.Set(number, booking)
 		m.tickets.add(number, e)
 		if !addSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)) {

@@ -41,16 +41,16 @@ func (h *house) openHall() *seating.Hall {
 	return h.hall
 }
 
-// seatTicket gives a ticket a place, and reports whether that was not taken.
-func (h *house) seatTicket(number uint64, place seating.Place) bool {
+// seatTicket gives a ticket a place.
+func (h *house) seatTicket(number uint64, place seating.Place) {
 	h.tickets.Set(number, packed.NewUint32(uint32(place)))
-	return h.openHall().Take(place)
+	h.openHall().Take(place)
 }
 
 // seatHold is seatTicket for a hold. It keeps the list.
-func (h *house) seatHold(number uint64, places []seating.Place) bool {
+func (h *house) seatHold(number uint64, places []seating.Place) {
 	h.holds.Set(number, places)
-	return h.openHall().Take(places...)
+	h.openHall().Take(places...)
 }
 
 // plan returns the plan of the event, or nil.

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dems/internal/planted"
-
 	"dems"
+	"dems/internal/planted"
 )
 
 // operateReplaceTicket gives a seat a new number, and perhaps another customer or order. Nothing is settled in between,
