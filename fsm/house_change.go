@@ -38,8 +38,8 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 
 	// A capacity that was set apart from the sum stays until a request names the plan again.
 	if p != nil && command.Capacity == 0 {
-		if patch.Changes(dems.ParamPlan) || former.capacity == p.seatsWith(former.categories()) {
-			next.capacity = p.seatsWith(values.Categories)
+		if patch.Changes(dems.ParamPlan) || former.capacity == p.layout.SeatsWith(former.categories().All()) {
+			next.capacity = p.layout.SeatsWith(values.Categories.All())
 		}
 	}
 	return p, dems.OK
@@ -62,17 +62,6 @@ func withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categ
 		}
 	}
 	return dems.ParseCategories(string(text))
-}
-
-// seatsWith returns the number of the plan's places and of the seats in other categories.
-func (p *plan) seatsWith(categories dems.Categories) uint32 {
-	total := p.Places
-	for name, seats := range categories.All() {
-		if !p.has(name) {
-			total += seats
-		}
-	}
-	return total
 }
 
 // houseFor returns the house that the event would have with a plan, which may be nil, and some blocked places. A
@@ -152,23 +141,15 @@ func (p *plan) sameAs(other *plan, places []seating.Place) (same []seating.Place
 	return same, lacking
 }
 
-// mostBlocked bounds the places that the ranges of one list name together, so ranges that overlap cannot hold up
-// the machine.
-const mostBlocked = 2 * dems.MaxPlaces
-
 // block replaces the blocked places, or returns the first place or range that it cannot block. The receiver may be nil.
 func (h *house) block(blocked dems.PlaceList) (unknown []string) {
 	if h == nil {
 		return slices.Collect(blocked.All())
 	}
 
-	var places []seating.Place
-	for name := range blocked.All() {
-		some, found := h.plan.layout.Expand(name)
-		places = append(places, some...)
-		if !found || len(places) > mostBlocked {
-			return []string{name}
-		}
+	places, unknown := h.plan.layout.ExpandAll(blocked.All())
+	if unknown != nil {
+		return unknown
 	}
 
 	if len(places) > 0 || h.hall != h.plan.empty {

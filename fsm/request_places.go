@@ -101,7 +101,7 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 	case len(own) == size:
 		return own
 	case former.isHeld():
-		return r.chooseAnew(hall, category, own, w)
+		return hall.BestInstead(own, category, size, w.apart, r.command.Seconds == 0)
 	case len(own) > size:
 		return own // each ticket that stays keeps its place
 	}
@@ -114,22 +114,6 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 		return nil
 	}
 	return slices.Concat(own, more)
-}
-
-// chooseAnew returns the best places for a hold of another size, or nil. One that shrinks is never refused, and a part
-// that is confirmed stays among the places that the customer has seen.
-func (r *seatRequest) chooseAnew(hall *seating.Hall, category string, own []seating.Place, w *want) []seating.Place {
-	without := hall.Clone()
-	without.Release(own...)
-
-	best := without.Best(category, int(w.seats), w.apart)
-	isOther := func(p seating.Place) bool { return !slices.Contains(own, p) }
-	movesConfirmed := r.command.Seconds == 0 && slices.ContainsFunc(best, isOther)
-	isUnfit := best == nil || movesConfirmed
-	if isUnfit && int(w.seats) < len(own) {
-		return own[:w.seats]
-	}
-	return best
 }
 
 // movesTickets reports whether a want picks a place that the tickets of a lot do not have.

@@ -53,13 +53,8 @@ func (l *layout) expandAll(names dems.PlaceList) (places []seating.Place, unknow
 	if l == nil {
 		return nil, names
 	}
-	for name := range names.All() {
-		some, found := l.Expand(name)
-		if places = append(places, some...); !found || len(places) > 2*dems.MaxPlaces {
-			return nil, dems.NewPlaceList(name)
-		}
-	}
-	return places, ""
+	places, refused := l.ExpandAll(names.All())
+	return places, dems.NewPlaceList(refused...)
 }
 
 var wordOrNumber = regexp.MustCompile(`\d+|[^\d\s/]+`)
@@ -150,17 +145,6 @@ func (l *layout) addCategories(categories dems.Categories, replaced *layout) (de
 		}
 	}
 	return dems.ParseCategories(text.String())
-}
-
-// seatsWith returns the number of places, and of the seats in other categories.
-func (l *layout) seatsWith(categories dems.Categories) int {
-	total := l.Len()
-	for name, seats := range categories.All() {
-		if !l.has(name) {
-			total += int(seats)
-		}
-	}
-	return total
 }
 
 func joinPlaces(a, b dems.PlaceList) dems.PlaceList {

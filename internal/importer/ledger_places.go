@@ -50,8 +50,8 @@ func (s *stock) countPlaces(next *stock, command *dems.Command) dems.Code {
 	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced); !fit {
 		return dems.UnknownCategory
 	}
-	if command.Patch.Changes(dems.ParamPlan) || s.capacity == l.seatsWith(s.rules.categories) {
-		next.capacity = l.seatsWith(next.rules.categories)
+	if command.Patch.Changes(dems.ParamPlan) || s.capacity == int(l.SeatsWith(s.rules.categories.All())) {
+		next.capacity = int(l.SeatsWith(next.rules.categories.All()))
 	}
 	if command.Capacity == 0 && next.capacity > dems.MaxCapacity {
 		return dems.InvalidCapacity
@@ -174,23 +174,14 @@ func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager 
 	return blocked
 }
 
-// choose returns the best places for an item, or nil. Those of a hold of another size count as free, and a part of
-// a hold stays among them.
+// choose returns the best places for an item, or nil. The item confirms the hold that has the own places.
 func (s *stock) choose(item dems.Item, own []seating.Place) []seating.Place {
-	hall, size := s.hall, int(item.Seats)
-	if len(own) == size {
+	size := int(item.Seats)
+	switch len(own) {
+	case size:
 		return own
+	case 0:
+		return s.hall.Best(item.Category, size, false)
 	}
-	if len(own) > 0 {
-		hall = hall.Clone()
-		hall.Release(own...)
-	}
-
-	best := hall.Best(item.Category, size, false)
-	isOther := func(p seating.Place) bool { return !slices.Contains(own, p) }
-	isUnfit := best == nil || slices.ContainsFunc(best, isOther)
-	if isUnfit && size < len(own) {
-		return own[:size]
-	}
-	return best
+	return s.hall.BestInstead(own, item.Category, size, false, true)
 }

@@ -45,6 +45,22 @@ func (h *Hall) Best(category string, size int, apart bool) []Place {
 	return party
 }
 
+// BestInstead is Best for a party whose hold changes its size. The held places count as free. A party that shrinks
+// always gets places. If it confirms the hold, these are among the held ones.
+func (h *Hall) BestInstead(held []Place, category string, size int, apart, confirms bool) []Place {
+	without := h.Clone()
+	without.Release(held...)
+	best := without.Best(category, size, apart)
+
+	isOther := func(p Place) bool { return !slices.Contains(held, p) }
+	movesConfirmed := confirms && slices.ContainsFunc(best, isOther)
+	isUnfit := best == nil || movesConfirmed
+	if isUnfit && size < len(held) {
+		return held[:size]
+	}
+	return best
+}
+
 // fill adds places to a party until it has its size. It uses the gaps of the wanted sizes, best first.
 func (h *Hall) fill(party []Place, size int, z *zone, wanted sizes) []Place {
 	for from := 0; ; {

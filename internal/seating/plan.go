@@ -8,6 +8,7 @@ package seating
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -146,6 +147,21 @@ func (p *Plan) Expand(nameOrRange string) ([]Place, bool) {
 	return places, true
 }
 
+// maxExpanded bounds the places that one list names, so ranges that overlap cannot hold up a node.
+const maxExpanded = 2 * MaxPlaces
+
+// ExpandAll is Expand for a list. If it fails, it returns the first name that is unknown or makes the list too long.
+func (p *Plan) ExpandAll(names iter.Seq[string]) (places []Place, refused []string) {
+	for name := range names {
+		some, found := p.Expand(name)
+		places = append(places, some...)
+		if !found || len(places) > maxExpanded {
+			return nil, []string{name}
+		}
+	}
+	return places, nil
+}
+
 // findRow returns the row of a name, or nil, and the last part of the name.
 func (p *Plan) findRow(name string) (*Row, string) {
 	section, rowName, label, ok := splitName(name)
@@ -190,6 +206,17 @@ func (p *Plan) Category(name string) (Category, bool) {
 		return Category{}, false
 	}
 	return p.categories[at], true
+}
+
+// SeatsWith returns the number of places, plus the seats of those categories that the plan lacks.
+func (p *Plan) SeatsWith(categories iter.Seq2[string, uint32]) uint32 {
+	total := uint32(p.Len())
+	for name, seats := range categories {
+		if _, isNumbered := p.findCategory(name); !isNumbered {
+			total += seats
+		}
+	}
+	return total
 }
 
 func (p *Plan) findCategory(name string) (int, bool) {
