@@ -1,13 +1,16 @@
 package main
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"dems/cluster"
 	"dems/cmd/demsctl/internal/cli"
+	"dems/internal/wait"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -95,8 +98,27 @@ func TestOwnEventsSurviveExportAndImport(t *testing.T) {
 	moved, _ := b.run(cli.ExitDone, "export events plays/TOR:007", "")
 	wantText(t, moved, "TOR:007,play,5,,,,,,,,,2031-04-01,\n")
 
+	// A customer finds events by their day in pages, which may be a second old.
+	b.waitBrowsed("TOR:a-z_0.9")
 	b.as("MTLC0001").expect(cli.ExitDone, "import - --type play",
 		"customer,date,time,city\nMTLC0001,2031-03-04,7pm,Toronto\n", "Imported: 1 booked.\n")
+}
+
+// waitBrowsed waits until pages of events have an event.
+func (b *boxOffice) waitBrowsed(id string) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
+	defer cancel()
+
+	for {
+		page, _ := b.run(cli.ExitDone, "event list", "")
+		if strings.Contains(page, id) {
+			return
+		}
+		if !wait.For(ctx, 25*time.Millisecond) {
+			b.t.Fatalf("%s is not in\n%s", id, page)
+		}
+	}
 }
 
 func TestImportAtLevel2SaysWhatNeedsLevel3(t *testing.T) {
