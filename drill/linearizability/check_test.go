@@ -156,7 +156,7 @@ func TestAgainstBruteForce(t *testing.T) {
 			}
 		}
 	}
-	if verdicts[explained] < histories/5 || verdicts[unexplained] < histories/5 {
+	if least := testscale.Of(1, histories/5); verdicts[explained] < least || verdicts[unexplained] < least {
 		t.Errorf("verdicts %v", verdicts)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"dems/cluster"
 	"dems/drill/history"
 	"dems/drill/report"
+	"dems/internal/testscale"
 	"dems/internal/wait"
 )
 
@@ -132,8 +133,12 @@ func TestOrderSale(t *testing.T) {
 		if f.Arrived != customers || f.Sold != seats || f.Scans != 2*seats || f.Admitted != seats {
 			t.Errorf("%+v", f)
 		}
-		if f.Offers*f.Released*f.Expired == 0 || f.Confirmed*2 < f.Orders || f.Confirmed*5 > f.Orders*4 {
-			t.Errorf("not a third is abandoned, or nobody gets an offer: %+v", f)
+		if f.Offers*f.Released*f.Expired == 0 {
+			t.Errorf("nothing is offered, released or left to expire: %+v", f)
+		}
+		isAboutAThird := f.Confirmed*2 >= f.Orders && f.Confirmed*5 <= f.Orders*4
+		if testscale.Full && !isAboutAThird {
+			t.Errorf("not a third is abandoned: %+v", f)
 		}
 		if scansAt["localhost:1"] < seats || scansAt["localhost:2"] < seats {
 			t.Errorf("scans %v", scansAt)
