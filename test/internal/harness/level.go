@@ -12,13 +12,13 @@ import (
 
 const HighestLevel = int(cluster.MaxLevel)
 
-// ExpectLevel waits until the cluster reports its level, and checks it.
+// ExpectLevel waits until the cluster reports a level, and fails on a higher one. A front end may learn of a raise late.
 func (c *Cluster) ExpectLevel(want int) {
 	c.T.Helper()
 	var status ClusterStatus
-	Eventually(c.T, ReadyDeadline, "the level is known", func() (err error) {
+	Eventually(c.T, ReadyDeadline, fmt.Sprint("level ", want), func() (err error) {
 		status, err = c.ClusterStatus()
-		if status.Level == 0 {
+		if status.Level < want {
 			return errors.Join(err, fmt.Errorf("%+v", status))
 		}
 		return nil
