@@ -64,9 +64,9 @@ func TestDevRefusesACopyAtLevel1(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_LEVEL=1")
 	copied := filepath.Join(t.TempDir(), "copy")
-	c.Signal("n1", syscall.SIGSTOP)
+	resume := c.Suspend("n1")
 	harness.RunTool(t, "", "cp", "-a", c.DataDir, copied)
-	c.Signal("n1", syscall.SIGCONT)
+	resume()
 
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--nodes", "1", "--data-dir", copied, "--listen", "127.0.0.1:0")
 	harness.ExpectRefusal(t, got, 1, "n1 is not started again", "demsd recover", "demsd restore")
