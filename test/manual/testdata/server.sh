@@ -6,6 +6,9 @@ declare -A unit_pids
 unset DEMSD_LISTEN DEMS_ENDPOINTS
 export USER=root
 
+# The page names a backup by the day, and reads it back later. In this zone it is about noon, so the day stays the same.
+export TZ=NOON$((10#$(date -u +%H) - 12))
+
 apt() { mkdir -p "$SCRATCH"/{etc/dems/pki,etc/cron.hourly,var/backups,var/lib}; }
 
 # There is no user dems, so these only look for the files.
