@@ -114,8 +114,10 @@ func TestBackupEndsWithItsReader(t *testing.T) {
 }
 
 // TestBackupReaderThatStalls shows that the node gives up a reader that takes nothing.
-func TestBackupReaderThatStalls(t *testing.T) {
-	node := start(t, "n1", Config{PartTimeout: 50 * time.Millisecond})
+func TestBackupReaderThatStalls(t *testing.T) { inLab(t, testBackupReaderThatStalls) }
+
+func testBackupReaderThatStalls(t *testing.T, lab *lab) {
+	node := lab.start("n1", Config{PartTimeout: 50 * time.Millisecond})
 	ended := make(chan struct{})
 	node.Serve(&stub{backup: func(_ context.Context, _ uint64, send func(cluster.BackupPart) error) error {
 		err := send(cluster.BackupPart{ID: testBackup})
@@ -125,7 +127,7 @@ func TestBackupReaderThatStalls(t *testing.T) {
 		close(ended)
 		return err
 	}})
-	replica := start(t, "fe1", Config{}).Replica(node.Addr().String())
+	replica := lab.start("fe1", Config{}).Replica("n1")
 	err := replica.Backup(t.Context(), 0, func(part cluster.BackupPart) error {
 		if len(part.Data) > 0 {
 			<-ended // reads no further before the node has given up
