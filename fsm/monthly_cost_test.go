@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	"dems"
+	"dems/cluster"
+)
+
+// A check that walks over a customer's tickets makes many orders take quadratic time. Such a walk allocates nothing,
+// so decoys reveal it: entries that no command has made, and that put the customer beyond the limit if they are counted.
+func TestMonthlyLimitDoesNotWalkOverTickets(t *testing.T) {
+	const limit, name = 8, "MTLC:ann"
+	s := newTill(t)
+	s.change(limitChange(new(limit)))
+	for i := range limit + 1 {
+		s.want(dems.OK, s.event(fmt.Sprint("e", i), 50, dems.Details{SeatsPerCustomer: 50}))
+	}
+	order := func(i int) dems.Command { return s.order(fmt.Sprint(name, "/o", i), 0, fmt.Sprint("e", i, "*50")) }
+	s.want(dems.OK, order(0))
+
+	for _, c := range s.machine.customers.All() {
+		first, ticket := c.bookings.At(0)
+		for i := range uint64(limit) {
+			c.bookings.Set(first+(1000+i)<<seatBits, ticket) // other events of that month
+		}
+	}
+
+	// The harness would audit the state, and find the decoys.
+	entry := cluster.Entry{Kind: cluster.BatchEntry, Time: s.stamp()}
+	entry.Batch = cluster.Batch{Session: testSession, Number: s.batch + 1}
+	for i := range limit {
+		command := order(i + 1)
+		command.Time = s.now
+		entry.Batch.Commands = append(entry.Batch.Commands, command)
+	}
+	results, err := cluster.DecodeResults(mustApply(t, s.machine, s.index+1, cluster.AppendEntry(nil, &entry)).Results)
+	if err != nil || len(results) != limit {
+		t.Fatalf("%d results: %v", len(results), err)
+	}
+
+	for i, result := range results {
+		events, want := i+2, dems.OK
+		if events > limit {
+			want = dems.MonthlyLimit
+		}
+		if result.Code != want {
+			t.Errorf("foreign event %d under a limit of %d: %s, want %s", events, limit, result.Code, want)
+		}
+	}
+}
