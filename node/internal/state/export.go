@@ -13,6 +13,7 @@ import (
 	"dems/cluster"
 	"dems/fsm"
 	"dems/internal/feature"
+	"dems/internal/pace"
 	"dems/node/internal/resources"
 )
 
@@ -231,7 +232,8 @@ func (s *State) describeExport(
 
 	next, stop := iter.Pull(exportParts(kept.picture.Export(kept.request.City)))
 	defer stop()
-	for {
+
+	for pacer := pace.New(s.Applied); ; pacer.Pause() {
 		var part cluster.ExportPart
 		err := s.WorkLong(ctx, func() {
 			lines, _ := next()
