@@ -25,6 +25,7 @@ func TestPlanCommands(t *testing.T) {
 	t.Parallel()
 
 	b := newStudio(t)
+	b.run(cli.ExitDone, "plan show --event seminar/TORE040331", "") // the front end keeps this map for a moment
 	b.run(cli.ExitDone, "import -", "customer,event,place\nann,seminar/TORE040331,Pit/A/1\n")
 	b.expect(cli.ExitDone, "plan show --event seminar/TORE040331", "", `TOR:studio: Studio
 Pit
@@ -65,6 +66,8 @@ func TestGuestListWithPlaces(t *testing.T) {
 	wantText(t, stderr, flags+"\n")
 	stdout, _ = b.run(cli.ExitRefused, line+flags, guests)
 	wantText(t, stdout, "row 5: refused seminar/TORE040331 for TORC:cy: place_taken")
+	stdout, _ = b.as("MTLM0001").run(cli.ExitRefused, line+" --dry-run", "customer,place\ndi,Pit/A/1\n")
+	wantText(t, stdout, "place_taken")
 	b.expect(cli.ExitDone, "export bookings seminar/TORE040331", "", `customerID,eventID,eventType,seats,category,orderID,place
 TORC:ann,TORE040331,seminar,2,stalls,,"Pit/A/1,Pit/A/3"
 TORC:bob,TORE040331,seminar,2,stalls,,"Pit/B/1,Pit/B/2"

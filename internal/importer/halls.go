@@ -4,10 +4,15 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/internal/seating"
+	"dems/internal/wait"
 )
+
+// MaxPageAge is how long a page of events or the map of an event can lack a change.
+const MaxPageAge = time.Second
 
 // halls is what an import knows of numbered seats. A Plan of this package is that of an import, so the plan of a hall
 // is called a layout here.
@@ -52,6 +57,10 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 		if err := p.read(ctx, cluster, own, p.noteHallLine); err != nil {
 			return err
 		}
+	}
+	hasPlan := func(key dems.EventKey) bool { return p.halls.current[key] != "" }
+	if p.ledger != nil && slices.ContainsFunc(foreign, hasPlan) {
+		wait.For(ctx, MaxPageAge) // a dry run must see every place that was taken before it
 	}
 	for _, key := range foreign {
 		if err := p.readForeignHall(ctx, cluster, key); err != nil {

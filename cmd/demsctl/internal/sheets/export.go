@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -199,7 +198,7 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 
 // browseAll passes on all events. It serves auditors and operators at level 1.
 func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
-	wait.For(ctx, time.Second) // a page may be that old, and an export must have all that came before it
+	wait.For(ctx, importer.MaxPageAge) // an export must have all that came before it
 	return browsePages(ctx, api, dems.Browse{}, each)
 }
 

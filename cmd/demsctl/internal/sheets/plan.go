@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,7 +61,8 @@ func showPlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use: "show [ID]", Short: "Draw a plan, or the free places of an event",
 		Long: `Draw a plan as text, from the front row to the back one. | is an aisle. With --event, x is a place
-that was taken up to a second ago and # one that is blocked; the ID may then be left out.
+that is taken and # one that is blocked; the ID may then be left out. The command then waits
+a second, until the event's map has every earlier booking.
 With -o json and without --event, the output is a file for plan put.`,
 		Example: "  demsctl plan show TOR:main\n  demsctl plan show --event play/TOR:hamlet",
 	}
@@ -102,11 +102,8 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 
 	state := ""
 	if event.Valid() {
+		wait.For(ctx, importer.MaxPageAge) // so that the map has what the command before has booked
 		places, err := api.Places(ctx, event)
-		isMissing := errors.Is(err, dems.EventNotFound) || errors.Is(err, dems.PlanNotFound)
-		if isMissing && wait.For(ctx, time.Second) { // a map may be that old, and the event or its plan newer
-			places, err = api.Places(ctx, event)
-		}
 		if err != nil {
 			return err
 		}
