@@ -68,6 +68,11 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 		}
 	}
 
+	// A consumer that takes long pages is catching up, and soon needs the segment after the one in which it stands.
+	if ahead := history.sealedAfter(found.at); found.count > ChangesAtOnce && len(ahead) > 1 {
+		f.segments.prefetch(&ahead[0], &ahead[1])
+	}
+
 	return Page{
 		Cluster: id, After: after, End: found.at, Count: found.count, More: found.stopsShort(history),
 		AfterCheck: afterCheck, EndCheck: found.check(clusterID, afterCheck),

@@ -134,3 +134,30 @@ func TestChangesThatAreBeingReadAreNotOverwritten(t *testing.T) {
 		}
 	}
 }
+
+func TestNextSegmentIsFetchedAheadOnlyIfThatIsCheap(t *testing.T) {
+	for name, c := range map[string]struct {
+		bytes    uint64
+		loads    int
+		wantLoad bool
+	}{
+		"usual segments":      {bytes: cluster.SegmentBytes, wantLoad: true},
+		"a very large one":    {bytes: maxPrefetchBytes + 1},
+		"other loads run now": {bytes: cluster.SegmentBytes, loads: 1},
+	} {
+		cache := newSegmentCache(nil, work.NewGroup(), nil)
+		for number := range uint64(2) {
+			cache.held[number] = loaded(nil)
+			cache.keep(number, cache.held[number])
+		}
+		for range c.loads {
+			cache.loads <- struct{}{}
+		}
+		cache.find(&cluster.Segment{Number: 0})
+
+		cache.prefetch(&cluster.Segment{Number: 0}, &cluster.Segment{Number: 1, Bytes: c.bytes})
+		if isWanted := cache.used.Back().Value == uint64(1); isWanted != c.wantLoad || cache.held[1].readers != 0 {
+			t.Errorf("%s: the next segment was asked for: %v, and has %d readers", name, isWanted, cache.held[1].readers)
+		}
+	}
+}

@@ -28,6 +28,9 @@ const (
 	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
 	// cannot take all processors or the connections to the nodes.
 	maxSegmentLoads = 4
+	// maxPrefetchBytes is the largest segment that is fetched before a consumer asks for it. Only an entry with very
+	// many facts makes a larger one.
+	maxPrefetchBytes = 2 * cluster.SegmentBytes
 	// fetchTimeout bounds fetching one segment, or one part of an export, from all nodes together.
 	fetchTimeout = 8 * time.Second
 	// fetchPatience is how long a node may take for it until the next one is asked, too.
@@ -127,6 +130,14 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*ca
 		return nil, c.members.Unavailable()
 	case <-c.workers.Done():
 		return nil, errStopping()
+	}
+}
+
+// prefetch begins to load the next segment while a consumer reads the current one. It does nothing while other old
+// segments are being fetched, or if one of the two is so large that it could push the other out of the cache.
+func (c *segmentCache) prefetch(current, next *cluster.Segment) {
+	if len(c.loads) == 0 && max(current.Bytes, next.Bytes) <= maxPrefetchBytes {
+		c.release(c.find(next))
 	}
 }
 
