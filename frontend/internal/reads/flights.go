@@ -2,6 +2,7 @@ package reads
 
 import (
 	"context"
+	"hash/maphash"
 	"sync"
 	"time"
 
@@ -16,8 +17,10 @@ import (
 // So each caller gets an answer that was asked for after its call, and shared reads are linearizable.
 type flights struct {
 	mu     sync.Mutex
-	latest map[flightKey]*flight
+	latest map[uint64]*flight // by the hash of the key, which is too large to hash for each use of the map
 }
+
+var flightSeed = maphash.MakeSeed()
 
 // flightKey is what equal reads have in common.
 type flightKey struct {
@@ -30,6 +33,7 @@ type flightKey struct {
 // flight is one read for all its callers.
 type flight struct {
 	key      flightKey
+	hash     uint64    // of the key
 	received time.Time // the time of its first caller's command
 
 	// These are guarded by flights.mu.
@@ -96,14 +100,17 @@ func (r *Reader) fly(ctx context.Context, own *flight, sharers int) {
 // join returns the flight of a caller, and the latest flight before the call. Without one, the caller flies alone
 // and at once. If both are the same, it has joined others. Otherwise it has to start its flight.
 func (f *flights) join(key *flightKey, received time.Time) (own, before *flight) {
+	hash := maphash.Comparable(flightSeed, *key)
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	own = f.latest[*key]
-	before = own
+	if latest := f.latest[hash]; latest != nil && latest.key == *key {
+		own, before = latest, latest
+	}
 	if own == nil || own.hasBegun {
-		own = &flight{key: *key, received: received, hasBegun: before == nil, done: make(wait.Signal)}
-		f.latest[*key] = own
+		own = &flight{key: *key, hash: hash, received: received, hasBegun: before == nil, done: make(wait.Signal)}
+		f.latest[hash] = own
 	}
 	own.callers++
 	return own, before
@@ -133,8 +140,8 @@ func (f *flights) land(own *flight) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	if f.latest[own.key] == own {
-		delete(f.latest, own.key)
+	if f.latest[own.hash] == own {
+		delete(f.latest, own.hash)
 	}
 	close(own.done)
 }

@@ -83,7 +83,7 @@ func NewReader(
 	r := &Reader{
 		members: tracker, workers: group, metrics: counts, logger: logger,
 		judge: answers, log: log, acknowledged: acknowledged, retries: make(chan struct{}, RetryLimit),
-		flights: flights{latest: map[flightKey]*flight{}},
+		flights: flights{latest: map[uint64]*flight{}},
 		long:    make(chan struct{}, maxLong), meetings: make(chan struct{}, maxMeetings),
 	}
 	r.queues = members.Queues[*reading]{Workers: group, Limit: ReadQueueLimit, Send: r.ask, Next: nextReadings}
