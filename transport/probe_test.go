@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/testport"
 )
 
 func TestProbe(t *testing.T) {
@@ -52,12 +53,7 @@ func TestProbeOnTheLoopback(t *testing.T) {
 		t.Errorf("another spelling of its own address: %v", err)
 	}
 
-	closed, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
-	if _, err := prober.Probe(ctx, "n1", closed.LocalAddr().String()); !errors.Is(err, ErrAbsent) || ctx.Err() != nil {
+	if _, err := prober.Probe(ctx, "n1", testport.Address(t)); !errors.Is(err, ErrAbsent) || ctx.Err() != nil {
 		t.Errorf("a closed port: %v", err)
 	}
 }

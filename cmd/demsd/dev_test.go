@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems"
+	"dems/internal/testport"
 	"dems/node/storage"
 	"dems/transport"
 )
@@ -159,11 +160,11 @@ func TestFolderHeldByAChild(t *testing.T) {
 
 // TestPortInUse shows that a port that stays in use is an error, and one that becomes free is not.
 func TestPortInUse(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	address := testport.Address(t)
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := listener.Addr().String()
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := freeAddresses(ended, address, 1); !errors.Is(err, syscall.EADDRINUSE) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testport"
 	"dems/internal/wait"
 )
 
@@ -31,31 +32,13 @@ type lonelyServer struct {
 	path   string   // that needs no token there
 }
 
-// unusedAddress returns an address on loopback whose port was free for TCP and UDP a moment ago.
-func unusedAddress(t *testing.T) string {
-	t.Helper()
-	for {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		socket, err := net.ListenPacket("udp", listener.Addr().String())
-		listener.Close()
-		if err == nil {
-			socket.Close()
-			return listener.Addr().String()
-		}
-	}
-}
-
 // startLonely starts a node or a frontend with 256 file descriptors, and waits until it serves HTTP.
 func startLonely(t *testing.T, role string) *lonelyServer {
 	t.Helper()
 	authority, pkiDir := pkiFolders(t)
 	makeAll(t, authority, pkiDir)
 
-	s := &lonelyServer{log: filepath.Join(t.TempDir(), "log"), http: unusedAddress(t), path: "/livez"}
+	s := &lonelyServer{log: filepath.Join(t.TempDir(), "log"), http: testport.Address(t), path: "/livez"}
 	s.health = []string{"health", role, "--listen", s.http}
 	args := []string{role, "--pki-dir", pkiDir, "--listen", s.http}
 	if role == "node" {

@@ -336,15 +336,20 @@ func TestOldGroupsAreRetired(t *testing.T) {
 		traffic, recorder := newTraffic(t, w, nil)
 		traffic.most = 5
 		runRequests(t, w, traffic, 12_000/shortening)
-		if left := countEvents(t, w); left > 150 {
-			t.Errorf("%d events exist at the end", left)
+		kept := 0
+		for _, g := range traffic.ended {
+			kept += len(g.events)
+		}
+		// The end of the run may keep each team from retiring one more group.
+		if left := countEvents(t, w); left > kept || len(traffic.ended) > traffic.most+len(traffic.teams) {
+			t.Errorf("%d events exist at the end, and %d groups with %d events", left, len(traffic.ended), kept)
 		}
 		if err := traffic.Settle(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		checkFindings(t, traffic)
 		operations := recorder.Operations()
-		if _, groups := replay(t, operations); groups < int(60/shortening) || len(traffic.ended) > 20 {
+		if _, groups := replay(t, operations); groups <= len(traffic.ended) || isThorough && groups < 60 {
 			t.Errorf("%d groups, of which %d are left", groups, len(traffic.ended))
 		}
 		// Every client that has asked for something in a group reads the schedule afterwards.

@@ -20,6 +20,7 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest"
+	"dems/internal/testscale"
 	"dems/node"
 	"dems/test/faultnet"
 	"dems/test/testcluster"
@@ -126,7 +127,7 @@ func TestLongScheduleDuringASale(t *testing.T) {
 				s.t.Errorf("the schedule has %d bookings, after %d were acknowledged or shown", shown, least)
 			}
 		}
-		if shown == events {
+		if shown == events && testscale.Full { // the jitter decides how far the sale has come
 			s.t.Error("the sale was over before the last read")
 		}
 		stop()

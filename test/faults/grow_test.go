@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dems/internal/testport"
 	"dems/test/internal/harness"
 )
 
@@ -45,7 +46,7 @@ func TestGrowAndMove(t *testing.T) {
 	c.Remove("n2")
 
 	harness.MustSucceed(t, c.Child("n3").End(syscall.SIGTERM))
-	c.Addresses["n3"] = harness.FreeAddress(t)
+	c.Addresses["n3"] = testport.Address(t)
 	c.Start("n3")
 	c.Demsctl("cluster", "move", "n3", c.Addresses["n3"])
 	c.WaitHealthy(harness.ReadyDeadline)

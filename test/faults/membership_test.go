@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dems/internal/testport"
 	"dems/test/internal/harness"
 )
 
@@ -26,10 +27,10 @@ func TestRefusedChanges(t *testing.T) {
 	harness.ExpectRefusal(t, c.Try("cluster", "remove", "n1", "--yes"), 1, "unsafe_change", "last node")
 	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", "127.0.0.1"), 2, "HOST:PORT")
 	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", c.Addresses["n1"]), 1, "n1 answers there")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", harness.FreeAddress(t)), 1, "taken")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), 1, "taken")
 
 	// The other cluster has the same authority, so only its ID tells it apart.
-	other := harness.FreeAddress(t)
+	other := testport.Address(t)
 	startByHand(&c.Cluster, "n9", other, "n9="+other)
 	harness.Eventually(t, harness.ReadyDeadline, "the other cluster has an ID", func() error {
 		_, err := os.Stat(filepath.Join(c.DataDir, "n9", "topology.json"))
@@ -38,7 +39,7 @@ func TestRefusedChanges(t *testing.T) {
 	harness.ExpectRefusal(t, c.Try("cluster", "add", "n9", other), 1, "another cluster")
 
 	// Nobody listens at this address. The node might still come, so the addition stays until it is withdrawn.
-	nowhere := harness.FreeAddress(t)
+	nowhere := testport.Address(t)
 	got := c.Try("cluster", "add", "n2", nowhere, "--wait-timeout", "2s")
 	if got.Status == 0 || !strings.Contains(got.Stderr, nowhere) || !strings.Contains(got.Stderr, "cluster remove n2") {
 		t.Errorf("want a failure that names the address and the way back; %v", got)
@@ -48,7 +49,7 @@ func TestRefusedChanges(t *testing.T) {
 
 	c.Add("n2")
 	c.Remove("n1")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", harness.FreeAddress(t)), 1, "taken")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), 1, "taken")
 
 	tr.WaitFor(50)
 	tr.Finish()
@@ -88,7 +89,7 @@ func TestDevFollowsChanges(t *testing.T) {
 	c.Demsctl("city", "add", "VAN", "Vancouver")
 	c.Demsctl("--user", "VANM0001", "event", "add", "seminar/VANM100519", "--capacity", "3")
 
-	address := harness.FreeAddress(t)
+	address := testport.Address(t)
 	east := startByHand(&c.Cluster, "east", address, append(peersOf(&c.Cluster), "east="+address)...)
 	c.Demsctl("cluster", "add", "east", address)
 	got, _ := drill(c, "leader-kill")
@@ -110,7 +111,7 @@ func TestDevFollowsChanges(t *testing.T) {
 	c.Lead("n3")
 	c.Signal("n2", syscall.SIGSTOP)
 	c.WaitDown("n2")
-	c.MustSend("PUT", "/v1/cluster/nodes/n2", map[string]any{"address": harness.FreeAddress(t)})
+	c.MustSend("PUT", "/v1/cluster/nodes/n2", map[string]any{"address": testport.Address(t)})
 	c.Signal("n2", syscall.SIGKILL)
 	before := peersOf(&c.Cluster)
 

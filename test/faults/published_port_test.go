@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"dems/internal/testport"
 	"dems/test/faultnet"
 	"dems/test/internal/harness"
 )
@@ -17,7 +18,7 @@ func TestContainerIsMadeAgain(t *testing.T) {
 	t.Parallel()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
 	c.Prepare()
-	inner := func() net.Addr { return net.UDPAddrFromAddrPort(netip.MustParseAddrPort(harness.FreeAddress(t))) }
+	inner := func() net.Addr { return net.UDPAddrFromAddrPort(netip.MustParseAddrPort(testport.Address(t))) }
 	startAt := func(address net.Addr) { c.Start("n3", "--listen", address.String()) }
 
 	socket, err := net.ListenPacket("udp", c.Addresses["n3"])

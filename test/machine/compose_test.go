@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/internal/testport"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
@@ -376,7 +377,7 @@ func TestComposeBuildsOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.command = append(c.command, "--file", "docker-compose.yml", "--project-directory", folder)
-	c.image = harness.FreeAddress(t) + "/" + c.project // a pull would fail without leaving this machine
+	c.image = testport.Address(t) + "/" + c.project // a pull would fail without leaving this machine
 	c.environment = append(c.environment, "DEMS_IMAGE="+c.image)
 	t.Cleanup(c.remove)
 

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"dems/client"
+	"dems/internal/testport"
 	"dems/internal/testscale"
 	"dems/test/internal/harness"
 )
@@ -133,7 +134,7 @@ func TestFrontEndKilledDuringAPageBehindNginx(t *testing.T) {
 
 // startNginx starts nginx with the content of a server block, and returns its URL.
 func startNginx(c *harness.Cluster, server string) string {
-	t, folder, address := c.T, c.T.TempDir(), harness.FreeAddress(c.T)
+	t, folder, address := c.T, c.T.TempDir(), testport.Address(c.T)
 	t.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {

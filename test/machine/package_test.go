@@ -17,6 +17,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/internal/testport"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
@@ -103,11 +104,11 @@ func TestDebianPackage(t *testing.T) {
 	issued := t.TempDir()
 	harness.RunTool(t, "", harness.Demsd(), "pki", "all", "--apart", "--authority-dir", c.PKI(), "--dir", issued,
 		"--nodes", strings.Join(c.Nodes, ","), "--frontends", "fe1")
-	web, listen, metrics := harness.FreeAddress(t), map[string]string{}, map[string]string{}
+	web, listen, metrics := testport.Address(t), map[string]string{}, map[string]string{}
 	c.URL = "http://" + web
 	changes := []string{"127.0.0.1:8080", web}
 	for i, name := range c.Nodes {
-		listen[name], metrics[name] = harness.FreeAddress(t), harness.FreeAddress(t)
+		listen[name], metrics[name] = testport.Address(t), testport.Address(t)
 		changes = append(changes, fmt.Sprintf("10.0.0.%d:7000", i+1), listen[name])
 	}
 	for _, name := range c.Processes() {

@@ -7,19 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"dems/internal/testport"
 )
 
 // scriptDeadline only ends scripts that hang. Most take seconds.
@@ -136,34 +135,8 @@ func (s *shell) withFreePorts(text string) string {
 	return loopbackAddress.ReplaceAllStringFunc(text, func(address string) string {
 		host, port, _ := strings.Cut(address, ":")
 		if s.ports[port] == "" {
-			s.ports[port] = freePort(s.t)
+			_, s.ports[port], _ = strings.Cut(testport.Address(s.t), ":")
 		}
 		return host + ":" + s.ports[port]
 	})
-}
-
-var triedPorts atomic.Int64
-
-// freePort returns a port that is free for TCP and UDP. It lies below the ports that the kernel
-// hands out and above those of package test, so it stays free while a server restarts.
-func freePort(t *testing.T) string {
-	const first, count = 20_000, 10_000
-	offset := int64(os.Getpid()) * 617 // another run of the tests begins elsewhere
-
-	for range count {
-		port := strconv.FormatInt(first+(offset+triedPorts.Add(1))%count, 10)
-		socket, err := net.ListenPacket("udp", "127.0.0.1:"+port)
-		if err != nil {
-			continue
-		}
-		socket.Close()
-
-		listener, err := net.Listen("tcp", "127.0.0.1:"+port)
-		if err == nil {
-			listener.Close()
-			return port
-		}
-	}
-	t.Fatal("no free port")
-	return ""
 }

@@ -22,6 +22,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/internal/testport"
 	"dems/internal/testscale"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
@@ -189,7 +190,7 @@ func interfaceOf(t *testing.T, source, programs string, level int) promises {
 	p.addCommand(t, programs, "demsctl")
 	p.addJSONFields(t, source)
 
-	program, metrics := filepath.Join(programs, "demsd"), harness.FreeAddress(t)
+	program, metrics := filepath.Join(programs, "demsd"), testport.Address(t)
 	c := &harness.ProcessCluster{
 		Cluster:     harness.NewCluster(t, t.TempDir(), 1),
 		Programs:    map[string]string{"n1": program, "fe1": program},

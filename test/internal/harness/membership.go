@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"dems/internal/testport"
 )
 
 // statusRemoved is the exit status of a removed node that is started again.
@@ -23,7 +25,7 @@ func (c *ProcessCluster) Enroll(name string) {
 	c.T.Helper()
 	RunTool(c.T, "", Demsd(), "pki", "issue", "--dir", c.PKI(), "--id", name)
 	c.Nodes = append(c.Nodes, name)
-	c.Addresses[name] = FreeAddress(c.T)
+	c.Addresses[name] = testport.Address(c.T)
 }
 
 // Add starts a new node, and runs the command that it prints.

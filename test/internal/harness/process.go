@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,12 +14,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"dems/access"
+	"dems/internal/testport"
 	"dems/transport"
 )
 
@@ -140,7 +139,7 @@ func (c *ProcessCluster) Prepare() {
 		t.Fatal(err)
 	}
 	for _, name := range c.Nodes {
-		c.Addresses[name] = FreeAddress(t)
+		c.Addresses[name] = testport.Address(t)
 	}
 	t.Cleanup(c.Close)
 	for _, name := range c.Nodes {
@@ -150,37 +149,7 @@ func (c *ProcessCluster) Prepare() {
 		}
 	}
 	c.Issue(transport.RoleFrontEnd, "fe1")
-	c.URL = "http://" + FreeAddress(t)
-}
-
-// triedPorts counts the ports that FreeAddress has tried.
-var triedPorts atomic.Int64
-
-// FreeAddress returns an address whose UDP and TCP ports are not in use. They stay free while a
-// server is down: no other test gets them, and demsd dev and the kernel choose higher ones.
-func FreeAddress(t *testing.T) string {
-	t.Helper()
-	const first, ports = 10_000, 10_000
-	offset := int64(os.Getpid()) * 617 // another run of the tests begins elsewhere
-	for range ports {
-		address := fmt.Sprint("127.0.0.1:", first+(offset+triedPorts.Add(1))%ports)
-		if isFree(address) {
-			return address
-		}
-	}
-	t.Fatalf("no free port from %d to %d", first, first+ports-1)
-	return ""
-}
-
-// isFree reports whether an address can be bound for UDP and for TCP.
-func isFree(address string) bool {
-	socket, err := net.ListenPacket("udp", address)
-	if err != nil {
-		return false
-	}
-	defer socket.Close()
-	listener, err := net.Listen("tcp", address)
-	return err == nil && listener.Close() == nil
+	c.URL = "http://" + testport.Address(t)
 }
 
 // PKI is the folder with the certificates.
@@ -239,7 +208,7 @@ func (c *ProcessCluster) Start(name string, flags ...string) {
 func (c *ProcessCluster) AddFrontEnd(name string) *Cluster {
 	c.T.Helper()
 	c.Issue(transport.RoleFrontEnd, name)
-	c.urls[name] = "http://" + FreeAddress(c.T)
+	c.urls[name] = "http://" + testport.Address(c.T)
 	c.Start(name)
 	return &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: c.urls[name], Client: c.Client}
 }
@@ -297,7 +266,7 @@ func (c *Cluster) StartFrontEnd(name string) *Cluster {
 	c.T.Helper()
 	c.Issue(transport.RoleFrontEnd, name)
 	folder := filepath.Join(c.DataDir, name)
-	other := &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: "http://" + FreeAddress(c.T), Client: c.Client}
+	other := &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: "http://" + testport.Address(c.T), Client: c.Client}
 	started := StartChild(c.T, folder, nil, Demsd(), "frontend", "--id", name, "--listen", strings.TrimPrefix(other.URL, "http://"),
 		"--nodes", strings.Join(c.NodeAddresses(), ","), "--pid-dir", folder, "--pki-dir", c.PKI(), "--enable-faults")
 	c.T.Cleanup(func() {
@@ -379,7 +348,7 @@ func (c *ProcessCluster) Copy() *ProcessCluster {
 	var resumes []func()
 	for _, name := range c.Nodes { // as a snapshot of the disks would
 		resumes = append(resumes, c.Suspend(name))
-		copied.Addresses[name] = FreeAddress(c.T)
+		copied.Addresses[name] = testport.Address(c.T)
 	}
 	RunTool(c.T, "", "cp", "-a", c.DataDir, copied.DataDir)
 	for _, resume := range resumes {
@@ -389,7 +358,7 @@ func (c *ProcessCluster) Copy() *ProcessCluster {
 	for _, name := range c.Processes() {
 		MustSucceed(c.T, os.Remove(filepath.Join(copied.DataDir, name, "log")))
 	}
-	copied.URL = "http://" + FreeAddress(c.T)
+	copied.URL = "http://" + testport.Address(c.T)
 	c.T.Cleanup(copied.Close)
 	return copied
 }

@@ -1,0 +1,43 @@
+// Package testport gives tests ports that stay free while nothing listens on them. Only tests import it.
+//
+// A port that the kernel has chosen for ":0" is not such a port: once it is closed, any other socket may get it.
+package testport
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"sync/atomic"
+	"testing"
+)
+
+// The ports lie below those that the kernel and demsd dev choose.
+const first, count = 10_000, 10_000
+
+var tried atomic.Int64
+
+// Address returns an address on loopback whose UDP and TCP ports are not in use, and a different one each time.
+func Address(t testing.TB) string {
+	t.Helper()
+	offset := int64(os.Getpid()) * 617 // the tests of another package begin elsewhere
+
+	for range count {
+		address := fmt.Sprint("127.0.0.1:", first+(offset+tried.Add(1))%count)
+		if isFree(address) {
+			return address
+		}
+	}
+	t.Fatalf("no free port from %d to %d", first, first+count-1)
+	return ""
+}
+
+func isFree(address string) bool {
+	socket, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	defer socket.Close()
+
+	listener, err := net.Listen("tcp", address)
+	return err == nil && listener.Close() == nil
+}
