@@ -24,6 +24,8 @@ CONCURRENT = $(filter $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"' .))),$(UNITS))
 # The largest of those. Like the stories, their tests must have no deadline on the real clock.
 PATIENT := dems/fsm dems/frontend dems/node
+# The names of tests that are long because of their data, not their goroutines. The detector sees them only in make race.
+BULKY := AgainstModel|InBulk
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
 # The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
@@ -150,7 +152,7 @@ test-full: tools ## the linters, and every behaviour that make test leaves out; 
 in-real-time:
 	MAKEFLAGS= go test -vet=off -count=1 -timeout 20m -p 1 -parallel $(AT_ONCE) $(TESTFLAGS) \
 		-skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' $(ROOMS)
-	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) $(filter-out $(PATIENT),$(CONCURRENT))
+	MAKEFLAGS= $(RACE) -vet=off -timeout 10m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(PATIENT),$(CONCURRENT))
 
 .PHONY: meanwhile
 meanwhile:
@@ -158,13 +160,13 @@ meanwhile:
 
 # Nothing here depends on the real clock, except for the timeouts, which allow for waiting until in-real-time has ended.
 # The first step compiles for the race detector, before in-real-time needs that. The detector makes a cluster nine times
-# slower, so it sees two seeds here, and the stories in make race. The comparisons with a model start no goroutines.
+# slower, so it sees two seeds here, and the stories in make race.
 .PHONY: at-any-speed
 at-any-speed:
 	CGO_ENABLED=1 $(GO) list -race -tags machine -test -export $(CONCURRENT) >/dev/null
 	$(MAKE) --no-print-directory lint lint-rest
 	$(GO) test -vet=off -timeout 40m $(TESTFLAGS) $(SIMULATION) $(STORIES)
-	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -skip AgainstModel $(PATIENT)
+	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -skip '$(BULKY)' $(PATIENT)
 	$(RACE) -vet=off -timeout 40m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
 
 .PHONY: reference

@@ -86,7 +86,7 @@ func largestHall() (plan dems.Plan, picked, blocked dems.PlaceList) {
 	return plan, dems.NewPlaceList(longest[:dems.MaxSeats]...), dems.NewPlaceList(shortest[:7150]...)
 }
 
-func TestLargestPlanPassesEveryLayer(t *testing.T) {
+func TestLargestPlanPassesEveryLayerInBulk(t *testing.T) {
 	withNodes(t, func(t *testing.T, first, second *client.Client, _ string) {
 		ctx, event := t.Context(), eventKey(t, dems.Seminar, "TORM100531")
 		customer, _ := dems.ParseUserID("TORC:ann")

@@ -72,8 +72,8 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesAnyChangedByteAtLevel2 changes each byte and makes the checksums right again.
-func TestRestoreRefusesAnyChangedByteAtLevel2(t *testing.T) {
+// TestRestoreRefusesAnyChangedByteAtLevel2InBulk changes each byte and makes the checksums right again.
+func TestRestoreRefusesAnyChangedByteAtLevel2InBulk(t *testing.T) {
 	whole := snapshotBytes(t, boxOfficeMachine(t).Snapshot())
 	for at := range len(whole) - 16 {
 		data := bytes.Clone(whole)

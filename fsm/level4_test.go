@@ -212,7 +212,7 @@ func TestMovingOverServesTheList(t *testing.T) {
 	s.wantFact("b held hamlet*1, eve booked hamlet*2#3 waitlist")
 }
 
-func TestRestoreRefusesAnyChangedByteAtLevel4(t *testing.T) {
+func TestRestoreRefusesAnyChangedByteAtLevel4InBulk(t *testing.T) {
 	refusesAnyChangedByte(t, hallTill(t).machine)
 }
 

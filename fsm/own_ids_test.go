@@ -220,8 +220,8 @@ func TestDamageAtLevel3IsFound(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesAnyChangedByteAtLevel3 changes each byte and makes the checksums right again.
-func TestRestoreRefusesAnyChangedByteAtLevel3(t *testing.T) {
+// TestRestoreRefusesAnyChangedByteAtLevel3InBulk changes each byte and makes the checksums right again.
+func TestRestoreRefusesAnyChangedByteAtLevel3InBulk(t *testing.T) {
 	t.Run("catalogue", func(t *testing.T) { refusesAnyChangedByte(t, catalogueMachine(t)) })
 	t.Run("orders", func(t *testing.T) { refusesAnyChangedByte(t, orderMachine(t)) })
 }

@@ -68,7 +68,7 @@ func (s *shrinking) settled() int64 {
 	return live
 }
 
-func TestStateShrinks(t *testing.T) {
+func TestStateShrinksInBulk(t *testing.T) {
 	const count = shrinkingCount
 	book := func(s *shrinking, op dems.Op, customers int) {
 		s.each(count, func(i int) dems.Command { return s.seat(op, i%customers, i/customers+i%customers) })

@@ -180,7 +180,7 @@ func TestRestoreRefusesTruncatedAndLonger(t *testing.T) {
 	}
 }
 
-func TestRestoreRefusesEveryFlippedBit(t *testing.T) {
+func TestRestoreRefusesEveryFlippedBitInBulk(t *testing.T) {
 	data := snapshotBytes(t, smallMachine(t).Snapshot())
 	for at := range data {
 		for bit := range 8 {
@@ -193,9 +193,9 @@ func TestRestoreRefusesEveryFlippedBit(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesDamageWithRightChecksums changes every byte and makes the checksums right
+// TestRestoreRefusesDamageWithRightChecksumsInBulk changes every byte and makes the checksums right
 // again, so that the checks of the records, of the invariants and of the digest have to find it.
-func TestRestoreRefusesDamageWithRightChecksums(t *testing.T) {
+func TestRestoreRefusesDamageWithRightChecksumsInBulk(t *testing.T) {
 	data := snapshotBytes(t, smallMachine(t).Snapshot())
 	for at := len(snapshotMagic) + 1; at < len(data)-16; at++ {
 		for _, change := range []byte{1, 0x80, 0xff} {

@@ -157,7 +157,7 @@ func TestCallsBeforeServe(t *testing.T) {
 	}
 }
 
-func TestSizeLimits(t *testing.T) {
+func TestSizeLimitsInBulk(t *testing.T) {
 	_, replica := pair(t, &stub{
 		propose: func(_ context.Context, entry []byte) (cluster.BatchReply, error) {
 			return cluster.BatchReply{Results: make([]byte, len(entry))}, nil

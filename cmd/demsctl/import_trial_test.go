@@ -13,7 +13,7 @@ import (
 	"dems/internal/testscale"
 )
 
-func TestDryRunSaysWhatTheRunDoes(t *testing.T) {
+func TestDryRunSaysWhatTheRunDoesInBulk(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(testscale.Of(1, 20)) {

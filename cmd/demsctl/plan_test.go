@@ -82,7 +82,7 @@ TORC:bob,TORE040331,seminar,2,stalls,,"Pit/B/1,Pit/B/2"
 	b.expect(cli.ExitDone, "import - --set event=seminar/TORM040331", guests, "Imported: 3 booked, 1 unchanged.\n")
 }
 
-func TestPlansAndPlacesComeBack(t *testing.T) {
+func TestPlansAndPlacesComeBackInBulk(t *testing.T) {
 	t.Parallel()
 
 	source := newStudio(t)

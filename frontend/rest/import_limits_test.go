@@ -75,7 +75,7 @@ func inStillTime(t *testing.T, test func(*testing.T, site)) {
 	})
 }
 
-func TestFilesBeyondLimits(t *testing.T) {
+func TestFilesBeyondLimitsInBulk(t *testing.T) {
 	t.Parallel()
 	inStillTime(t, testFilesBeyondLimits)
 }

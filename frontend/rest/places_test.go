@@ -185,9 +185,9 @@ func TestUnreadSnapshotsLoseTheirSlots(t *testing.T) {
 	})
 }
 
-// TestMemoryOfUnreadLists bounds the memory that 64 clients take that ask for a list of 320,000
+// TestMemoryOfUnreadListsInBulk bounds the memory that 64 clients take that ask for a list of 320,000
 // events and read nothing.
-func TestMemoryOfUnreadLists(t *testing.T) {
+func TestMemoryOfUnreadListsInBulk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		smaller := testscale.Of(5, 1)
 		connect := serve(t, fakeList(320_000/smaller), Config{})

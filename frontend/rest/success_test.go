@@ -247,7 +247,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-func TestLongList(t *testing.T) {
+func TestLongListInBulk(t *testing.T) {
 	events := make([]dems.EventView, 30_000)
 	for i := range events {
 		events[i] = dems.EventView{Key: seminar, Capacity: uint32(i + 1)}

@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -79,8 +78,10 @@ type file struct {
 
 var generatedMark = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
-// files parses every Go file of the module once. Nested modules and testdata do not belong to it.
-var files = sync.OnceValues(func() ([]file, error) {
+var files, errFiles = parseModule()
+
+// parseModule parses every Go file of the module. Nested modules and testdata do not belong to it.
+func parseModule() ([]file, error) {
 	var all []file
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -118,18 +119,17 @@ var files = sync.OnceValues(func() ([]file, error) {
 		return nil
 	})
 	return all, err
-})
+}
 
 func load(t *testing.T) []file {
 	t.Helper()
-	all, err := files()
-	if err != nil {
-		t.Fatal(err)
+	if errFiles != nil {
+		t.Fatal(errFiles)
 	}
-	if len(all) == 0 {
+	if len(files) == 0 {
 		t.Fatal("no Go files found")
 	}
-	return all
+	return files
 }
 
 // imported returns the paths that a file imports.
