@@ -7,7 +7,6 @@
 package seating
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -166,7 +165,10 @@ func (p *Plan) ExpandAll(names iter.Seq[string]) (places []Place, refused []stri
 func (p *Plan) findRow(name string) (*Row, string) {
 	section, rowName, label, ok := splitName(name)
 	at, found := slices.BinarySearchFunc(p.rowsByName, rowName, func(row int, rowName string) int {
-		return cmp.Or(compareParts(p.rows[row].Section, section), compareParts(p.rows[row].Name, rowName))
+		if p.rows[row].Section != section {
+			return compareParts(p.rows[row].Section, section)
+		}
+		return compareParts(p.rows[row].Name, rowName)
 	})
 	if !ok || !found {
 		return nil, ""
@@ -175,6 +177,11 @@ func (p *Plan) findRow(name string) (*Row, string) {
 }
 
 func (p *Plan) findLabel(row *Row, label string) (Place, bool) {
+	// Most rows count from 1, so a number says where it is.
+	if at := smallNumber(label) - 1; at >= 0 && at < len(row.byLabel) && p.Label(row.byLabel[at]) == label {
+		return row.byLabel[at], true
+	}
+
 	at, found := slices.BinarySearchFunc(row.byLabel, label, func(place Place, label string) int {
 		return compareParts(p.Label(place), label)
 	})
@@ -182,6 +189,17 @@ func (p *Plan) findLabel(row *Row, label string) (Place, bool) {
 		return 0, false
 	}
 	return row.byLabel[at], true
+}
+
+// smallNumber returns the value of a label of up to four digits, or else 0.
+func smallNumber(label string) (number int) {
+	for i := range len(label) {
+		if i >= 4 || label[i] < '0' || label[i] > '9' {
+			return 0
+		}
+		number = 10*number + int(label[i]-'0')
+	}
+	return number
 }
 
 // compareParts puts shorter texts first. A range of numbers is then in order already, and sorts in

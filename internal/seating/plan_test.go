@@ -158,3 +158,15 @@ func BenchmarkCompile(b *testing.B) {
 		})
 	}
 }
+
+func TestFindTakesNoLabelForItsNumber(t *testing.T) {
+	plan := compiled(t, Line{Row: "A", Places: "2,3,01,10"}, Line{Row: "B", Places: "1-3"})
+	for name, want := range map[string]bool{
+		"/A/2": true, "/A/3": true, "/A/01": true, "/A/10": true, "/B/1": true, "/B/3": true,
+		"/A/1": false, "/A/4": false, "/B/01": false, "/B/0": false, "/B/4": false, "/B/": false,
+	} {
+		if place, found := plan.Find(name); found != want || found && plan.Name(place) != name {
+			t.Errorf("%s: place %d, found: %v", name, place, found)
+		}
+	}
+}
