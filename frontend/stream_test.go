@@ -154,7 +154,7 @@ func TestStreamsKeepTheirOrder(t *testing.T) {
 }
 
 // The nodes skip the rest of a batch whose results are too large. The stream goes on there.
-func TestStreamGoesOnAfterLargeResultsInBulk(t *testing.T) {
+func TestStreamGoesOnAfterLargeResults(t *testing.T) {
 	ready(t, 1, func(h *harness) {
 		const guests, repeats = 9000, 400 // so many answers to a removal with them exceed 16 MiB
 		commands := []dems.Command{addEvent(1, guests), addEvent(2, 1)}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dems/client"
+	"dems/internal/testport"
 	"dems/node/storage"
 )
 
@@ -46,7 +47,7 @@ func TestLivenessWithoutPeers(t *testing.T) {
 
 // TestLivenessDuringAReplacement holds a real node while its folder is emptied.
 func TestLivenessDuringAReplacement(t *testing.T) {
-	folder, failpoints, listen := t.TempDir(), t.TempDir(), unusedAddress(t)
+	folder, failpoints, listen := t.TempDir(), t.TempDir(), testport.Address(t)
 	step := filepath.Join(failpoints, "empty-marker")
 	if err := os.WriteFile(step, nil, 0o644); err != nil {
 		t.Fatal(err)

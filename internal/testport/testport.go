@@ -1,6 +1,6 @@
-// Package testport gives tests ports that stay free while nothing listens on them. Only tests import it.
+// Package testport gives tests ports that the kernel gives to no other socket. Only tests import it.
 //
-// A port that the kernel has chosen for ":0" is not such a port: once it is closed, any other socket may get it.
+// A port that the kernel has chosen for ":0" may go to any other socket once it is closed.
 package testport
 
 import (

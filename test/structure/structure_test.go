@@ -78,7 +78,8 @@ type file struct {
 
 var generatedMark = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
-var files, errFiles = parseModule()
+// files is filled by the first test, because the cache of go test knows only the files that tests open.
+var files []file
 
 // parseModule parses every Go file of the module. Nested modules and testdata do not belong to it.
 func parseModule() ([]file, error) {
@@ -123,8 +124,12 @@ func parseModule() ([]file, error) {
 
 func load(t *testing.T) []file {
 	t.Helper()
-	if errFiles != nil {
-		t.Fatal(errFiles)
+	if files == nil {
+		all, err := parseModule()
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = all
 	}
 	if len(files) == 0 {
 		t.Fatal("no Go files found")

@@ -133,7 +133,7 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment) (*ca
 	}
 }
 
-// prefetch begins to load the next segment while a consumer reads the current one. It does nothing while other old
+// prefetch begins to load the next segment while a consumer reads the current one. It does nothing if it sees that old
 // segments are being fetched, or if one of the two is so large that it could push the other out of the cache.
 func (c *segmentCache) prefetch(current, next *cluster.Segment) {
 	if len(c.loads) == 0 && max(current.Bytes, next.Bytes) <= maxPrefetchBytes {
