@@ -26,6 +26,9 @@ const (
 	bulkSeats = 50
 	// refusalPause is how long a refusal takes, so that clients that ask again at once cost little.
 	refusalPause = 250 * time.Millisecond
+	// documentCost is what sending the OpenAPI document counts. If it were timed, all that a caller's connections
+	// send together would count once.
+	documentCost = 2 * time.Millisecond
 	// maxLarge is how many answers may be under way that can be large: lists, logs and incidents. A
 	// list of 320,000 events takes 10 MB until it is read.
 	maxLarge = 16
@@ -153,9 +156,7 @@ func (a *admission) bulkOf(x *exchange, command *dems.Command) places.Work {
 
 // serveOpenAPI serves the document. It needs no place, but sending it costs as much as a dozen polls.
 func (a *admission) serveOpenAPI(ctx context.Context, x *exchange) error {
-	sending := a.pacer.For(x.tenantName() + " documents")
-	_ = sending.Begin(ctx) // if the time is over, the caller has rested long enough
-	defer sending.End()
+	a.pacer.Pay(ctx, x.tenantName()+" documents", documentCost)
 
 	x.showShared(openAPIDocument)
 	x.header.Set("Content-Length", strconv.Itoa(len(openAPIDocument)))

@@ -56,19 +56,37 @@ func (p *Pacer) charge(name string, began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	now := time.Now()
-	a := p.accounts[name]
-	if a == nil {
-		a = new(account)
-		p.accounts[name] = a
-		time.AfterFunc(forgetPeriod, func() { p.forget(name) })
-	}
-
+	now, a := time.Now(), p.accountLocked(name)
 	worked := min(now.Sub(began), now.Sub(a.charged), maxCharge)
 	if start := now.Add(-worked); a.rested.Before(start) {
 		a.rested = start
 	}
 	a.charged, a.rested = now, a.rested.Add((1+restRatio)*worked)
+}
+
+// Pay charges an identity for work whose cost is known, and waits until it has rested or ctx ends. Each payment
+// counts, so requests that come together go on one after the other.
+func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) {
+	if !p.isBusy() {
+		return
+	}
+
+	p.mu.Lock()
+	a := p.accountLocked(name)
+	rest := min(max(time.Until(a.rested), 0)+(1+restRatio)*cost, restRatio*maxCharge)
+	a.rested = time.Now().Add(rest)
+	p.mu.Unlock()
+
+	wait.For(ctx, rest)
+}
+
+// accountLocked returns the account of an identity, which it opens if there is none.
+func (p *Pacer) accountLocked(name string) *account {
+	if p.accounts[name] == nil {
+		p.accounts[name] = new(account)
+		time.AfterFunc(forgetPeriod, func() { p.forget(name) })
+	}
+	return p.accounts[name]
 }
 
 // forget drops an account once it has rested.

@@ -1,0 +1,40 @@
+package places
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPaymentsThatComeTogetherEachCount(t *testing.T) {
+	const cost = 2 * time.Millisecond
+	for name, c := range map[string]struct {
+		isBusy   bool
+		requests int
+		want     time.Duration
+	}{
+		"nobody writes":        {requests: 64},
+		"others write":         {isBusy: true, requests: 64, want: 64 * (1 + restRatio) * cost},
+		"a debt has its bound": {isBusy: true, requests: 2000, want: restRatio * maxCharge},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pacer, began := NewPacer(func() bool { return c.isBusy }), time.Now()
+				var requests sync.WaitGroup
+				for range c.requests {
+					requests.Go(func() { pacer.Pay(t.Context(), "caller", cost) })
+				}
+				synctest.Wait()
+				if rest := pacer.restOf("another"); rest > 0 {
+					t.Errorf("another caller rests for %v", rest)
+				}
+
+				requests.Wait()
+				if took := time.Since(began); took != c.want {
+					t.Errorf("the last request went on after %v, want %v", took, c.want)
+				}
+			})
+		})
+	}
+}
