@@ -154,9 +154,13 @@ func (a *admission) bulkOf(x *exchange, command *dems.Command) places.Work {
 	return places.Work{}
 }
 
-// serveOpenAPI serves the document. It needs no place, but sending it costs as much as a dozen polls.
-func (a *admission) serveOpenAPI(ctx context.Context, x *exchange) error {
-	a.pacer.Pay(ctx, x.tenantName()+" documents", documentCost)
+// serveOpenAPI serves the document. It needs no place, but sending it costs as much as a dozen polls. The wait for that
+// has a bound of its own, so the deadline does not apply.
+func (h *Handler) serveOpenAPI(_ context.Context, x *exchange) error {
+	network, _ := h.public.networkOf(x.request)
+	if err := h.admission.pacer.Pay(x.request.Context(), network.String()+" documents", documentCost); err != nil {
+		return err
+	}
 
 	x.showShared(openAPIDocument)
 	x.header.Set("Content-Length", strconv.Itoa(len(openAPIDocument)))

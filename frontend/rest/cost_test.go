@@ -316,3 +316,41 @@ func TestCallersAreLimitedByWhatTheyCost(t *testing.T) {
 		}
 	}
 }
+
+// While others write, a visitor waits for its own OpenAPI documents, and not for those of others behind the same proxy.
+func TestDocumentsArePacedForEachVisitor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := NewHandler(&costlyFake{restFake: new(restFake), entriesPerSecond: 1000, began: time.Now()}, Config{})
+		fetch := func(ctx context.Context, visitor string) (status int, took time.Duration) {
+			request := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/openapi.json", nil)
+			request.RemoteAddr = "127.0.0.1:1"
+			request.Header.Set("X-Forwarded-For", visitor)
+			response, began := httptest.NewRecorder(), time.Now()
+			h.ServeHTTP(response, request)
+			return response.Code, time.Since(began)
+		}
+		fetch(t.Context(), "192.0.2.1") // the front end notes where the log is
+		time.Sleep(time.Second)
+
+		const documents, each = 10, 3 * documentCost
+		var flood sync.WaitGroup
+		for range documents {
+			flood.Go(func() { fetch(t.Context(), "2001:db8::1") })
+		}
+		synctest.Wait()
+
+		if status, took := fetch(t.Context(), "192.0.2.1"); status != 200 || took != each {
+			t.Errorf("another visitor: %d after %v, want 200 after %v", status, took, each)
+		}
+		if status, took := fetch(t.Context(), "2001:db8::2"); status != 200 || took != documents*each {
+			t.Errorf("the same network: %d after %v, want 200 after %v", status, took, documents*each)
+		}
+		flood.Wait()
+
+		gone, cancel := context.WithCancel(t.Context())
+		cancel()
+		if status, _ := fetch(gone, "192.0.2.1"); status != 503 {
+			t.Errorf("a client that does not wait: %d, want 503", status)
+		}
+	})
+}

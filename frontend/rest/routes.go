@@ -113,7 +113,7 @@ func (h *Handler) otherRoutes() []route {
 			parameters: []string{"history"}, serve: h.backups.snapshot},
 
 		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: h.authenticator.identity},
-		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: h.admission.serveOpenAPI},
+		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: h.serveOpenAPI},
 		{method: http.MethodGet, path: "/livez", may: everybody, serve: serveLive},
 		{method: http.MethodGet, path: "/readyz", may: everybody, parameters: []string{"verbose"},
 			serve: h.monitoring.ready},

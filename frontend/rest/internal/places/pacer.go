@@ -64,11 +64,11 @@ func (p *Pacer) charge(name string, began time.Time) {
 	a.charged, a.rested = now, a.rested.Add((1+restRatio)*worked)
 }
 
-// Pay charges an identity for work whose cost is known, and waits until it has rested or ctx ends. Each payment
-// counts, so requests that come together go on one after the other.
-func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) {
+// Pay charges an identity for work whose cost is known, and waits until it has rested, or returns the error of ctx.
+// Each payment counts, so requests that come together go on one after the other, until the wait is the longest rest.
+func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) error {
 	if !p.isBusy() {
-		return
+		return nil
 	}
 
 	p.mu.Lock()
@@ -78,6 +78,7 @@ func (p *Pacer) Pay(ctx context.Context, name string, cost time.Duration) {
 	p.mu.Unlock()
 
 	wait.For(ctx, rest)
+	return ctx.Err()
 }
 
 // accountLocked returns the account of an identity, which it opens if there is none.

@@ -23,7 +23,11 @@ func TestPaymentsThatComeTogetherEachCount(t *testing.T) {
 				pacer, began := NewPacer(func() bool { return c.isBusy }), time.Now()
 				var requests sync.WaitGroup
 				for range c.requests {
-					requests.Go(func() { pacer.Pay(t.Context(), "caller", cost) })
+					requests.Go(func() {
+						if err := pacer.Pay(t.Context(), "caller", cost); err != nil {
+							t.Error(err)
+						}
+					})
 				}
 				synctest.Wait()
 				if rest := pacer.restOf("another"); rest > 0 {
