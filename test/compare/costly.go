@@ -199,7 +199,15 @@ func writeCostly(w io.Writer, s settings, systems []system, turns []turn) error 
 
 		var missed []string
 		for _, name := range names {
-			of := func(column figure) float64 { return medianOf(turns, side, column.of(name)) }
+			of := func(column figure) (value float64) {
+				if column != failedOrders && column != failedPages {
+					return medianOf(turns, side, column.of(name))
+				}
+				for _, t := range turns { // a median would hide the failures of one round
+					value += t[side][column.of(name)]
+				}
+				return value
+			}
 			cells := []string{name}
 			for _, column := range costlyFigures {
 				cells = append(cells, figureText(of(column)))

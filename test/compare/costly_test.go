@@ -39,3 +39,16 @@ func TestCasesThatMissTheTargetAreNamed(t *testing.T) {
 		t.Errorf("got %v and\n%s", err, &text)
 	}
 }
+
+func TestFailuresOfOneRoundAreNamed(t *testing.T) {
+	s, err := parseSettings(strings.Fields("-costly -cases door/scans -points 8"), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var text strings.Builder
+	turns := []turn{{figures{}}, {figures{failedOrders.of("door/scans, 8"): 1}}, {figures{}}}
+	if err := writeCostly(&text, s, []system{{name: "tree"}}, turns); err != nil || !strings.Contains(text.String(), "- door/scans, 8\n") {
+		t.Errorf("got %v and\n%s", err, &text)
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dems/test/compare/internal/costly"
+	"dems/test/compare/internal/rush"
 )
 
 // shortDuration is the default duration of runs that consist of many measurements.
@@ -190,6 +191,8 @@ func (s *settings) validate() error {
 		return errors.New("-only needs -against, without -costly, -rush and -stored")
 	case s.peers != nil && !s.rush:
 		return errors.New("-peers needs -rush")
+	case s.peers != nil && slices.ContainsFunc(s.shapes, func(shape rush.Shape) bool { return shape.Map }):
+		return errors.New("the peers have no map: leave it out of -shapes")
 	case s.profile != "" && !s.rush && !s.costly && !s.places:
 		return errors.New("-profile needs -rush, -costly or -places")
 	case (s.roles != nil || s.busy != 0) && !s.costly:

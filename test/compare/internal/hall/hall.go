@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -67,7 +68,7 @@ type Sale struct {
 	Connections int // 0 sends one batch stream
 }
 
-// Sell adds an event, sells it, and returns the orders a second. It fails unless the event is then sold out.
+// Sell adds an event, sells it, and returns the orders a second. It fails unless the event then passes the audit.
 func (s Sale) Sell(ctx context.Context) (float64, error) {
 	office, token := caller.NewConn(ctx, s.URL), s.Signer.Token("TORM:hall")
 	defer office.Close()
@@ -90,14 +91,38 @@ func (s Sale) Sell(ctx context.Context) (float64, error) {
 		return 0, err
 	}
 
-	var sold struct{ Event struct{ Booked int } }
-	if err := office.Ask(caller.Get(path, token), &sold); err != nil {
-		return 0, err
+	return Orders / took.Seconds(), s.audit(office, path, token)
+}
+
+// audit checks that the event at a path is sold out, and that each place is on its guest list once.
+func (s Sale) audit(office *caller.Conn, path, token string) error {
+	places := map[string]bool{}
+	for after := ""; ; {
+		var page struct {
+			Event    struct{ Booked int }
+			Bookings []struct{ Place string }
+			Next     string
+		}
+		if err := office.Ask(caller.Get(path+"/bookings?limit=1000"+after, token), &page); err != nil {
+			return err
+		}
+		if page.Event.Booked != Places {
+			return fmt.Errorf("%d orders have booked %d seats", Orders, page.Event.Booked)
+		}
+
+		for _, line := range page.Bookings {
+			places[line.Place] = true
+		}
+		if s.Choice == Counted || page.Next == "" {
+			break
+		}
+		after = "&after=" + url.QueryEscape(page.Next)
 	}
-	if sold.Event.Booked != Places {
-		return 0, fmt.Errorf("%d orders have booked %d seats", Orders, sold.Event.Booked)
+
+	if s.Choice != Counted && len(places) != Places {
+		return fmt.Errorf("%d seats have %d different places", Places, len(places))
 	}
-	return Orders / took.Seconds(), nil
+	return nil
 }
 
 // requests returns those of all orders for the event with a name.

@@ -74,7 +74,7 @@ type server struct {
 	mu       sync.Mutex
 	event    string // the one that was added last, and the only one on the page
 	page     json.RawMessage
-	pageRead time.Time
+	pageRead time.Time // when the last reading began
 }
 
 // route returns the status and the body of an answer. An error means that the store has not answered.
@@ -148,7 +148,7 @@ func (s *server) addEvent(r *http.Request, _ string) (int, any, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.event, s.pageRead = r.PathValue("event"), time.Time{}
+	s.event, s.page = r.PathValue("event"), nil
 	return http.StatusCreated, object{}, s.store.AddEvent(r.Context(), s.event, event)
 }
 
@@ -183,20 +183,29 @@ func (s *server) getEvent(r *http.Request, _ string) (int, any, error) {
 	return http.StatusOK, object{"event": event}, err
 }
 
+// browse lets one request renew an old page, while the others still get that.
 func (s *server) browse(r *http.Request, _ string) (int, any, error) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(s.pageRead) < pageLifetime {
-		return http.StatusOK, s.page, nil
+	id, page := s.event, s.page
+	isDue := page == nil || time.Since(s.pageRead) >= pageLifetime
+	if isDue {
+		s.pageRead = time.Now()
+	}
+	s.mu.Unlock()
+	if !isDue {
+		return http.StatusOK, page, nil
 	}
 
-	event, err := s.count(r.Context(), s.event, nil)
+	event, err := s.count(r.Context(), id, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	s.page, err = json.Marshal(object{"events": []counts{event}})
-	s.pageRead = time.Now()
-	return http.StatusOK, s.page, err
+	page, err = json.Marshal(object{"events": []counts{event}})
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.page = page
+	return http.StatusOK, page, err
 }
 
 // guestList has all booked or all held seats on one page.

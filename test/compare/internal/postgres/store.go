@@ -16,24 +16,23 @@ const (
 	// poolSize is small, because the orders of one event commit one at a time.
 	poolSize = 8
 	// StoreConnections is how many connections a store opens.
-	StoreConnections = 2 * poolSize
+	StoreConnections = 3 * poolSize
 )
 
-// store has two pools, so that polls do not wait behind orders.
-type store struct{ orders, reads *pgxpool.Pool }
+// store has three pools, so that neither polls nor confirmations wait behind holds.
+type store struct{ holds, confirmations, reads *pgxpool.Pool }
 
 // Open returns the store at an Address, with all its connections open.
 func Open(ctx context.Context, address string) (peer.Store, error) {
-	orders, err := openPool(ctx, address)
-	if err != nil {
-		return nil, err
+	s := new(store)
+	for _, pool := range []**pgxpool.Pool{&s.holds, &s.confirmations, &s.reads} {
+		var err error
+		if *pool, err = openPool(ctx, address); err != nil {
+			s.Close()
+			return nil, err
+		}
 	}
-	reads, err := openPool(ctx, address)
-	if err != nil {
-		orders.Close()
-		return nil, err
-	}
-	return &store{orders, reads}, nil
+	return s, nil
 }
 
 func openPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
@@ -60,8 +59,11 @@ func openPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
 }
 
 func (s *store) Close() {
-	s.orders.Close()
-	s.reads.Close()
+	for _, pool := range []*pgxpool.Pool{s.holds, s.confirmations, s.reads} {
+		if pool != nil {
+			pool.Close()
+		}
+	}
 }
 
 func (s *store) AddEvent(ctx context.Context, id string, e peer.Event) error {
@@ -80,12 +82,16 @@ func (s *store) AddEvent(ctx context.Context, id string, e peer.Event) error {
 	for _, name := range names {
 		capacities = append(capacities, e.Categories[name])
 	}
-	_, err := s.orders.Exec(ctx, add, id, e.Date, e.SeatsPerCustomer, e.Capacity, names, capacities)
+	_, err := s.holds.Exec(ctx, add, id, e.Date, e.SeatsPerCustomer, e.Capacity, names, capacities)
 	return err
 }
 
 func (s *store) Put(ctx context.Context, o peer.Order) (answer string, err error) {
-	err = s.orders.QueryRow(ctx, "SELECT put_order($1, $2, $3, $4, $5, $6, $7, $8)", o.Sender, o.Key, o.Customer, o.ID,
+	pool := s.holds
+	if o.HoldSeconds == 0 {
+		pool = s.confirmations
+	}
+	err = pool.QueryRow(ctx, "SELECT put_order($1, $2, $3, $4, $5, $6, $7, $8)", o.Sender, o.Key, o.Customer, o.ID,
 		[]string{o.EventID}, []string{o.Category}, []int{o.Seats}, o.HoldSeconds).Scan(&answer)
 	return answer, err
 }
