@@ -21,7 +21,7 @@ SIMULATION := dems/test/simulation
 UNITS = $(filter-out dems/test/smoke dems/test/reliability $(ROOMS) $(STORIES) $(SIMULATION),$(shell go list -e -find ./...))
 # Those of them that need the race detector, because their code or their tests start goroutines or share data with some.
 CONCURRENT = $(filter $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' \
-	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"' .))),$(UNITS))
+	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$' .))),$(UNITS))
 # The largest of those. Like the stories, their tests must have no deadline on the real clock.
 PATIENT := dems/fsm dems/frontend dems/node
 # The names of tests that are long because of their data, not their goroutines. The detector sees them only in make race.

@@ -44,9 +44,9 @@ func eachLog(t *testing.T, test func(t *testing.T, r release.Release, s story)) 
 	}
 }
 
-// TestLog applies the stories. Entries, results, digests, city log lines, facts, answers and
+// TestLogInBulk applies the stories. Entries, results, digests, city log lines, facts, answers and
 // snapshots must be those of the release, byte for byte: nodes that differ convict each other.
-func TestLog(t *testing.T) {
+func TestLogInBulk(t *testing.T) {
 	eachLog(t, func(t *testing.T, r release.Release, s story) {
 		got := tell(t, r, s)
 		if *write != "" {

@@ -159,7 +159,7 @@ if [[ $commit == "$first_of_level" ]]; then
 	install -D -t source/test/internal/release "$table"
 	install -D -t source/test/frozen "$here"/{log,story}_test.go
 	for ((later = 2; later <= level; later++)); do cp "$here/story${later}_test.go" source/test/frozen; done
-	go -C source test -vet=off -run "^TestLog\$/^level$level\$" ./test/frozen -args -write "$out/log.txt"
+	go -C source test -vet=off -run "^TestLogInBulk\$/^level$level\$" ./test/frozen -args -write "$out/log.txt"
 fi
 
 # What the snapshots have. The log before them is dropped. n3 is in its second incarnation.

@@ -416,7 +416,7 @@ func (p promises) addOpenAPI(document map[string]any, at string, part any) {
 			switch key {
 			case "description", "summary", "example", "examples", "tags":
 			case "pattern", "minLength", "maxLength": // accepting more breaks nobody
-			case "security": // frozen.TestLog and the tests of rest hold the permissions themselves
+			case "security": // frozen.TestLogInBulk and the tests of rest hold the permissions themselves
 			case "$ref":
 				var target any = document
 				for _, name := range strings.Split(value.(string), "/")[1:] {
