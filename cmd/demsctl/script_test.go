@@ -40,6 +40,7 @@ func TestScripts(t *testing.T) {
 			"ctl":      runHere,
 			"timed":    runTimed,
 			"main":     runMain,
+			"terminal": runAtTerminal,
 			"fault":    fault,
 			"fail":     fail,
 			"report":   reportIncident,
