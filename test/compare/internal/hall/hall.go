@@ -111,6 +111,9 @@ func (s Sale) audit(office *caller.Conn, path, token string) error {
 		}
 
 		for _, line := range page.Bookings {
+			if s.Choice != Counted && places[line.Place] {
+				return fmt.Errorf("the place %q is sold twice", line.Place)
+			}
 			places[line.Place] = true
 		}
 		if s.Choice == Counted || page.Next == "" {
