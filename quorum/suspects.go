@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// verdictPause is the least time between two verdicts of one node on the same incarnation. The
-	// replicated state counts a verdict for as long.
-	verdictPause = time.Minute
+	// verdictPause is how long a node waits before it repeats a verdict that has changed nothing. It
+	// cannot tell for how long the first one counts: that goes by log time, which another node's clock
+	// may move ahead. The replicated state refuses the repetition while the first one counts.
+	verdictPause = 5 * time.Second
 	// accusationTimeout is how long an accusation waits for the votes that prove it.
 	accusationTimeout = 10 * time.Second
 	// maxAccusations is how many accusations can wait. A new one then replaces the oldest.
@@ -31,7 +32,7 @@ type Suspects struct {
 	found       map[cluster.Incarnation]Finding
 	accusations []accusation
 	convicted   map[cluster.Incarnation]time.Time // when this manager learned of the conviction
-	given       map[cluster.Incarnation]time.Time // when this manager's last verdict was applied
+	given       map[cluster.Incarnation]time.Time // when the leader last took or refused this manager's verdict
 }
 
 // accusation is a front end's accusation that the records do not prove yet.
@@ -162,13 +163,14 @@ func (s *Suspects) follow(now time.Time, statuses []cluster.MemberStatus) {
 	s.convicted = convicted
 }
 
-// hasGiven reports whether this manager's last verdict on an incarnation still counts.
+// hasGiven reports whether it is too early to repeat this manager's verdict on an incarnation.
 func (s *Suspects) hasGiven(who cluster.Incarnation, now time.Time) bool {
 	at, given := s.given[who]
 	return given && now.Sub(at) < verdictPause
 }
 
-// Given records that this manager's verdict was applied.
+// Given records that this manager's verdict was applied or refused. It is due again after a pause,
+// for as long as the finding stands.
 func (s *Suspects) Given(finding *Finding, now time.Time) {
 	maps.DeleteFunc(s.given, func(_ cluster.Incarnation, at time.Time) bool { return now.Sub(at) >= verdictPause })
 	s.given[finding.Who()] = now

@@ -71,8 +71,8 @@ func TestVotesForAnotherNodeAreIgnored(t *testing.T) {
 	s.votes("n2 1 a X")
 	s.want(t, "a vote that n2 sends", "n2 wrong at 1")
 	s.want(t, "the same again", "")
-	s.now = s.now.Add(time.Minute)
-	s.want(t, "the verdict has expired", "n2 wrong at 1")
+	s.now = s.now.Add(5 * time.Second)
+	s.want(t, "the verdict has changed nothing", "n2 wrong at 1")
 	s.votes("n2 1 a A")
 	s.now = s.now.Add(time.Minute)
 	s.want(t, "n2 has corrected its vote", "")
@@ -92,7 +92,7 @@ func TestAccusations(t *testing.T) {
 	s.want(t, "one of them was wrong", "n2 wrong at 1")
 	accuse("n3", 2)
 	s.now = s.now.Add(10 * time.Second)
-	s.want(t, "too late", "")
+	s.want(t, "too late for n3", "n2 wrong at 1")
 	s.votes("n1 2 b B", "n2 2 b B", "n3 2 x B")
 	s.want(t, "the accusation is forgotten", "")
 }
@@ -121,7 +121,7 @@ func TestConvictionLapses(t *testing.T) {
 	s.votes("n1 6 f F", "n2 6 f X", "n3 6 f Y")
 	s.want(t, "no majority for any state", "")
 	s.votes("n3 6 f F")
-	s.want(t, "n2 is wrong once more, within the minute; n3 is right by now", "n2 wrong at 6, n3 right at 6")
+	s.want(t, "n2 is wrong once more, within the pause; n3 is right by now", "n2 wrong at 6, n3 right at 6")
 }
 
 // TestConvictionByHandStays shows that a conviction does not lapse if an operator has asked for the

@@ -81,6 +81,10 @@ func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
 	m.mu.Lock()
 	m.suspects.Given(finding, time.Now())
 	m.mu.Unlock()
+	if err != nil {
+		m.logger.Debug("verdict refused", "on", finding.Node, "error", err)
+		return
+	}
 	m.logger.Warn("verdict given", "on", finding.Who(), "right", finding.Right, "index", finding.Index, "evidence",
 		evidence, "expected", finding.Expected, "answered", finding.Answered)
 }

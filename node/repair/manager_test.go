@@ -24,7 +24,7 @@ func TestVerdictIsGivenOnce(t *testing.T) {
 		for index := uint64(6); index < 10; index++ {
 			f.vote(index, "right", "n1", "n3")
 			f.vote(index, "wrong", "n2")
-			pass(time.Second)
+			pass(2 * judgeInterval)
 		}
 		verdicts := f.proposed(cluster.VerdictEntry)
 		if len(verdicts) != 1 || verdicts[0].Verdict.Node != "n2" || verdicts[0].Verdict.By != "n1" || verdicts[0].Verdict.Right {
@@ -33,15 +33,22 @@ func TestVerdictIsGivenOnce(t *testing.T) {
 	})
 }
 
-// TestRefusedVerdictIsNotRepeated has the state machine refuse a verdict.
-func TestRefusedVerdictIsNotRepeated(t *testing.T) {
+// TestVerdictIsRepeatedUntilTheConviction has a verdict refused, and the next ones accepted without effect.
+func TestVerdictIsRepeatedUntilTheConviction(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() { f.failures = []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: errSilent}} })
 		f.vote(5, "right", "n1", "n3")
 		f.vote(5, "wrong", "n2")
 		pass(10 * judgeInterval)
 		if verdicts := f.proposed(cluster.VerdictEntry); len(verdicts) != 0 || len(f.failures) != 0 {
-			t.Errorf("verdicts %+v, want none after the refusal", verdicts)
+			t.Errorf("verdicts %+v, want none so soon after the refusal", verdicts)
+		}
+
+		pass(10 * time.Second)
+		f.do(func() { f.roster.MemberStatuses[1].Condition = cluster.Convicted })
+		pass(time.Minute)
+		if verdicts := f.proposed(cluster.VerdictEntry); len(verdicts) != 2 {
+			t.Errorf("verdicts %+v, want one after 5 s and one after 10 s", verdicts)
 		}
 	})
 }
@@ -56,13 +63,13 @@ func TestConvictionLapses(t *testing.T) {
 			f.vote(7, "right", "n1", "n2", "n3")
 			pass(time.Second)
 			early := f.proposed(cluster.VerdictEntry)
-			pass(10 * time.Second)
+			pass(4 * time.Second)
 			late, want := f.proposed(cluster.VerdictEntry), 1
 			if byHand { // an operator wants the node replaced, whatever it answers
 				want = 0
 			}
 			if len(early) != 0 || len(late) != want || want > 0 && (!late[0].Verdict.Right || late[0].Verdict.Index != 7) {
-				t.Errorf("by hand %t: after 1 s %+v, after 11 s %+v", byHand, early, late)
+				t.Errorf("by hand %t: after 1 s %+v, after 5 s %+v", byHand, early, late)
 			}
 		})
 	}

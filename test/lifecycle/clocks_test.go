@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"dems"
 	"dems/client"
+	"dems/cluster"
 	"dems/frontend/rest"
 	"dems/node"
 )
@@ -73,4 +75,38 @@ func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
 		}
 		s.WaitEqual()
 	})
+}
+
+// TestConvictionWhileAJudgesClockJumps has a follower give its verdict before it has noticed that its clock is ahead.
+func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
+	for name, ahead := range map[string]time.Duration{
+		"the leader refuses the verdict":     12 * time.Minute,
+		"the verdict outdates the other one": 3 * time.Minute,
+	} {
+		t.Run(name, func(t *testing.T) {
+			var fast atomic.Value
+			clock := func(config *node.Config) {
+				id := config.ID
+				config.Now = func() time.Time {
+					if fast.Load() == id {
+						return time.Now().Add(ahead)
+					}
+					return time.Now()
+				}
+			}
+
+			run(t, 3, clock, func(s *site) {
+				leader := s.WaitLeader()
+				followers := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return id == leader })
+				defer s.load()()
+
+				began := time.Now()
+				fast.Store(followers[0])
+				s.convict(followers[1])
+				if took := time.Since(began); took > 15*time.Second {
+					s.t.Errorf("the wrong node is replaced after %v", took)
+				}
+			})
+		})
+	}
 }
