@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -96,30 +95,26 @@ func (s Sale) Sell(ctx context.Context) (float64, error) {
 
 // audit checks that the event at a path is sold out, and that each place is on its guest list once.
 func (s Sale) audit(office *caller.Conn, path, token string) error {
+	type guests struct {
+		Event    struct{ Booked int }
+		Bookings []struct{ Place string }
+	}
+
 	places := map[string]bool{}
-	for after := ""; ; {
-		var page struct {
-			Event    struct{ Booked int }
-			Bookings []struct{ Place string }
-			Next     string
-		}
-		if err := office.Ask(caller.Get(path+"/bookings?limit=1000"+after, token), &page); err != nil {
-			return err
-		}
+	err := caller.Pages(office, path+"/bookings?limit=1000", token, func(page guests) error {
 		if page.Event.Booked != Places {
 			return fmt.Errorf("%d orders have booked %d seats", Orders, page.Event.Booked)
 		}
-
 		for _, line := range page.Bookings {
 			if s.Choice != Counted && places[line.Place] {
 				return fmt.Errorf("the place %q is sold twice", line.Place)
 			}
 			places[line.Place] = true
 		}
-		if s.Choice == Counted || page.Next == "" {
-			break
-		}
-		after = "&after=" + url.QueryEscape(page.Next)
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 
 	if s.Choice != Counted && len(places) != Places {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 
 	"dems/test/compare/internal/caller"
 )
@@ -34,35 +33,32 @@ type books struct {
 }
 
 func readBooks(office *caller.Conn, token string) (books, error) {
-	stored := books{places: map[string]bool{}}
-	for _, state := range []string{"booked", "held"} {
-		for after := ""; ; {
-			var page struct {
-				Event    event
-				Bookings []struct {
-					seat
-					Seats int
-					Place string
-				}
-				Next string
-			}
-			if err := office.Ask(caller.Get(eventPath+"/bookings?limit=1000&state="+state+after, token), &page); err != nil {
-				return books{}, fmt.Errorf("audit: %w", err)
-			}
+	type guests struct {
+		Event    event
+		Bookings []struct {
+			seat
+			Seats int
+			Place string
+		}
+	}
 
-			stored.event = page.Event
-			for _, line := range page.Bookings {
-				if line.Place != "" {
-					stored.places[line.Place] = true
-				}
-				for range cmp.Or(line.Seats, 1) {
-					stored.seats = append(stored.seats, line.seat)
-				}
+	stored := books{places: map[string]bool{}}
+	add := func(page guests) error {
+		stored.event = page.Event
+		for _, line := range page.Bookings {
+			if line.Place != "" {
+				stored.places[line.Place] = true
 			}
-			if page.Next == "" {
-				break
+			for range cmp.Or(line.Seats, 1) {
+				stored.seats = append(stored.seats, line.seat)
 			}
-			after = "&after=" + url.QueryEscape(page.Next)
+		}
+		return nil
+	}
+
+	for _, state := range []string{"booked", "held"} {
+		if err := caller.Pages(office, eventPath+"/bookings?limit=1000&state="+state, token, add); err != nil {
+			return books{}, fmt.Errorf("audit: %w", err)
 		}
 	}
 	return stored, nil
