@@ -13,7 +13,7 @@ import (
 
 var errUnknown = &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: errSilent}
 
-func TestVerdictIsGivenOnce(t *testing.T) {
+func TestVerdictIsNotRepeatedForEachVote(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() {
 			f.failures = []error{errUnknown, &cluster.ReplicaError{Kind: cluster.NotLeader, Err: errSilent}}

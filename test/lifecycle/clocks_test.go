@@ -1,7 +1,9 @@
 package lifecycle
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/rest"
 	"dems/node"
+	"dems/test/faultnet"
 )
 
 // trimByREST trims the history as a client does.
@@ -77,34 +80,52 @@ func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
 	})
 }
 
-// TestConvictionWhileAJudgesClockJumps has a follower give its verdict before it has noticed that its clock is ahead.
+// TestConvictionWhileAJudgesClockJumps has the leader and a follower judge the third node before one of them has
+// noticed that its clock is wrong. The follower is far from that node, so its verdict comes second.
 func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
-	for name, ahead := range map[string]time.Duration{
-		"the leader refuses the verdict":     12 * time.Minute,
-		"the verdict outdates the other one": 3 * time.Minute,
+	for name, c := range map[string]struct {
+		ofLeader bool
+		jump     time.Duration
+	}{
+		"the follower's verdict is refused":       {false, 12 * time.Minute},
+		"the follower's outdates the leader's":    {false, 3 * time.Minute},
+		"the leader's is outdated from the start": {true, -3 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var fast atomic.Value
+			skews := map[cluster.NodeID]*atomic.Int64{"n1": {}, "n2": {}, "n3": {}}
 			clock := func(config *node.Config) {
-				id := config.ID
-				config.Now = func() time.Time {
-					if fast.Load() == id {
-						return time.Now().Add(ahead)
-					}
-					return time.Now()
-				}
+				skew := skews[config.ID]
+				config.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 			}
 
 			run(t, 3, clock, func(s *site) {
+				time.Sleep(time.Minute) // log time stands still meanwhile
 				leader := s.WaitLeader()
 				followers := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return id == leader })
-				defer s.load()()
+				judge, wrong := followers[0], followers[1]
+				s.Network.SetLink(s.Address(wrong), s.Address(judge), faultnet.Link{Delay: 100 * time.Millisecond})
+				jumping := judge
+				if c.ofLeader {
+					jumping = leader
+				}
 
+				// A first jump shows when the node compares clocks. The next comparison is a second later.
+				skews[jumping].Store(int64(-time.Minute))
+				s.Eventually("the clocks are compared", func(context.Context) error {
+					if !strings.Contains(s.logged(), "clock differs from the majority's") {
+						return errors.New("no warning")
+					}
+					return nil
+				})
+
+				defer s.load()()
 				began := time.Now()
-				fast.Store(followers[0])
-				s.convict(followers[1])
-				if took := time.Since(began); took > 15*time.Second {
-					s.t.Errorf("the wrong node is replaced after %v", took)
+				skews[jumping].Add(int64(c.jump))
+				s.convict(wrong)
+
+				// Verdicts are repeated after five seconds. If the first ones convict, the clock has had no effect.
+				if took := time.Since(began); took < 5*time.Second || took > 15*time.Second {
+					s.t.Errorf("the wrong node is replaced after %v, want 5 to 15 s", took)
 				}
 			})
 		})
