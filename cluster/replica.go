@@ -231,6 +231,11 @@ type NodeStatus struct {
 
 	// Older has the connected front ends that know a lower level than the node, in the order of their names.
 	Older []FrontEndLevel
+
+	// So does one that knows only level 3.
+
+	// Rechecking says that a node is leaving, and this one has not read all its history since. Gaps may grow.
+	Rechecking bool
 }
 
 // FrontEndLevel is the highest level that a front end knows.

@@ -142,7 +142,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 	reporter := &health.Reporter{
 		Flags: config.flags(), Version: config.Version, Now: config.Now, Folder: n.folder, Phase: n.phase,
 		Raft: n.raft, Shortage: shortage, Endpoint: config.Endpoint, Peers: n.peers, State: n.state,
-		Gaps: n.archive.Gaps,
+		Archive: n.archive,
 	}
 	n.watch = &health.Watch{
 		Self: n.state.Node(), Logger: config.Logger, Phase: n.phase, Raft: n.raft, Shortage: shortage, Peers: n.peers,

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -121,7 +122,24 @@ func (v *View) cannotLose(id cluster.NodeID) string {
 	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
 		return fmt.Sprintf("%s is being replaced", begun[0].Node)
 	}
-	return v.cannotCarry(v.votersBesides(id))
+	return cmp.Or(v.cannotCarry(v.votersBesides(id)), v.awaitsRecheck(id))
+}
+
+// awaitsRecheck returns why it is not known yet that a majority of the other voters has all history, or "". They read
+// their files once a node is leaving, so that it can still repair them. A node that does not answer repairs nothing.
+func (v *View) awaitsRecheck(id cluster.NodeID) string {
+	if member := v.member(id); !v.answers(&member) {
+		return ""
+	}
+
+	others := v.votersBesides(id)
+	checked := slices.DeleteFunc(v.healthyOf(others), func(other cluster.NodeID) bool {
+		return v.lacksHistory(other) || v.statusOf(other).Rechecking
+	})
+	if needed := Majority(len(others)); len(checked) < needed {
+		return fmt.Sprintf("of the voters %v only %v have checked their history, and %d are needed", others, checked, needed)
+	}
+	return ""
 }
 
 func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
@@ -169,14 +187,14 @@ func (v *View) isHealthy(id cluster.NodeID) bool {
 
 // lacksHistory reports whether a node lacks history that another member has.
 func (v *View) lacksHistory(id cluster.NodeID) bool {
-	return slices.ContainsFunc(v.gapsOf(id), v.AnybodyHas)
+	return slices.ContainsFunc(v.statusOf(id).Gaps, v.AnybodyHas)
 }
 
 // AnybodyHas reports whether a member that answers has some of the history that an entry of
 // NodeStatus.Gaps names.
 func (v *View) AnybodyHas(gap string) bool {
 	return slices.ContainsFunc(v.Members, func(member cluster.Member) bool {
-		return v.answers(&member) && !cluster.LacksAll(v.gapsOf(member.ID), gap)
+		return v.answers(&member) && !cluster.LacksAll(v.statusOf(member.ID).Gaps, gap)
 	})
 }
 
@@ -205,9 +223,9 @@ func (v *View) awaitsHistory(id cluster.NodeID) string {
 	return ""
 }
 
-func (v *View) gapsOf(id cluster.NodeID) []string {
+func (v *View) statusOf(id cluster.NodeID) cluster.NodeStatus {
 	if id == v.Self {
-		return v.Own.Gaps
+		return v.Own
 	}
-	return v.Statuses[id].Gaps
+	return v.Statuses[id]
 }

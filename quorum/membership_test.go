@@ -51,6 +51,8 @@ func addFact(v *View, node cluster.NodeID, what string) {
 		status.Gaps = cluster.SegmentGaps([]uint64{2})
 	case "lacks another":
 		status.Gaps = cluster.SegmentGaps([]uint64{7})
+	case "rechecks":
+		status.Rechecking = true
 	case "by hand":
 		v.MemberStatuses[at].Condition, v.MemberStatuses[at].ByHand = cluster.Convicted, true
 	case "empty":
@@ -105,6 +107,13 @@ func TestPlanOfChanges(t *testing.T) {
 		"it has the only history": {leaderView("1 2-", "n1 lacks history"), "wait n2", "history"},
 		"nobody has the history":  {leaderView("1 2-", "n1 lacks history", "n2 lacks history"), "remove n2", ""},
 		"no majority knows of it": {leaderView("1 2-", "n2 behind"), "wait n2", "has not applied"},
+
+		"another checks its files": {leaderView("1 2 3-", "n2 rechecks"), "wait n3", "checked their history"},
+		"the leader checks them":   {leaderView("1 2-", "n1 rechecks"), "wait n2", "checked their history"},
+		"the leaving one does":     {leaderView("1 2 3-", "n3 rechecks"), "remove n3", ""},
+		"a majority has checked":   {leaderView("1 2 3 4-", "n2 rechecks"), "remove n4", ""},
+		"those have to be whole":   {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks a segment"), "wait n4", "checked"},
+		"a dead one is no help":    {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "remove n3", ""},
 
 		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
 		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "all"},

@@ -248,6 +248,9 @@ func statusFields(c *cluster.Codec, status *cluster.NodeStatus) {
 	if c.Protocol >= cluster.Level3 {
 		cluster.List(c, &status.Older, cluster.MaxRegistrations, 1, frontEndLevelFields)
 	}
+	if c.Protocol >= cluster.Level4 {
+		c.Flag(&status.Rechecking)
+	}
 }
 
 func frontEndLevelFields(c *cluster.Codec, frontEnd *cluster.FrontEndLevel) {

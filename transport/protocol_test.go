@@ -36,18 +36,20 @@ func TestStatusHasTheFieldsThatBothEndsKnow(t *testing.T) {
 		ofLevel2 := append([]byte{replyFrame}, write(t, status, atLevel2(statusFields))...)
 		status.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}}
 		ofLevel3 := append(slices.Clone(ofLevel2), "\x01\x03fe2\x02"...)
+		status.Rechecking = true
+		ofLevel4 := append(slices.Clone(ofLevel3), 1)
 
 		n1, fe1 := lab.start("n1", Config{}), lab.start("fe1", Config{})
 		n1.Serve(&stub{status: func(context.Context) (cluster.NodeStatus, error) { return status, nil }})
-		for level, want := range map[cluster.Level][]byte{2: ofLevel2, 3: ofLevel3, cluster.MaxLevel + 1: ofLevel3} {
+		for level, want := range map[cluster.Level][]byte{2: ofLevel2, 3: ofLevel3, 4: ofLevel4, cluster.MaxLevel + 1: ofLevel4} {
 			got, err := firstReply(dialKnowing(t, level, fe1, n1), rawRequest("status", nothing{}, nothingFields))
 			if err != nil || !bytes.Equal(got, want) {
 				t.Errorf("level %d: got %x, %v; want %x", level, got, err, want)
 			}
 		}
 
-		if got, err := fe1.Replica("n1").Status(t.Context()); !slices.Equal(got.Older, status.Older) {
-			t.Errorf("older are %v; %v", got.Older, err)
+		if got, err := fe1.Replica("n1").Status(t.Context()); !slices.Equal(got.Older, status.Older) || !got.Rechecking {
+			t.Errorf("older are %v, rechecking %t; %v", got.Older, got.Rechecking, err)
 		}
 	})
 }

@@ -496,6 +496,23 @@ func TestChangesWaitForHistory(t *testing.T) {
 	})
 }
 
+// TestRemovalsWaitForUnnoticedDamage removes all nodes but one, whose file has changed without a sign.
+func TestRemovalsWaitForUnnoticedDamage(t *testing.T) {
+	run(t, 3, ahead, func(s *site) {
+		s.age(3)
+		path := s.segmentFiles("n3")[1]
+		before, err := os.Stat(path)
+		s.must(err)
+		s.must(errors.Join(flip(path), os.Chtimes(path, before.ModTime(), before.ModTime())))
+
+		s.remove("n1")
+		s.remove("n2")
+		if got := s.inspect(s.save()).Coverage; !got.IsWhole() || got.Segments != 3 {
+			s.t.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
 	run(t, 3, ahead, func(s *site) {
 		s.age(2)

@@ -19,6 +19,9 @@ func (a *Archive) Gaps() (files []string) {
 	return append(files, cluster.SegmentGaps(a.segments.Lacking())...)
 }
 
+// Recheck has the history read once while the same nodes are leaving. It reports whether that still goes on.
+func (a *Archive) Recheck(leaving []cluster.NodeID) bool { return a.segments.Recheck(leaving) }
+
 // Problems returns the problems of the history that this node lacks.
 func (a *Archive) Problems() (problems []cluster.Problem) {
 	if a.awaitsDrop() {

@@ -35,7 +35,10 @@ type Reporter struct {
 		TopologyOf(machine *fsm.Machine) cluster.Topology
 		ViewForAnswer(look func(*fsm.Machine)) error
 	}
-	Gaps func() []string // the parts of the history that the node lacks
+	Archive interface {
+		Gaps() []string
+		Recheck(leaving []cluster.NodeID) (goesOn bool)
+	}
 }
 
 // Status implements cluster.Replica.
@@ -68,7 +71,10 @@ func (r *Reporter) Status(context.Context) (cluster.NodeStatus, error) {
 		return cluster.NodeStatus{}, err
 	}
 
-	status.Gaps = r.Gaps() // of the state above, or a later one
+	// In this order, the gaps have all that a finished check has found. They are of the state above, or a later one.
+	status.Rechecking = r.Archive.Recheck(known.Topology.Nodes(cluster.Leaving))
+	status.Gaps = r.Archive.Gaps()
+
 	status.Configuration = max(known.Index, known.Topology.Index)
 	if known.Topology.Index >= status.Topology.Index {
 		status.Topology = known.Topology

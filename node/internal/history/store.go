@@ -62,6 +62,7 @@ type Store struct {
 	sealed  wait.Signal   // for write
 	lacking wait.Signal   // for fetchMissing
 	dropped wait.Signal   // for sweep
+	doubted wait.Signal   // for readUnread
 	changed wait.Signal   // for the reader of Changed
 
 	packer segment.Packer // used while writing is full
@@ -76,6 +77,8 @@ type Store struct {
 	fresh     []cluster.SealedSegment // the last that were written
 	written   chan struct{}           // closed and replaced whenever unwritten gets shorter
 	missing   map[uint64]bool         // kept segments without an intact file; true if no peer has one either
+	leaving   []cluster.NodeID        // of the last call of Recheck
+	unread    []cluster.Segment       // since they began to leave; shared with a view
 }
 
 // Open returns the store of a data folder whose state has a history. It reads no segment.
@@ -83,6 +86,7 @@ func Open(config Config, state cluster.History) (*Store, error) {
 	s := &Store{
 		config: config, writing: make(chan struct{}, 1), done: make(chan struct{}), written: make(chan struct{}),
 		sealed: wait.NewSignal(), lacking: wait.NewSignal(), dropped: wait.NewSignal(), changed: wait.NewSignal(),
+		doubted: wait.NewSignal(),
 	}
 	return s, s.Restored(state)
 }
@@ -253,6 +257,7 @@ func (s *Store) Run(ctx context.Context) error {
 	defer stop()
 	background.Go(func() { s.fetchMissing(ctx) })
 	background.Go(func() { s.scrub(ctx) })
+	background.Go(func() { s.readUnread(ctx) })
 	background.Go(func() { s.sweep(ctx) })
 
 	for {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -136,6 +137,36 @@ func TestUnwrittenSegmentsHoldUpSnapshotsAndThenTheState(t *testing.T) {
 		if before != 0 || passed.Load() != 2 {
 			t.Errorf("%d have passed before the disk wrote, and %d after", before, passed.Load())
 		}
+	})
+}
+
+func TestFilesAreReadOnceForEachRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, first, second := configOf(t), sealedOf(1, []byte("first")), sealedOf(2, []byte("second"))
+		config.Ready = func() bool { return false }
+		for _, one := range []cluster.SealedSegment{first, second} {
+			must(t, WriteFile(config.DataDir, one.Segment, segment.Pack(one.Facts)))
+		}
+		s, err := Open(config, historyOf(first, second))
+		must(t, err)
+		go s.Run(t.Context())
+
+		recheck := func(leaving cluster.NodeID, lacking ...uint64) {
+			t.Helper()
+			began := s.Recheck([]cluster.NodeID{leaving})
+			synctest.Wait() // no time passes, so the scrub finds nothing
+			if goesOn := s.Recheck([]cluster.NodeID{leaving}); !began || goesOn || !slices.Equal(s.Lacking(), lacking) {
+				t.Errorf("%s: began %t, goes on %t, lacks %v, want %v", leaving, began, goesOn, s.Lacking(), lacking)
+			}
+		}
+
+		recheck("n2")
+		must(t, WriteFile(config.DataDir, second.Segment, segment.Pack([]byte("rotten"))))
+		recheck("n3", 2)
+		if s.Recheck(nil) {
+			t.Error("files are read although the removal was called off")
+		}
+		recheck("n3", 2)
 	})
 }
 
