@@ -234,7 +234,7 @@ type NodeStatus struct {
 
 	// So does one that knows only level 3.
 
-	// Rechecking says that a node is leaving, and this one has not read all its history since. Gaps may grow.
+	// Rechecking says that a node is leaving, and this one has not read all its segments since. Gaps may grow.
 	Rechecking bool
 }
 

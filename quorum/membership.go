@@ -126,12 +126,9 @@ func (v *View) cannotLose(id cluster.NodeID) string {
 }
 
 // awaitsRecheck returns why it is not known yet that a majority of the other voters has all history, or "". They read
-// their files once a node is leaving, so that it can still repair them. A node that does not answer repairs nothing.
+// their segments once a node is leaving, so that it can still repair them. It may be silent for a moment only, so
+// they are awaited whether or not it answers.
 func (v *View) awaitsRecheck(id cluster.NodeID) string {
-	if member := v.member(id); !v.answers(&member) {
-		return ""
-	}
-
 	others := v.votersBesides(id)
 	checked := slices.DeleteFunc(v.healthyOf(others), func(other cluster.NodeID) bool {
 		return v.lacksHistory(other) || v.statusOf(other).Rechecking

@@ -113,7 +113,7 @@ func TestPlanOfChanges(t *testing.T) {
 		"the leaving one does":     {leaderView("1 2 3-", "n3 rechecks"), "remove n3", ""},
 		"a majority has checked":   {leaderView("1 2 3 4-", "n2 rechecks"), "remove n4", ""},
 		"those have to be whole":   {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks a segment"), "wait n4", "checked"},
-		"a dead one is no help":    {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "remove n3", ""},
+		"it misses an answer":      {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "wait n3", "checked"},
 
 		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
 		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "all"},

@@ -504,8 +504,18 @@ func TestRemovalsWaitForUnnoticedDamage(t *testing.T) {
 		before, err := os.Stat(path)
 		s.must(err)
 		s.must(errors.Join(flip(path), os.Chtimes(path, before.ModTime(), before.ModTime())))
+		s.must(os.MkdirAll(filepath.Join(path+".tmp", "in the way"), 0o700)) // of the repair
 
-		s.remove("n1")
+		s.change(removal("n1"))
+		time.Sleep(20 * time.Second)
+		topology := s.Status("n3").Topology
+		if phase := topology.Site("n1").Phase; phase != cluster.Leaving {
+			s.t.Fatalf("n1 is %s before the file is repaired", phase)
+		}
+
+		s.must(os.RemoveAll(path + ".tmp"))
+		s.awaitEnd("n1", node.ErrRemoved)
+		s.Forget("n1")
 		s.remove("n2")
 		if got := s.inspect(s.save()).Coverage; !got.IsWhole() || got.Segments != 3 {
 			s.t.Errorf("%+v", got)

@@ -19,7 +19,7 @@ func (a *Archive) Gaps() (files []string) {
 	return append(files, cluster.SegmentGaps(a.segments.Lacking())...)
 }
 
-// Recheck has the history read once while the same nodes are leaving. It reports whether that still goes on.
+// Recheck has the segments read once while the same nodes are leaving. It reports whether that still goes on.
 func (a *Archive) Recheck(leaving []cluster.NodeID) bool { return a.segments.Recheck(leaving) }
 
 // Problems returns the problems of the history that this node lacks.
