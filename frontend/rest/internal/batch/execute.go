@@ -28,9 +28,11 @@ type lineExecutor struct {
 	answers  answerEncoder
 	answered int    // number of the last line
 	sequence uint64 // a log index at which all answered lines have been executed
-	slot     *places.Slot
-	work     places.Work // a step lasts until its answers are encoded
-	bulk     places.Work // likewise
+
+	// These are held until the answers are encoded.
+	slot *places.Slot
+	work places.Work
+	bulk places.Work
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
@@ -162,7 +164,6 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		return frontend.Replies{}, err
 	}
 
-	defer e.slot.Leave()
 	if commands[0].Op.Describe().Large {
 		if err := e.slot.Take(ctx); err != nil {
 			return frontend.Replies{}, err
@@ -251,7 +252,6 @@ func (e *lineExecutor) browse(l line) error {
 		return err
 	}
 
-	defer e.slot.Leave()
 	l.browse.ShortOnly = e.stream.isReleasedClient
 	browse := func(ctx context.Context) (frontend.Reply, error) {
 		return e.stream.config.Cluster.Browse(ctx, *l.browse)
@@ -295,6 +295,7 @@ func (e *lineExecutor) refuse(number int, err error) {
 func (e *lineExecutor) send() {
 	e.work.End()
 	e.bulk.End()
+	e.slot.Leave() // after the charge, so that the caller's next long work rests first
 	e.stream.lines.Add(float64(e.answers.count))
 	e.stream.outbox.put(e.stream.alive, e.answers.output)
 	e.answers.reset()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +16,9 @@ import (
 
 	"dems"
 	"dems/frontend"
+	"dems/frontend/internal/cost"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/places"
 	"dems/test/draw"
 )
 
@@ -87,6 +90,56 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 		}
 		if answers[3].Sequence != 3 || !slices.Equal(fake.sizes, []int{2, 1}) {
 			t.Errorf("the page is of index %d, and the batches have %v", answers[3].Sequence, fake.sizes)
+		}
+	})
+}
+
+// slowAnswers is a cluster whose reads are long, and an adviser that makes their encoding long. Each takes a second.
+type slowAnswers struct {
+	streamFake
+	plainAdviser
+	began chan time.Time
+}
+
+func (f *slowAnswers) DoSome(ctx context.Context, _ []dems.Command) (frontend.Replies, error) {
+	if cost.IsBrief(ctx) {
+		return frontend.Replies{}, cost.ErrLong
+	}
+
+	f.began <- time.Now()
+	time.Sleep(time.Second)
+	return frontend.Replies{Results: []dems.Result{{Code: dems.NotFound}}}, nil
+}
+
+func (f *slowAnswers) AdviceFor(*dems.Command, dems.Code) string {
+	time.Sleep(time.Second)
+	return ""
+}
+
+// While others write, a caller's second stream waits until the first has encoded its answer, and then for twice as long.
+func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := &slowAnswers{began: make(chan time.Time, 2)}
+		server := NewServer(Config{
+			Cluster: fake, Adviser: fake, Deadline: time.Minute, Now: time.Now,
+			Large: places.NewSlots(2), Pacer: places.NewPacer(func() bool { return true }),
+		}, prometheus.NewRegistry())
+		request := Request{By: "MTLC0001", Tenant: places.New().Take("MTLC0001", 0)}
+		schedule := draw.Example(t, dems.GetBookingSchedule)
+
+		var streams sync.WaitGroup
+		for range 2 {
+			streams.Go(func() {
+				e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, request))
+				defer e.stream.abort(nil)
+				e.execute(lines{all: []line{{number: 1}}, commands: []dems.Command{schedule}})
+				e.send()
+			})
+		}
+		streams.Wait()
+
+		if first, second := <-fake.began, <-fake.began; second.Sub(first) != 6*time.Second {
+			t.Errorf("the second read begins %v after the first, want 6s", second.Sub(first))
 		}
 	})
 }
