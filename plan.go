@@ -63,11 +63,7 @@ func (p *Plan) Validate() error {
 		return refusal
 	}
 
-	lines := make([]seating.Line, len(p.Rows))
-	for i, row := range p.Rows {
-		lines[i] = seating.Line(row)
-	}
-	if _, err := seating.Compile(lines); err != nil {
+	if _, err := seating.Compile(p.Rows); err != nil {
 		return newError(MalformedRequest, err.Error())
 	}
 	return nil

@@ -17,11 +17,7 @@ type plan struct {
 
 // newPlan returns nil if the rows have a mistake.
 func newPlan(put dems.Plan) *plan {
-	lines := make([]seating.Line, len(put.Rows))
-	for i, row := range put.Rows {
-		lines[i] = seating.Line(row)
-	}
-	layout, err := seating.Compile(lines)
+	layout, err := seating.Compile(put.Rows)
 	if err != nil {
 		return nil
 	}

@@ -24,15 +24,6 @@ type halls struct {
 	current map[dems.EventKey]dems.PlanID // of the events that rows are about
 }
 
-// LayoutOf compiles the rows of a hall's plan.
-func LayoutOf(plan *dems.Plan) (*seating.Plan, error) {
-	lines := make([]seating.Line, len(plan.Rows))
-	for i, row := range plan.Rows {
-		lines[i] = seating.Line(row)
-	}
-	return seating.Compile(lines)
-}
-
 // layoutAfter returns the layout that an event has once the rows of events are imported, or nil.
 func (p *Plan) layoutAfter(key dems.EventKey) *layout {
 	if len(p.halls.layouts) == 0 {
@@ -134,7 +125,7 @@ func (p *Plan) noteHallLine(line dems.ExportLine) error {
 func (p *Plan) keepLayout(plan *dems.Plan) error {
 	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
 
-	compiled, err := LayoutOf(plan)
+	compiled, err := seating.Compile(plan.Rows)
 	if err != nil {
 		return err
 	}

@@ -29,11 +29,7 @@ func (l *Ledger) putPlan(put *dems.Plan) {
 	}
 	l.removePlan(put.ID)
 
-	lines := make([]seating.Line, len(put.Rows))
-	for i, row := range put.Rows {
-		lines[i] = seating.Line(row)
-	}
-	layout, err := seating.Compile(lines)
+	layout, err := seating.Compile(put.Rows)
 	if err != nil {
 		l.objectf("the plan %s is impossible: %v", put.ID, err)
 		return

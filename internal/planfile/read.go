@@ -51,7 +51,7 @@ func Read(texts *sheet.Texts, options Options) (*Reading, error) {
 		return nil, errors.New(refusal.Detail)
 	}
 
-	layout, err := importer.LayoutOf(&r.Plan)
+	layout, err := seating.Compile(r.Plan.Rows)
 	if err != nil {
 		return nil, err
 	}

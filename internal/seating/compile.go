@@ -34,7 +34,7 @@ func tooManyPlaces() string { return fmt.Sprintf("a plan has at most %d places",
 
 // Compile makes a plan of lines. Its errors are of type *Error. The caller checks the spelling of
 // categories.
-func Compile(lines []Line) (*Plan, error) {
+func Compile[L ~Line](lines []L) (*Plan, error) {
 	if len(lines) == 0 {
 		return nil, refuse("a plan needs at least one row")
 	}
@@ -42,7 +42,11 @@ func Compile(lines []Line) (*Plan, error) {
 		return nil, refuse(tooManyPlaces())
 	}
 
-	c := compiler{source: slices.Clone(lines), plan: &Plan{lines: make([]lineInfo, len(lines))}}
+	c := compiler{source: make([]Line, len(lines)), plan: &Plan{lines: make([]lineInfo, len(lines))}}
+	for i, line := range lines {
+		c.source[i] = line
+	}
+
 	if err := c.readCategories(); err != nil {
 		return nil, err
 	}

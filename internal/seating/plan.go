@@ -27,12 +27,15 @@ const (
 )
 
 // A Line lists places of one row and category. A further line of the same section and row continues
-// the row to the right.
-type Line struct {
+// the row to the right. It is the underlying type of dems.PlanRow, tags included, so Compile takes those, too.
+type Line = struct {
+	Section  string `json:"section,omitzero"`
+	Row      string `json:"row,omitzero"`
+	Category string `json:"category,omitzero"`
 	// Places has labels and ranges between commas, from left to right, and "|" for an aisle.
-	Section, Row, Category, Places string
+	Places string `json:"places"`
 	// Rank is lower for better places. Zero means that of the line it continues, or else 1.
-	Rank uint32
+	Rank uint32 `json:"rank,omitzero"`
 }
 
 // A Place is an index in the plan's order: line by line as given, and from left to right.

@@ -79,11 +79,7 @@ func testPageReadsPlans(t *testing.T, p *consoleProxy) {
 			rows = append(rows, dems.PlanRow{Section: oneOf("", "East", " East"), Row: fmt.Sprint(row), Places: places})
 		}
 	}
-	var lines []seating.Line
-	for _, row := range rows {
-		lines = append(lines, seating.Line{Section: row.Section, Row: row.Row, Places: row.Places})
-	}
-	plan, err := seating.Compile(lines)
+	plan, err := seating.Compile(rows)
 	if err != nil {
 		t.Fatal(err)
 	}

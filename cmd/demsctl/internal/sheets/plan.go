@@ -117,7 +117,7 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 	if err != nil {
 		return err
 	}
-	layout, err := importer.LayoutOf(&view.Plan)
+	layout, err := seating.Compile(view.Plan.Rows)
 	if err != nil {
 		return fmt.Errorf("this demsctl cannot draw the plan: %w", err)
 	}
