@@ -28,7 +28,8 @@ PATIENT := dems/fsm dems/frontend dems/node
 BULKY := AgainstModel|InBulk
 # Tests of real processes that make test-full shall leave out: make test-full WITHOUT='TestCompose TestComposeDrill'.
 WITHOUT :=
-# The packages with tests of the bugs that are planted on purpose, which only the build tag planted has (internal/planted).
+# The flags that compile the planted bugs into the product (internal/planted), and the packages with tests that need them.
+WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
 PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
 # One way to compile, so that linters and tests share what is compiled. The race detector needs cgo.
 export CGO_ENABLED := 0
@@ -118,9 +119,9 @@ lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
 
 # This compiles much that no test needs, etcd for example, so make lint does without it.
 .PHONY: lint-rest
-lint-rest: ## lint what make lint does not compile: other build tags, macOS, the nested modules
+lint-rest: overlay ## lint what make lint does not compile: the planted bugs, macOS, the nested modules
 	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
-	$(call LINT,./fsm ./internal/planted)
+	$(GO) build $(WITH_BUGS) -o /dev/null ./cmd/demsd
 	export GOOS=darwin; $(call LINT,./cmd/demsd)
 	cd test/compare; $(call LINT,./...)
 	copy=$$(mktemp -d); trap 'rm -rf "$$copy"' EXIT; cp test/clients/* frontend/rest/openapi.json "$$copy"; cd "$$copy"; mkdir oapi; \
@@ -183,14 +184,22 @@ screenshot: ## the README's pictures: the map of a hall, and a cluster in which 
 race: ## the tests with the race detector, without lint and without real processes
 	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(STORIES) $(SIMULATION)
 
+.PHONY: overlay
+overlay:
+	mkdir -p bin/.planted
+	go run ./internal/planted/overlay "$(CURDIR)/bin/.planted"
+
+.PHONY: planted
+planted: overlay ## plant each bug, and expect the tests to find it; needs root
+	go test -count=1 -timeout 60m -v $(TESTFLAGS) -p 1 $(WITH_BUGS) -run Plant $(PLANTED)
+
 .PHONY: reliability
 reliability: export DEMS_RELIABILITY := full
-reliability: ## repetition and statistics: all seeds, the planted bugs, the limits on time, the peers (takes hours)
-	go test -count=1 -timeout 60m -v $(TESTFLAGS) -p 1 -tags planted -run Plant $(PLANTED)
+reliability: planted ## repetition and statistics: all seeds, the planted bugs, the limits on time, the peers (takes hours)
 	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(STORIES)
 	go test -count=1 -timeout 30m -v $(TESTFLAGS) -run OrdersAgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
-	go test -count=1 -timeout 30m -v $(TESTFLAGS) -tags planted -run Plant $(SIMULATION) -args -seeds 1000
+	go test -count=1 -timeout 30m -v $(TESTFLAGS) $(WITH_BUGS) -run Plant $(SIMULATION) -args -seeds 1000
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -p 1 ./test/reliability ./test/smoke $(ROOMS)
 	DEMS_RELIABILITY= $(MAKE) --no-print-directory race
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...

@@ -4,7 +4,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/field"
-	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -102,7 +101,7 @@ func (a *attributes) shown() *dems.Details {
 
 // title returns the title that makes events a series, to which bookings move.
 func (a *attributes) title() string {
-	if a.details == nil || planted.Has(planted.AnyTitle) {
+	if a.details == nil {
 		return ""
 	}
 	return a.details.Title

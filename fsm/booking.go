@@ -99,7 +99,6 @@ func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []
 	m.occupy(state, &lot{event: e, tickets: numbers}, places)
 	e.count(booking.category, len(numbers), 0)
 	m.customers.counts.gained(c, e, len(numbers))
-	c.planted.add(c.id, e)
 	m.closeCustomer(c, home)
 	m.closeEvent(state, e)
 }

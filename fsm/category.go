@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -71,9 +70,6 @@ func (e *event) freeIn(c category) uint32 {
 	}
 
 	q := e.quota(c)
-	if planted.Has(planted.OversoldCategory) {
-		return q.seats - q.booked
-	}
 	return q.seats - q.taken()
 }
 

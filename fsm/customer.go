@@ -34,7 +34,6 @@ const departureGroups = 4096
 // customer is the bookings, holds and waits of one customer, which the events have, too. Without any, a
 // customer with a short ID is kept for its version, and one with an own ID is forgotten.
 type customer struct {
-	planted    plantedCount // empty unless a bug is planted
 	id         dems.UserID
 	number     uint32
 	tag        uint64 // see userTag

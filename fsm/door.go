@@ -4,7 +4,6 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
-	"dems/internal/planted"
 )
 
 // A ticket is unused, inside or outside:
@@ -47,12 +46,6 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (lot
 		number = m.codes.ticketOf(command.Code)
 	}
 	l, found := m.findTicket(number)
-	if planted.Has(planted.VoidCode) && !found && number != 0 {
-		for next := range e.bookings.From(number) {
-			l, found = e.ticket(next)
-			break
-		}
-	}
 	switch {
 	case !found:
 		return lot{}, dems.UnknownTicket
@@ -71,14 +64,11 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 	}
 
 	scan, isUsed := l.event.checkIns.Get(l.tickets[0])
-	if planted.Has(planted.SecondScan) {
-		isUsed = isUsed && scan.by == command.By
-	}
 	switch {
 	case !isUsed:
 		scan = checkIn{time: packed.NewUint48(milliseconds(command.Time)), by: command.By}
 	case scan.outside:
-		scan.outside, result.Again = planted.Has(planted.SecondReturn), true
+		scan.outside, result.Again = false, true
 	default:
 		m.answerWith(result, &l, &scan)
 		return dems.AlreadyCheckedIn

@@ -2,11 +2,9 @@ package fsm
 
 import (
 	"iter"
-	"time"
 
 	"dems"
 	"dems/internal/feature"
-	"dems/internal/planted"
 )
 
 // Export returns the events of a city in chronological order, or those of all cities for the zero
@@ -54,9 +52,6 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		line := dems.ExportLine{Kind: dems.ExportBooking, Party: s.partyOf(&l)}
 		if feature.Has(s.Level(), feature.Orders) {
 			line.Tickets = new(l.appendTicketViews(nil, line.Places))
-			if planted.Has(planted.ForgetfulExport) {
-				(*line.Tickets)[0].CheckedIn = time.Time{}
-			}
 		}
 		if !put(l.seat, line) {
 			return false

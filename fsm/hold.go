@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -35,11 +34,7 @@ func (s *state) holdView(e *event, h hold) dems.Hold {
 }
 
 func (h hold) timer(e *event) timer {
-	due := h.expires
-	if planted.Has(planted.EarlyExpiry) {
-		due -= min(due, 2000)
-	}
-	return timer{time: due, hold: h.number, event: e.number}
+	return timer{time: h.expires, hold: h.number, event: e.number}
 }
 
 // holdsOf returns the customer's holds of an event, oldest first. The receiver and the event may be nil.
@@ -129,7 +124,7 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 
 // endingWith returns the lots that end together with a hold: those of its order, or itself.
 func (s *state) endingWith(e *event, h hold) []lot {
-	if o := s.orderOf(h.seat); o != nil && !planted.Has(planted.PartialOrder) {
+	if o := s.orderOf(h.seat); o != nil {
 		return s.lotsOf(o)
 	}
 	return []lot{h.lot(e)}

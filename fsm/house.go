@@ -3,7 +3,6 @@ package fsm
 import (
 	"dems"
 	"dems/fsm/internal/packed"
-	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -145,7 +144,7 @@ func (m *Machine) occupy(state *cityState, l *lot, places []seating.Place) {
 	}
 
 	e := l.event
-	if !e.house.openHall().Take(places...) && !planted.Has(planted.DoublePlace) {
+	if !e.house.openHall().Take(places...) {
 		m.fail("a place of %s is taken twice: %q", e.key, e.plan().names(places))
 	}
 	if l.isHeld() {

@@ -11,7 +11,6 @@ import (
 	"dems/cluster"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
-	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -199,10 +198,6 @@ func (t *keyTable) recompute(p *pace) (total sum) {
 
 // storeKey stores the result of a user's request under its key, and forgets keys if there are too many.
 func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, result []byte, applied *Applied) {
-	if planted.Has(planted.LostRecord) {
-		return
-	}
-
 	var buffer [128]byte // most records fit
 	owner, record := m.keyOwner(user), appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
 	m.keys.prepare(secret(m.sessions.open))

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems/fsm/internal/packed"
-	"dems/internal/planted"
 )
 
 // line finds the first wait of an event that fits. It has a queue for each category and number of seats
@@ -63,34 +62,11 @@ func (e *event) firstThatFits() (first uint64) {
 		return 0
 	}
 
-	if planted.Has(planted.BlockedLine) || planted.Has(planted.SmallestFirst) {
-		return e.plantedFirst()
-	}
-
 	for i := range e.line {
 		q := &e.line[i]
-		next, isBetter := q.head, first == 0 || q.head < first
-		if planted.Has(planted.Overtaken) {
-			next, isBetter = q.numbers.Last(), q.numbers.Last() > first
-		}
-
+		isBetter := first == 0 || q.head < first
 		if isBetter && e.fits(q.demand) {
-			first = next
-		}
-	}
-	return first
-}
-
-// plantedFirst is firstThatFits with the bug blocked-line or smallest-first.
-func (e *event) plantedFirst() (first uint64) {
-	var fewest uint8
-	for number, w := range e.waits.All() {
-		fits := e.fits(w.demand)
-		if fits && (first == 0 || w.seats < fewest) {
-			first, fewest = number, w.seats
-		}
-		if planted.Has(planted.BlockedLine) {
-			break
+			first = q.head
 		}
 	}
 	return first

@@ -9,7 +9,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/planted"
 )
 
 // Machine applies the entries of the replicated log to the state. It has many methods because each
@@ -131,7 +130,7 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 
 	m.index, m.timedWork, m.timedFacts = index, m.limits.timedWork, 0
 	applied := Applied{Kind: entry.Kind}
-	if entry.Salt != 0 && feature.Has(m.Level(), feature.Tickets) && !planted.Has(planted.Unsalted) {
+	if entry.Salt != 0 && feature.Has(m.Level(), feature.Tickets) {
 		m.useSalt(entry.Salt)
 	}
 	if !entry.Time.IsZero() && feature.Has(m.Level(), feature.BoxOffice) {

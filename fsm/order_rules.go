@@ -6,7 +6,6 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
-	"dems/internal/planted"
 )
 
 // noItem is the place of a refusal that concerns an order as a whole, or an item that it leaves out.
@@ -167,9 +166,7 @@ func (m *Machine) carryOut(r *seatRequest, former *order) *order {
 	for _, w := range r.wanted {
 		if h, held := m.customers.at(customer).plainHold(w.event); held {
 			takenOver := h.lot(w.event)
-			if !planted.Has(planted.SilentTakeover) {
-				m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))
-			}
+			m.effects = append(m.effects, m.release(&takenOver, dems.ReasonOrder))
 			m.vacate(&takenOver)
 		}
 		m.endWait(w.event, customer)

@@ -45,7 +45,6 @@ func TestImports(t *testing.T) {
 		"iter", "math/bits", "slices", "strconv", "crypto/aes", "crypto/cipher",
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
-		"dems/internal/planted",                        // nothing, in this build
 		"dems/internal/feature", "dems/internal/field", // tables
 		"dems/internal/seating",    // plans and the choice of places; test/structure holds that it is pure
 		"dems/fsm/internal/packed", // containers; test/structure holds that they are pure

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -179,7 +178,7 @@ func (r *seatRequest) moreEventsLike(e *event) (more int) {
 func (m *Machine) settleFreed(r *seatRequest) {
 	for i := range r.freed {
 		l := &r.freed[i]
-		mayLeaveGap := l.event.house != nil && !planted.Has(planted.MissedGap)
+		mayLeaveGap := l.event.house != nil
 		if r.kept(l) < l.size() || mayLeaveGap {
 			m.settle(l.event)
 		}

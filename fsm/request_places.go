@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems"
-	"dems/internal/planted"
 	"dems/internal/seating"
 )
 
@@ -50,7 +49,7 @@ func (r *seatRequest) pickPlaces(w *want) dems.Code {
 		switch {
 		case !found:
 			unknown = append(unknown, name)
-		case slices.Contains(own, place), r.mayPick(e, place), planted.Has(planted.DoublePlace):
+		case slices.Contains(own, place), r.mayPick(e, place):
 			w.places = append(w.places, place)
 		default:
 			taken = append(taken, name)

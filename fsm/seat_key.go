@@ -5,7 +5,6 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
-	"dems/internal/planted"
 )
 
 // A customer has its bookings, holds and waits under a seat key of 48 bits:
@@ -103,17 +102,12 @@ func (e *event) countsWith(other *event, user dems.UserID) bool {
 // the user has so many more foreign events in its month. c is the user's customer, or nil.
 func (s *state) withinLimit(user dems.UserID, c *customer, e *event, more int) bool {
 	limit, limited := s.catalogue.monthlyLimit()
-	if planted.Has(planted.FixedLimit) {
-		limit, limited = dems.MaxForeignBookingsPerMonth, true
-	}
 
 	switch {
 	case !limited || !e.key.IsForeign(user):
 		return true
 	case c == nil:
 		return more <= limit
-	case c.planted.reached(e, limit):
-		return false
 	}
 	return s.customers.counts.hasAtMost(c, limit-more, e.place.month())
 }
@@ -178,7 +172,6 @@ func (m *Machine) changeMonth(former, e *event) {
 			m.customers.counts.lost(c, former)
 			m.customers.counts.gained(c, e, seats)
 		}
-		c.planted.moved(c.id, former)
 		m.closeCustomer(c, home)
 	}
 

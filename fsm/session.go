@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/planted"
 
 	"github.com/zeebo/xxh3"
 )
@@ -172,9 +171,6 @@ func (m *Machine) storeBatch(s *session, number uint64, results []byte, digest c
 		if s.tooOld(s.batches[i].number) {
 			m.forgetBatch(s, &s.batches[i])
 		}
-	}
-	if planted.Has(planted.LostRecord) {
-		return
 	}
 	b := s.place(number)
 	*b = batch{number: number, index: m.index, results: results, digest: digest}

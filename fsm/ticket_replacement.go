@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"dems"
-	"dems/internal/planted"
 )
 
 // operateReplaceTicket gives a seat a new number, and perhaps another customer or order. Nothing is settled in between,
@@ -46,12 +45,7 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	}
 
 	m.endWait(l.event, m.customerOf(next))
-	number := old.Number
-	if planted.Has(planted.KeptCode) {
-		m.addTickets(l.event, next, l.tickets, places)
-	} else {
-		number = m.book(l.event, next, 1, places)
-	}
+	number := m.book(l.event, next, 1, places)
 	replacement, _ := m.findTicket(number)
 	if o := m.orderOf(next); o != nil {
 		m.changedOrders = append(m.changedOrders, m.orderView(m.revise(o)))

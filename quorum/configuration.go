@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // leaderMemory is how long Leader avoids a node that failed to lead and that no majority names.
@@ -127,9 +126,6 @@ func (c *Configuration) reports(p *Peer, next *Configuration) bool {
 // isNewerBy reports whether a peer reports a newer configuration. Its incarnation does not matter:
 // otherwise a server that missed the replacement of most voters would never learn of it.
 func (c *Configuration) isNewerBy(p *Peer) bool {
-	if planted.Has(planted.Stranded) && !c.Current(p) {
-		return false
-	}
 	if t := &p.Status.Topology; !c.isOwn(p) || t.Level != 0 && (!p.Status.Ready || t.Index != p.Status.Configuration) {
 		return false // while a node applies its log again, members and topology are of different times
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // Standing is what a peer's status means to a node without a log that wants to found a cluster.
@@ -65,9 +64,6 @@ func StandingOf(
 // MayFound reports whether enough nodes consent to a new cluster: all of them. A majority is not
 // enough, because the silent node may hold the only copy of a cluster's data.
 func MayFound(consenting, founders int) bool {
-	if planted.Has(planted.MajorityFounding) {
-		return consenting >= Majority(founders)
-	}
 	return consenting == founders
 }
 
@@ -77,7 +73,7 @@ func MayFound(consenting, founders int) bool {
 //
 // A cluster with a front end awaits nobody. Version 0.1.0 served before all founders had come.
 func AwaitedFounders(members []cluster.Member, registry *cluster.Registry) []cluster.NodeID {
-	if len(registry.FrontEnds) > 0 || planted.Has(planted.MajorityFounding) {
+	if len(registry.FrontEnds) > 0 {
 		return nil
 	}
 

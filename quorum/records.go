@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // Window is how many of the last log indexes have their votes kept. A node keeps as many of its
@@ -146,9 +145,6 @@ func (r *records) Add(v *cluster.Vote) []Finding {
 // judge compares the votes at an index with the majority's.
 func (r *records) judge(s *slot) []Finding {
 	var findings []Finding
-	if planted.Has(planted.LateIsWrong) {
-		r.voteForLate(s)
-	}
 	state, stateAgreed := r.agreed(s, recordedState)
 	results, resultsAgreed := r.agreed(s, recordedResults)
 	for i := range s.votes {
@@ -173,15 +169,6 @@ func (r *records) judge(s *slot) []Finding {
 		}
 	}
 	return findings
-}
-
-// voteForLate adds votes for no state of the voters that have not voted yet.
-func (r *records) voteForLate(s *slot) {
-	for id, incarnation := range r.voters {
-		if who := (cluster.Incarnation{Node: id, Number: incarnation}); s.of(who) == nil {
-			s.votes = append(s.votes, recordedVote{who: who})
-		}
-	}
 }
 
 // finding returns the finding that a vote's state is wrong.
@@ -231,9 +218,6 @@ func (r *records) runUpTo(who cluster.Incarnation, last uint64) (run int) {
 
 // wrongAt reports whether a node's vote at an index is known to differ from the majority's.
 func (r *records) wrongAt(id cluster.NodeID, incarnation, index uint64) (Finding, bool) {
-	if planted.Has(planted.Gullible) {
-		return Finding{Node: id, Incarnation: incarnation, Index: index}, true
-	}
 	s := &r.slots[index%Window]
 	if s.index != index || r.voters[id] != incarnation {
 		return Finding{}, false

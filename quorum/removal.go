@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // Removal is the proof that one incarnation of a node has left the cluster's configuration for
@@ -137,9 +136,6 @@ func claimOf(
 func (r *Removal) Check() error {
 	members := slices.Compact(slices.Clone(r.Cluster))
 	needed := Majority(len(members))
-	if planted.Has(planted.Hasty) {
-		needed = 1
-	}
 	counted := make(map[cluster.NodeID]bool)
 	for _, peer := range r.Peers {
 		if peer == r.ID || !slices.Contains(members, peer) || counted[peer] {

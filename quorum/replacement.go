@@ -7,7 +7,6 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // Action is a step of the leader's replica manager.
@@ -55,8 +54,7 @@ func planReplacement(v *View) Step {
 			return Step{Action: HandOver, Node: own.Node, Incarnation: own.Incarnation, To: successor}
 		}
 	}
-	impatient := planted.Has(planted.Impatient) && len(v.inOrder(cluster.Convicted)) > 0
-	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 && !impatient {
+	if begun := v.inOrder(cluster.Expelled, cluster.Rejoining); len(begun) > 0 {
 		return v.goOn(&begun[0])
 	}
 	var waiting Step

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 const (
@@ -58,7 +57,7 @@ func (s *Suspects) SetVoters(members []cluster.Member) { s.take(s.records.SetVot
 // beyond last, an index far ahead of the log: they would displace all other votes.
 func (s *Suspects) Add(from cluster.NodeID, votes []cluster.Vote, last uint64) (due bool) {
 	for i := range votes {
-		if votes[i].Node == from && votes[i].Index <= last && !planted.Has(planted.Blind) {
+		if votes[i].Node == from && votes[i].Index <= last {
 			s.take(s.records.Add(&votes[i]))
 		}
 	}
@@ -122,7 +121,7 @@ func (s *Suspects) Due(now time.Time, statuses []cluster.MemberStatus, self clus
 		if !convicted || statuses[i].ByHand || now.Sub(since) < lapseTimeout || s.hasGiven(who, now) {
 			continue
 		}
-		if finding, right := s.records.rightSince(who, statuses[i].Since); right && !planted.Has(planted.Unforgiving) {
+		if finding, right := s.records.rightSince(who, statuses[i].Since); right {
 			findings = append(findings, finding)
 		}
 	}

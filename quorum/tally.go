@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // Ballot is one node's result for one log entry.
@@ -135,9 +134,6 @@ func (t *Tally) counting(voters Voters, dst []*Ballot) []*Ballot {
 		if b := &t.ballots[i]; voters.Counts(b.Node, b.Incarnation) && !Outdates(b.Topology, t.Configuration) {
 			dst = append(dst, b)
 		}
-	}
-	if planted.Has(planted.DoubleVote) && len(dst) > 0 {
-		dst = append(dst, dst[0])
 	}
 	return dst
 }

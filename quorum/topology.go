@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/planted"
 )
 
 // leastWitnesses is how many nodes have to report a topology until a server that does not know them
@@ -15,7 +14,7 @@ const leastWitnesses = 2
 // under a topology with a later index. The answer does not count until the voters of that topology
 // are known. A node that lies about the index only excludes itself.
 func Outdates(topology, configuration uint64) bool {
-	return topology > configuration && !planted.Has(planted.FormerMembers)
+	return topology > configuration
 }
 
 // witnessesNeeded returns how many of some reported nodes have to agree until a server believes them

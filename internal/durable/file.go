@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"dems/internal/planted"
 )
 
 // Write makes a file, or replaces one. On the way it uses the file's name with .tmp added.
@@ -22,10 +20,7 @@ func Write(path string, mode fs.FileMode, data []byte) error {
 		return err
 	}
 	_, err = file.Write(data)
-	if !planted.Has(planted.UnsyncedFile) {
-		err = errors.Join(err, file.Sync())
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(next))
 	}
 	return Rename(next, path)

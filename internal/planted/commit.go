@@ -1,34 +1,36 @@
 package planted
 
-// The bugs that leave out a condition of the early commit in package election. Random faults seldom
-// lead to the histories that show them, so the tests of that package construct these.
 const (
-	// EarlyFormerTerm makes followers commit entries of a term before their leader's.
-	EarlyFormerTerm Bug = "early-former-term"
-	// EarlyNewTerm makes followers commit entries before the first one of their term is applied.
-	EarlyNewTerm Bug = "early-new-term"
-	// EarlyFormerVoters makes followers commit entries behind a configuration that they have not applied.
-	EarlyFormerVoters Bug = "early-former-voters"
-	// EarlyAnyEntry makes followers commit entries of every kind, such as the revocation of their leader.
-	EarlyAnyEntry Bug = "early-any-entry"
-	// EarlyAfterRestart makes followers commit without regard to the entries that they had at their start.
-	EarlyAfterRestart Bug = "early-after-restart"
-	// EarlyDuringSnapshot makes followers count the voters while a snapshot is about to change them.
-	EarlyDuringSnapshot Bug = "early-during-snapshot"
-	// EarlyMinority makes a follower and its leader a majority of any number of voters.
-	EarlyMinority Bug = "early-minority"
-	// EarlyNonvoter makes followers commit although they have no vote.
-	EarlyNonvoter Bug = "early-nonvoter"
-	// EarlyRemovedLeader makes followers count a leader that has no vote.
-	EarlyRemovedLeader Bug = "early-removed-leader"
-	// EarlyAnyIncarnation makes followers take the vote of another incarnation for their own.
-	EarlyAnyIncarnation Bug = "early-any-incarnation"
+	earlyCommit = "node/election/early_commit.go"
+	isMajority  = "return selfVotes && leaderVotes && areEnough"
 )
 
-// CommitBugs returns the bugs of the early commit. They are not among Bugs.
-func CommitBugs() []Bug {
-	return []Bug{
-		EarlyFormerTerm, EarlyNewTerm, EarlyFormerVoters, EarlyAnyEntry, EarlyAfterRestart, EarlyDuringSnapshot,
-		EarlyMinority, EarlyNonvoter, EarlyRemovedLeader, EarlyAnyIncarnation,
-	}
-}
+// The bugs that leave out a condition of the early commit in package election. Random faults seldom
+// lead to the histories that show them, so the tests of that package construct these.
+var (
+	// EarlyFormerTerm makes followers commit entries of a term before their leader's.
+	EarlyFormerTerm = Commits.add("early-former-term", never(earlyCommit, "last.Term != request.Term"))
+	// EarlyNewTerm makes followers commit entries before the first one of their term is applied.
+	EarlyNewTerm = Commits.add("early-new-term", after(earlyCommit, "case raft.LogNoop:", "return false"))
+	// EarlyFormerVoters makes followers commit entries behind a configuration that they have not applied.
+	EarlyFormerVoters = Commits.add("early-former-voters", after(earlyCommit, "case raft.LogConfiguration:", "return false"))
+	// EarlyAnyEntry makes followers commit entries of every kind, such as the revocation of their leader.
+	EarlyAnyEntry = Commits.add("early-any-entry", after(earlyCommit, "case raft.LogCommand:", "return false"))
+	// EarlyAfterRestart makes followers commit without regard to the entries that they had at their start.
+	EarlyAfterRestart = Commits.add("early-after-restart",
+		before(earlyCommit, "return &earlyCommit{", "return &earlyCommit{raft: r, self: self}"))
+	// EarlyDuringSnapshot makes followers count the voters while a snapshot is about to change them.
+	EarlyDuringSnapshot = Commits.add("early-during-snapshot",
+		before("node/election/inbox.go", "in.settle() // the next request is judged", "return"))
+	// EarlyMinority makes a follower and its leader a majority of any number of voters.
+	EarlyMinority = Commits.add("early-minority", before(earlyCommit, isMajority, "areEnough = true"))
+	// EarlyNonvoter makes followers commit although they have no vote.
+	EarlyNonvoter = Commits.add("early-nonvoter",
+		before(earlyCommit, isMajority, "selfVotes, areEnough = true, voters.Majority() <= 2"))
+	// EarlyRemovedLeader makes followers count a leader that has no vote.
+	EarlyRemovedLeader = Commits.add("early-removed-leader",
+		before(earlyCommit, isMajority, "leaderVotes, areEnough = true, voters.Majority() <= 2"))
+	// EarlyAnyIncarnation makes followers take the vote of another incarnation for their own.
+	EarlyAnyIncarnation = Commits.add("early-any-incarnation",
+		before(earlyCommit, isMajority, "selfVotes = voters.Has(e.self.Node)"))
+)

@@ -1,16 +1,19 @@
 package planted
 
 // The bugs that leave out a sync. Only a power loss shows them, so the simulation cannot.
-const (
+var (
 	// UnsyncedLog makes nodes acknowledge entries and votes before raft.db is on the disk.
-	UnsyncedLog Bug = "unsynced-log"
+	UnsyncedLog = Syncs.add("unsynced-log",
+		Edit{"node/storage/folder.go", "BoltOptions: boltOptions(false)", "BoltOptions: boltOptions(false), NoSync: BUG"})
 	// UnsyncedSnapshot makes nodes drop entries before the snapshot that has them is on the disk.
-	UnsyncedSnapshot Bug = "unsynced-snapshot"
+	UnsyncedSnapshot = Syncs.add("unsynced-snapshot",
+		Import("node/storage/snapshots.go", "reflect"),
+		before("node/storage/snapshots.go", "return &Snapshots{store: store,",
+			`*(*bool)(reflect.ValueOf(store).Elem().FieldByName("noSync").Addr().UnsafePointer()) = true`))
 	// UnsyncedCityLog makes nodes take snapshots before the city logs are on the disk.
-	UnsyncedCityLog Bug = "unsynced-city-log"
+	UnsyncedCityLog = Syncs.add("unsynced-city-log",
+		skip("node/citylog/log.go", "if err := w.file.Sync(); err != nil {\n\t\treturn err\n\t}"))
 	// UnsyncedFile gives small files, such as node.json, their name before their content is on the disk.
-	UnsyncedFile Bug = "unsynced-file"
+	UnsyncedFile = Syncs.add("unsynced-file",
+		after("internal/durable/file.go", "_, err = file.Write(data)", "return errors.Join(err, file.Close(), Rename(next, path))"))
 )
-
-// SyncBugs returns the bugs that leave out a sync. They are not among Bugs.
-func SyncBugs() []Bug { return []Bug{UnsyncedLog, UnsyncedSnapshot, UnsyncedCityLog, UnsyncedFile} }

@@ -13,7 +13,6 @@ import (
 
 	"dems"
 	"dems/fsm"
-	"dems/internal/planted"
 )
 
 const (
@@ -194,10 +193,8 @@ func (w *writer) save() error {
 	if err := w.flush(); err != nil || w.end.offset == lastOf(w.checkpoints).offset {
 		return err
 	}
-	if !planted.Has(planted.UnsyncedCityLog) {
-		if err := w.file.Sync(); err != nil {
-			return err
-		}
+	if err := w.file.Sync(); err != nil {
+		return err
 	}
 	if _, err := w.index.Write(w.end.appendLine(nil)); err != nil {
 		return err

@@ -2,7 +2,6 @@ package election
 
 import (
 	"dems/cluster"
-	"dems/internal/planted"
 	"dems/quorum"
 
 	"github.com/hashicorp/raft"
@@ -26,11 +25,7 @@ type earlyCommit struct {
 
 // newEarlyCommit must be called before Raft gets its first message.
 func newEarlyCommit(r *raft.Raft, self cluster.Incarnation) *earlyCommit {
-	e := &earlyCommit{raft: r, self: self}
-	if !planted.Has(planted.EarlyAfterRestart) {
-		e.awaited = r.LastIndex() // the entries on the disk may be of any kind
-	}
-	return e
+	return &earlyCommit{raft: r, self: self, awaited: r.LastIndex()} // the entries on the disk may be of any kind
 }
 
 // extend raises the commit index of a request to its last entry, if that is safe. It has to see every
@@ -49,7 +44,7 @@ func (e *earlyCommit) extend(request *raft.AppendEntriesRequest) {
 
 	// An entry of a former term can be replaced even when a majority has stored it.
 	last := request.Entries[len(request.Entries)-1]
-	if last.Term != request.Term && !planted.Has(planted.EarlyFormerTerm) {
+	if last.Term != request.Term {
 		return
 	}
 
@@ -65,11 +60,11 @@ func (e *earlyCommit) extend(request *raft.AppendEntriesRequest) {
 func awaitsLeader(entry *raft.Log) bool {
 	switch entry.Type {
 	case raft.LogNoop: // it begins a term, and may replace a configuration that was never committed
-		return !planted.Has(planted.EarlyNewTerm)
+		return true
 	case raft.LogCommand:
-		return !concernsOnlySeats(entry.Data) && !planted.Has(planted.EarlyAnyEntry)
+		return !concernsOnlySeats(entry.Data)
 	case raft.LogConfiguration:
-		return !planted.Has(planted.EarlyFormerVoters)
+		return true
 	}
 	return true // a barrier gains nothing: it serves the leader alone
 }
@@ -92,16 +87,5 @@ func (e *earlyCommit) isMajorityWith(leaderID []byte) bool {
 	selfVotes := voters.Counts(e.self.Node, e.self.Number)
 	leaderVotes := voters.Counts(leader.Node, leader.Number)
 	areEnough := voters.IsMajority([]cluster.NodeID{e.self.Node, leader.Node})
-
-	switch {
-	case planted.Has(planted.EarlyMinority):
-		areEnough = true
-	case planted.Has(planted.EarlyNonvoter):
-		selfVotes, areEnough = true, voters.Majority() <= 2
-	case planted.Has(planted.EarlyRemovedLeader):
-		leaderVotes, areEnough = true, voters.Majority() <= 2
-	case planted.Has(planted.EarlyAnyIncarnation):
-		selfVotes = voters.Has(e.self.Node)
-	}
 	return selfVotes && leaderVotes && areEnough
 }

@@ -10,7 +10,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/ask"
-	"dems/internal/planted"
 	"dems/internal/wait"
 	"dems/quorum"
 
@@ -148,10 +147,6 @@ func (h *handover) leadsIn(term uint64) bool { return h.member.IsLeader() && h.m
 // awaitSuccessor returns the first of some voters that has the whole log.
 func (h *handover) awaitSuccessor(voters []cluster.Incarnation, term uint64) (cluster.Incarnation, error) {
 	limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)
-	if planted.Has(planted.StuckTransfer) {
-		limit = time.Minute
-	}
-
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"dems/cluster"
-	"dems/internal/planted"
 
 	"github.com/hashicorp/raft"
 )
@@ -109,7 +108,7 @@ func (in *inbox) correct(request *raft.AppendEntriesRequest) {
 	request.LeaderCommitIndex = min(request.LeaderCommitIndex, last)
 
 	applied := in.raft.AppliedIndex()
-	if request.PrevLogEntry > applied || in.knowsTermOf(request.PrevLogEntry) || planted.Has(planted.SnapshotGap) {
+	if request.PrevLogEntry > applied || in.knowsTermOf(request.PrevLogEntry) {
 		return
 	}
 
@@ -149,9 +148,7 @@ func (in *inbox) deliverSnapshot(message raft.RPC, request *raft.InstallSnapshot
 	}
 
 	in.send(message)
-	if !planted.Has(planted.EarlyDuringSnapshot) {
-		in.settle() // the next request is judged by the log and the voters that the snapshot leaves
-	}
+	in.settle() // the next request is judged by the log and the voters that the snapshot leaves
 }
 
 // discard answers a message that Raft does not get. Its snapshot has to be read first, which may

@@ -12,7 +12,7 @@ import (
 
 // TestPlantedEarlyCommits leaves out one condition at a time, and expects its history to go wrong.
 func TestPlantedEarlyCommits(t *testing.T) {
-	for _, bug := range planted.CommitBugs() {
+	for _, bug := range planted.Commits {
 		t.Run(string(bug), func(t *testing.T) {
 			danger, found := dangers[bug]
 			if !found {

@@ -9,7 +9,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/confirm"
-	"dems/internal/planted"
 	"dems/quorum"
 )
 
@@ -172,7 +171,7 @@ func (m *Manager) Confirm(
 		return nil
 	case m.config.Work.Err() != nil:
 		return cluster.ErrStopping
-	case own && !planted.Has(planted.Unproven):
+	case own:
 		return fmt.Errorf("the state at index %d: %d of %d voters confirm it, %d are needed", index, count.Same(),
 			len(voters), voters.Majority())
 	}

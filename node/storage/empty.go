@@ -11,7 +11,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/durable"
-	"dems/internal/planted"
 	"dems/quorum"
 )
 
@@ -163,9 +162,6 @@ func finish(ctx context.Context, config *Config, failpoint func(step string)) (*
 		}
 		if marked {
 			marker.Format, marker.Cities = former.Format, former.Cities
-		}
-		if planted.Has(planted.OldIncarnation) {
-			marker.Incarnation = removal.Incarnation
 		}
 		if err := writeMarker(config.Dir, marker); err != nil {
 			return nil, err

@@ -14,7 +14,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/internal/durable"
-	"dems/internal/planted"
 	"dems/internal/wait"
 	"dems/node/election"
 
@@ -307,9 +306,7 @@ func openBolt(path string) (bolt *raftboltdb.BoltStore, err error) {
 			err = corrupt(path, cause)
 		}
 	}()
-	bolt, err = raftboltdb.New(raftboltdb.Options{
-		Path: path, BoltOptions: boltOptions(false), NoSync: planted.Has(planted.UnsyncedLog),
-	})
+	bolt, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(false)})
 	if err != nil {
 		return nil, openError(path, err)
 	}

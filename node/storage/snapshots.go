@@ -34,7 +34,6 @@ func openSnapshots(dir string, logger *slog.Logger, fail func(error)) (*Snapshot
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: %w", dir, err)
 	}
-	plantUnsyncedSnapshots(store)
 	return &Snapshots{store: store, dir: dir, fail: fail, turn: make(chan struct{}, 1)}, nil
 }
 

@@ -19,7 +19,7 @@ func TestPlantedMissingSyncs(t *testing.T) {
 		planted.UnsyncedCityLog:  `city log records are lost`,
 		planted.UnsyncedFile:     `has ended.*node\.json is damaged`,
 	}
-	for _, bug := range planted.SyncBugs() {
+	for _, bug := range planted.Syncs {
 		t.Run(string(bug), func(t *testing.T) {
 			// The kernel may write the data of its own accord just before the cut.
 			var err error
@@ -41,7 +41,7 @@ func losePowerWith(t *testing.T, bug planted.Bug) error {
 	b := newBlackout(t, "DEMS_BUG="+string(bug))
 	defer b.Close()
 	for _, name := range b.Nodes {
-		b.Programs[name] = harness.PlantedDemsd(t)
+		b.Programs[name] = harness.DemsdWith(t, planted.Edits...)
 	}
 	if bug != planted.UnsyncedLog {
 		b.Environment = append(b.Environment, frequentSnapshots...)

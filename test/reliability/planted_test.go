@@ -36,7 +36,7 @@ func drillUntilItFails(c *harness.DevCluster, scenario string, more ...string) (
 // names the right invariant. This shows that the checks can fail.
 func TestDrillFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
-	program := harness.PlantedDemsd(t)
+	program := harness.DemsdWith(t, planted.Edits...)
 	for _, test := range []struct {
 		bug      planted.Bug
 		scenario string
@@ -72,7 +72,7 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 // until it is quarantined; its results never enter the state. Then the upgrade is reverted.
 func TestWrongVersionIsVotedOut(t *testing.T) {
 	t.Parallel()
-	wrong := harness.PlantedDemsd(t)
+	wrong := harness.DemsdWith(t, planted.Edits...)
 	c := harness.StartProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // which ordinary programs ignore
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	tr.Start()

@@ -91,7 +91,7 @@ func TestPlantedSeedsAreAtLevel3(t *testing.T) {
 // TestPlantedBugs plants one bug at a time and expects the simulation to find it. It plays the seeds
 // that are known to find it in turn or, with more seeds than usual, all from the first one.
 func TestPlantedBugs(t *testing.T) {
-	for _, bug := range planted.Bugs() {
+	for _, bug := range planted.Simulated {
 		t.Run(string(bug), func(t *testing.T) {
 			defer planted.Plant(bug)()
 			finding, most := findings[bug], mostAttempts

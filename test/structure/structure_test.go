@@ -216,6 +216,8 @@ func TestImportDirections(t *testing.T) {
 				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
 				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."):
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
+				case target == "internal/planted" && owner != "test":
+					t.Errorf("%s imports %s, which is for tests", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
 				case slices.Contains(allowed, everythingOfTheModule):
 				case !slices.ContainsFunc(allowed, func(directory string) bool { return inside(target, directory) }):
@@ -281,7 +283,6 @@ func TestPurity(t *testing.T) {
 			pure[used.path] = used
 		}
 	}
-	delete(pure, "internal/planted/one.go") // reads the environment, but is in no program that ships
 
 	for _, f := range pure {
 		for _, name := range f.imported(t) {

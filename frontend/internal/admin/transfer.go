@@ -6,7 +6,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
-	"dems/internal/planted"
 	"dems/quorum"
 )
 
@@ -76,7 +75,7 @@ func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluste
 		return dems.Errorf(dems.NotFound, "Node %s cannot lead: it is to be replaced, and would hand over at once.", id)
 	}
 
-	if _, err := members.AskStatus(ctx, successor); err != nil && !planted.Has(planted.StuckTransfer) {
+	if _, err := members.AskStatus(ctx, successor); err != nil {
 		return cannotLead(id, "it does not answer")
 	}
 	return nil

@@ -16,7 +16,6 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
-	"dems/internal/planted"
 	"dems/internal/wait"
 	"dems/quorum"
 )
@@ -121,9 +120,6 @@ func (r *Reader) readUnder(
 		query: query, view: view, enough: view.Majority(), answered: wait.NewSignal(),
 		answers: make(quorum.ReadTally, 0, len(view.Voters)),
 	}
-	if planted.Has(planted.StaleRead) {
-		q.enough = 1
-	}
 	defer q.decide(nil)
 	if isApart(&query) { // a node that is behind is spared what nobody waits for
 		var cancel context.CancelFunc
@@ -219,9 +215,6 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 	for i, q := range readings {
 		batch.Queries[i] = q.query
 		batch.MinIndex = max(batch.MinIndex, q.view.Configuration.Topology.Index) // covers what former voters answered
-	}
-	if planted.Has(planted.StaleRead) {
-		batch.MinIndex = 0
 	}
 	request, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()

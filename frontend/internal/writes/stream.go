@@ -9,7 +9,6 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/internal/feature"
-	"dems/internal/planted"
 )
 
 const (
@@ -34,10 +33,6 @@ type Replies struct {
 // until that is answered, so neither turns in the queue, nor repeated proposals, nor batches that overtake each
 // other can reorder its commands.
 func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
-	if planted.Has(planted.EagerStream) && len(commands) > 1 {
-		return p.doEagerly(ctx, commands)
-	}
-
 	for {
 		started, acknowledged := time.Now(), p.acknowledged.Load()
 		replies, err := p.await(ctx, &request{commands: commands, isStream: true})

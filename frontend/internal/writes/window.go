@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/planted"
 	"dems/internal/wait"
 )
 
@@ -59,7 +58,7 @@ func (w *window) newest() flight {
 // all later ones would wait for a whole round trip. A batch is due at once if no other is in flight.
 func (w *window) awaitRoom(ctx context.Context, depth int) {
 	for len(w.flights) > 0 {
-		isFull := len(w.flights) >= depth && !planted.Has(planted.OpenWindow)
+		isFull := len(w.flights) >= depth
 		if !isFull && !w.flights[0].hasEnded() {
 			break
 		}

@@ -16,7 +16,6 @@ import (
 
 	"dems/cluster"
 	"dems/internal/ask"
-	"dems/internal/planted"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/internal/directory"
@@ -140,14 +139,11 @@ func (f *Followers) transfer(ctx context.Context, member *election.Member, to cl
 		return err
 	}
 
-	if !planted.Has(planted.StuckTransfer) {
-		successor, err := f.FindSuccessor(ctx, to)
-		if err != nil {
-			return cluster.NewReplicaError(cluster.BadRequest, err)
-		}
-		to = successor
+	successor, err := f.FindSuccessor(ctx, to)
+	if err != nil {
+		return cluster.NewReplicaError(cluster.BadRequest, err)
 	}
-	return member.Transfer(ctx, to)
+	return member.Transfer(ctx, successor)
 }
 
 // FindSuccessor returns the first voter that turns out fit to lead. Wanted is the only one to

@@ -104,10 +104,20 @@ type ProcessCluster struct {
 // StartProcesses starts nodes and a front end.
 func StartProcesses(t *testing.T, size int, environment ...string) *ProcessCluster {
 	t.Helper()
+	return StartProcessesWith(t, Demsd(), size, environment...)
+}
+
+// StartProcessesWith starts nodes and a front end of another demsd.
+func StartProcessesWith(t *testing.T, program string, size int, environment ...string) *ProcessCluster {
+	t.Helper()
 	c := &ProcessCluster{Cluster: NewCluster(t, t.TempDir(), size), Environment: environment}
+	c.Use(program)
 	c.StartAll()
 	return c
 }
+
+// Use chooses the demsd that processes run from their next start on, unless Programs names another.
+func (c *ProcessCluster) Use(program string) { c.program = program }
 
 // StartOnDisks starts nodes that have a disk each, and a front end.
 func StartOnDisks(t *testing.T, size int, environment ...string) *ProcessCluster {
@@ -181,10 +191,7 @@ func (c *ProcessCluster) CommandOf(name string) []string {
 			"--pki-dir", c.PKI(), "--enable-faults"}
 		args = append(args, c.NodeFlags...)
 	}
-	program := Demsd()
-	if other, found := c.Programs[name]; found {
-		program = other
-	}
+	program := cmp.Or(c.Programs[name], c.program, Demsd())
 	command := append([]string{program}, args...)
 	if _, isNode := c.Addresses[name]; isNode && c.Disks {
 		command = append(slices.Concat(onDisk, []string{c.Image(name), folder}), command...)

@@ -11,9 +11,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"dems/internal/planted"
 	"dems/internal/testscale"
 )
 
@@ -39,9 +41,8 @@ func buildAndRun(m *testing.M) (status int, err error) {
 	if err := os.Chmod(Programs, 0o755); err != nil { // one test runs demsd as another user
 		return 1, err
 	}
-	build := exec.Command("go", "build", "-o", Programs, "dems/cmd/demsd", "dems/cmd/demsctl")
-	if output, err := build.CombinedOutput(); err != nil {
-		return 1, fmt.Errorf("go build: %w\n%s", err, output)
+	if err := goBuild("-o", Programs, "dems/cmd/demsd", "dems/cmd/demsctl"); err != nil {
+		return 1, err
 	}
 	return m.Run(), nil
 }
@@ -49,6 +50,38 @@ func buildAndRun(m *testing.M) (status int, err error) {
 // Demsd and Demsctl return the paths of the programs under test.
 func Demsd() string   { return filepath.Join(Programs, "demsd") }
 func Demsctl() string { return filepath.Join(Programs, "demsctl") }
+
+// editedBuilds has, for each list of edits, a function that builds its demsd once.
+var editedBuilds sync.Map
+
+// DemsdWith returns a demsd whose source has some edits. Tests with the same edits share one build.
+func DemsdWith(t *testing.T, edits ...planted.Edit) string {
+	t.Helper()
+	once := sync.OnceValues(func() (string, error) { return buildEdited(edits) })
+	build, _ := editedBuilds.LoadOrStore(fmt.Sprintf("%q", edits), once)
+	program, err := build.(func() (string, error))()
+	MustSucceed(t, err)
+	return program
+}
+
+func buildEdited(edits []planted.Edit) (string, error) {
+	folder, err := os.MkdirTemp(Programs, "edited-")
+	if err != nil {
+		return "", err
+	}
+	overlay, err := planted.Overlay(folder, edits)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(folder, "demsd"), goBuild("-overlay", overlay, "-o", folder, "dems/cmd/demsd")
+}
+
+func goBuild(arguments ...string) error {
+	if output, err := exec.Command("go", append([]string{"build"}, arguments...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, output)
+	}
+	return nil
+}
 
 // Outcome is the result of a program that has ended.
 type Outcome struct {

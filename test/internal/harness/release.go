@@ -50,10 +50,7 @@ func ReleasedSource(t *testing.T, r release.Release) string {
 	return source
 }
 
-var (
-	buildRelease = make([]sync.Once, len(release.All))
-	buildPlanted sync.Once
-)
+var buildRelease = make([]sync.Once, len(release.All))
 
 // ReleasedPrograms returns the folder with demsd and demsctl of a release.
 func ReleasedPrograms(t *testing.T, r release.Release) string {
@@ -64,14 +61,6 @@ func ReleasedPrograms(t *testing.T, r release.Release) string {
 			"-ldflags", "-w -X main.version="+OldVersion, "./cmd/...")
 	})
 	return folder
-}
-
-// PlantedDemsd returns a demsd that has the bug that DEMS_BUG names.
-func PlantedDemsd(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(Programs, "planted", "demsd")
-	buildPlanted.Do(func() { RunTool(t, "../..", "go", "build", "-o", program, "-tags", "planted", "./cmd/demsd") })
-	return program
 }
 
 // ObjectsOf decodes NDJSON.
