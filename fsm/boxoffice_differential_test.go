@@ -11,6 +11,8 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
+	"dems/internal/model"
 	"dems/internal/testscale"
 	"dems/test/race"
 )
@@ -82,15 +84,11 @@ func (c *comparison) orderRaise(level cluster.Level) {
 	if c.first.Level() != level {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
 	}
-	c.model.hasCatalogue, c.model.hasOrders = level > cluster.Level2, level > cluster.Level2
-	if level > cluster.Level3 {
-		c.model.beginTickets()
-	}
+	c.model.step(c.model.state.Raised(uint8(level)))
 }
 
 func (c *comparison) raise(level cluster.Level) {
 	c.orderRaise(level)
-	c.model.raise()
 	c.confirmed, c.happened = testTime, map[string]int{}
 	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
 	c.compareExport()
@@ -106,7 +104,7 @@ func (c *comparison) stamp() cluster.Time {
 
 // stampOf returns the stamp that a leader gives a batch, which may be none.
 func (c *comparison) stampOf(batch *cluster.Batch) cluster.Time {
-	if !c.model.raised || batch.Level() == cluster.Level1 && !c.first.NeedsTime() {
+	if !c.model.has(feature.BoxOffice) || batch.Level() == cluster.Level1 && !c.first.NeedsTime() {
 		return cluster.Time{}
 	}
 	return c.stamp()
@@ -114,7 +112,7 @@ func (c *comparison) stampOf(batch *cluster.Batch) cluster.Time {
 
 // expectFact notes the fact that the model expects of a command.
 func (c *comparison) expectFact(place int, command *dems.Command, result dems.Result) {
-	if c.model.raised && command.Op.Mutates() && !result.Replayed && isUser(command.By, c.first.Cities()) {
+	if c.model.has(feature.BoxOffice) && command.Op.Mutates() && !result.Replayed && isUser(command.By, c.first.Cities()) {
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(place)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
@@ -126,7 +124,7 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 		if command.Plan != nil && result.Code != dems.OK {
 			fact.Command.Plan.Rows = nil
 		}
-		fact.Captioned = c.model.hasCatalogue && command.Op == dems.RemoveEvent && result.Code == dems.OK
+		fact.Captioned = c.model.has(feature.Catalogue) && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)
 	}
 	c.model.endStep()
@@ -134,9 +132,7 @@ func (c *comparison) expectFact(place int, command *dems.Command, result dems.Re
 
 // expect notes a fact with the consequences of the model's last step.
 func (c *comparison) expect(fact cluster.Fact) {
-	m := c.model
-	fact.Effects, fact.Before, fact.Holders = m.effects, m.before, m.holders
-	fact.Orders, fact.Dropped = m.changed, m.dropped
+	c.model.complete(&fact)
 	c.facts = append(c.facts, fact)
 }
 
@@ -155,7 +151,7 @@ func (c *comparison) compareFacts(applied Applied) {
 	}
 
 	c.facts = nil
-	if !c.model.raised {
+	if !c.model.has(feature.BoxOffice) {
 		return
 	}
 
@@ -207,21 +203,23 @@ func (c *comparison) passTime() {
 
 	applied := c.apply(&cluster.Entry{Kind: cluster.TimeEntry, Time: c.stamp()})
 	c.expectOpenings()
-	for ended, found := c.model.endNext(); found; ended, found = c.model.endNext() {
-		timed := dems.ExpireHold
-		if ended.Customer == (dems.UserID{}) {
-			timed = dems.CloseSales
+	m := c.model
+	for ends := m.ends(); len(ends) > 0 && !ends[0].Expires.After(m.AtLeast); ends = m.ends() {
+		if end := ends[0]; end.Customer == (dems.UserID{}) {
+			c.expectTimed(m.state.CloseSales(end.Event), dems.CloseSales, end.Customer, end.Event)
+		} else {
+			c.expectTimed(m.state.Expire(end), dems.ExpireHold, end.Customer, end.Event)
 		}
-		c.expectTimed(timed, ended.Customer, ended.Event)
 	}
 	c.compareFacts(applied)
 }
 
-// expectTimed notes the model's last step as a timed change.
-func (c *comparison) expectTimed(timed dems.Timed, customer dems.UserID, event dems.EventKey) {
+// expectTimed takes the model to the state after a timed change, and notes its fact.
+func (c *comparison) expectTimed(next model.State, timed dems.Timed, customer dems.UserID, event dems.EventKey) {
+	c.model.step(next)
 	c.expect(cluster.Fact{
 		ID: dems.Position{Index: c.index, Place: uint32(len(c.facts))}, Timed: timed,
-		Command: dems.Command{Time: c.model.atLeast, Customer: customer, Event: event},
+		Command: dems.Command{Time: c.model.AtLeast, Customer: customer, Event: event},
 		Result:  dems.Result{Sequence: c.index},
 	})
 	c.model.endStep()
@@ -229,14 +227,13 @@ func (c *comparison) expectTimed(timed dems.Timed, customer dems.UserID, event d
 
 // expectOpenings serves the lists that the time of an entry allows. They are those whose sales have just opened.
 func (c *comparison) expectOpenings() {
-	if !c.model.hasTickets {
+	if !c.model.has(feature.Tickets) {
 		return
 	}
 
-	for _, e := range c.model.sorted() {
-		c.model.serve(e.key)
-		if len(c.model.effects) > 0 {
-			c.expectTimed(dems.OpenSales, dems.UserID{}, e.key)
+	for _, e := range c.model.all().Events {
+		if next := c.model.state.Serve(e.Key, c.model.AtLeast); len(c.model.Effects) > 0 {
+			c.expectTimed(next, dems.OpenSales, dems.UserID{}, e.Key)
 		}
 	}
 }
@@ -256,11 +253,13 @@ func (c *comparison) trim() {
 // compareWaitlist reads the waiting list of an event in pages.
 func (c *comparison) compareWaitlist() {
 	c.t.Helper()
-	query := dems.Command{Op: dems.ListWaitlist, Event: c.event(), Limit: 1 + c.random.IntN(3)}
+	query := dems.Command{Op: dems.ListWaitlist, Event: c.event(), Limit: comparedWaiting}
+	limit := 1 + c.random.IntN(3)
 	query.By = c.managerOf(query.Event)
 	want, got := c.model.execute(query), dems.Result{}
 	c.answered(query.Op, want.Code)
 
+	query.Limit = limit
 	for {
 		answer := c.first.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: query})
 		results, err := cluster.DecodeResults(answer.Result)

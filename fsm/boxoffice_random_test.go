@@ -31,10 +31,10 @@ func (c *comparison) boxOfficeOperation(by, customer dems.UserID) dems.Command {
 		command.Op = dems.JoinWaitlist
 	case roll < 84:
 		command.Op = dems.LeaveWaitlist
-		if waits := c.model.agenda(customer).Waits; len(waits) > 0 {
+		if waits := c.model.schedule(customer).Waits; len(waits) > 0 {
 			command.Event = waits[0].Event
 		}
-	case len(c.model.holds) == 0 || roll < 86:
+	case len(c.model.all().Holds) == 0 || roll < 86:
 		command.Op = dems.ReleaseHold
 	default:
 		return c.endHold()
@@ -44,7 +44,7 @@ func (c *comparison) boxOfficeOperation(by, customer dems.UserID) dems.Command {
 
 // endHold returns a command that releases or books some hold.
 func (c *comparison) endHold() dems.Command {
-	h := c.model.holds[c.random.IntN(len(c.model.holds))]
+	h := c.model.all().Holds[c.random.IntN(len(c.model.all().Holds))]
 	command := dems.Command{By: h.Customer, Customer: h.Customer, Event: h.Event}
 	command.Op = []dems.Op{dems.ReleaseHold, dems.BookEvent, dems.SwapEvent}[c.random.IntN(3)]
 	if command.Op == dems.SwapEvent {
@@ -64,7 +64,7 @@ func (c *comparison) put() dems.Command {
 	case 1:
 		command.If.Exists = true
 	case 2, 3:
-		command.If.Revision = c.model.events[command.Event.String()].revision + uint64(c.random.IntN(2))
+		command.If.Revision = c.model.event(command.Event).Revision + uint64(c.random.IntN(2))
 	}
 	if c.random.IntN(12) == 0 {
 		command.Op, command.Capacity = dems.RemoveEvent, 0

@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/model"
 	"dems/internal/testscale"
 	"dems/test/race"
 )
@@ -125,6 +126,7 @@ func (c *comparison) changeCatalogue() {
 	case roll < 4:
 		change.Kind, change.Settings.MonthlyLimit = cluster.PutSettings, anyOf(c, monthlyLimits)
 		c.model.catalogue.limit = change.Settings.MonthlyLimit
+		c.model.step(c.model.state.WithSettings(&change.Settings))
 	case roll < 5:
 		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.word("UTC", "America/Vancouver")
 		c.model.catalogue.zones[change.City.City.String()] = change.Zone
@@ -142,8 +144,8 @@ func (c *comparison) changeCatalogue() {
 		c.t.Fatal(err)
 	}
 
-	for _, ticket := range c.model.bookings {
-		if c.model.atLimit(ticket.Customer, c.model.events[ticket.Event.String()]) {
+	for _, ticket := range c.model.all().Tickets {
+		if c.model.state.ExceedsLimit(ticket.Customer, ticket.Event) {
 			c.happened["seats beyond the limit"]++
 			break
 		}
@@ -173,27 +175,24 @@ func (c *comparison) compareCatalogue() {
 // reader turns one page in each step, while events move and disappear.
 type reader struct {
 	browse dems.Browse
-	last   modelEvent // of the page before, as it was then
+	last   dems.EventView // of the page before, as it was then
 }
 
 // turnPage compares the reader's next page with the model. The cursor goes through its text.
 func (c *comparison) turnPage() {
 	c.t.Helper()
-	r, after := &c.reader, ""
+	r := &c.reader
 	if r.browse.After == (dems.EventKey{}) {
-		r.browse = c.anyBrowse()
-	} else {
-		after = r.last.order()
+		*r = reader{browse: c.anyBrowse()}
 	}
-
-	if now, exists := c.model.events[r.last.key.String()]; after != "" && exists && now.order() != after {
+	if c.model.exists(r.last.Key) && model.Compare(c.model.event(r.last.Key), r.last) != 0 {
 		c.happened["a page follows a moved event"]++
 	}
 
-	page := dems.Result{Events: c.model.browse(r.browse, after)}
+	page := dems.Result{Events: c.model.browse(r.browse, r.last)}
 	c.comparePage(r.browse, page.Events)
 	for _, view := range page.Events {
-		if c.model.events[view.Key.String()].day() < r.browse.From.String() {
+		if firstDay(view) < r.browse.From.String() {
 			c.happened["a range touches an event"]++
 		}
 	}
@@ -204,7 +203,7 @@ func (c *comparison) turnPage() {
 		return
 	}
 
-	r.last = c.model.events[page.Events[r.browse.Limit-1].Key.String()]
+	r.last = page.Events[r.browse.Limit-1]
 	if err := r.browse.After.UnmarshalText([]byte(next.String())); err != nil {
 		c.t.Fatalf("the cursor %s cannot be read: %v", next, err)
 	}

@@ -88,7 +88,7 @@ func (c *comparison) removal(op dems.Op, event dems.EventKey) dems.Command {
 func (c *comparison) visit() dems.Command {
 	visitor := anyOf(c, visitors)
 	command := dems.Command{Op: dems.BookEvent, By: visitor, Customer: visitor, Event: c.bookedEvent(visitor)}
-	if len(c.model.schedule(visitor)) > 0 {
+	if len(c.model.schedule(visitor).Bookings) > 0 {
 		command.Op = dems.CancelEvent
 	}
 	return command

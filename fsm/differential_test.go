@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/testscale"
 	"dems/test/race"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // TestAgainstModel applies random batches to two machines and to the model. After every entry the
@@ -65,7 +66,7 @@ type comparison struct {
 	longReads
 	t      *testing.T
 	random *rand.Rand
-	model  *model
+	model  *modelMachine
 	first  *Machine
 	second *Machine
 	index  uint64
@@ -157,7 +158,7 @@ func (c *comparison) registerFrontEnd() {
 func (c *comparison) apply(entry *cluster.Entry) Applied {
 	c.t.Helper()
 	c.index += 1 + c.random.Uint64N(3) // Raft has entries of its own in between
-	if c.model.hasTickets && !entry.Time.IsZero() {
+	if c.model.has(feature.Tickets) && !entry.Time.IsZero() {
 		entry.Salt = 1 + c.index/termEntries
 	}
 	data := cluster.AppendEntry(nil, entry)
@@ -210,13 +211,13 @@ func (c *comparison) step() {
 	}
 	c.handleSnapshots()
 
-	if c.model.raised {
+	if c.model.has(feature.BoxOffice) {
 		c.compareWaitlist()
 		c.passTime()
 		c.compareVersions()
 		c.trim()
 	}
-	if c.model.raised && c.batch%16 == 0 {
+	if c.model.has(feature.BoxOffice) && c.batch%16 == 0 {
 		c.follower.compare(c.first.Picture())
 	}
 	if c.drawsOwn {
@@ -413,9 +414,9 @@ func (c *comparison) compareBookings() {
 func (c *comparison) comparePages() {
 	c.t.Helper()
 	browse := dems.Browse{Limit: 1 + c.random.IntN(5), Available: c.random.IntN(2) == 0}
-	after := ""
+	var after dems.EventView
 	if last := c.event(); c.random.IntN(2) == 0 && !last.ID.IsOwn() { // turnPage has the cursors of own IDs
-		browse.After, after = last, modelEvent{key: last}.order()
+		browse.After, after = last, dems.EventView{Key: last}
 	}
 	if of := c.event(); c.random.IntN(2) == 0 {
 		browse.City, browse.Type, browse.TypeName = of.ID.City, of.Type, of.TypeName
@@ -423,7 +424,7 @@ func (c *comparison) comparePages() {
 	if c.random.IntN(2) == 0 {
 		browse.From, browse.Until = c.event().ID.Date, c.event().ID.Date
 	}
-	if c.model.raised && c.random.IntN(2) == 0 {
+	if c.model.has(feature.BoxOffice) && c.random.IntN(2) == 0 {
 		browse.Query = c.word("JAZZ", "café", "all", "One")
 	}
 	if c.random.IntN(20) == 0 {

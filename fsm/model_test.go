@@ -2,58 +2,30 @@ package fsm
 
 import (
 	"cmp"
-	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"dems"
-	"dems/internal/naive"
+	"dems/cluster"
+	"dems/internal/feature"
+	"dems/internal/model"
 )
 
-// model implements the rules a second time, written to be obviously right and not to be fast: one
-// list of bookings, searched from end to end, and identifiers compared as text. It shares no code
-// with the machine. Its lists of seats and orders are replaced or appended to, but never changed in place,
-// so a copy of the struct can take a change back.
-type model struct {
-	events   map[string]modelEvent // by "type/ID"
-	bookings []dems.Ticket         // one a seat, in booking order; without codes
-	keys     []modelKey            // in log order
-	now      time.Time             // log time
-	maxKeys  int
+// modelMachine puts around the rules of package model what only a state machine has: idempotency keys, types, ticket
+// codes, timers, facts and pages. Like those rules it is meant to be obviously right, and shares no code with the machine.
+type modelMachine struct {
+	model.Observer
+	state    model.State
+	former   model.State     // before the last step
+	contents *model.Contents // of state, or nil
 
-	raised          bool
-	revision        uint64
-	holds           []dems.Hold
-	waits           []dems.Wait // without positions
-	atLeast, atMost time.Time
-	effects         []dems.SeatEffect // of the last step
-
-	hasCatalogue bool // the level has it
-	catalogue    modelCatalogue
-	before       *dems.Details // of the last step, as are holders
-	holders      []dems.UserID
-
-	hasOrders  bool // the level has them
-	lastTicket uint64
-	orders     []modelOrder
-	codes      map[uint64]dems.TicketCode // by ticket. They cannot be foreseen, so they are learnt from answers
-	changed    []dems.Order               // of the last step, as is dropped
-	dropped    []dems.Item
-
-	hasTickets    bool // the level is 4 or higher
-	orderRevision uint64
-	plans         []dems.Plan // by ID
-
-	overtakings int // how often a party was served before one that did not fit
-}
-
-type modelEvent struct {
-	key      dems.EventKey
-	capacity uint32
-	revision uint64
-	details  dems.Details
-	plan     naive.Plan
+	keys      []modelKey // in log order
+	now       time.Time  // log time
+	maxKeys   int
+	catalogue modelCatalogue
+	codes     map[uint64]dems.TicketCode // by ticket. They cannot be foreseen, so they are learnt from answers
 }
 
 type modelKey struct {
@@ -67,23 +39,31 @@ type modelKey struct {
 	goesFirst bool // it is of a refusal at level 4
 }
 
-func newModel(maxKeys int) *model {
-	return &model{
-		events: map[string]modelEvent{}, maxKeys: maxKeys, catalogue: newModelCatalogue(),
-		codes: map[uint64]dems.TicketCode{},
+func newModel(maxKeys int) *modelMachine {
+	m := &modelMachine{maxKeys: maxKeys, catalogue: newModelCatalogue(), codes: map[uint64]dems.TicketCode{}}
+	m.state, m.MaxWaiting = m.State(), comparedWaiting
+	return m
+}
+
+func (m *modelMachine) has(f feature.Feature) bool { return feature.Has(m.state.Level(), f) }
+
+func (m *modelMachine) step(next model.State) { m.former, m.state, m.contents = m.state, next, nil }
+
+func (m *modelMachine) all() *model.Contents {
+	if m.contents == nil {
+		m.contents = new(m.state.Contents())
 	}
+	return m.contents
 }
 
 // apply executes one command of the entry at an index.
-func (m *model) apply(index uint64, command dems.Command) dems.Result {
+func (m *modelMachine) apply(index uint64, command dems.Command) dems.Result {
 	if command.Time.After(m.now) {
 		m.now = command.Time
 	}
-	changes := slices.Contains([]string{
-		"addEvent", "removeEvent", "bookEvent", "cancelEvent", "swapEvent", "holdSeat", "releaseHold", "joinWaitlist",
-		"leaveWaitlist", "addType", "putOrder", "cancelOrder", "cancelTicket", "checkIn", "undoCheckIn",
-		"replaceTicket", "checkOut", "putPlan", "removePlan",
-	}, command.Op.String())
+	changes := !slices.ContainsFunc([]string{"get", "list", "preview"}, func(verb string) bool {
+		return strings.HasPrefix(command.Op.String(), verb)
+	})
 	if m.catalogue.lacksType(command) { // this is not stored under the key
 		return dems.Result{Code: dems.InvalidEventType, Sequence: index}
 	}
@@ -103,19 +83,15 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 		}
 	}
 
-	before := *m
 	result := m.execute(command)
 	result.Sequence = index
-	if result.Code != dems.OK {
-		*m = before
-	}
 
 	if changes && command.Key != "" {
 		owner := ""
-		if m.raised {
+		if m.has(feature.OwnedKeys) {
 			owner = command.By.String()
 		}
-		goesFirst := m.hasTickets && result.Code != dems.OK
+		goesFirst := m.has(feature.Tickets) && result.Code != dems.OK
 		m.keys = append(m.keys, modelKey{owner, command.By, command.Key, request, result, m.now, goesFirst})
 		if len(m.keys) > m.maxKeys {
 			m.forgetKey()
@@ -124,352 +100,214 @@ func (m *model) apply(index uint64, command dems.Command) dems.Result {
 	return result
 }
 
-// endStep forgets the consequences of the last command or timed change.
-func (m *model) endStep() {
-	m.effects, m.before, m.holders, m.changed, m.dropped = nil, nil, nil, nil, nil
-}
-
 // endOfBatch forgets the keys that are older than a day.
-func (m *model) endOfBatch() {
+func (m *modelMachine) endOfBatch() {
 	for len(m.keys) > 0 && m.now.Sub(m.keys[0].stored) > 24*time.Hour {
 		m.keys = m.keys[1:]
 	}
 }
 
+// forgetKey forgets the oldest key of the user who has most. Of several such users, it is the one with
+// the oldest key, and then the first by ID. A thousand keys of a shop count as one. From level 4 on, the
+// user's refusals go first.
+func (m *modelMachine) forgetKey() {
+	counts := map[string]int{}
+	for _, k := range m.keys {
+		if k.owner != "" && k.user.Role == dems.Shop {
+			counts[k.owner]++
+		} else {
+			counts[k.owner] += 1000
+		}
+	}
+
+	chosen := 0
+	for i, k := range m.keys {
+		best := m.keys[chosen]
+		tie := counts[k.owner] == counts[best.owner] && k.stored.Equal(best.stored)
+		if counts[k.owner] > counts[best.owner] || tie && k.owner < best.owner {
+			chosen = i
+		}
+	}
+
+	owner := m.keys[chosen].owner
+	if at := slices.IndexFunc(m.keys, func(k modelKey) bool { return k.owner == owner && k.goesFirst }); at >= 0 {
+		chosen = at
+	}
+	m.keys = slices.Delete(m.keys, chosen, chosen+1)
+}
+
+// execute answers a command.
+func (m *modelMachine) execute(c dems.Command) dems.Result {
+	switch {
+	case m.catalogue.lacksType(c):
+		return refused(dems.InvalidEventType)
+	case c.Op == dems.AddType:
+		return m.catalogue.addType(c)
+	case c.Code != dems.TicketCode{}:
+		for number, code := range m.codes {
+			if code == c.Code {
+				c.Ticket = number
+			}
+		}
+	}
+
+	observed := m.Observer
+	next, result := m.state.Do(&c)
+	if result.Outcome == dems.NoOutcome {
+		m.Observer = observed
+	} else {
+		m.step(next)
+	}
+
+	for _, t := range codedTickets(&result) {
+		t.Code = m.codes[t.Number]
+	}
+	for i, e := range result.Events {
+		result.Events[i] = listed(e, false)
+	}
+	if !m.has(feature.Orders) {
+		clearParties(&result)
+	}
+	return result
+}
+
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 
-func roleOf(user dems.UserID) string {
-	return map[byte]string{'C': "customer", 'M': "manager", 'S': "shop", 'D': "door"}[user.String()[3]]
-}
-
-// permission judges the role, the city and the customer of a command.
-func permission(c dems.Command) dems.Code {
-	roles, inCity := []string{"customer", "shop", "manager"}, false
-	subject := c.Event.ID.String()
-	switch c.Op.String() {
-	case "putPlan", "removePlan":
-		roles, inCity, subject = []string{"manager"}, true, string(c.Plan.ID)
-	case "addEvent", "removeEvent", "listBookings", "previewRemoval", "listWaitlist":
-		roles, inCity = []string{"manager"}, true
-	case "checkIn", "checkOut", "undoCheckIn":
-		roles, inCity = []string{"manager", "door"}, true
-		if c.Op != dems.UndoCheckIn && c.Code == (dems.TicketCode{}) {
-			roles = []string{"manager"}
-		}
-	case "listEventAvailability", "addType":
-		roles = []string{"manager"}
-	case "getEvent":
-		roles = []string{"manager", "shop"}
-	}
-
-	switch role := roleOf(c.By); {
-	case !slices.Contains(roles, role):
-		return dems.ForbiddenRole
-	case inCity && c.By.String()[:3] != subject[:3]:
-		return dems.ForbiddenCity
-	case role == "customer" && c.Ticket == 0 && c.By != c.Customer:
-		return dems.ForbiddenCustomer
-	}
-	return dems.OK
-}
-
-// execute answers a command. A refusal may leave the lists half changed: apply takes that back.
-func (m *model) execute(c dems.Command) dems.Result {
-	if m.catalogue.lacksType(c) {
-		return refused(dems.InvalidEventType)
-	}
-	if code := permission(c); code != dems.OK {
-		return refused(code)
-	}
-	if !m.meets(c) {
-		return refused(dems.PreconditionFailed)
-	}
-
-	switch c.Op {
-	case dems.AddEvent:
-		return m.add(c)
-	case dems.RemoveEvent:
-		return m.remove(c)
-	case dems.PreviewRemoval:
-		return m.preview(c)
-	case dems.ListBookings:
-		return m.guestList(c)
-	case dems.ListWaitlist:
-		result := m.getEvent(c.Event)
-		result.Waits = m.line(c.Event)
-		return result
-	case dems.BookEvent:
-		return m.book(c)
-	case dems.GetBooking:
-		return m.getBooking(c)
-	case dems.CancelEvent:
-		return m.cancel(c)
-	case dems.SwapEvent:
-		return m.swap(c)
-	case dems.GetBookingSchedule:
-		return m.agenda(c.Customer)
-	case dems.HoldSeat:
-		return m.holdSeat(c)
-	case dems.ReleaseHold:
-		return m.releaseHold(c)
-	case dems.JoinWaitlist:
-		return m.joinWaitlist(c)
-	case dems.LeaveWaitlist:
-		return m.leaveWaitlist(c)
-	case dems.AddType:
-		return m.catalogue.addType(c)
-	case dems.GetEvent:
-		return m.getEvent(c.Event)
-	case dems.ListEventAvailability:
-		return dems.Result{Type: c.Event.Type, TypeName: c.Event.TypeName, Events: m.list(c.Event.TypeString())}
-	}
-	return m.executeLater(c)
-}
-
-// executeLater is execute for the operations on orders, tickets and plans.
-func (m *model) executeLater(c dems.Command) dems.Result {
-	switch c.Op {
-	case dems.PutOrder:
-		return m.putOrder(c)
-	case dems.GetOrder:
-		return m.getOrder(c)
-	case dems.CancelOrder:
-		return m.cancelOrder(c)
-	case dems.CancelTicket:
-		return m.cancelTicket(c)
-	case dems.CheckIn:
-		return m.checkIn(c)
-	case dems.UndoCheckIn:
-		return m.undoCheckIn(c)
-	case dems.CheckOut:
-		return m.checkOut(c)
-	case dems.GetTicket:
-		return m.getTicket(c)
-	case dems.ReplaceTicket:
-		return m.replaceTicket(c)
-	case dems.PutPlan:
-		return m.putPlan(*c.Plan)
-	case dems.RemovePlan:
-		return m.removePlan(c.Plan.ID)
-	}
-	return refused(dems.MalformedRequest)
-}
-
-func (m *model) exists(event dems.EventKey) bool {
-	_, found := m.events[event.String()]
-	return found
-}
-
-func (m *model) getEvent(event dems.EventKey) dems.Result {
-	if !m.exists(event) {
-		return refused(dems.EventNotFound)
-	}
-	return dems.Result{Event: m.view(m.events[event.String()])}
-}
-
-func (m *model) view(e modelEvent) dems.EventView {
-	view := dems.EventView{Key: e.key, Capacity: e.capacity, Revision: e.revision, Waiting: uint32(len(m.line(e.key)))}
-	booked, held := map[string]uint32{}, map[string]uint32{} // by category
-	for _, t := range m.ticketsAt(e.key) {
-		view.Booked++
-		booked[t.Category]++
-		if !t.CheckedIn.IsZero() {
-			view.CheckedIn++
-		}
-		if t.Outside {
-			view.Outside++
+// codedTickets returns those tickets of a result that show their codes.
+func codedTickets(result *dems.Result) (tickets []*dems.Ticket) {
+	isRead := result.Outcome == dems.NoOutcome && result.Code == dems.OK
+	for i := range result.Tickets {
+		if isNew := result.Outcome == dems.Replaced && i == 0; isNew || isRead {
+			tickets = append(tickets, &result.Tickets[i])
 		}
 	}
-	for _, h := range m.holdsAt(e.key) {
-		view.Held += h.Count()
-		held[h.Category] += h.Count()
-	}
-
-	var categories dems.ByCategory
-	for name := range e.details.Categories.All() {
-		categories = append(categories, dems.CategoryView{
-			Name: name, Booked: booked[name], Held: held[name],
-			Available: m.room(e, name),
-		})
-	}
-	if e.plan != nil {
-		view.Withheld = e.capacity - view.Booked - view.Held - m.available(e)
-	}
-
-	if categories != nil {
-		view.ByCategory = &categories
-	}
-	if e.details != (dems.Details{}) {
-		view.Details = &e.details
-	}
-	return view
-}
-
-// those returns a new list of the elements that are wanted.
-func those[T any](list []T, wanted func(*T) bool) (some []T) {
-	for i := range list {
-		if wanted(&list[i]) {
-			some = append(some, list[i])
+	for _, item := range cmp.Or(result.Order, &dems.Order{}).Items {
+		for i := range item.Tickets {
+			tickets = append(tickets, &item.Tickets[i])
 		}
 	}
-	return some
+	return tickets
 }
 
-// without returns a new list of the other elements.
-func without[T any](list []T, unwanted func(*T) bool) []T {
-	others := make([]T, 0, len(list))
-	for i := range list {
-		if !unwanted(&list[i]) {
-			others = append(others, list[i])
-		}
+// clearParties leaves what a result has below level 3.
+func clearParties(r *dems.Result) {
+	r.Party, r.Tickets = dems.Party{}, nil
+	for i := range r.Affected {
+		r.Affected[i].Party, r.Captions = dems.Party{}, nil
 	}
-	return others
+	for i := range r.Holds {
+		r.Holds[i].Party = dems.Party{}
+	}
+	for i := range r.Waits {
+		r.Waits[i].Party = dems.Party{}
+	}
+	for i := range r.Released {
+		r.Released[i].Party = dems.Party{}
+	}
 }
 
-// distinct returns what the elements of a list give, each value where it first appears.
-func distinct[T any, V comparable](list []T, value func(T) V) (values []V) {
-	for _, element := range list {
-		if v := value(element); !slices.Contains(values, v) {
-			values = append(values, v)
-		}
-	}
-	return values
+// stamp takes the time of an entry. The tests keep stamps within seconds of each other.
+func (m *modelMachine) stamp(atLeast, atMost time.Time) {
+	m.AtLeast = later(m.AtLeast, atLeast)
+	m.AtMost = later(m.AtLeast, atMost)
 }
 
-func (m *model) add(c dems.Command) dems.Result {
-	before, found := m.events[c.Event.String()]
-	e := before
-	e.key, e.details = c.Event, c.Patch.Apply(e.details)
-	if !e.isOwn() {
-		e.details.Date = dems.Date{} // its ID has it
-	}
-	if c.Capacity != 0 {
-		e.capacity = c.Capacity
-	}
-
-	e, hasPlan := m.withPlan(before, e, c)
-	misfit, atFault := e.plan.Admits(before.plan, m.takenAt(e.key), e.details.Blocked)
-	switch d := e.details; {
-	case !hasPlan:
-		return refused(dems.UnknownPlan)
-	case e.capacity == 0:
-		return refused(dems.InvalidCapacity)
-	case !d.Closes.IsZero() && !d.Opens.Before(d.Closes), e.isMisdated():
-		return refused(dems.MalformedRequest)
-	case misfit != dems.OK:
-		return dems.Result{Code: misfit, Party: dems.Party{Places: atFault}}
-	case m.isOversold(e):
-		return refused(dems.CapacityBelowBooked)
-	}
-
-	if m.raised {
-		m.revision++
-		e.revision = m.revision
-	}
-	if found {
-		m.announce(before, e)
-	}
-	m.events[c.Event.String()] = e
-	m.dismissMisfits(e)
-	m.settle(c.Event)
-	if found {
-		return dems.Result{Outcome: dems.Updated, Event: m.view(e)}
-	}
-	return dems.Result{Outcome: dems.Created, Event: m.view(e)}
+// after returns when something ends that begins now.
+func (m *modelMachine) after(seconds uint32) time.Time {
+	return m.AtMost.Add(time.Duration(seconds) * time.Second)
 }
 
-// sorted returns every event in chronological order.
-func (m *model) sorted() []modelEvent {
-	byOrder := map[string]modelEvent{}
-	for _, e := range m.events {
-		byOrder[e.order()] = e
-	}
-
-	var events []modelEvent
-	for _, order := range slices.Sorted(maps.Keys(byOrder)) {
-		events = append(events, byOrder[order])
-	}
-	return events
-}
-
-// list returns the events of a type without their descriptions.
-func (m *model) list(typeName string) []dems.EventView {
-	var events []dems.EventView
-	for _, e := range m.sorted() {
-		if e.key.TypeString() == typeName {
-			e.details.Description = ""
-			events = append(events, m.listedView(e))
-		}
-	}
-	return events
-}
-
-// browse returns a page of events and the first one of the next page. After is the order of the last event
-// of the page before, or "".
-func (m *model) browse(b dems.Browse, after string) []dems.EventView {
-	ofType := dems.EventKey{Type: b.Type, TypeName: b.TypeName}.TypeString()
-
-	var page []dems.EventView
-	for _, e := range m.sorted() {
-		isShort := !e.isOwn() && slices.Contains(firstTypes, e.key.TypeString())
-		switch {
-		case len(page) > b.Limit:
-			return page
-		case b.City != (dems.City{}) && b.City.String() != e.city(), ofType != "" && ofType != e.key.TypeString():
-		case b.ID != (dems.EventID{}) && b.ID != e.key.ID, b.ShortOnly && !isShort:
-		case max(e.day(), b.From.String()) > min(e.lastDay(), cmp.Or(b.Until.String(), "9999")): // no day in common
-		case !mentions(&e.details, b.Query), e.order() <= after:
-		case !b.Available || m.available(e) > 0:
-			page = append(page, m.listedView(e))
-		}
-	}
-	return page
-}
-
-func (m *model) schedule(customer dems.UserID) []dems.EventKey {
-	tickets := those(m.bookings, func(t *dems.Ticket) bool { return t.Customer == customer })
-	events := distinct(tickets, func(t dems.Ticket) dems.EventKey { return t.Event })
-	slices.SortFunc(events, m.inOrder)
-	return events
-}
-
-// export returns the lines of an export of all cities.
-func (m *model) export() (lines []dems.ExportLine) {
-	for _, t := range m.catalogue.answer().Types {
-		if t.Label != "" || !slices.Contains(firstTypes, t.Name) {
-			of := dems.EventView{Key: dems.KeyOf(t.Name, dems.EventID{})}
-			lines = append(lines, dems.ExportLine{Kind: dems.ExportType, Event: of, Label: t.Label})
+// ends returns what ends by itself, oldest first. A list is a hold of nobody, and precedes holds that
+// end at the same time.
+func (m *modelMachine) ends() (ends []dems.Hold) {
+	for _, e := range m.all().Events {
+		if closes := shownDetails(e).Closes; !closes.IsZero() && e.Waiting > 0 {
+			ends = append(ends, dems.Hold{Event: e.Key, Expires: closes})
 		}
 	}
 
-	for _, plan := range m.plans {
-		lines = append(lines, dems.ExportLine{Kind: dems.ExportPlan, Plan: &plan})
-	}
+	ends = append(ends, m.all().Holds...)
+	slices.SortStableFunc(ends, func(a, b dems.Hold) int { return a.Expires.Compare(b.Expires) })
+	return ends
+}
 
-	for _, e := range m.sorted() {
-		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: m.view(e)})
-		put := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
-			line.Event.Key, line.Customer, line.Party = e.key, customer, party
-			if o, inOrder := m.orderOf(customer, party.OrderID); inOrder {
-				line.Revision = o.revision
+func (m *modelMachine) nextDue() (time.Time, bool) {
+	var times []time.Time
+	for _, end := range m.ends() {
+		times = append(times, end.Expires)
+	}
+	for _, e := range m.all().Events {
+		for _, edge := range []time.Time{shownDetails(e).Opens, shownDetails(e).Closes} {
+			if edge.After(m.AtLeast) {
+				times = append(times, edge)
 			}
-			lines = append(lines, line)
-		}
-
-		for _, group := range grouped(m.ticketsAt(e.key)) {
-			line := dems.ExportLine{Kind: dems.ExportBooking}
-			if m.hasOrders {
-				line.Tickets = new(stubs(group))
-			}
-			put(group[0].Customer, m.shown(partyOf(group)), line)
-		}
-		for _, h := range m.holdsAt(e.key) {
-			line := dems.ExportLine{Kind: dems.ExportHold, Expires: h.Expires, Offer: h.Offer}
-			put(h.Customer, m.shown(h.Party), line)
-		}
-		for _, w := range m.line(e.key) {
-			put(w.Customer, w.Party, dems.ExportLine{Kind: dems.ExportWait, Position: w.Position})
 		}
 	}
-	return lines
+
+	if len(times) == 0 {
+		return time.Time{}, false
+	}
+	return slices.MinFunc(times, time.Time.Compare), true
 }
+
+// complete gives a fact the consequences of the last step.
+func (m *modelMachine) complete(fact *cluster.Fact) {
+	fact.Effects = m.Effects
+	if !m.has(feature.Orders) {
+		clearParties(&dems.Result{Released: fact.Effects})
+		return
+	}
+
+	switch c := &fact.Command; {
+	case c.Op == dems.AddEvent && fact.Result.Outcome == dems.Updated:
+		m.announce(fact)
+	case c.Op == dems.CancelEvent: // it lists the seats by their oldest tickets
+		fact.Orders, _ = m.changedOrders()
+		for _, group := range grouped(seatsAt(m.former, fact.Result.Booking, false)) {
+			if seat := group[0]; seat.Customer == c.Customer && seat.OrderID != "" {
+				item := dems.Item{Event: fact.Result.Booking, Seats: uint32(len(group)), Category: seat.Category}
+				fact.Dropped = append(fact.Dropped, item)
+			}
+		}
+	case c.Op != dems.RemoveEvent: // its result has them
+		fact.Orders, fact.Dropped = m.changedOrders()
+	}
+}
+
+// announce adds the former appointment of an event and who had a seat, if an update changes it.
+func (m *modelMachine) announce(fact *cluster.Fact) {
+	appointment := func(d dems.Details) dems.Details {
+		return dems.Details{Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate}
+	}
+
+	event := fact.Command.Event
+	before := appointment(shownDetails(look(m.former, dems.Command{Op: dems.GetEvent, Event: event}).Event))
+	if before != appointment(shownDetails(fact.Result.Event)) {
+		fact.Before = &before
+		fact.Holders = distinct(takenAt(m.former, event), func(seat dems.Seat) dems.UserID { return seat.Customer })
+	}
+}
+
+// changedOrders returns the orders that the last step has changed, and the seats that they have lost.
+func (m *modelMachine) changedOrders() (orders []dems.Order, lost []dems.Item) {
+	for _, o := range m.Orders {
+		before, after := orderIn(m.former, o.Customer, o.ID), orderIn(m.state, o.Customer, o.ID)
+		if after.Items == nil {
+			after.State = map[dems.Outcome]dems.Outcome{dems.Held: dems.Released, dems.Booked: dems.Cancelled}[before.State]
+		}
+		orders = append(orders, after)
+
+		for _, item := range itemsOf(before) {
+			if at := indexOfItem(itemsOf(after), item.Event, item.Category); at >= 0 {
+				item.Seats -= min(item.Seats, after.Items[at].Seats)
+			}
+			if item.Places = ""; item.Seats > 0 {
+				lost = append(lost, item)
+			}
+		}
+	}
+	return orders, lost
+}
+
+// endStep forgets the consequences of the last command or timed change.
+func (m *modelMachine) endStep() { m.Effects, m.Orders = nil, nil }

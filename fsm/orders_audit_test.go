@@ -1,13 +1,13 @@
 package fsm
 
 import (
-	"cmp"
 	"maps"
 	"reflect"
 	"slices"
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/internal/ledger"
 )
 
@@ -67,8 +67,9 @@ func (c *comparison) auditSeats() {
 
 // goesByCounts reports whether a wait is served as soon as enough seats are free.
 func (c *comparison) goesByCounts(wait *dems.ExportLine) bool {
-	e := c.model.events[wait.Event.Key.String()]
-	return !e.plan.Numbers(wait.Category) && !c.model.awaitsOpening(e)
+	m, event := c.model, wait.Event.Key
+	awaitsOpening := m.has(feature.Tickets) && m.AtLeast.Before(shownDetails(m.event(event)).Opens)
+	return !m.state.Hall(event).Numbers(wait.Category) && !awaitsOpening
 }
 
 // auditOrders checks that the seats under the name of an order are exactly its items, all held or all booked.
@@ -158,7 +159,12 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 			hasLeft := slices.ContainsFunc(effects[:i], func(e dems.SeatEffect) bool {
 				return e.Customer == ahead.Customer && e.Event == served.Event
 			})
-			if !hasLeft && r.fits(ahead.Party) && c.goesByCounts(&ahead) {
+			if hasLeft {
+				continue
+			}
+
+			c.happened["a party is overtaken"]++
+			if r.fits(ahead.Party) && c.goesByCounts(&ahead) {
 				c.t.Fatalf("at %d %+v overtakes %+v, and the free seats are %v", c.index, served, ahead, r)
 			}
 		}
@@ -169,18 +175,7 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 // finds a code that changes. No two tickets may have the same, not even in different clusters.
 func (c *comparison) learnCodes(result *dems.Result) {
 	c.t.Helper()
-	var tickets []dems.Ticket
-	if result.Outcome == dems.NoOutcome && result.Code == dems.OK { // a schedule or a booking
-		tickets = result.Tickets
-	}
-	if result.Outcome == dems.Replaced {
-		tickets = result.Tickets[:1]
-	}
-	for _, item := range cmp.Or(result.Order, &dems.Order{}).Items {
-		tickets = slices.Concat(tickets, item.Tickets)
-	}
-
-	for _, t := range tickets {
+	for _, t := range codedTickets(result) {
 		owner, isIssued := c.issued[t.Code]
 		switch {
 		case t.Code == dems.TicketCode{} && (c.awaitsKey || result.Replayed):

@@ -176,7 +176,7 @@ func (c *comparison) noteOrderCoverage(fact *cluster.Fact) {
 
 		note("an order that exists takes over a hold", isTakenOver && !result.New)
 		note("a party is served", isServed && effect.Seats > 1)
-		note("a paid event offers a day", isServed && effect.Expires.Equal(c.model.atMost.Add(24*time.Hour)))
+		note("a paid event offers a day", isServed && effect.Expires.Equal(c.model.AtMost.Add(24*time.Hour)))
 		note("a removal releases another event", isOfRemoval && effect.Event != command.Event)
 	}
 }
@@ -193,7 +193,6 @@ func (o *orderCoverage) add(c *comparison) {
 	defer o.Unlock()
 
 	o.clusters++
-	o.happened["a party is overtaken"] += c.model.overtakings
 	for what, count := range c.happened {
 		o.happened[what] += count
 	}

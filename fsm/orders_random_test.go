@@ -71,7 +71,7 @@ func (c *comparison) categoryOf(event dems.EventKey) string {
 	switch {
 	case c.oneIn(25):
 		return c.word("", "box", "stalls")
-	case c.model.events[event.String()].details.Categories == "":
+	case shownDetails(c.model.event(event)).Categories == "":
 		return ""
 	}
 	return c.word("balcony", "stalls", "stalls")
@@ -132,8 +132,8 @@ func (c *comparison) seating() dems.Command {
 func (c *comparison) crowdedEvent() dems.EventKey {
 	crowded, fewest := c.event(), uint32(dems.MaxCapacity)
 	for range 4 {
-		if result := c.model.getEvent(c.event()); result.Code == dems.OK && result.Event.Available() < fewest {
-			crowded, fewest = result.Event.Key, result.Event.Available()
+		if e := c.model.event(c.event()); e.Capacity > 0 && e.Available() < fewest {
+			crowded, fewest = e.Key, e.Available()
 		}
 	}
 	return crowded
@@ -144,19 +144,21 @@ func (c *comparison) crowdedEvent() dems.EventKey {
 func (c *comparison) partyOperation() dems.Command {
 	op := anyOf(c, []dems.Op{dems.BookEvent, dems.HoldSeat, dems.SwapEvent})
 	command := dems.Command{Op: op, Customer: c.customer(), Event: c.event()}
-	switch m := c.model; {
+	switch m := c.model.all(); {
 	case c.oneIn(2):
 		command.Op, command.Event = dems.JoinWaitlist, c.crowdedEvent()
-	case len(m.holds) > 0 && c.oneIn(2):
-		h := anyOf(c, m.holds)
+	case len(m.Holds) > 0 && c.oneIn(2):
+		h := anyOf(c, m.Holds)
 		command.Customer, command.Event = h.Customer, h.Event
-	case len(m.waits) > 0 && c.oneIn(4):
-		w := anyOf(c, m.waits)
+	case len(m.Waits) > 0 && c.oneIn(4):
+		w := anyOf(c, m.Waits)
 		command.Customer, command.Event = w.Customer, w.Event
 	}
 
 	command.By = c.agentOf(command.Customer)
-	_, isHeld := c.model.plainHold(command.Customer, command.Event)
+	isHeld := slices.ContainsFunc(c.model.all().Holds, func(h dems.Hold) bool {
+		return h.Customer == command.Customer && h.Event == command.Event && h.OrderID == ""
+	})
 	if !isHeld || c.oneIn(2) {
 		command.Category = c.categoryOf(command.Event)
 	}
@@ -194,12 +196,12 @@ func (c *comparison) orderOf(customer dems.UserID, id string, items []dems.Item,
 // newOrder returns an order of up to three items, often for a customer who holds or waits for one of them.
 func (c *comparison) newOrder() dems.Command {
 	customer, items := c.customer(), c.withItem(nil, c.event())
-	switch m := c.model; {
-	case len(m.holds) > 0 && c.oneIn(3):
-		h := anyOf(c, m.holds)
+	switch m := c.model.all(); {
+	case len(m.Holds) > 0 && c.oneIn(3):
+		h := anyOf(c, m.Holds)
 		customer, items = h.Customer, []dems.Item{{Event: h.Event, Seats: c.seatCount(), Category: h.Category}}
-	case len(m.waits) > 0 && c.oneIn(4):
-		w := anyOf(c, m.waits)
+	case len(m.Waits) > 0 && c.oneIn(4):
+		w := anyOf(c, m.Waits)
 		customer, items = w.Customer, c.withItem(nil, w.Event)
 	}
 
@@ -211,27 +213,27 @@ func (c *comparison) newOrder() dems.Command {
 
 // takeOver returns a PUT that adds the customer's plain hold or offer to an order that exists.
 func (c *comparison) takeOver() dems.Command {
-	for _, h := range c.model.holds {
-		orders := those(c.model.orders, func(o *modelOrder) bool { return o.customer == h.Customer })
+	for _, h := range c.model.all().Holds {
+		orders := those(c.model.all().Orders, func(o *dems.Order) bool { return o.Customer == h.Customer })
 		if h.OrderID != "" || len(orders) == 0 {
 			continue
 		}
 
 		o := anyOf(c, orders)
 		item := dems.Item{Event: h.Event, Seats: anyOf(c, []uint32{h.Count(), c.seatCount()}), Category: h.Category}
-		return c.orderOf(o.customer, o.id, append(slices.Clone(o.items), item), o.state == dems.Held && c.oneIn(2))
+		return c.orderOf(o.Customer, o.ID, append(itemsOf(o), item), o.State == dems.Held && c.oneIn(2))
 	}
 	return c.newOrder()
 }
 
 // changeOrder returns a PUT of an order that exists: the same, or with other seats or items.
 func (c *comparison) changeOrder() dems.Command {
-	if len(c.model.orders) == 0 {
+	if len(c.model.all().Orders) == 0 {
 		return c.newOrder()
 	}
 
-	o := anyOf(c, c.model.orders)
-	items, at := slices.Clone(o.items), c.random.IntN(len(o.items))
+	o := anyOf(c, c.model.all().Orders)
+	items, at := itemsOf(o), c.random.IntN(len(o.Items))
 	switch c.random.IntN(7) {
 	case 0, 1:
 		items[at].Seats = c.seatCount()
@@ -240,19 +242,19 @@ func (c *comparison) changeOrder() dems.Command {
 	case 3:
 		items = c.withItem(slices.Delete(items, at, at+1), c.event())
 	case 4:
-		items = c.withItem(slices.Delete(items, at, at+1), o.items[at].Event)
+		items = c.withItem(slices.Delete(items, at, at+1), o.Items[at].Event)
 	case 5:
 		slices.Reverse(items)
 	}
-	return c.orderOf(o.customer, o.id, items, o.state == dems.Held && !c.oneIn(3) || c.oneIn(15))
+	return c.orderOf(o.Customer, o.ID, items, o.State == dems.Held && !c.oneIn(3) || c.oneIn(15))
 }
 
 // anyOrder returns a getOrder, mostly of an order that exists.
 func (c *comparison) anyOrder() dems.Command {
 	command := orderQuery(c.customer(), anyOf(c, orderIDs))
-	if len(c.model.orders) > 0 && !c.oneIn(5) {
-		o := anyOf(c, c.model.orders)
-		command = orderQuery(o.customer, o.id)
+	if len(c.model.all().Orders) > 0 && !c.oneIn(5) {
+		o := anyOf(c, c.model.all().Orders)
+		command = orderQuery(o.Customer, o.ID)
 	}
 
 	command.By = c.agentOf(command.Customer)
@@ -269,14 +271,14 @@ func (c *comparison) endOrder() dems.Command {
 
 // anyTicket returns a ticket that exists, often one that is checked in, or else any number.
 func (c *comparison) anyTicket() dems.Ticket {
-	admitted := those(c.model.bookings, isCheckedIn)
+	admitted := those(c.model.all().Tickets, isCheckedIn)
 	switch {
-	case len(c.model.bookings) == 0 || c.oneIn(6):
-		return dems.Ticket{Number: 1 + c.random.Uint64N(c.model.lastTicket+2), Event: c.event(), Customer: c.customer()}
+	case len(c.model.all().Tickets) == 0 || c.oneIn(6):
+		return dems.Ticket{Number: 1 + c.random.Uint64N(c.model.LastTicket+2), Event: c.event(), Customer: c.customer()}
 	case len(admitted) > 0 && c.oneIn(4):
 		return anyOf(c, admitted)
 	}
-	return anyOf(c, c.model.bookings)
+	return anyOf(c, c.model.all().Tickets)
 }
 
 func (c *comparison) ticketOperation() dems.Command {

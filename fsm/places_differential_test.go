@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/test/race"
 )
 
@@ -58,7 +59,7 @@ func (c *comparison) watchTickets() {
 	c.t.Helper()
 	t := c.anyTicket()
 	query := dems.Command{Op: dems.GetTicket, By: c.agentOf(t.Customer), Party: dems.Party{Ticket: t.Number}}
-	if c.model.hasTickets {
+	if c.model.has(feature.Tickets) {
 		c.compareQuery(query)
 	}
 	if len(c.watched) < 50 {

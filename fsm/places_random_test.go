@@ -42,8 +42,8 @@ func (c *comparison) atLevel4(command dems.Command) dems.Command {
 		return c.replacement()
 	case roll < 22:
 		return c.doorOperation()
-	case roll < 23 && len(c.model.waits) > 0:
-		return c.postponement(anyOf(c, c.model.waits).Event)
+	case roll < 23 && len(c.model.all().Waits) > 0:
+		return c.postponement(anyOf(c, c.model.all().Waits).Event)
 	}
 
 	switch command.Op {
@@ -78,15 +78,15 @@ func (c *comparison) conditionOn(command dems.Command) dems.Precondition {
 		return dems.Precondition{}
 	}
 
-	o, _ := c.model.orderOf(command.Customer, command.OrderID)
+	o := orderIn(c.model.state, command.Customer, command.OrderID)
 	return anyOf(c, []dems.Precondition{
-		{Absent: true}, {Exists: true}, {Revision: o.revision}, {Revision: o.revision}, {Revision: 1},
+		{Absent: true}, {Exists: true}, {Revision: o.Revision}, {Revision: o.Revision}, {Revision: 1},
 	})
 }
 
 // placed returns an item that often picks places, mostly among the free ones and those that it has.
 func (c *comparison) placed(item dems.Item) dems.Item {
-	own, hall := naive.Names(item.Places), c.model.hall(c.model.events[item.Event.String()])
+	own, hall := naive.Names(item.Places), c.model.state.Hall(item.Event)
 	item.Places, item.Apart = "", c.oneIn(4)
 	if !c.oneIn(3) {
 		return item
@@ -196,7 +196,7 @@ func (c *comparison) replacement() dems.Command {
 	for _, w := range c.model.line(t.Event) {
 		receivers = append(receivers, w.Customer)
 	}
-	for _, seat := range c.model.takenAt(t.Event) {
+	for _, seat := range takenAt(c.model.state, t.Event) {
 		if seat.Number == 0 || c.oneIn(3) {
 			receivers = append(receivers, seat.Customer)
 		}
@@ -208,7 +208,7 @@ func (c *comparison) replacement() dems.Command {
 // doorOperation returns a check-in or a check-out: by code, by number, or of everybody.
 func (c *comparison) doorOperation() dems.Command {
 	t := c.anyTicket()
-	if used := those(c.model.bookings, isCheckedIn); len(used) > 0 && c.oneIn(2) {
+	if used := those(c.model.all().Tickets, isCheckedIn); len(used) > 0 && c.oneIn(2) {
 		t = anyOf(c, used)
 	}
 	if c.oneIn(10) {

@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 )
 
 // A small world, in which random commands meet often: three cities with a few users, a few dates
@@ -31,7 +32,7 @@ func (c *comparison) event() dems.EventKey {
 	if c.drawsOwn && c.random.IntN(3) != 0 {
 		return c.ownEvent()
 	}
-	if c.model.raised && c.random.IntN(10) != 0 {
+	if c.model.has(feature.BoxOffice) && c.random.IntN(10) != 0 {
 		return c.popularEvent()
 	}
 
@@ -44,7 +45,7 @@ func (c *comparison) event() dems.EventKey {
 
 // bookedEvent returns an event that the customer has booked, where there is one.
 func (c *comparison) bookedEvent(customer dems.UserID) dems.EventKey {
-	if booked := c.model.schedule(customer); len(booked) > 0 {
+	if booked := c.model.schedule(customer).Bookings; len(booked) > 0 {
 		return booked[c.random.IntN(len(booked))]
 	}
 	return c.event()
@@ -97,7 +98,7 @@ func (c *comparison) operation() dems.Command {
 	if c.drawsOwn && c.random.IntN(4) == 0 {
 		return c.catalogueOperation()
 	}
-	if c.model.raised && c.random.IntN(5) < 3 {
+	if c.model.has(feature.BoxOffice) && c.random.IntN(5) < 3 {
 		return c.boxOfficeOperation(by, customer)
 	}
 

@@ -2,59 +2,65 @@ package linearizability
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/model"
 )
 
 // take returns the state after an operation, and reports whether the rules give its answer. An
 // operation without an answer fits where it changes something.
-func (s state) take(o *input) (state, bool) {
+func (o *input) take(s model.State) (model.State, bool) {
 	if o.Settings != nil {
-		next := s
-		next.settings = settingsOf(o.Settings)
-		return next, o.Outcome == history.Answered || !next.equal(s)
+		next := s.WithSettings(o.Settings)
+		return next, o.Outcome == history.Answered || !next.Equal(s)
 	}
 
-	s, fits := s.learnRemoved(o.Command.Event, o.Result.Affected)
+	s, fits := s.LearnRemoved(o.Command.Event, o.Result.Affected)
 	if !fits {
-		return state{}, false
+		return s, false
 	}
 
-	next, result := s.do(&o.timed)
-	isRemoval := o.Command.Op == dems.RemoveEvent
+	next, result := s.Do(&o.timed)
+	if result.Outcome == dems.Replaced {
+		result.Tickets = result.Tickets[:1] // clients do not get the former one
+	}
+
+	isComplete := s.HasSettings() // so the cluster has level 3
+	namesTargets := isComplete || len(o.Result.Captions) > 0
 	switch {
 	case o.Outcome != history.Answered:
-		return next, !next.equal(s)
-	case !sameAnswer(&result, &o.Result):
-		return state{}, false
-	case isRemoval && !next.namesTargets(&o.Result):
-		return state{}, false
-	case s.settings.isNamed && len(result.Tickets) != len(o.Result.Tickets):
-		return state{}, false
-	case isRemoval || o.Command.Op == dems.ReleaseHold: // the answer shows what has ended
-		if _, fits := s.learn(&o.Result); !fits {
-			return state{}, false
-		}
-		return next.learnTickets(&o.Command, &o.Result)
+		return next, !next.Equal(s)
+	case !sameAnswer(&result, &o.Result), isComplete && len(result.Tickets) != len(o.Result.Tickets):
+		return s, false
+	case o.Command.Op == dems.RemoveEvent && namesTargets && !maps.Equal(targets(&result), targets(&o.Result)):
+		return s, false
 	}
+	return next.Learn(s, &o.Command, &o.Result)
+}
 
-	next, fits = next.learn(&o.Result)
-	if !fits {
-		return state{}, false
+// targets returns what clients see of the events to which a removal has moved bookings: their titles and dates.
+func targets(removal *dems.Result) map[dems.EventCaption]bool {
+	seen := make(map[dems.EventCaption]bool)
+	for _, target := range removal.Captions {
+		target.Caption = dems.Caption{Title: target.Title, Date: target.Date}
+		if target.Caption != (dems.Caption{}) {
+			seen[target] = true
+		}
 	}
-	return next.learnTickets(&o.Command, &o.Result)
+	return seen
 }
 
 // sameAnswer compares what the rules predict of an answer with the answer: not sequences, replays, revisions,
 // the ends of holds, the numbers of tickets and the times of check-ins. The captions of a removal are left to
-// namesTargets. Below level 3 an answer has no parties and no tickets. The Go client does not see that an order
+// take. Below level 3 an answer has no parties and no tickets. The Go client does not see that an order
 // is new.
 func sameAnswer(rules, answer *dems.Result) bool {
 	a, b := rules, answer
 	sameListed := func(a, b dems.EventView) bool { return sameView(a, b, false) }
-	sameCaptions := a.Outcome == dems.Removed || sameElements(a.Captions, b.Captions, compareCaptions)
+	sameCaptions := a.Outcome == dems.Removed || sameElements(a.Captions, b.Captions)
 	sameItem := (a.Item == nil) == (b.Item == nil) && (a.Item == nil || *a.Item == *b.Item)
 
 	return a.Code == b.Code && a.Outcome == b.Outcome && sameView(a.Event, b.Event, true) && a.Booking == b.Booking &&
@@ -64,7 +70,9 @@ func sameAnswer(rules, answer *dems.Result) bool {
 		a.Again == b.Again && a.Count == b.Count && slices.EqualFunc(a.Plans, b.Plans, sameSummary)
 }
 
-func sameSummary(a, b dems.Plan) bool { return samePlan(&a, &b) && a.Places == b.Places }
+func sameSummary(a, b dems.Plan) bool {
+	return a.ID == b.ID && a.Name == b.Name && a.Places == b.Places && slices.Equal(a.Rows, b.Rows)
+}
 
 // sameSeats compares all parts of two results that have a party.
 func sameSeats(a, b *dems.Result) bool {
@@ -84,7 +92,7 @@ func sameSeats(a, b *dems.Result) bool {
 
 	return predicted(a.Party) == predicted(b.Party) && slices.EqualFunc(a.Affected, b.Affected, sameAffected) &&
 		slices.EqualFunc(a.Waits, b.Waits, sameWait) && sameHolds(a.Holds, b.Holds) &&
-		sameElements(predictedEffects(a.Released), predictedEffects(b.Released), compareEffects)
+		sameElements(predictedEffects(a.Released), predictedEffects(b.Released))
 }
 
 // predicted returns what the rules predict of a party.
@@ -145,7 +153,9 @@ func sameTicket(rules, answer dems.Ticket) bool {
 }
 
 func sameView(a, b dems.EventView, withDescription bool) bool {
-	first, second := valueOf(a.Details), valueOf(b.Details)
+	first, second := *cmp.Or(a.Details, &dems.Details{}), *cmp.Or(b.Details, &dems.Details{})
+	second.Opens, second.Closes = second.Opens.UTC(), second.Closes.UTC()
+	first.Opens, first.Closes = first.Opens.UTC(), first.Closes.UTC()
 	if !withDescription {
 		first.Description, first.Blocked = second.Description, ""
 	}
@@ -156,19 +166,8 @@ func sameView(a, b dems.EventView, withDescription bool) bool {
 	return a == b && first == second && sameCategories
 }
 
-// sameElements compares lists whose order is not promised.
-func sameElements[T comparable](a, b []T, compare func(T, T) int) bool {
-	if len(a) != len(b) || len(a) == 0 {
-		return len(a) == len(b)
-	}
-	return slices.Equal(slices.SortedFunc(slices.Values(a), compare), slices.SortedFunc(slices.Values(b), compare))
+// sameElements compares lists whose order is not promised. The rules list nothing twice.
+func sameElements[T comparable](rules, answer []T) bool {
+	isMissing := func(wanted T) bool { return !slices.Contains(answer, wanted) }
+	return len(rules) == len(answer) && !slices.ContainsFunc(rules, isMissing)
 }
-
-func compareEffects(a, b dems.SeatEffect) int {
-	return cmp.Or(
-		seatOf(a.Customer, a.Party).compare(seatOf(b.Customer, b.Party)), cmp.Compare(a.Outcome, b.Outcome),
-		a.Event.Compare(b.Event),
-	)
-}
-
-func compareCaptions(a, b dems.EventCaption) int { return a.Event.Compare(b.Event) }

@@ -1,8 +1,7 @@
 // Package linearizability checks whether a history is linearizable: whether the operations have an
 // order in which each takes effect at one instant between its call and its return, and the rules
-// explain every answer. It has a model of the rules, which shares no code with the state machine on
-// purpose, and explains violations. The search is Porcupine's. Check starts goroutines and waits
-// for them.
+// explain every answer. It takes the rules from a model that shares no code with the state machine,
+// and explains violations. The search is Porcupine's. Check starts goroutines and waits for them.
 //
 // A history is checked group by group: what happens in one group changes no answer in another one,
 // and a history is linearizable if each group's is. So groups must share no event, no monthly limit

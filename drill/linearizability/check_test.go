@@ -17,6 +17,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/model"
 	"dems/internal/testscale"
 )
 
@@ -75,7 +76,7 @@ func TestEmptyHistory(t *testing.T) {
 }
 
 // bruteForce reports whether some order explains the answers. It tries every order.
-func bruteForce(at state, left []history.Operation) bool {
+func bruteForce(at model.State, left []history.Operation) bool {
 	answered := slices.ContainsFunc(left, func(o history.Operation) bool { return o.Outcome == history.Answered })
 	if !answered {
 		return true // unknown operations may never take effect
@@ -85,7 +86,7 @@ func bruteForce(at state, left []history.Operation) bool {
 		if o.Outcome == history.Failed || slices.ContainsFunc(left, early) {
 			continue
 		}
-		next, result := at.do(&o.Command)
+		next, result := at.Do(&o.Command)
 		if o.Outcome == history.Answered && !sameAnswer(&result, &o.Result) {
 			continue
 		}
@@ -131,7 +132,7 @@ func TestAgainstBruteForce(t *testing.T) {
 			spoil(s.random, s.operations)
 		}
 		want := unexplained
-		if bruteForce(state{}, s.operations) {
+		if bruteForce(model.State{}, s.operations) {
 			want = explained
 		}
 		g := group{0, s.operations}
@@ -148,7 +149,7 @@ func TestAgainstBruteForce(t *testing.T) {
 					before[i].Outcome, before[i].Result = history.Unknown, dems.Result{}
 				}
 			}
-			if before = relevant(before); !bruteForce(state{}, before) {
+			if before = relevant(before); !bruteForce(model.State{}, before) {
 				t.Fatalf("seed %d: no order explains the earlier answers either:\n%s", seed, text(before))
 			}
 			if !strings.Contains(v.String(), v.Unplaced.String()) {

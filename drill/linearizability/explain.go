@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 
 	"github.com/anishathalye/porcupine"
@@ -51,7 +50,7 @@ func (v *Violation) explain(ctx context.Context, g group, options Options) {
 	}
 	command := v.Unplaced.Command
 	command.Time = v.Unplaced.Sent
-	_, rules := at.possible[0].state.do(&command)
+	_, rules := at.possible[0].state.Do(&command)
 	v.Explanation = fmt.Sprintf("One explains %d of %d, and then this does not fit: %s. There the state is: %s. The "+
 		"rules answer: %s.", at.answered, s.answered, &v.Unplaced, at.possible[0].state, history.JSON(rules))
 }
@@ -82,37 +81,4 @@ func (v Violation) WriteHTML(ctx context.Context, w io.Writer) error {
 	// The page needs the states, so a new search repeats the orders that were found.
 	shown := newSearch(context.Background(), v.Operations, false, Options{}.withDefaults())
 	return porcupine.Visualize(shown.model(), info, w)
-}
-
-// String returns the events with who has booked them, in booking order, who holds and who waits.
-func (s state) String() string {
-	if len(s.events) == 0 {
-		return "no events"
-	}
-	var list []string
-	for _, e := range s.events {
-		text := fmt.Sprintf("%s %d of %d", e.key, len(e.bookings), e.capacity)
-		if e.isOwn() {
-			text += fmt.Sprintf(" on %s as %q", e.date(), valueOf(e.details).Title)
-		}
-		if categories := e.categories(); categories != "" {
-			text += fmt.Sprintf(" (%s)", categories)
-		}
-		if len(e.bookings) > 0 {
-			text += fmt.Sprintf(" %v", e.bookings)
-		}
-		if len(e.holds) > 0 {
-			text += fmt.Sprintf(", held %v", e.holds)
-		}
-		if len(e.waits) > 0 {
-			text += fmt.Sprintf(", waiting %v", e.waits)
-		}
-		list = append(list, text)
-	}
-	if s.settings.isNamed && s.settings.monthlyLimit == math.MaxInt {
-		list = append(list, "no monthly limit")
-	} else if s.settings.isNamed {
-		list = append(list, fmt.Sprint("monthly limit ", s.settings.monthlyLimit))
-	}
-	return strings.Join(list, "; ")
 }

@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/drill/history"
+	"dems/internal/model"
 	"dems/test/conformance"
 )
 
@@ -25,11 +26,11 @@ func TestModelAgainstStateMachine(t *testing.T) {
 	groups, each := 170/shortening, 600
 	codes, outcomes := map[dems.Code]int{}, map[dems.Outcome]int{}
 	for group := range groups {
-		w, machine, s := newWorld(group, rand.New(rand.NewPCG(1, uint64(group)))), newServer(t), state{}
+		w, machine, s := newWorld(group, rand.New(rand.NewPCG(1, uint64(group)))), newServer(t), model.State{}
 		for i := range each {
 			command := w.command()
 			before, shown := s, s.String()
-			next, got := s.do(&command)
+			next, got := s.Do(&command)
 			want := withoutSequence(machine.do(command))
 			if !sameAnswer(&got, &want) {
 				t.Fatalf("group %d, command %d: %s\nin %s\ngives %s, not %s", group, i, history.JSON(command), s, history.JSON(got),
@@ -38,7 +39,7 @@ func TestModelAgainstStateMachine(t *testing.T) {
 			if before.String() != shown {
 				t.Fatalf("%s changed the state before it from %s to %s", history.JSON(command), shown, before)
 			}
-			if changes := got.Code == dems.OK && command.Op.Mutates(); !changes && !next.equal(s) {
+			if changes := got.Code == dems.OK && command.Op.Mutates(); !changes && !next.Equal(s) {
 				t.Fatalf("%s, answered %s, makes another state", history.JSON(command), history.JSON(got))
 			}
 			s = next
@@ -67,33 +68,33 @@ func TestModelAgainstStateMachine(t *testing.T) {
 // TestEqual shows that states are different if clients can see a difference.
 func TestEqual(t *testing.T) {
 	w := newWorld(0, rand.New(rand.NewPCG(3, 0)))
-	with := func(s state, at int, capacity uint32, customers ...dems.UserID) state {
-		s = s.with(event{key: w.events[at], capacity: capacity})
+	with := func(s model.State, at int, capacity uint32, customers ...dems.UserID) model.State {
+		s, _ = s.Do(&dems.Command{Op: dems.AddEvent, By: manager(w.events[at]), Event: w.events[at], Capacity: capacity})
 		for _, customer := range customers {
-			s = s.book(w.events[at], party{seat: seat{customer: customer}, seats: 1})
+			s, _ = s.Do(&dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: w.events[at]})
 		}
 		return s
 	}
-	base := with(state{}, 0, 3, w.customers[:2]...)
-	if again := with(state{}, 0, 3, w.customers[0], w.customers[1]); !base.equal(again) {
+	base := with(model.State{}, 0, 3, w.customers[:2]...)
+	if again := with(model.State{}, 0, 3, w.customers[0], w.customers[1]); !base.Equal(again) {
 		t.Errorf("made anew, %s is another state", again)
 	}
-	for name, other := range map[string]state{
+	for name, other := range map[string]model.State{
 		"no event":      {},
-		"another event": with(state{}, 1, 3, w.customers[:2]...),
+		"another event": with(model.State{}, 1, 3, w.customers[:2]...),
 		"one more":      with(base, 1, 3),
-		"capacity":      with(state{}, 0, 4, w.customers[:2]...),
-		"bookings":      with(state{}, 0, 3, w.customers[0]),
-		"order":         with(state{}, 0, 3, w.customers[1], w.customers[0]),
+		"capacity":      with(model.State{}, 0, 4, w.customers[:2]...),
+		"bookings":      with(model.State{}, 0, 3, w.customers[0]),
+		"order":         with(model.State{}, 0, 3, w.customers[1], w.customers[0]),
 	} {
-		if base.equal(other) || other.equal(base) {
+		if base.Equal(other) || other.Equal(base) {
 			t.Errorf("%s: %s equals %s", name, base, other)
 		}
 	}
 }
 
 // modelTarget lets the conformance cases run through the model.
-type modelTarget struct{ state state }
+type modelTarget struct{ state model.State }
 
 func (m *modelTarget) Do(_ context.Context, as string, operation conformance.Operation) (conformance.Answer, error) {
 	_, keyGiven := operation["key"]
@@ -108,7 +109,7 @@ func (m *modelTarget) Do(_ context.Context, as string, operation conformance.Ope
 		return conformance.Answer{Body: map[string]any{"code": dems.CodeOf(err).String()}}, nil
 	}
 	var result dems.Result
-	m.state, result = m.state.do(&command)
+	m.state, result = m.state.Do(&command)
 	return conformance.Answer{Body: body(command.Op, &result)}, nil
 }
 
@@ -125,7 +126,7 @@ func TestConformance(t *testing.T) {
 			continue
 		}
 		run++
-		target := &modelTarget{state: state{}}
+		target := &modelTarget{state: model.State{}}
 		for i, step := range c.Steps {
 			answer, err := target.Do(t.Context(), step.As, step.Do)
 			if err != nil {

@@ -89,7 +89,7 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 		o := input{Operation: &operations[i], timed: operations[i].Command, latest: math.MaxInt64}
 		o.timed.Time = o.Sent
 		if o.Outcome == history.Answered {
-			o.latest = instantOf(o.Sent.Add(o.Return - o.Call))
+			o.latest = o.Sent.Add(o.Return - o.Call).UnixMilli()
 			s.answered++
 			if o.ordered = o.Command.Op.Mutates() && o.Result.Sequence != 0; o.ordered {
 				sequences = append(sequences, o.Result.Sequence)
@@ -145,9 +145,8 @@ func (s *search) step(at *position, o *input) *position {
 
 	next := *at
 	next.possible = nil
-	take := func(before state) (state, bool) { return before.take(o) }
 	for _, before := range at.possible.until(o.latest, s.spent) {
-		next.possible = next.possible.after(before.state, before.since, o.Command.Op, take)
+		next.possible = next.possible.after(before, o.Command.Op, o.take)
 	}
 
 	if len(next.possible) == 0 {

@@ -93,6 +93,8 @@ func manager(event dems.EventKey) dems.UserID {
 	return dems.UserID{City: event.ID.City, Role: dems.Manager, Number: 3}
 }
 
+func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
+
 // booked is the answer to a booking.
 func booked(c dems.Command) dems.Result {
 	return dems.Result{Outcome: dems.Booked, Booking: c.Event, Customer: c.Customer}

@@ -1,4 +1,4 @@
-// Package naive has the rules of numbered seats a second time, for the models that judge the state machine. It is meant
+// Package naive has the rules of numbered seats a second time, for the model that judges the state machine. It is meant
 // to be obviously right, and not to be fast: places are names, and every question searches the whole plan. It shares
 // no code with the state machine or with package seating on purpose, and starts no goroutine.
 package naive
@@ -184,7 +184,7 @@ func (e Event) Completed(former Event, c *dems.Command) (dems.Details, uint32) {
 
 // Admits returns the refusal of an event that goes from a former plan to this one, with the places at fault, or OK. Of
 // the taken seats it reads the category and the place.
-func (p Plan) Admits(former Plan, taken []dems.Ticket, blocked dems.PlaceList) (dems.Code, dems.PlaceList) {
+func (p Plan) Admits(former Plan, taken []dems.Seat, blocked dems.PlaceList) (dems.Code, dems.PlaceList) {
 	var lacking []string
 	needsPlace := p != nil && former == nil && len(taken) > 0
 	for _, seat := range taken {

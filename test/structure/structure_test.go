@@ -228,6 +228,20 @@ func TestImportDirections(t *testing.T) {
 	}
 }
 
+// TestModelSharesNoCode lets the model and the state machine have only the domain and the names of features in common.
+func TestModelSharesNoCode(t *testing.T) {
+	isModel := func(directory string) bool { return directory == "internal/model" || directory == "internal/naive" }
+	for _, f := range load(t) {
+		for _, name := range f.imported(t) {
+			switch target, ours := directoryOf(name); {
+			case f.test, !ours, target == ".", target == "internal/feature", inside(f.directory, "drill"):
+			case isModel(f.directory) != isModel(target):
+				t.Errorf("%s imports %s: the model stands alone, and only drills and tests use it", f.path, name)
+			}
+		}
+	}
+}
+
 func TestLibraryUsers(t *testing.T) {
 	for _, f := range load(t) {
 		for _, library := range libraries {

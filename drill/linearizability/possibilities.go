@@ -2,18 +2,24 @@ package linearizability
 
 import (
 	"hash/maphash"
-	"math"
 	"slices"
 	"strings"
 
 	"dems"
+	"dems/cluster"
+	"dems/internal/feature"
+	"dems/internal/model"
 )
 
-// No client sees a hold end, so an order of operations can lead to several states.
+// No client sees a hold end, and a history does not say when its cluster is raised. So an order of operations can lead
+// to several states, and later answers decide.
+
+// instant is a time in milliseconds since 1970.
+type instant = int64
 
 // possibility is a state in which some holds have expired.
 type possibility struct {
-	state state
+	state model.State
 	hash  uint64
 	since instant // when the last of them was due
 }
@@ -24,8 +30,8 @@ type possibilities []possibility
 var hashSeed = maphash.MakeSeed()
 
 // with adds a state. It may change the receiver.
-func (p possibilities) with(s state, since instant) possibilities {
-	added := possibility{state: s, hash: s.hash(hashSeed), since: since}
+func (p possibilities) with(s model.State, since instant) possibilities {
+	added := possibility{state: s, hash: s.Hash(hashSeed), since: since}
 	at := p.index(added)
 	if at < 0 {
 		return append(p, added)
@@ -37,7 +43,7 @@ func (p possibilities) with(s state, since instant) possibilities {
 
 func (p possibilities) index(wanted possibility) int {
 	return slices.IndexFunc(p, func(one possibility) bool {
-		return one.hash == wanted.hash && one.state.equal(wanted.state)
+		return one.hash == wanted.hash && one.state.Equal(wanted.state)
 	})
 }
 
@@ -46,31 +52,32 @@ func (p possibilities) index(wanted possibility) int {
 func (p possibilities) until(now instant, spent func() bool) possibilities {
 	reached := slices.DeleteFunc(slices.Clone(p), func(one possibility) bool { return one.since > now })
 	for i := 0; i < len(reached) && (i == 0 || !spent()); i++ {
-		from := reached[i]
-		limit := min(now, from.state.firstShownEnd())
-		for _, e := range from.state.events {
-			for _, h := range e.holds {
-				if h.due <= limit {
-					end := func(s state) (state, bool) { return s.endHold(e.key, h, h.due.time()), true }
-					reached = reached.after(from.state, max(from.since, h.due), dems.ReleaseHold, end)
-				}
-			}
+		for _, h := range reached[i].state.Due(now) {
+			from := reached[i]
+			from.since = max(from.since, h.Expires.UnixMilli())
+			reached = reached.after(from, dems.ReleaseHold, func(s model.State) (model.State, bool) { return s.Expire(h), true })
 		}
 	}
 	return reached
 }
 
-// firstShownEnd returns the earliest end that is known exactly. No later hold ends before that one.
-func (s state) firstShownEnd() instant {
-	first := instant(math.MaxInt64)
-	for _, e := range s.events {
-		for _, h := range e.holds {
-			if h.shown {
-				first = min(first, h.due)
-			}
-		}
+// after adds the states to which a step can lead, with or without a raise before it. A raise that makes no difference
+// yet is left to a later step. The step is that of an operation, or the end of a hold.
+func (p possibilities) after(from possibility, op dems.Op, step func(model.State) (model.State, bool)) possibilities {
+	next, fits := step(from.state)
+	if fits {
+		p = p.with(next, from.since)
 	}
-	return first
+
+	first := max(from.state.Level()+1, feature.Tickets.Level()) // lower levels only add to the rules
+	for level := first; level <= uint8(cluster.MaxLevel) && !from.state.IsPlain(op); level++ {
+		other, fitsRaised := step(from.state.Raised(level))
+		if isSame := fits && other.Equal(next.Raised(level)); fitsRaised && !isSame {
+			p = p.with(other, from.since)
+		}
+		next, fits = other, fitsRaised
+	}
+	return p
 }
 
 func (p possibilities) equal(other possibilities) bool {
@@ -91,10 +98,7 @@ func (p possibilities) hash() (sum uint64) {
 // bytes returns about how much memory a step to the states takes. It may have copied a waiting list.
 func (p possibilities) bytes() (sum int64) {
 	for _, one := range p {
-		sum += stepBytes
-		for _, e := range one.state.events {
-			sum += partyBytes * int64(len(e.waits))
-		}
+		sum += stepBytes + partyBytes*int64(one.state.Waiting())
 	}
 	return sum
 }

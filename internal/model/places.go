@@ -1,4 +1,4 @@
-package linearizability
+package model
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 )
 
 // plan returns a plan, or nil.
-func (s state) plan(id dems.PlanID) *dems.Plan {
+func (s State) plan(id dems.PlanID) *dems.Plan {
 	for _, p := range s.plans {
 		if p.ID == id {
 			return p
@@ -22,21 +22,26 @@ func samePlan(a, b *dems.Plan) bool {
 	return a.ID == b.ID && a.Name == b.Name && slices.Equal(a.Rows, b.Rows)
 }
 
-func (s state) uses(id dems.PlanID) bool {
+func (s State) uses(id dems.PlanID) bool {
 	return slices.ContainsFunc(s.events, func(e *event) bool { return valueOf(e.details).Plan == id })
 }
 
 func planAnswer(p *dems.Plan, outcome dems.Outcome) dems.Result {
-	shown := dems.Plan{ID: p.ID, Name: p.Name, Places: uint32(len(naive.Parse(p.Rows)))}
+	shown := dems.Plan{ID: p.ID, Name: p.Name, Places: p.Places}
 	return dems.Result{Outcome: outcome, Plans: []dems.Plan{shown}}
 }
 
-func (s state) putPlan(put *dems.Plan) (state, dems.Result) {
+func (s State) putPlan(c *dems.Command) (State, dems.Result) {
+	put := new(*c.Plan)
+	put.Places = uint32(len(naive.Parse(put.Rows)))
 	former, outcome := s.plan(put.ID), dems.Updated
 	if former == nil {
 		outcome = dems.Created
 	} else if s.uses(put.ID) && !samePlan(former, put) {
 		return s, refused(dems.PlanInUse)
+	}
+	if put.Places == 0 {
+		return s, refused(dems.MalformedRequest)
 	}
 
 	s.plans = append(slices.Clip(without(s.plans, func(p *dems.Plan) bool { return p == former })), put)
@@ -44,12 +49,12 @@ func (s state) putPlan(put *dems.Plan) (state, dems.Result) {
 	return s, planAnswer(put, outcome)
 }
 
-func (s state) removePlan(id dems.PlanID) (state, dems.Result) {
-	removed := s.plan(id)
+func (s State) removePlan(c *dems.Command) (State, dems.Result) {
+	removed := s.plan(c.Plan.ID)
 	switch {
 	case removed == nil:
 		return s, refused(dems.PlanNotFound)
-	case s.uses(id):
+	case s.uses(removed.ID):
 		return s, refused(dems.PlanInUse)
 	}
 
@@ -59,7 +64,7 @@ func (s state) removePlan(id dems.PlanID) (state, dems.Result) {
 
 // furnish gives an event, which an addEvent has made of a former one, its plan and what follows from that. It reports
 // false if the event's city has no such plan.
-func (s state) furnish(e, former *event, c *dems.Command) bool {
+func (s State) furnish(e, former *event, c *dems.Command) bool {
 	e.plan = nil
 	if id := valueOf(e.details).Plan; id != "" {
 		if s.plan(id) == nil || id.City() != e.key.ID.City {
@@ -102,14 +107,19 @@ func (e *event) placesIn(of seat) []string {
 	return append(placesOf(e.tickets(ofSeat(of))), naive.Names(e.holdOf(of).places)...)
 }
 
-// takenSeats returns the category and the place of each booked or held seat.
-func (e *event) takenSeats() (seats []dems.Ticket) {
+// takenSeats returns the booked seats, and then the held ones.
+func (e *event) takenSeats() (seats []dems.Seat) {
 	for _, t := range e.bookings {
-		seats = append(seats, dems.Ticket{Category: t.category, Place: t.place})
+		seats = append(seats, dems.Seat{
+			Number: t.number, Customer: t.customer, Category: t.category, OrderID: t.order, Place: t.place,
+			CheckedIn: t.brief().CheckedIn, Outside: t.isOutside,
+		})
 	}
 	for _, h := range e.holds {
 		for at := range h.seats {
-			seats = append(seats, dems.Ticket{Category: h.category, Place: h.place(at)})
+			seats = append(seats, dems.Seat{
+				Customer: h.customer, Category: h.category, OrderID: h.order, Place: h.place(at), Expires: h.due.time(),
+			})
 		}
 	}
 	return seats
@@ -183,7 +193,7 @@ func (c claim) refusal(code dems.Code) dems.Result {
 }
 
 // reseat gives the tickets of a claim its places. Those that are new have none yet.
-func (s state) reseat(one claim) state {
+func (s State) reseat(one claim) State {
 	if one.places == "" {
 		return s
 	}
@@ -200,7 +210,7 @@ func (s state) reseat(one claim) state {
 }
 
 // rehouse gives the bookings that a removal moves their places in the targets.
-func (s state) rehouse(all []dems.Affected) {
+func (s State) rehouse(all []dems.Affected) {
 	for _, target := range s.events {
 		var arriving []*dems.Affected
 		var parties []dems.Party

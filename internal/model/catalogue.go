@@ -1,4 +1,4 @@
-package linearizability
+package model
 
 import (
 	"cmp"
@@ -7,20 +7,23 @@ import (
 	"strings"
 
 	"dems"
+	"dems/internal/feature"
 )
 
-// settings are those of the cluster. The zero value is the default, of a history that names none.
+// settings are those of the cluster. The zero value is the default.
 type settings struct {
-	isNamed      bool // so the cluster has level 3
-	monthlyLimit int  // math.MaxInt for none
+	isNamed      bool
+	monthlyLimit int // math.MaxInt for none
 }
 
-func settingsOf(named *dems.Settings) settings {
-	if named.MonthlyLimit == nil {
-		return settings{isNamed: true, monthlyLimit: math.MaxInt}
-	}
-	return settings{isNamed: true, monthlyLimit: *named.MonthlyLimit}
+// WithSettings returns the state in which an operator has set the settings.
+func (s State) WithSettings(named *dems.Settings) State {
+	s.settings = settings{isNamed: true, monthlyLimit: *cmp.Or(named.MonthlyLimit, new(math.MaxInt))}
+	return s
 }
+
+// HasSettings reports whether they have been set.
+func (s State) HasSettings() bool { return s.settings.isNamed }
 
 func (s settings) limit() int {
 	if !s.isNamed {
@@ -79,17 +82,17 @@ func compareEvents(a, b *event) int {
 
 func sameType(a, b dems.EventKey) bool { return a.Type == b.Type && a.TypeName == b.TypeName }
 
-// replaces reports whether the removal of another event may move bookings to this one. That is the event
+// replaces reports whether the removal of an event may move bookings to another one. That is the event
 // that the command names. Else it is a later one of the type and city that is on sale: one with a short ID
 // for a short ID, and one with the same title for an own ID. From level 4 on that needs a title, and a free event
 // has no paid replacement.
-func (e *event) replaces(removed *event, c *dems.Command, isRaised bool) bool {
+func (s State) replaces(e, removed *event, c *dems.Command) bool {
 	if c.To != (dems.EventKey{}) {
 		return e.key == c.To
 	}
 
 	isUntitled, isDearer := removed.isOwn() && valueOf(removed.details).Title == "", e.isPaid() && !removed.isPaid()
-	if isRuledOut := isUntitled || isDearer; isRuledOut && isRaised {
+	if isRuledOut := isUntitled || isDearer; isRuledOut && s.has(feature.Tickets) {
 		return false
 	}
 
@@ -99,33 +102,5 @@ func (e *event) replaces(removed *event, c *dems.Command, isRaised bool) bool {
 	}
 
 	isBeside := sameType(e.key, removed.key) && e.key.ID.City == removed.key.ID.City
-	return isAlike && isBeside && compareEvents(e, removed) > 0 && e.isOnSale(c.Time)
-}
-
-// namesTargets reports whether the answer to a removal has the title and the date of each event that a
-// booking has moved to, and of no other. Below level 3 it names none.
-func (s state) namesTargets(answer *dems.Result) bool {
-	if !s.settings.isNamed && len(answer.Captions) == 0 {
-		return true
-	}
-
-	var want, got []dems.EventCaption
-	for _, affected := range answer.Affected {
-		if target := s.find(affected.Event); target != nil {
-			want = withTarget(want, target.key, target.caption())
-		}
-	}
-	for _, shown := range answer.Captions {
-		got = withTarget(got, shown.Event, shown.Caption)
-	}
-	return sameElements(want, got, compareCaptions)
-}
-
-// withTarget appends what clients see of a target's caption, unless that is nothing or is in the list.
-func withTarget(list []dems.EventCaption, key dems.EventKey, caption dems.Caption) []dems.EventCaption {
-	seen := dems.EventCaption{Event: key, Caption: dems.Caption{Title: caption.Title, Date: caption.Date}}
-	if seen.Caption == (dems.Caption{}) || slices.Contains(list, seen) {
-		return list
-	}
-	return append(list, seen)
+	return isAlike && isBeside && compareEvents(e, removed) > 0 && e.isOnSale(s.now)
 }

@@ -1,29 +1,46 @@
-package linearizability
+package model
 
 import (
-	"time"
+	"cmp"
 
 	"dems"
 )
 
-// meets reports whether an event, or nil for none, meets a precondition. Clients name only revisions
-// that they have seen.
-func meets(e *event, condition dems.Precondition) bool {
-	if e == nil {
-		return isMetByNone(condition)
+func (s State) add(c *dems.Command) (State, dems.Result) {
+	e, outcome := event{key: c.Event}, dems.Created
+	if before := s.find(c.Event); before != nil {
+		e, outcome = *before, dems.Updated
 	}
-	return isMet(condition, e.revision, e.revised)
-}
+	former := e
+	e.capacity, e.details = cmp.Or(c.Capacity, e.capacity), patched(&e, c.Patch)
+	if !s.furnish(&e, &former, c) {
+		return s, refused(dems.UnknownPlan)
+	}
 
-func isMetByNone(condition dems.Precondition) bool {
-	return !condition.Exists && condition.Revision == 0
-}
+	switch misfit, atFault := e.plan.Admits(former.plan, e.takenSeats(), valueOf(e.details).Blocked); {
+	case e.capacity == 0:
+		return s, refused(dems.InvalidCapacity)
+	case e.hasEmptyWindow(), e.isMisdated():
+		return s, refused(dems.MalformedRequest)
+	case misfit != dems.OK:
+		return s, dems.Result{Code: misfit, Party: dems.Party{Places: atFault}}
+	case e.isOverfull():
+		return s, refused(dems.CapacityBelowBooked)
+	}
 
-// isMet reports whether something that exists meets a precondition. It may have been revised since a revision was shown.
-func isMet(condition dems.Precondition, shown uint64, isRevised bool) bool {
-	isCurrent := condition.Revision == shown && !isRevised
-	matches := condition.Revision == 0 || isCurrent
-	return matches && !condition.Absent
+	e.revision = s.nextOfEvent(e.revision)
+	s = s.with(e)
+	for _, p := range e.waits {
+		switch {
+		case !e.sells(p.category):
+			s = s.dismiss(e.key, p.customer, dems.ReasonUnknownCategory)
+		case p.seats > e.seatsPerCustomer():
+			s = s.dismiss(e.key, p.customer, dems.ReasonTooManySeats)
+		}
+	}
+
+	s = s.settle(e.key)
+	return s, dems.Result{Outcome: outcome, Event: s.find(e.key).view()}
 }
 
 // patched returns the details of an event with the fields that a patch names. It returns nil if none is
@@ -73,11 +90,16 @@ func valueOf(details *dems.Details) dems.Details {
 	return d
 }
 
-func (e *event) caption() dems.Caption {
+// withCaption appends the caption of the event, if it has one.
+func (e *event) withCaption(captions []dems.EventCaption) []dems.EventCaption {
 	d := valueOf(e.details)
-	return dems.Caption{
+	caption := dems.Caption{
 		Title: d.Title, Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate,
 	}
+	if caption == (dems.Caption{}) {
+		return captions
+	}
+	return append(captions, dems.EventCaption{Event: e.key, Caption: caption})
 }
 
 func (e *event) hasEmptyWindow() bool {
@@ -85,12 +107,12 @@ func (e *event) hasEmptyWindow() bool {
 	return !d.Opens.IsZero() && !d.Closes.IsZero() && !d.Opens.Before(d.Closes)
 }
 
-func (e *event) hasClosed(now time.Time) bool {
-	return e.details != nil && !e.details.Closes.IsZero() && !now.Before(e.details.Closes)
+func (e *event) hasClosed(now instant) bool {
+	return e.details != nil && !e.details.Closes.IsZero() && now >= instantOf(e.details.Closes)
 }
 
-func (e *event) isOnSale(now time.Time) bool {
-	return e.details == nil || !now.Before(e.details.Opens) && !e.hasClosed(now)
+func (e *event) isOnSale(now instant) bool {
+	return e.details == nil || now >= instantOf(e.details.Opens) && !e.hasClosed(now)
 }
 
 func (e *event) isPaid() bool { return e.details != nil && e.details.Paid }

@@ -1,4 +1,4 @@
-package linearizability
+package model
 
 import (
 	"cmp"
@@ -53,6 +53,10 @@ func partyOf(c *dems.Command) party {
 
 func (p party) shown() dems.Party {
 	return dems.Party{Seats: uint32(p.seats), Category: p.category, OrderID: p.order, Places: p.places}
+}
+
+func (p party) effect(key dems.EventKey, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
+	return dems.SeatEffect{Customer: p.customer, Event: key, Outcome: outcome, Reason: reason, Party: p.shown()}
 }
 
 func (p party) String() string {
@@ -154,6 +158,9 @@ func (e *event) fits(p party) bool {
 	return !e.plan.Numbers(p.category) || e.seated(p).places != ""
 }
 
+// mayHaveFreed reports whether a customer who keeps some of its seats may have left seats or a gap to others.
+func (e *event) mayHaveFreed(had, kept int) bool { return kept < had || e.plan != nil }
+
 // isOverfull reports whether the event or a category has fewer seats than are taken.
 func (e *event) isOverfull() bool {
 	return e.taken(func(s seat) bool { return e.room(s.category) < 0 }) > 0
@@ -188,7 +195,7 @@ type claim struct {
 func (c claim) isNew() bool { return c.seats > c.kept }
 
 // judgeAlone judges a claim outside of orders, beside which the customer may have no other seats of the event.
-func (s state) judgeAlone(c *dems.Command, wanted *claim) dems.Code {
+func (s State) judgeAlone(c *dems.Command, wanted *claim) dems.Code {
 	switch e := s.find(wanted.event); {
 	case wanted.isNew() && !e.sells(wanted.category):
 		return dems.UnknownCategory
@@ -211,7 +218,8 @@ var seatChecks = []dems.Code{
 // judge makes the seatChecks on a state without the seats that a request gives up or keeps, and gives the claims their
 // places. The kept seats count first, and the new ones follow in the order of the claims. It returns the first claim
 // that fails the earliest check.
-func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
+func (s State) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
+	s.observer = nil
 	for _, one := range claims {
 		s = s.book(one.event, party{seat: one.seat, seats: one.kept})
 	}
@@ -224,13 +232,13 @@ func (s state) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 		refusals[i] = e.choose(&claims[i], c)
 		switch {
 		case !one.isNew():
-		case c.By.Role != dems.Manager && !e.isOnSale(c.Time):
+		case c.By.Role != dems.Manager && !e.isOnSale(s.now):
 			refusals[i] = dems.SalesClosed
 		case e.seatsOf(one.customer) > e.seatsPerCustomer():
 			refusals[i] = dems.TooManySeats
 		case e.room(one.category) < 0:
 			refusals[i] = dems.EventFull
-		case s.exceedsLimit(one.customer, e.key):
+		case s.ExceedsLimit(one.customer, e.key):
 			refusals[i] = cmp.Or(refusals[i], dems.MonthlyLimit)
 		}
 	}

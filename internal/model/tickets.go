@@ -1,4 +1,4 @@
-package linearizability
+package model
 
 import (
 	"cmp"
@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // ticket is a booked seat.
 type ticket struct {
 	seat
-	number  uint64      // 0 until an answer has shown it
+	number  uint64      // 0 until it is known
 	scanner dems.UserID // who has checked it in, if anybody
-	scanned instant     // when; 0 until an answer has shown it
+	scanned instant     // when; 0 until it is known
 
 	isOutside bool
 	isMoved   bool // so it may be older than those before it
@@ -91,30 +92,44 @@ func commonParty(tickets []ticket) dems.Party {
 	return common.shown()
 }
 
-// book returns the state with the tickets of a party, which may have no seats. It ends the customer's wait.
-func (s state) book(key dems.EventKey, p party) state {
-	if p.seats == 0 {
+// give returns the state with more tickets of one customer. It ends the customer's wait.
+func (s State) give(key dems.EventKey, tickets ...ticket) State {
+	if len(tickets) == 0 {
 		return s
 	}
 
-	e := s.find(key).withoutWait(p.customer)
-	e.bookings = slices.Clip(e.bookings)
-	for at := range p.seats {
-		e.bookings = append(e.bookings, ticket{seat: p.seat, place: p.place(at)})
-	}
+	e := *s.dismiss(key, tickets[0].customer, dems.ReasonOrder).find(key)
+	e.bookings = slices.Concat(e.bookings, tickets)
 	return s.with(e)
 }
 
+// book gives new tickets to a party, which may have no seats.
+func (s State) book(key dems.EventKey, p party) State {
+	tickets := make([]ticket, p.seats)
+	for at := range tickets {
+		tickets[at] = ticket{seat: p.seat, number: s.nextTicket(), place: p.place(at)}
+	}
+	return s.give(key, tickets...)
+}
+
+// issue is book that also returns the party with its first ticket.
+func (s State) issue(key dems.EventKey, p party) (State, dems.Party) {
+	s = s.book(key, p)
+	shown, tickets := p.shown(), s.find(key).bookings
+	shown.Ticket = tickets[len(tickets)-p.seats].number
+	return s, shown
+}
+
 // unbook returns the state without some tickets of an event. Their orders are left to tidy.
-func (s state) unbook(key dems.EventKey, which func(ticket) bool) state {
+func (s State) unbook(key dems.EventKey, which func(ticket) bool) State {
 	e := *s.find(key)
 	e.bookings = without(e.bookings, which)
 	return s.with(e)
 }
 
 // mayCancel returns the refusal of a user who gives up some tickets of an event, or OK.
-func (s state) mayCancel(e *event, tickets []ticket, by dems.UserID) dems.Code {
-	isStranger := s.isRaised && by.City != e.key.ID.City
+func (s State) mayCancel(e *event, tickets []ticket, by dems.UserID) dems.Code {
+	isStranger := s.has(feature.Tickets) && by.City != e.key.ID.City
 	isInCharge := by.Role == dems.Manager && !isStranger
 	switch {
 	case len(tickets) > 0 && e.needsPayment(by):
@@ -126,17 +141,17 @@ func (s state) mayCancel(e *event, tickets []ticket, by dems.UserID) dems.Code {
 }
 
 // findTicket returns a ticket and its event, which is nil if there is no ticket with that number.
-func (s state) findTicket(number uint64) (*event, ticket) {
+func (s State) findTicket(number uint64) (*event, ticket) {
 	for _, e := range s.events {
-		if found := e.tickets(numbered(number)); len(found) > 0 {
-			return e, found[0]
+		if at := slices.IndexFunc(e.bookings, numbered(number)); at >= 0 {
+			return e, e.bookings[at]
 		}
 	}
 	return nil, ticket{}
 }
 
 // withTicket returns the state in which a ticket of an event is as given.
-func (s state) withTicket(e *event, t ticket) state {
+func (s State) withTicket(e *event, t ticket) State {
 	changed := *e
 	changed.bookings = slices.Clone(e.bookings)
 	changed.bookings[slices.IndexFunc(e.bookings, numbered(t.number))] = t
@@ -144,7 +159,7 @@ func (s state) withTicket(e *event, t ticket) state {
 }
 
 // namedTicket is findTicket for the user of a command. A customer finds only its own.
-func (s state) namedTicket(c *dems.Command) (*event, ticket) {
+func (s State) namedTicket(c *dems.Command) (*event, ticket) {
 	e, t := s.findTicket(c.Ticket)
 	if c.By.Role == dems.Customer && c.By != t.customer {
 		return nil, ticket{}
@@ -152,7 +167,7 @@ func (s state) namedTicket(c *dems.Command) (*event, ticket) {
 	return e, t
 }
 
-func (s state) cancelTicket(c *dems.Command) (state, dems.Result) {
+func (s State) cancelTicket(c *dems.Command) (State, dems.Result) {
 	e, t := s.namedTicket(c)
 	if e == nil {
 		return s, refused(dems.UnknownTicket)
@@ -160,11 +175,11 @@ func (s state) cancelTicket(c *dems.Command) (state, dems.Result) {
 	if code := s.mayCancel(e, []ticket{t}, c.By); code != dems.OK {
 		return s, refused(code)
 	}
-	return s.unbook(e.key, numbered(t.number)).tidy(t).serve(e.key, c.Time), t.unscanned().answer(e.key, dems.Cancelled)
+	return s.unbook(e.key, numbered(t.number)).tidy(t).settle(e.key), t.unscanned().answer(e.key, dems.Cancelled)
 }
 
 // atDoor returns the refusal of a scan whose ticket is of an event, or of nil for none. Its code may be OK.
-func (s state) atDoor(c *dems.Command, e *event) dems.Result {
+func (s State) atDoor(c *dems.Command, e *event) dems.Result {
 	switch {
 	case s.find(c.Event) == nil:
 		return refused(dems.EventNotFound)
@@ -172,13 +187,13 @@ func (s state) atDoor(c *dems.Command, e *event) dems.Result {
 		return refused(dems.UnknownTicket)
 	case e.key == c.Event:
 		return dems.Result{}
-	case s.isRaised:
+	case s.has(feature.Tickets):
 		return dems.Result{Code: dems.WrongEvent, Booking: e.key}
 	}
 	return refused(dems.WrongEvent)
 }
 
-func (s state) checkIn(c *dems.Command) (state, dems.Result) {
+func (s State) checkIn(c *dems.Command) (State, dems.Result) {
 	e, t := s.findTicket(c.Ticket)
 	switch refusal := s.atDoor(c, e); {
 	case refusal.Code != dems.OK:
@@ -195,10 +210,13 @@ func (s state) checkIn(c *dems.Command) (state, dems.Result) {
 	}
 
 	t.scanner = c.By
+	if s.observer != nil {
+		t.scanned = instantOf(c.Time)
+	}
 	return s.withTicket(e, t), t.answer(e.key, dems.CheckedIn)
 }
 
-func (s state) undoCheckIn(c *dems.Command) (state, dems.Result) {
+func (s State) undoCheckIn(c *dems.Command) (State, dems.Result) {
 	e, t := s.findTicket(c.Ticket)
 	switch {
 	case s.find(c.Event) == nil:
@@ -209,7 +227,7 @@ func (s state) undoCheckIn(c *dems.Command) (state, dems.Result) {
 	return s.withTicket(e, t.unscanned()), t.unscanned().answer(e.key, dems.Undone)
 }
 
-func (s state) checkOut(c *dems.Command) (state, dems.Result) {
+func (s State) checkOut(c *dems.Command) (State, dems.Result) {
 	if e := s.find(c.Event); c.All && e != nil {
 		return s.checkOutAll(*e)
 	}
@@ -226,7 +244,7 @@ func (s state) checkOut(c *dems.Command) (state, dems.Result) {
 	return s.withTicket(e, t), t.answer(e.key, dems.CheckedOut)
 }
 
-func (s state) checkOutAll(e event) (state, dems.Result) {
+func (s State) checkOutAll(e event) (State, dems.Result) {
 	view := e.view()
 	e.bookings = slices.Clone(e.bookings)
 	for i, t := range e.bookings {
@@ -235,25 +253,30 @@ func (s state) checkOutAll(e event) (state, dems.Result) {
 	return s.with(e), dems.Result{Outcome: dems.CheckedOut, Count: view.CheckedIn - view.Outside}
 }
 
-func (s state) getTicket(c *dems.Command) dems.Result {
+func (s State) getTicket(c *dems.Command) (State, dems.Result) {
 	e, t := s.namedTicket(c)
 	if e == nil {
-		return refused(dems.UnknownTicket)
+		return s, refused(dems.UnknownTicket)
 	}
 
 	result := t.answer(e.key, dems.NoOutcome)
 	result.Tickets[0].By = dems.UserID{}
-	return result
+	return s, result
 }
 
 // replaceTicket ends a ticket, so that no door takes its code any more, and books the same seat anew.
-func (s state) replaceTicket(c *dems.Command) (state, dems.Result) {
+func (s State) replaceTicket(c *dems.Command) (State, dems.Result) {
 	e, old := s.namedTicket(c)
 	if e == nil {
 		return s, refused(dems.UnknownTicket)
 	}
 
-	t := ticket{seat: seat{cmp.Or(c.Customer, old.customer), cmp.Or(c.OrderID, old.order), old.category}, place: old.place}
+	t := ticket{seat: old.seat, number: s.nextTicket(), place: old.place}
+	if receiver := cmp.Or(c.Customer, old.customer); receiver != old.customer {
+		t.customer, t.order = receiver, fmt.Sprint("ticket-", t.number)
+	}
+	t.order = cmp.Or(c.OrderID, t.order)
+
 	o := *cmp.Or(s.order(t.customer, t.order), &order{customer: t.customer, id: t.order})
 	if i := (item{e.key, t.category}); !slices.Contains(o.items, i) {
 		o.items = append(slices.Clip(o.items), i)
@@ -262,15 +285,18 @@ func (s state) replaceTicket(c *dems.Command) (state, dems.Result) {
 		return s, refused(code)
 	}
 
-	s = s.unbook(e.key, numbered(old.number)).book(e.key, party{seat: t.seat, seats: 1, places: dems.PlaceList(t.place)})
+	s = s.unbook(e.key, numbered(old.number)).give(e.key, t)
 	if t.order != "" {
 		s = s.withOrder(o)
 	}
-	return s.tidy(old, t), t.answer(e.key, dems.Replaced)
+
+	result := t.answer(e.key, dems.Replaced)
+	result.Tickets = append(result.Tickets, dems.Ticket{Number: old.number, Customer: old.customer, OrderID: old.order})
+	return s.tidy(old, t), result
 }
 
 // judgeReplacing returns the refusal of a user who gives the seat of a ticket to an order, or OK.
-func (s state) judgeReplacing(by dems.UserID, e *event, old ticket, to *order) dems.Code {
+func (s State) judgeReplacing(by dems.UserID, e *event, old ticket, to *order) dems.Code {
 	isTransfer := to.customer != old.customer
 	stays := !isTransfer && to.id == old.order
 	_, hasHold := e.plainHold(to.customer)
@@ -290,7 +316,7 @@ func (s state) judgeReplacing(by dems.UserID, e *event, old ticket, to *order) d
 		return dems.AlreadyHeld
 	case len(to.items) > 20, seats >= 100, isTransfer && e.seatsOf(to.customer) >= e.seatsPerCustomer():
 		return dems.TooManySeats
-	case isTransfer && s.exceedsLimit(to.customer, e.key):
+	case isTransfer && s.ExceedsLimit(to.customer, e.key):
 		return dems.MonthlyLimit
 	}
 	return dems.OK

@@ -1,20 +1,19 @@
-package linearizability
+package model
 
 import (
 	"cmp"
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // remove removes an event. The seats of each customer move together, in booking order, to the first replacement
 // that takes them, if that is what is wanted and there is one. The held orders that have the event end after that,
 // and from level 4 on before.
-func (s state) remove(c *dems.Command) (state, dems.Result) {
+func (s State) remove(c *dems.Command) (State, dems.Result) {
 	removed := s.find(c.Event)
 	switch {
-	case !meets(removed, c.If):
-		return s, refused(dems.PreconditionFailed)
 	case removed == nil, c.To != dems.EventKey{} && s.find(c.To) == nil:
 		return s, refused(dems.EventNotFound)
 	case c.To == c.Event:
@@ -24,7 +23,8 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	}
 
 	ended := without(s.orders, func(o *order) bool { return !o.isHeld || !slices.Contains(o.events(), removed.key) })
-	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: s.released(removed, ended)}
+	result := dems.Result{Outcome: dems.Removed, Event: removed.view(), Released: s.released(removed)}
+	s.note(result.Released...)
 	s = s.without(removed.key)
 
 	judged := s
@@ -32,35 +32,59 @@ func (s state) remove(c *dems.Command) (state, dems.Result) {
 	for _, o := range ended {
 		s, freed = s.vacate(o), append(freed, o.events()...)
 	}
-	if s.isRaised {
+	if s.has(feature.Tickets) {
 		judged = s
 	}
 
 	result.Affected = judged.moves(removed, c)
 	s.rehouse(result.Affected)
-	for _, affected := range result.Affected {
-		if affected.Outcome == dems.Rebooked {
-			s = s.move(removed, affected)
+	for i := range result.Affected {
+		if a := &result.Affected[i]; a.Outcome == dems.Rebooked {
+			s = s.move(removed, a)
 		}
 	}
-	return s.tidy(removed.bookings...).serveAll(freed, c.Time), result
+
+	s = s.tidy(removed.bookings...)
+	for i, a := range result.Affected {
+		if o := s.order(a.Customer, a.OrderID); o != nil {
+			result.Affected[i].Revision = o.revision.known()
+		}
+	}
+	for _, e := range s.events {
+		if slices.ContainsFunc(result.Affected, func(a dems.Affected) bool { return a.Event == e.key }) {
+			result.Captions = e.withCaption(result.Captions)
+		}
+	}
+	return s.settle(freed...), result
 }
 
-// move books the seats of a removed event in their target. From level 4 on, the tickets keep their numbers.
-func (s state) move(removed *event, a dems.Affected) state {
+func (s State) preview(c *dems.Command) (State, dems.Result) {
+	_, result := s.remove(c)
+	result.Outcome = dems.NoOutcome
+	for i := range result.Affected {
+		result.Affected[i].Ticket, result.Affected[i].Revision = 0, 0
+	}
+	return s, result
+}
+
+// move books the seats of a removed event in their target, and notes their first ticket. From level 4 on, the tickets
+// keep their numbers.
+func (s State) move(removed *event, a *dems.Affected) State {
 	p := party{seat: seatOf(a.Customer, a.Party), seats: int(a.Seats), places: a.Places}
 	s = s.moveItem(p.seat, removed.key, a.Event)
-	if !s.isRaised {
-		return s.book(a.Event, p)
+	if !s.has(feature.Tickets) {
+		s, a.Party = s.issue(a.Event, p)
+		return s
 	}
 
-	e := s.find(a.Event).withoutWait(p.customer)
-	e.bookings = slices.Clone(e.bookings)
-	for i, t := range removed.tickets(ofSeat(p.seat)) {
-		e.bookings = append(e.bookings, ticket{seat: t.seat, number: t.number, place: p.place(i), isMoved: true})
+	a.Ticket = (*a.Tickets)[0]
+	for i, number := range *a.Tickets {
+		s = s.give(a.Event, ticket{seat: p.seat, number: number, place: p.place(i), isMoved: true})
 	}
+	e := *s.find(a.Event)
+	e.bookings = oldestFirst(e.bookings)
 
-	// A customer's tickets stay in their order, although they arrive by order and category.
+	// A customer's tickets stay in their order, even if the numbers of others are open.
 	var turns []int
 	for i, t := range e.bookings {
 		if t.customer == p.customer {
@@ -96,7 +120,8 @@ func (e *event) parties() (parties []party) {
 }
 
 // moves returns where the bookings of a removed event go, with their former places. The state does not have that event.
-func (s state) moves(removed *event, c *dems.Command) (all []dems.Affected) {
+func (s State) moves(removed *event, c *dems.Command) (all []dems.Affected) {
+	s.observer = nil
 	parties, decided := removed.parties(), make(map[dems.UserID]dems.Affected)
 	for _, p := range parties {
 		affected, isDecided := decided[p.customer]
@@ -106,7 +131,12 @@ func (s state) moves(removed *event, c *dems.Command) (all []dems.Affected) {
 		}
 
 		affected.Customer, affected.Party = p.customer, p.shown()
-		if !s.isRaised {
+		if s.has(feature.Tickets) {
+			affected.Tickets = new([]uint64)
+			for _, t := range removed.tickets(ofSeat(p.seat)) {
+				*affected.Tickets = append(*affected.Tickets, t.number)
+			}
+		} else {
 			affected.Cause = ""
 		}
 		all = append(all, affected)
@@ -115,10 +145,10 @@ func (s state) moves(removed *event, c *dems.Command) (all []dems.Affected) {
 }
 
 // target counts the parties of one customer into the first replacement that takes them, if there is one.
-func (s state) target(removed *event, parties []party, c *dems.Command) (state, dems.Affected) {
+func (s State) target(removed *event, parties []party, c *dems.Command) (State, dems.Affected) {
 	cause := dems.NoTarget
 	for _, e := range s.events {
-		if c.Bookings != dems.Rebook || !e.replaces(removed, c, s.isRaised) {
+		if c.Bookings != dems.Rebook || !s.replaces(e, removed, c) {
 			continue
 		}
 
@@ -132,7 +162,7 @@ func (s state) target(removed *event, parties []party, c *dems.Command) (state, 
 }
 
 // admit books the parties of one customer without places, or returns why the event does not take them all.
-func (s state) admit(e *event, parties []party) (state, dems.Code) {
+func (s State) admit(e *event, parties []party) (State, dems.Code) {
 	customer := parties[0].customer
 	switch {
 	case slices.ContainsFunc(parties, func(p party) bool { return !e.sells(p.category) }):
@@ -149,16 +179,16 @@ func (s state) admit(e *event, parties []party) (state, dems.Code) {
 	}
 
 	switch {
-	case !s.isRaised && s.find(e.key).seatsOf(customer) > e.seatsPerCustomer():
+	case !s.has(feature.Tickets) && s.find(e.key).seatsOf(customer) > e.seatsPerCustomer():
 		return s, dems.TooManySeats
-	case s.exceedsLimit(customer, e.key):
+	case s.ExceedsLimit(customer, e.key):
 		return s, dems.MonthlyLimit
 	}
 	return s, dems.OK
 }
 
 // moveItem gives the item of some seats another event, if they are in an order.
-func (s state) moveItem(of seat, from, to dems.EventKey) state {
+func (s State) moveItem(of seat, from, to dems.EventKey) State {
 	o := s.order(of.customer, of.order)
 	if o == nil {
 		return s
@@ -170,26 +200,15 @@ func (s state) moveItem(of seat, from, to dems.EventKey) state {
 	return s.withOrder(moved)
 }
 
-// released returns the holds and waits that end with an event and some held orders.
-func (s state) released(removed *event, ended []*order) (effects []dems.SeatEffect) {
-	end := func(key dems.EventKey, p party, outcome dems.Outcome) {
-		effects = append(effects, dems.SeatEffect{
-			Customer: p.customer, Event: key, Outcome: outcome, Reason: dems.ReasonEventRemoved, Party: p.shown(),
-		})
-	}
-
+// released returns the holds, the held orders and the waits that end with an event.
+func (s State) released(removed *event) (effects []dems.SeatEffect) {
 	for _, h := range removed.holds {
-		if h.order == "" {
-			end(removed.key, h.party, dems.Released)
-		}
-	}
-	for _, o := range ended {
-		for _, i := range o.items {
-			end(i.event, s.find(i.event).holdOf(o.seat(i)).party, dems.Released)
+		if whole := s.releases(removed.key, h.seat, dems.ReasonEventRemoved); !slices.Contains(effects, whole[0]) {
+			effects = append(effects, whole...)
 		}
 	}
 	for _, p := range removed.waits {
-		end(removed.key, p, dems.Left)
+		effects = append(effects, p.effect(removed.key, dems.Left, dems.ReasonEventRemoved))
 	}
 	return effects
 }

@@ -1,4 +1,4 @@
-package linearizability
+package model
 
 import (
 	"cmp"
@@ -6,14 +6,27 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
-// Some values depend on other groups or on the cluster's clock, so the rules do not predict them. The state takes
-// them from the first answer that shows them, and later answers have to agree.
+// Learn returns the state after a command, with the open values that its answer shows. Later answers have to agree with
+// them. The answer has what Do predicts on the state before. Learn reports false if it contradicts earlier ones.
+func (s State) Learn(before State, c *dems.Command, answer *dems.Result) (_ State, fits bool) {
+	if c.Op == dems.RemoveEvent || c.Op == dems.ReleaseHold { // the answer shows what has ended
+		_, fits = before.learn(answer)
+	} else {
+		s, fits = s.learn(answer)
+	}
+
+	if !fits {
+		return s, false
+	}
+	return s.learnTickets(c, answer)
+}
 
 // learn returns the state with the revisions and the ends of holds that an answer shows. It reports
 // false if they contradict earlier answers or the rules. The answer's events and holds exist.
-func (s state) learn(answer *dems.Result) (next state, fits bool) {
+func (s State) learn(answer *dems.Result) (next State, fits bool) {
 	next, fits = s.learnRevision(answer.Event)
 	for i := 0; fits && i < len(answer.Events); i++ {
 		next, fits = next.learnRevision(answer.Events[i])
@@ -32,40 +45,40 @@ func (s state) learn(answer *dems.Result) (next state, fits bool) {
 	return next, fits
 }
 
-func (s state) learnRevision(view dems.EventView) (state, bool) {
+func (s State) learnRevision(view dems.EventView) (State, bool) {
 	e := s.find(view.Key)
 	switch {
-	case e == nil || !e.revised && view.Revision == e.revision:
+	case e == nil || !e.revision.isOpen && view.Revision == e.revision.last:
 		return s, true
-	case e.revision != 0 && (!e.revised || view.Revision <= e.revision): // at level 1 every revision is 0
+	case e.revision.last != 0 && (!e.revision.isOpen || view.Revision <= e.revision.last): // at level 1 every revision is 0
 		return s, false
 	}
 
 	known := *e
-	known.revision, known.revised = view.Revision, false
+	known.revision = revision{last: view.Revision}
 	return s.with(known), true
 }
 
 // learnOrderRevision is learnRevision for an order. One that has ended shows none.
-func (s state) learnOrderRevision(customer dems.UserID, id string, shown uint64) (state, bool) {
+func (s State) learnOrderRevision(customer dems.UserID, id string, shown uint64) (State, bool) {
 	o := s.order(customer, id)
 	switch {
 	case o == nil:
 		return s, shown == 0
-	case !o.revised:
-		return s, shown == o.revision
+	case !o.revision.isOpen:
+		return s, shown == o.revision.last
 	}
 
 	known := *o
-	known.revision, known.revised = shown, false
-	return s.withOrder(known), shown > o.revision
+	known.revision = revision{last: shown}
+	return s.withOrder(known), shown > o.revision.last
 }
 
-// learnRemoved learns the numbers that a removal lists from level 4 on, on the state before it. They decide the order of
+// LearnRemoved learns the numbers that a removal lists from level 4 on, on the state before it. They decide the order of
 // the bookings.
-func (s state) learnRemoved(key dems.EventKey, affected []dems.Affected) (_ state, fits bool) {
+func (s State) LearnRemoved(key dems.EventKey, affected []dems.Affected) (_ State, fits bool) {
 	for _, a := range affected {
-		if (a.Tickets != nil) != s.isRaised {
+		if (a.Tickets != nil) != s.has(feature.Tickets) {
 			return s, false
 		}
 		if a.Tickets == nil {
@@ -90,18 +103,13 @@ func (s state) learnRemoved(key dems.EventKey, affected []dems.Affected) (_ stat
 }
 
 // learnEnd learns when a hold ends. All holds of an order end together.
-func (s state) learnEnd(key dems.EventKey, of seat, shown time.Time) (state, bool) {
+func (s State) learnEnd(key dems.EventKey, of seat, shown time.Time) (State, bool) {
 	h, end := s.find(key).holdOf(of), instantOf(shown)
 	if h.shown || end < h.due {
 		return s, end == h.due
 	}
 
-	items := []item{{key, of.category}}
-	if o := s.order(of.customer, of.order); o != nil {
-		items = o.items
-	}
-
-	for _, i := range items {
+	for _, i := range s.heldWith(key, of) {
 		h := s.find(i.event).holdOf(seat{of.customer, of.order, i.category})
 		h.due, h.shown = end, true
 		s = s.withHold(i.event, h)
@@ -111,7 +119,7 @@ func (s state) learnEnd(key dems.EventKey, of seat, shown time.Time) (state, boo
 
 // learnTickets returns the state with the numbers of tickets and the times of check-ins that an answer shows.
 // It reports false if they contradict earlier answers. The answer has the tickets that the rules predict.
-func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, fits bool) {
+func (s State) learnTickets(c *dems.Command, answer *dems.Result) (next State, fits bool) {
 	next, fits = s, true
 	learn := func(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) {
 		if fits && len(shown) > 0 {
@@ -124,7 +132,7 @@ func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, f
 		learn(answer.Booking, ofCustomer(answer.Customer), consecutive(answer.Party))
 	case dems.RemoveEvent:
 		for _, a := range answer.Affected {
-			if !s.isRaised {
+			if !s.has(feature.Tickets) {
 				learn(a.Event, ofSeat(seatOf(a.Customer, a.Party)), consecutive(a.Party))
 			} else if fits {
 				next, fits = next.learnOrderRevision(a.Customer, a.OrderID, a.Revision)
@@ -135,13 +143,13 @@ func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, f
 			shown := without(answer.Tickets, func(t dems.Ticket) bool { return t.Event != key })
 			learn(key, ofCustomer(answer.Customer), shown)
 		}
-	case dems.CheckIn, dems.CheckOut, dems.GetTicket:
-		if e, _ := s.findTicket(c.Ticket); e != nil {
-			learn(e.key, numbered(c.Ticket), answer.Tickets)
-		}
 	case dems.ReplaceTicket:
 		if answer.Code == dems.OK {
 			return s.learnReplacement(answer.Tickets[0], c.Ticket)
+		}
+	default:
+		if e, _ := s.findTicket(c.Ticket); e != nil {
+			learn(e.key, numbered(c.Ticket), answer.Tickets)
 		}
 	}
 
@@ -154,7 +162,7 @@ func (s state) learnTickets(c *dems.Command, answer *dems.Result) (next state, f
 }
 
 // learnReplacement gives the newest ticket of an event its number, which has to be above the others and the former one.
-func (s state) learnReplacement(shown dems.Ticket, former uint64) (state, bool) {
+func (s State) learnReplacement(shown dems.Ticket, former uint64) (State, bool) {
 	e := *s.find(shown.Event)
 	isNew := !slices.ContainsFunc(e.bookings, func(t ticket) bool { return t.number >= shown.Number })
 	e.bookings = slices.Clone(e.bookings)
@@ -172,7 +180,7 @@ func consecutive(p dems.Party) (tickets []dems.Ticket) {
 
 // learnNumbers learns what an answer shows of some tickets of an event, oldest first. Later tickets have higher
 // numbers.
-func (s state) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) (state, bool) {
+func (s State) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) (State, bool) {
 	e := s.find(key)
 	if e == nil {
 		return s, false

@@ -1,9 +1,10 @@
-package linearizability
+package model
 
 import (
 	"slices"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/naive"
 )
 
@@ -13,11 +14,9 @@ type order struct {
 	id       string
 	items    []item // each has a seat
 	isHeld   bool
-	began    instant // of a held one: not later than it has
-	offered  instant // likewise the end of the offers that it has taken over
-
-	revision uint64 // from level 4 on, the last one that an answer has shown
-	revised  bool   // it has a higher revision now, which no answer has shown
+	began    instant  // of a held one: not later than it has
+	offered  instant  // likewise the end of the offers that it has taken over
+	revision revision // from level 4 on
 }
 
 // item is an event and a category.
@@ -28,20 +27,11 @@ type item struct {
 
 func (o *order) equal(other *order) bool {
 	return o == other || o.customer == other.customer && o.id == other.id && slices.Equal(o.items, other.items) &&
-		o.isHeld == other.isHeld && o.began == other.began && o.offered == other.offered &&
-		o.revision == other.revision && o.revised == other.revised
-}
-
-// meets reports whether an order, or nil for none, meets a precondition.
-func (o *order) meets(condition dems.Precondition) bool {
-	if o == nil {
-		return isMetByNone(condition)
-	}
-	return isMet(condition, o.revision, o.revised)
+		o.isHeld == other.isHeld && o.began == other.began && o.offered == other.offered && o.revision == other.revision
 }
 
 // withOrder returns the state in which an order is as given. One that exists keeps its turn.
-func (s state) withOrder(o order) state {
+func (s State) withOrder(o order) State {
 	at := slices.Index(s.orders, s.order(o.customer, o.id))
 	s.orders = slices.Clone(s.orders)
 	if at < 0 {
@@ -62,7 +52,7 @@ func (o *order) events() (keys []dems.EventKey) {
 }
 
 // order returns an order of a customer, or nil.
-func (s state) order(customer dems.UserID, id string) *order {
+func (s State) order(customer dems.UserID, id string) *order {
 	for _, o := range s.orders {
 		if o.customer == customer && o.id == id {
 			return o
@@ -72,7 +62,7 @@ func (s state) order(customer dems.UserID, id string) *order {
 }
 
 // seatsIn returns how many seats an order has booked or holds of an event and a category.
-func (s state) seatsIn(o *order, i item) int {
+func (s State) seatsIn(o *order, i item) int {
 	e := s.find(i.event)
 	if e == nil {
 		return 0
@@ -81,15 +71,15 @@ func (s state) seatsIn(o *order, i item) int {
 }
 
 // ticketsIn returns the tickets of an item, oldest first.
-func (s state) ticketsIn(o *order, i item) []ticket {
+func (s State) ticketsIn(o *order, i item) []ticket {
 	return s.find(i.event).tickets(ofSeat(o.seat(i)))
 }
 
-// shownOrder returns an order without the end of its hold, which the rules do not predict.
-func (s state) shownOrder(o *order) *dems.Order {
-	shown := &dems.Order{ID: o.id, Customer: o.customer, State: dems.Booked}
+// shownOrder returns an order with the earliest end that its hold can have.
+func (s State) shownOrder(o *order) *dems.Order {
+	shown := &dems.Order{ID: o.id, Customer: o.customer, State: dems.Booked, Revision: o.revision.known()}
 	if o.isHeld {
-		shown.State = dems.Held
+		shown.State, shown.Expires = dems.Held, s.endOf(o).time()
 	}
 
 	for _, i := range o.items {
@@ -103,27 +93,36 @@ func (s state) shownOrder(o *order) *dems.Order {
 	return shown
 }
 
-// tidy returns the state without the items that have no seats, and without the orders that have no items.
-// It revises the orders of some tickets that have come, gone or moved.
-func (s state) tidy(changed ...ticket) state {
-	var orders []*order
-	for _, o := range s.orders {
-		rest := *o
-		if slices.ContainsFunc(changed, func(t ticket) bool { return t.customer == o.customer && t.order == o.id }) {
-			rest.revised = s.isRaised
+// endOf returns when a held order is due.
+func (s State) endOf(o *order) instant {
+	return s.find(o.items[0].event).holdOf(o.seat(o.items[0])).due
+}
+
+// tidy revises the orders of some tickets that have come, gone or moved, each once. Their items without seats end, and
+// so do orders without items.
+func (s State) tidy(changed ...ticket) State {
+	before := s
+	for _, t := range changed {
+		o := s.order(t.customer, t.order)
+		if o == nil || o != before.order(t.customer, t.order) {
+			continue
 		}
+
+		s.noteOrder(o)
+		rest := *o
 		rest.items = without(o.items, func(i item) bool { return s.seatsIn(o, i) == 0 })
-		if len(rest.items) > 0 {
-			orders = append(orders, &rest)
+		if len(rest.items) == 0 {
+			s = s.withoutOrder(o)
+		} else {
+			rest.revision = s.nextOfOrder(o.revision)
+			s = s.withOrder(rest)
 		}
 	}
-
-	s.orders = orders
 	return s
 }
 
 // vacate returns the state without an order and its seats. Nobody is served yet.
-func (s state) vacate(o *order) state {
+func (s State) vacate(o *order) State {
 	for _, i := range o.items {
 		if s.find(i.event) != nil {
 			s = s.unhold(i.event, o.seat(i)).unbook(i.event, ofSeat(o.seat(i)))
@@ -132,19 +131,19 @@ func (s state) vacate(o *order) state {
 	return s.withoutOrder(o)
 }
 
-func (s state) withoutOrder(o *order) state {
+func (s State) withoutOrder(o *order) State {
 	s.orders = without(s.orders, func(other *order) bool { return other.customer == o.customer && other.id == o.id })
 	return s
 }
 
-func (s state) getOrder(c *dems.Command) dems.Result {
+func (s State) getOrder(c *dems.Command) (State, dems.Result) {
 	if o := s.order(c.Customer, c.OrderID); o != nil {
-		return dems.Result{Order: s.shownOrder(o)}
+		return s, dems.Result{Order: s.shownOrder(o)}
 	}
-	return refused(dems.OrderNotFound)
+	return s, refused(dems.OrderNotFound)
 }
 
-func (s state) cancelOrder(c *dems.Command) (state, dems.Result) {
+func (s State) cancelOrder(c *dems.Command) (State, dems.Result) {
 	o := s.order(c.Customer, c.OrderID)
 	switch {
 	case o == nil:
@@ -164,21 +163,22 @@ func (s state) cancelOrder(c *dems.Command) (state, dems.Result) {
 	if o.isHeld {
 		ended.State = dems.Released
 	}
-	return s.vacate(o).serveAll(o.events(), c.Time), dems.Result{Outcome: ended.State, Order: ended}
+	s.noteOrder(o)
+	return s.vacate(o).settle(o.events()...), dems.Result{Outcome: ended.State, Order: ended}
 }
 
-// revision is a putOrder while it is judged.
-type revision struct {
+// draft is a putOrder while it is judged.
+type draft struct {
 	command *dems.Command
 	former  *order // without items if the order is new
 	next    *order
-	claims  []claim         // one for each item of next
-	freed   []dems.EventKey // the events of the former items, then those of the holds that items take over
-	left    state           // without the former order and these holds
+	claims  []claim // one for each item of next
+	brought []claim // the former items, then the holds that items take over
+	left    State   // without these seats, and without the waits that items end
 }
 
 // putOrder makes an order what the command says, or changes nothing.
-func (s state) putOrder(c *dems.Command) (state, dems.Result) {
+func (s State) putOrder(c *dems.Command) (State, dems.Result) {
 	isMissing := func(i dems.Item) bool { return s.find(i.Event) == nil }
 	if at := slices.IndexFunc(c.OrderItems(), isMissing); at >= 0 {
 		return s, refusedItem(dems.EventNotFound, at)
@@ -195,7 +195,13 @@ func (s state) putOrder(c *dems.Command) (state, dems.Result) {
 
 	next := s.carryOut(r)
 	shown := next.shownOrder(r.next)
-	return next.serveAll(r.freed, c.Time), dems.Result{Outcome: shown.State, Order: shown, New: r.former.items == nil}
+	s.noteOrder(r.next)
+	for _, had := range r.brought {
+		if s.find(had.event).mayHaveFreed(had.seats, r.claim(item{had.event, had.category}).seats) {
+			next = next.settle(had.event)
+		}
+	}
+	return next, dems.Result{Outcome: shown.State, Order: shown, New: r.former.items == nil}
 }
 
 // refusedItem returns a refusal that names an item, unless at is negative.
@@ -206,43 +212,50 @@ func refusedItem(code dems.Code, at int) dems.Result {
 	return dems.Result{Code: code, Item: &at}
 }
 
-func (s state) revise(c *dems.Command) *revision {
-	r := &revision{
+func (s State) revise(c *dems.Command) *draft {
+	r := &draft{
 		command: c, former: s.order(c.Customer, c.OrderID),
 		next: &order{customer: c.Customer, id: c.OrderID, isHeld: c.Seconds != 0},
 	}
 	if r.former == nil {
-		r.former = &order{customer: c.Customer, id: c.OrderID, began: instantOf(c.Time)}
+		r.former = &order{customer: c.Customer, id: c.OrderID, began: s.after(0)}
 	}
 	if r.next.isHeld {
 		r.next.began, r.next.offered = r.former.began, s.offeredUntil(r)
 	}
-	r.next.revision, r.next.revised = r.former.revision, s.isRaised
-	r.left, r.freed = s.vacate(r.former), r.former.events()
+	r.next.revision, r.left = s.nextOfOrder(r.former.revision), s.vacate(r.former)
+	for _, i := range r.former.items {
+		r.bring(s.find(i.event), r.former.seat(i))
+	}
 
 	for _, wanted := range c.OrderItems() {
 		i := item{wanted.Event, wanted.Category}
-		had, own := s.seatsIn(r.former, i), s.find(i.event).placesIn(r.former.seat(i))
-		if h, isHeld := s.find(i.event).plainHold(c.Customer); isHeld {
-			r.left, r.freed = r.left.unhold(i.event, h.seat), append(r.freed, i.event)
-			if h.category == i.category {
-				had, own = h.seats, naive.Names(h.places)
-			}
+		if h, isHeld := r.left.find(i.event).plainHold(c.Customer); isHeld {
+			s.note(h.effect(i.event, dems.Released, dems.ReasonOrder))
+			r.bring(s.find(i.event), h.seat)
+			r.left = r.left.unhold(i.event, h.seat)
 		}
+		r.left = r.left.dismiss(i.event, c.Customer, dems.ReasonOrder)
 
-		seats := int(wanted.Seats)
+		had, seats := claimOf(r.brought, i), int(wanted.Seats)
 		r.next.items = append(r.next.items, i)
 		r.claims = append(r.claims, claim{
-			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart}, kept: min(had, seats),
-			picked: wanted.Places, own: own, isBooked: len(s.ticketsIn(r.former, i)) > 0,
+			event: i.event, party: party{seat: r.next.seat(i), seats: seats, apart: wanted.Apart},
+			kept: min(had.seats, seats), picked: wanted.Places, own: had.own, isBooked: len(s.ticketsIn(r.former, i)) > 0,
 		})
 	}
 	return r
 }
 
+// bring lets some seats of an event count as the order's own.
+func (r *draft) bring(e *event, of seat) {
+	seats := e.taken(func(other seat) bool { return other == of })
+	r.brought = append(r.brought, claim{event: e.key, party: party{seat: of, seats: seats}, own: e.placesIn(of)})
+}
+
 // offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Earlier ones count while
 // it keeps its events.
-func (s state) offeredUntil(r *revision) instant {
+func (s State) offeredUntil(r *draft) instant {
 	end, items := r.former.offered, r.command.OrderItems()
 	for _, key := range r.former.events() {
 		if !slices.ContainsFunc(items, func(i dems.Item) bool { return i.Event == key }) {
@@ -251,7 +264,7 @@ func (s state) offeredUntil(r *revision) instant {
 	}
 
 	for _, i := range items {
-		if h, _ := s.find(i.Event).plainHold(r.next.customer); h.offer && s.isRaised {
+		if h, _ := s.find(i.Event).plainHold(r.next.customer); h.offer && s.has(feature.Tickets) {
 			end = max(end, h.due)
 		}
 	}
@@ -259,9 +272,11 @@ func (s state) offeredUntil(r *revision) instant {
 }
 
 // claim returns what the order shall have of an event and a category, which may be no seats.
-func (r *revision) claim(i item) claim {
-	if at := slices.Index(r.next.items, i); at >= 0 {
-		return r.claims[at]
+func (r *draft) claim(i item) claim { return claimOf(r.claims, i) }
+
+func claimOf(claims []claim, i item) claim {
+	if at := slices.IndexFunc(claims, func(c claim) bool { return i == item{c.event, c.category} }); at >= 0 {
+		return claims[at]
 	}
 	return claim{}
 }
@@ -272,7 +287,7 @@ func (c claim) picksOthers() bool {
 }
 
 // judgeOrder returns the refusal of a putOrder or OK, and the item that it names or -1.
-func (s state) judgeOrder(r *revision) (dems.Code, int) {
+func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	c, isNew := r.command, r.former.items == nil
 	for _, i := range slices.Concat(r.next.items, r.former.items) {
 		changesTickets := r.claim(i).seats != len(s.ticketsIn(r.former, i)) || r.claim(i).picksOthers()
@@ -305,7 +320,7 @@ func (s state) judgeOrder(r *revision) (dems.Code, int) {
 }
 
 // carryOut returns the state after a putOrder that the rules allow. Nobody is served yet.
-func (s state) carryOut(r *revision) state {
+func (s State) carryOut(r *draft) State {
 	next := r.left
 	for _, i := range r.former.items {
 		e := *next.find(i.event)
@@ -331,7 +346,7 @@ func (s state) carryOut(r *revision) state {
 
 // shrink leaves an item no more tickets than it wants: those whose places it picks, those that are checked in, and then
 // the oldest. It also returns the others.
-func (s state) shrink(key dems.EventKey, of seat, wanted claim) (_ state, lost []ticket) {
+func (s State) shrink(key dems.EventKey, of seat, wanted claim) (_ State, lost []ticket) {
 	e := *s.find(key)
 	e.bookings = slices.Clone(e.bookings)
 
@@ -349,12 +364,13 @@ func (s state) shrink(key dems.EventKey, of seat, wanted claim) (_ state, lost [
 
 // dueOf returns the earliest end of an order that is to be held. A customer has an hour from its beginning, or
 // the time that others have given it.
-func (s state) dueOf(r *revision) instant {
-	due := instantOf(r.command.Time) + 1000*instant(r.command.Seconds)
-	if r.command.By.Role != dems.Customer || r.former.items == nil {
+func (s State) dueOf(r *draft) instant {
+	due, latest := s.after(r.command.Seconds), r.former.began+1000*60*60
+	if r.command.By.Role != dems.Customer {
 		return due
 	}
-
-	first := r.former.items[0]
-	return min(due, max(r.former.began+1000*60*60, s.find(first.event).holdOf(r.former.seat(first)).due))
+	if r.former.isHeld {
+		latest = max(latest, s.endOf(r.former))
+	}
+	return min(due, latest)
 }

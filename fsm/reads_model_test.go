@@ -1,0 +1,236 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/internal/feature"
+	"dems/internal/model"
+)
+
+// What tests read of the model, and its pages and exports. Days are text, as in 2019-05-10, and times too, as in 19:30.
+
+// look answers the read of a manager.
+func look(s model.State, read dems.Command) dems.Result {
+	read.By = dems.UserID{City: read.Event.ID.City, Role: dems.Manager}
+	_, result := s.Do(&read)
+	return result
+}
+
+// event returns an event, or the zero view.
+func (m *modelMachine) event(key dems.EventKey) dems.EventView {
+	return look(m.state, dems.Command{Op: dems.GetEvent, Event: key}).Event
+}
+
+func (m *modelMachine) exists(key dems.EventKey) bool { return m.event(key).Capacity > 0 }
+
+func (m *modelMachine) schedule(customer dems.UserID) dems.Result {
+	return look(m.state, dems.Command{Op: dems.GetBookingSchedule, Customer: customer})
+}
+
+func (m *modelMachine) line(event dems.EventKey) []dems.Wait {
+	return those(m.all().Waits, func(w *dems.Wait) bool { return w.Event == event })
+}
+
+// orderIn returns an order. One that does not exist has only its name.
+func orderIn(s model.State, customer dems.UserID, id string) dems.Order {
+	return *cmp.Or(look(s, orderQuery(customer, id)).Order, &dems.Order{Customer: customer, ID: id})
+}
+
+func seatsAt(s model.State, event dems.EventKey, areHeld bool) []dems.Seat {
+	return look(s, dems.Command{Op: dems.ListBookings, Event: event, OnlyHeld: areHeld}).Seats
+}
+
+func takenAt(s model.State, event dems.EventKey) []dems.Seat {
+	return slices.Concat(seatsAt(s, event, false), seatsAt(s, event, true))
+}
+
+// grouped returns the tickets of each customer, order and category of one event, by their oldest ones.
+func grouped(tickets []dems.Seat) (groups [][]dems.Seat) {
+	kind := func(t dems.Seat) dems.Seat {
+		return dems.Seat{Customer: t.Customer, OrderID: t.OrderID, Category: t.Category}
+	}
+
+	for _, k := range distinct(tickets, kind) {
+		groups = append(groups, those(tickets, func(t *dems.Seat) bool { return kind(*t) == k }))
+	}
+	return groups
+}
+
+func itemsOf(order dems.Order) (items []dems.Item) {
+	for _, item := range order.Items {
+		items = append(items, item.Item)
+	}
+	return items
+}
+
+func indexOfItem(items []dems.Item, event dems.EventKey, category string) int {
+	return slices.IndexFunc(items, func(i dems.Item) bool { return i.Event == event && i.Category == category })
+}
+
+func isCheckedIn(t *dems.Ticket) bool { return !t.CheckedIn.IsZero() }
+
+// those returns a new list of the elements that are wanted.
+func those[T any](list []T, wanted func(*T) bool) (some []T) {
+	for i := range list {
+		if wanted(&list[i]) {
+			some = append(some, list[i])
+		}
+	}
+	return some
+}
+
+// distinct returns what the elements of a list give, each value where it first appears.
+func distinct[T any, V comparable](list []T, value func(T) V) (values []V) {
+	for _, element := range list {
+		if v := value(element); !slices.Contains(values, v) {
+			values = append(values, v)
+		}
+	}
+	return values
+}
+
+func shownDetails(e dems.EventView) dems.Details { return *cmp.Or(e.Details, &dems.Details{}) }
+
+// listed returns an event without its blocked places, as lists have it. Those without pages also lack the description.
+func listed(e dems.EventView, isPaged bool) dems.EventView {
+	details := shownDetails(e)
+	details.Blocked, e.Details = "", nil
+	if !isPaged {
+		details.Description = ""
+	}
+	if details != (dems.Details{}) {
+		e.Details = &details
+	}
+	return e
+}
+
+func firstDay(e dems.EventView) string { return cmp.Or(shownDetails(e).Date, e.Key.ID.Date).String() }
+
+// lastDay returns the last day that the event touches. One that ends at midnight does not touch the next.
+func lastDay(e dems.EventView) string {
+	d := shownDetails(e)
+	switch start, end := d.StartTime.String(), d.EndTime.String(); {
+	case d.EndDate != dems.Date{}:
+		return d.EndDate.String()
+	case e.Key.ID.Name != "" && end > "00:00" && end < start:
+		day, _ := time.Parse(time.DateOnly, firstDay(e))
+		return day.AddDate(0, 0, 1).Format(time.DateOnly)
+	}
+	return firstDay(e)
+}
+
+// mentions reports whether the title or the venue has a query. It knows the words of the tests only.
+func mentions(d dems.Details, query string) bool {
+	has := func(text string) bool { return strings.Contains(strings.ToUpper(text), strings.ToUpper(query)) }
+	return query == "" || has(d.Title) || has(d.Venue)
+}
+
+// browse returns a page of events and the first one of the next page. After is the last event of the page before, as it
+// was then, or the zero view.
+func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventView {
+	ofType := dems.EventKey{Type: b.Type, TypeName: b.TypeName}.TypeString()
+
+	var page []dems.EventView
+	for _, e := range m.all().Events {
+		isShort := e.Key.ID.Name == "" && slices.Contains(firstTypes, e.Key.TypeString())
+		switch {
+		case len(page) > b.Limit:
+			return page
+		case b.City != (dems.City{}) && b.City != e.Key.ID.City, ofType != "" && ofType != e.Key.TypeString():
+		case b.ID != (dems.EventID{}) && b.ID != e.Key.ID, b.ShortOnly && !isShort:
+		case max(firstDay(e), b.From.String()) > min(lastDay(e), cmp.Or(b.Until.String(), "9999")): // no day in common
+		case !mentions(shownDetails(e), b.Query), model.Compare(e, after) <= 0:
+		case !b.Available || hasSeats(e):
+			page = append(page, listed(e, true))
+		}
+	}
+	return page
+}
+
+func hasSeats(e dems.EventView) bool {
+	if e.ByCategory != nil && e.Details.Plan == "" {
+		return slices.ContainsFunc(*e.ByCategory, func(c dems.CategoryView) bool { return c.Available > 0 })
+	}
+	return e.Booked+e.Held+e.Withheld < e.Capacity
+}
+
+// browseSeating answers a request for plans, or for the map of an event.
+func (m *modelMachine) browseSeating(b dems.Browse) (result dems.Result) {
+	if b.Subject == dems.BrowsePlaces {
+		event := dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}
+		plan := shownDetails(m.event(event)).Plan
+		switch {
+		case !m.exists(event):
+			return refused(dems.EventNotFound)
+		case plan == "":
+			return refused(dems.PlanNotFound)
+		}
+		return dems.Result{Map: &dems.PlaceMap{Plan: plan, State: m.state.Hall(event).State()}}
+	}
+
+	for _, plan := range m.all().Plans {
+		if plan.ID == b.Plan {
+			return dems.Result{Plans: []dems.Plan{*plan}}
+		}
+		if b.City == (dems.City{}) || string(plan.ID[:3]) == b.City.String() {
+			result.Plans = append(result.Plans, dems.Plan{ID: plan.ID, Name: plan.Name, Places: plan.Places})
+		}
+	}
+	if b.Plan != "" {
+		return refused(dems.PlanNotFound)
+	}
+	return result
+}
+
+// export returns the lines of an export of all cities.
+func (m *modelMachine) export() (lines []dems.ExportLine) {
+	for _, t := range m.catalogue.answer().Types {
+		if t.Label != "" || !slices.Contains(firstTypes, t.Name) {
+			of := dems.EventView{Key: dems.KeyOf(t.Name, dems.EventID{})}
+			lines = append(lines, dems.ExportLine{Kind: dems.ExportType, Event: of, Label: t.Label})
+		}
+	}
+
+	for _, plan := range m.all().Plans {
+		lines = append(lines, dems.ExportLine{Kind: dems.ExportPlan, Plan: plan})
+	}
+
+	for _, e := range m.all().Events {
+		lines = append(lines, dems.ExportLine{Kind: dems.ExportEvent, Event: e})
+		put := func(customer dems.UserID, line dems.ExportLine) {
+			line.Event.Key, line.Customer = e.Key, customer
+			line.Revision = orderIn(m.state, customer, line.OrderID).Revision
+			if !m.has(feature.Orders) {
+				line.Party, line.Tickets = dems.Party{}, nil
+			}
+			lines = append(lines, line)
+		}
+
+		for _, group := range grouped(seatsAt(m.state, e.Key, false)) {
+			put(group[0].Customer, exportedBooking(group))
+		}
+		for _, h := range those(m.all().Holds, func(h *dems.Hold) bool { return h.Event == e.Key }) {
+			put(h.Customer, dems.ExportLine{Kind: dems.ExportHold, Party: h.Party, Expires: h.Expires, Offer: h.Offer})
+		}
+		for _, w := range m.line(e.Key) {
+			put(w.Customer, dems.ExportLine{Kind: dems.ExportWait, Party: w.Party, Position: w.Position})
+		}
+	}
+	return lines
+}
+
+func exportedBooking(group []dems.Seat) dems.ExportLine {
+	var tickets []dems.Ticket
+	for _, t := range group {
+		tickets = append(tickets, dems.Ticket{Number: t.Number, CheckedIn: t.CheckedIn, Outside: t.Outside, Place: t.Place})
+	}
+
+	return dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets, Party: dems.Party{
+		Seats: uint32(len(group)), Category: group[0].Category, OrderID: group[0].OrderID,
+		Places: dems.NewPlaceList(distinct(group, func(t dems.Seat) string { return t.Place })...),
+	}}
+}
