@@ -147,6 +147,35 @@ level3_pages() {
 	page VANS:web /v1/settings
 }
 
+opera=play/VAN:opera
+ticket() { order "$1" "$2" | jq -er ".order.items[0].tickets[$3].ticket"; }
+at_opera() { demsctl --user VANM:eve check-in $opera --ticket "$@"; }
+
+# level4_snapshots makes what the snapshots have of level 4: a plan, taken and blocked places, and a guest who is outside.
+level4_snapshots() {
+	echo '{"rows":[{"row":"A","places":"1-4 | 5-8"}]}' >hall.json
+	demsctl --user VANM:eve plan put VAN:hall hall.json
+	demsctl --user VANM:eve event add $opera --date 2031-04-01 --seats-per-customer 4 --plan VAN:hall --blocked A/8
+	shop order put seats-1 $opera=4 --customer VANC:di
+	at_opera "$(ticket di seats-1 0)"
+	at_opera "$(ticket di seats-1 0)" --out
+}
+
+# level4_tails makes what the tails of the logs have of level 4. Its tickets have the salt of another leader.
+level4_tails() {
+	shop order put seats-2 $opera --places A/5 --customer VANC:ed
+	shop ticket transfer "$(ticket di seats-1 3)" --customer VANC:ed --order seats-2
+	shop ticket replace "$(ticket di seats-1 2)"
+	at_opera "$(ticket di seats-1 1)"
+}
+
+level4_pages() {
+	page VANS:web /v1/customers/VANC:di/orders/seats-1
+	page VANS:web /v1/customers/VANC:ed/orders/seats-2
+	page VANS:web /v1/plans/VAN:hall
+	page VANS:web /v1/events/$opera/places
+}
+
 cd "$work"
 mkdir -p "$out" source bin
 git -C "$here/../.." archive "$commit" | tar -x -C source
@@ -172,6 +201,7 @@ demsctl revoke MTLC0666
 demsctl cluster replace n3
 ((level < 2)) || level2_snapshots
 ((level < 3)) || level3_snapshots
+((level < 4)) || level4_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -183,8 +213,10 @@ demsctl --user TORC0001 cancel seminar/TORM100530
 demsctl --user MTLC0002 swap --from seminar/TORM100530 --to conference/OTWA110530
 demsctl --user MTLC0002 schedule
 ((level < 3)) || level3_tails
+((level < 4)) || level4_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
+((level < 4)) || level4_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

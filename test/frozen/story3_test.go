@@ -23,10 +23,14 @@ type level3 struct {
 	orders map[string][]dems.Ticket   // the tickets that each order had when a result last showed any, by its ID
 }
 
+func newLevel3(r *recorder) *level3 {
+	return &level3{level2: &level2{recorder: r}, codes: map[uint64]dems.TicketCode{}, orders: map[string][]dems.Ticket{}}
+}
+
 // level3Chapters raises a cluster that has seats of level 2, and tells what the earlier stories have on events and
 // seats again: their results and digests differ at level 3. Then come the chapters that only level 3 has.
 func level3Chapters(r *recorder) []func() {
-	s := &level3{level2: &level2{recorder: r}, codes: map[uint64]dems.TicketCode{}, orders: map[string][]dems.Ticket{}}
+	s := newLevel3(r)
 	r.later = s
 	r.parse = func(request dems.Request) (dems.Command, error) {
 		if request.Op == dems.CheckIn.String() { // the story gives every operation a ticket, and this one takes none at level 3
@@ -200,10 +204,10 @@ func ticketsOf(result *dems.Result) (order string, tickets []dems.Ticket) {
 	return result.Order.ID, tickets
 }
 
-// raiseTo3 raises the level with the secret that makes the codes.
-func (s *level3) raiseTo3(id, secret byte) {
+// raiseTo raises the level with the secret that makes the codes.
+func (s *level3) raiseTo(level cluster.Level, id, secret byte) {
 	change := raise(id, "n1", "n2", "n3")
-	change.Level, change.Secret = cluster.Level3, [16]byte{secret, 15: secret}
+	change.Level, change.Secret = level, [16]byte{secret, 15: secret}
 	s.change(change)
 }
 
@@ -246,8 +250,8 @@ func (s *level3) beforeRaise() {
 
 // raising makes tickets of the seats.
 func (s *level3) raising() {
-	s.raiseTo3(1, 1)
-	s.raiseTo3(2, 2) // the ID and the secret stay
+	s.raiseTo(cluster.Level3, 1, 1)
+	s.raiseTo(cluster.Level3, 2, 2) // the ID and the secret stay
 	s.do(`
 		MTLC0077 bookEvent conference/OTWM020129 key=early
 		MTLC0077 getBookingSchedule
@@ -546,7 +550,7 @@ func (s *level3) settings() {
 func (s *level3) restoring() {
 	s.apply(cluster.Entry{Kind: cluster.RestoreEntry, Backup: s.machine.BackupID()})
 	s.founding()
-	s.raiseTo3(3, 3)
+	s.raiseTo(cluster.Level3, 3, 3)
 	s.do("TORC:nan putOrder orderID=N items=play/TOR:many")
 	s.snapshot()
 

@@ -237,6 +237,12 @@ func (r *recorder) permissionsUpTo(last dems.Op) {
 func (r *recorder) syntax() { r.syntaxUpTo(dems.PreviewRemoval) }
 
 func (r *recorder) syntaxUpTo(last dems.Op) {
+	for op := dems.AddEvent; op <= last; op++ {
+		r.flawed(r.command(fmt.Sprint("TORM0001 ", op, " ", everyParameter)))
+	}
+}
+
+func (r *recorder) flawed(command dems.Command) {
 	flaws := []func(*dems.Command){
 		func(c *dems.Command) { c.Key = "a b" },
 		func(c *dems.Command) { c.Limit, c.Capacity, c.OldEvent.Type = 0, 0, 0 },
@@ -246,15 +252,12 @@ func (r *recorder) syntaxUpTo(last dems.Op) {
 		func(c *dems.Command) { c.Customer = c.By },
 		func(c *dems.Command) { c.By.City = dems.City{'V', 'A', 'N'} },
 	}
-	for op := dems.AddEvent; op <= last; op++ {
-		command := r.command(fmt.Sprint("TORM0001 ", op, " ", everyParameter))
-		var commands []dems.Command
-		for _, flaw := range flaws {
-			flaw(&command)
-			commands = append(commands, command)
-		}
-		r.batch(commands...)
+	var commands []dems.Command
+	for _, flaw := range flaws {
+		flaw(&command)
+		commands = append(commands, command)
 	}
+	r.batch(commands...)
 }
 
 func (r *recorder) removals() {

@@ -5,6 +5,7 @@ package smoke
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
@@ -12,8 +13,22 @@ import (
 
 // expectReleasedTickets checks the codes of the gala, and then sells another seat of it.
 func expectReleasedTickets(c *harness.Cluster, r release.Release) {
-	scanReleasedTickets(c, r, "play/VAN:gala", 2)
+	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:gala", 2)
 	c.Demsctl("--user", "VANS:web", "order", "put", "cart-3", "play/VAN:gala/student=1", "--customer", "VANC:cy")
+	if r.Level >= 4 {
+		expectReleasedPlaces(c, r)
+	}
+}
+
+// expectReleasedPlaces checks the codes of the opera, where one guest is inside and one has stepped out. Then it sells
+// the two places that are neither taken nor blocked.
+func expectReleasedPlaces(c *harness.Cluster, r release.Release) {
+	scanReleasedTickets(c, r, "VAN:opera", "play/VAN:opera", 1)
+	sold := c.Demsctl("--user", "VANC:cy", "order", "put", "seats-3", "play/VAN:opera=2")
+	if !strings.Contains(sold, "A/6") || !strings.Contains(sold, "A/7") {
+		c.T.Errorf("want the places A/6 and A/7:\n%s", sold)
+	}
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:opera"), 1, "event_full")
 }
 
 // expectReleasedTicketsMove raises the level, checks the codes of the gala, and checks them again after it has moved.
@@ -24,18 +39,21 @@ func expectReleasedTicketsMove(c *harness.Cluster, r release.Release) {
 	c.Demsctl("--user", "VANM:eve", "event", "add", "play/VAN:encore", "--date", "2031-03-01", "--capacity", "60",
 		"--categories", "stalls=30,student=30")
 	c.Demsctl("--user", "VANM:eve", "event", "remove", "play/VAN:gala", "--to", "play/VAN:encore")
-	scanReleasedTickets(c, r, "play/VAN:encore", 0)
+	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:encore", 0)
 }
 
-// scanReleasedTickets scans the five codes that the release gave to customers of its gala. So many of those that it has
+// scanReleasedTickets scans the five codes that the release gave to customers of an event. So many of those that it has
 // checked in are still used, and the others get in.
-func scanReleasedTickets(c *harness.Cluster, r release.Release, event string, wantUsed int) {
+func scanReleasedTickets(c *harness.Cluster, r release.Release, soldFor, event string, wantUsed int) {
 	admitted, used := 0, 0
 	for line := range bytes.Lines(readReleased(c, r, "pages.ndjson")) {
 		var page struct{ Body harness.SoldOrder }
 		harness.MustSucceed(c.T, json.Unmarshal(line, &page))
 
 		for _, item := range page.Body.Order.Items {
+			if item.EventID != soldFor {
+				continue
+			}
 			for _, ticket := range item.Tickets {
 				got := c.Try("--user", "VAND:gate", "check-in", event, ticket.Code)
 				switch {

@@ -78,6 +78,7 @@ func (c *Cluster) ObjectsOf(text []byte) (objects []map[string]any) {
 type SoldOrder struct {
 	Order struct {
 		Items []struct {
+			EventID string
 			Tickets []struct{ Code, CheckedIn string }
 		}
 	}
